@@ -13,7 +13,6 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -257,21 +256,32 @@ func get(ctx context.Context, url string) (status int, body string, err error) {
 	return resp.StatusCode, string(b), err
 }
 
-// stored returns what was served to a node's agent until then, without answers that it got too
-// late, or when it was killed.
+// stored returns what a node's agent has of what was served to it until then, in the slots for
+// which it asked: on a busy machine, the stand-in may get a request in the slot after.
 func (r *running) stored(n *node, to int64) standin.Truth {
 	r.t.Helper()
 	from := to - int64(24*time.Hour/time.Second)
-	_, a := ask(r.t, fmt.Sprintf("http://%s/api/v1/node?start=%d&end=%d", n.cfg.LocalListen, from, to))
+	_, a := ask(r.t, fmt.Sprintf("http://%s/api/v1/node?metrics=measured&start=%d&end=%d", n.cfg.LocalListen, from, to))
 	if len(a.Nodes) != 1 {
 		r.t.Fatalf("%s answers %+v", n.name, a)
 	}
-	has := map[int64]bool{}
-	for _, point := range a.Nodes[0].Metrics {
-		has[int64(point["timestamp"])] = true
-	}
 	truth := n.kubelet.Truth(from, to)
-	truth.Slots = slices.DeleteFunc(truth.Slots, func(s standin.TruthSlot) bool { return !has[s.Slot] })
+	served := truth.Slots
+	truth.Slots = nil
+	for _, point := range a.Nodes[0].Metrics {
+		slot, found := int64(point["timestamp"]), -1
+		for i, s := range served {
+			if s.Entities[0].Values["measured"] == point["measured"] && (found < 0 || s.Slot <= slot) {
+				found = i
+			}
+		}
+		if found < 0 {
+			r.t.Fatalf("%s has %v, which nobody served", n.name, point)
+		}
+		s := served[found]
+		s.Slot = slot
+		truth.Slots = append(truth.Slots, s)
+	}
 	return truth
 }
 
@@ -305,6 +315,11 @@ func (r *running) judgeRows(db *sql.DB, n *node, truth standin.Truth) {
 		r.t.Fatal(err)
 	}
 	defer rows.Close()
+	type place struct {
+		name string
+		slot int64
+	}
+	seen := map[place]bool{}
 	for rows.Next() {
 		var name string
 		var slot int64
@@ -313,10 +328,11 @@ func (r *running) judgeRows(db *sql.DB, n *node, truth standin.Truth) {
 			r.t.Fatal(err)
 		}
 		point, ok := want[name][slot]
-		if !ok {
-			r.t.Fatalf("%s %s has two rows in slot %d, or one that nobody served", n.name, name, slot)
+		at := place{name, slot}
+		if !ok || seen[at] {
+			r.t.Fatalf("%s %s has a row in slot %d that nobody served, or two: %t", n.name, name, slot, seen[at])
 		}
-		delete(want[name], slot)
+		seen[at] = true
 		for column, x := range map[string]*float64{"cpu": cpu, "memory": memory} {
 			truth, ok := point[column]
 			// Millicores are whole in the truth, and MiB have two decimals here.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"os/exec"
-	"strconv"
 	"strings"
 	"time"
 
@@ -122,9 +121,13 @@ func (b *bench) promql(ctx context.Context) error {
 func (b *bench) promqlRow(ctx context.Context, a *aggregator, key, text string, back time.Duration) (c cost, err error) {
 	b.Progress("PromQL: %s", text)
 	var answer promqlAnswer
+	now, round := time.Now().Unix(), int64(0)
 	ask := func() (time.Duration, error) {
+		// No two rounds share a step, which the aggregator would remember.
+		end := time.UnixMilli((now-round%b.cfg.seconds())*1000 - round/b.cfg.seconds())
+		round++
 		began := time.Now()
-		answer, err = a.query(ctx, text, back, b.cfg.Resolution)
+		answer, err = a.query(ctx, text, end, back, b.cfg.Resolution)
 		return time.Since(began), err
 	}
 	if _, err := ask(); err != nil {
@@ -154,14 +157,13 @@ type promqlAnswer struct {
 	Data     struct{ Result []json.RawMessage }
 }
 
-// query evaluates an expression, now or over a time until now.
-func (a *aggregator) query(ctx context.Context, text string, back, step time.Duration) (answer promqlAnswer, err error) {
-	now := time.Now().Unix()
-	path, v := "/api/v1/query", url.Values{"query": {text}}
+// query evaluates an expression, at its end or over a time until then.
+func (a *aggregator) query(ctx context.Context, text string, end time.Time, back, step time.Duration) (answer promqlAnswer, err error) {
+	path, v := "/api/v1/query", url.Values{"query": {text}, "time": {end.Format(time.RFC3339Nano)}}
 	if back > 0 {
 		path = "/api/v1/query_range"
-		v.Set("start", strconv.FormatInt(now-int64(back/time.Second), 10))
-		v.Set("end", strconv.FormatInt(now, 10))
+		v.Set("start", end.Add(-back).Format(time.RFC3339Nano))
+		v.Set("end", end.Format(time.RFC3339Nano))
 		v.Set("step", step.String())
 	}
 	body, err := a.read(ctx, path+"?"+v.Encode())

@@ -87,8 +87,9 @@ func (s *Snapshot) Close() {
 // Current returns the snapshot of the slot that is shown, see model.NewestVisibleSlot. If there
 // is none yet it asks the nodes, together with everyone else who waits for it, and
 // returns when they have answered or failed; or when ctx ends, with what has
-// come until then.
+// come until then. It does not wait again for a slot that is shown meanwhile.
 func (s *Snapshot) Current(ctx context.Context) *View {
+	slot := s.shown()
 	for {
 		v, f, fresh := s.refresh()
 		if fresh || f == nil {
@@ -96,6 +97,9 @@ func (s *Snapshot) Current(ctx context.Context) *View {
 		}
 		select {
 		case <-f.done:
+			if v := s.current.Load(); v.slot >= slot && v.whole && slices.Equal(v.expected, s.expected.Nodes()) {
+				return v
+			}
 		case <-ctx.Done():
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -198,6 +202,7 @@ func (s *Snapshot) start(slot int64, expected []string) {
 			list: n.answer.wantsList(slot, n.number), resolution: s.resolution,
 		})
 	}
+	f.replies = make([]reply, 0, 2*len(f.nodes)) // an answer and a result of each
 	s.round = f
 	s.rounds.Go(func() { s.fly(f) })
 }
@@ -235,7 +240,11 @@ func (s *Snapshot) take(f *round) {
 	news := f.replies
 	f.replies = nil
 	f.mu.Unlock()
-	var changes []change
+	most := 0
+	for i := range news {
+		most += len(news[i].changes)
+	}
+	changes := make([]change, 0, most)
 	now := time.Now()
 	for i := range news {
 		n := s.nodes.all[news[i].node]

@@ -50,6 +50,23 @@ func TestOneFlightASlot(t *testing.T) {
 	})
 }
 
+// A caller gets the round that it has waited for, also if each takes longer than a slot.
+func TestSlowRounds(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f := newFleet("a", "b")
+		f.slow["b"] = resolution + time.Second
+		s := f.open(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began, slot := time.Now(), s.shown()
+		v := s.Current(ctx)
+		expect(t, "missing", missing(v), "")
+		if waited := time.Since(began); v.slot != slot || waited != f.slow["b"] {
+			t.Errorf("slot %d after %v, want %d after one round", v.slot, waited, slot)
+		}
+	})
+}
+
 // TestStale follows a node that fails, and one whose kubelet does not answer:
 // their values are shown for three slots, with their age, and then gone.
 func TestStale(t *testing.T) {

@@ -3,9 +3,7 @@ package promql
 import (
 	"encoding/json"
 	"errors"
-	"math"
 	"net/http"
-	"strconv"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
@@ -208,9 +206,10 @@ func (w *writer) series(l labels.Labels, n int, at func(i int) aggregate.Point) 
 		if known.text == "" || known.t != p.T {
 			*known = timeText{p.T, `,[` + string(appendTime(nil, p.T)) + `,"`}
 		}
-		w.buf = append(w.buf, known.text[comma:]...)
-		w.buf = w.value(w.buf, p.V)
-		w.text(`"]`)
+		b := w.value(append(w.buf, known.text[comma:]...), p.V)
+		if w.buf = append(b, '"', ']'); len(w.buf) >= flushAt {
+			w.flush()
+		}
 		comma = 0
 	}
 	w.text("]}")
@@ -221,58 +220,3 @@ func (w *writer) point(t int64, v float64) {
 	w.buf = w.value(w.buf, v)
 	w.text(`"]`)
 }
-
-// appendTime writes seconds, with three digits behind the point if they are not whole.
-func appendTime(b []byte, t int64) []byte {
-	if t < 0 {
-		b = append(b, '-')
-		t = -t
-	}
-	b = strconv.AppendInt(b, t/1000, 10)
-	if ms := t % 1000; ms != 0 {
-		b = append(b, '.', byte('0'+ms/100), byte('0'+ms/10%10), byte('0'+ms%10))
-	}
-	return b
-}
-
-// appendFloat writes a value as Prometheus does: with an exponent only if it is very
-// large or small.
-func appendFloat(b []byte, v float64) []byte {
-	format := byte('f')
-	if abs := math.Abs(v); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
-		format = 'e'
-	}
-	return strconv.AppendFloat(b, v, format, -1, 64)
-}
-
-// appendEstimate writes a value with eleven digits or twelve, as nodes send nine of an estimate.
-// A namespace's pods have a million values, and strconv takes five times as long to find and
-// write all digits.
-func appendEstimate(b []byte, v float64) []byte {
-	if abs := math.Abs(v); !(1e-6 <= abs && abs < 1e10) {
-		return appendFloat(b, v)
-	}
-	if v < 0 {
-		b, v = append(b, '-'), -v
-	}
-	exponent := int(math.Float64bits(v)>>52) - 1022 // v is less than 2^exponent
-	one := tens[11-exponent*1233>>12]               // 1233 / 2^12 is the logarithm of 2
-	whole := int64(v)
-	rest := int64((v-float64(whole))*float64(one) + 0.5)
-	if rest == one {
-		whole, rest = whole+1, 0
-	}
-	if b = strconv.AppendInt(b, whole, 10); rest == 0 {
-		return b
-	}
-	point := len(b)
-	b = strconv.AppendInt(b, one+rest, 10) // its 1 is where the point belongs
-	b[point] = '.'
-	for b[len(b)-1] == '0' {
-		b = b[:len(b)-1]
-	}
-	return b
-}
-
-// tens are the powers of ten.
-var tens = [...]int64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17}

@@ -42,12 +42,13 @@ type PodName struct{ Namespace, Name string }
 // answer that is not whole there is at most what the agent itself calls a part.
 func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, take func(bytes int) bool) (Latest, error) {
 	var answer Latest
+	chunks := make([][]byte, 0, 128) // on the stack, with room for a full node
 	in, err := c.ask(ctx, node, question{
 		path: wire.LatestPath, rawQuery: c.latest.of(q, wire.Latest.Values), most: min(c.budget, maxLatest), take: take,
 	}, func(item wire.Item) {
 		switch {
 		case item.Chunk != nil:
-			answer.Chunks = append(answer.Chunks, item.Chunk)
+			chunks = append(chunks, item.Chunk)
 		case item.Pod != "":
 			answer.Pods = append(answer.Pods, PodName{item.Namespace, item.Pod})
 		}
@@ -55,6 +56,7 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, take fu
 	if in == nil {
 		return Latest{}, err
 	}
+	answer.Chunks = append(answer.Chunks, chunks...)
 	answer.Resolution = time.Duration(in.Header.GetResolution()) * time.Second
 	answer.Retention = time.Duration(min(in.Header.GetRetention(), maxRetention)) * time.Second
 	if t := in.Header.GetTime(); t != 0 {

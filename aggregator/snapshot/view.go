@@ -198,55 +198,30 @@ func (v *View) Nodes(node string) iter.Seq2[*query.Part, error] {
 // a namespace if pod is empty, of all if namespace is, too; only of those on one
 // node, if node is not empty.
 func (v *View) Pods(namespace, pod, node string) iter.Seq2[*query.Part, error] {
+	where := func(at podLocation) (NodeView, string) {
+		if x := v.nodes[at.node]; at.gone == 0 && x != nil && (node == "" || node == x.name) {
+			return NodeView{x}, at.pod
+		}
+		return NodeView{}, ""
+	}
 	return func(yield func(*query.Part, error) bool) {
 		var p query.Part
-		// In a walk over all pods, each node's come one after the other.
-		var next []int32
-		if namespace == "" {
-			next = make([]int32, len(v.nodes))
-		}
 		for _, ns := range v.index.find(namespace, pod) {
-			for i := range ns.places {
-				at := &ns.places[i]
-				x := v.nodes[at.node]
-				if at.gone != 0 || x == nil || x.answer == nil || (node != "" && node != x.name) {
+			for at := range Prefetched(ns.places, where) {
+				n, name := where(at)
+				if n.seen == nil {
 					continue
 				}
-				pods := x.answer.pods
-				n := 0
-				if next != nil {
-					n = int(next[at.node])
-				}
-				c, ok := partAt(pods, n, ns.name, at.pod)
-				if !ok {
-					n, _ = x.answer.find(ns.name, at.pod)
-					c, ok = partAt(pods, n, ns.name, at.pod)
-				}
-				for ok {
-					if p = (query.Part{Node: x.name, Chunk: c}); !yield(&p, nil) {
+				for _, b := range n.Pods(ns.name, name) {
+					var err error
+					p.Node = n.name
+					if p.Chunk, err = chunk.ParseOf(b, ns.name, name); !yield(&p, err) {
 						return
 					}
-					n++
-					if !x.answer.twice {
-						break
-					}
-					c, ok = partAt(pods, n, ns.name, at.pod)
-				}
-				if next != nil {
-					next[at.node] = int32(n)
 				}
 			}
 		}
 	}
-}
-
-// partAt is the chunk at an index, if it is one of that pod.
-func partAt(pods [][]byte, at int, namespace, pod string) (chunk.Chunk, bool) {
-	if at >= len(pods) {
-		return chunk.Chunk{}, false
-	}
-	c, err := chunk.ParseOf(pods[at], namespace, pod)
-	return c, err == nil
 }
 
 // Namespaces are those of which any node has samples, sorted, as far as they have said what

@@ -218,16 +218,13 @@ func (r *renderer) comma(first *bool) {
 
 // name appends a name as a JSON string. Those of Kubernetes need no escapes.
 func (r *renderer) name(s string) {
-	start := len(r.buf)
-	r.buf = append(r.buf, '"')
-	r.buf = append(r.buf, s...)
-	for _, c := range r.buf[start+1:] {
-		if c < ' ' || c == '"' || c == '\\' || c >= utf8.RuneSelf {
-			r.buf = coverage.AppendString(r.buf[:start], s)
+	for i := range len(s) {
+		if c := s[i]; c <= '"' || c >= utf8.RuneSelf || c == '\\' {
+			r.buf = coverage.AppendString(r.buf, s)
 			return
 		}
 	}
-	r.buf = append(r.buf, '"')
+	r.buf = append(append(append(r.buf, '"'), s...), '"')
 }
 
 // points appends a series' points as the member "metrics".

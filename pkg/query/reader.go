@@ -33,6 +33,7 @@ type Reader struct {
 	decoder  chunk.Decoder
 	steps    series.Binned
 	points   series.Series // scratch
+	yielded  Series
 	entities
 }
 
@@ -119,14 +120,15 @@ func (r *Reader) same(a, b *Part) bool {
 // yield yields the series of what was read, which began with that part.
 func (r *Reader) yield(of *Part, yield func(*Series) bool) bool {
 	r.settle()
-	q := &r.question
+	q, s := &r.question, &r.yielded
 	if !q.Pods {
-		return yield(&Series{Node: of.Node, Kind: model.Nodes, Series: r.pointsOf(r.used[0])})
+		*s = Series{Node: of.Node, Kind: model.Nodes, Series: r.pointsOf(r.used[0])}
+		return yield(s)
 	}
 	if len(r.used) > 1 {
 		slices.SortFunc(r.used, func(a, b *entity) int { return cmp.Compare(a.name, b.name) })
 	}
-	s := Series{Namespace: of.Chunk.Pod.Namespace, Pod: of.Chunk.Pod.Name}
+	s.Namespace, s.Pod = of.Chunk.Pod.Namespace, of.Chunk.Pod.Name
 	for _, e := range r.used {
 		if e.len() == 0 || !r.wantsName(e.name) { // steps are of all names
 			continue
@@ -140,7 +142,7 @@ func (r *Reader) yield(of *Part, yield func(*Series) bool) bool {
 		default:
 			s.Kind = model.Containers
 		}
-		if !yield(&s) {
+		if !yield(s) {
 			return false
 		}
 	}

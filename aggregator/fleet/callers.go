@@ -44,7 +44,7 @@ func (f *ForCallers) Aggregate(ctx context.Context, q aggregate.Question, m *agg
 			q.Where = where
 		} else {
 			m.Only(seen.Has)
-			q.By.Namespace = true
+			q.By.Namespace, q.Top = true, 0
 		}
 	}
 	covered, err := f.fleet.aggregate(ctx, q, m, timeout, !named)

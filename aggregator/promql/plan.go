@@ -34,6 +34,7 @@ type plan struct {
 
 // A part is a plan's question about one kind of series.
 type part struct {
+	name     string // of the series
 	question aggregate.Question
 	// by are the labels of the groups. Those that are the same for all series of the kind
 	// are constant.
@@ -74,18 +75,14 @@ func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 			return p.rewrite(expanded, at)
 		}
 	case *parser.AggregateExpr:
-		if v, ok := x.Expr.(*parser.VectorSelector); ok {
-			x.Expr = p.expand(v)
+		if plan := p.planOf(p.simplify(x), at); plan != nil {
+			return p.selector(plan)
 		}
-		collapse(x)
-		if plan := p.planOf(x, at); plan != nil {
-			p.plans = append(p.plans, plan)
-			return &parser.VectorSelector{Name: planName, LabelMatchers: []*labels.Matcher{
-				labels.MustNewMatcher(labels.MatchEqual, nameLabel, planName),
-				labels.MustNewMatcher(labels.MatchEqual, planLabel, strconv.Itoa(len(p.plans)-1)),
-			}}
+		if plan := p.planTop(x, at); plan != nil {
+			x.Expr = p.selector(plan)
+		} else {
+			x.Expr = p.rewrite(x.Expr, at)
 		}
-		x.Expr = p.rewrite(x.Expr, at)
 	case *parser.BinaryExpr:
 		x.LHS, x.RHS = p.rewrite(x.LHS, at), p.rewrite(x.RHS, at)
 	case *parser.ParenExpr:
@@ -102,6 +99,24 @@ func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 		}
 	}
 	return e
+}
+
+// selector adds a plan, and returns the selector that stands for it.
+func (p *planner) selector(of *plan) parser.Expr {
+	p.plans = append(p.plans, of)
+	return &parser.VectorSelector{Name: planName, LabelMatchers: []*labels.Matcher{
+		labels.MustNewMatcher(labels.MatchEqual, nameLabel, planName),
+		labels.MustNewMatcher(labels.MatchEqual, planLabel, strconv.Itoa(len(p.plans)-1)),
+	}}
+}
+
+// simplify expands the recorded series in an aggregation, collapses it, and returns it.
+func (p *planner) simplify(a *parser.AggregateExpr) *parser.AggregateExpr {
+	if v, ok := a.Expr.(*parser.VectorSelector); ok {
+		a.Expr = p.expand(v)
+	}
+	collapse(a)
+	return a
 }
 
 // within returns when a subquery evaluates its expression: at all multiples of its step
@@ -188,7 +203,7 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 				by = others(kind, constant, a.Grouping)
 			}
 			s := &found[i]
-			result.parts = append(result.parts, part{by: by, constant: constant, question: aggregate.Question{
+			result.parts = append(result.parts, part{name: s.family.name, by: by, constant: constant, question: aggregate.Question{
 				Of: kind, Namespace: s.Namespace, Pod: s.Pod, Container: s.Container, Where: s.Where, Metric: s.family.metric,
 				Function: function, Window: window, Operator: operator, By: labelsOf(by, kind),
 				Start: at.start - offset, End: at.end - offset, Step: time.Duration(at.every) * time.Millisecond,

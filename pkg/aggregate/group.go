@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -28,6 +29,14 @@ func newGroup(o Operator, steps int) *group {
 		g.counts = make([]float64, steps)
 	}
 	return g
+}
+
+// value returns the group's value at a step.
+func (g *group) value(step int) float64 {
+	if g.counts != nil {
+		return g.values[step] / g.counts[step]
+	}
+	return g.values[step]
 }
 
 func absent(steps int) []float64 {
@@ -107,6 +116,12 @@ func Node(q *Question, r *query.Reader, resolution time.Duration, yield func([]b
 		}
 		q.Function.Steps(one, points, q.Start, q.Step.Milliseconds(), q.Window.Milliseconds())
 		g.add(q.Operator, one)
+	}
+	if top := newRanking(q); top != nil {
+		for _, g := range groups {
+			top.add(g)
+		}
+		order = slices.DeleteFunc(order, func(key Key) bool { return !top.ranks(groups[key]) })
 	}
 	var b []byte
 	for _, key := range order {

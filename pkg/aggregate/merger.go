@@ -3,6 +3,7 @@ package aggregate
 import (
 	"fmt"
 	"iter"
+	"maps"
 )
 
 // A Merger puts together what nodes answer to a question. It is not safe for concurrent
@@ -12,24 +13,29 @@ type Merger struct {
 	byNode   bool
 	most     int // values
 	groups   map[Key]*group
-	// values and counts are those of the group that is read.
-	values, counts []float64
-	only           func(namespace string) bool // nil: all
+	read     *group                      // the last one
+	top      *ranking                    // nil: all groups are kept
+	only     func(namespace string) bool // nil: all
 }
 
 // NewMerger makes a merger that holds so many values at most. Each node's groups are kept
 // apart if byNode.
 func NewMerger(q *Question, byNode bool, most int) *Merger {
-	steps := q.Steps()
-	return &Merger{question: q, byNode: byNode, most: most, groups: map[Key]*group{}, values: make([]float64, steps), counts: make([]float64, steps)}
+	return &Merger{question: q, byNode: byNode, most: most, groups: map[Key]*group{}, read: newGroup(q.Operator, q.Steps()), top: newRanking(q)}
 }
 
 // Only has the merger leave out groups of other namespaces than these. Nodes have to keep
-// the label, which the result lacks if the question does not ask for it.
-func (m *Merger) Only(these func(namespace string) bool) { m.only = these }
+// the label, which the result lacks if the question does not ask for it, and have to send all
+// groups, not only their top ones.
+func (m *Merger) Only(these func(namespace string) bool) {
+	m.only = these
+	if !m.question.By.Namespace { // a group comes in parts
+		m.top = nil
+	}
+}
 
-// Add adds a group that a node has sent. It does not keep the bytes. An error with
-// errTooMuch is not the node's.
+// Add adds a group that a node has sent. It does not keep the bytes. A
+// [TooMuchError] is not the node's.
 func (m *Merger) Add(node string, b []byte) error {
 	namespace, b, err := readLabel(b)
 	if err != nil {
@@ -52,51 +58,72 @@ func (m *Merger) Add(node string, b []byte) error {
 		}
 	}
 	o, steps := m.question.Operator, m.question.Steps()
-	if b, err = readValues(m.values, b); err != nil {
+	if b, err = readValues(m.read.values, b); err != nil {
 		return err
 	}
-	if o == Avg {
-		if b, err = readValues(m.counts, b); err != nil {
-			return err
-		}
+	if b, err = readValues(m.read.counts, b); err != nil {
+		return err
 	}
 	if len(b) > 0 {
 		return fmt.Errorf("%w: %d bytes too many for %d steps", errGroup, len(b), steps)
+	}
+	if m.top != nil {
+		if m.top.add(m.read); !m.top.ranks(m.read) {
+			return nil
+		}
 	}
 	if !m.byNode {
 		node = ""
 	}
 	g := m.groups[Key{node, string(namespace), string(pod), string(container)}] // does not allocate
 	if g == nil {
-		if (len(m.groups)+1)*steps > m.most {
+		if !m.hasRoom() {
 			return &TooMuchError{m.most}
 		}
 		g = newGroup(o, steps)
 		m.groups[Key{node, string(namespace), string(pod), string(container)}] = g
 	}
-	o.Join(g.values, m.values)
+	o.Join(g.values, m.read.values)
 	for i := range g.counts {
-		g.counts[i] += m.counts[i]
+		g.counts[i] += m.read.counts[i]
 	}
 	return nil
+}
+
+// hasRoom reports whether one more group fits.
+func (m *Merger) hasRoom() bool {
+	most := m.most / m.question.Steps()
+	if len(m.groups) < most {
+		return true
+	}
+	if m.prune(); len(m.groups) > most*3/4 { // or it would be pruned for each group
+		m.top = nil
+	}
+	return len(m.groups) < most
+}
+
+// prune drops groups that others have outranked since they came.
+func (m *Merger) prune() {
+	if m.top != nil {
+		maps.DeleteFunc(m.groups, func(_ Key, g *group) bool { return !m.top.ranks(g) })
+	}
 }
 
 // A TooMuchError says that an answer has more values than there is room for.
 type TooMuchError struct{ Most int }
 
 func (e *TooMuchError) Error() string {
-	return fmt.Sprintf("the result has more than %d values: aggregate by fewer labels, select less, or take a larger step or a shorter time", e.Most)
+	return fmt.Sprintf("the result has more than %d values: aggregate by fewer labels, select less, or take a larger step or a shorter time; inside topk, aggregate by node as well", e.Most)
 }
 
 // Groups yields the groups and their values at each step, NaN where there is none, in no
 // order.
 func (m *Merger) Groups() iter.Seq2[Key, []float64] {
 	return func(yield func(Key, []float64) bool) {
+		m.prune()
 		for key, g := range m.groups {
-			for i, n := range g.counts {
-				if n > 0 {
-					g.values[i] /= n
-				}
+			for i := range g.counts {
+				g.values[i] = g.value(i)
 			}
 			g.counts = nil
 			if !yield(key, g.values) {

@@ -53,6 +53,9 @@ type Question struct {
 
 	Operator Operator
 	By       Labels
+	// Top, if not 0, allows leaving out groups that are at no step among so many largest or,
+	// if it is negative, smallest. Groups of different nodes must then be kept apart.
+	Top int
 }
 
 // Labels are those that groups keep. Node is none of them: a node's groups are its own.
@@ -91,6 +94,9 @@ func Values(q Question) url.Values {
 	v.Set("every", strconv.FormatInt(q.Step.Milliseconds(), 10))
 	v.Set("operator", string(q.Operator))
 	v.Set("by", q.By.String())
+	if q.Top != 0 { // agents that do not know it refuse the question
+		v.Set("top", strconv.Itoa(q.Top))
+	}
 	return v
 }
 
@@ -128,6 +134,8 @@ func ParseQuestion(v url.Values) (q Question, err error) {
 			}
 		case "by":
 			q.By, failed = parseLabels(value)
+		case "top":
+			q.Top, failed = strconv.Atoi(value)
 		default:
 			rest[name] = values
 		}
@@ -156,6 +164,8 @@ func (q *Question) validate(selected model.Query) error {
 	case q.Of != model.Nodes && q.Of != model.Volumes && (q.Of == 0 || q.Of&^(model.Pods|model.Containers) != 0),
 		selected.Pods != (q.Of != model.Nodes), selected.Volumes != (q.Of == model.Volumes):
 		return errors.New("parameter of names no kinds of series that go together")
+	case q.Top < -MaxTop || q.Top > MaxTop:
+		return fmt.Errorf("parameter top is beyond %d", MaxTop)
 	case q.Window <= 0, q.Operator == "":
 		return errors.New("parameters window and operator are needed")
 	case q.Step > 0 && (q.End-q.Start)/q.Step.Milliseconds() >= MaxSteps:

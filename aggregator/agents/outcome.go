@@ -88,6 +88,8 @@ func statusOutcome(status int) coverage.Outcome {
 		// It does not know the path, or a parameter: the version is in the path,
 		// and parameters that an agent does not know it refuses (pkg/wire).
 		return coverage.VersionSkew
+	case http.StatusRequestHeaderFieldsTooLarge:
+		return coverage.OverBudget // the question's fault: the node is asked the next one
 	}
 	return coverage.Refused
 }

@@ -101,6 +101,7 @@ func TestFailures(t *testing.T) {
 			w.Header().Set("Content-Type", "text/html")
 		})},
 
+		{name: "status 431", want: coverage.OverBudget, text: "status 431", with: status(431, "too large")},
 		{name: "status 503", want: coverage.Refused, text: "status 503: busy, come later", with: status(503, "busy,\ncome later")},
 		{name: "status 500 with a long body", want: coverage.Refused, text: strings.Repeat("x", maxQuoted), with: status(500, strings.Repeat("x", 1e6))},
 		{name: "redirect", want: coverage.Refused, text: "status 302", with: answer(func(w http.ResponseWriter, r *http.Request) {

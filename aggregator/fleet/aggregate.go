@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -37,6 +38,7 @@ func (f *Fleet) aggregate(ctx context.Context, q aggregate.Question, m *aggregat
 	if unnamed {
 		of.Where = q.Where
 	}
+	shorten(&q, m)
 	var tooMuch error
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -56,6 +58,27 @@ func (f *Fleet) aggregate(ctx context.Context, q aggregate.Question, m *aggregat
 			return err
 		})
 	return covered, cmp.Or(err, tooMuch)
+}
+
+// shorten moves conditions that are too long for nodes from a question to its merger, those of
+// one label after the other, the longest first.
+func shorten(q *aggregate.Question, m *aggregate.Merger) {
+	all := q.Where
+	by := map[model.Label]*bool{model.NamespaceLabel: &q.By.Namespace, model.PodLabel: &q.By.Pod, model.ContainerLabel: &q.By.Container}
+	for len(q.Where.String()) > maxWhere {
+		longest := slices.MinFunc(slices.Sorted(maps.Keys(by)), func(a, b model.Label) int {
+			return len(q.Where.Without(a).String()) - len(q.Where.Without(b).String())
+		})
+		q.Where, q.Top, *by[longest] = q.Where.Without(longest), 0, true
+		delete(by, longest)
+	}
+	if q.Where == all {
+		return
+	}
+	for left := range by {
+		all = all.Without(left)
+	}
+	m.Filter(all, q.By)
 }
 
 // Usage has the nodes sum up what the containers used that a query of package usage asks

@@ -40,12 +40,7 @@ func (f *ForCallers) Aggregate(ctx context.Context, q aggregate.Question, m *agg
 		return none, err
 	}
 	if q.Namespace == "" && !seen.All {
-		if where := q.Where.And(model.NamespaceLabel, seen.Names); len(where.String()) <= maxWhere {
-			q.Where = where
-		} else {
-			m.Only(seen.Has)
-			q.By.Namespace, q.Top = true, 0
-		}
+		q.Where = q.Where.And(model.NamespaceLabel, seen.Names)
 	}
 	covered, err := f.fleet.aggregate(ctx, q, m, timeout, !named)
 	if !named {

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -87,5 +88,30 @@ func TestGrafana(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// For "All", Grafana lists the values of a variable, which may be more than fit into a request to
+// an agent. Names that nothing has make no difference.
+func TestLongLists(t *testing.T) {
+	t.Parallel()
+	p := rollcall(startFleet(t, 54, Config{Nodes: 2, Pods: 10, Backfill: time.Minute, Resolution: second}))
+	var unknown strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&unknown, "|checkout-7d9fc6b94d-%05d", i)
+	}
+	end := time.Now().Unix() - 20
+	span := url.Values{"start": {fmt.Sprint(end - 20)}, "end": {fmt.Sprint(end)}, "step": {"10"}}
+	for _, query := range []string{
+		`sum(container_memory_rss{container!="",pod=~"([a-m].*MORE)"})`,
+		`avg by (container) (container_memory_rss{container!="",namespace=~"(shop|batchMORE)",pod!~"c.*MORE"})`,
+		`count by (namespace) (container_memory_rss{pod!="",container!~"(MORE)",node=~"node-1MORE"})`,
+		`topk(1, sum by (node) (container_memory_rss{container!="",pod=~"[a-m].*MORE"}))`,
+		`bottomk(2, sum by (node, pod) (container_memory_rss{container!="",pod=~"[a-m].*MORE"}))`,
+	} {
+		p.r.eventually("the same answer to "+query, func() bool { // on a busy machine, a node may be late
+			want := p.between(strings.ReplaceAll(query, "MORE", ""), span)
+			return len(want) > 0 && maps.Equal(p.between(strings.ReplaceAll(query, "MORE", unknown.String()), span), want)
+		})
 	}
 }

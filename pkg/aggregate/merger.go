@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A Merger puts together what nodes answer to a question. It is not safe for concurrent
@@ -13,9 +15,9 @@ type Merger struct {
 	byNode   bool
 	most     int // values
 	groups   map[Key]*group
-	read     *group                      // the last one
-	top      *ranking                    // nil: all groups are kept
-	only     func(namespace string) bool // nil: all
+	read     *group          // the last one
+	top      *ranking        // nil: all groups are kept
+	where    *model.Selector // see Filter
 }
 
 // NewMerger makes a merger that holds so many values at most. Each node's groups are kept
@@ -24,12 +26,10 @@ func NewMerger(q *Question, byNode bool, most int) *Merger {
 	return &Merger{question: q, byNode: byNode, most: most, groups: map[Key]*group{}, read: newGroup(q.Operator, q.Steps()), top: newRanking(q)}
 }
 
-// Only has the merger leave out groups of other namespaces than these. Nodes have to keep
-// the label, which the result lacks if the question does not ask for it, and have to send all
-// groups, not only their top ones.
-func (m *Merger) Only(these func(namespace string) bool) {
-	m.only = these
-	if !m.question.By.Namespace { // a group comes in parts
+// Filter has the merger apply conditions in place of the nodes. These have to send all groups,
+// not only their top ones, by labels that include those of the conditions.
+func (m *Merger) Filter(where *model.Selector, by Labels) {
+	if m.where = where; by != m.question.By { // a group comes in parts
 		m.top = nil
 	}
 }
@@ -37,25 +37,21 @@ func (m *Merger) Only(these func(namespace string) bool) {
 // Add adds a group that a node has sent. It does not keep the bytes. A
 // [TooMuchError] is not the node's.
 func (m *Merger) Add(node string, b []byte) error {
-	namespace, b, err := readLabel(b)
-	if err != nil {
-		return err
-	}
-	pod, b, err := readLabel(b)
-	if err != nil {
-		return err
-	}
-	container, b, err := readLabel(b)
-	if err != nil {
-		return err
-	}
-	if m.only != nil {
-		if !m.only(string(namespace)) {
+	wanted, by := true, m.question.By
+	var err error
+	label := func(name model.Label, kept bool) (value []byte) {
+		if err == nil {
+			value, b, err = readLabel(b)
+		}
+		wanted = wanted && (m.where == nil || m.where.Match(name, string(value)))
+		if !kept {
 			return nil
 		}
-		if !m.question.By.Namespace {
-			namespace = nil
-		}
+		return value
+	}
+	namespace, pod, container := label(model.NamespaceLabel, by.Namespace), label(model.PodLabel, by.Pod), label(model.ContainerLabel, by.Container)
+	if err != nil || !wanted {
+		return err
 	}
 	o, steps := m.question.Operator, m.question.Steps()
 	if b, err = readValues(m.read.values, b); err != nil {

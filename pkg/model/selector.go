@@ -58,6 +58,9 @@ func NewMatcher(label Label, op, value string) (Matcher, error) {
 // literals returns the alternatives of a regular expression that is a list of names,
 // nil if it is more than that.
 func literals(pattern string) map[string]bool {
+	if strings.HasPrefix(pattern, "(") && strings.HasSuffix(pattern, ")") { // as Grafana sends it
+		pattern = pattern[1 : len(pattern)-1]
+	}
 	if strings.ContainsAny(pattern, `\.+*?()[]{}^$`) {
 		return nil
 	}

@@ -11,6 +11,8 @@ func TestSelector(t *testing.T) {
 		`pod="cart"`:                {"cart": true, "cart-1": false, "": false},
 		`pod!="cart"`:               {"cart": false, "": true},
 		`pod=~"cart|web"`:           {"cart": true, "web": true, "web-1": false, "cart|web": false},
+		`pod=~"(cart|web)"`:         {"cart": true, "web": true, "(cart": false},
+		`pod=~"(ca|w)(rt|eb)"`:      {"cart": true, "ca": false},
 		`pod=~"cart|"`:              {"cart": true, "": true, "web": false},
 		`pod!~"cart|web"`:           {"cart": false, "": true},
 		`pod=~"ca.t"`:               {"cart": true, "ca\nt": true, "cart-1": false},

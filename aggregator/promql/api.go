@@ -215,6 +215,9 @@ func (h *Handler) prepareText(c *call, text string, start, end time.Time, step t
 	if err != nil {
 		return nil, badData(`invalid parameter "query": %w`, err)
 	}
+	if err := h.checkSubqueries(expr, end.Sub(start).Seconds()); err != nil {
+		return nil, err
+	}
 	back := lookback
 	if c.r.FormValue("lookback_delta") != "" {
 		if back, err = c.parseDuration("lookback_delta"); err != nil {
@@ -243,6 +246,23 @@ func (h *Handler) prepareText(c *call, text string, start, end time.Time, step t
 		}
 	}
 	return prepared, nil
+}
+
+// checkSubqueries refuses subqueries with more steps than a query may have samples, in an
+// expression that is evaluated over so many seconds. Memory for all steps is taken at once.
+func (h *Handler) checkSubqueries(n parser.Node, seconds float64) error {
+	if sub, ok := n.(*parser.SubqueryExpr); ok {
+		seconds += sub.Range.Seconds()
+		if seconds/cmp.Or(sub.Step, h.cfg.Resolution).Seconds() > float64(h.cfg.MaxSamples) {
+			return badData("a subquery has more than %d steps: take a larger step or a shorter time", h.cfg.MaxSamples)
+		}
+	}
+	for child := range parser.ChildrenIter(n) {
+		if err := h.checkSubqueries(child, seconds); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // format answers /api/v1/format_query.

@@ -51,11 +51,11 @@ type planner struct {
 
 // planned returns the plan that a selector stands for, nil if it is an ordinary one.
 func (q *querier) planned(ms []*labels.Matcher) *plan {
-	if !matches(ms, nameLabel, planName) {
+	if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return m.Name == nameLabel && m.Value == planName }) {
 		return nil
 	}
 	for _, m := range ms {
-		if i, err := strconv.Atoi(m.Value); m.Name == planLabel && err == nil && i < len(q.plans) {
+		if i, err := strconv.Atoi(m.Value); m.Name == planLabel && err == nil && 0 <= i && i < len(q.plans) {
 			return q.plans[i]
 		}
 	}
@@ -106,7 +106,7 @@ func (p *planner) selector(of *plan) parser.Expr {
 	p.plans = append(p.plans, of)
 	return &parser.VectorSelector{Name: planName, LabelMatchers: []*labels.Matcher{
 		labels.MustNewMatcher(labels.MatchEqual, nameLabel, planName),
-		labels.MustNewMatcher(labels.MatchEqual, planLabel, strconv.Itoa(len(p.plans)-1)),
+		labels.MustNewMatcher(labels.MatchRegexp, planLabel, strconv.Itoa(len(p.plans)-1)), // absent would show an equal one
 	}}
 }
 
@@ -164,6 +164,9 @@ func unwrap(e parser.Expr) parser.Expr {
 
 // planOf returns the plan of an aggregation, nil if nodes cannot compute it.
 func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
+	if !a.Without && slices.Contains(a.Grouping, nameLabel) {
+		return nil // groups of plans have no name
+	}
 	if plan := p.planObjects(a, at); plan != nil {
 		return plan
 	}
@@ -198,7 +201,7 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 			if found[i].of&kind == 0 {
 				continue
 			}
-			by := a.Grouping
+			by := slices.Compact(slices.Sorted(slices.Values(a.Grouping)))
 			if a.Without {
 				by = others(kind, constant, a.Grouping)
 			}

@@ -49,6 +49,11 @@ func (q *querier) Select(ctx context.Context, _ bool, hints *storage.SelectHints
 	set := &seriesSet{ready: make(chan struct{})}
 	q.fetches.Go(func() {
 		defer close(set.ready)
+		defer func() { // as the engine and net/http do in their goroutines
+			if bug := recover(); bug != nil {
+				set.err = fmt.Errorf("unexpected error: %v", bug)
+			}
+		}()
 		if p := q.planned(ms); p != nil {
 			set.err = p.fetch(ctx, q, set)
 			return

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,7 +50,9 @@ func NewMatcher(label Label, op, value string) (Matcher, error) {
 		return m, nil
 	}
 	var err error
-	m.pattern, err = regexp.Compile("^(?s:" + value + ")$")
+	if m.pattern, err = regexp.Compile("^(?s:" + value + ")$"); err != nil && strings.Contains(value, `\Q`) {
+		m.pattern, err = regexp.Compile("^(?s:" + value + `\E)$`) // a quotation need not be closed
+	}
 	return m, err
 }
 
@@ -63,9 +64,6 @@ func literals(pattern string) map[string]bool {
 	}
 	if strings.ContainsAny(pattern, `\.+*?()[]{}^$`) {
 		return nil
-	}
-	if _, err := syntax.Parse(pattern, syntax.Perl); err != nil {
-		return nil // not valid UTF-8
 	}
 	all := map[string]bool{}
 	for s := range strings.SplitSeq(pattern, "|") {

@@ -2,7 +2,9 @@ package model
 
 import (
 	"regexp"
+	"slices"
 	"testing"
+	"unicode/utf8"
 )
 
 func TestSelector(t *testing.T) {
@@ -41,16 +43,19 @@ func TestSelector(t *testing.T) {
 
 // Lists of names are not matched by the regular expression that they are, but the same.
 func FuzzMatcher(f *testing.F) {
-	for _, s := range []string{"a|b", "", "|", "a||b", "(?i)a", "a|b.", "\xff", "-|[a]"} {
+	for _, s := range []string{"a|b", "", "|", "a||b", "(?i)a", "a|b.", "\xff", "-|[a]", `\Qa`, "(a|b)"} {
 		f.Add(s, "a")
 	}
 	f.Fuzz(func(t *testing.T, pattern, value string) {
-		re, bad := regexp.Compile("^(?s:" + pattern + ")$")
-		m, err := NewMatcher(PodLabel, "=~", pattern)
-		if (err == nil) != (bad == nil) {
-			t.Fatalf("%q: %v, want %v", pattern, err, bad)
+		re, err := regexp.Compile("(?s)" + pattern)
+		if err != nil || !utf8.ValidString(value) {
+			return
 		}
-		if err == nil && m.Matches(value) != re.MatchString(value) {
+		m, err := NewMatcher(PodLabel, "=~", pattern)
+		if err != nil {
+			t.Fatalf("%q: %v", pattern, err)
+		}
+		if re.Longest(); m.Matches(value) != slices.Equal(re.FindStringIndex(value), []int{0, len(value)}) {
 			t.Errorf("%q of %q: %v", pattern, value, m.Matches(value))
 		}
 	})

@@ -60,3 +60,23 @@ func TestPanicEndsOneQuery(t *testing.T) {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
+
+// What is interpolated between samples of the network does not depend on where a query ends.
+func TestPastStays(t *testing.T) {
+	still(t, func(t *testing.T) {
+		f := newFleet(t, 1)
+		start := time.Now().Unix() - 900
+		until := func(end int64) map[string]float64 {
+			return values(t, get(handlerOf(f), "/api/v1/query_range", "start", fmt.Sprint(start), "end", fmt.Sprint(end), "step", "15",
+				"query", "sum(container_network_receive_bytes_total)"))
+		}
+		all := until(start + 600)
+		for end := start; end < start+120; end += 15 {
+			for at, got := range until(end) {
+				if got != all[at] {
+					t.Errorf("until %d, %s is %v, otherwise %v", end, at, got, all[at])
+				}
+			}
+		}
+	})
+}

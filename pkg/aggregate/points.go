@@ -28,11 +28,12 @@ func Columns(m model.Metric) []model.Metric { return []model.Metric{m, model.Mea
 // is sampled.
 func Span(m model.Metric, start, end int64, resolution time.Duration) (from, to int64) {
 	slot := int64(resolution / time.Second)
-	before := slot
+	before, after := slot, 2*slot
 	if Rare&(1<<m) != 0 {
 		before *= 2*rareSlots + 1 // two samples, to go on behind the second
+		after += rareSlots * slot // the next one, to which the line leads
 	}
-	return start/1000 - before, end/1000 + 2*slot
+	return start/1000 - before, end/1000 + after
 }
 
 // Points appends the points of a series with the metric's [Columns] to dst, in base units.

@@ -2,6 +2,7 @@ package promql
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -82,7 +83,8 @@ func (p *objectPlan) fetch(ctx context.Context, q *querier, at steps, set *serie
 	if full {
 		return &tooMuchError{q.cfg.MaxSamples}
 	}
-	for _, g := range groups {
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		g := groups[key]
 		set.series = append(set.series, stepped(g.labels, g.values, at.start, at.every))
 	}
 	return err

@@ -197,7 +197,8 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 		if found[i].family != found[0].family || found[0].family.one || found[0].family.derived != nil {
 			return nil // series of several names would be the same without them
 		}
-		for kind, constant := range found[i].family.kinds {
+		for _, kind := range slices.Sorted(maps.Keys(found[i].family.kinds)) { // topk breaks ties by order
+			constant := found[i].family.kinds[kind]
 			if found[i].of&kind == 0 {
 				continue
 			}

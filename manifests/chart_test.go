@@ -93,6 +93,7 @@ var switches = map[string]string{
 	"sql":                  "database: {secret: rollcall-database}",
 	"sql-dashboard":        "database: {dashboard: true}",
 	"grafana":              "grafana: {enabled: true}",
+	"discovery":            "discovery: true",
 	"remote-write":         "remoteWrite: {secret: rollcall-remote-write}",
 	"loopback":             "aggregator: {loopback: true}",
 }
@@ -189,6 +190,7 @@ prometheus: {enabled: true, podMonitor: {enabled: true, interval: 1m, additional
 database: {secret: my-database, dashboard: true}
 remoteWrite: {secret: my-store}
 grafana: {enabled: true}
+discovery: true
 `
 
 // alone are values that have no effect with everything, or cannot be together with it.

@@ -210,6 +210,10 @@ remoteWrite:
 grafana:
   enabled: false
 
+# Labels on the Service rollcall-aggregator by which Headlamp and Lens find it. They may then prefer it
+# to a Prometheus.
+discovery: false
+
 # Who may connect to whom. Port 8000 has no other protection.
 networkPolicy:
   enabled: true

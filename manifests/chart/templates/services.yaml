@@ -35,7 +35,11 @@ metadata:
   name: rollcall-aggregator
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
+    {{- $labels := include "rollcall.labels" (list . "aggregator") | fromYaml }}
+    {{- if .Values.discovery }}
+    {{- $labels = merge (dict "headlamp-prometheus" "true" "app" "prometheus" "component" "server" "heritage" "Helm") $labels }}
+    {{- end }}
+    {{- toYaml $labels | nindent 4 }}
   {{- with .Values.aggregator.service.annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}

@@ -123,7 +123,7 @@ bench: ## run the benchmarks, or those that match BENCH
 bench-agent: build ## measure an agent on a full node (docs/bench/agent.json), for 20 minutes
 	$(GO) run ./e2e/bench --agent bin/rollcall-agent --json docs/bench/agent.json
 
-bench-fleet: build ## measure an aggregator among 5000 nodes (docs/bench/fleet.json), for half an hour
+bench-fleet: build ## measure an aggregator among 5000 nodes (docs/bench/fleet.json), for 40 minutes
 	$(GO) run ./e2e/bench/fleet --aggregator bin/rollcall-aggregator $(BENCH_FLEET)
 
 soak: ## test outages in real time, for 40 minutes, and the ring with random faults, for SOAK (1h)

@@ -28,7 +28,7 @@ func (d *discard) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // A benched node appends slots, and sends them to a store that takes everything.
 type benched struct {
-	*testing.B
+	testing.TB
 	ring   *ring.Ring
 	sender *Sender
 	to     discard
@@ -36,8 +36,8 @@ type benched struct {
 	slot   int64
 }
 
-func newBenched(b *testing.B, pods int) *benched {
-	n := &benched{B: b, pods: pods, slot: model.SlotOf(time.Now(), slotSeconds*time.Second)}
+func newBenched(b testing.TB, pods int) *benched {
+	n := &benched{TB: b, pods: pods, slot: model.SlotOf(time.Now(), slotSeconds*time.Second)}
 	n.ring = ring.Open(ring.Config{Dir: b.TempDir(), Resolution: slotSeconds * time.Second, Retention: time.Hour}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	b.Cleanup(func() { _ = n.ring.Close() })
 	n.sender = New(testConfig, Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: b.TempDir()}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -56,14 +56,14 @@ func (n *benched) sample(slots int) {
 
 // send sends all that there is, and returns the CPU time for it.
 func (n *benched) send() time.Duration {
-	began := cpu(n.B)
+	began := cpu(n)
 	for sent := int64(1); sent > 0; {
 		var err error
 		if sent, err = n.sender.step(n.Context()); err != nil {
 			n.Fatal(err)
 		}
 	}
-	return cpu(n.B) - began
+	return cpu(n) - began
 }
 
 // BenchmarkSlot sends one slot of a node with so many pods of two containers, but for TLS.
@@ -104,7 +104,7 @@ func BenchmarkHour(b *testing.B) {
 }
 
 // cpu is the CPU time that the process has used.
-func cpu(b *testing.B) time.Duration {
+func cpu(b testing.TB) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		b.Fatal(err)

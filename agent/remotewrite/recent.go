@@ -9,7 +9,8 @@ import (
 // recent is the newest slot as it was sampled, beside the one before. Sending each slot
 // when it is the newest costs a third of what reading the history does.
 type recent struct {
-	slot        int64 // 0: the slots to send are others
+	slot        int64          // 0: the slots to send are others
+	groups      []model.PodRef // see maker.groups
 	now, before map[model.PodRef]*model.PodSamples
 	volumes     []model.PodSamples
 	fresh       []*model.Sample
@@ -23,7 +24,11 @@ func newRecent(h History, from, to int64) recent {
 	if !ok || !known || slot != to || last != from-1 {
 		return recent{}
 	}
-	return recent{slot: slot, now: byName(now), before: byName(before), volumes: now.Volumes}
+	groups := make([]model.PodRef, 1, len(now.Groups)+1)
+	for _, g := range now.Groups {
+		groups = append(groups, model.PodRef{Namespace: g.Pod.Namespace, Name: g.Pod.Name})
+	}
+	return recent{slot: slot, groups: slices.Compact(groups), now: byName(now), before: byName(before), volumes: now.Volumes}
 }
 
 // byName returns the groups of a scrape by their names. Of pods that have the same name,

@@ -42,6 +42,14 @@ const (
 	aboutType, aboutHelp, typeCounter, typeGauge = 1, 3, 1, 2
 )
 
+// tag returns the tag of one of these fields, which all fit into a byte.
+func tag(field protowire.Number, t protowire.Type) byte { return byte(protowire.EncodeTag(field, t)) }
+
+// begin appends what precedes a field's value of that size.
+func begin(b []byte, field protowire.Number, size int) []byte {
+	return binary.AppendUvarint(append(b, tag(field, protowire.BytesType)), uint64(size))
+}
+
 // A sample is a value of a series, and when it was measured, in Unix milliseconds.
 type sample struct {
 	at int64
@@ -104,8 +112,7 @@ func (r *request) ref(s string) uint64 {
 	if !ok {
 		n = uint64(len(r.refs))
 		r.refs[s] = n
-		r.symbols = protowire.AppendTag(r.symbols, v2Symbols, protowire.BytesType)
-		r.symbols = protowire.AppendString(r.symbols, s)
+		r.symbols = append(begin(r.symbols, v2Symbols, len(s)), s...)
 	}
 	return n
 }
@@ -115,13 +122,9 @@ func (r *request) label(b []byte, l exposition.Label) []byte {
 	if r.version == v2 {
 		return binary.AppendUvarint(binary.AppendUvarint(b, r.ref(l.Name)), r.ref(l.Value))
 	}
-	size := 2 + protowire.SizeBytes(len(l.Name)) + protowire.SizeBytes(len(l.Value))
-	b = protowire.AppendTag(b, seriesLabels, protowire.BytesType)
-	b = protowire.AppendVarint(b, uint64(size))
-	b = protowire.AppendTag(b, labelName, protowire.BytesType)
-	b = protowire.AppendString(b, l.Name)
-	b = protowire.AppendTag(b, labelValue, protowire.BytesType)
-	return protowire.AppendString(b, l.Value)
+	b = begin(b, seriesLabels, 2+protowire.SizeBytes(len(l.Name))+protowire.SizeBytes(len(l.Value)))
+	b = append(begin(b, labelName, len(l.Name)), l.Name...)
+	return append(begin(b, labelValue, len(l.Value)), l.Value...)
 }
 
 // An identity is the labels of an entity, encoded: those before the name of the family,
@@ -152,26 +155,20 @@ func (r *request) add(id identity, n *name, samples []sample) {
 	}
 	b := r.scratch[:0]
 	if r.version == v2 {
-		b = protowire.AppendTag(b, seriesLabels, protowire.BytesType)
-		b = protowire.AppendVarint(b, uint64(len(id.before)+len(n.label)+len(id.after)))
+		b = begin(b, seriesLabels, len(id.before)+len(n.label)+len(id.after))
 	}
 	b = append(append(append(b, id.before...), n.label...), id.after...)
 	for _, s := range samples {
-		b = protowire.AppendTag(b, seriesSamples, protowire.BytesType)
-		b = protowire.AppendVarint(b, uint64(1+8+1+protowire.SizeVarint(uint64(s.at))))
-		b = protowire.AppendTag(b, sampleValue, protowire.Fixed64Type)
-		b = protowire.AppendFixed64(b, math.Float64bits(s.x))
-		b = protowire.AppendTag(b, sampleTime, protowire.VarintType)
-		b = protowire.AppendVarint(b, uint64(s.at))
+		b = begin(b, seriesSamples, 1+8+1+protowire.SizeVarint(uint64(s.at)))
+		b = binary.LittleEndian.AppendUint64(append(b, tag(sampleValue, protowire.Fixed64Type)), math.Float64bits(s.x))
+		b = protowire.AppendVarint(append(b, tag(sampleTime, protowire.VarintType)), uint64(s.at))
 	}
 	field := protowire.Number(v1Series)
 	if r.version == v2 {
 		b = append(b, n.about...)
 		field = v2Series
 	}
-	r.series = protowire.AppendTag(r.series, field, protowire.BytesType)
-	r.series = protowire.AppendBytes(r.series, b)
-	r.scratch = b
+	r.series, r.scratch = append(begin(r.series, field, len(b)), b...), b
 	r.samples += len(samples)
 }
 
@@ -187,10 +184,7 @@ func (r *request) encode(n *name) {
 		kind = typeCounter
 	}
 	help := r.ref(n.help)
-	n.about = protowire.AppendTag(n.about, seriesAbout, protowire.BytesType)
-	n.about = protowire.AppendVarint(n.about, uint64(2+protowire.SizeVarint(kind)+protowire.SizeVarint(help)))
-	n.about = protowire.AppendTag(n.about, aboutType, protowire.VarintType)
-	n.about = protowire.AppendVarint(n.about, kind)
-	n.about = protowire.AppendTag(n.about, aboutHelp, protowire.VarintType)
-	n.about = protowire.AppendVarint(n.about, help)
+	n.about = begin(n.about, seriesAbout, 2+protowire.SizeVarint(kind)+protowire.SizeVarint(help))
+	n.about = protowire.AppendVarint(append(n.about, tag(aboutType, protowire.VarintType)), kind)
+	n.about = protowire.AppendVarint(append(n.about, tag(aboutHelp, protowire.VarintType)), help)
 }

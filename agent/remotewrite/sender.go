@@ -249,11 +249,11 @@ func (s *Sender) start(ctx context.Context, newest int64) error {
 
 // next is up to which slot is sent together.
 func (s *Sender) next(newest int64) int64 {
-	from := s.mark.Sent + 1
-	if s.singles > 0 {
-		s.singles--
-		return min(newest, s.mark.Sent+int64(s.agent.Resolution/time.Second))
+	if one := s.mark.Sent + int64(s.agent.Resolution/time.Second); s.singles > 0 || one >= newest {
+		s.singles = max(s.singles-1, 0)
+		return min(newest, one)
 	}
+	from := s.mark.Sent + 1
 	return min(newest, from-from%together+together-1)
 }
 

@@ -39,14 +39,15 @@ type maker struct {
 
 	decoder  chunk.Decoder
 	recent   recent
-	entities map[string]*series.Series // of one pod, by container
+	entities []series.Series    // of one pod
+	own      []exposition.Label // of one entity
 	plain    identity
 	cadvisor identity
 	samples  []sample
 }
 
 func newMaker(h History, node string, external map[string]string) *maker {
-	m := &maker{history: h, node: node, families: exposition.Families(), entities: map[string]*series.Series{}}
+	m := &maker{history: h, node: node, families: exposition.Families()}
 	for c := range model.NumMetrics {
 		m.columns = append(m.columns, c)
 	}
@@ -64,7 +65,9 @@ func newMaker(h History, node string, external map[string]string) *maker {
 // groups returns the node, which is the zero PodRef, and the pods that may have samples
 // in some slots, each name once. It comes before add for these slots.
 func (m *maker) groups(ctx context.Context, from, to int64) ([]model.PodRef, error) {
-	m.recent = newRecent(m.history, from, to)
+	if m.recent = newRecent(m.history, from, to); m.recent.slot != 0 {
+		return m.recent.groups, nil
+	}
 	pods, err := m.history.Pods(ctx, model.Query{Pods: true, From: from, To: to})
 	all := make([]model.PodRef, 1, len(pods)+1)
 	for _, p := range pods {
@@ -79,27 +82,22 @@ func (m *maker) groups(ctx context.Context, from, to int64) ([]model.PodRef, err
 // add adds what a pod, or the node, has of some slots to a request. With an error, that
 // is what could be read.
 func (m *maker) add(ctx context.Context, r *request, pod model.PodRef, from, to int64) error {
-	for _, s := range m.entities {
-		s.Reset(s.Name, m.columns)
-	}
+	m.entities = m.entities[:0]
 	var err error
 	if !m.recent.read(m, pod) {
 		err = m.read(ctx, pod, from, to)
 	}
-	for _, name := range slices.Sorted(maps.Keys(m.entities)) {
-		if s := m.entities[name]; s.Len() > 0 {
-			s.Finish()
-			kind := model.Containers
-			switch {
-			case pod == model.PodRef{}:
-				kind = model.Nodes
-			case s.Name == "":
-				kind = model.Pods
-			}
-			m.entity(r, kind, pod, s, from)
-		} else {
-			delete(m.entities, name)
+	for i := range m.entities {
+		s := &m.entities[i]
+		s.Finish()
+		kind := model.Containers
+		switch {
+		case pod == model.PodRef{}:
+			kind = model.Nodes
+		case s.Name == "":
+			kind = model.Pods
 		}
+		m.entity(r, kind, pod, s, from)
 	}
 	if pod == (model.PodRef{}) {
 		err = cmp.Or(err, m.addVolumes(ctx, r, from, to))
@@ -165,26 +163,36 @@ func (m *maker) rows(ctx context.Context, q model.Query, take func(model.PodRef,
 
 // take adds a sample to entities.
 func (m *maker) take(slot int64, sample *model.Sample) {
-	s := m.entities[sample.Name]
-	if s == nil {
-		s = &series.Series{}
-		s.Reset(sample.Name, m.columns)
-		m.entities[sample.Name] = s
+	i := 0
+	for i < len(m.entities) && m.entities[i].Name != sample.Name {
+		i++
 	}
-	s.Add(slot, sample.Start, &sample.Values)
+	if i == len(m.entities) {
+		m.entities = slices.Grow(m.entities, 1)[:i+1] // with the memory of an earlier pod's
+		m.entities[i].Reset(sample.Name, m.columns)
+	}
+	m.entities[i].Add(slot, sample.Start, &sample.Values)
 }
 
 // entity adds the series of one entity, from a slot on.
 func (m *maker) entity(r *request, kind model.Kinds, pod model.PodRef, s *series.Series, from int64) {
-	m.plain = r.identity(m.plain, append(exposition.Labels(m.node, kind, pod, s.Name, false), m.labels...))
+	var has uint32 // in any slot
+	for _, p := range s.Points() {
+		has |= p.Has
+	}
+	identify := func(id identity, cadvisor bool) identity {
+		m.own = exposition.AppendLabels(append(m.own[:0], m.labels...), m.node, kind, pod, s.Name, cadvisor)
+		return r.identity(id, m.own)
+	}
+	m.plain = identify(m.plain, false)
 	cadvisor := m.plain
 	if kind == model.Nodes {
-		m.cadvisor = r.identity(m.cadvisor, append(exposition.Labels(m.node, kind, pod, s.Name, true), m.labels...))
+		m.cadvisor = identify(m.cadvisor, true)
 		cadvisor = m.cadvisor
 	}
 	for i := range m.families {
 		f := &m.families[i]
-		if f.Of&kind == 0 {
+		if f.Of&kind == 0 || has&(1<<f.Metric) == 0 {
 			continue
 		}
 		perBase := float64(f.Metric.Describe().Unit.PerBase)

@@ -61,6 +61,7 @@ type store struct {
 	agent     string // User-Agent
 	transport http.RoundTripper
 	client    *http.Client // nil: to be made
+	packed    []byte       // the last message, compressed
 }
 
 // write sends a message. It returns an [answer] if the store gives one that is no
@@ -101,9 +102,9 @@ func (s *store) write(ctx context.Context, message []byte, v version) error {
 }
 
 func (s *store) request(ctx context.Context, message []byte, v version) (*http.Request, error) {
-	// The memory is new each time: of a request that was answered early, it is still read.
-	packed := s2.EncodeSnappy(nil, message)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.cfg.URL, bytes.NewReader(packed))
+	s.packed = s2.EncodeSnappy(s.packed[:cap(s.packed)], message)
+	// A copy, as the body of a request that was answered early is still read.
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.cfg.URL, bytes.NewReader(bytes.Clone(s.packed)))
 	if err != nil {
 		return nil, err
 	}

@@ -120,8 +120,9 @@ func (j *joiner) read(p piece) (failed error) {
 			continue
 		}
 		for j.decoder.Reset(c); j.decoder.Next(); {
-			row := j.decoder.Row()
-			j.later[besideSample{namespace, row.Name, row.Start, row.Slot}] = row.Values
+			if row, pod := j.decoder.Row(), j.view.query.Pod; pod == "" || pod == row.Name {
+				j.later[besideSample{namespace, row.Name, row.Start, row.Slot}] = row.Values
+			}
 		}
 		failed = errors.Join(failed, j.decoder.Err())
 	}

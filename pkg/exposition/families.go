@@ -55,19 +55,18 @@ const (
 // A Label is a label of a series.
 type Label struct{ Name, Value string }
 
-// Labels returns those of the series of an entity of that kind, by name. The pod is the
+// AppendLabels appends those of an entity of that kind, by name. The pod is the
 // zero one for nodes, and the claim for volumes; only containers have a name. In families of
 // cAdvisor, a node is the cgroup above all others.
-func Labels(node string, kind model.Kinds, pod model.PodRef, container string, cadvisor bool) []Label {
+func AppendLabels(all []Label, node string, kind model.Kinds, pod model.PodRef, container string, cadvisor bool) []Label {
 	switch {
 	case kind == model.Nodes && cadvisor:
-		return []Label{{"id", "/"}, {"node", node}}
+		return append(all, Label{"id", "/"}, Label{"node", node})
 	case kind == model.Nodes:
-		return []Label{{"node", node}}
+		return append(all, Label{"node", node})
 	case kind == model.Volumes:
-		return []Label{{"namespace", pod.Namespace}, {"node", node}, {"persistentvolumeclaim", pod.Name}}
+		return append(all, Label{"namespace", pod.Namespace}, Label{"node", node}, Label{"persistentvolumeclaim", pod.Name})
 	}
-	all := make([]Label, 0, 4)
 	if container != "" {
 		all = append(all, Label{"container", container})
 	}

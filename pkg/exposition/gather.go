@@ -14,8 +14,8 @@ func (n *Newest) Gather() ([]*dto.MetricFamily, error) {
 	entities := n.current()
 	labels, asCadvisor := make([][]*dto.LabelPair, len(entities)), make([][]*dto.LabelPair, len(entities))
 	for i, e := range entities {
-		labels[i] = pairs(Labels(n.node, e.kind(), e.pod, e.container, false))
-		asCadvisor[i] = pairs(Labels(n.node, e.kind(), e.pod, e.container, true))
+		labels[i] = pairs(AppendLabels(nil, n.node, e.kind(), e.pod, e.container, false))
+		asCadvisor[i] = pairs(AppendLabels(nil, n.node, e.kind(), e.pod, e.container, true))
 	}
 	var all []*dto.MetricFamily
 	add := func(name, help string, points []point, counter bool) {

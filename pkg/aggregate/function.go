@@ -20,7 +20,7 @@ type window struct {
 }
 
 // functions are those that nodes compute.
-var functions = map[Function]func(window) (float64, bool){
+var functions = map[Function]func(*window) (float64, bool){
 	"":                  last,
 	"last_over_time":    last,
 	"rate":              rate,
@@ -54,7 +54,10 @@ func (f Function) Estimates() bool {
 // beginning. Points are by time.
 func (f Function) Steps(values []float64, points []Point, start, step, length int64) {
 	value := functions[f]
-	w := window{rising: slices.IsSortedFunc(points, byValue)}
+	w := &window{rising: true}
+	for i := 1; i < len(points) && w.rising; i++ {
+		w.rising = points[i-1].V <= points[i].V
+	}
 	from, to := 0, 0
 	for i := range values {
 		end := start + int64(i)*step
@@ -75,15 +78,15 @@ func (f Function) Steps(values []float64, points []Point, start, step, length in
 	}
 }
 
-func last(w window) (float64, bool) { return w.points[len(w.points)-1].V, true }
+func last(w *window) (float64, bool) { return w.points[len(w.points)-1].V, true }
 
-func present(window) (float64, bool) { return 1, true }
+func present(*window) (float64, bool) { return 1, true }
 
-func count(w window) (float64, bool) { return float64(len(w.points)), true }
+func count(w *window) (float64, bool) { return float64(len(w.points)), true }
 
-func least(w window) (float64, bool) { return slices.MinFunc(w.points, byValue).V, true }
+func least(w *window) (float64, bool) { return slices.MinFunc(w.points, byValue).V, true }
 
-func most(w window) (float64, bool) { return slices.MaxFunc(w.points, byValue).V, true }
+func most(w *window) (float64, bool) { return slices.MaxFunc(w.points, byValue).V, true }
 
 func byValue(a, b Point) int {
 	switch {
@@ -96,7 +99,7 @@ func byValue(a, b Point) int {
 }
 
 // sum adds with Neumaier's compensation, as Prometheus does.
-func sum(w window) (float64, bool) {
+func sum(w *window) (float64, bool) {
 	total, lost := w.points[0].V, 0.0
 	for _, p := range w.points[1:] {
 		t := total + p.V
@@ -110,12 +113,12 @@ func sum(w window) (float64, bool) {
 	return total + lost, true
 }
 
-func avg(w window) (float64, bool) {
+func avg(w *window) (float64, bool) {
 	total, _ := sum(w)
 	return total / float64(len(w.points)), true
 }
 
-func irate(w window) (float64, bool) {
+func irate(w *window) (float64, bool) {
 	n := len(w.points)
 	if n < 2 {
 		return 0, false
@@ -128,14 +131,14 @@ func irate(w window) (float64, bool) {
 	return grown / (float64(last.T-before.T) / 1000), true
 }
 
-func rate(w window) (float64, bool) {
+func rate(w *window) (float64, bool) {
 	grown, ok := increase(w)
 	return grown / (float64(w.to-w.from) / 1000), ok
 }
 
 // increase is how much a counter has grown in the window, with what it had before each
 // new beginning.
-func increase(w window) (float64, bool) {
+func increase(w *window) (float64, bool) {
 	p := w.points
 	if len(p) < 2 {
 		return 0, false
@@ -149,7 +152,7 @@ func increase(w window) (float64, bool) {
 	return w.extrapolate(grown, true), true
 }
 
-func delta(w window) (float64, bool) {
+func delta(w *window) (float64, bool) {
 	p := w.points
 	if len(p) < 2 {
 		return 0, false
@@ -161,8 +164,12 @@ func delta(w window) (float64, bool) {
 // should be from one end of the window to the other. Prometheus' rule: a series goes on to
 // an end that is not much farther away than two points are from each other, otherwise by
 // half of that distance; and no counter begins below 0.
-func (w window) extrapolate(grown float64, counter bool) float64 {
+func (w *window) extrapolate(grown float64, counter bool) float64 {
 	first, last := w.points[0], w.points[len(w.points)-1]
+	// Mostly a series goes on to both ends, which needs none of the divisions below.
+	if span := last.T - first.T; max(first.T-w.from, w.to-last.T)*int64(len(w.points)-1) <= span && first.V >= grown {
+		return grown * (float64(w.to-w.from) / float64(span))
+	}
 	measured := float64(last.T-first.T) / 1000
 	apart := measured / float64(len(w.points)-1)
 	before, after := float64(first.T-w.from)/1000, float64(w.to-last.T)/1000

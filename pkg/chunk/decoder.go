@@ -27,18 +27,19 @@ type Row struct {
 // allocates for entities, never for rows. It never panics, whatever the bytes.
 type Decoder struct {
 	header Header
+	slots  int64 // of the block
+	slot   int64 // of the tuple
 	state  state
 	// What is left to read begins at body[at]. A slice of it would be a pointer to write for
 	// each row, which is slow while garbage is collected.
-	body   []byte
-	at     int
-	row    int // of the entity with that index of state.entities
-	next   int // next row of the tuple, an index of state.live; len(live) = tuple is done
-	inside bool
-	err    error
-	skip   uint32 // metrics
-	wants  func(name string) bool
-	names  map[string]string // nil until a name takes the place of another
+	body  []byte
+	at    int
+	row   int // of the entity with that index of state.entities
+	next  int // next row of the tuple, an index of state.live; len(live) = tuple is done
+	err   error
+	skip  uint32 // metrics
+	wants func(name string) bool
+	names map[string]string // nil until a name takes the place of another
 }
 
 // Only has the decoder yield, from the next Reset on, rows of those entities only that wants
@@ -55,7 +56,10 @@ func (d *Decoder) Only(metrics model.Metrics, wants func(name string) bool) {
 func (d *Decoder) Reset(c Chunk) {
 	d.header, d.body, d.at = c.Header, c.body, 0
 	d.state.reset()
-	d.inside, d.err = false, nil
+	d.next, d.err = 0, nil
+	if len(c.body) > 0 { // the zero Chunk has no resolution
+		d.slots = c.slots()
+	}
 }
 
 // Next steps to the next row. It returns false at the end and at an error.
@@ -64,15 +68,15 @@ func (d *Decoder) Next() bool {
 		return false
 	}
 	for {
-		if !d.inside || d.next == len(d.state.live) {
-			d.inside = false
+		if d.next == len(d.state.live) {
 			if d.at == len(d.body) {
 				return false
 			}
-			if d.err = d.readTuple(); d.err != nil {
+			if err := d.readTuple(); err != nil {
+				d.err = err
 				return false
 			}
-			d.inside, d.next = true, 0
+			d.slot, d.next = d.header.slot(d.state.index), 0
 		}
 		i := d.state.live[d.next]
 		e := &d.state.entities[i]
@@ -80,7 +84,7 @@ func (d *Decoder) Next() bool {
 		if e.unwanted {
 			at = e.skipRow(d.body, d.at)
 		} else {
-			e.row.Slot = d.header.slot(d.state.index)
+			e.row.Slot = d.slot
 			at = e.readRow(d.body, d.at, d.skip)
 		}
 		if at == 0 {
@@ -125,7 +129,7 @@ func (d *Decoder) readTuple() error {
 	}
 	d.at = at
 	step := head >> 1
-	if step == 0 || step > uint64(d.header.slots()-1-d.state.index) {
+	if step == 0 || step > uint64(d.slots-1-d.state.index) {
 		return corrupt("step of %d slots after slot %d", step, d.state.index)
 	}
 	d.state.index += int64(step)

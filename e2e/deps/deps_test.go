@@ -83,6 +83,28 @@ func TestModelNeedsOnlyTheStandardLibrary(t *testing.T) {
 	}
 }
 
+// Compiling client-go takes minutes. With another version of anything that it imports, a
+// module compiles it again.
+func TestModulesShareClientGo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("downloads what other modules need")
+	}
+	versions := func(dir string) []string {
+		all := strings.Fields(list(t, "-C", dir, "-deps", "-f", "{{with .Module}}{{.Path}}@{{.Version}}{{end}}", "k8s.io/client-go/kubernetes"))
+		slices.Sort(all)
+		return slices.Compact(all)
+	}
+	want := versions(".")
+	for _, dir := range []string{"e2e/cluster", "e2e/cluster/kubernetes", "manifests/tools"} {
+		got := versions(dir)
+		for _, v := range want {
+			if !slices.Contains(got, v) {
+				t.Errorf("%s has another version: go get -C %[1]s %s", dir, v)
+			}
+		}
+	}
+}
+
 // list runs go list in the module's root.
 func list(t *testing.T, args ...string) string {
 	t.Helper()

@@ -6,12 +6,15 @@ GO      ?= go
 # -trimpath: the same binary wherever it is built.
 # -buildvcs=false: VERSION has the commit, and git fails in another user's checkout.
 # nomsgpack: leaves out gin's MessagePack, 6 MB of code that nothing uses.
-export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -tags=nomsgpack
+# -dwarf=false: saves a tenth of the time for what the linker leaves out anyway.
+export GOFLAGS     := $(GOFLAGS) -trimpath -buildvcs=false -tags=nomsgpack -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
 # Shown by --version and in rollcall_build_info.
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -s -w -X main.version=$(VERSION)
-GOBUILD := $(GO) build -ldflags '$(LDFLAGS)'
+# The compiler takes a tenth less time if it collects garbage less often.
+COMPILE := GOGC=400 $(GO)
+GOBUILD := $(COMPILE) build -ldflags '$(LDFLAGS)'
 
 # For all tests of one package. A test that hangs should end before CI gives up.
 TEST_TIMEOUT  ?= 60m
@@ -57,7 +60,7 @@ PROGRESS := awk '/^[^ \#]+$$/ { if (++n == 10) print "compiling, which takes min
 
 # As go build does, but without linking programs that nobody runs.
 compile:
-	@$(GO) list -v -export -f '{{""}}' ./... 2>&1 >/dev/null | $(PROGRESS)
+	@$(COMPILE) list -v -export -f '{{""}}' ./... 2>&1 >/dev/null | $(PROGRESS)
 
 # Always run: Go knows better than make what is up to date.
 build: ## build the programs into bin/
@@ -66,6 +69,8 @@ build: ## build the programs into bin/
 	$(GOBUILD) -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall
 	$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet
 
+# Without inlining, which is a quarter of the time until a newcomer sees anything.
+demo: GOBUILD += -gcflags='all=-dwarf=false -l'
 demo: ## run a fleet of 3 nodes with an hour of history, until Ctrl-C
 	@$(GOBUILD) -v -o bin/rollcall-fleet ./e2e/fleet 2>&1 | $(PROGRESS)
 	@$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet # fails if the first one did
@@ -83,6 +88,7 @@ test: compile ## run all tests except slow ones
 ALONE := ^(TestUnderFire|TestDashboardLive)$$
 LONG  := agent/ring|e2e/bench/fleet
 test-all: ## run all tests, with the race detector; needs a C compiler
+	@CGO_ENABLED=1 $(COMPILE) list -race -v -export -f '{{""}}' ./... 2>&1 >/dev/null | $(PROGRESS)
 	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout $(TEST_TIMEOUT) -run '$(ALONE)' ./e2e/fleet
 	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout $(TEST_TIMEOUT) -p 1 -parallel 4 -skip '$(ALONE)' ./e2e/fleet ./e2e/gossip
 	@$(MAKE) --no-print-directory -j 2 test-race test-long

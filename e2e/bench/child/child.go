@@ -137,17 +137,14 @@ func (p *Process) Kill() error {
 // BuildLike builds a command with make build's flags, so that both find what
 // the other has compiled.
 func BuildLike(ctx context.Context, path, command string) error {
-	return build(exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-tags", "nomsgpack", "-ldflags", "-s -w", "-o", path, command))
+	return BuildModule(ctx, path, "", command)
 }
 
 // BuildModule builds a command of a module of its own, in dir, likewise.
 func BuildModule(ctx context.Context, path, dir, command string) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-tags", "nomsgpack", "-ldflags", "-s -w", "-o", path, command)
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-tags=nomsgpack", "-gcflags=all=-dwarf=false",
+		"-ldflags", "-s -w", "-o", path, command)
 	cmd.Dir = dir
-	return build(cmd)
-}
-
-func build(cmd *exec.Cmd) error {
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%v: %w\n%s", cmd, err, out)

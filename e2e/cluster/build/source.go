@@ -41,7 +41,7 @@ func FindRepository() (string, error) {
 }
 
 // goFlags are those of make build: a package is compiled once for all who share them.
-const goFlags = "-mod=readonly -trimpath -buildvcs=false -tags=nomsgpack"
+const goFlags = "-mod=readonly -trimpath -buildvcs=false -tags=nomsgpack -gcflags=all=-dwarf=false"
 
 // goCommand is the go tool in a module of e2e/cluster. What is in the
 // environment of a test, such as GOFLAGS or a GOOS, must not change the result.

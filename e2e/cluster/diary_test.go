@@ -169,9 +169,6 @@ func (d *diary) judge(least int) {
 	}
 	t := d.tally()
 	d.Logf("%d answers agree with the kubelets, CPU within %.1f%% at worst; %d do not, %d are of times before, %d of less than a second", t.compared, t.most*100, len(t.bad), t.earlier, t.within)
-	if slices.Sort(d.ages); len(d.ages) > 0 {
-		d.Logf("values were %v old in the median, %v at most", d.ages[len(d.ages)/2].Round(time.Second), d.ages[len(d.ages)-1].Round(time.Second))
-	}
 	bad := slices.Concat(d.wrong, t.bad)
 	for _, text := range bad[:min(len(bad), 10)] {
 		d.Errorf("wrong: %s", text)

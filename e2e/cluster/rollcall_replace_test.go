@@ -36,6 +36,7 @@ func (u *usage) replace() {
 	d.run("1. Set up", 0)
 	d.goesOn(serviceOfMetricsServer)
 	d.look()
+	u.compareAges()
 	d.believed()
 	began := time.Now()
 	d.run("3. Switch", 0)

@@ -34,14 +34,14 @@ func appendFloat(b []byte, v float64) []byte {
 // A namespace's pods have a million values, and strconv takes five times as long to find and
 // write all digits.
 func appendEstimate(b []byte, v float64) []byte {
-	if abs := math.Abs(v); !(1e-6 <= abs && abs < 1e10) {
+	if abs := math.Abs(v); !(1e-5 <= abs && abs < 1e10) {
 		return appendFloat(b, v)
 	}
 	if v < 0 {
 		b, v = append(b, '-'), -v
 	}
 	exponent := int(math.Float64bits(v)>>52) - 1022 // v is less than 2^exponent
-	places := min(16, 11-exponent*1233>>12)         // 1233 / 2^12 is the logarithm of 2
+	places := 11 - exponent*1233>>12                // 1233 / 2^12 is the logarithm of 2
 	one := tens[places]
 	whole := int64(v)
 	rest := int64((v-float64(whole))*float64(one) + 0.5)

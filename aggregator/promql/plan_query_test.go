@@ -74,7 +74,7 @@ func TestAppendEstimate(t *testing.T) {
 	for range 100_000 {
 		v := math.Pow(10, 20*r.Float64()-8)
 		got, err := strconv.ParseFloat(string(appendEstimate(nil, v)), 64)
-		if err != nil || math.Abs(got-v) > max(1e-11*v, 1e-16) {
+		if err != nil || math.Abs(got-v) > 1e-11*v {
 			t.Fatalf("%v is written as %v, %v", v, got, err)
 		}
 	}

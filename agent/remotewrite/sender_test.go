@@ -17,9 +17,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/pkg/model"
-
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 var testConfig = Config{URL: "http://store/api/v1/push", Labels: Pairs{Values: map[string]string{"cluster": "test"}}}
@@ -58,8 +57,7 @@ func (c *counted) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, e
 	return c.History.Chunks(ctx, q)
 }
 
-// A sender that keeps up takes each slot from memory, also where a new period of those begins
-// that are sent together.
+// A sender that keeps up takes each slot from memory, also across a multiple of [together].
 func TestKeepingUpReadsNoHistory(t *testing.T) {
 	n := newBenched(t, 2)
 	n.sample(2)

@@ -125,6 +125,7 @@ func checkRoundTrip(t *testing.T, ticks []tick) {
 		t.Fatalf("rows after the end, or %v", d.Err())
 	}
 	checkOnly(t, c)
+	checkTables(t, c)
 }
 
 // checkOnly decodes each metric by itself, beside all of them.
@@ -286,6 +287,7 @@ func FuzzDecode(f *testing.F) {
 			last = d.Row().Slot
 			rows++
 		}
+		checkTables(t, c)
 		if rows > len(data) {
 			t.Fatalf("%d rows out of %d bytes", rows, len(data))
 		}
@@ -321,6 +323,11 @@ func TestTruncated(t *testing.T) {
 		}
 		if ends[n] != (d.Err() == nil) {
 			t.Errorf("cut at %d of %d: %v", n, len(whole), d.Err())
+		}
+		var skipping Decoder
+		skipping.Only(0, nil)
+		if _, err := skipping.Tables(c, nil, 0, 0); ends[n] != (err == nil) {
+			t.Errorf("cut at %d of %d, without any metric: %v", n, len(whole), err)
 		}
 	}
 }

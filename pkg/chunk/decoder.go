@@ -28,6 +28,7 @@ type Row struct {
 type Decoder struct {
 	header Header
 	slots  int64 // of the block
+	step   int64 // from slot to slot, in seconds
 	slot   int64 // of the tuple
 	state  state
 	// What is left to read begins at body[at]. A slice of it would be a pointer to write for
@@ -40,6 +41,8 @@ type Decoder struct {
 	skip  uint32 // metrics
 	wants func(name string) bool
 	names map[string]string // nil until a name takes the place of another
+
+	tables []Table
 }
 
 // Only has the decoder yield, from the next Reset on, rows of those entities only that wants
@@ -58,7 +61,7 @@ func (d *Decoder) Reset(c Chunk) {
 	d.state.reset()
 	d.next, d.err = 0, nil
 	if len(c.body) > 0 { // the zero Chunk has no resolution
-		d.slots = c.slots()
+		d.slots, d.step = c.slots(), c.seconds()
 	}
 }
 
@@ -76,28 +79,27 @@ func (d *Decoder) Next() bool {
 				d.err = err
 				return false
 			}
-			d.slot, d.next = d.header.slot(d.state.index), 0
+			d.next = 0
 		}
 		i := d.state.live[d.next]
 		e := &d.state.entities[i]
-		at := 0
-		if e.unwanted {
-			at = e.skipRow(d.body, d.at)
-		} else {
-			e.row.Slot = d.slot
-			at = e.readRow(d.body, d.at, d.skip)
-		}
+		changed, at := e.readRow(d.body, d.at)
 		if at == 0 {
-			d.err = corrupt("row of entity %d in slot %d of block %d", i, d.state.index, d.header.Block)
+			d.err = d.corruptRow(i)
 			return false
 		}
 		d.at = at
 		d.next++
 		if !e.unwanted {
+			e.update(d.slot, changed)
 			d.row = i
 			return true
 		}
 	}
+}
+
+func (d *Decoder) corruptRow(entity int) error {
+	return corrupt("row of entity %d in slot %d of block %d", entity, d.state.index, d.header.Block)
 }
 
 // Row is the row that Next stepped to. It is valid until the next call of
@@ -133,6 +135,7 @@ func (d *Decoder) readTuple() error {
 		return corrupt("step of %d slots after slot %d", step, d.state.index)
 	}
 	d.state.index += int64(step)
+	d.slot = d.header.Block + d.state.index*d.step
 	if head&1 != 0 {
 		return d.readSet()
 	}
@@ -180,7 +183,10 @@ func (d *Decoder) define(name []byte, start int64) {
 	}
 	row.Start, row.Values = start, model.Values{}
 	e.unwanted = d.wants != nil && !d.wants(row.Name)
-	e.coder = coder{}
+	e.coder, e.skip = coder{}, d.skip
+	if e.unwanted {
+		e.skip = allMetrics
+	}
 }
 
 func (d *Decoder) readSet() error {

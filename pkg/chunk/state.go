@@ -36,8 +36,9 @@ const allMetrics = 1<<model.NumMetrics - 1
 
 // An entity is what coder and decoder both know about an entity after a row.
 type entity struct {
-	// unwanted says that a decoder steps over its rows.
+	// unwanted says that a decoder steps over its rows, and skip over which of its metrics.
 	unwanted bool
+	skip     uint32
 	// row has the entity's name and start and, in a decoder, its last row.
 	row Row
 	coder
@@ -111,16 +112,15 @@ const more = 0x8080808080808080
 // often be guessed wrong.
 func uvarint(b []byte, i int) (uint64, int) {
 	if i+8 <= len(b) {
-		x := binary.LittleEndian.Uint64(b[i:])
+		x := binary.LittleEndian.Uint64(b[i : i+8])
 		if x&0x80 == 0 {
 			return x & 0x7f, i + 1
 		}
 		if last := ^x & more; last != 0 {
-			size := bits.TrailingZeros64(last) + 1
-			x &= (1<<size - 1) &^ more
+			x &= (last ^ (last - 1)) &^ more
 			x = x&0x007f007f007f007f | x>>1&0x3f803f803f803f80
 			x = x&0x00003fff00003fff | x>>2&0x0fffc0000fffc000
-			return x&0x0fffffff | x>>4&0x00fffffff0000000, i + size/8
+			return x&0x0fffffff | x>>4&0x00fffffff0000000, i + bits.TrailingZeros64(last)>>3 + 1
 		}
 	}
 	x, n := binary.Uvarint(b[i:])
@@ -130,71 +130,17 @@ func uvarint(b []byte, i int) (uint64, int) {
 	return x, i + n
 }
 
-// skipDeltas steps over what appendDelta wrote at b[i:] for each of the metrics; next is 0 on
-// failure.
-func skipDeltas(b []byte, i int, changed uint32) (next int) {
-	// Bit 0 is for the second number of a value that is not of whole pages.
-	for left := uint64(changed) << 1; left != 0; {
-		x := uint64(0)
-		if i+8 <= len(b) {
-			x = binary.LittleEndian.Uint64(b[i:])
+// skipUvarint returns where the number after that at b[i:] begins, beyond b if there is none.
+func skipUvarint(b []byte, i int) int {
+	for ; i+8 <= len(b); i += 8 {
+		if last := ^binary.LittleEndian.Uint64(b[i:i+8]) & more; last != 0 {
+			return i + bits.TrailingZeros64(last)>>3 + 1
 		}
-		last := ^x & more
-		if x == 0 || last == 0 {
-			first := i
-			if _, i = uvarint(b, i); i == 0 {
-				return 0
-			}
-			left = skipped(left, uint64(b[first]))
-			continue
-		}
-		at := 0
-		for ; last != 0 && left != 0; last &= last - 1 {
-			left = skipped(left, x>>at)
-			at = bits.TrailingZeros64(last) + 1
-		}
-		i += at / 8
 	}
-	return i
-}
-
-// skipped returns which numbers are left after the next one, which begins with that byte.
-func skipped(left, first uint64) uint64 {
-	next := left & -left
-	left &^= next
-	if next&(paged<<1) != 0 {
-		left |= first & 1
+	for i < len(b) && b[i] >= 0x80 {
+		i++
 	}
-	return left
-}
-
-// skipRow steps over a row of e at b[i:]; next is 0 on failure.
-func (e *entity) skipRow(b []byte, i int) (next int) {
-	head, i := uvarint(b, i)
-	if i != 0 && head&1 != 0 {
-		_, i = uvarint(b, i)
-	}
-	if i == 0 || head>>1 > allMetrics {
-		return 0
-	}
-	return skipDeltas(b, i, uint32(head>>1))
-}
-
-// readDelta reads what appendDelta wrote from b[i:]; next is 0 on failure.
-func readDelta(b []byte, i int, m model.Metric, prev uint64) (cur uint64, next int) {
-	z, i := uvarint(b, i)
-	if i == 0 || paged&(1<<m) == 0 {
-		return prev + unzigzag(z), i
-	}
-	pages := (prev>>pageBits + unzigzag(z>>1)) << pageBits
-	if z&1 == 0 {
-		return pages | prev&pageMask, i
-	}
-	r, i := uvarint(b, i)
-	if r > pageMask {
-		return 0, 0
-	}
-	return pages | r, i
+	return i + 1
 }
 
 // appendRow appends the row that takes e to v without some metrics, and updates e.
@@ -235,60 +181,72 @@ func (e *entity) appendRow(b []byte, v *model.Values, without model.Metrics, slo
 	return b
 }
 
-// derived are the metrics whose values depend on more than their own delta.
-const derived = 1<<model.Measured | 1<<model.WorkingSet
-
-// readRow reads the row at b[i:], whose slot is known, into e, without the metrics in skip;
-// next is 0 on failure.
-func (e *entity) readRow(b []byte, i int, skip uint32) (next int) {
-	head, i := uvarint(b, i)
-	if i == 0 || head>>1 > allMetrics {
-		return 0
+// readRow reads what appendRow wrote at b[i:] into e's coder, stepping over the metrics in e.skip.
+// It returns the metrics that have changed, and where the next row begins, 0 on failure.
+func (e *entity) readRow(b []byte, i int) (changed uint32, next int) {
+	var head uint64
+	if i < len(b) && b[i] < 0x80 { // mostly, which saves a call
+		head, i = uint64(b[i]), i+1
+	} else if head, i = uvarint(b, i); i == 0 || head>>1 > allMetrics {
+		return 0, 0
 	}
-	changed := uint32(head >> 1)
-	moved := changed | derived
 	if head&1 != 0 {
 		var p uint64
 		if p, i = uvarint(b, i); i == 0 || p > allMetrics+1 {
-			return 0
+			return 0, 0
 		}
-		moved |= e.change(p)
+		if e.present, e.before = e.before, e.present; p > 0 {
+			e.present = uint32(p - 1)
+		}
 	}
-	for changed != 0 {
-		wanted := changed &^ skip
-		if before := changed & (wanted&-wanted - 1); before != 0 {
-			if i = skipDeltas(b, i, before); i == 0 {
-				return 0
+	changed = uint32(head >> 1)
+	for left := changed; left != 0; left &= left - 1 {
+		if uint(i) >= uint(len(b)) {
+			return 0, 0
+		}
+		bit := left & -left
+		if bit&e.skip != 0 {
+			if bit&paged&-uint32(b[i]&1) != 0 { // not of whole pages
+				i = skipUvarint(b, i)
 			}
-			changed &^= before
+			i = skipUvarint(b, i)
 			continue
 		}
-		m := model.Metric(bits.TrailingZeros32(changed))
-		if e.coded[m], i = readDelta(b, i, m, e.coded[m]); i == 0 {
-			return 0
+		z, v := uint64(b[i]), &e.coded[bits.TrailingZeros32(bit)]
+		if z < 0x80 {
+			i++
+		} else if z, i = uvarint(b, i); i == 0 {
+			return 0, 0
 		}
-		changed &= changed - 1
+		if bit&paged == 0 {
+			*v += unzigzag(z)
+		} else if *v += unzigzag(z>>1) << pageBits; z&1 != 0 {
+			if z, i = uvarint(b, i); i == 0 || z > pageMask {
+				return 0, 0
+			}
+			*v = *v&^pageMask | z
+		}
 	}
-	// Most values stay as they are: only what moved is written.
-	for moved &= e.present &^ skip; moved != 0; moved &= moved - 1 {
-		m := model.Metric(bits.TrailingZeros32(moved))
-		e.row.Set(m, value(m, e.coded[m], e.coded[model.Usage], e.row.Slot))
+	if i > len(b) {
+		return 0, 0
 	}
-	return i
+	return changed, i
 }
 
-// change makes other metrics present, and returns those that were not before: p
-// is their set plus 1, or 0 for the set before the last.
-func (e *entity) change(p uint64) uint32 {
-	next := e.before
-	if p > 0 {
-		next = uint32(p - 1)
-	}
-	e.present, e.before = next, e.present
-	for gone := e.before &^ next; gone != 0; gone &= gone - 1 {
+// derived are the metrics whose values depend on more than their own delta.
+const derived = 1<<model.Measured | 1<<model.WorkingSet
+
+// update makes e.row the row that was read last. Most values stay as they are, and are not written.
+func (e *entity) update(slot int64, changed uint32) {
+	e.row.Slot = slot
+	had, has := e.row.Present(), e.present&^e.skip
+	for gone := had &^ has; gone != 0; gone &= gone - 1 {
 		e.row.Unset(model.Metric(bits.TrailingZeros32(gone)))
 	}
-	return next &^ e.before
+	for moved := has & (changed | derived | ^had); moved != 0; moved &= moved - 1 {
+		m := model.Metric(bits.TrailingZeros32(moved))
+		e.row.Set(m, value(m, e.coded[m], e.coded[model.Usage], slot))
+	}
 }
 
 // values writes the entity's present metrics in the given slot to v.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
@@ -62,7 +63,10 @@ func Collect(q *Question, replies []Reply, c coverage.Coverage) *Answer {
 	if q.Pods {
 		slices.SortFunc(order, func(i, j int) int {
 			a, b := &parts[i].Chunk.Pod, &parts[j].Chunk.Pod
-			return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(i, j))
+			if order := strings.Compare(a.Namespace, b.Namespace); order != 0 {
+				return order
+			}
+			return cmp.Or(strings.Compare(a.Name, b.Name), i-j)
 		})
 	}
 	a.Parts = func(yield func(*Part, error) bool) {

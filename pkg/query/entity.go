@@ -108,20 +108,14 @@ func (x *entities) make(name string) *entity {
 // errNoSteps says that a node sent steps although slots were asked for.
 var errNoSteps = errors.New("steps where slots were asked for")
 
-// add adds a row that lies in the window to its entity: with weights it is a
-// part of a step.
-func (x *entities) add(row *chunk.Row, weights *model.Values) error {
-	// Also without points in the window a name is known.
+// addStep adds a part of a step that lies in the window to its entity.
+func (x *entities) addStep(row *chunk.Row, weights *model.Values) error {
 	e := x.entity(row.Name)
 	if e == nil {
 		return errNames
 	}
 	q := x.question
 	if row.Slot < q.From || row.Slot > q.To {
-		return nil
-	}
-	if weights == nil {
-		e.slots.Add(row.Slot, row.Start, &row.Values)
 		return nil
 	}
 	if q.Step == 0 {

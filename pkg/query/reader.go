@@ -62,7 +62,6 @@ func (r *Reader) Series() iter.Seq[*Series] {
 	return func(yield func(*Series) bool) {
 		var of Part // the first one of what is being read
 		open := false
-		add := r.add
 		r.decoder.Only(model.MetricsOf(r.columns...), r.wantsName)
 		for p, err := range r.answer.Parts {
 			if !r.wants(p) {
@@ -87,7 +86,7 @@ func (r *Reader) Series() iter.Seq[*Series] {
 				r.settle()
 				r.node = p.Node
 			}
-			r.answer.lose(p.Node, r.decode(p, add))
+			r.answer.lose(p.Node, r.read(p))
 		}
 		if open {
 			r.yield(&of, yield)
@@ -162,6 +161,24 @@ func (r *Reader) pointsOf(e *entity) *series.Series {
 	return s
 }
 
+// read adds what a part has in the window to its entities.
+func (r *Reader) read(p *Part) error {
+	if p.Steps != nil {
+		return r.decode(p, r.addStep)
+	}
+	tables, err := r.decoder.Tables(p.Chunk, r.columns, r.question.From, r.question.To)
+	for i := range tables {
+		if t := &tables[i]; len(t.Lines) > 0 {
+			e := r.entity(t.Name)
+			if e == nil {
+				return errNames
+			}
+			e.slots.AddTable(t)
+		}
+	}
+	return err
+}
+
 // errEnough ends the reading of a part early.
 var errEnough = errors.New("that is enough")
 
@@ -191,7 +208,7 @@ func (r *Reader) Verify() {
 		if weights == nil {
 			return nil
 		}
-		return r.add(row, weights)
+		return r.addStep(row, weights)
 	}
 	r.decoder.Only(model.AllMetrics, nil)
 	for p, err := range r.answer.Parts {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -60,15 +61,33 @@ func (s *Series) Add(slot, start int64, v *model.Values) {
 		}
 		s.values = append(s.values, x)
 	}
+	s.add(p)
+}
+
+// AddTable adds the lines of a table that has the series' columns, as Add would.
+func (s *Series) AddTable(t *chunk.Table) {
+	lines, values, width := t.Lines, t.Values, len(s.metrics)
+	for ; len(lines) > 0 && s.Len() > 0 && lines[0].Slot <= s.points[s.Len()-1].Slot; lines, values = lines[1:], values[width:] {
+		s.values = append(s.values, values[:width]...)
+		s.add(Point{lines[0].Slot, lines[0].Has, t.Start, len(s.values) - width})
+	}
+	for i, l := range lines { // which all come after the last point
+		s.points = append(s.points, Point{l.Slot, l.Has, t.Start, len(s.values) + i*width})
+	}
+	s.values = append(s.values, values...)
+}
+
+// add adds a point whose values are the last.
+func (s *Series) add(p Point) {
 	n := len(s.points)
 	switch {
 	case p.Has == 0:
 		s.values = s.values[:p.at]
 		return
-	case n == 0 || s.points[n-1].Slot < slot:
-	case s.points[n-1].Slot > slot:
+	case n == 0 || s.points[n-1].Slot < p.Slot:
+	case s.points[n-1].Slot > p.Slot:
 		s.unsorted = true
-	case s.points[n-1].start > start:
+	case s.points[n-1].start > p.start:
 		s.values = s.values[:p.at]
 		return
 	default: // replaced at once: a node that repeats itself costs no memory

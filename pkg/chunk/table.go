@@ -1,0 +1,71 @@
+package chunk
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// A Table is some metrics of one entity in a chunk.
+type Table struct {
+	// Name and Start are as in a [model.Sample].
+	Name  string
+	Start int64
+	// Lines are by slot. Values has a value for each column of each line, 0 if it is absent.
+	Lines  []Line
+	Values []uint64
+}
+
+// A Line is a slot in which an entity has any of a table's columns.
+type Line struct {
+	Slot int64  // Unix seconds
+	Has  uint32 // bit i: column i is present
+}
+
+// Tables returns a table for each entity of a chunk, with the slots from..to, in Unix seconds.
+// That is faster than going row by row. The columns must be among the metrics of [Decoder.Only],
+// and tables of entities that it leaves out are empty. With an error, tables have what came before
+// it. They are valid until the next call.
+func (d *Decoder) Tables(c Chunk, columns []model.Metric, from, to int64) ([]Table, error) {
+	d.Reset(c)
+	d.tables = d.tables[:0]
+	for d.at < len(d.body) {
+		if err := d.readTuple(); err != nil {
+			return d.tables, err
+		}
+		entities, slot := d.state.entities, d.slot
+		for i := len(d.tables); i < len(entities); i++ {
+			d.tables = slices.Grow(d.tables, 1)[:i+1] // with the memory of an earlier one
+			t, row := &d.tables[i], &entities[i].row
+			t.Name, t.Start, t.Lines, t.Values = row.Name, row.Start, t.Lines[:0], t.Values[:0]
+		}
+		for _, i := range d.state.live {
+			e := &entities[i]
+			if _, d.at = e.readRow(d.body, d.at); d.at == 0 {
+				return d.tables, d.corruptRow(i)
+			}
+			if !e.unwanted && from <= slot && slot <= to {
+				d.tables[i].add(slot, &e.coder, columns)
+			}
+		}
+	}
+	return d.tables, nil
+}
+
+// add adds the row that was read last.
+func (t *Table) add(slot int64, c *coder, columns []model.Metric) {
+	var has uint32
+	for i, m := range columns {
+		var v uint64
+		if c.present>>(m%32)&1 != 0 {
+			v = value(m, c.coded[m], c.coded[model.Usage], slot)
+			has |= 1 << (i % 32)
+		}
+		t.Values = append(t.Values, v)
+	}
+	if has == 0 {
+		t.Values = t.Values[:len(t.Values)-len(columns)]
+		return
+	}
+	t.Lines = append(t.Lines, Line{slot, has})
+}

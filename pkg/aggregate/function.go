@@ -58,6 +58,13 @@ func (f Function) Steps(values []float64, points []Point, start, step, length in
 	for i := 1; i < len(points) && w.rising; i++ {
 		w.rising = points[i-1].V <= points[i].V
 	}
+	per := 0.0 // milliseconds for which a counter's growth is wanted
+	switch {
+	case w.rising && f == "rate":
+		per = 1000
+	case w.rising && f == "increase":
+		per = float64(length)
+	}
 	from, to := 0, 0
 	for i := range values {
 		end := start + int64(i)*step
@@ -70,6 +77,14 @@ func (f Function) Steps(values []float64, points []Point, start, step, length in
 		values[i] = math.NaN()
 		if from == to {
 			continue
+		}
+		// Mostly a counter goes on to both ends of the window, and extrapolating comes to its slope.
+		if first, last := points[from], points[to-1]; per > 0 && first.T < last.T {
+			grown, span := last.V-first.V, last.T-first.T
+			if max(first.T-(end-length), end-last.T)*int64(to-from-1) <= span && first.V >= grown {
+				values[i] = grown * per / float64(span)
+				continue
+			}
 		}
 		w.points, w.from, w.to = points[from:to], end-length, end
 		if v, ok := value(w); ok {
@@ -166,10 +181,6 @@ func delta(w *window) (float64, bool) {
 // half of that distance; and no counter begins below 0.
 func (w *window) extrapolate(grown float64, counter bool) float64 {
 	first, last := w.points[0], w.points[len(w.points)-1]
-	// Mostly a series goes on to both ends, which needs none of the divisions below.
-	if span := last.T - first.T; max(first.T-w.from, w.to-last.T)*int64(len(w.points)-1) <= span && first.V >= grown {
-		return grown * (float64(w.to-w.from) / float64(span))
-	}
 	measured := float64(last.T-first.T) / 1000
 	apart := measured / float64(len(w.points)-1)
 	before, after := float64(first.T-w.from)/1000, float64(w.to-last.T)/1000

@@ -1,6 +1,7 @@
 package aggregate
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -48,6 +49,7 @@ func Points(dst []Point, s *series.Series, m model.Metric, resolution time.Durat
 	perBase := float64(d.Unit.PerBase)
 	fill := filler{slot: resolution.Milliseconds(), counter: d.Counter, rare: Rare&(1<<m) != 0}
 	begin := len(dst)
+	dst = slices.Grow(dst, s.Len())
 	for i := range s.Points() {
 		p := &s.Points()[i]
 		if p.Has&1 == 0 {
@@ -68,7 +70,9 @@ func Points(dst []Point, s *series.Series, m model.Metric, resolution time.Durat
 			}
 		}
 		dst = append(dst, next)
-		fill.last, fill.before = next, fill.last
+		if fill.rare {
+			fill.last, fill.before = next, fill.last
+		}
 	}
 	if fill.rare && len(dst) > begin {
 		dst = fill.behind(dst)

@@ -3,7 +3,7 @@ package promql
 import (
 	"encoding/binary"
 	"math"
-	"math/bits"
+	"slices"
 	"strconv"
 )
 
@@ -34,50 +34,49 @@ func appendFloat(b []byte, v float64) []byte {
 // A namespace's pods have a million values, and strconv takes five times as long to find and
 // write all digits.
 func appendEstimate(b []byte, v float64) []byte {
-	if abs := math.Abs(v); !(1e-5 <= abs && abs < 1e10) {
+	if abs := math.Abs(v); !(1e-6 <= abs && abs < 1e10) {
 		return appendFloat(b, v)
 	}
 	if v < 0 {
 		b, v = append(b, '-'), -v
 	}
 	exponent := int(math.Float64bits(v)>>52) - 1022 // v is less than 2^exponent
-	places := 11 - exponent*1233>>12                // 1233 / 2^12 is the logarithm of 2
-	one := tens[places]
-	whole := int64(v)
-	rest := int64((v-float64(whole))*float64(one) + 0.5)
-	if rest == one {
-		whole, rest = whole+1, 0
+	whole := exponent*1233>>12 + 1                  // digits before the point; 1233 / 2^12 is the logarithm of 2
+	n := uint64(int64(v*tens[12-whole] + 0.5))
+	if n < 1e11 {
+		n, whole = n*10, whole-1
 	}
-	if whole < 10 {
-		b = append(b, '0'+byte(whole))
-	} else {
-		b = strconv.AppendInt(b, whole, 10)
+
+	b = slices.Grow(b, longestEstimate)
+	text := (*[longestEstimate]byte)(b[len(b) : len(b)+longestEstimate])
+	*(*[8]byte)(text[:]) = [8]byte{'0', '.', '0', '0', '0', '0', '0', '0'}
+	end := max(2-whole, 1) + 12
+	digits := text[end-12 : end]
+	binary.LittleEndian.PutUint32(digits, fourDigits[n/1e8])
+	binary.LittleEndian.PutUint32(digits[4:], fourDigits[n/1e4%1e4])
+	binary.LittleEndian.PutUint32(digits[8:], fourDigits[n%1e4])
+	if whole > 0 {
+		copy(text[:], digits[:whole])
+		text[whole] = '.'
 	}
-	if rest == 0 {
-		return b
+	for text[end-1] == '0' {
+		end--
 	}
-	fraction := uint64(rest * tens[16-places])
-	first, last := digits(fraction/1e8), digits(fraction%1e8)
-	const zeros = 0x3030303030303030 // "00000000"
-	b = append(b, '.')
-	if last == 0 {
-		last = first
-	} else {
-		b = binary.LittleEndian.AppendUint64(b, first|zeros)
+	if text[end-1] == '.' {
+		end--
 	}
-	b = binary.LittleEndian.AppendUint64(b, last|zeros)
-	return b[:len(b)-bits.LeadingZeros64(last)/8]
+	return b[:len(b)+end]
 }
 
-// digits returns the eight decimal digits of n, one in each byte, the first in the lowest. It
-// splits n into two groups of four digits, all groups at once into pairs, and these into digits.
-func digits(n uint64) uint64 {
-	n = n/1e4 | n%1e4<<32
-	high := n * 10486 >> 20 & 0x0000007f0000007f // each divided by 100
-	n = high | (n-100*high)<<16
-	high = n * 103 >> 10 & 0x000f000f000f000f // by 10
-	return high | (n-10*high)<<8
-}
+const longestEstimate = len("0.00000123456789012")
 
 // tens are the powers of ten.
-var tens = [...]int64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16}
+var tens = [...]float64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17}
+
+// fourDigits are the texts "0000" to "9999", each with its first digit in the lowest byte.
+var fourDigits = func() (all [1e4]uint32) {
+	for n := range uint32(len(all)) {
+		all[n] = 0x30303030 | n/1000 | n/100%10<<8 | n/10%10<<16 | n%10<<24
+	}
+	return all
+}()

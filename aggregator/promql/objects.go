@@ -134,13 +134,13 @@ func flat(l labels.Labels, s *kubestate.Sample, hints *storage.SelectHints, slot
 	first := (max(since, hints.Start) + slot - 1) / slot * slot
 	end := min(hints.End, time.Now().UnixMilli())
 	value, before, changed := s.Value, s.Before, s.Since*1000
-	return &series{l, func(i int) aggregate.Point {
+	return &series{labels: l, len: int(max(0, (end-first+slot)/slot)), at: func(i int) aggregate.Point {
 		p := aggregate.Point{T: first + int64(i)*slot, V: value}
 		if p.T < changed {
 			p.V = before
 		}
 		return p
-	}, int(max(0, (end-first+slot)/slot))}
+	}}
 }
 
 // objectLabelNames are the names of the labels that a family's series can have.

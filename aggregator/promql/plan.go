@@ -289,7 +289,9 @@ func (p *part) fetch(ctx context.Context, q *querier, set *seriesSet, each func(
 		return err
 	}
 	var b labels.ScratchBuilder
-	for _, key := range slices.SortedFunc(maps.Keys(groups), aggregate.Key.Compare) {
+	keys := slices.AppendSeq(make([]aggregate.Key, 0, len(groups)), maps.Keys(groups))
+	slices.SortFunc(keys, aggregate.Key.Compare)
+	for _, key := range keys {
 		b.Reset()
 		for _, name := range p.by {
 			v := p.constant[name]

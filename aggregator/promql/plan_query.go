@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 )
@@ -41,12 +40,8 @@ func (p *planQuery) Exec(ctx context.Context) *promql.Result {
 	}
 	var all []*series
 	for _, found := range set.series {
-		s, _ := found.(*series)
-		for i := range s.len {
-			if !value.IsStaleNaN(s.at(i).V) {
-				all = append(all, s)
-				break
-			}
+		if s, _ := found.(*series); slices.ContainsFunc(s.values, isValue) {
+			all = append(all, s)
 		}
 	}
 	if p.plan.steps.every > 0 {

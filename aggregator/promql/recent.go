@@ -77,12 +77,14 @@ func (k *kept) between(start int64, steps int) iter.Seq2[aggregate.Key, []float6
 	return func(yield func(aggregate.Key, []float64) bool) {
 		for key, values := range k.groups {
 			values = values[from : from+steps]
-			if slices.ContainsFunc(values, func(v float64) bool { return !math.IsNaN(v) }) && !yield(key, values) {
+			if slices.ContainsFunc(values, isValue) && !yield(key, values) {
 				return
 			}
 		}
 	}
 }
+
+func isValue(v float64) bool { return !math.IsNaN(v) }
 
 // absent are the values of a group that has none.
 func absent(steps int) []float64 { return slices.Repeat([]float64{math.NaN()}, steps) }
@@ -166,7 +168,7 @@ func (q *querier) aggregate(ctx context.Context, asked aggregate.Question, byNod
 	if err != nil {
 		return nil, covered, err
 	}
-	groups := maps.Collect(m.Groups())
+	groups := m.Groups()
 	if had != nil {
 		for k, values := range groups {
 			groups[k] = slices.Concat(absent(known), values)
@@ -181,7 +183,7 @@ func (q *querier) aggregate(ctx context.Context, asked aggregate.Question, byNod
 	if settled := now.Add(-settledAfter).UnixMilli(); step > 0 && covered.Complete() && all.Start <= settled {
 		n := min(steps, int((settled-all.Start)/step)+1)
 		k := &kept{
-			start: all.Start, end: all.Start + int64(n-1)*step, step: step, groups: map[aggregate.Key][]float64{},
+			start: all.Start, end: all.Start + int64(n-1)*step, step: step, groups: make(map[aggregate.Key][]float64, len(groups)),
 			used: now, long: all.End - all.Start, longAt: now,
 		}
 		for key, values := range groups {

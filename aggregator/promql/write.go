@@ -88,14 +88,12 @@ func writeResult(w http.ResponseWriter, r *promql.Result, query string, limit in
 	out.text(`{"status":"success","data":{"resultType":"` + string(r.Value.Type()) + `","result":`)
 	switch v := r.Value.(type) {
 	case promql.Matrix:
-		out.list(length, func(i int) {
-			out.series(v[i].Metric, len(v[i].Floats), func(j int) aggregate.Point { return aggregate.Point{T: v[i].Floats[j].T, V: v[i].Floats[j].F} })
-		})
+		out.list(length, func(i int) { out.series(v[i].Metric, v[i].Floats) })
 	case aggregated:
 		if v.estimated {
 			out.value = appendEstimate
 		}
-		out.list(length, func(i int) { out.series(v.series[i].labels, v.series[i].len, v.series[i].at) })
+		out.list(length, func(i int) { out.stepped(v.series[i]) })
 	case promql.Vector:
 		out.list(length, func(i int) {
 			out.metric(v[i].Metric)
@@ -141,6 +139,8 @@ type timeText struct {
 	t    int64
 	text string
 }
+
+func newTimeText(t int64) timeText { return timeText{t, `,[` + string(appendTime(nil, t)) + `,"`} }
 
 func (w *writer) flush() {
 	if w.failed == nil {
@@ -189,14 +189,14 @@ func (w *writer) metric(l labels.Labels) {
 	w.buf = append(w.buf, '}')
 }
 
-// series writes a series with so many points, of which stale ones are none.
-func (w *writer) series(l labels.Labels, n int, at func(i int) aggregate.Point) {
+// series writes a series of the engine's, without stale points.
+func (w *writer) series(l labels.Labels, points []promql.FPoint) {
 	w.metric(l)
 	w.text(`,"values":[`)
 	comma := 1 // of the first point's text that is left out
-	for i := 0; i < n && w.failed == nil; i++ {
-		p := at(i)
-		if value.IsStaleNaN(p.V) {
+	for i := 0; i < len(points) && w.failed == nil; i++ {
+		p := points[i]
+		if value.IsStaleNaN(p.F) {
 			continue
 		}
 		for len(w.times) <= i {
@@ -204,14 +204,31 @@ func (w *writer) series(l labels.Labels, n int, at func(i int) aggregate.Point) 
 		}
 		known := &w.times[i]
 		if known.text == "" || known.t != p.T {
-			*known = timeText{p.T, `,[` + string(appendTime(nil, p.T)) + `,"`}
+			*known = newTimeText(p.T)
 		}
-		b := w.value(append(w.buf, known.text[comma:]...), p.V)
+		b := w.value(append(w.buf, known.text[comma:]...), p.F)
 		if w.buf = append(b, '"', ']'); len(w.buf) >= flushAt {
 			w.flush()
 		}
 		comma = 0
 	}
+	w.text("]}")
+}
+
+// stepped writes a series of [stepped]. All of one answer have the same steps.
+func (w *writer) stepped(s *series) {
+	for i := len(w.times); i < s.len; i++ {
+		w.times = append(w.times, newTimeText(s.at(i).T))
+	}
+	w.metric(s.labels)
+	b, comma := append(w.buf, `,"values":[`...), 1
+	for i, v := range s.values {
+		if isValue(v) {
+			b = append(w.value(append(b, w.times[i].text[comma:]...), v), '"', ']')
+			comma = 0
+		}
+	}
+	w.buf = b
 	w.text("]}")
 }
 

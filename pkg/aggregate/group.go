@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -16,7 +17,7 @@ type Key struct{ Node, Namespace, Pod, Container string }
 
 // Compare orders by one label after the other.
 func (k Key) Compare(o Key) int {
-	return cmp.Or(cmp.Compare(k.Node, o.Node), cmp.Compare(k.Namespace, o.Namespace), cmp.Compare(k.Pod, o.Pod), cmp.Compare(k.Container, o.Container))
+	return cmp.Or(strings.Compare(k.Node, o.Node), strings.Compare(k.Namespace, o.Namespace), strings.Compare(k.Pod, o.Pod), strings.Compare(k.Container, o.Container))
 }
 
 // A group is the aggregate of some series at each step, NaN where there is none. An
@@ -156,11 +157,14 @@ func (g *group) add(o Operator, values []float64) {
 // counts of an average.
 func (g *group) append(b []byte, key Key, exact bool) []byte {
 	for _, label := range []string{key.Namespace, key.Pod, key.Container} {
-		b = binary.AppendUvarint(b, uint64(len(label)))
-		b = append(b, label...)
+		b = appendLabel(b, []byte(label))
 	}
 	b = appendValues(b, g.values, exact)
 	return appendValues(b, g.counts, true)
+}
+
+func appendLabel(b, label []byte) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(label))), label...)
 }
 
 var errGroup = errors.New("a group that cannot be read")

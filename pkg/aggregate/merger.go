@@ -2,8 +2,8 @@ package aggregate
 
 import (
 	"fmt"
-	"iter"
 	"maps"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -13,17 +13,23 @@ import (
 type Merger struct {
 	question *Question
 	byNode   bool
-	most     int // values
-	groups   map[Key]*group
-	read     *group          // the last one
-	top      *ranking        // nil: all groups are kept
-	where    *model.Selector // see Filter
+	most     int                // values
+	groups   map[string]*merged // by their labels in one string, which is quick to find
+	name     []byte             // that string of the last one
+	read     *group             // the last one
+	top      *ranking           // nil: all groups are kept
+	where    *model.Selector    // see Filter
+}
+
+type merged struct {
+	key Key
+	group
 }
 
 // NewMerger makes a merger that holds so many values at most. Each node's groups are kept
 // apart if byNode.
 func NewMerger(q *Question, byNode bool, most int) *Merger {
-	return &Merger{question: q, byNode: byNode, most: most, groups: map[Key]*group{}, read: newGroup(q.Operator, q.Steps()), top: newRanking(q)}
+	return &Merger{question: q, byNode: byNode, most: most, groups: map[string]*merged{}, read: newGroup(q.Operator, q.Steps()), top: newRanking(q)}
 }
 
 // Filter has the merger apply conditions in place of the nodes. These have to send all groups,
@@ -53,7 +59,6 @@ func (m *Merger) Add(node string, b []byte) error {
 	if err != nil || !wanted {
 		return err
 	}
-	o, steps := m.question.Operator, m.question.Steps()
 	if b, err = readValues(m.read.values, b); err != nil {
 		return err
 	}
@@ -61,7 +66,7 @@ func (m *Merger) Add(node string, b []byte) error {
 		return err
 	}
 	if len(b) > 0 {
-		return fmt.Errorf("%w: %d bytes too many for %d steps", errGroup, len(b), steps)
+		return fmt.Errorf("%w: %d bytes too many for %d steps", errGroup, len(b), m.question.Steps())
 	}
 	if m.top != nil {
 		if m.top.add(m.read); !m.top.ranks(m.read) {
@@ -71,15 +76,19 @@ func (m *Merger) Add(node string, b []byte) error {
 	if !m.byNode {
 		node = ""
 	}
-	g := m.groups[Key{node, string(namespace), string(pod), string(container)}] // does not allocate
+	m.name = append(appendLabel(appendLabel(appendLabel(m.name[:0], namespace), pod), container), node...)
+	g := m.groups[string(m.name)]
 	if g == nil {
 		if !m.hasRoom() {
 			return &TooMuchError{m.most}
 		}
-		g = newGroup(o, steps)
-		m.groups[Key{node, string(namespace), string(pod), string(container)}] = g
+		m.groups[string(m.name)] = &merged{
+			Key{node, string(namespace), string(pod), string(container)},
+			group{slices.Clone(m.read.values), slices.Clone(m.read.counts)},
+		}
+		return nil
 	}
-	o.Join(g.values, m.read.values)
+	m.question.Operator.Join(g.values, m.read.values)
 	for i := range g.counts {
 		g.counts[i] += m.read.counts[i]
 	}
@@ -101,7 +110,7 @@ func (m *Merger) hasRoom() bool {
 // prune drops groups that others have outranked since they came.
 func (m *Merger) prune() {
 	if m.top != nil {
-		maps.DeleteFunc(m.groups, func(_ Key, g *group) bool { return !m.top.ranks(g) })
+		maps.DeleteFunc(m.groups, func(_ string, g *merged) bool { return !m.top.ranks(&g.group) })
 	}
 }
 
@@ -112,19 +121,16 @@ func (e *TooMuchError) Error() string {
 	return fmt.Sprintf("the result has more than %d values: aggregate by fewer labels, select less, or take a larger step or a shorter time; inside topk, aggregate by node as well", e.Most)
 }
 
-// Groups yields the groups and their values at each step, NaN where there is none, in no
-// order.
-func (m *Merger) Groups() iter.Seq2[Key, []float64] {
-	return func(yield func(Key, []float64) bool) {
-		m.prune()
-		for key, g := range m.groups {
-			for i := range g.counts {
-				g.values[i] = g.value(i)
-			}
-			g.counts = nil
-			if !yield(key, g.values) {
-				return
-			}
+// Groups returns the values of each group at each step, NaN where there is none.
+func (m *Merger) Groups() map[Key][]float64 {
+	m.prune()
+	all := make(map[Key][]float64, len(m.groups))
+	for _, g := range m.groups {
+		for i := range g.counts {
+			g.values[i] = g.value(i)
 		}
+		g.counts = nil
+		all[g.key] = g.values
 	}
+	return all
 }

@@ -101,7 +101,7 @@ func (d *Dialer) connect(ctx context.Context, to Target) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure := tls.Client(quick(raw), d.id.ClientConfig(identity.Peer{Role: identity.Agent, Name: to.Node}))
+	secure := tls.Client(&recordConn{Conn: quick(raw)}, d.id.ClientConfig(identity.Peer{Role: identity.Agent, Name: to.Node}))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("handshake with %v: %w", to.At, err)

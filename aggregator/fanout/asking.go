@@ -49,6 +49,7 @@ func (a *asking) run(ctx context.Context) {
 	work := func() {
 		defer none()
 		w := newWorker(a)
+		defer w.release()
 		for n := next.Add(1); n <= int64(len(a.plan.ask)); n = next.Add(1) {
 			w.ask(ctx, a.plan.ask[n-1])
 		}
@@ -109,6 +110,7 @@ func (a *asking) probed(ctx context.Context, probes <-chan probe, done <-chan st
 				started++
 				workers.Go(func() {
 					w := newWorker(a)
+					defer w.release()
 					for i := range again {
 						w.ask(ctx, i)
 					}

@@ -16,6 +16,8 @@ const (
 	// leastTimeout is what makes asking worth it: in less, even a good node could
 	// not answer.
 	leastTimeout = 5 * time.Millisecond
+	// slackPart is the part of its time that a node may lose by sharing an earlier one's deadline.
+	slackPart = 500
 )
 
 var (
@@ -28,6 +30,11 @@ var (
 type worker struct {
 	*asking
 	count func(bytes int) bool // take
+	// limited ends at deadline. It serves node after node as long as their deadlines are about
+	// the same: a context and a timer for each would be a third of a question's garbage.
+	limited  context.Context
+	cancel   context.CancelFunc
+	deadline time.Time
 	// Of the node that is being asked:
 	taken   int64 // bytes
 	refused error // why there were no more, if it was not the node's own budget
@@ -37,6 +44,14 @@ func newWorker(a *asking) *worker {
 	w := &worker{asking: a}
 	w.count = w.take
 	return w
+}
+
+// release ends the context of the nodes so far. It has to be called after the last.
+func (w *worker) release() {
+	if w.limited != nil {
+		w.cancel()
+		w.limited = nil
+	}
 }
 
 // take counts bytes and tells whether there may be more.
@@ -83,11 +98,17 @@ func (w *worker) given(ctx context.Context, now time.Time) time.Duration {
 func (w *worker) one(ctx context.Context, i int, now time.Time, given time.Duration) Result {
 	f := w.fanout
 	w.taken, w.refused = 0, nil
-	limited, cancel := context.WithDeadline(ctx, now.Add(given))
+	if deadline := now.Add(given); w.limited == nil || deadline.Sub(w.deadline) > given/slackPart {
+		w.release()
+		w.limited, w.cancel = context.WithDeadline(ctx, deadline)
+		w.deadline = deadline
+	}
 	f.inFlight.Add(1)
-	err := w.asking.ask(limited, i, w.count)
+	err := w.asking.ask(w.limited, i, w.count)
 	f.inFlight.Add(-1)
-	cancel()
+	if err != nil {
+		w.release() // and with it what is left, such as a dial
+	}
 	r := Result{Outcome: agents.Outcome(err), Err: err, Elapsed: time.Since(now), Asked: true, own: true}
 	switch r.Outcome {
 	case coverage.OK:

@@ -16,7 +16,8 @@
 //	series.go   the history's samples as series of pkg/exposition
 //	recent.go   the same of the newest slot, which is still in memory
 //	request.go  the message, in both versions of the protocol
-//	store.go    one request to the store, and what its answer means
+//	store.go    a request to the store, with client_golang's protocol, retries and backoff
+//	answer.go   what the store's answer means
 //	mark.go     how far the store is
 //	explain.go  what to do about an error
 //	status.go   metrics, and /debug/remotewrite

@@ -1,11 +1,13 @@
 package remotewrite
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strconv"
@@ -45,7 +47,8 @@ func TestPrometheus(t *testing.T) {
 		if ago == 20*time.Minute {
 			s = agent()
 		}
-		if _, err := s.step(t.Context()); err == nil {
+		ctx, cancel := context.WithCancel(t.Context()) // or it would wait for the store
+		if _, err := s.step(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { cancel() }})); err == nil {
 			t.Fatal("no error without a store")
 		}
 	}

@@ -24,11 +24,11 @@ func newRecent(h History, from, to int64) recent {
 	if !ok || !known || slot != to || last != from-1 {
 		return recent{}
 	}
-	groups := make([]model.PodRef, 1, len(now.Groups)+1)
-	for _, g := range now.Groups {
-		groups = append(groups, model.PodRef{Namespace: g.Pod.Namespace, Name: g.Pod.Name})
+	pods := make([]model.PodRef, len(now.Groups))
+	for i := range pods {
+		pods[i] = now.Groups[i].Pod
 	}
-	return recent{slot: slot, groups: slices.Compact(groups), now: byName(now), before: byName(before), volumes: now.Volumes}
+	return recent{slot: slot, groups: groupsOf(pods), now: byName(now), before: byName(before), volumes: now.Volumes}
 }
 
 // byName returns the groups of a scrape by their names. Of pods that have the same name,

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/prometheus/client_golang/exp/api/remote"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
@@ -29,6 +30,13 @@ func (v version) String() string {
 		return "1.0"
 	}
 	return "2.0"
+}
+
+func (v version) messageType() remote.WriteMessageType {
+	if v == v1 {
+		return remote.WriteV1MessageType
+	}
+	return remote.WriteV2MessageType
 }
 
 func (v version) other() version { return v1 - v }
@@ -56,6 +64,9 @@ type sample struct {
 	x  float64
 }
 
+// size is that of the sample's two fields, in bytes.
+func (s sample) size() int { return 1 + 8 + 1 + protowire.SizeVarint(uint64(s.at)) }
+
 // A name is a family as a request has it.
 type name struct {
 	family, help string
@@ -73,8 +84,6 @@ type request struct {
 	symbols []byte // of 2.0, encoded
 	refs    map[string]uint64
 	names   []*name // those that are encoded
-	scratch []byte
-	message []byte
 }
 
 // reset empties the request.
@@ -94,16 +103,13 @@ func (r *request) reset(v version) {
 	}
 }
 
-// size is about how large the message is, in bytes.
-func (r *request) size() int { return len(r.series) + len(r.symbols) }
+// Size is that of the message, in bytes.
+func (r *request) Size() int { return len(r.symbols) + len(r.series) }
 
-// bytes returns the message, valid until the next reset.
-func (r *request) bytes() []byte {
-	if r.version == v1 {
-		return r.series
-	}
-	r.message = append(append(r.message[:0], r.symbols...), r.series...)
-	return r.message
+// MarshalToSizedBuffer writes the message to b, for [remote.API.Write].
+func (r *request) MarshalToSizedBuffer(b []byte) (int, error) {
+	n := copy(b, r.symbols)
+	return n + copy(b[n:], r.series), nil
 }
 
 // ref returns the number of a string in 2.0.
@@ -153,22 +159,24 @@ func (r *request) add(id identity, n *name, samples []sample) {
 	if len(n.label) == 0 {
 		r.encode(n)
 	}
-	b := r.scratch[:0]
+	labels := len(id.before) + len(n.label) + len(id.after)
+	size := labels + len(n.about)
+	for _, s := range samples {
+		size += 2 + s.size()
+	}
+	b := r.series
 	if r.version == v2 {
-		b = begin(b, seriesLabels, len(id.before)+len(n.label)+len(id.after))
+		b = begin(begin(b, v2Series, size+1+protowire.SizeVarint(uint64(labels))), seriesLabels, labels)
+	} else {
+		b = begin(b, v1Series, size)
 	}
 	b = append(append(append(b, id.before...), n.label...), id.after...)
 	for _, s := range samples {
-		b = begin(b, seriesSamples, 1+8+1+protowire.SizeVarint(uint64(s.at)))
-		b = binary.LittleEndian.AppendUint64(append(b, tag(sampleValue, protowire.Fixed64Type)), math.Float64bits(s.x))
+		b = append(b, tag(seriesSamples, protowire.BytesType), byte(s.size()), tag(sampleValue, protowire.Fixed64Type))
+		b = binary.LittleEndian.AppendUint64(b, math.Float64bits(s.x))
 		b = protowire.AppendVarint(append(b, tag(sampleTime, protowire.VarintType)), uint64(s.at))
 	}
-	field := protowire.Number(v1Series)
-	if r.version == v2 {
-		b = append(b, n.about...)
-		field = v2Series
-	}
-	r.series, r.scratch = append(begin(r.series, field, len(b)), b...), b
+	r.series = append(b, n.about...)
 	r.samples += len(samples)
 }
 

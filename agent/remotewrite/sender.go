@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -37,17 +36,9 @@ const (
 	// overlap is how many slots are sent again when another agent, which has sent them,
 	// is gone.
 	overlap = 4
-	// minRetry and maxRetry bound the time after which a failed request is repeated. It
-	// doubles each time. The longest is also the time over which thousands of agents
-	// spread when the store is back.
-	minRetry, maxRetry = time.Second, time.Minute
-	// maxRetryAfter bounds what a store can ask for.
-	maxRetryAfter = 10 * time.Minute
 	// readTries is after how many slots history that cannot be read is left out.
 	readTries = 20
-	// lastRequest is how long a request may take that is under way when the agent ends.
-	lastRequest = 3 * time.Second
-	// closeWait is more than that, and as long as the end of a Sender takes at most.
+	// closeWait is more than lastRequest, and as long as the end of a Sender takes at most.
 	closeWait = 5 * time.Second
 )
 
@@ -79,15 +70,16 @@ type Sender struct {
 	size    int   // maxRequest
 
 	maker   *maker
-	store   store
+	store   *store
 	file    *markFile
 	version version
 	request request
 	mark    mark
-	started bool  // the first slot to send is known
-	singles int   // slots that are still to be sent one by one
-	unread  int   // how often reading has failed since it worked
-	refused error // what the store said to the samples that were sent last
+	started bool      // the first slot to send is known
+	singles int       // slots that are still to be sent one by one
+	began   time.Time // the step; zero if it had to wait for the store
+	unread  int       // how often reading has failed since it worked
+	refused error     // what the store said to the samples that were sent last
 
 	mu     sync.Mutex
 	status status
@@ -101,7 +93,7 @@ func New(cfg Config, a Agent, h History, log *slog.Logger, reg prometheus.Regist
 		markLog: obs.NewTransitionLog(log, "mark of remote write"),
 		metrics: newMetrics(reg), speed: historySpeed, size: maxRequest,
 		maker: newMaker(h, a.Node, cfg.Labels.Values),
-		store: store{cfg: &cfg, agent: userAgent(a.Version)},
+		store: newStore(&cfg, userAgent(a.Version)),
 		file:  newMarkFile(a.Dir), singles: singles,
 		status: status{URL: cfg.URL},
 	}
@@ -133,7 +125,7 @@ func (s *Sender) run(ctx context.Context) {
 	s.restore()
 	defer s.store.forget()
 	defer s.save()
-	for wait, failures := s.untilTurn(), 0; ; {
+	for wait := s.untilTurn(); ; {
 		timer := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():
@@ -141,26 +133,25 @@ func (s *Sender) run(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		began := time.Now()
+		s.began = time.Now()
 		sent, err := s.step(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		s.note(err)
 		switch {
-		case errors.Is(err, errRead):
-			wait = s.untilTurn()
-		case err != nil:
-			wait = retryIn(failures, err)
-			failures++
+		case errors.Is(err, errVersion):
+			wait = maxRetry
 		case sent == 0:
-			wait, failures = s.untilTurn(), 0
+			wait = s.untilTurn()
 		default: // there is more
-			wait, failures = time.Duration(sent)*time.Second/time.Duration(s.speed), 0
+			wait = time.Duration(sent) * time.Second / time.Duration(s.speed)
 			if s.refused != nil {
 				wait = min(wait, refusedWait)
 			}
-			wait = max(wait, time.Since(began)) // half of the time is the store's and the node's
+			if !s.began.IsZero() {
+				wait = max(wait, time.Since(s.began)) // half of the time is the store's and the node's
+			}
 		}
 	}
 }
@@ -174,15 +165,7 @@ func (s *Sender) untilTurn() time.Duration {
 	return (moment-now+2*slot-1)%slot + 1
 }
 
-// retryIn is when to try again after a number of failures, different for each agent.
-func retryIn(failures int, err error) time.Duration {
-	wait := min(minRetry<<min(failures, 10), maxRetry)
-	wait = wait/2 + rand.N(wait/2)
-	if a := (*answer)(nil); errors.As(err, &a) {
-		wait += min(a.after, maxRetryAfter)
-	}
-	return wait
-}
+func (s *Sender) relieved() bool { return s.agent.Relieved != nil && s.agent.Relieved() }
 
 // step sends the next slots. It returns how many seconds of history those were, 0 if there
 // is nothing more to send.
@@ -191,7 +174,7 @@ func (s *Sender) step(ctx context.Context) (sent int64, err error) {
 	if !ok {
 		return 0, nil
 	}
-	if s.agent.Relieved != nil && s.agent.Relieved() {
+	if s.relieved() {
 		// Should that one go away, this one goes on with the last slots, of which the
 		// store may have some.
 		behind := overlap * int64(s.agent.Resolution/time.Second)
@@ -287,7 +270,7 @@ func (s *Sender) send(ctx context.Context) (samples int, err error) {
 			return samples, err
 		}
 		last := i == len(groups)-1
-		if s.request.samples == 0 || !last && s.request.size() < s.size {
+		if s.request.samples == 0 || !last && s.request.Size() < s.size {
 			continue
 		}
 		if err := s.flush(ctx); err != nil {
@@ -307,11 +290,16 @@ func (s *Sender) send(ctx context.Context) (samples int, err error) {
 	return samples, nil
 }
 
-// flush sends the request. What the store refuses is not sent again.
+// flush sends the request, and waits for a store that is away. What the store refuses is not sent again.
 func (s *Sender) flush(ctx context.Context) error {
-	ctx, cancel := outlast(ctx, lastRequest)
-	defer cancel()
-	err := s.store.write(ctx, s.request.bytes(), s.version)
+	err := s.store.write(ctx, &s.request, func(err error) bool {
+		if s.relieved() {
+			return false
+		}
+		s.note(err)
+		s.began = time.Time{}
+		return true
+	})
 	result := "written"
 	if a := (*answer)(nil); errors.As(err, &a) && a.final() {
 		result, s.refused, err = "refused", err, nil
@@ -330,21 +318,6 @@ func (s *Sender) flush(ctx context.Context) error {
 		s.status.Refused += s.request.samples
 	}
 	return nil
-}
-
-// outlast returns a context that ends some time after ctx.
-func outlast(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
-	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		timer := time.NewTimer(by)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			cancel()
-		case <-longer.Done():
-		}
-	})
-	return longer, func() { stop(); cancel() }
 }
 
 func (s *Sender) save() { s.markLog.Set(s.file.save(s.mark)) }

@@ -292,6 +292,51 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
+// A store is left alone for as long as it asks, within bounds, at the URL as it was given.
+func TestRetryAfter(t *testing.T) {
+	for header, want := range map[string]time.Duration{
+		"": 0, "120": 2 * time.Minute, "-5": 0, "99999999999999": maxRetryAfter,
+		"Fri, 31 Dec 1999 00:00:00 GMT": 0, "Thu, 31 Dec 2099 00:00:00 GMT": maxRetryAfter,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			const address = "http://store/a%2Fb/push/?tenant=c"
+			s, to := newStore(&Config{URL: address}, "test"), newReceiver()
+			s.transport = to
+			to.setFault(func(*http.Request) (*http.Response, error) {
+				resp := response(http.StatusTooManyRequests, "")
+				resp.Header.Set("Retry-After", header)
+				return resp, nil
+			})
+			began := time.Now()
+			err := s.write(t.Context(), &request{}, func(error) bool { return len(to.requests) < 2 })
+			if backoff := time.Since(began) - want; err == nil || backoff < minRetry || backoff > 2*minRetry {
+				t.Errorf("Retry-After %q: again after %v: %v", header, time.Since(began), err)
+			}
+			if again := to.requests[1]; again.URL.String() != address || again.Header.Get("Retry-Attempt") != "1" {
+				t.Errorf("to %v with %v", again.URL, again.Header)
+			}
+		})
+	}
+}
+
+// An agent that is relieved stops waiting for the store.
+func TestRelievedInOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store := newNode(t, time.Minute), newReceiver()
+		store.setFault(func(*http.Request) (*http.Response, error) { return nil, errAway })
+		var relieved atomic.Bool
+		_, stop := n.start(t.TempDir(), store, io.Discard, func(s *Sender) { s.agent.Relieved = relieved.Load })
+		defer stop()
+		n.live(5 * time.Minute)
+		before := len(store.requests)
+		relieved.Store(true)
+		n.live(10 * time.Minute)
+		if after := len(store.requests) - before; before == 0 || after > 1 {
+			t.Errorf("%d requests before it was relieved, %d after", before, after)
+		}
+	})
+}
+
 // Nodes send at moments that fill the slot, and none while it is sampled.
 func TestMoments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -69,14 +69,16 @@ func (m *maker) groups(ctx context.Context, from, to int64) ([]model.PodRef, err
 		return m.recent.groups, nil
 	}
 	pods, err := m.history.Pods(ctx, model.Query{Pods: true, From: from, To: to})
-	all := make([]model.PodRef, 1, len(pods)+1)
-	for _, p := range pods {
-		p.UID = ""
-		if all[len(all)-1] != p {
-			all = append(all, p)
-		}
+	return groupsOf(pods), err
+}
+
+// groupsOf makes groups of pods that are in order.
+func groupsOf(pods []model.PodRef) []model.PodRef {
+	all := append([]model.PodRef{{}}, pods...)
+	for i := range all {
+		all[i].UID = ""
 	}
-	return all, err
+	return slices.Compact(all)
 }
 
 // add adds what a pod, or the node, has of some slots to a request. With an error, that

@@ -2,124 +2,131 @@ package remotewrite
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
-	"strconv"
-	"strings"
 	"time"
 
-	"github.com/klauspost/compress/s2"
+	"github.com/prometheus/client_golang/exp/api/remote"
 )
 
 const (
 	// requestTimeout is as long as Prometheus waits for a store.
 	requestTimeout = 30 * time.Second
-	// maxText is how much of an answer is read, for people; more is dropped with the
-	// connection. A store's answer is never needed.
-	maxText = 2 << 10
+	// lastRequest is how long a request may take that is under way when the agent ends.
+	lastRequest = 3 * time.Second
+	// minRetry and maxRetry bound the time after which a failed request is repeated. It
+	// doubles each time. The longest is also the time over which thousands of agents
+	// spread when the store is back.
+	minRetry, maxRetry = time.Second, time.Minute
 	// idleTimeout is how long a connection is kept without a request: some slots, as a
 	// new one costs more than what it carries.
 	idleTimeout = 5 * time.Minute
 )
 
-// errVersion says that the store does not know the message's version.
-var errVersion = errors.New("the store knows neither version of remote write")
-
-// An answer is one that is not a success.
-type answer struct {
-	status   int
-	text     string
-	location string        // where a redirect leads
-	after    time.Duration // for which the store wants to be left alone
-}
-
-func (a *answer) Error() string {
-	if a.text == "" {
-		return fmt.Sprintf("the store answers with status %d", a.status)
-	}
-	return fmt.Sprintf("the store answers with status %d: %s", a.status, a.text)
-}
-
-// final reports whether the store would refuse the same samples again.
-func (a *answer) final() bool {
-	switch a.status {
-	case http.StatusBadRequest, http.StatusConflict, http.StatusUnprocessableEntity: // 409 is Thanos'
-		return true
-	}
-	return false
-}
-
 // A store is where the samples go. It is used by one goroutine.
+//
+// Its api speaks the protocol, and repeats requests. The store is the api's transport, too: the
+// api's errors do not have the status, and it would read an answer of any length.
 type store struct {
 	cfg       *Config
 	agent     string // User-Agent
-	transport http.RoundTripper
-	client    *http.Client // nil: to be made
-	packed    []byte       // the last message, compressed
+	api       *remote.API
+	transport http.RoundTripper // nil: the network
+	client    *http.Client      // nil: to be made
+	version   version           // of the message that is being written
+	failure   error             // of its last attempt
 }
 
-// write sends a message. It returns an [answer] if the store gives one that is no
-// success, and errVersion if it has to be of the other version.
-func (s *store) write(ctx context.Context, message []byte, v version) error {
+func newStore(cfg *Config, agent string) *store {
+	s := &store{cfg: cfg, agent: agent}
+	// Without the URL, whose path the api would change, this cannot fail.
+	s.api, _ = remote.NewAPI("",
+		remote.WithAPIHTTPClient(&http.Client{Transport: s}),
+		remote.WithAPIBackoff(remote.BackoffConfig{Min: minRetry, Max: maxRetry}))
+	return s
+}
+
+// write sends a message until the store has it, refuses it for good, or needs the other version;
+// see [judge]. Other failures are given to retry, which says whether to go on.
+func (s *store) write(ctx context.Context, r *request, retry func(error) bool) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.version, s.failure = r.version, nil
+	_, err := s.api.Write(ctx, r.version.messageType(), r, remote.WithWriteRetryCallback(func(error) {
+		if !retry(s.failure) {
+			cancel()
+		}
+	}))
+	return cmp.Or(s.failure, err)
+}
+
+// RoundTrip implements [http.RoundTripper]: it makes one attempt for the api.
+func (s *store) RoundTrip(req *http.Request) (*http.Response, error) {
+	ctx, stop := outlast(req.Context(), lastRequest)
+	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	req, err := s.request(ctx, message, v)
-	if err != nil {
-		return err
+	resp, err := s.send(ctx, req)
+	if s.failure = err; err != nil {
+		return nil, err
 	}
-	if s.client == nil {
-		if s.client, err = s.connect(); err != nil {
-			return err
-		}
+	defer resp.Body.Close()
+	s.failure = judge(resp, s.version)
+	status := resp.StatusCode
+	if a, ok := errors.AsType[*answer](s.failure); ok && !a.final() {
+		// Also for a wrong password or path, which the api would give up on: the ring keeps the
+		// samples until someone has put that right.
+		status = http.StatusServiceUnavailable
+		resp.Header.Set("Retry-After", retryAfter(resp.Header.Get("Retry-After")))
+	}
+	return &http.Response{StatusCode: status, Header: resp.Header, Body: http.NoBody}, nil
+}
+
+// send sends a request of the api's to the store.
+func (s *store) send(ctx context.Context, plain *http.Request) (*http.Response, error) {
+	req, err := s.request(ctx, plain)
+	if err == nil && s.client == nil {
+		s.client, err = s.connect()
+	}
+	if err != nil {
+		return nil, err
 	}
 	resp, err := s.client.Do(req)
 	if err != nil {
 		s.forget()
-		if e := (*url.Error)(nil); errors.As(err, &e) {
+		if e, ok := errors.AsType[*url.Error](err); ok {
 			err = e.Err // without the URL, which may have a token
 		}
-		return fmt.Errorf("the store cannot be reached: %w", err)
+		return nil, fmt.Errorf("the store cannot be reached: %w", err)
 	}
-	defer resp.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxText))
-	// Only stores that know 2.0 say how much they have written. Others take the message
-	// for an empty one, or for a damaged one.
-	known := v == v1 || resp.Header.Get("X-Prometheus-Remote-Write-Samples-Written") != ""
-	if resp.StatusCode/100 == 2 && known {
-		return nil
-	}
-	a := &answer{status: resp.StatusCode, text: oneLine(text), location: resp.Header.Get("Location"), after: retryAfter(resp.Header.Get("Retry-After"))}
-	if a.status == http.StatusUnsupportedMediaType || !known && (a.status/100 == 2 || a.final()) {
-		return errVersion
-	}
-	return a
+	return resp, nil
 }
 
-func (s *store) request(ctx context.Context, message []byte, v version) (*http.Request, error) {
-	s.packed = s2.EncodeSnappy(s.packed[:cap(s.packed)], message)
+// request gives a request of the api's the store's URL, headers and credentials.
+func (s *store) request(ctx context.Context, plain *http.Request) (*http.Request, error) {
+	defer plain.Body.Close()
 	// A copy, as the body of a request that was answered early is still read.
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.cfg.URL, bytes.NewReader(bytes.Clone(s.packed)))
+	body := make([]byte, plain.ContentLength)
+	if _, err := io.ReadFull(plain.Body, body); err != nil {
+		return nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, plain.Method, s.cfg.URL, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	for name, value := range s.cfg.Headers.Values {
 		req.Header.Set(name, value)
 	}
+	maps.Copy(req.Header, plain.Header)
 	req.Header.Set("User-Agent", s.agent)
-	req.Header.Set("Content-Encoding", "snappy")
-	if v == v1 {
-		req.Header.Set("Content-Type", "application/x-protobuf")
-		req.Header.Set("X-Prometheus-Remote-Write-Version", "0.1.0")
-	} else {
-		req.Header.Set("Content-Type", "application/x-protobuf;proto=io.prometheus.write.v2.Request")
-		req.Header.Set("X-Prometheus-Remote-Write-Version", "2.0.0")
-	}
 	if s.cfg.Username != "" {
 		password, err := secret(s.cfg.PasswordFile, "REMOTE_WRITE_PASSWORD")
 		if err != nil {
@@ -173,25 +180,19 @@ func (s *store) forget() {
 	}
 }
 
-// oneLine is an answer's text as part of a sentence.
-func oneLine(text []byte) string {
-	const most = 300 // bytes
-	s := strings.Join(strings.Fields(strings.ToValidUTF8(string(text), "")), " ")
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "…"
-	}
-	return s
-}
-
-// retryAfter reads the header of that name: seconds or a date.
-func retryAfter(text string) time.Duration {
-	if seconds, err := strconv.Atoi(text); err == nil {
-		return time.Duration(min(max(seconds, 0), 86400)) * time.Second
-	}
-	if t, err := http.ParseTime(text); err == nil {
-		return max(time.Until(t), 0)
-	}
-	return 0
+// outlast returns a context that ends some time after ctx.
+func outlast(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		timer := time.NewTimer(by)
+		defer timer.Stop()
+		select {
+		case <-timer.C:
+			cancel()
+		case <-longer.Done():
+		}
+	})
+	return longer, func() { stop(); cancel() }
 }
 
 // userAgent names this program, as the protocol wants it.

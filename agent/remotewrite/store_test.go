@@ -57,9 +57,9 @@ func TestSettings(t *testing.T) {
 			if shown := fs.Lookup("remote-write-headers").Value.String(); shown != "X-Scope-OrgID=…" {
 				t.Errorf("/debug/config shows %s", shown)
 			}
-			s := store{cfg: &cfg, agent: userAgent("")}
+			s := newStore(&cfg, userAgent(""))
 			defer s.forget()
-			err := s.write(context.Background(), nil, v2)
+			err := s.write(context.Background(), &request{}, func(error) bool { return false })
 			if err != nil {
 				if r := remedy(err); c.authorization == "" || !strings.Contains(r, c.authorization) {
 					t.Errorf("%v: %q", err, r)

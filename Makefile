@@ -19,8 +19,9 @@ GOBUILD := $(COMPILE) build -ldflags '$(LDFLAGS)'
 # For all tests of one package. A test that hangs should end before CI gives up.
 TEST_TIMEOUT  ?= 60m
 E2E_TIMEOUT   ?= 60m
-# A regular expression: make bench BENCH=Fanout.
+# A regular expression: make bench BENCH=Fanout. Naming packages saves linking the others.
 BENCH         ?= .
+BENCH_IN      ?= ./...
 BENCH_TIMEOUT ?= 30m
 # Flags of make bench-fleet: which rows, and where the figures go. See --help.
 BENCH_FLEET   ?= --json docs/bench/fleet.json
@@ -48,7 +49,7 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help compile build demo test test-all test-race test-long test-scale e2e e2e-rollcall e2e-upgrade e2e-others cluster lint bench bench-agent bench-fleet soak images release test-release push generate clean
+.PHONY: help compile build demo test test-all test-race test-long test-outages test-scale e2e e2e-rollcall e2e-upgrade e2e-others cluster lint bench bench-agent bench-fleet soak images release test-release push generate clean
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -98,6 +99,9 @@ test-long:
 	$(GO) test -vet=off -timeout $(TEST_TIMEOUT) $$($(GO) list ./... | grep -E '/($(LONG))$$')
 	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout $(TEST_TIMEOUT) -short $$($(GO) list ./... | grep -E '/($(LONG))$$')
 
+test-outages: ## test outages of a database and a store in real time, for 35 minutes
+	ROLLCALL_SOAK=$(SOAK) $(GO) test -vet=off -run '^TestOutages$$' -count=1 -timeout $(TEST_TIMEOUT) -v ./e2e/fleet
+
 test-scale: ## test 5000 nodes with faults, and gossip with 300 members, for 20 minutes
 	ROLLCALL_NODES=$(SCALE_NODES) $(GO) test -run UnderFire -count=1 -timeout 0 -v ./e2e/fleet
 	ROLLCALL_SCALE=$(SCALE_GOSSIP) $(GO) test -run TestScale -count=1 -timeout 0 -v ./e2e/gossip
@@ -124,7 +128,7 @@ lint: ## check format and code with golangci-lint; the first time it compiles fo
 	cd e2e/cluster && $(GOLANGCI_LINT) run ./...
 
 bench: ## run the benchmarks, or those that match BENCH
-	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -timeout $(BENCH_TIMEOUT) ./...
+	$(GO) test -vet=off -run '^$$' -bench '$(BENCH)' -benchmem -timeout $(BENCH_TIMEOUT) $(BENCH_IN)
 
 bench-agent: build ## measure an agent on a full node (docs/bench/agent.json), for 20 minutes
 	$(GO) run ./e2e/bench --agent bin/rollcall-agent --json docs/bench/agent.json
@@ -132,8 +136,7 @@ bench-agent: build ## measure an agent on a full node (docs/bench/agent.json), f
 bench-fleet: build ## measure an aggregator among 5000 nodes (docs/bench/fleet.json), for 40 minutes
 	$(GO) run ./e2e/bench/fleet --aggregator bin/rollcall-aggregator $(BENCH_FLEET)
 
-soak: ## test outages in real time, for 40 minutes, and the ring with random faults, for SOAK (1h)
-	ROLLCALL_SOAK=$(SOAK) $(GO) test -run Outages -count=1 -timeout 0 -v ./e2e/fleet
+soak: test-outages ## test outages, then the ring with random faults, for SOAK (1h)
 	ROLLCALL_SOAK=$(SOAK) $(GO) test -run Metamorphic -count=1 -timeout 0 -v ./agent/ring
 
 images: ## build the images for amd64 and arm64 with buildah or docker

@@ -100,7 +100,7 @@ func (r *running) eventually(what string, ok func() bool) {
 		if time.Now().After(deadline) {
 			r.t.Fatalf("never: %s", what)
 		}
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(max(50*time.Millisecond, r.cfg.Resolution/50))
 	}
 }
 

@@ -33,13 +33,13 @@ import (
 // served it, and none twice.
 //
 // The database is away for 10 minutes, the store for 30. A minute has four slots, of a second
-// each; with ROLLCALL_SOAK they have 15, and all times are real. If -short, it is a tenth of that,
-// and what is killed is not a process of its own.
+// each; in make test-outages they have 15, and all times are real. If -short, it is a tenth of
+// that, and what is killed is not a process of its own.
 func TestOutages(t *testing.T) {
 	t.Parallel()
-	slot := second
+	slot, network := second, 53
 	if os.Getenv("ROLLCALL_SOAK") != "" {
-		slot = 15 * time.Second
+		slot, network = 15*time.Second, 55 // both may run at once
 	}
 	const minute, history = 4, 480 // slots
 	outage := 10 * minute * slot
@@ -47,13 +47,13 @@ func TestOutages(t *testing.T) {
 		outage /= 10
 	}
 	database, db := startDatabase(t)
-	store := promtest.Run(t, "127.53.255.2:19090", "storage: {tsdb: {out_of_order_time_window: 1d}}", "--web.enable-remote-write-receiver")
+	store := promtest.Run(t, fmt.Sprintf("127.%d.255.2:19090", network), "storage: {tsdb: {out_of_order_time_window: 1d}}", "--web.enable-remote-write-receiver")
 	receiver, storeAway := stopAfter(t, store, 6) // of one slot each
 	sink := sqlsink.Feature{
 		Server: sqlsink.Server{Host: sqltest.Host, Port: strconv.Itoa(database.Port), User: "root", Database: "nodes"},
 		Pods:   true, Retention: 24 * time.Hour,
 	}
-	r := startFleet(t, 53, Config{
+	r := startFleet(t, network, Config{
 		Nodes: 3, Aggregators: 2, Pods: 10, Resolution: slot, Backfill: history * slot,
 		Store: remotewrite.Config{URL: receiver + "/api/v1/write"}, Database: sink,
 	}, func(f *Fleet) {

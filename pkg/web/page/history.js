@@ -115,7 +115,8 @@ export class History {
   // restarts returns when a container started that had run before.
   restarts(key) {
     const first = this.values(key, 'memory').findIndex(value => !Number.isNaN(value));
-    return [...this.starts.get(key) ?? []].filter(start => first >= 0 && start >= this.first + (first + 1) * this.step).sort((a, b) => a - b);
+    // Within its first step, only an earlier start tells that it had.
+    return [...this.starts.get(key) ?? []].sort((a, b) => a - b).filter((start, i) => first >= 0 && start >= this.first + (i > 0 ? 0 : first + 1) * this.step);
   }
 }
 

@@ -323,15 +323,16 @@ func TestRetryAfter(t *testing.T) {
 func TestRelievedInOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, store := newNode(t, time.Minute), newReceiver()
-		store.setFault(func(*http.Request) (*http.Response, error) { return nil, errAway })
+		var requests atomic.Int32
+		store.setFault(func(*http.Request) (*http.Response, error) { requests.Add(1); return nil, errAway })
 		var relieved atomic.Bool
 		_, stop := n.start(t.TempDir(), store, io.Discard, func(s *Sender) { s.agent.Relieved = relieved.Load })
 		defer stop()
 		n.live(5 * time.Minute)
-		before := len(store.requests)
+		before := requests.Swap(0)
 		relieved.Store(true)
 		n.live(10 * time.Minute)
-		if after := len(store.requests) - before; before == 0 || after > 1 {
+		if after := requests.Load(); before == 0 || after > 1 {
 			t.Errorf("%d requests before it was relieved, %d after", before, after)
 		}
 	})

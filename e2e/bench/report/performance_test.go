@@ -25,7 +25,7 @@ var performance = []struct{ heading, report, keys string }{
 		"idle/memory snapshot/memory start/cpu start/wall"},
 	{"### metrics.k8s.io", "fleet", "resource-hpa/cores resource-hpa/p99 resource-lists/protobuf resource-lists/protobuf-shared " +
 		"resource-all/protobuf resource-all/peak resource-start/wall resource-start/memory"},
-	{"### PromQL", "fleet", "promql/hour promql/hour-memory promql/hour-agent promql/now promql/namespace promql/pulled promql/prometheus/namespace promql/pod"},
+	{"### PromQL", "promql", "promql/hour promql/hour-memory promql/hour-agent promql/now promql/namespace promql/pulled promql/prometheus/namespace promql/pod"},
 	{"### The page", "fleet", "page/paint page/drawn page/memory page/cpu"},
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
@@ -157,14 +159,10 @@ func (g *group) add(o Operator, values []float64) {
 // counts of an average.
 func (g *group) append(b []byte, key Key, exact bool) []byte {
 	for _, label := range []string{key.Namespace, key.Pod, key.Container} {
-		b = appendLabel(b, []byte(label))
+		b = protowire.AppendString(b, label)
 	}
 	b = appendValues(b, g.values, exact)
 	return appendValues(b, g.counts, true)
-}
-
-func appendLabel(b, label []byte) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(label))), label...)
 }
 
 var errGroup = errors.New("a group that cannot be read")

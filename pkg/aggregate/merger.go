@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -76,7 +78,10 @@ func (m *Merger) Add(node string, b []byte) error {
 	if !m.byNode {
 		node = ""
 	}
-	m.name = append(appendLabel(appendLabel(appendLabel(m.name[:0], namespace), pod), container), node...)
+	m.name = protowire.AppendString(m.name[:0], node)
+	for _, value := range [][]byte{namespace, pod, container} {
+		m.name = protowire.AppendBytes(m.name, value)
+	}
 	g := m.groups[string(m.name)]
 	if g == nil {
 		if !m.hasRoom() {

@@ -154,7 +154,7 @@ func (b *Builder) appendSet(known int) {
 // ones that are here. Errors wrap [ErrCorrupt]; after one the builder is of no
 // further use.
 func (b *Builder) Extend(tuples []byte) error {
-	d := Decoder{header: b.header, slots: b.header.slots(), step: b.header.seconds(), state: b.state, next: len(b.state.live), body: tuples}
+	d := Decoder{header: b.header, slots: b.header.slots(), state: b.state, next: len(b.state.live), body: tuples}
 	for d.Next() {
 	}
 	b.state = d.state

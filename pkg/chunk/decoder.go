@@ -28,7 +28,6 @@ type Row struct {
 type Decoder struct {
 	header Header
 	slots  int64 // of the block
-	step   int64 // from slot to slot, in seconds
 	slot   int64 // of the tuple
 	state  state
 	// What is left to read begins at body[at]. A slice of it would be a pointer to write for
@@ -45,7 +44,7 @@ type Decoder struct {
 	tables []Table
 }
 
-// Only has the decoder yield, from the next Reset on, rows of those entities only that wants
+// Only has the decoder read, from the next Reset on, values of those entities only that wants
 // says, all if it is nil, and of these only some metrics, perhaps with others. That is
 // faster, and nonsense in the rest is no error.
 func (d *Decoder) Only(metrics model.Metrics, wants func(name string) bool) {
@@ -61,7 +60,7 @@ func (d *Decoder) Reset(c Chunk) {
 	d.state.reset()
 	d.next, d.err = 0, nil
 	if len(c.body) > 0 { // the zero Chunk has no resolution
-		d.slots, d.step = c.slots(), c.seconds()
+		d.slots = c.slots()
 	}
 }
 
@@ -70,32 +69,27 @@ func (d *Decoder) Next() bool {
 	if d.err != nil {
 		return false
 	}
-	for {
-		if d.next == len(d.state.live) {
-			if d.at == len(d.body) {
-				return false
-			}
-			if err := d.readTuple(); err != nil {
-				d.err = err
-				return false
-			}
-			d.next = 0
-		}
-		i := d.state.live[d.next]
-		e := &d.state.entities[i]
-		changed, at := e.readRow(d.body, d.at)
-		if at == 0 {
-			d.err = d.corruptRow(i)
+	if d.next == len(d.state.live) {
+		if d.at == len(d.body) {
 			return false
 		}
-		d.at = at
-		d.next++
-		if !e.unwanted {
-			e.update(d.slot, changed)
-			d.row = i
-			return true
+		if err := d.readTuple(); err != nil {
+			d.err = err
+			return false
 		}
+		d.next = 0
 	}
+	i := d.state.live[d.next]
+	e := &d.state.entities[i]
+	changed, at := e.readRow(d.body, d.at)
+	if at == 0 {
+		d.err = d.corruptRow(i)
+		return false
+	}
+	e.update(d.slot, changed)
+	d.at, d.row = at, i
+	d.next++
+	return true
 }
 
 func (d *Decoder) corruptRow(entity int) error {
@@ -135,7 +129,7 @@ func (d *Decoder) readTuple() error {
 		return corrupt("step of %d slots after slot %d", step, d.state.index)
 	}
 	d.state.index += int64(step)
-	d.slot = d.header.Block + d.state.index*d.step
+	d.slot = d.header.slot(d.state.index)
 	if head&1 != 0 {
 		return d.readSet()
 	}
@@ -182,9 +176,8 @@ func (d *Decoder) define(name []byte, start int64) {
 		row.Name = d.name(name)
 	}
 	row.Start, row.Values = start, model.Values{}
-	e.unwanted = d.wants != nil && !d.wants(row.Name)
 	e.coder, e.skip = coder{}, d.skip
-	if e.unwanted {
+	if d.wants != nil && !d.wants(row.Name) {
 		e.skip = allMetrics
 	}
 }

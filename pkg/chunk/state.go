@@ -36,9 +36,8 @@ const allMetrics = 1<<model.NumMetrics - 1
 
 // An entity is what coder and decoder both know about an entity after a row.
 type entity struct {
-	// unwanted says that a decoder steps over its rows, and skip over which of its metrics.
-	unwanted bool
-	skip     uint32
+	// skip are the metrics that a decoder steps over.
+	skip uint32
 	// row has the entity's name and start and, in a decoder, its last row.
 	row Row
 	coder

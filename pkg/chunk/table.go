@@ -24,8 +24,8 @@ type Line struct {
 
 // Tables returns a table for each entity of a chunk, with the slots from..to, in Unix seconds.
 // That is faster than going row by row. The columns must be among the metrics of [Decoder.Only],
-// and tables of entities that it leaves out are empty. With an error, tables have what came before
-// it. They are valid until the next call.
+// and tables of entities that it leaves out are empty. An error wraps [ErrCorrupt], and tables have
+// what came before it. They are valid until the next call.
 func (d *Decoder) Tables(c Chunk, columns []model.Metric, from, to int64) ([]Table, error) {
 	d.Reset(c)
 	d.tables = d.tables[:0]
@@ -44,7 +44,7 @@ func (d *Decoder) Tables(c Chunk, columns []model.Metric, from, to int64) ([]Tab
 			if _, d.at = e.readRow(d.body, d.at); d.at == 0 {
 				return d.tables, d.corruptRow(i)
 			}
-			if !e.unwanted && from <= slot && slot <= to {
+			if e.skip != allMetrics && from <= slot && slot <= to {
 				d.tables[i].add(slot, &e.coder, columns)
 			}
 		}

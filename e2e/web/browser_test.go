@@ -194,6 +194,12 @@ func (b *tab) rows(of ...string) map[string][]string {
 	}
 }
 
+// column returns the index of a table's column.
+func (b *tab) column(key string) int {
+	b.t.Helper()
+	return eval[int](b, `document.querySelector('main [data-column="`+key+`"]').parentNode.cellIndex`)
+}
+
 // accessible checks what the page shows, if there is axe-core.
 func (b *tab) accessible(name string) {
 	b.t.Helper()

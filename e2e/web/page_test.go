@@ -33,6 +33,7 @@ func TestPage(t *testing.T) {
 		test func(*tab, *fleet)
 	}{
 		{"values", testValues},
+		{"containers", testContainers},
 		{"restarts", testRestarts},
 		{"workloads", testWorkloads},
 		{"keys", testKeys},
@@ -68,9 +69,9 @@ func past() (address string, from, to int64) {
 	return fmt.Sprintf("?start=%d&end=%d", from, to), from, to
 }
 
-// testValues compares all views with what the kubelets said.
+// testValues compares the views of the fleet, a node and a namespace with what the kubelets said.
 func testValues(b *tab, f *fleet) {
-	address, from, to := past()
+	address, _, to := past()
 	names := []string{"node-1", "node-2", "node-3"}
 	last := map[string]slot{}
 	var onFirst, ofShop []string // pods
@@ -121,30 +122,33 @@ func testValues(b *tab, f *fleet) {
 	}
 
 	b.memory("shop", cells(nodes["shop"], 3), inShop)
+}
 
-	// A pod's container, over the whole time.
+// testContainers compares what the views of pods say of a whole time with what the kubelet said.
+// Some of the pods came or went meanwhile.
+func testContainers(b *tab, f *fleet) {
+	address, from, to := past()
 	all := map[string][]uint64{}
 	for _, s := range f.truth("node-1", from, to) {
 		for _, e := range s.Entities {
-			if e.Namespace == "shop" && e.Container != "" {
+			if memory, ok := e.Values["memory"]; ok && e.Namespace == "shop" && e.Container != "" {
 				name := e.Pod + "/" + e.Container
-				all[name] = append(all[name], e.Values["memory"])
+				all[name] = append(all[name], memory)
 			}
 		}
 	}
+	if len(all) == 0 {
+		b.t.Fatal("node-1 has no pod in shop")
+	}
 	for name, used := range all {
-		if len(used) < 600/resolution+1 {
-			continue // it came or went
-		}
 		pod, container, _ := strings.Cut(name, "/")
 		b.open(f.page + "/#/pod/shop/" + pod + address)
 		slices.Sort(used)
 		row := b.rows(container)[container]
-		b.memory(name+", 95 % below", cells(row, 7), used[int(math.Ceil(0.95*float64(len(used))))-1])
-		b.memory(name+", highest", cells(row, 8), used[len(used)-1])
-		return
+		// A pod that has ended has no columns for requests and limits.
+		b.memory(name+", 95 % below", cells(row, b.column("memoryMost")), used[int(math.Ceil(0.95*float64(len(used))))-1])
+		b.memory(name+", highest", cells(row, b.column("memoryHighest")), used[len(used)-1])
 	}
-	b.t.Errorf("no pod of node-1 was there all the time: %d", len(all))
 }
 
 // cells are some of a row's, which is nil if the page lacks it: of "85% 1.70" the latter.

@@ -1,13 +1,14 @@
 package web
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// testRestarts looks at a pod of whose container the kubelet said that it started again. In
+// testRestarts looks at the pods in which the kubelet said that a container started again. In
 // 18 minutes, those of all pods called leaky do.
 func testRestarts(b *tab, f *fleet) {
 	to := time.Now().Unix()/resolution*resolution - 4*resolution
@@ -25,10 +26,11 @@ func testRestarts(b *tab, f *fleet) {
 			}
 		}
 	}
+	maps.DeleteFunc(starts, func(_ [2]string, all []int64) bool { return len(all) < 2 })
+	if len(starts) == 0 {
+		b.t.Fatal("no container started again")
+	}
 	for of, all := range starts {
-		if len(all) < 2 {
-			continue
-		}
 		for _, from := range []int64{from, ended[of]} {
 			b.open(f.page + "/#/pod/batch/" + of[0] + "?start=" + strconv.FormatInt(from, 10) + "&end=" + strconv.FormatInt(to, 10))
 			row := b.rows()[of[1]]
@@ -37,7 +39,5 @@ func testRestarts(b *tab, f *fleet) {
 				b.t.Errorf("from %d on, %s of %s started at %v: %q", from, of[1], of[0], all, row)
 			}
 		}
-		return
 	}
-	b.t.Errorf("no container started again: %v", starts)
 }

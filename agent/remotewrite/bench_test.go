@@ -11,7 +11,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/e2e/bench/fullnode"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -32,12 +34,13 @@ type benched struct {
 	ring   *ring.Ring
 	sender *Sender
 	to     discard
-	pods   int
+	scrape func(slot int64) *model.Scrape
 	slot   int64
 }
 
 func newBenched(b testing.TB, pods int) *benched {
-	n := &benched{TB: b, pods: pods, slot: model.SlotOf(time.Now(), slotSeconds*time.Second)}
+	n := &benched{TB: b, slot: model.SlotOf(time.Now(), slotSeconds*time.Second)}
+	n.scrape = func(slot int64) *model.Scrape { return fullScrape(pods, slot) }
 	n.ring = ring.Open(ring.Config{Dir: b.TempDir(), Resolution: slotSeconds * time.Second, Retention: time.Hour}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	b.Cleanup(func() { _ = n.ring.Close() })
 	n.sender = New(testConfig, Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: b.TempDir()}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -47,7 +50,7 @@ func newBenched(b testing.TB, pods int) *benched {
 
 func (n *benched) sample(slots int) {
 	for range slots {
-		if err := n.ring.Append(n.slot, fullScrape(n.pods, n.slot)); err != nil {
+		if err := n.ring.Append(n.slot, n.scrape(n.slot)); err != nil {
 			n.Fatal(err)
 		}
 		n.slot += slotSeconds
@@ -66,27 +69,52 @@ func (n *benched) send() time.Duration {
 	return cpu(n) - began
 }
 
-// BenchmarkSlot sends one slot of a node with so many pods of two containers, but for TLS.
+// BenchmarkSlot sends one slot, but for TLS: of a node with so many pods of two containers, and of
+// the full nodes of make bench-agent, whose times and values are as irregular as real ones.
 func BenchmarkSlot(b *testing.B) {
 	for _, pods := range []int{30, 110} {
-		b.Run(fmt.Sprint(pods, " pods"), func(b *testing.B) {
-			n := newBenched(b, pods)
-			n.sample(60) // a block
-			n.send()
-			samples, bytes := n.sender.status.Written, n.to.bytes
-			var used time.Duration
-			b.ReportAllocs()
-			for b.Loop() {
-				b.StopTimer()
-				n.sample(1)
-				b.StartTimer()
-				used += n.send()
+		b.Run(fmt.Sprint(pods, " pods"), func(b *testing.B) { benchSlot(b, newBenched(b, pods)) })
+	}
+	recording, err := fullnode.LoadRecording()
+	if err != nil {
+		b.Fatal(err)
+	}
+	for _, motion := range []fullnode.Motion{fullnode.Recorded, fullnode.Moving} {
+		b.Run(string(motion), func(b *testing.B) {
+			n := newBenched(b, 0)
+			node, err := fullnode.New(recording, motion, 1, n.slot)
+			if err != nil {
+				b.Fatal(err)
 			}
-			b.ReportMetric(used.Seconds()*1000/float64(b.N)/slotSeconds, "millicores")
-			b.ReportMetric(float64(n.sender.status.Written-samples)/float64(b.N), "samples/op")
-			b.ReportMetric(float64(n.to.bytes-bytes)/float64(b.N), "sent-B/op")
+			n.scrape = func(slot int64) *model.Scrape {
+				node.Next(slot)
+				s, _, err := kubelet.Decode(node.AppendDocument(nil, slot%60 == 0, false))
+				if err != nil {
+					b.Fatal(err)
+				}
+				return &s
+			}
+			benchSlot(b, n)
 		})
 	}
+}
+
+func benchSlot(b *testing.B, n *benched) {
+	b.Helper()
+	n.sample(60) // a block
+	n.send()
+	samples, bytes := n.sender.status.Written, n.to.bytes
+	var used time.Duration
+	b.ReportAllocs()
+	for b.Loop() {
+		b.StopTimer()
+		n.sample(1)
+		b.StartTimer()
+		used += n.send()
+	}
+	b.ReportMetric(used.Seconds()*1000/float64(b.N)/slotSeconds, "millicores")
+	b.ReportMetric(float64(n.sender.status.Written-samples)/float64(b.N), "samples/op")
+	b.ReportMetric(float64(n.to.bytes-bytes)/float64(b.N), "sent-B/op")
 }
 
 // BenchmarkHour sends an hour of a full node's history, as after a store was away.

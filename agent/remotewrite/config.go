@@ -48,7 +48,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 var reservedHeaders = []string{"Content-Encoding", "Content-Length", "Content-Type", "Host", "X-Prometheus-Remote-Write-Version"}
 
 // reservedLabels say whose a series is.
-var reservedLabels = []string{"container", "id", "namespace", "node", "pod"}
+var reservedLabels = []string{"container", "id", "namespace", "node", "persistentvolumeclaim", "pod"}
 
 var labelPattern = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
 

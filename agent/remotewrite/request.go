@@ -1,10 +1,8 @@
 package remotewrite
 
 import (
-	"cmp"
 	"encoding/binary"
 	"math"
-	"slices"
 
 	"github.com/prometheus/client_golang/exp/api/remote"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -58,42 +56,36 @@ func begin(b []byte, field protowire.Number, size int) []byte {
 	return binary.AppendUvarint(append(b, tag(field, protowire.BytesType)), uint64(size))
 }
 
-// A sample is a value of a series, and when it was measured, in Unix milliseconds.
-type sample struct {
-	at int64
-	x  float64
+// valueSize is the size of a sample's value, in bytes.
+const valueSize = 8
+
+// appendTime appends all of a sample but its value, which has to follow. The time is in Unix seconds.
+func appendTime(b []byte, at int64) []byte {
+	milliseconds := uint64(at * 1000)
+	b = begin(b, seriesSamples, 2+protowire.SizeVarint(milliseconds)+valueSize)
+	b = protowire.AppendVarint(append(b, tag(sampleTime, protowire.VarintType)), milliseconds)
+	return append(b, tag(sampleValue, protowire.Fixed64Type))
 }
 
-// size is that of the sample's two fields, in bytes.
-func (s sample) size() int { return 1 + 8 + 1 + protowire.SizeVarint(uint64(s.at)) }
-
-// A name is a family as a request has it.
-type name struct {
-	family, help string
-	counter      bool
-	// label and about are its name and its metadata, encoded for the request that is
-	// being made; empty if that has none of it yet.
-	label, about []byte
+func appendValue(b []byte, x float64) []byte {
+	return binary.LittleEndian.AppendUint64(b, math.Float64bits(x))
 }
 
 // A request is a message as it grows. Its memory is used again for the next one.
 type request struct {
 	version version
+	serial  int // counts messages: what was encoded for one is of no use in the next
 	samples int
 	series  []byte // encoded
 	symbols []byte // of 2.0, encoded
 	refs    map[string]uint64
-	names   []*name // those that are encoded
 }
 
 // reset empties the request.
 func (r *request) reset(v version) {
 	r.version, r.samples = v, 0
+	r.serial++
 	r.series, r.symbols = r.series[:0], r.symbols[:0]
-	for _, n := range r.names {
-		n.label, n.about = n.label[:0], n.about[:0]
-	}
-	r.names = r.names[:0]
 	if r.refs == nil {
 		r.refs = map[string]uint64{}
 	}
@@ -133,66 +125,50 @@ func (r *request) label(b []byte, l exposition.Label) []byte {
 	return append(begin(b, labelValue, len(l.Value)), l.Value...)
 }
 
-// An identity is the labels of an entity, encoded: those before the name of the family,
-// and those after it.
-type identity struct{ before, after []byte }
+// A frame is what the series of a family have in common. Between its head and its tail, each has
+// the rest of its labels, and its samples.
+type frame struct {
+	labels  []exposition.Label // in order, up to the family's name
+	help    string
+	counter bool
 
-// nameLabel is the label with the family's name.
-const nameLabel = "__name__"
+	fits             fit
+	head, name, tail []byte // name is labels, encoded
+}
 
-// identity encodes labels, which it sorts, into the memory of id.
-func (r *request) identity(id identity, labels []exposition.Label) identity {
-	slices.SortFunc(labels, func(a, b exposition.Label) int { return cmp.Compare(a.Name, b.Name) })
-	id.before, id.after = id.before[:0], id.after[:0]
-	for _, l := range labels {
-		if l.Name < nameLabel {
-			id.before = r.label(id.before, l)
-		} else {
-			id.after = r.label(id.after, l)
+// A fit is for which message a frame is encoded, and for how many bytes of labels and samples.
+type fit struct{ serial, labels, samples int }
+
+// encode makes a frame fit.
+func (r *request) encode(f *frame, to fit) {
+	if f.fits.serial != to.serial {
+		f.name = f.name[:0]
+		for _, l := range f.labels {
+			f.name = r.label(f.name, l)
 		}
+		f.tail = r.about(f.tail[:0], f)
 	}
-	return id
-}
-
-// add adds a series.
-func (r *request) add(id identity, n *name, samples []sample) {
-	if len(n.label) == 0 {
-		r.encode(n)
-	}
-	labels := len(id.before) + len(n.label) + len(id.after)
-	size := labels + len(n.about)
-	for _, s := range samples {
-		size += 2 + s.size()
-	}
-	b := r.series
+	labels := len(f.name) + to.labels
+	size := labels + to.samples + len(f.tail)
 	if r.version == v2 {
-		b = begin(begin(b, v2Series, size+1+protowire.SizeVarint(uint64(labels))), seriesLabels, labels)
+		f.head = begin(begin(f.head[:0], v2Series, size+1+protowire.SizeVarint(uint64(labels))), seriesLabels, labels)
 	} else {
-		b = begin(b, v1Series, size)
+		f.head = begin(f.head[:0], v1Series, size)
 	}
-	b = append(append(append(b, id.before...), n.label...), id.after...)
-	for _, s := range samples {
-		b = append(b, tag(seriesSamples, protowire.BytesType), byte(s.size()), tag(sampleValue, protowire.Fixed64Type))
-		b = binary.LittleEndian.AppendUint64(b, math.Float64bits(s.x))
-		b = protowire.AppendVarint(append(b, tag(sampleTime, protowire.VarintType)), uint64(s.at))
-	}
-	r.series = append(b, n.about...)
-	r.samples += len(samples)
+	f.head, f.fits = append(f.head, f.name...), to
 }
 
-// encode encodes a name for this request.
-func (r *request) encode(n *name) {
-	n.label = r.label(n.label, exposition.Label{Name: nameLabel, Value: n.family})
-	r.names = append(r.names, n)
+// about appends a family's metadata, which series have in 2.0 only.
+func (r *request) about(b []byte, f *frame) []byte {
 	if r.version == v1 {
-		return
+		return b
 	}
 	kind := uint64(typeGauge)
-	if n.counter {
+	if f.counter {
 		kind = typeCounter
 	}
-	help := r.ref(n.help)
-	n.about = begin(n.about, seriesAbout, 2+protowire.SizeVarint(kind)+protowire.SizeVarint(help))
-	n.about = protowire.AppendVarint(append(n.about, tag(aboutType, protowire.VarintType)), kind)
-	n.about = protowire.AppendVarint(append(n.about, tag(aboutHelp, protowire.VarintType)), help)
+	help := r.ref(f.help)
+	b = begin(b, seriesAbout, 2+protowire.SizeVarint(kind)+protowire.SizeVarint(help))
+	b = protowire.AppendVarint(append(b, tag(aboutType, protowire.VarintType)), kind)
+	return protowire.AppendVarint(append(b, tag(aboutHelp, protowire.VarintType)), help)
 }

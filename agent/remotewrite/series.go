@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
-	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/series"
 )
@@ -29,36 +28,20 @@ const lookBack = 120
 
 // A maker makes series of what the history has.
 type maker struct {
-	history History
-	node    string
-	labels  []exposition.Label // of all series
-
+	history  History
+	encoders map[model.Kinds][]*encoder
 	columns  []model.Metric // all metrics, in their order: each is its own index
-	families []exposition.Family
-	names    []name // of families, then that of exposition.StartTime
 
 	decoder  chunk.Decoder
 	recent   recent
-	entities []series.Series    // of one pod
-	own      []exposition.Label // of one entity
-	plain    identity
-	cadvisor identity
-	samples  []sample
+	entities []series.Series // of one pod
 }
 
 func newMaker(h History, node string, external map[string]string) *maker {
-	m := &maker{history: h, node: node, families: exposition.Families()}
+	m := &maker{history: h, encoders: newEncoders(node, external)}
 	for c := range model.NumMetrics {
 		m.columns = append(m.columns, c)
 	}
-	for name, value := range external {
-		m.labels = append(m.labels, exposition.Label{Name: name, Value: value})
-	}
-	for i := range m.families {
-		f := &m.families[i]
-		m.names = append(m.names, name{family: f.Name, help: f.Help(), counter: f.Metric.Counter()})
-	}
-	m.names = append(m.names, name{family: exposition.StartTime, help: exposition.StartTimeHelp})
 	return m
 }
 
@@ -84,27 +67,40 @@ func groupsOf(pods []model.PodRef) []model.PodRef {
 // add adds what a pod, or the node, has of some slots to a request. With an error, that
 // is what could be read.
 func (m *maker) add(ctx context.Context, r *request, pod model.PodRef, from, to int64) error {
-	m.entities = m.entities[:0]
 	var err error
-	if !m.recent.read(m, pod) {
-		err = m.read(ctx, pod, from, to)
-	}
-	for i := range m.entities {
-		s := &m.entities[i]
-		s.Finish()
-		kind := model.Containers
-		switch {
-		case pod == model.PodRef{}:
-			kind = model.Nodes
-		case s.Name == "":
-			kind = model.Pods
+	if fresh, ok := m.recent.read(pod); ok {
+		for _, s := range fresh {
+			for _, e := range m.encoders[kindOf(pod, s.Name)] {
+				e.addSample(r, pod, s)
+			}
 		}
-		m.entity(r, kind, pod, s, from)
+	} else {
+		err = m.read(ctx, pod, from, to)
+		for i := range m.entities {
+			m.addSeries(r, kindOf(pod, m.entities[i].Name), pod, &m.entities[i], from)
+		}
 	}
 	if pod == (model.PodRef{}) {
 		err = cmp.Or(err, m.addVolumes(ctx, r, from, to))
 	}
 	return err
+}
+
+func kindOf(pod model.PodRef, container string) model.Kinds {
+	switch {
+	case pod == model.PodRef{}:
+		return model.Nodes
+	case container == "":
+		return model.Pods
+	}
+	return model.Containers
+}
+
+func (m *maker) addSeries(r *request, kind model.Kinds, pod model.PodRef, s *series.Series, from int64) {
+	s.Finish()
+	for _, e := range m.encoders[kind] {
+		e.addSeries(r, pod, s, from)
+	}
 }
 
 // addVolumes adds the node's volumes, which are few.
@@ -126,14 +122,14 @@ func (m *maker) addVolumes(ctx context.Context, r *request, from, to int64) (fai
 		failed = m.rows(ctx, q, take)
 	}
 	for _, claim := range slices.SortedFunc(maps.Keys(all), model.PodRef.Compare) {
-		all[claim].Finish()
-		m.entity(r, model.Volumes, claim, all[claim], from)
+		m.addSeries(r, model.Volumes, claim, all[claim], from)
 	}
 	return failed
 }
 
 // read reads the samples of a pod, all its UIDs, into entities.
 func (m *maker) read(ctx context.Context, pod model.PodRef, from, to int64) error {
+	m.entities = m.entities[:0]
 	q := model.Query{
 		Pods: pod != model.PodRef{}, Namespace: pod.Namespace, Pod: pod.Name, From: from - lookBack, To: to, Metrics: model.AllMetrics,
 	}
@@ -174,72 +170,4 @@ func (m *maker) take(slot int64, sample *model.Sample) {
 		m.entities[i].Reset(sample.Name, m.columns)
 	}
 	m.entities[i].Add(slot, sample.Start, &sample.Values)
-}
-
-// entity adds the series of one entity, from a slot on.
-func (m *maker) entity(r *request, kind model.Kinds, pod model.PodRef, s *series.Series, from int64) {
-	var has uint32 // in any slot
-	for _, p := range s.Points() {
-		has |= p.Has
-	}
-	identify := func(id identity, cadvisor bool) identity {
-		m.own = exposition.AppendLabels(append(m.own[:0], m.labels...), m.node, kind, pod, s.Name, cadvisor)
-		return r.identity(id, m.own)
-	}
-	m.plain = identify(m.plain, false)
-	cadvisor := m.plain
-	if kind == model.Nodes {
-		m.cadvisor = identify(m.cadvisor, true)
-		cadvisor = m.cadvisor
-	}
-	for i := range m.families {
-		f := &m.families[i]
-		if f.Of&kind == 0 || has&(1<<f.Metric) == 0 {
-			continue
-		}
-		perBase := float64(f.Metric.Describe().Unit.PerBase)
-		m.collect(s, from, func(p *series.Point) (float64, bool) {
-			return float64(s.Values(p)[f.Metric]) / perBase, p.Has&(1<<f.Metric) != 0
-		})
-		id := m.plain
-		if f.Cadvisor {
-			id = cadvisor
-		}
-		m.send(r, id, &m.names[i])
-	}
-	if kind == model.Containers {
-		m.collect(s, from, func(p *series.Point) (float64, bool) { return float64(p.Start()), p.Start() > 0 })
-		m.send(r, m.plain, &m.names[len(m.families)])
-	}
-}
-
-// collect takes the samples of one series, one for each measurement, however often it was
-// sampled.
-func (m *maker) collect(s *series.Series, from int64, value func(*series.Point) (x float64, ok bool)) {
-	m.samples = m.samples[:0]
-	last := int64(0)
-	for i := range s.Points() {
-		p := &s.Points()[i]
-		x, ok := value(p)
-		if !ok {
-			continue
-		}
-		at := p.Slot
-		if p.Has&(1<<model.Measured) != 0 {
-			at = int64(s.Values(p)[model.Measured])
-		}
-		if at <= last {
-			continue
-		}
-		last = at
-		if p.Slot >= from {
-			m.samples = append(m.samples, sample{at * 1000, x})
-		}
-	}
-}
-
-func (m *maker) send(r *request, id identity, n *name) {
-	if len(m.samples) > 0 {
-		r.add(id, n, m.samples)
-	}
 }

@@ -3,7 +3,7 @@ package remotewrite
 import "github.com/rollcall-metrics/rollcall/pkg/model"
 
 // recent is the newest slot as it was sampled, beside the one before. Sending each slot
-// when it is the newest costs a third of what reading the history does.
+// when it is the newest costs far less than reading the history.
 type recent struct {
 	slot        int64          // 0: the slots to send are others
 	groups      []model.PodRef // see maker.groups

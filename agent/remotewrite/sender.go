@@ -75,11 +75,11 @@ type Sender struct {
 	version version
 	request request
 	mark    mark
-	started bool      // the first slot to send is known
-	singles int       // slots that are still to be sent one by one
-	began   time.Time // the step; zero if it had to wait for the store
-	unread  int       // how often reading has failed since it worked
-	refused error     // what the store said to the samples that were sent last
+	started bool  // the first slot to send is known
+	singles int   // slots that are still to be sent one by one
+	retried bool  // this step had to wait for the store
+	unread  int   // how often reading has failed since it worked
+	refused error // what the store said to the samples that were sent last
 
 	mu     sync.Mutex
 	status status
@@ -133,7 +133,8 @@ func (s *Sender) run(ctx context.Context) {
 			return
 		case <-timer.C:
 		}
-		s.began = time.Now()
+		began := time.Now()
+		s.retried = false
 		sent, err := s.step(ctx)
 		if ctx.Err() != nil {
 			return
@@ -149,8 +150,8 @@ func (s *Sender) run(ctx context.Context) {
 			if s.refused != nil {
 				wait = min(wait, refusedWait)
 			}
-			if !s.began.IsZero() {
-				wait = max(wait, time.Since(s.began)) // half of the time is the store's and the node's
+			if !s.retried {
+				wait = max(wait, time.Since(began)) // half of the time is the store's and the node's
 			}
 		}
 	}
@@ -297,7 +298,7 @@ func (s *Sender) flush(ctx context.Context) error {
 			return false
 		}
 		s.note(err)
-		s.began = time.Time{}
+		s.retried = true
 		return true
 	})
 	result := "written"

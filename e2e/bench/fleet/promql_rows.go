@@ -24,6 +24,7 @@ func promqlRows() []*report.Row {
 		{Key: "promql/hour-wall", What: "– time, with all agents on the same cores", Unit: "s"},
 		{Key: "promql/now", What: "all containers by namespace, now: aggregator's CPU", Unit: "ms", Target: 300},
 		{Key: "promql/namespace", What: "a namespace by pod, 1 h: aggregator's CPU", Unit: "ms", Target: 150},
+		{Key: "promql/first", What: "– after a pause, with finding its nodes", Unit: "ms"},
 		{Key: "promql/pulled", What: "– with all samples pulled", Unit: "ms"},
 		{Key: "promql/prometheus/namespace", What: "– a Prometheus that has the samples: CPU", Unit: "ms"},
 		{Key: "promql/pod", What: "a pod by container, 1 h: aggregator's CPU", Unit: "ms", Target: 5},
@@ -104,6 +105,9 @@ func (b *bench) promql(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := b.promqlFirst(ctx, a, "max by (pod) ("+rate(one)+")"); err != nil { // of which no step is remembered
+		return err
+	}
 	if _, err := exec.LookPath("promtool"); err != nil {
 		b.Skip("promql/prometheus", "not measured: "+err.Error())
 		return nil
@@ -148,6 +152,23 @@ func (b *bench) promqlRow(ctx context.Context, a *aggregator, key, text string, 
 	c = medianOf(costs)
 	b.Set("promql/"+key, millis(c.asker), "%s: %d series", text, len(answer.Data.Result))
 	return c, stop()
+}
+
+// promqlFirst measures one query of an hour, for which the snapshot is out of date. The medians of
+// the other rows leave that out.
+func (b *bench) promqlFirst(ctx context.Context, a *aggregator, text string) error {
+	if err := child.Wait(ctx, 3*b.cfg.Resolution); err != nil { // until nodes are no longer asked ahead
+		return err
+	}
+	c, err := costOf(ctx, a.Process, b.fleet.Process, func() (time.Duration, error) {
+		began := time.Now()
+		_, err := a.query(ctx, text, began, time.Hour, b.cfg.Resolution)
+		return time.Since(began), err
+	})
+	if err == nil {
+		b.Set("promql/first", millis(c.asker), "%s, once", text)
+	}
+	return err
 }
 
 // promqlAnswer is what an aggregator answers, as far as it is looked at.

@@ -130,7 +130,7 @@ lint: ## check format and code with golangci-lint; the first time it compiles fo
 bench: ## run the benchmarks, or those that match BENCH
 	$(GO) test -vet=off -run '^$$' -bench '$(BENCH)' -benchmem -timeout $(BENCH_TIMEOUT) $(BENCH_IN)
 
-bench-agent: build ## measure an agent on a full node (docs/bench/agent.json), for 20 minutes
+bench-agent: build ## measure an agent on a full node (docs/bench/agent.json), for 30 minutes
 	$(GO) run ./e2e/bench --agent bin/rollcall-agent --json docs/bench/agent.json
 
 bench-fleet: build ## measure an aggregator among 5000 nodes (docs/bench/fleet.json), for 40 minutes

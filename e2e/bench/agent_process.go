@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,7 +25,7 @@ type agentProcess struct {
 
 // startAgent starts the real binary on a copy of a day's history, and waits
 // until it is ready.
-func (b *bench) startAgent(ctx context.Context, name string, res time.Duration, join []string) (a *agentProcess, err error) {
+func (b *bench) startAgent(ctx context.Context, name string, res time.Duration, join []string, flags ...string) (*agentProcess, error) {
 	from, err := b.agentHistory(ctx)
 	if err != nil {
 		return nil, err
@@ -33,6 +34,11 @@ func (b *bench) startAgent(ctx context.Context, name string, res time.Duration, 
 	if err != nil {
 		return nil, err
 	}
+	return b.startAgentIn(ctx, name, dir, res, join, flags...)
+}
+
+// startAgentIn is like startAgent, with the history that a directory has.
+func (b *bench) startAgentIn(ctx context.Context, name, dir string, res time.Duration, join []string, flags ...string) (a *agentProcess, err error) {
 	a = &agentProcess{}
 	if a.kubelet, err = b.site.kubelet(byClock(), byClock); err != nil {
 		return nil, err
@@ -43,7 +49,7 @@ func (b *bench) startAgent(ctx context.Context, name string, res time.Duration, 
 	}
 	a.ports = q.Ports
 	q.Resolution, q.Join = res, join
-	cmd := exec.CommandContext(ctx, b.cfg.Binary, append(q.Flags(), "--log-level", "error")...)
+	cmd := exec.CommandContext(ctx, b.cfg.Binary, slices.Concat(q.Flags(), flags, []string{"--log-level", "error"})...)
 	if a.Process, err = child.Start(b.cfg.Binary, cmd); err != nil {
 		return nil, errors.Join(err, a.kubelet.close())
 	}

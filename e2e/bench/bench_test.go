@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 
 // mayBeZero are figures that are 0 when all is well, in so short a run: an
 // idle process may use no CPU at all, and the difference of two be negative.
-var mayBeZero = []string{"idle/agent", "idle/frozen", "pace/agent"}
+var mayBeZero = []string{"idle/agent", "idle/frozen", "pace/agent", "remote/cpu", "remote/resident", "remote/history-cpu", "remote/history-resident"}
 
 // Two blocks of data, so that it does not rot. The figures mean nothing, but
 // that they are there does. What runs whole agents takes minutes, and is done

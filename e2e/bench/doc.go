@@ -28,6 +28,8 @@
 //	                 roster; beside it, an agent whose gossip stands still
 //	speed            a day through fetch, decode and ring, as CPU of one sample over 15 s
 //	pace             the real binary for --pace, less the roster
+//	remote           the real binary with remote write for --pace, less one without it at the same
+//	                 time: two that begin empty, then two with a day to send
 //	gossip           a process that is only a member, with two others
 //	resident         VmRSS of agentchild, an agent that can sample a day at speed first, and of
 //	                 the real binary restarted on that day

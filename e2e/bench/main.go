@@ -15,7 +15,7 @@ at 15 s, and compares it with targets. It prints one table and writes the same
 as JSON. A target that is missed stays in the table and is no failure; the exit
 code is 1 if something could not be measured.
 
-  make bench-agent                                     all of it, about 15 minutes
+  make bench-agent                                     all of it, about 30 minutes
   go run ./e2e/bench --only 'store|read'               part of it
   go run ./e2e/bench --only store --profile /tmp/prof  with CPU and heap profiles
   go run ./e2e/bench --slots 960 --days 0 --pace 0     a first look

@@ -3,7 +3,7 @@ package main
 import "github.com/rollcall-metrics/rollcall/e2e/bench/report"
 
 // names are the measurements in the order in which they are done.
-const names = "binary, decode, store, moving, read, reopen, speed, idle, pace, gossip, resident, crowd, cluster, days"
+const names = "binary, decode, store, moving, read, reopen, speed, idle, pace, remote, gossip, resident, crowd, cluster, days"
 
 // rows are all figures with a row of their own, in the order of the table. Keys
 // begin with the name of the measurement that sets them.
@@ -29,6 +29,10 @@ func rows() []*report.Row {
 		{Key: "gossip/member", What: "gossip among three members", Unit: "millicores", Target: 0.3},
 		{Key: "speed/agent", What: "sampling every 15 s, measured at speed", Unit: "millicores", Target: 0.35},
 		{Key: "pace/agent", What: "sampling every 15 s", Unit: "millicores", Target: 0.35},
+		{Key: "remote/cpu", What: "remote write over TLS adds", Unit: "millicores", Target: 0.1},
+		{Key: "remote/resident", What: "– to memory", Unit: "MiB"},
+		{Key: "remote/history-cpu", What: "while it sends history, it adds", Unit: "millicores"},
+		{Key: "remote/history-resident", What: "– to memory then", Unit: "MiB"},
 		{Key: "resident/child", What: "memory after 24 h", Unit: "MiB", Target: 25},
 		{Key: "resident/agent", What: "– after a restart", Unit: "MiB", Target: 25},
 		{Key: "crowd/agent", What: "– among 5000 members of gossip", Unit: "MiB", Target: 42},

@@ -38,6 +38,7 @@ func (b *bench) measurements() []report.Measurement {
 		{Name: "speed", Do: b.speed},
 		{Name: "idle", Do: b.idle},
 		{Name: "pace", Do: b.pace},
+		{Name: "remote", Do: b.remote},
 		{Name: "gossip", Do: b.gossip},
 		{Name: "resident", Do: b.resident},
 		{Name: "crowd", Do: b.crowd},

@@ -11,9 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/e2e/bench/fullnode"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -69,33 +67,11 @@ func (n *benched) send() time.Duration {
 	return cpu(n) - began
 }
 
-// BenchmarkSlot sends one slot, but for TLS: of a node with so many pods of two containers, and of
-// the full nodes of make bench-agent, whose times and values are as irregular as real ones.
+// BenchmarkSlot sends one slot of a node with so many pods of two containers, but for TLS. make
+// bench-agent measures the real agent, with values that are as irregular as real ones.
 func BenchmarkSlot(b *testing.B) {
 	for _, pods := range []int{30, 110} {
 		b.Run(fmt.Sprint(pods, " pods"), func(b *testing.B) { benchSlot(b, newBenched(b, pods)) })
-	}
-	recording, err := fullnode.LoadRecording()
-	if err != nil {
-		b.Fatal(err)
-	}
-	for _, motion := range []fullnode.Motion{fullnode.Recorded, fullnode.Moving} {
-		b.Run(string(motion), func(b *testing.B) {
-			n := newBenched(b, 0)
-			node, err := fullnode.New(recording, motion, 1, n.slot)
-			if err != nil {
-				b.Fatal(err)
-			}
-			n.scrape = func(slot int64) *model.Scrape {
-				node.Next(slot)
-				s, _, err := kubelet.Decode(node.AppendDocument(nil, slot%60 == 0, false))
-				if err != nil {
-					b.Fatal(err)
-				}
-				return &s
-			}
-			benchSlot(b, n)
-		})
 	}
 }
 

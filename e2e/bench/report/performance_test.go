@@ -17,6 +17,7 @@ import (
 var performance = []struct{ heading, report, keys string }{
 	{"## An agent", "agent", "resident/child crowd/agent store/disk store/peak store/written pace/agent gossip/member " +
 		"decode/cpu decode/json-cpu store/cpu read/pod read/all"},
+	{"### Remote write", "remote-write", "remote/cpu remote/resident remote/history-cpu remote/history-resident"},
 	{"## A cluster of three nodes", "agent", "cluster/cpu cluster/resident cluster/one-cpu cluster/one-resident"},
 	{"## Beside metrics-server", "metrics-server", "metrics-server/cpu metrics-server/memory " +
 		"metrics-server/aggregator-cpu metrics-server/aggregator-memory metrics-server/agents-cpu metrics-server/agents-memory"},
@@ -25,7 +26,8 @@ var performance = []struct{ heading, report, keys string }{
 		"idle/memory snapshot/memory start/cpu start/wall"},
 	{"### metrics.k8s.io", "fleet", "resource-hpa/cores resource-hpa/p99 resource-lists/protobuf resource-lists/protobuf-shared " +
 		"resource-all/protobuf resource-all/peak resource-start/wall resource-start/memory"},
-	{"### PromQL", "promql", "promql/hour promql/hour-memory promql/hour-agent promql/now promql/namespace promql/pulled promql/prometheus/namespace promql/pod"},
+	{"### PromQL", "promql", "promql/hour promql/hour-memory promql/hour-agent promql/now " +
+		"promql/namespace promql/first promql/pulled promql/prometheus/namespace promql/pod"},
 	{"### The page", "fleet", "page/paint page/drawn page/memory page/cpu"},
 }
 

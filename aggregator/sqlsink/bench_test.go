@@ -70,6 +70,7 @@ func benchmark(b *testing.B, on *server, t *table, nodes int, write func(*testin
 		b.Fatal(err)
 	}
 	var cpu time.Duration
+	b.ResetTimer() // the server may have been started
 	for range b.N {
 		b.StopTimer()
 		f.tick()

@@ -71,26 +71,24 @@ func (n *benched) send() time.Duration {
 // bench-agent measures the real agent, with values that are as irregular as real ones.
 func BenchmarkSlot(b *testing.B) {
 	for _, pods := range []int{30, 110} {
-		b.Run(fmt.Sprint(pods, " pods"), func(b *testing.B) { benchSlot(b, newBenched(b, pods)) })
+		b.Run(fmt.Sprint(pods, " pods"), func(b *testing.B) {
+			n := newBenched(b, pods)
+			n.sample(60) // a block
+			n.send()
+			samples, bytes := n.sender.status.Written, n.to.bytes
+			var used time.Duration
+			b.ReportAllocs()
+			for b.Loop() {
+				b.StopTimer()
+				n.sample(1)
+				b.StartTimer()
+				used += n.send()
+			}
+			b.ReportMetric(used.Seconds()*1000/float64(b.N)/slotSeconds, "millicores")
+			b.ReportMetric(float64(n.sender.status.Written-samples)/float64(b.N), "samples/op")
+			b.ReportMetric(float64(n.to.bytes-bytes)/float64(b.N), "sent-B/op")
+		})
 	}
-}
-
-func benchSlot(b *testing.B, n *benched) {
-	b.Helper()
-	n.sample(60) // a block
-	n.send()
-	samples, bytes := n.sender.status.Written, n.to.bytes
-	var used time.Duration
-	b.ReportAllocs()
-	for b.Loop() {
-		b.StopTimer()
-		n.sample(1)
-		b.StartTimer()
-		used += n.send()
-	}
-	b.ReportMetric(used.Seconds()*1000/float64(b.N)/slotSeconds, "millicores")
-	b.ReportMetric(float64(n.sender.status.Written-samples)/float64(b.N), "samples/op")
-	b.ReportMetric(float64(n.to.bytes-bytes)/float64(b.N), "sent-B/op")
 }
 
 // BenchmarkHour sends an hour of a full node's history, as after a store was away.

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -127,28 +128,51 @@ func testValues(b *tab, f *fleet) {
 // testContainers compares what the views of pods say of a whole time with what the kubelet said.
 // Some of the pods came or went meanwhile.
 func testContainers(b *tab, f *fleet) {
-	address, from, to := past()
+	_, from, to := past()
 	all := map[string][]uint64{}
+	first := map[string]int64{} // slot
 	for _, s := range f.truth("node-1", from, to) {
 		for _, e := range s.Entities {
 			if memory, ok := e.Values["memory"]; ok && e.Namespace == "shop" && e.Container != "" {
 				name := e.Pod + "/" + e.Container
 				all[name] = append(all[name], memory)
+				first[name] = cmp.Or(first[name], s.Slot)
 			}
 		}
 	}
 	if len(all) == 0 {
 		b.t.Fatal("node-1 has no pod in shop")
 	}
-	for name, used := range all {
+	compare := func(name string, to int64, used []uint64) {
 		pod, container, _ := strings.Cut(name, "/")
-		b.open(f.page + "/#/pod/shop/" + pod + address)
-		slices.Sort(used)
+		b.open(fmt.Sprintf("%s/#/pod/shop/%s?start=%d&end=%d", f.page, pod, from, to))
+		used = slices.Sorted(slices.Values(used))
 		row := b.rows(container)[container]
+		unit := eval[string](b, `document.querySelector('main [data-column="memory"]').textContent.match(/\((.*)\)/)[1]`)
 		// A pod that has ended has no columns for requests and limits.
-		b.memory(name+", 95 % below", cells(row, b.column("memoryMost")), used[int(math.Ceil(0.95*float64(len(used))))-1])
-		b.memory(name+", highest", cells(row, b.column("memoryHighest")), used[len(used)-1])
+		b.bytes(name+", 95 % below", cells(row, b.column("memoryMost")), unit, used[int(math.Ceil(0.95*float64(len(used))))-1])
+		b.bytes(name+", highest", cells(row, b.column("memoryHighest")), unit, used[len(used)-1])
 	}
+	for name, used := range all {
+		compare(name, to, used)
+		if first[name] > from { // it came, and may have had only some KiB at first
+			compare(name, first[name], used[:1])
+		}
+	}
+}
+
+// bytes compares bytes with what a cell has of them in a unit, to its last digit.
+func (b *tab) bytes(what string, got []string, unit string, want uint64) {
+	b.t.Helper()
+	exact := float64(want) / map[string]float64{"B": 1, "KiB": 1 << 10, "MiB": mib, "GiB": gib}[unit]
+	if len(got) == 1 {
+		shown, err := strconv.ParseFloat(got[0], 64)
+		_, decimals, _ := strings.Cut(got[0], ".")
+		if err == nil && math.Abs(shown-exact) <= 0.51*math.Pow10(-len(decimals)) {
+			return
+		}
+	}
+	b.t.Errorf("%s: %q, want %.2f %s", what, got, exact, unit)
 }
 
 // cells are some of a row's, which is nil if the page lacks it: of "85% 1.70" the latter.

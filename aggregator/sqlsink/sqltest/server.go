@@ -110,7 +110,11 @@ func (s *Server) disown() error {
 
 func (s *Server) command(program string, args ...string) *exec.Cmd {
 	// nosync: what a killed process has written is there all the same.
-	common := []string{"--no-defaults", "--datadir=" + filepath.Join(s.Dir, "data"), "--innodb-buffer-pool-size=64M", "--innodb-flush-method=nosync"}
+	// tmpdir: a server that starts deletes the temporary tables there, and their owner crashes.
+	common := []string{
+		"--no-defaults", "--datadir=" + filepath.Join(s.Dir, "data"), "--tmpdir=" + s.Dir,
+		"--innodb-buffer-pool-size=64M", "--innodb-flush-method=nosync",
+	}
 	cmd := exec.Command(program, slices.Concat(common, s.options, args)...)
 	cmd.Dir = s.Dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.as}

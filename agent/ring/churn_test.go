@@ -57,8 +57,9 @@ func TestChurn(t *testing.T) {
 	last := rounds - 1
 	before := max(heaps[0], heaps[1])
 	most := before + before/4 + 2<<20
-	for began := time.Now(); heaps[last] > most && time.Since(began) < time.Minute; time.Sleep(100 * time.Millisecond) {
-		heaps[last] = heap() - sizeOf(t, mem, cfg.Dir) // without what a compaction took that was under way
+	for began := time.Now(); (heaps[last] > most || disks[last] > 2*disks[1]) && time.Since(began) < time.Minute; time.Sleep(100 * time.Millisecond) {
+		disks[last] = sizeOf(t, mem, cfg.Dir) // without what a compaction took that was under way
+		heaps[last] = heap() - disks[last]
 	}
 	if heaps[last] > most {
 		t.Errorf("the heap without the disk grew with new pods: %d bytes", heaps)

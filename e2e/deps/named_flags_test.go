@@ -22,7 +22,7 @@ var othersFlags = map[string][]string{
 	"MariaDB and MySQL": {
 		"auth-root-authentication-method", "bind-address", "datadir", "default-time-zone", "initialize-insecure",
 		"innodb-buffer-pool-size", "innodb-flush-method", "innodb-log-file-size", "innodb-redo-log-capacity", "local-infile", "mysqlx",
-		"no-defaults", "performance-schema", "skip-name-resolve", "skip-test-db", "socket", "tls-version",
+		"no-defaults", "performance-schema", "skip-name-resolve", "skip-test-db", "socket", "tls-version", "tmpdir",
 	},
 	"Prometheus": {"config", "storage", "web"}, // such as --web.enable-remote-write-receiver
 	"apt-get":    {"no-install-recommends"},

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // A release is what make release has built, tried from an empty folder.
@@ -132,7 +134,7 @@ func ls(t *testing.T, dir string) (names []string) {
 // images runs both.
 func (r release) images(t *testing.T) {
 	if os.Getuid() != 0 {
-		t.Skip("needs buildah, as root")
+		testenv.Missing(t, "needs buildah, as root")
 	}
 	r = release{t, r.dist, t.TempDir(), r.version}
 	store := []string{"--root", r.empty + "/root", "--runroot", r.empty + "/run", "--storage-driver", "vfs"}

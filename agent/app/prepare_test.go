@@ -6,12 +6,14 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // TestPrepare needs root, as the init container has it.
 func TestPrepare(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can give files away")
+		testenv.Missing(t, "needs root, to change the owner of files")
 	}
 	outside := filepath.Join(t.TempDir(), "outside")
 	if err := os.WriteFile(outside, nil, 0o644); err != nil {

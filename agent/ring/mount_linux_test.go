@@ -2,12 +2,15 @@ package ring
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 const mountEnv = "ROLLCALL_TEST_MOUNT"
@@ -27,7 +30,7 @@ func TestMountedDisk(t *testing.T) {
 		}
 		out, err := c.CombinedOutput()
 		if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.ENOSPC) || strings.Contains(string(out), "cannot mount") {
-			t.Skipf("no user namespaces here: %v %s", err, out)
+			testenv.Missing(t, fmt.Sprintf("needs user namespaces: %v %s", err, out))
 		}
 		if err != nil || !strings.Contains(string(out), "--- PASS: TestMountedDisk") {
 			t.Fatalf("%v\n%s", err, out)

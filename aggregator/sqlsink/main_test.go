@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/sqlsink/sqltest"
 	"github.com/rollcall-metrics/rollcall/pkg/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // A server is one of all tests, which starts with the first one that needs it.
@@ -71,7 +72,7 @@ func newDatabase(t testing.TB, on *server) *database {
 	t.Helper()
 	on.start.Do(func() { on.Server, on.err = on.new() })
 	if errors.Is(on.err, sqltest.ErrMissing) {
-		t.Skip(on.err)
+		testenv.Missing(t, on.err)
 	}
 	if on.err != nil {
 		t.Fatal(on.err)

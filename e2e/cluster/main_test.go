@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/sandbox"
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // patience is far more than anything takes, for machines that are busy: a kubelet that has
@@ -60,7 +61,7 @@ func images() (all build.Choice) {
 func startCluster(t *testing.T, cfg cluster.Config, namespaces ...string) *cluster.Cluster {
 	t.Helper()
 	if !sandbox.Inside() {
-		t.Skip(sandbox.Possible())
+		testenv.Missing(t, sandbox.Possible())
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), startWithin)
 	defer cancel()

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // signOnURL is where browsers find the page behind single sign-on, in the cluster's sandbox.
@@ -22,7 +24,7 @@ const signOnURL = "https://127.0.0.1:4443"
 func (u *usage) signOn() {
 	program := os.Getenv("ROLLCALL_OAUTH2_PROXY")
 	if program == "" {
-		u.Skip("ROLLCALL_OAUTH2_PROXY does not name an oauth2-proxy")
+		testenv.Missing(u.T, "set ROLLCALL_OAUTH2_PROXY to the path of an oauth2-proxy")
 	}
 	issuer, err := newIssuer(map[string][]string{"member": {"shop-team"}})
 	if err != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // TestOutages has a real MariaDB and a real Prometheus away. Meanwhile an aggregator is killed
@@ -150,7 +151,7 @@ func startDatabase(t *testing.T) (*sqltest.Server, *sql.DB) {
 	t.Helper()
 	server, err := sqltest.MariaDB()
 	if errors.Is(err, sqltest.ErrMissing) {
-		t.Skip(err)
+		testenv.Missing(t, err)
 	}
 	if err != nil {
 		t.Fatal(err)

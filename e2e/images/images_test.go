@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -83,7 +85,7 @@ func TestBareBuild(t *testing.T) {
 		t.Skip("compiles for another architecture")
 	}
 	if _, err := exec.LookPath("buildah"); err != nil || os.Getuid() != 0 {
-		t.Skip("needs buildah, as root")
+		testenv.Missing(t, "needs buildah, as root")
 	}
 	s := store{t, t.TempDir()}
 	golang := s.golang()

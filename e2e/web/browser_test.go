@@ -17,6 +17,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 var (
@@ -39,7 +41,7 @@ func openTab(t *testing.T) *tab {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Skipf("%v: apt-get install --no-install-recommends chromium", err)
+		testenv.Missing(t, "needs Chromium: apt-get install --no-install-recommends chromium")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WSURLReadTimeout(patience),
 		chromedp.NoSandbox) // root has no sandbox
@@ -204,6 +206,8 @@ func (b *tab) column(key string) int {
 func (b *tab) accessible(name string) {
 	b.t.Helper()
 	if *axe == "" {
+		// A subtest, so that only this check is skipped.
+		b.t.Run("accessibility", func(t *testing.T) { testenv.Missing(t, "set ROLLCALL_AXE to the path of axe-core's axe.min.js") })
 		return
 	}
 	script, err := os.ReadFile(*axe)

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // startTimeout is how long a server may take to become ready.
@@ -37,7 +39,7 @@ func Run(t testing.TB, address, config string, args ...string) *Server {
 	t.Helper()
 	s, err := New(address, config, args...)
 	if errors.Is(err, ErrMissing) {
-		t.Skip(err)
+		testenv.Missing(t, err)
 	}
 	if err != nil {
 		t.Fatal(err)

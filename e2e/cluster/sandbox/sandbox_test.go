@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testenv"
 )
 
 // asProgram makes the test binary the program that runs in a sandbox; its value
@@ -107,7 +109,7 @@ func start() (*report, error) {
 func run(t *testing.T, temp, work string) (*exec.Cmd, *report) {
 	t.Helper()
 	if err := Possible(); err != nil {
-		t.Skip(err)
+		testenv.Missing(t, err)
 	}
 	cmd := exec.Command("/proc/self/exe")
 	cmd.Env = append(os.Environ(), asProgram+"="+work, "TMPDIR="+temp)

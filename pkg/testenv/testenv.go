@@ -1,0 +1,19 @@
+// Package testenv handles tests that need more than Go: a program, root, or a feature of the
+// kernel.
+package testenv
+
+import (
+	"os"
+	"testing"
+)
+
+// Missing ends a test that this machine cannot run. It skips the test, or fails it if the
+// environment variable CI is set, so that a run of CI passes only if all of its tests ran.
+// The reason says what is missing and how to get it.
+func Missing(t testing.TB, reason any) {
+	t.Helper()
+	if os.Getenv("CI") != "" {
+		t.Fatalf("cannot skip this test, because CI is set: %v", reason)
+	}
+	t.Skip(reason)
+}

@@ -87,22 +87,6 @@ func TestDebug(t *testing.T) {
 	}
 }
 
-func TestCertificatesAreNotKept(t *testing.T) {
-	f := newFleet(t)
-	agent := f.serve(f.agentTLS(node), frames(node))
-	d := f.clientAs(identity.Peer{Role: identity.Aggregator, Name: "aggregator-1"}, Config{}).dialer
-	for range 2 { // the second is verified as the first
-		c, err := d.connect(t.Context(), Target{Node: node, At: netip.MustParseAddrPort(agent.Listener.Addr().String())})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = c.Close() })
-		if state := c.ConnectionState(); state.DidResume || state.PeerCertificates[0] != nil {
-			t.Errorf("resumed: %t, certificates: %v", state.DidResume, state.PeerCertificates)
-		}
-	}
-}
-
 // The alert that says why is lost if the write that follows it fails first.
 func TestRefusalIsNotABrokenPipe(t *testing.T) {
 	f := newFleet(t)

@@ -101,14 +101,11 @@ func (d *Dialer) connect(ctx context.Context, to Target) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure := tls.Client(&recordConn{Conn: quick(raw)}, d.id.ClientConfig(identity.Peer{Role: identity.Agent, Name: to.Node}))
+	secure := tls.Client(&recordConn{Conn: raw}, d.id.ClientConfig(identity.Peer{Role: identity.Agent, Name: to.Node}))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("handshake with %v: %w", to.At, err)
 	}
-	// The connection would keep the parsed certificate, over 3 KB, although it only
-	// looks at it again to resume a session, and none is.
-	clear(secure.ConnectionState().PeerCertificates)
 	c := &conn{Conn: secure, dialer: d, to: to}
 	c.used.Store(time.Now().UnixNano())
 	d.opened(c)

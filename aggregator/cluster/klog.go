@@ -7,7 +7,6 @@ import (
 
 	"k8s.io/klog/v2"
 
-	_ "github.com/rollcall-metrics/rollcall/aggregator/cluster/queues" // so that they don't wake the process
 	"github.com/rollcall-metrics/rollcall/pkg/obs"
 )
 

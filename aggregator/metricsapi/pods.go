@@ -75,11 +75,7 @@ func (s podStorage) List(ctx context.Context, options *internalversion.ListOptio
 	b := builder{reader: readers.Get().(*reader)}
 	defer readers.Put(b.reader)
 	var lost absent
-	where := func(p *pods.Pod) (snapshot.NodeView, string) {
-		n, _ := view.On(p.Node)
-		return n, p.Name
-	}
-	for p := range snapshot.Prefetched(candidates, where) {
+	for _, p := range candidates {
 		u, err := b.pod(view, p)
 		if err != nil {
 			if n, ok := view.On(p.Node); b.nothing && ok && n.Missing() != nil {

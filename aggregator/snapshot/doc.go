@@ -22,5 +22,4 @@
 //	answer.go    what one node said
 //	index.go     pods by namespace and name, and their nodes
 //	view.go      one snapshot, as it is read
-//	prefetch.go  reading many pods without waiting for memory
 package snapshot

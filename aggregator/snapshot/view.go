@@ -198,24 +198,18 @@ func (v *View) Nodes(node string) iter.Seq2[*query.Part, error] {
 // a namespace if pod is empty, of all if namespace is, too; only of those on one
 // node, if node is not empty.
 func (v *View) Pods(namespace, pod, node string) iter.Seq2[*query.Part, error] {
-	where := func(at podLocation) (NodeView, string) {
-		if x := v.nodes[at.node]; at.gone == 0 && x != nil && (node == "" || node == x.name) {
-			return NodeView{x}, at.pod
-		}
-		return NodeView{}, ""
-	}
 	return func(yield func(*query.Part, error) bool) {
 		var p query.Part
 		for _, ns := range v.index.find(namespace, pod) {
-			for at := range Prefetched(ns.places, where) {
-				n, name := where(at)
-				if n.seen == nil {
+			for _, at := range ns.places {
+				n := NodeView{v.nodes[at.node]}
+				if at.gone != 0 || n.seen == nil || (node != "" && node != n.name) {
 					continue
 				}
-				for _, b := range n.Pods(ns.name, name) {
+				for _, b := range n.Pods(ns.name, at.pod) {
 					var err error
 					p.Node = n.name
-					if p.Chunk, err = chunk.ParseOf(b, ns.name, name); !yield(&p, err) {
+					if p.Chunk, err = chunk.ParseOf(b, ns.name, at.pod); !yield(&p, err) {
 						return
 					}
 				}

@@ -21,7 +21,9 @@ import (
 )
 
 // An aggregator of the released version gets the answers that it got then.
-func TestReleasedAggregator(t *testing.T) {
+func TestReleasedAggregator(t *testing.T) { released.Each(t, testReleasedAggregator) }
+
+func testReleasedAggregator(t *testing.T, version released.Version) {
 	r := openRing(t, vfs.NewMem())
 	for _, s := range released.History() {
 		for _, g := range s.Scrape.Groups {
@@ -37,7 +39,7 @@ func TestReleasedAggregator(t *testing.T) {
 	}
 	agent := httptest.NewServer(newPeer(r))
 	defer agent.Close()
-	said := released.Exchanges(t)
+	said := version.Exchanges(t)
 	for i := range said {
 		e := said[i]
 		t.Run(strings.Fields(string(e.Request))[1], func(t *testing.T) {

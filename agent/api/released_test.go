@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,11 +21,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/released"
 )
 
-// columns are those that the recorded answers were asked for.
-const columns = "cpu,cpuTotal,memory,memoryUsage,rss,swap,networkRx,networkTx,rootfs,logs,ephemeral,psiCpuSome,psiMemorySome,psiIoSome,measured"
-
 // openReleased opens the history of a released agent as that node's agent does, in
-// dir of [released.Unpack].
+// dir of [released.Version.Unpack].
 func openReleased(t *testing.T, dir, node string) *ring.Ring {
 	t.Helper()
 	r := ring.Open(ring.Config{Dir: filepath.Join(dir, node), Node: node, Resolution: 15 * time.Second, Retention: 24 * time.Hour},
@@ -87,22 +86,28 @@ func parseShown(t *testing.T, b []byte) *shown {
 
 // A store that a released agent wrote until it was killed opens whole, and
 // /api/v1 says of it what it said then.
-func TestReleasedStore(t *testing.T) {
-	dir := released.Unpack(t)
+func TestReleasedStore(t *testing.T) { released.Each(t, testReleasedStore) }
+
+func testReleasedStore(t *testing.T, version released.Version) {
+	dir := version.Unpack(t)
 	var agents []http.Handler
 	for _, node := range released.Histories {
 		agents = append(agents, apiv1.New(apiv1.Config{Resolution: 15 * time.Second, Timeout: time.Minute}, Local(node, 15*time.Second, openReleased(t, dir, node), nil)))
 	}
 	for _, kind := range []string{"node", "pod"} {
-		then := parseShown(t, released.File(t, kind+"s.json")).points()
+		then := parseShown(t, version.File(t, kind+"s.json")).points()
 		var from, to float64
+		recorded := map[string]any{}
 		for _, p := range then {
+			maps.Copy(recorded, p)
 			at := p["timestamp"].(float64)
 			if from == 0 || at < from {
 				from = at
 			}
 			to = max(to, at)
 		}
+		delete(recorded, "timestamp")
+		columns := strings.Join(slices.Sorted(maps.Keys(recorded)), ",")
 		now := map[string]map[string]any{}
 		for _, agent := range agents {
 			w := httptest.NewRecorder()

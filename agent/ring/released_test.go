@@ -12,7 +12,9 @@ import (
 // A released agent can go on with the ring that this one wrote, as after a rollback:
 // what it knows of is there as it would have written it itself, and keys of other
 // kinds it passes over.
-func TestReleasedAgentReadsThis(t *testing.T) {
+func TestReleasedAgentReadsThis(t *testing.T) { released.Each(t, testReleasedAgentReadsThis) }
+
+func testReleasedAgentReadsThis(t *testing.T, version released.Version) {
 	mem := vfs.NewMem()
 	r := open(t, config(mem))
 	for _, s := range released.History() {
@@ -30,7 +32,7 @@ func TestReleasedAgentReadsThis(t *testing.T) {
 	if released.Record(t, "stored.json", got); released.Recording() {
 		return
 	}
-	for k, want := range released.Stored(t) {
+	for k, want := range version.Stored(t) {
 		v, ok := got[k]
 		switch {
 		case !ok:

@@ -27,9 +27,11 @@ import (
 
 // Agents of the released version, which are recordings here, are asked so that they
 // answer, and what they answer is understood as it was then.
-func TestReleasedAgents(t *testing.T) {
+func TestReleasedAgents(t *testing.T) { released.Each(t, testReleasedAgents) }
+
+func testReleasedAgents(t *testing.T, version released.Version) {
 	f := newFleet(t)
-	agent := &releasedAgent{exchanges: released.Exchanges(t)}
+	agent := &releasedAgent{exchanges: version.Exchanges(t)}
 	config := f.agentTLS(released.Node)
 	f.listen(func(c net.Conn) { agent.serve(tls.Server(c, config)) })
 	at, _ := f.Lookup(identity.Agent, node)
@@ -136,7 +138,7 @@ func sameQuestion(a, b *url.URL) bool {
 // asks for them gets the rest, and that is no fault.
 func TestReleasedAgentsWithoutLater(t *testing.T) {
 	f := newFleet(t)
-	agent := &releasedAgent{exchanges: released.Exchanges(t)}
+	agent := &releasedAgent{exchanges: released.First.Exchanges(t)}
 	config := f.agentTLS(released.Node)
 	f.listen(func(c net.Conn) { agent.serve(tls.Server(c, config)) })
 	at, _ := f.Lookup(identity.Agent, node)

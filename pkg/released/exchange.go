@@ -35,9 +35,9 @@ type Exchange struct {
 }
 
 // Exchanges are all that were recorded.
-func Exchanges(t testing.TB) []Exchange {
+func (v Version) Exchanges(t testing.TB) []Exchange {
 	t.Helper()
-	b, err := read("peer.json")
+	b, err := v.read("peer.json")
 	if Recording() && errors.Is(err, fs.ErrNotExist) {
 		return questions()
 	}

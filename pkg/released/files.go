@@ -15,28 +15,42 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// first is the first released version, a commit.
-const first = "48f31bd"
+// A Version is a released commit, and the name of the directory with its files.
+type Version string
 
-//go:embed 48f31bd/*.zst
+// First is the first release. It has no volumes, and no metrics of model.Later.
+const First Version = "48f31bd"
+
+// Each runs a subtest for each release. With -record, it runs the test once.
+func Each(t *testing.T, test func(*testing.T, Version)) {
+	if Recording() {
+		test(t, "")
+		return
+	}
+	for _, v := range []Version{First, "0ae2e56"} {
+		t.Run(string(v), func(t *testing.T) { test(t, v) })
+	}
+}
+
+//go:embed */*.zst
 var files embed.FS
 
 // record is for making the files of a version that is to be released; see the README
 // beside them.
 var record = flag.String("record", "", "directory to write to what this version does, instead of comparing")
 
-// File returns a file that the first released version left, such as "nodes.json".
-func File(t testing.TB, name string) []byte {
+// File returns a file of the release, such as "nodes.json".
+func (v Version) File(t testing.TB, name string) []byte {
 	t.Helper()
-	b, err := read(name)
+	b, err := v.read(name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return b
 }
 
-func read(name string) ([]byte, error) {
-	b, err := files.ReadFile(first + "/" + name + ".zst")
+func (v Version) read(name string) ([]byte, error) {
+	b, err := files.ReadFile(string(v) + "/" + name + ".zst")
 	if Recording() {
 		b, err = os.ReadFile(filepath.Join(*record, name+".zst"))
 	}
@@ -55,7 +69,7 @@ func read(name string) ([]byte, error) {
 // with then.
 func Recording() bool { return *record != "" }
 
-// Record writes v as JSON to a file that [File] then has, if go test was given
+// Record writes v as JSON to a file that [Version.File] then has, if go test was given
 // -record.
 func Record(t testing.TB, name string, v any) {
 	t.Helper()
@@ -75,15 +89,15 @@ func Record(t testing.TB, name string, v any) {
 	}
 }
 
-// Histories are the nodes whose histories [Unpack] writes.
+// Histories are the nodes whose histories [Version.Unpack] writes.
 var Histories = []string{"node-1", "node-2"}
 
 // Unpack writes two nodes' histories, as their agents left them when they were
 // killed, and returns the directory. Each node's --data-dir has its name there.
-func Unpack(t testing.TB) (dir string) {
+func (v Version) Unpack(t testing.TB) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	for r := tar.NewReader(bytes.NewReader(File(t, "ring.tar"))); ; {
+	for r := tar.NewReader(bytes.NewReader(v.File(t, "ring.tar"))); ; {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			return filepath.Join(dir, "data")

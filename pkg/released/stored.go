@@ -13,10 +13,10 @@ import (
 
 // Stored returns what the ring's store had after [History]: the values by their
 // keys, as [Contents] has them.
-func Stored(t testing.TB) map[string][]byte {
+func (v Version) Stored(t testing.TB) map[string][]byte {
 	t.Helper()
 	var all map[string][]byte
-	if err := json.Unmarshal(File(t, "stored.json"), &all); err != nil {
+	if err := json.Unmarshal(v.File(t, "stored.json"), &all); err != nil {
 		t.Fatal(err)
 	}
 	if len(all) == 0 {

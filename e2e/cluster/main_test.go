@@ -24,7 +24,7 @@ const patience = 5 * time.Minute
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if err := sandbox.Possible(); err != nil {
-		fmt.Fprintf(os.Stderr, "SKIPPED: %v\n", err)
+		fmt.Fprintf(os.Stderr, "cannot run a cluster: %v\n", err)
 		os.Exit(m.Run())
 	}
 	os.Exit(sandbox.Run(sandbox.Program{
@@ -47,7 +47,7 @@ func images() (all build.Choice) {
 	selected := func(test string) bool { return matches(run, test) && (skip == "" || !matches(skip, test)) }
 	all.MetricsServer = selected("TestMetricsAPI")
 	all.Clients = selected("TestHelm")
-	if all.MetricsServer || all.Clients || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") {
+	if all.MetricsServer || all.Clients || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if all.Clients || selected("TestUpgrade") {

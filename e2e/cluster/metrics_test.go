@@ -34,9 +34,11 @@ func TestMetricsAPI(t *testing.T) {
 			s.run(u)
 		})
 	}
-	for _, s := range []sub{
-		{"metrics-server", (*usage).metricsServer},
-		{"replace metrics-server", (*usage).replace},
+	// All other steps need these two.
+	if !run(t, sub{"metrics-server", (*usage).metricsServer}) || !run(t, sub{"replace metrics-server", (*usage).replace}) {
+		return
+	}
+	steps := []sub{
 		{"top", (*usage).top},
 		{"tables", (*usage).tables},
 		{"refusals", (*usage).refusals},
@@ -65,9 +67,12 @@ func TestMetricsAPI(t *testing.T) {
 		{"API server away for long", (*usage).historyWithoutAPIServer},
 		{"agents gone", (*usage).agentsGone},
 		{"namespace deleted", (*usage).namespaceDeleted},
-	} {
-		if !run(t, s) {
-			break // what comes after would fail as well
+	}
+	for i, s := range steps {
+		if !run(t, s) && i < len(steps)-1 {
+			u := newUsage(t, c)
+			u.repair()
+			u.serves(serviceOfRollcall)
 		}
 	}
 }

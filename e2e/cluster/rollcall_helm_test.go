@@ -19,13 +19,8 @@ func TestHelm(t *testing.T) {
 	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})
 	f.service = f.address()
 	f.kubectl([]byte(f.readFile("testdata/shop.yaml")), "apply", "-f", "-")
-	for _, sub := range []struct {
-		name string
-		run  func(*fleet)
-	}{{"kubectl rollcall", (*fleet).plugin}, {"Helm", (*fleet).helm}} {
-		if !t.Run(sub.name, func(t *testing.T) { sub.run(&fleet{&env{t, c, nil}, f.service}) }) {
-			break // what comes after would fail as well
-		}
+	for _, s := range []step{{"kubectl rollcall", (*fleet).plugin}, {"Helm", (*fleet).helm}} {
+		t.Run(s.name, func(t *testing.T) { s.run(&fleet{&env{t, c, nil}, f.service}) })
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/rand"
 	"crypto/sha256"
@@ -71,9 +72,19 @@ func (f *fleet) rights() {
 		{"aggregator", ofAggregator, kubelet + "/stats/summary", 403},
 		{"aggregator", ofAggregator, kubelet + "/metrics", 403},
 	} {
-		if status, body, err := send(f.Context(), f.client(), tt.url, tt.token); err != nil || status != tt.want {
-			f.Errorf("%s: %s: %d, %v, want %d: %.200s", tt.who, tt.url, status, err, tt.want, body)
-		}
+		// On a busy machine a request can time out, here or at the server. Any other response is final.
+		f.eventually(tt.who+": "+tt.url, func(ctx context.Context) error {
+			status, body, err := send(ctx, f.client(), tt.url, tt.token)
+			switch {
+			case err != nil:
+				return err
+			case status >= http.StatusInternalServerError:
+				return fmt.Errorf("%d: %.200s", status, body)
+			case status != tt.want:
+				f.Errorf("%s: %s: %d, want %d: %.200s", tt.who, tt.url, status, tt.want, body)
+			}
+			return nil
+		})
 	}
 }
 

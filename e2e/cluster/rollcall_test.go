@@ -17,7 +17,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
@@ -38,7 +37,6 @@ func TestRollcall(t *testing.T) {
 		{"answers", (*fleet).answers},
 		{"dashboard", (*fleet).dashboard},
 		{"restricted", (*fleet).restrictedForReal},
-		{"rights of tokens", (*fleet).rights},
 		{"unsupported", (*fleet).unsupported},
 		{"intruder", (*fleet).intruder},
 		{"enrolment", (*fleet).enrolment},
@@ -59,26 +57,6 @@ func TestUpgrade(t *testing.T) {
 		{"upgrade", (*fleet).upgrade},
 		{"persistent", (*fleet).persistent},
 	})
-}
-
-// A step is a test of a cluster on which those before have passed.
-type step struct {
-	name string
-	run  func(*fleet)
-}
-
-// inTurn runs steps on one cluster, which has images of Rollcall with these tags.
-func inTurn(t *testing.T, tags []string, steps []step) {
-	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: tags}}, rollcall, "shop", board)
-	f := &fleet{env: &env{T: t, c: c}}
-	for _, s := range steps {
-		if !t.Run(s.name, func(t *testing.T) { s.run(&fleet{&env{t, c, nil}, f.service}) }) {
-			break // what comes after would fail as well
-		}
-		if s.name == "deploy" {
-			f.service = f.address()
-		}
-	}
 }
 
 // A fleet is Rollcall on the test's cluster.

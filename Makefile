@@ -1,5 +1,5 @@
-# Go and make are enough for most targets. test-all also needs a C compiler, for the race
-# detector; images, release, push, cluster, e2e and generate say what they need.
+# Go and make are enough for most targets; the others say what they need. CONTRIBUTING.md
+# describes the tests.
 
 GO      ?= go
 # Building, vetting and testing share these flags, so that each package is compiled only once.
@@ -16,16 +16,21 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 COMPILE := GOGC=400 $(GO)
 GOBUILD := $(COMPILE) build -ldflags '$(LDFLAGS)'
 
-# For all tests of one package. A test that hangs should end before CI gives up.
-TEST_TIMEOUT  ?= 60m
-E2E_TIMEOUT   ?= 60m
-# A regular expression: make bench BENCH=Fanout. Naming packages saves linking the others.
+# .ci/run replaces this with .ci/gotest.
+GOTEST        ?= $(GO) test
+# Ends the tests of a package if they hang.
+TEST_TIMEOUT  ?= 30m
+# Without vet, which takes as long as compiling; make lint runs it.
+TEST          := $(GOTEST) -vet=off -timeout $(TEST_TIMEOUT)
+SOAK_TEST     := $(GOTEST) -vet=off -timeout 0 -count=1 -v
+# How long make soak tests the ring with random faults, and how long it runs each fuzz test.
+SOAK          ?= 1h
+FUZZ_TIME     ?= 1m
+# Flags of make bench. See go run ./e2e/bench --help.
+BENCH_FLAGS   ?=
+# A regular expression: make microbench BENCH=Fanout. Naming packages saves linking the others.
 BENCH         ?= .
 BENCH_IN      ?= ./...
-BENCH_TIMEOUT ?= 30m
-# Flags of make bench-fleet: which rows, and where the figures go. See --help.
-BENCH_FLEET   ?= --json docs/bench/fleet.json
-SOAK          ?= 1h
 # Flags of the cluster: make cluster CLUSTER=--metrics-server.
 CLUSTER       ?=
 # Virtual nodes with faults, and real members of gossip: as many as two cores can run in real
@@ -49,10 +54,11 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help compile build demo test test-all test-race test-long test-outages test-scale e2e e2e-rollcall e2e-upgrade e2e-others cluster lint bench bench-agent bench-fleet soak images release test-release push generate clean
+.PHONY: help compile build demo lint test test-race test-smoke test-fleet test-long test-release test-cluster \
+	soak test-outages test-scale test-random test-fuzz test-reproducible bench microbench cluster images release push generate clean
 
 help: ## print this
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # go build -v says which packages it compiles, of which there are many the first time;
 # PROGRESS counts them.
@@ -77,67 +83,82 @@ demo: ## run a fleet of 3 nodes with an hour of history, until Ctrl-C
 	@$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet # fails if the first one did
 	bin/rollcall-fleet --nodes 3 --aggregators 1 --backfill 1h
 
-# Without vet, which takes as long as compiling; make lint runs it. What takes longest begins
-# first, so that nothing is left to wait for in the end, and as most tests wait, there are more
-# at a time than cores.
-test: compile ## run all tests except slow ones
-	$(GO) test -short -vet=off -p 4 -parallel 4 -timeout $(TEST_TIMEOUT) ./e2e/fleet ./...
-
-# The fleet and gossip run first and alone, as nodes have to be in time, and two tests of the fleet
-# have it to themselves. Most others wait, so many run at a time. What only takes long, without
-# doing more at once, does so without the race detector, which would take it five times as long.
-ALONE := ^(TestUnderFire|TestDashboardLive)$$
-LONG  := agent/ring|e2e/bench/fleet
-test-all: ## run all tests, with the race detector; needs a C compiler
-	@CGO_ENABLED=1 $(COMPILE) list -race -v -export -f '{{""}}' ./... 2>&1 >/dev/null | $(PROGRESS)
-	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout $(TEST_TIMEOUT) -run '$(ALONE)' ./e2e/fleet
-	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout $(TEST_TIMEOUT) -p 1 -parallel 4 -skip '$(ALONE)' ./e2e/fleet ./e2e/gossip
-	@$(MAKE) --no-print-directory -j 2 test-race test-long
-test-race:
-	CGO_ENABLED=1 $(GO) test -race -vet=off -p 4 -parallel 4 -timeout $(TEST_TIMEOUT) $$($(GO) list ./... | grep -vE '/($(LONG)|e2e/fleet|e2e/gossip)$$')
-test-long:
-	$(GO) test -vet=off -timeout $(TEST_TIMEOUT) $$($(GO) list ./... | grep -E '/($(LONG))$$')
-	CGO_ENABLED=1 $(GO) test -race -vet=off -timeout $(TEST_TIMEOUT) -short $$($(GO) list ./... | grep -E '/($(LONG))$$')
-
-test-outages: ## test outages of a database and a store in real time, for 35 minutes
-	ROLLCALL_SOAK=$(SOAK) $(GO) test -vet=off -run '^TestOutages$$' -count=1 -timeout $(TEST_TIMEOUT) -v ./e2e/fleet
-
-test-scale: ## test 5000 nodes with faults, and gossip with 300 members, for 20 minutes
-	ROLLCALL_NODES=$(SCALE_NODES) $(GO) test -run UnderFire -count=1 -timeout 0 -v ./e2e/fleet
-	ROLLCALL_SCALE=$(SCALE_GOSSIP) $(GO) test -run TestScale -count=1 -timeout 0 -v ./e2e/gossip
-
-e2e: ## run the tests on real Kubernetes clusters on this machine, as root, three at a time
-	@$(MAKE) --no-print-directory -j 3 $(E2E)
-
-# Clusters mostly wait, so three at a time are no slower; each group takes as long. Each line
-# says which one it is from.
-# -p 1: with several packages at a time, go test shows nothing until they end.
-E2E := e2e-rollcall e2e-upgrade e2e-others
-e2e-rollcall: TESTS = -run '^(TestRollcall|TestCluster|TestClusterAgain)$$' .
-e2e-upgrade:  TESTS = -run '^(TestUpgrade|TestHelm)$$' .
-e2e-others:   TESTS = -skip '^(TestRollcall|TestCluster|TestClusterAgain|TestUpgrade|TestHelm)$$' -p 1 ./...
-$(E2E): SHELL := /bin/bash
-$(E2E):
-	@set -o pipefail; cd e2e/cluster && $(GO) test -count=1 -timeout $(E2E_TIMEOUT) -v $(TESTS) 2>&1 | sed -u 's/^/$(@:e2e-%=%) | /'
-
 cluster: ## run a real Kubernetes cluster with Rollcall on this machine, as root, until Ctrl-C; CLUSTER=--help
 	cd e2e/cluster && $(GOBUILD) -o ../../bin/rollcall-cluster . && exec ../../bin/rollcall-cluster --tag $(VERSION) $(CLUSTER)
 
+# The gate.
+
 lint: ## check format and code with golangci-lint; the first time it compiles for minutes
-	$(GOLANGCI_LINT) run ./...
-	cd e2e/cluster && $(GOLANGCI_LINT) run ./...
+	$(GOLANGCI_LINT) run ./...; status=$$?; cd e2e/cluster && $(GOLANGCI_LINT) run ./... && exit $$status
 
-bench: ## run the benchmarks, or those that match BENCH
-	$(GO) test -vet=off -run '^$$' -bench '$(BENCH)' -benchmem -timeout $(BENCH_TIMEOUT) $(BENCH_IN)
+# Most tests wait, so more run at a time than there are cores. The slowest package starts first.
+test: compile ## run the short tests
+	$(TEST) -short -p 4 -parallel 4 ./e2e/fleet ./...
 
-bench-agent: build ## measure an agent on a full node (docs/bench/agent.json), for 30 minutes
-	$(GO) run ./e2e/bench --agent bin/rollcall-agent --json docs/bench/agent.json
+test-race: ## run the product's short tests with the race detector; needs a C compiler
+	CGO_ENABLED=1 $(TEST) -race -short -p 4 -parallel 4 ./e2e/resource ./agent/... ./aggregator/... ./pkg/...
 
-bench-fleet: build ## measure an aggregator among 5000 nodes (docs/bench/fleet.json), for 40 minutes
-	$(GO) run ./e2e/bench/fleet --aggregator bin/rollcall-aggregator $(BENCH_FLEET)
+test-smoke: ## deploy and query Rollcall on a real cluster, as root
+	cd e2e/cluster && $(TEST) -count=1 -run '^TestSmoke$$' .
 
-soak: test-outages ## test outages, then the ring with random faults, for SOAK (1h)
-	ROLLCALL_SOAK=$(SOAK) $(GO) test -run Metamorphic -count=1 -timeout 0 -v ./agent/ring
+# The other steps of .ci/run full.
+
+# These run in real time, so one package runs at a time.
+test-fleet: ## run all tests of the fleet and of gossip, with the race detector
+	CGO_ENABLED=1 $(TEST) -race -p 1 -parallel 4 ./e2e/fleet ./e2e/gossip
+
+# The other packages whose tests do more without -short.
+LONG = $(filter-out ./e2e/fleet/ ./e2e/gossip/ ./e2e/cluster/%, \
+	$(sort $(dir $(shell grep -rlF --include='*_test.go' 'testing.Short()' ./agent ./aggregator ./pkg ./e2e ./manifests))))
+test-long: ## run the slow tests of all other packages; needs buildah, as root
+	$(TEST) -p 4 -parallel 4 $(LONG)
+
+test-release: release ## build a release and test it, as root
+	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(TEST) -count=1 -run '^TestRelease$$' ./manifests
+
+# Clusters mostly wait, so three groups of tests run at a time.
+CLUSTER_GROUPS := test-cluster-faults test-cluster-upgrade test-cluster-others
+FAULTS  := TestRollcall|TestCluster|TestClusterAgain
+UPGRADE := TestUpgrade|TestHelm
+test-cluster: ## run all other tests on real clusters, as root
+	@$(MAKE) --no-print-directory --keep-going -j 3 $(CLUSTER_GROUPS)
+test-cluster-faults:  TESTS = -run '^($(FAULTS))$$' .
+test-cluster-upgrade: TESTS = -run '^($(UPGRADE))$$' .
+test-cluster-others:  TESTS = -skip '^(TestSmoke|$(FAULTS)|$(UPGRADE))$$' ./...
+.PHONY: $(CLUSTER_GROUPS)
+$(CLUSTER_GROUPS):
+	cd e2e/cluster && $(TEST) -count=1 $(TESTS)
+
+# The tests that take hours.
+
+soak: ## run the five targets below, for hours
+	@$(MAKE) --no-print-directory --keep-going -j 1 test-outages test-scale test-random test-fuzz test-reproducible
+
+test-outages: ## test outages of a database and a store in real time, for 35 minutes
+	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^TestOutages$$' ./e2e/fleet
+
+test-scale: ## test 5000 nodes with faults, and gossip with 300 members, for 20 minutes
+	ROLLCALL_NODES=$(SCALE_NODES) ROLLCALL_SCALE=$(SCALE_GOSSIP) $(SOAK_TEST) -p 1 -run '^(TestUnderFire|TestScale)$$' ./e2e/fleet ./e2e/gossip
+
+test-random: ## test the ring with damaged files, and with random faults for SOAK (1h)
+	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^(TestDamagedFiles|TestMetamorphic)$$' ./agent/ring
+
+# go test fuzzes one function at a time.
+test-fuzz: ## run each fuzz test for FUZZ_TIME (1m)
+	@status=0; for found in $$(grep -rEo --include='*_test.go' '^func Fuzz\w+' agent aggregator pkg | sed 's/func //'); do \
+		$(SOAK_TEST) -run '^$$' -fuzz "^$${found#*:}\$$" -fuzztime $(FUZZ_TIME) "./$${found%/*}" || status=1; \
+	done; exit $$status
+
+test-reproducible: release ## build a release twice, and compare the checksums
+	mv dist/SHA256SUMS bin/SHA256SUMS
+	@$(MAKE) --no-print-directory release
+	diff bin/SHA256SUMS dist/SHA256SUMS
+
+bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, for about 20 minutes
+	$(GO) run ./e2e/bench $(BENCH_FLAGS)
+
+microbench: ## run the Go benchmarks, or those that match BENCH
+	$(GO) test -vet=off -timeout $(TEST_TIMEOUT) -run '^$$' -bench '$(BENCH)' -benchmem $(BENCH_IN)
 
 images: ## build the images for amd64 and arm64 with buildah or docker
 	@[ -n "$(IMAGE_BUILDER)" ] || { echo "make images needs buildah (apt-get install buildah) or docker" >&2; exit 1; }
@@ -151,9 +172,6 @@ images: ## build the images for amd64 and arm64 with buildah or docker
 
 release: ## build a release into dist/: images, chart, install.yaml, programs; needs buildah
 	VERSION='$(VERSION)' IMAGE_PREFIX='$(IMAGE_PREFIX)' ARCHES='$(ARCHES)' PLUGIN_PLATFORMS='$(PLUGIN_PLATFORMS)' .ci/release
-
-test-release: release ## test what make release has built
-	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(GO) test -vet=off -count=1 -run '^TestRelease$$' ./manifests
 
 push: ## push the images of make release to IMAGE_PREFIX; needs skopeo
 	@[ -n "$(IMAGE_PREFIX)" ] || { echo "make push needs IMAGE_PREFIX, such as registry.example.com/rollcall/" >&2; exit 1; }

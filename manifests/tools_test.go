@@ -14,13 +14,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// tools is where the programs are that the module tools pins. Go compiles them the first
-// time, which takes minutes.
+// tools is where the script tools/build puts Helm, kustomize and kubeconform.
 const tools = "../bin/tools"
 
 var build = sync.OnceValue(func() error {
-	cmd := exec.Command("go", "build", "-C", "tools", "-o", "../"+tools+"/", "tool")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	cmd := exec.Command("./tools/build")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%v: %w\n%s", cmd, err, out)
 	}

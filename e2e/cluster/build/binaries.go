@@ -94,18 +94,24 @@ func (b *Builder) Binaries(ctx context.Context) (string, error) {
 	return dir, nil
 }
 
-// Clients builds Helm and kubectl rollcall into a directory.
+// Clients builds kubectl rollcall and Helm into a directory. If ROLLCALL_HELM is the path of a
+// Helm, it copies that one.
 func (b *Builder) Clients(ctx context.Context, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	b.Progress("building Helm, which takes minutes the first time, and kubectl rollcall")
-	for module, program := range map[string]string{"../../manifests/tools": "helm.sh/helm/v4/cmd/helm", "../..": "./aggregator/kubectl-rollcall"} {
-		if _, err := output(b.goCommand(ctx, module, "build", "-ldflags", "-s -w", "-o", dir+"/", program)); err != nil {
-			return err
-		}
+	build := func(module, program string) error {
+		b.Progress("building %s", path.Base(program))
+		_, err := output(b.goCommand(ctx, module, "build", "-ldflags", "-s -w", "-o", dir+"/", program))
+		return err
 	}
-	return nil
+	if err := build("../..", "./aggregator/kubectl-rollcall"); err != nil {
+		return err
+	}
+	if helm := os.Getenv("ROLLCALL_HELM"); helm != "" {
+		return copyFile(filepath.Join(dir, "helm"), helm)
+	}
+	return build("../../manifests/tools", "helm.sh/helm/v4/cmd/helm")
 }
 
 // cacheDir is where binaries are kept.

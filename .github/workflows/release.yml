@@ -1,17 +1,22 @@
 # Publishes a tag such as v0.2.0: a GitHub release with all that make release builds, the
-# images, and the chart.
+# images, and the chart. All tests must pass first.
 name: release
 on:
   push:
     tags: ['v*']
 
 permissions:
-  contents: write # the release
-  packages: write # images and chart
+  contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/nightly.yml
   release:
+    needs: tests
     runs-on: ubuntu-24.04
+    permissions:
+      contents: write # the release
+      packages: write # images and chart
     env:
       VERSION: ${{ github.ref_name }}
       GH_TOKEN: ${{ github.token }}
@@ -19,7 +24,9 @@ jobs:
     - uses: actions/checkout@v4
     - uses: actions/setup-go@v5
       with:
-        go-version-file: go.mod
+        # The newest patch. go.mod names the oldest one that works.
+        go-version: '1.26'
+        check-latest: true
         cache-dependency-path: '**/go.sum'
     - name: Where images and chart go
       run: echo "REGISTRY=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}" >>"$GITHUB_ENV"

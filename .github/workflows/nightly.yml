@@ -1,0 +1,20 @@
+# All tests: every night, on demand, and before a release.
+name: nightly
+on:
+  schedule:
+  - cron: '17 2 * * *'
+  workflow_dispatch:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    uses: ./.github/workflows/steps.yml
+    with:
+      steps: full
+  soak:
+    uses: ./.github/workflows/steps.yml
+    with:
+      steps: soak

@@ -47,7 +47,7 @@ func (f *fleet) query() {
 func (f *fleet) kubectlTop() {
 	f.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api"}})
 	lists := func(ctx context.Context, name string, args ...string) error {
-		out, err := f.c.Kubectl(ctx, nil, append([]string{"top", "--no-headers"}, args...)...)
+		out, err := f.c.Kubectl(ctx, nil, append([]string{"top"}, args...)...)
 		if err != nil {
 			return err
 		}

@@ -26,7 +26,6 @@ func programs() []string {
 		"k8s.io/kubernetes/cmd/kubelet",
 		"k8s.io/kubernetes/cmd/kube-proxy",
 		"k8s.io/kubernetes/cmd/kubectl",
-		"sigs.k8s.io/metrics-server/cmd/metrics-server",
 		"./coredns",
 	}
 }
@@ -157,7 +156,7 @@ func (b *Builder) buildAll(ctx context.Context, cache, dir string, files, packag
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
-	version, err := output(b.goCommand(ctx, module, "list", "-m", "-f", "{{.Version}}", "k8s.io/kubernetes"))
+	version, err := b.kubernetesVersion(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,7 +172,7 @@ func (b *Builder) buildAll(ctx context.Context, cache, dir string, files, packag
 	if len(files) > 0 {
 		b.Progress("building what is not in %s, once", os.Getenv(ready))
 	} else {
-		b.Progress("building Kubernetes %s, CoreDNS and metrics-server, once: 5 to 8 minutes on 2 cores", version)
+		b.Progress("building Kubernetes %s and CoreDNS, once: 5 to 8 minutes on 2 cores", version)
 	}
 	args := append([]string{"build", "-ldflags", ldflags(version), "-o", bin + "/"}, packages...)
 	if err := b.building(func() error {
@@ -188,6 +187,11 @@ func (b *Builder) buildAll(ctx context.Context, cache, dir string, files, packag
 		return err
 	}
 	return os.Rename(bin, dir)
+}
+
+// kubernetesVersion returns the version that the module pins, such as v1.36.8.
+func (b *Builder) kubernetesVersion(ctx context.Context) (string, error) {
+	return output(b.goCommand(ctx, module, "list", "-m", "-f", "{{.Version}}", "k8s.io/kubernetes"))
 }
 
 // ldflags set what Kubernetes tells as its version: clients compare it.

@@ -58,7 +58,7 @@ func (b *Builder) Images(ctx context.Context, dir, binaries string, choice Choic
 		return err
 	}
 	if choice.MetricsServer {
-		if err := i.image(ctx, MetricsServerImage, filepath.Join(binaries, "metrics-server"), "/metrics-server"); err != nil {
+		if err := i.metricsServer(ctx); err != nil {
 			return err
 		}
 	}
@@ -88,6 +88,21 @@ func (i images) base(ctx context.Context, binaries string) error {
 		i.image(ctx, WorkloadImage, workload, "/workload"),
 		i.image(ctx, PauseImage, workload, "/workload", "pause"),
 		i.image(ctx, CoreDNSImage, filepath.Join(binaries, "coredns"), "/coredns"))
+}
+
+// metricsServer builds the image of metrics-server. It is not among [Builder.Binaries], because
+// few clusters need it.
+func (i images) metricsServer(ctx context.Context) error {
+	i.Progress("building metrics-server")
+	version, err := i.kubernetesVersion(ctx)
+	if err != nil {
+		return err
+	}
+	binary := filepath.Join(i.work, "metrics-server")
+	if _, err := output(i.goCommand(ctx, module, "build", "-ldflags", ldflags(version), "-o", binary, "sigs.k8s.io/metrics-server/cmd/metrics-server")); err != nil {
+		return err
+	}
+	return i.image(ctx, MetricsServerImage, binary, "/metrics-server")
 }
 
 // image makes one of a static binary, with this command line, into the archive

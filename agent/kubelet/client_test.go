@@ -9,13 +9,17 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/rollcall-metrics/rollcall/pkg/memnet"
 )
 
 const smallDocument = `{"node":{"cpu":{"usageNanoCores":1}},"pods":[]}`
@@ -199,6 +203,19 @@ func TestFetchOfLargeNode(t *testing.T) {
 	}
 }
 
+// startInMemory returns a client that reaches handler without sockets or TLS, for tests in
+// simulated time.
+func startInMemory(t *testing.T, handler http.HandlerFunc) *Client {
+	t.Helper()
+	listener := memnet.Listen(netip.MustParseAddrPort("192.0.2.2:10250"))
+	server := &http.Server{Handler: handler}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+	client := startClient(t, configFor(t, listener.Addr()))
+	client.transport.DialTLSContext = listener.Dial
+	return client
+}
+
 func TestFetchTimeout(t *testing.T) {
 	for name, test := range map[string]struct {
 		handler http.HandlerFunc
@@ -218,36 +235,37 @@ func TestFetchTimeout(t *testing.T) {
 		}, 403, "nodes/stats"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			cfg, _ := startKubelet(t, test.handler)
-			cfg.Timeout = 2 * time.Second // in which a busy machine connects, and begins to answer
-			client := startClient(t, cfg)
-			answer, err := client.Fetch(context.Background(), Light)
-			kind := Timeout
-			if test.status == 403 {
-				kind = Forbidden // what it says counts, however slowly
-			}
-			checkFailure(t, answer, err, kind, test.part)
-			if kind == Timeout && !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("%v is no exceeded deadline", err)
-			}
-			if answer.Status != test.status || answer.Took < cfg.Timeout || answer.Took > 20*time.Second {
-				t.Errorf("status %d, took %v", answer.Status, answer.Took)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				client := startInMemory(t, test.handler)
+				answer, err := client.Fetch(t.Context(), Light)
+				kind := Timeout
+				if test.status == 403 {
+					kind = Forbidden // what it says counts, however slowly
+				}
+				checkFailure(t, answer, err, kind, test.part)
+				if kind == Timeout && !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("%v is no exceeded deadline", err)
+				}
+				if answer.Status != test.status || answer.Took != client.cfg.Timeout {
+					t.Errorf("status %d, took %v", answer.Status, answer.Took)
+				}
+			})
 		})
 	}
 }
 
 // Raising the flag is advised only where it helps.
 func TestFetchTimeoutOfCaller(t *testing.T) {
-	cfg, _ := startKubelet(t, func(_ http.ResponseWriter, r *http.Request) { hang(r) })
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	defer cancel()
-	answer, err := startClient(t, cfg).Fetch(ctx, Full)
-	checkFailure(t, answer, err, Timeout, "before an answer")
-	if strings.Contains(err.Error(), "--kubelet-request-timeout") {
-		t.Errorf("%v advises a flag that is not to blame", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		client := startInMemory(t, func(_ http.ResponseWriter, r *http.Request) { hang(r) })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		answer, err := client.Fetch(ctx, Full)
+		checkFailure(t, answer, err, Timeout, "before an answer")
+		if strings.Contains(err.Error(), "--kubelet-request-timeout") {
+			t.Errorf("%v advises a flag that is not to blame", err)
+		}
+	})
 }
 
 func TestFetchCanceled(t *testing.T) {

@@ -23,11 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// patience is a node's timeout in tests where it has to pass: a busy machine connects, and
-// begins to answer, within it.
-const patience = 2 * time.Second
-
-// Every way in which an agent can fail, for real, over TLS on loopback.
+// Every way in which an agent can fail, over TLS on loopback. TestTimeouts has the slow ways.
 func TestFailures(t *testing.T) {
 	reset := func(w http.ResponseWriter) {
 		c, _, err := w.(http.Hijacker).Hijack()
@@ -116,29 +112,6 @@ func TestFailures(t *testing.T) {
 			},
 		}},
 
-		{name: "accepts, no handshake", want: coverage.Timeout, text: "connect: ", with: func(f *fleet) { f.listen(hang) }},
-		{name: "handshake, no answer", want: coverage.Timeout, text: "wait for the answer: ", with: answer(func(_ http.ResponseWriter, r *http.Request) {
-			<-r.Context().Done()
-		})},
-		{name: "answer byte by byte", want: coverage.Timeout, text: "read the answer: ", with: answer(func(w http.ResponseWriter, r *http.Request) {
-			var whole bytes.Buffer
-			out, _ := wire.NewWriter(&whole, &wire.Header{Node: node})
-			_ = out.Chunk(make([]byte, 1000))
-			_ = out.End(true, nil)
-			w.Header().Set("Content-Type", wire.ContentType)
-			tick := time.NewTicker(patience / 50)
-			defer tick.Stop()
-			for b := range bytes.SplitSeq(whole.Bytes(), nil) {
-				_, _ = w.Write(b)
-				_ = http.NewResponseController(w).Flush()
-				select {
-				case <-tick.C:
-				case <-r.Context().Done():
-					return
-				}
-			}
-		})},
-
 		{name: "hangs up in the handshake", want: coverage.Truncated, text: "handshake with", with: func(f *fleet) { f.listen(func(net.Conn) {}) }},
 		{name: "no TLS", want: coverage.Truncated, text: "does not look like a TLS handshake", with: func(f *fleet) {
 			f.listen(func(c net.Conn) { _, _ = io.WriteString(c, "SSH-2.0-OpenSSH_9.9\r\n"); hang(c) })
@@ -189,13 +162,8 @@ func TestFailures(t *testing.T) {
 				tc.as = identity.Peer{Role: identity.Aggregator, Name: "aggregator-0"}
 			}
 			c := f.clientAs(tc.as, tc.cfg)
-			timeout := 10 * time.Second
-			if tc.want == coverage.Timeout {
-				timeout = patience
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // only ends a hang
 			defer cancel()
-			began := time.Now()
 			got, err := c.Ask(ctx, node, model.Query{From: 0, To: 900}, nil)
 			if outcome := Outcome(err); outcome != tc.want {
 				t.Errorf("outcome %q, want %q; error: %v", outcome, tc.want, err)
@@ -212,9 +180,6 @@ func TestFailures(t *testing.T) {
 			// Only what an agent itself says to be a part is kept.
 			if len(got.Chunks) > 0 != strings.Contains(tc.name, "own error") {
 				t.Errorf("an error, and %d chunks", len(got.Chunks))
-			}
-			if took := time.Since(began); took > timeout+2*time.Second {
-				t.Errorf("took %v", took)
 			}
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/memnet"
 	"github.com/rollcall-metrics/rollcall/pkg/roster"
 )
 
@@ -16,15 +17,15 @@ import (
 type network struct {
 	mu      *sync.Mutex
 	members map[string]roster.Member // by node; those that are gone, too
-	agents  map[netip.AddrPort]*listener
+	agents  map[netip.AddrPort]*memnet.Listener
 }
 
 func newNetwork() network {
-	return network{mu: new(sync.Mutex), members: map[string]roster.Member{}, agents: map[netip.AddrPort]*listener{}}
+	return network{mu: new(sync.Mutex), members: map[string]roster.Member{}, agents: map[netip.AddrPort]*memnet.Listener{}}
 }
 
 // enter has an agent answer, and gossip know of it.
-func (n *network) enter(m roster.Member, l *listener) {
+func (n *network) enter(m roster.Member, l *memnet.Listener) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.members[m.Name], n.agents[netip.AddrPortFrom(m.Addr, m.PeerPort)] = m, l
@@ -67,7 +68,7 @@ func (l *link) lookup(_ identity.Role, node string) (roster.Departure, roster.St
 }
 
 // dial is a net.Dialer's.
-func (l *link) dial(ctx context.Context, _, address string) (net.Conn, error) {
+func (l *link) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	at := netip.MustParseAddrPort(address)
 	l.mu.Lock()
 	agent, cut := l.agents[at], l.cut[at.Addr()]
@@ -79,7 +80,10 @@ func (l *link) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	case agent == nil:
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: to, Err: syscall.ECONNREFUSED}
 	}
-	c := agent.dial(&net.TCPAddr{IP: net.IPv4(10, 1, 0, 1), Port: 40000})
+	c, err := agent.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.conns[c] = at.Addr()

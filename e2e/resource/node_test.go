@@ -8,7 +8,6 @@ import (
 	"log"
 	"log/slog"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -25,6 +24,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/memnet"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -59,7 +59,7 @@ type node struct {
 type agent struct {
 	began    time.Time
 	ring     *ring.Ring
-	listener *listener
+	listener *memnet.Listener
 	server   *http.Server
 	stop     context.CancelFunc
 	running  sync.WaitGroup
@@ -68,7 +68,7 @@ type agent struct {
 // start starts the node's agent. A slot without a sample is sampled at once.
 func (n *node) start() {
 	reg := prometheus.NewRegistry()
-	a := &agent{began: time.Now(), listener: listen(net.TCPAddrFromAddrPort(n.at))}
+	a := &agent{began: time.Now(), listener: memnet.Listen(n.at)}
 	a.ring = ring.Open(ring.Config{Dir: "ring", FS: n.disk, Resolution: n.every, Retention: retention}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
 	peer := api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence}, a.ring, http.NotFoundHandler(), silent, reg)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,12 +23,13 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
 }
 
-// fleet starts real members on loopback: each has an address of its own, all
-// have the same port, as in a cluster.
+// fleet starts real members: each has an address of its own, all have the same port, as in a
+// cluster.
 type fleet struct {
-	t    *testing.T
-	net  byte // third byte of the addresses
-	next atomic.Uint32
+	t         *testing.T
+	simulated *simulatedNetwork // nil: members use loopback sockets
+	net       byte              // third byte of the addresses
+	next      atomic.Uint32
 }
 
 const port = 17946
@@ -39,6 +41,18 @@ func newFleet(t *testing.T) *fleet {
 	t.Helper()
 	// By process, too, for tests that run in two at the same time.
 	return &fleet{t: t, net: byte(1 + (31*os.Getpid()+int(fleets.Add(1)))%250)}
+}
+
+// simulate runs test in simulated time, with members that talk over an in-memory network.
+func simulate(t *testing.T, test func(*testing.T, *fleet)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		// Probes and streams of memberlist end by their timeouts, after the members are killed.
+		t.Cleanup(func() { time.Sleep(24 * time.Hour) })
+		f := newFleet(t)
+		f.simulated = &simulatedNetwork{hosts: map[string]*simulatedTransport{}}
+		test(t, f)
+	})
 }
 
 // address is one that no other member of the fleet has.
@@ -90,6 +104,9 @@ func (f *fleet) start(role identity.Role, name string, change func(*Config)) mem
 	if change != nil {
 		change(&cfg)
 	}
+	if f.simulated != nil {
+		cfg.Wrap = f.simulated.under(cfg.Wrap)
+	}
 	reg := prometheus.NewRegistry()
 	r, err := Start(f.t.Context(), cfg, testLog().With("self", name), reg)
 	if err != nil {
@@ -116,7 +133,7 @@ func testLog() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// patience is far more than anything takes, for machines that are busy.
+// patience only ends a test that has failed.
 const patience = 30 * time.Second
 
 // await waits until the member's roster is as wanted.

@@ -127,36 +127,36 @@ func TestKeyFileIsFollowed(t *testing.T) {
 }
 
 func TestKeyRotation(t *testing.T) {
-	t.Parallel()
-	f := newFleet(t)
-	dir := t.TempDir()
-	with := func(name, letters string) func(*Config) {
-		path := filepath.Join(dir, name)
-		writeKeys(t, path, letters)
-		return func(c *Config) { c.KeyFile = path }
-	}
-	a := f.start(identity.Aggregator, "aggregator-0", with("aggregator-0", "a"))
-	agent := func(name, letters string) member {
-		change := with(name, letters)
-		return f.start(identity.Agent, name, func(c *Config) { joining(a)(c); change(c) })
-	}
-	b := agent("node-1", "a")
-	awaitAll(t, a, b)
-	for _, letters := range []string{"ab", "ba", "b"} {
-		for _, m := range []member{a, b} {
-			writeKeys(t, m.cfg.KeyFile, letters)
+	simulate(t, func(t *testing.T, f *fleet) {
+		dir := t.TempDir()
+		with := func(name, letters string) func(*Config) {
+			path := filepath.Join(dir, name)
+			writeKeys(t, path, letters)
+			return func(c *Config) { c.KeyFile = path }
 		}
-		for _, m := range []member{a, b} {
-			eventually(t, "keys "+letters, func() bool { return strings.Contains(m.keyLetters(), letters) && len(m.keyLetters()) == len(letters) })
+		a := f.start(identity.Aggregator, "aggregator-0", with("aggregator-0", "a"))
+		agent := func(name, letters string) member {
+			change := with(name, letters)
+			return f.start(identity.Agent, name, func(c *Config) { joining(a)(c); change(c) })
 		}
-	}
-	c := agent("node-2", "b")
-	awaitAll(t, a, b, c)
-	old := agent("node-3", "a")
-	eventually(t, "the old key is refused", func() bool { return old.count(t, "rollcall_roster_joins_total", "failed") > 0 })
-	if old.Joined() {
-		t.Error("the old key is still good")
-	}
+		b := agent("node-1", "a")
+		awaitAll(t, a, b)
+		for _, letters := range []string{"ab", "ba", "b"} {
+			for _, m := range []member{a, b} {
+				writeKeys(t, m.cfg.KeyFile, letters)
+			}
+			for _, m := range []member{a, b} {
+				eventually(t, "keys "+letters, func() bool { return strings.Contains(m.keyLetters(), letters) && len(m.keyLetters()) == len(letters) })
+			}
+		}
+		c := agent("node-2", "b")
+		awaitAll(t, a, b, c)
+		old := agent("node-3", "a")
+		eventually(t, "the old key is refused", func() bool { return old.count(t, "rollcall_roster_joins_total", "failed") > 0 })
+		if old.Joined() {
+			t.Error("the old key is still good")
+		}
+	})
 }
 
 func (m member) keyLetters() string { return letters(m.keys.ring) }

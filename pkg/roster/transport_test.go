@@ -76,10 +76,7 @@ func TestStreamsThatWaitTooLong(t *testing.T) {
 	t.Parallel()
 	tr, dial := listening(t, 10*time.Millisecond)
 	for range maxStreams {
-		dial()
-		if next(tr, patience) == nil {
-			t.Fatal("not served")
-		}
+		tr.places <- struct{}{}
 	}
 	closed(t, dial())
 }

@@ -1,4 +1,4 @@
-package resource
+package memnet
 
 import (
 	"io"
@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// room is how much of a stream may be on its way, in bytes, before writes wait.
+// room is the size of a stream's buffer in bytes. Writes block while it is full.
 const room = 64 << 10
 
-// A stream is one direction of a connection. As with TCP, and not with net.Pipe,
-// writes do not wait for reads: TLS 1.3 writes to whoever may be writing himself.
+// A stream is one direction of a connection. Unlike net.Pipe it is buffered, because
+// both sides of a TLS 1.3 connection may write at the same time.
 type stream struct {
 	mu     sync.Mutex
 	moved  *sync.Cond
@@ -37,10 +37,10 @@ func (s *stream) change(do func()) {
 	s.moved.Broadcast()
 }
 
-// wake looks at the deadlines once more when t comes.
+// wake makes blocked calls check their deadlines at t.
 func (s *stream) wake(t time.Time) {
 	if in := time.Until(t); !t.IsZero() && in > 0 {
-		time.AfterFunc(in, s.moved.Broadcast)
+		time.AfterFunc(in, func() { s.change(func() {}) })
 	}
 }
 
@@ -90,7 +90,7 @@ func (s *stream) write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// An end is one of the two of a connection.
+// An end is one side of a connection.
 type end struct {
 	in, out       *stream
 	local, remote net.Addr
@@ -129,38 +129,3 @@ func (e *end) SetWriteDeadline(t time.Time) error {
 	e.out.wake(t)
 	return nil
 }
-
-// A listener takes connections within the process.
-type listener struct {
-	address net.Addr
-	conns   chan net.Conn
-	closed  chan struct{}
-	once    sync.Once
-}
-
-func listen(at net.Addr) *listener {
-	return &listener{address: at, conns: make(chan net.Conn, 16), closed: make(chan struct{})}
-}
-
-// dial connects to whoever listens.
-func (l *listener) dial(from net.Addr) net.Conn {
-	client, server := connect(from, l.address)
-	l.conns <- server
-	return client
-}
-
-func (l *listener) Accept() (net.Conn, error) {
-	select {
-	case c := <-l.conns:
-		return c, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (l *listener) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return nil
-}
-
-func (l *listener) Addr() net.Addr { return l.address }

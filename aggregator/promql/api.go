@@ -240,10 +240,8 @@ func (h *Handler) prepareText(c *call, text string, start, end time.Time, step t
 	if err != nil {
 		return nil, badData(`invalid parameter "query": %w`, err)
 	}
-	if v, ok := unwrap(rewritten).(*parser.VectorSelector); ok {
-		if alone := q.planned(v.LabelMatchers); alone != nil {
-			return &planQuery{prepared, q, alone}, nil
-		}
+	if step > 0 && q.isEstimate(rewritten) {
+		return roundedQuery{prepared}, nil
 	}
 	return prepared, nil
 }

@@ -7,7 +7,8 @@
 //	objects.go   series about pods and nodes that no samples tell: package kubestate
 //	selector.go  which series of the nodes a PromQL selector is about
 //	storage.go   the series that the engine reads
-//	plan.go      aggregations that nodes compute; plan_query.go those that are all of a query
+//	plan.go      aggregations that nodes compute
+//	round.go     rounding of their estimates
 //	top_plan.go  topk and bottomk of them
 //	rules.go     recorded series that dashboards ask for, as what they stand for
 //	api.go       routes and parameters; write.go, federate.go and read.go what they answer

@@ -20,8 +20,6 @@ type series struct {
 	// at returns point i of so many.
 	at  func(i int) aggregate.Point
 	len int
-	// values are those of [stepped], nil in other series.
-	values []float64
 }
 
 // sampled is a series of points.
@@ -32,7 +30,7 @@ func sampled(l labels.Labels, points []aggregate.Point) *series {
 // stepped is a series with a value at each step, in milliseconds, NaN where there is none:
 // that ends the value before, which would be found by looking back.
 func stepped(l labels.Labels, values []float64, start, step int64) *series {
-	return &series{labels: l, len: len(values), values: values, at: func(i int) aggregate.Point {
+	return &series{labels: l, len: len(values), at: func(i int) aggregate.Point {
 		v := values[i]
 		if math.IsNaN(v) {
 			v = math.Float64frombits(value.StaleNaN)

@@ -71,13 +71,11 @@ func texts(a annotations.Annotations) []string {
 func writeResult(w http.ResponseWriter, r *promql.Result, query string, limit int, more []string) {
 	warnings, infos := r.Warnings.AsStrings(query, maxNotes, maxNotes)
 	infos = append(infos, more...)
-	out := &writer{w: w, value: appendFloat}
+	out := &writer{w: w}
 	length := 0
 	switch v := r.Value.(type) {
 	case promql.Matrix:
 		length = len(v)
-	case aggregated:
-		length = len(v.series)
 	case promql.Vector:
 		length = len(v)
 	}
@@ -89,11 +87,6 @@ func writeResult(w http.ResponseWriter, r *promql.Result, query string, limit in
 	switch v := r.Value.(type) {
 	case promql.Matrix:
 		out.list(length, func(i int) { out.series(v[i].Metric, v[i].Floats) })
-	case aggregated:
-		if v.estimated {
-			out.value = appendEstimate
-		}
-		out.list(length, func(i int) { out.stepped(v.series[i]) })
 	case promql.Vector:
 		out.list(length, func(i int) {
 			out.metric(v[i].Metric)
@@ -127,20 +120,7 @@ type writer struct {
 	w      http.ResponseWriter
 	buf    []byte
 	failed error
-	value  func([]byte, float64) []byte // appends a point's
-	// times are those of the last series by index of the point: mostly all series of an
-	// answer have the same.
-	times []timeText
 }
-
-// A timeText is a time in Unix milliseconds, and what is written of its point before the value,
-// with the comma that follows another point.
-type timeText struct {
-	t    int64
-	text string
-}
-
-func newTimeText(t int64) timeText { return timeText{t, `,[` + string(appendTime(nil, t)) + `,"`} }
 
 func (w *writer) flush() {
 	if w.failed == nil {
@@ -189,51 +169,23 @@ func (w *writer) metric(l labels.Labels) {
 	w.buf = append(w.buf, '}')
 }
 
-// series writes a series of the engine's, without stale points.
+// series writes one series of a matrix. It omits stale markers.
 func (w *writer) series(l labels.Labels, points []promql.FPoint) {
 	w.metric(l)
 	w.text(`,"values":[`)
-	comma := 1 // of the first point's text that is left out
-	for i := 0; i < len(points) && w.failed == nil; i++ {
-		p := points[i]
-		if value.IsStaleNaN(p.F) {
-			continue
-		}
-		for len(w.times) <= i {
-			w.times = append(w.times, timeText{})
-		}
-		known := &w.times[i]
-		if known.text == "" || known.t != p.T {
-			*known = newTimeText(p.T)
-		}
-		b := w.value(append(w.buf, known.text[comma:]...), p.F)
-		if w.buf = append(b, '"', ']'); len(w.buf) >= flushAt {
-			w.flush()
-		}
-		comma = 0
-	}
-	w.text("]}")
-}
-
-// stepped writes a series of [stepped]. All of one answer have the same steps.
-func (w *writer) stepped(s *series) {
-	for i := len(w.times); i < s.len; i++ {
-		w.times = append(w.times, newTimeText(s.at(i).T))
-	}
-	w.metric(s.labels)
-	b, comma := append(w.buf, `,"values":[`...), 1
-	for i, v := range s.values {
-		if isValue(v) {
-			b = append(w.value(append(b, w.times[i].text[comma:]...), v), '"', ']')
-			comma = 0
+	separator := ""
+	for _, p := range points {
+		if !value.IsStaleNaN(p.F) {
+			w.text(separator)
+			w.point(p.T, p.F)
+			separator = ","
 		}
 	}
-	w.buf = b
 	w.text("]}")
 }
 
 func (w *writer) point(t int64, v float64) {
 	w.buf = append(appendTime(append(w.buf, '['), t), `,"`...)
-	w.buf = w.value(w.buf, v)
+	w.buf = appendFloat(w.buf, v)
 	w.text(`"]`)
 }

@@ -1,0 +1,76 @@
+package promql
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// manyPods has each node answer with one pod, which all are the same.
+type manyPods struct {
+	*fakeFleet
+	nodes int
+	group []byte // of no labels
+}
+
+func (f *manyPods) Aggregate(_ context.Context, q aggregate.Question, m *aggregate.Merger, _ time.Duration) (coverage.Coverage, error) {
+	if f.group == nil {
+		alone := q
+		alone.By = aggregate.Labels{}
+		asked := query.Question{Query: alone.Query(resolution)}
+		a := query.Collect(&asked, []query.Reply{{Chunks: f.chunksOf(&f.replies[0], asked.Query)}}, coverage.Coverage{})
+		if err := aggregate.Node(&alone, query.NewReader(asked, a, aggregate.Columns(q.Metric)), resolution, func(b []byte) error {
+			f.group = append([]byte(nil), b...)
+			return nil
+		}); err != nil {
+			return coverage.Coverage{}, err
+		}
+	}
+	var b []byte
+	for i := range f.nodes {
+		pod := fmt.Sprintf("checkout-7d9fc6b94d-%05d", i)
+		b = append(binary.AppendUvarint(append(b[:0], 0), uint64(len(pod))), pod...)
+		if err := m.Add("", append(b, f.group[2:]...)); err != nil { // which begins with three empty labels
+			return coverage.Coverage{}, err
+		}
+	}
+	return coverage.Coverage{}, nil
+}
+
+// unread is an answer that nobody reads.
+type unread struct {
+	io.Writer
+	header http.Header
+	status int
+}
+
+func (u *unread) Header() http.Header    { return u.header }
+func (u *unread) WriteHeader(status int) { u.status = status }
+
+// BenchmarkPods asks for an hour of each pod of a large namespace. What nodes do is not in it.
+func BenchmarkPods(b *testing.B) {
+	f := &manyPods{fakeFleet: newFleet(b, 1), nodes: 3400}
+	h := handlerOf(f, func(c *Config) { c.MaxSamples = defaultMaxSamples })
+	end := time.Now().Unix()
+	v := url.Values{"query": {`sum by (pod) (rate(container_cpu_usage_seconds_total{container!="",namespace="shop"}[5m]))`}, "step": {"15"}}
+	b.ReportAllocs()
+	for b.Loop() {
+		end-- // or it would be known
+		v.Set("start", fmt.Sprint(end-3600))
+		v.Set("end", fmt.Sprint(end))
+		w := &unread{io.Discard, http.Header{}, http.StatusOK}
+		if h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/v1/query_range?"+v.Encode(), nil)); w.status != http.StatusOK {
+			b.Fatal(w.status)
+		}
+	}
+}

@@ -67,8 +67,7 @@ func (n *benched) send() time.Duration {
 	return cpu(n) - began
 }
 
-// BenchmarkSlot sends one slot of a node with so many pods of two containers, but for TLS. make
-// bench-agent measures the real agent, with values that are as irregular as real ones.
+// BenchmarkSlot sends one slot of a node whose pods have two containers each, without TLS.
 func BenchmarkSlot(b *testing.B) {
 	for _, pods := range []int{30, 110} {
 		b.Run(fmt.Sprint(pods, " pods"), func(b *testing.B) {

@@ -14,7 +14,6 @@
 //	config.go   flags
 //	sender.go   when to send what
 //	series.go   the history's samples, by entity
-//	recent.go   the same of the newest slot, which is still in memory
 //	entity.go   an entity's samples as series of pkg/exposition
 //	request.go  the message, in both versions of the protocol
 //	store.go    a request to the store, with client_golang's protocol, retries and backoff

@@ -16,19 +16,12 @@ const (
 	started = model.NumMetrics
 )
 
-// A family is one of the exposition's.
+// A family is a metric family of package exposition.
 type family struct {
-	metric  model.Metric // or started
-	perBase float64      // of the metric's unit
-	frame
-}
-
-// A label is one of the entity that was added last. Most are the same for the next.
-type label struct {
-	exposition.Label
-	own     int // its index in exposition.AppendLabels; negative if all series have it
-	serial  int // of the request for which it is encoded
-	encoded []byte
+	name, help string
+	counter    bool
+	metric     model.Metric // or started
+	perBase    float64      // of the metric's unit
 }
 
 // An encoder adds one kind of entities to requests, with the names and labels of the exposition.
@@ -36,11 +29,12 @@ type encoder struct {
 	node     string
 	kind     model.Kinds
 	cadvisor bool // see exposition.AppendLabels
+	external []exposition.Label
 	families []family
-	labels   []label // in order, from the family's name on
 
-	own  []exposition.Label
-	body []byte // of a series, within its frame
+	// Buffers for one series.
+	labels  []exposition.Label
+	samples []byte
 }
 
 // newEncoders returns those of each kind. The node has two, as cAdvisor's families give it other labels.
@@ -54,89 +48,36 @@ func newEncoders(node string, external map[string]string) map[model.Kinds][]*enc
 
 func newEncoder(node string, external map[string]string, kind model.Kinds, cadvisor bool) *encoder {
 	e := &encoder{node: node, kind: kind, cadvisor: cadvisor}
-	container := ""
-	if kind == model.Containers {
-		container = "any"
-	}
-	for i, l := range exposition.AppendLabels(nil, node, kind, model.PodRef{}, container, cadvisor) {
-		e.labels = append(e.labels, label{Label: l, own: i})
-	}
 	for name, value := range external {
-		e.labels = append(e.labels, label{Label: exposition.Label{Name: name, Value: value}, own: -1})
-	}
-	slices.SortFunc(e.labels, func(a, b label) int { return cmp.Compare(a.Name, b.Name) })
-	var first []exposition.Label // external ones, such as those in capitals
-	for ; e.labels[0].Name < nameLabel; e.labels = e.labels[1:] {
-		first = append(first, e.labels[0].Label)
-	}
-	named := func(name, help string, counter bool) frame {
-		return frame{labels: append(slices.Clip(first), exposition.Label{Name: nameLabel, Value: name}), help: help, counter: counter}
+		e.external = append(e.external, exposition.Label{Name: name, Value: value})
 	}
 	for _, f := range exposition.Families() {
 		if f.Of&kind != 0 && (kind != model.Nodes || f.Cadvisor == cadvisor) {
-			e.families = append(e.families, family{f.Metric, float64(f.Metric.Describe().Unit.PerBase), named(f.Name, f.Help(), f.Metric.Counter())})
+			e.families = append(e.families, family{
+				name: f.Name, help: f.Help(), counter: f.Metric.Counter(), metric: f.Metric, perBase: float64(f.Metric.Describe().Unit.PerBase),
+			})
 		}
 	}
 	if kind == model.Containers {
-		e.families = append(e.families, family{started, 1, named(exposition.StartTime, exposition.StartTimeHelp, false)})
+		e.families = append(e.families, family{name: exposition.StartTime, help: exposition.StartTimeHelp, metric: started, perBase: 1})
 	}
 	return e
 }
 
-// identify begins the body with an entity's labels, and returns their size.
-func (e *encoder) identify(r *request, pod model.PodRef, container string) int {
-	e.own = exposition.AppendLabels(e.own[:0], e.node, e.kind, pod, container, e.cadvisor)
-	e.body = e.body[:0]
-	for i := range e.labels {
-		l := &e.labels[i]
-		if l.own >= 0 && l.Value != e.own[l.own].Value {
-			l.Value, l.serial = e.own[l.own].Value, 0
-		}
-		if l.serial != r.serial {
-			l.encoded, l.serial = r.label(l.encoded[:0], l.Label), r.serial
-		}
-		e.body = append(e.body, l.encoded...)
-	}
-	return len(e.body)
-}
-
-// addSample adds the series of one measurement, whose bodies differ in their values only.
-func (e *encoder) addSample(r *request, pod model.PodRef, s *model.Sample) {
-	at, _ := s.Get(model.Measured)
-	labels := e.identify(r, pod, s.Name)
-	e.body = appendTime(e.body, int64(at))
-	b, size := r.series, fit{r.serial, labels, len(e.body) - labels + valueSize}
-	for i := range e.families {
-		f := &e.families[i]
-		x, ok := uint64(s.Start), s.Start > 0
-		if f.metric != started {
-			x, ok = s.Get(f.metric)
-		}
-		if !ok {
-			continue
-		}
-		if f.fits != size {
-			r.encode(&f.frame, size)
-		}
-		b = append(append(b, f.head...), e.body...)
-		b = append(appendValue(b, float64(x)/f.perBase), f.tail...)
-		r.samples++
-	}
-	r.series = b
-}
-
 // addSeries adds the series of an entity, from a slot on. Its columns must be all metrics.
 func (e *encoder) addSeries(r *request, pod model.PodRef, s *series.Series, from int64) {
-	labels := e.identify(r, pod, s.Name)
+	e.labels = exposition.AppendLabels(e.labels[:0], e.node, e.kind, pod, s.Name, e.cadvisor)
+	e.labels = append(append(e.labels, e.external...), exposition.Label{Name: nameLabel})
+	slices.SortFunc(e.labels, func(a, b exposition.Label) int { return cmp.Compare(a.Name, b.Name) })
+	name := slices.Index(e.labels, exposition.Label{Name: nameLabel})
 	for i := range e.families {
 		f := &e.families[i]
-		var samples int
-		if e.body, samples = f.appendSamples(e.body[:labels], s, from); samples == 0 {
-			continue
+		var n int
+		if e.samples, n = f.appendSamples(e.samples[:0], s, from); n > 0 {
+			e.labels[name].Value = f.name
+			r.add(f, e.labels, e.samples)
+			r.samples += n
 		}
-		r.encode(&f.frame, fit{r.serial, labels, len(e.body) - labels})
-		r.series = append(append(append(r.series, f.head...), e.body...), f.tail...)
-		r.samples += samples
 	}
 }
 
@@ -158,7 +99,7 @@ func (f *family) appendSamples(b []byte, s *series.Series, from int64) (_ []byte
 		}
 		last = at
 		if p.Slot >= from {
-			b = appendValue(appendTime(b, at), float64(x)/f.perBase)
+			b = appendSample(b, at, float64(x)/f.perBase)
 			samples++
 		}
 	}

@@ -1,40 +1,29 @@
 package remotewrite
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// forgetful is a history with no slot in memory.
-type forgetful struct{ History }
-
-func (forgetful) Scrape(int64) (int64, model.Scrape, bool) { return 0, model.Scrape{}, false }
-
-// A store gets the same of slots that are still in memory as of those that are read. There are
+// The store accepts every sample of a large node with external labels. There are enough
 // pods for two requests, and for references of two sizes.
-func TestRecentIsAsHistory(t *testing.T) {
+func TestLargeNode(t *testing.T) {
 	const pods, slots = 200, 6
 	labels := map[string]string{"Zone": "a", "cluster": "test", "origin": "b", "team": "c"}
-	send := func(history func(History) History) points {
-		n, store := newBenched(t, pods), newReceiver()
-		n.slot, n.scrape = 1_800_000_000, func(slot int64) *model.Scrape { return restless(fullScrape(pods, slot), slot) }
-		n.sender.maker, n.sender.store.transport = newMaker(history(n.ring), "node-1", labels), store
-		for range slots {
-			n.sample(1)
-			n.send()
-		}
-		if s := n.sender.status; s.Refused > 0 || s.Written != store.got.count() {
-			t.Errorf("the store has %d samples: %+v", store.got.count(), s)
-		}
-		return store.got
+	n, store := newBenched(t, pods), newReceiver()
+	n.slot, n.scrape = 1_800_000_000, func(slot int64) *model.Scrape { return restless(fullScrape(pods, slot), slot) }
+	n.sender.maker, n.sender.store.transport = newMaker(n.ring, "node-1", labels), store
+	for range slots {
+		n.sample(1)
+		n.send()
 	}
-	got, want := send(func(h History) History { return h }), send(func(h History) History { return forgetful{h} })
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%d samples from memory differ from the %d that were read", got.count(), want.count())
+	got := store.got
+	if s := n.sender.status; s.Refused > 0 || s.Written != got.count() {
+		t.Errorf("the store has %d samples: %+v", got.count(), s)
 	}
 	const last = `Zone="a",__name__="container_memory_working_set_bytes",cluster="test",container="proxy",namespace="team-19",node="node-1",origin="b",pod="service-199-6b8f9c7d5-x2k4q",team="c"`
 	if len(got[last]) != slots {
@@ -61,7 +50,7 @@ func restless(s *model.Scrape, slot int64) *model.Scrape {
 func TestOwnLabelsAreReserved(t *testing.T) {
 	for _, encoders := range newEncoders("node-1", nil) {
 		for _, e := range encoders {
-			for _, l := range e.labels {
+			for _, l := range exposition.AppendLabels(nil, e.node, e.kind, model.PodRef{}, "app", e.cadvisor) {
 				cfg := Config{URL: testConfig.URL, Labels: Pairs{Values: map[string]string{l.Name: "x"}}}
 				if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), l.Name) {
 					t.Errorf("%s: %v", l.Name, err)

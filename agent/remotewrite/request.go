@@ -56,35 +56,27 @@ func begin(b []byte, field protowire.Number, size int) []byte {
 	return binary.AppendUvarint(append(b, tag(field, protowire.BytesType)), uint64(size))
 }
 
-// valueSize is the size of a sample's value, in bytes.
-const valueSize = 8
-
-// appendTime appends all of a sample but its value, which has to follow. The time is in Unix seconds.
-func appendTime(b []byte, at int64) []byte {
+// appendSample appends a sample of a series. The time is in Unix seconds.
+func appendSample(b []byte, at int64, x float64) []byte {
 	milliseconds := uint64(at * 1000)
-	b = begin(b, seriesSamples, 2+protowire.SizeVarint(milliseconds)+valueSize)
+	b = begin(b, seriesSamples, 2+protowire.SizeVarint(milliseconds)+protowire.SizeFixed64())
 	b = protowire.AppendVarint(append(b, tag(sampleTime, protowire.VarintType)), milliseconds)
-	return append(b, tag(sampleValue, protowire.Fixed64Type))
-}
-
-func appendValue(b []byte, x float64) []byte {
-	return binary.LittleEndian.AppendUint64(b, math.Float64bits(x))
+	return protowire.AppendFixed64(append(b, tag(sampleValue, protowire.Fixed64Type)), math.Float64bits(x))
 }
 
 // A request is a message as it grows. Its memory is used again for the next one.
 type request struct {
 	version version
-	serial  int // counts messages: what was encoded for one is of no use in the next
 	samples int
 	series  []byte // encoded
 	symbols []byte // of 2.0, encoded
 	refs    map[string]uint64
+	scratch []byte // one series, before its size is known
 }
 
 // reset empties the request.
 func (r *request) reset(v version) {
 	r.version, r.samples = v, 0
-	r.serial++
 	r.series, r.symbols = r.series[:0], r.symbols[:0]
 	if r.refs == nil {
 		r.refs = map[string]uint64{}
@@ -115,54 +107,38 @@ func (r *request) ref(s string) uint64 {
 	return n
 }
 
-// label appends a label as a series has it.
-func (r *request) label(b []byte, l exposition.Label) []byte {
-	if r.version == v2 {
-		return binary.AppendUvarint(binary.AppendUvarint(b, r.ref(l.Name)), r.ref(l.Value))
-	}
-	b = begin(b, seriesLabels, 2+protowire.SizeBytes(len(l.Name))+protowire.SizeBytes(len(l.Value)))
-	b = append(begin(b, labelName, len(l.Name)), l.Name...)
-	return append(begin(b, labelValue, len(l.Value)), l.Value...)
-}
-
-// A frame is what the series of a family have in common. Between its head and its tail, each has
-// the rest of its labels, and its samples.
-type frame struct {
-	labels  []exposition.Label // in order, up to the family's name
-	help    string
-	counter bool
-
-	fits             fit
-	head, name, tail []byte // name is labels, encoded
-}
-
-// A fit is for which message a frame is encoded, and for how many bytes of labels and samples.
-type fit struct{ serial, labels, samples int }
-
-// encode makes a frame fit.
-func (r *request) encode(f *frame, to fit) {
-	if f.fits.serial != to.serial {
-		f.name = f.name[:0]
-		for _, l := range f.labels {
-			f.name = r.label(f.name, l)
+// appendLabels appends labels in the encoding of the request's version.
+func (r *request) appendLabels(b []byte, labels []exposition.Label) []byte {
+	for _, l := range labels {
+		if r.version == v2 {
+			b = binary.AppendUvarint(binary.AppendUvarint(b, r.ref(l.Name)), r.ref(l.Value))
+			continue
 		}
-		f.tail = r.about(f.tail[:0], f)
+		b = begin(b, seriesLabels, 2+protowire.SizeBytes(len(l.Name))+protowire.SizeBytes(len(l.Value)))
+		b = append(begin(b, labelName, len(l.Name)), l.Name...)
+		b = append(begin(b, labelValue, len(l.Value)), l.Value...)
 	}
-	labels := len(f.name) + to.labels
-	size := labels + to.samples + len(f.tail)
-	if r.version == v2 {
-		f.head = begin(begin(f.head[:0], v2Series, size+1+protowire.SizeVarint(uint64(labels))), seriesLabels, labels)
-	} else {
-		f.head = begin(f.head[:0], v1Series, size)
+	return b
+}
+
+// add adds a series of a family. The labels must be sorted by name, and the samples
+// encoded by appendSample.
+func (r *request) add(f *family, labels []exposition.Label, samples []byte) {
+	b := r.appendLabels(r.scratch[:0], labels)
+	size := len(b)
+	b = append(b, samples...)
+	if r.version == v1 {
+		r.series = begin(r.series, v1Series, len(b))
+	} else { // the references to labels are one packed field
+		b = r.about(b, f)
+		r.series = begin(r.series, v2Series, 1+protowire.SizeVarint(uint64(size))+len(b))
+		r.series = begin(r.series, seriesLabels, size)
 	}
-	f.head, f.fits = append(f.head, f.name...), to
+	r.series, r.scratch = append(r.series, b...), b
 }
 
 // about appends a family's metadata, which series have in 2.0 only.
-func (r *request) about(b []byte, f *frame) []byte {
-	if r.version == v1 {
-		return b
-	}
+func (r *request) about(b []byte, f *family) []byte {
 	kind := uint64(typeGauge)
 	if f.counter {
 		kind = typeCounter

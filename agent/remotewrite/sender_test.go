@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"iter"
 	"log/slog"
 	"net/http"
 	"os"
@@ -18,7 +17,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 var testConfig = Config{URL: "http://store/api/v1/push", Labels: Pairs{Values: map[string]string{"cluster": "test"}}}
@@ -44,33 +42,6 @@ func (n *node) live(d time.Duration) {
 		time.Sleep(slotSeconds * time.Second)
 	}
 	synctest.Wait()
-}
-
-// counted counts how often a history is read.
-type counted struct {
-	History
-	reads int
-}
-
-func (c *counted) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error] {
-	c.reads++
-	return c.History.Chunks(ctx, q)
-}
-
-// A sender that keeps up takes each slot from memory, also across a multiple of [together].
-func TestKeepingUpReadsNoHistory(t *testing.T) {
-	n := newBenched(t, 2)
-	n.sample(2)
-	n.send()
-	history := &counted{History: n.ring}
-	n.sender.maker.history = history
-	for range 2 * together / slotSeconds {
-		before := n.sender.status.Written
-		n.sample(1)
-		if n.send(); history.reads > 0 || n.sender.status.Written == before {
-			t.Fatalf("before slot %d: %d reads for %d samples", n.slot, history.reads, n.sender.status.Written-before)
-		}
-	}
 }
 
 // What a store missed, before it was known and while it was away, is sent, also by an

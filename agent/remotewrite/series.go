@@ -16,8 +16,6 @@ import (
 type History interface {
 	// Latest returns the slot that was appended last.
 	Latest() (slot int64, s model.Scrape, ok bool)
-	// Scrape returns the newest slot up to to, if that is one of the last two.
-	Scrape(to int64) (slot int64, s model.Scrape, ok bool)
 	Pods(ctx context.Context, q model.Query) ([]model.PodRef, error)
 	Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error]
 }
@@ -33,7 +31,6 @@ type maker struct {
 	columns  []model.Metric // all metrics, in their order: each is its own index
 
 	decoder  chunk.Decoder
-	recent   recent
 	entities []series.Series // of one pod
 }
 
@@ -46,39 +43,22 @@ func newMaker(h History, node string, external map[string]string) *maker {
 }
 
 // groups returns the node, which is the zero PodRef, and the pods that may have samples
-// in some slots, each name once. It comes before add for these slots.
+// in the slots from from to to. Each name is returned once, without a UID.
 func (m *maker) groups(ctx context.Context, from, to int64) ([]model.PodRef, error) {
-	if m.recent = newRecent(m.history, from, to); m.recent.slot != 0 {
-		return m.recent.groups, nil
-	}
 	pods, err := m.history.Pods(ctx, model.Query{Pods: true, From: from, To: to})
-	return groupsOf(pods), err
-}
-
-// groupsOf makes groups of pods that are in order.
-func groupsOf(pods []model.PodRef) []model.PodRef {
 	all := append([]model.PodRef{{}}, pods...)
 	for i := range all {
 		all[i].UID = ""
 	}
-	return slices.Compact(all)
+	return slices.Compact(all), err
 }
 
-// add adds what a pod, or the node, has of some slots to a request. With an error, that
-// is what could be read.
+// add adds the samples of a pod, or of the node, in the slots from from to to. If it
+// returns an error, it has still added the samples that it could read.
 func (m *maker) add(ctx context.Context, r *request, pod model.PodRef, from, to int64) error {
-	var err error
-	if fresh, ok := m.recent.read(pod); ok {
-		for _, s := range fresh {
-			for _, e := range m.encoders[kindOf(pod, s.Name)] {
-				e.addSample(r, pod, s)
-			}
-		}
-	} else {
-		err = m.read(ctx, pod, from, to)
-		for i := range m.entities {
-			m.addSeries(r, kindOf(pod, m.entities[i].Name), pod, &m.entities[i], from)
-		}
+	err := m.read(ctx, pod, from, to)
+	for i := range m.entities {
+		m.addSeries(r, kindOf(pod, m.entities[i].Name), pod, &m.entities[i], from)
 	}
 	if pod == (model.PodRef{}) {
 		err = cmp.Or(err, m.addVolumes(ctx, r, from, to))
@@ -104,27 +84,20 @@ func (m *maker) addSeries(r *request, kind model.Kinds, pod model.PodRef, s *ser
 }
 
 // addVolumes adds the node's volumes, which are few.
-func (m *maker) addVolumes(ctx context.Context, r *request, from, to int64) (failed error) {
+func (m *maker) addVolumes(ctx context.Context, r *request, from, to int64) error {
 	all := map[model.PodRef]*series.Series{}
-	take := func(claim model.PodRef, slot int64, sample *model.Sample) {
+	q := model.Query{Pods: true, Volumes: true, From: from, To: to, Metrics: model.AllMetrics}
+	err := m.rows(ctx, q, func(claim model.PodRef, slot int64, sample *model.Sample) {
 		if all[claim] == nil {
 			all[claim] = &series.Series{}
 			all[claim].Reset("", m.columns)
 		}
 		all[claim].Add(slot, sample.Start, &sample.Values)
-	}
-	if m.recent.slot != 0 {
-		for _, v := range m.recent.volumes {
-			take(v.Pod, m.recent.slot, &v.Samples[0])
-		}
-	} else {
-		q := model.Query{Pods: true, Volumes: true, From: from, To: to, Metrics: model.AllMetrics}
-		failed = m.rows(ctx, q, take)
-	}
+	})
 	for _, claim := range slices.SortedFunc(maps.Keys(all), model.PodRef.Compare) {
 		m.addSeries(r, model.Volumes, claim, all[claim], from)
 	}
-	return failed
+	return err
 }
 
 // read reads the samples of a pod, all its UIDs, into entities.

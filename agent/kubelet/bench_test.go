@@ -5,9 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"syscall"
 	"testing"
-	"time"
 
 	statsapi "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 )
@@ -16,44 +14,21 @@ import (
 // containers for that.
 const fullPods, fullContainers = 110, 200
 
-// BenchmarkDecode decodes a full answer of a full node, as the kubelet writes
-// it (indented) and without white space, and has encoding/json read the same
-// into Kubernetes' own types, as a client of the kubelet usually does.
+// BenchmarkDecode decodes the summary of a full node, with the kubelet's
+// indentation and without it.
 func BenchmarkDecode(b *testing.B) {
 	for _, form := range []string{"indented", "compact"} {
 		body := fullNode(b, fullPods, fullContainers, form == "indented")
-		run := func(name string, decode func() error) {
-			b.Run(form+"/"+name, func(b *testing.B) {
-				b.SetBytes(int64(len(body)))
-				b.ReportAllocs()
-				before := cpuTime(b)
-				for b.Loop() {
-					if err := decode(); err != nil {
-						b.Fatal(err)
-					}
+		b.Run(form, func(b *testing.B) {
+			b.SetBytes(int64(len(body)))
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, _, err := Decode(body); err != nil {
+					b.Fatal(err)
 				}
-				b.ReportMetric((cpuTime(b)-before).Seconds()*1e3/float64(b.N), "cpu-ms/op")
-			})
-		}
-		run("Decode", func() error {
-			_, _, err := Decode(body)
-			return err
-		})
-		run("json", func() error {
-			var summary statsapi.Summary
-			return json.Unmarshal(body, &summary)
+			}
 		})
 	}
-}
-
-// cpuTime is what this process has used, garbage collection included.
-func cpuTime(t testing.TB) time.Duration {
-	t.Helper()
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 func TestDecodeAllocations(t *testing.T) {

@@ -144,22 +144,3 @@ func TestRosterPageIsBounded(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(text), err)
 	}
 }
-
-// BenchmarkRosterPage is the page of a fleet whose half is missing.
-func BenchmarkRosterPage(b *testing.B) {
-	var expected []string
-	var here known
-	for i := range 5000 {
-		name := fmt.Sprintf("node-%04d", i)
-		expected = append(expected, name)
-		if i%2 == 0 {
-			here.alive = append(here.alive, name)
-		} else {
-			here.dead = append(here.dead, name)
-		}
-	}
-	b.ReportAllocs()
-	for b.Loop() {
-		compare(nodes(expected), here, time.Unix(300, 0)).cut()
-	}
-}

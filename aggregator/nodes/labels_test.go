@@ -33,19 +33,3 @@ func TestLabels(t *testing.T) {
 		})
 	}
 }
-
-// BenchmarkLabelsMatch matches a selector, for which there is no need of a map.
-func BenchmarkLabelsMatch(b *testing.B) {
-	selector, err := labels.Parse("kubernetes.io/os=linux,topology.kubernetes.io/zone in (eu-west-1a, eu-west-1b)")
-	if err != nil {
-		b.Fatal(err)
-	}
-	l := Labels{nodeOf(realistic(0)).labels}
-	var view labels.Labels = l
-	b.ReportAllocs()
-	for b.Loop() {
-		if !selector.Matches(view) {
-			b.Fatal("does not match")
-		}
-	}
-}

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"maps"
 	"reflect"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -121,40 +120,4 @@ func TestStates(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	}
-}
-
-// BenchmarkKept is what is left on the heap of 5000 nodes, and what it takes to
-// take them over and to judge them.
-func BenchmarkKept(b *testing.B) {
-	const nodes = 5000
-	var kept uint64
-	for b.Loop() {
-		b.StopTimer()
-		reg := prometheus.NewRegistry()
-		c := New(Config{}, fallback{}, follow.NewMetrics(reg), slog.New(slog.DiscardHandler), reg)
-		agentStore{c}.setRule(newRule(daemonSet(ours())))
-		before := heap()
-		var list []any
-		for i := range nodes {
-			list = append(list, realistic(i))
-		}
-		b.StartTimer()
-		if err := (nodeStore{c}).Replace(list); err != nil {
-			b.Fatal(err)
-		}
-		c.latest()
-		b.StopTimer()
-		kept = heap() - before
-		runtime.KeepAlive(c)
-		b.StartTimer()
-	}
-	b.ReportMetric(float64(kept)/nodes, "B/node")
-}
-
-func heap() uint64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
 }

@@ -93,19 +93,6 @@ func BenchmarkSet(b *testing.B) {
 	}
 }
 
-func BenchmarkGet(b *testing.B) {
-	s := full(b, false)
-	b.StartTimer()
-	for i := 0; b.Loop(); i = (i + 7919) % many {
-		b.StopTimer()
-		p := realistic(i, false)
-		b.StartTimer()
-		if _, ok := s.Get(p.Namespace, p.Name); !ok {
-			b.Fatal(p.Name)
-		}
-	}
-}
-
 // BenchmarkAll reads a namespace of 1500 pods, and all.
 func BenchmarkAll(b *testing.B) {
 	s := full(b, false)

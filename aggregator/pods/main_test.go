@@ -1,7 +1,6 @@
 package pods
 
 import (
-	"os"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -9,9 +8,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if os.Getenv(serving) != "" {
-		serve()
-	}
 	// The second one sleeps until a millisecond after the last error of the
 	// process. In a bubble of synctest, whose time begins anew, that is hours.
 	utilruntime.ErrorHandlers = utilruntime.ErrorHandlers[:1]

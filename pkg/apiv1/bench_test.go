@@ -1,14 +1,11 @@
 package apiv1
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"iter"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,24 +14,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
-
-// countCPU reports the CPU time of each run of a benchmark: on a busy machine
-// the time that it takes says little. What it returns is to be called at the
-// end.
-func countCPU(b *testing.B) func() {
-	began := cpuTime(b)
-	return func() {
-		b.ReportMetric(float64(cpuTime(b)-began)/float64(time.Millisecond)/float64(b.N), "cpu-ms/op")
-	}
-}
-
-func cpuTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
 
 // nobody is a client that takes everything and keeps nothing.
 type nobody struct {
@@ -117,7 +96,6 @@ func BenchmarkSnapshot(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			b.ReportAllocs()
-			defer countCPU(b)()
 			w := &nobody{header: http.Header{}}
 			for b.Loop() {
 				clear(w.header)
@@ -151,73 +129,6 @@ func hundredThousand(tb testing.TB) *fake {
 	return f
 }
 
-// BenchmarkRender is the JSON of 100,000 points that are decoded already, as it
-// is written here and by encoding/json.
-func BenchmarkRender(b *testing.B) {
-	p := params{from: t0, to: t0 + 900, metrics: []model.Metric{model.CPU, model.WorkingSet}}
-	q := query.Question{Query: model.Query{From: p.from, To: p.to}}
-	var all []query.Series
-	points := 0
-	f := hundredThousand(b)
-	replies := f.nodes
-	for i := range replies { // each with its own reader, whose memory stays
-		f.nodes = replies[i : i+1]
-		answer, err := f.Ask(b.Context(), q)
-		if err != nil {
-			b.Fatal(err)
-		}
-		for s := range query.NewReader(q, answer, p.metrics).Series() {
-			all = append(all, *s)
-			points += s.Len()
-		}
-	}
-	if points != 100_000 {
-		b.Fatalf("%d points", points)
-	}
-	b.Run("append", func(b *testing.B) {
-		b.ReportAllocs()
-		defer countCPU(b)()
-		for b.Loop() {
-			r := newRenderer(p, io.Discard)
-			for i := range all {
-				r.buf = append(r.buf, `{"name":`...)
-				r.name(all[i].Node)
-				r.points(&all[i])
-				r.buf = append(r.buf, '}')
-			}
-			r.flush(true)
-		}
-	})
-	type point struct {
-		Timestamp int64   `json:"timestamp"`
-		CPU       *uint64 `json:"cpu,omitempty"`
-		Memory    *uint64 `json:"memory,omitempty"`
-	}
-	type node struct {
-		Name    string  `json:"name"`
-		Metrics []point `json:"metrics"`
-	}
-	var nodes []node
-	for _, s := range all {
-		n := node{Name: s.Node}
-		for j := range s.Points() {
-			p := &s.Points()[j]
-			v := s.Values(p)
-			n.Metrics = append(n.Metrics, point{p.Slot, &v[0], &v[1]})
-		}
-		nodes = append(nodes, n)
-	}
-	b.Run("encoding json", func(b *testing.B) {
-		b.ReportAllocs()
-		defer countCPU(b)()
-		for b.Loop() {
-			if err := json.NewEncoder(io.Discard).Encode(nodes); err != nil {
-				b.Fatal(err)
-			}
-		}
-	})
-}
-
 // BenchmarkAnswer is a whole answer of 100,000 points, from coded chunks to
 // JSON.
 func BenchmarkAnswer(b *testing.B) {
@@ -226,7 +137,6 @@ func BenchmarkAnswer(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			h := New(Config{Resolution: 15 * time.Second, Timeout: time.Second}, f)
 			b.ReportAllocs()
-			defer countCPU(b)()
 			for b.Loop() {
 				h.ServeHTTP(&nobody{header: http.Header{}}, httptest.NewRequest(http.MethodGet, "/api/v1/node?start=1795230000&end=1795230900"+steps, nil))
 			}

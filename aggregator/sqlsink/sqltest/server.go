@@ -63,7 +63,7 @@ func MySQL(args ...string) (*Server, error) {
 	if program == "" {
 		return nil, fmt.Errorf("%w: set ROLLCALL_MYSQLD to the mysqld of a MySQL", ErrMissing)
 	}
-	s := &Server{program: program, options: []string{"--innodb-redo-log-capacity=32M", "--local-infile", "--tls-version=", "--mysqlx=OFF", "--performance-schema=OFF"}}
+	s := &Server{program: program, options: []string{"--innodb-redo-log-capacity=32M", "--tls-version=", "--mysqlx=OFF", "--performance-schema=OFF"}}
 	return s.install(args, program, "--initialize-insecure")
 }
 

@@ -10,11 +10,10 @@ import (
 )
 
 const (
-	// gcPercent is GOGC: with 100, Go's default, the agent is 2 MiB larger.
+	// gcPercent is GOGC. It is below Go's default to keep the heap small on every node.
 	gcPercent = 50
-	// maxProcs is GOMAXPROCS: on a node of 64 cores the Go runtime keeps 5 MiB
-	// for processors that have nothing to do, and with a second one, it wakes another
-	// thread for each event, to look whether there is more.
+	// maxProcs is GOMAXPROCS. The runtime keeps memory for each processor, and with
+	// more than one it wakes a second thread for each event.
 	maxProcs = 1
 )
 
@@ -22,7 +21,7 @@ const (
 // GOMAXPROCS and GOMEMLIMIT in the environment win. It is for a process that is
 // one agent: it changes settings of all the process.
 //
-// Profiles of the heap are off, as the runtime's table for them is 1.4 MiB;
+// Heap profiling is off, to save the memory of the runtime's table for it;
 // GODEBUG=memprofilerate=524288 in the environment turns them on.
 func TuneRuntime(log *slog.Logger) {
 	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate=") {

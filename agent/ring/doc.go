@@ -40,8 +40,8 @@
 // What a crash costs: every slot whose Append returned nil was synced, and is
 // there after kill −9 and after a power loss, if the disk keeps what it said it
 // had synced. So the most that is lost is the slot under way: one resolution,
-// 15 s. A sync for each slot costs 0.1 to 0.35 ms of a slot's CPU time, and not
-// to sync would lose up to 32 KiB of Pebble's log, five to ten slots, even when
+// 15 s. Without a sync for each slot, the ring
+// would lose up to 32 KiB of Pebble's log, five to ten slots, even when
 // only the process is killed. A newest log that somebody emptied or cut looks like a
 // crash, too: up to some twenty minutes are then a gap without a reason.
 package ring

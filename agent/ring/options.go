@@ -15,9 +15,8 @@ func options(s *store, l listener) *pebble.Options {
 		Logger: &logger{l},
 		// Pinned, so that a rollback of the agent by one version can read it.
 		FormatMajorVersion: pebble.FormatValueSeparation,
-		// A block's chunks are 0.25 MB; records of a block the same. With 512 KiB
-		// the logs, which are used again and again, take 0.6 MB more; with 128
-		// KiB a quarter more is written.
+		// About the size of one block's chunks. A larger memtable makes the recycled
+		// logs larger, and a smaller one causes more writes.
 		MemTableSize: 256 << 10,
 		CacheSize:    1 << 20,
 		MaxOpenFiles: 64,
@@ -35,11 +34,11 @@ func options(s *store, l listener) *pebble.Options {
 	}
 	for i := range o.TargetFileSizes {
 		o.TargetFileSizes[i] = 1 << 20
-		// Chunks are about 1.5 kB: 4 KiB, the default, takes 2 % more. When
-		// one is damaged Pebble tries each bit, which grows with the square.
+		// Larger blocks have less overhead, but Pebble tries to flip each bit of a
+		// damaged block, which takes quadratic time.
 		o.Levels[i].BlockSize = 8 << 10
 	}
-	// Deltas do not compress: zstd costs 2.3 times the CPU and saves nothing.
+	// Chunks are delta-encoded, and do not compress further.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	// Else Pebble logs an Excise, and does it when it flushes. A flush that
 	// fails, as it does when a table is needed that went nowhere after the

@@ -70,8 +70,8 @@ type Config struct {
 	// MaxDisk is how much the directory may take, in bytes; 0 is
 	// DefaultMaxDisk. It is kept by dropping the oldest blocks.
 	MaxDisk int64
-	// Tune, if not nil, changes Pebble's options before the store is opened:
-	// for benchmarks that compare them.
+	// Tune, if not nil, changes Pebble's options before the store is opened.
+	// Tests use it to make flushes and compactions frequent.
 	Tune func(*pebble.Options)
 }
 

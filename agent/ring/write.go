@@ -11,8 +11,7 @@ import (
 // which no failure of the disk should bring about; see guard.
 const ExitStore = 74 // EX_IOERR of sysexits.h
 
-// diskEvery is how many slots there are for one look at the store's size: it
-// costs 10 µs, 4 % of what a slot costs.
+// diskEvery is the number of slots between two checks of the store's size.
 const diskEvery = 4
 
 // write is the writer: the only goroutine that opens, writes and closes the

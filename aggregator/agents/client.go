@@ -31,9 +31,9 @@ const (
 	// 0.1 MB a day. What does not fit is a day of all pods of a full node without
 	// a step, which are a million values that nobody looks at.
 	DefaultNodeBudget = 4 << 20
-	// DefaultIdleTimeout is how long a connection is kept between two questions:
-	// nobody may ask for a night, and 5000 handshakes are 5 s of CPU. Agents that
-	// left are found sooner; see [Client.KeepConnected].
+	// DefaultIdleTimeout is how long an idle connection stays open. It is long because
+	// reconnecting costs a handshake with every agent. Connections to agents that have
+	// left are closed sooner; see [Client.KeepConnected].
 	DefaultIdleTimeout = time.Hour
 )
 

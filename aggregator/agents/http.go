@@ -26,8 +26,7 @@ func NewHTTP(cfg TransportConfig) *HTTP {
 
 // newHTTP is what questions and debug pages have in common.
 func newHTTP(cfg TransportConfig) *HTTP {
-	// HTTP/1.1 only: on the same work HTTP/2 was measured at a third more CPU
-	// and twice the memory.
+	// HTTP/2 needs more CPU and memory for each connection.
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	over := &http.Transport{

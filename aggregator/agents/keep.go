@@ -12,13 +12,11 @@ import (
 )
 
 const (
-	// openEvery is how often maxOpening connections are opened ahead of questions:
-	// 200 a second are a fifth of a core here, and 5000 take 25 s. One by one, each
-	// 5 ms, they took two thirds more CPU: the process fell asleep in between, and
-	// Go's scheduler woke it up again for all that came.
+	// openEvery is the interval between batches of new connections. Batches wake the
+	// process less often than single connections. 5000 connections take
+	// 5000 / maxOpening * openEvery = 25 s.
 	openEvery = 80 * time.Millisecond
-	// maxOpening is how many are being opened at a time: agents that answer take
-	// 5 ms, and those that do not hold up no more than this.
+	// maxOpening is the number of connections that are opened concurrently.
 	maxOpening = 16
 	// openTimeout bounds one of them.
 	openTimeout = 2 * time.Second

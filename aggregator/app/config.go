@@ -18,9 +18,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/roster"
 )
 
-// GCPercent is GOGC of an aggregator, in percent. What it holds is mostly
-// connections and the snapshot, which stay, 150 MB with 5000 nodes: Go's default,
-// 100, lets as much again be garbage, 40 less than half as much.
+// GCPercent is an aggregator's GOGC. Most of its heap is long-lived connections and
+// the snapshot, so Go's default of 100 would double its memory.
 const GCPercent = 40
 
 // Values of --expected-nodes.

@@ -15,7 +15,7 @@ import (
 )
 
 // checkEvery is how old our view of the file may get. Nodes come and go by
-// the minute, and reading 5000 lines takes 0.1 ms.
+// the minute, and reading the file is cheap.
 const checkEvery = 5 * time.Second
 
 // A File expects the nodes that it lists, one a line: a name, and perhaps

@@ -8,14 +8,13 @@ import (
 )
 
 const (
-	// leastGrace is how long a question that is otherwise done waits for probes:
-	// a handshake with an agent that is well takes 5 ms. Long ones wait for a
-	// tenth of the time that they took.
+	// leastGrace is how long an otherwise finished query waits for probes. It allows for
+	// a handshake with a healthy agent. A long query waits for 1/gracePart of its duration.
 	leastGrace = 25 * time.Millisecond
 	gracePart  = 10
-	// gentlePlaces are those that a gentle question begins with, and another comes every
-	// gentlePace, for nodes that do not answer. Of 5000 nodes, 256 at a time made clients wait
-	// for up to 60 ms, 64 for up to 18.
+	// gentlePlaces is the initial concurrency of a gentle query. It is low so that other
+	// requests are not delayed. It grows by one every gentlePace, so that unresponsive
+	// nodes do not stall the query.
 	gentlePlaces = 64
 	gentlePace   = 2 * time.Millisecond
 )

@@ -15,12 +15,9 @@ import (
 )
 
 const (
-	// DefaultInFlight is how many nodes one question asks at a time. Of 5000 nodes
-	// on the same two cores as the aggregator, 64 at a time took it 187 ms of CPU,
-	// 256 to 1024 took 124 to 133 ms, all at once 151 ms: with few it goes to sleep
-	// and wakes for each answer, with many nothing stays in the caches. 100 nodes
-	// that do not answer leave places to the others; it is not more since as many
-	// handshakes have to fit in a node timeout.
+	// DefaultInFlight is the number of nodes that one query contacts concurrently.
+	// It is high enough that 100 unresponsive nodes do not block the others, and
+	// low enough that as many handshakes fit in one node timeout.
 	DefaultInFlight = 256
 	// DefaultNodeTimeout is how long one node may take: a warm answer takes
 	// milliseconds, a starved node's hundreds of them, and three of them one after
@@ -31,11 +28,9 @@ const (
 	// much as 5000 such nodes may be asked for at a time; longer needs a step.
 	DefaultQueryBudget = 256 << 20
 	// DefaultProcessBudget bounds the bytes of the answers to all questions: two
-	// of the largest at once, or a hundred of the usual ones. It is less if the
-	// process may not use four times as much: connections and the snapshot take 220
-	// MB at 5000 nodes, and garbage the rest. With GOMEMLIMIT=512MiB, of which a
-	// third was for answers, 200 clients had the process use 567; with a quarter,
-	// 480.
+	// of the largest at once, or a hundred of the usual ones. It is limited to
+	// 1/memoryPart of GOMEMLIMIT, because connections, the snapshot and garbage need
+	// the rest.
 	DefaultProcessBudget = 2 * DefaultQueryBudget
 	memoryPart           = 4
 	// reserve is the part of the process budget that questions to many nodes leave

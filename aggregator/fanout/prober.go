@@ -8,8 +8,7 @@ import (
 
 // probesAtATime is how many nodes are probed at a time. Nodes that never answer
 // take a node timeout each: with 64 places 1200 of them are probed in 30 s,
-// which is how often they should be, and a handshake with all 64 at once is
-// 0.1 s of CPU.
+// which is how often they should be.
 const probesAtATime = 64
 
 // A prober probes nodes that are known to be bad, apart from the questions, so

@@ -31,7 +31,7 @@ type worker struct {
 	*asking
 	count func(bytes int) bool // take
 	// limited ends at deadline. It serves node after node as long as their deadlines are about
-	// the same: a context and a timer for each would be a third of a question's garbage.
+	// the same, which saves a context and a timer for each node.
 	limited  context.Context
 	cancel   context.CancelFunc
 	deadline time.Time

@@ -14,8 +14,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/follow"
 )
 
-// pageSize is how many nodes one request lists: 250 with 50 images each are
-// 3.5 MB as they come and 5 MB decoded, of which 1 is held until all have come.
+// pageSize is the number of nodes in one list request. It is smaller than that of
+// pods because a node lists its images, and a page is decoded at once.
 const pageSize = 250
 
 // followNodes keeps c.nodes what they are at the API server, until ctx ends.

@@ -12,9 +12,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kubestate"
 )
 
-// node is what is kept of a node: what a DaemonSet may ask for, which is any of
-// its labels, and the verdict: of 5000 nodes with 24 labels and 50 images each,
-// 1.8 KB a node, where the API server's are 20 KB (BenchmarkKept).
+// A node holds the parts of a Node that decide whether it should run an agent, and
+// the result. It has all labels, because a DaemonSet may select by any of them.
 type node struct {
 	labels []label // by key
 	taints []corev1.Taint

@@ -15,9 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/follow"
 )
 
-// pageSize is how many pods one request lists: as many as kubectl and client-go. Of
-// 7.4 KB each they are 3.7 MB as they come. The heap's peak while 150,000 are listed is
-// 72 MiB; less with 250, for which there are twice as many requests, and more with 1000.
+// pageSize is the number of pods in one list request, as in kubectl and client-go.
 const pageSize = 500
 
 // unfinished selects the pods that have metrics, which are those that run, even while they

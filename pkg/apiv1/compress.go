@@ -11,15 +11,14 @@ import (
 
 // maxCompressing is how many answers are compressed at a time, at 0.8 MB each
 // for as long as the client takes to receive them: 20 MB. Further ones are sent
-// as they are, which takes a tenth of the memory.
+// uncompressed.
 const maxCompressing = 24
 
 // Compressed compresses the answers of h with zstd or gzip, whichever the
 // client prefers, if it accepts one at all and the answer is larger than a
 // packet. It streams, and no other goroutine works for it.
 //
-// gzip uses its fastest level: on such JSON it takes a third of the CPU of the
-// default for a tenth more bytes.
+// gzip uses its fastest level, which compresses this JSON almost as well as the default.
 func Compressed(h http.Handler) http.Handler {
 	wrap, err := gzhttp.NewWrapper(gzhttp.CompressionLevel(gzip.BestSpeed))
 	if err != nil {

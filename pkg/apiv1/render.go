@@ -14,8 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// flushAt is how much JSON is gathered before it is written: a few packets. Four
-// times as much was not measurably cheaper.
+// flushAt is how much JSON is gathered before it is written: a few packets.
 const flushAt = 32 << 10
 
 // A renderer writes the JSON of an answer as it grows. A write fails when the

@@ -18,8 +18,7 @@ import (
 )
 
 // checkEvery is how old our view of the files may get: certificates are
-// renewed hours before they expire, and reading three small files costs less
-// than a tenth of one handshake.
+// renewed hours before they expire, and reading three small files is cheap.
 const checkEvery = 10 * time.Second
 
 // Files are the paths of PEM files: a certificate chain with our own

@@ -74,9 +74,8 @@ type Server struct {
 
 // Serve serves s until ctx ends, then stops gracefully: no new connections,
 // requests in flight get the grace period, what is left after it is cut off
-// and logged. It speaks HTTP/1.1 only, unless s.GRPC: between agents and aggregators HTTP/2
-// was measured at two to four times the memory and a third more CPU, and
-// browsers only get it with TLS.
+// and logged. It speaks HTTP/1.1 only, unless s.GRPC: HTTP/2 needs more
+// memory and CPU for each connection, and browsers only use it with TLS.
 //
 // Serve returns nil if it ended because ctx did and no handler is running any
 // more, so that what the handlers use can be closed. Otherwise the error names

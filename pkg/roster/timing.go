@@ -98,7 +98,7 @@ func DefaultTiming() Timing {
 		// memberlist's default, stretched by memberlist with 1 + ceil(log2(5000/32)):
 		// 9 * 30 s = 270 s, then 1 MB each way.
 		PushPull: 30 * time.Second,
-		// A seed serves one after the other: 10 s are 1000 joins of 8 ms and 1 MB.
+		// Long enough for a join to wait in a seed's queue during a mass start.
 		TCPTimeout: 10 * time.Second,
 		// As short as it can be: whoever holds the key can kill a name anyway. Only
 		// members that don't tell their start (see life) come back by the same name.
@@ -125,13 +125,11 @@ func DefaultTiming() Timing {
 		RejoinAfter: time.Minute,
 		// Half of the 60 s in which both sides of a partition should find each other.
 		Heal: 30 * time.Second,
-		// A third of a slot: all aggregators know of a member that one knows. It
-		// costs both 1 MB and 20 ms, less than half a percent of a core.
+		// A third of a slot: all aggregators know of a member that one knows.
 		Exchange: 5 * time.Second,
 		// A Secret takes up to a minute to reach a pod; reading costs nothing.
 		KeyPoll: 10 * time.Second,
-		// A snapshot of 5000 is a copy of 40 KB that takes 0.25 ms: at most four a
-		// second are 0.1 % of a core.
+		// Each snapshot copies the member list, so there are at most four a second.
 		Coalesce: 250 * time.Millisecond,
 		// Ten rounds of gossip, twice what news needs.
 		LeaveSpread: 2 * time.Second,

@@ -15,8 +15,8 @@ import (
 
 const (
 	// maxStreams is how many streams of others are served at a time, most of them
-	// joins. One costs 8 ms of CPU and, until it is done, 2 MB with 5000 members:
-	// memberlist's own limit of 128 would be 250 MB, and no faster on few cores.
+	// joins. Each holds the whole member list in memory, so memberlist's own limit
+	// of 128 would need much more memory, and be no faster on few cores.
 	maxStreams = 16
 	// maxWaiting is how many more may wait for that: 4 s of work for one core,
 	// soon enough for those who wait, who give up after TCPTimeout. Others are

@@ -117,8 +117,7 @@ func (r *Reader) Next() (Item, error) {
 	return Item{}, malformed("frame of an unknown kind")
 }
 
-// The messages are taken apart by hand: of a node's short answer, reflection
-// would be a tenth of all that it costs.
+// The messages are parsed by hand to avoid reflection for each node's response.
 
 func header(b []byte, h *Header) error {
 	err := fields(b, func(field protowire.Number, value []byte, number uint64) {

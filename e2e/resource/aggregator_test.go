@@ -46,6 +46,7 @@ type aggregator struct {
 	storage map[string]rest.Storage
 	v1      http.Handler // /api/v1
 	board   *dashboard.Handler
+	fanout  *fanout.Fanout
 	close   func()
 }
 
@@ -66,7 +67,8 @@ func (a *aggregator) restart() {
 func (a *aggregator) start() {
 	f, reg := a.fleet, prometheus.NewRegistry()
 	client := agents.New(agents.Config{Dial: a.dial}, agents.RosterFunc(a.lookup), f.identity(identity.Aggregator, "aggregator"), silent, reg)
-	questions := fanout.New(fanout.Config{}, client, reg)
+	questions := fanout.New(fanout.Config{InFlight: f.inFlight}, client, reg)
+	a.fanout = questions
 	newest := snapshot.New(a.every, client, questions, &f.expected, reg)
 	server, err := typedcore.NewForConfig(a.api.Config())
 	if err != nil {

@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"net/http"
 	"testing"
 	"time"
 
@@ -107,7 +106,6 @@ func TestDashboardGaps(t *testing.T) {
 
 // TestDashboardLate is what a page shows when nodes answer late, or not at all.
 func TestDashboardLate(t *testing.T) {
-	silent := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	play(t, map[string]script{
 		"kubelet that takes long once": browse(func(p *page, _ []*entity) {
 			p.until(100)
@@ -149,7 +147,7 @@ func TestDashboardLate(t *testing.T) {
 		}),
 		"agent that is silent": browse(func(p *page, _ []*entity) {
 			p.failed["cart-0"], p.failed["node-1"] = true, true
-			p.node().answering(silent)
+			p.node().answering(hang)
 			p.until(182)
 			p.shows("cart-0", viewer.CPU, 60, "60:100 75:100")
 			p.shows("cart-1", viewer.CPU, 60, "60:100 75:100 90:100 105:100 120:100 135:100 150:100 165:100")
@@ -173,7 +171,7 @@ func TestDashboardLate(t *testing.T) {
 			p.sum(viewer.CPU, 60, "60:200 75:200 90:200 105:200 120:200 135:200 150:200 165:200 180:200 195:200")
 		}),
 		"aggregators that start while an agent is silent": browse(func(p *page, _ []*entity) {
-			p.node().answering(silent)
+			p.node().answering(hang)
 			p.failed["cart-0"], p.failed["node-1"] = true, true
 			for i := range p.all {
 				p.restart(i)

@@ -1,6 +1,8 @@
-// Package resource has no code, only tests of metrics.k8s.io, and of what the
-// Kubernetes Dashboard is told, among agents that run: kubelets whose every measurement
-// a test decides, real samplers, rings and peer APIs, and two real aggregators, which
-// ask them over mutual TLS. All of it is in one bubble of testing/synctest, so that
-// what happens at which second is the same each time.
+// Package resource tests a fleet in simulated time: metrics.k8s.io, /api/v1 and the Kubernetes
+// Dashboard's routes, with faults of kubelets, agents, aggregators and clients. It has no code
+// but tests.
+//
+// The samplers, rings, peer APIs and aggregators are real and use mutual TLS. Kubelets, gossip
+// and the network are fakes that a test controls. Each test runs in a testing/synctest bubble,
+// so its result does not depend on the speed of the machine.
 package resource

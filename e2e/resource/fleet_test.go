@@ -33,7 +33,8 @@ type fleet struct {
 	pods      map[string]*core.Pod // at the API server, by "namespace/name"
 	nodes     map[string]*node
 	expected  expected
-	joined    byte // nodes so far
+	addresses byte // of agents so far
+	inFlight  int  // fanout.Config.InFlight of the aggregators
 	network   network
 	all       []*aggregator
 }
@@ -61,13 +62,18 @@ func inFleet(t *testing.T, nodes []string, test func(f *fleet)) {
 func (f *fleet) join(name string) *node {
 	n := &node{standIn: &standIn{}, fleet: f, name: name, disk: vfs.NewMem(), every: resolution}
 	n.asks = n.standIn
-	f.joined++
-	n.at = netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, f.joined}), 9810)
+	n.at = f.newAddress()
 	n.add("", "", schedule{10, 0}).usage = usage{1500 * milli, 4096 * mebi}
 	f.nodes[name] = n
 	f.expected.set(name, true)
 	f.t.Cleanup(n.kill)
 	return n
+}
+
+// newAddress returns an address that no agent has had.
+func (f *fleet) newAddress() netip.AddrPort {
+	f.addresses++
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, f.addresses}), 9810)
 }
 
 // begin starts all agents and two aggregators.

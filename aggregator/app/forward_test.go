@@ -35,6 +35,9 @@ func TestForwarderFlags(t *testing.T) {
 
 // The whole command: its own probes, what it forwards, and a graceful end.
 func TestForwardDashboard(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time") // package dashboard tests the forwarder in simulated time
+	}
 	entered, release := make(chan struct{}), make(chan struct{})
 	aggregators := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/slow") {

@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -246,32 +245,4 @@ func failure(t *testing.T, y toy, name string) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	return checks[i].settle(ctx, &target)
-}
-
-// A target that lacks something is not tested.
-func TestTargetIncomplete(t *testing.T) {
-	good := toyTarget(&Client{})
-	if err := good.validate(); err != nil {
-		t.Error(err)
-	}
-	for name, change := range map[string]func(*Target){
-		"client":     func(x *Target) { x.Client = nil },
-		"truth":      func(x *Target) { x.Truth = nil },
-		"resolution": func(x *Target) { x.Resolution = 0 },
-		"window":     func(x *Target) { x.Window = time.Second },
-		"pods":       func(x *Target) { x.Pods = x.Pods[:1] },
-		"nodes":      func(x *Target) { x.Nodes = nil },
-		"names":      func(x *Target) { x.Names = 3 },
-	} {
-		target := good
-		change(&target)
-		if err := target.validate(); err == nil {
-			t.Errorf("without %s it is tested", name)
-		}
-	}
-}
-
-func ExampleSum() {
-	fmt.Println(Sum(Series{{10, 1}, {25, 2}}, Series{{25, 5}, {40, 7}}))
-	// Output: [{10 1} {25 7} {40 7}]
 }

@@ -190,7 +190,7 @@ func TestDashboardContract(t *testing.T) {
 		})
 	})
 	t.Run("virtual nodes", func(t *testing.T) {
-		f, truth := startVirtual(t, virtualConfig(47, 20, 1), nil)
+		f, truth := startVirtual(t, virtualConfig(47, 20, 1))
 		target := f.aBoard(t, truth, "checkout")
 		target.Client = boardOf(t, f.aggregators[0])
 		dashboard.TestContract(t, target)
@@ -198,7 +198,7 @@ func TestDashboardContract(t *testing.T) {
 }
 
 // startVirtual starts virtual nodes, until the test ends.
-func startVirtual(t *testing.T, cfg Config, prepare func(*Fleet)) (*running, boardTruth) {
+func startVirtual(t *testing.T, cfg Config) (*running, boardTruth) {
 	t.Helper()
 	cfg.Data = t.TempDir()
 	if err := cfg.Validate(); err != nil {
@@ -207,9 +207,6 @@ func startVirtual(t *testing.T, cfg Config, prepare func(*Fleet)) (*running, boa
 	f, err := NewFleet(cfg, "test", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
-	}
-	if prepare != nil {
-		prepare(f)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(func() {
@@ -235,4 +232,15 @@ func startVirtual(t *testing.T, cfg Config, prepare func(*Fleet)) (*running, boa
 		}
 	}
 	return &running{Fleet: f, t: t}, truth
+}
+
+// virtualConfig is a small fleet of virtual nodes on a network of its own.
+func virtualConfig(second byte, nodes, aggregators int) Config {
+	listen := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, second, 255, 1}), 8000)
+	return Config{
+		VirtualNodes: nodes, VirtualHistory: 24 * time.Hour, GossipPort: 17000 + int(second),
+		Aggregators: aggregators, Pods: 30, Resolution: 15 * time.Second, Seed: 1,
+		Network: netip.PrefixFrom(netip.AddrFrom4([4]byte{127, second, 0, 0}), 16),
+		Listen:  listen, Admin: netip.AddrPortFrom(listen.Addr(), 8090),
+	}
 }

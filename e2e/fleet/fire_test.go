@@ -19,14 +19,15 @@ import (
 )
 
 const (
-	// fireNodes is how many virtual nodes are under fire, unless ROLLCALL_NODES
-	// says otherwise.
+	// fireNodes is the smallest number of virtual nodes that the scenarios work with.
 	fireNodes = 200
 	// fireNodeTimeout is how long one node may take: below the three seconds of a
 	// slow one, and enough for a good one with the race detector on a busy machine.
 	fireNodeTimeout = 2 * time.Second
 	// fireTimeout is that of questions: ten times what they take here.
 	fireTimeout = 30 * time.Second
+	// firePatience only ends a test that has failed. Gossip among thousands of nodes takes minutes.
+	firePatience = 10 * time.Minute
 )
 
 // A fire is a fleet of virtual nodes with two real aggregators, or one if two
@@ -40,16 +41,16 @@ type fire struct {
 	processes map[*aggregator]*child.Process
 	// mending are nodes that were bad: nobody may have tried them again yet.
 	mending map[string]bool
-	// patience only ends a test that has failed.
-	patience time.Duration
 }
 
 // Whatever happens to some of the nodes, to the aggregators and to those who
 // ask: what is shown is what was measured, who is missing is named with the
 // reason, and once it is over all is as before.
+//
+// It runs at scale and in real time. Package resource tests the same faults in simulated time.
 func TestUnderFire(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
+	if os.Getenv("ROLLCALL_NODES") == "" {
+		t.Skip("set ROLLCALL_NODES, as make test-scale does")
 	}
 	f := startFire(t)
 	for _, test := range []struct {
@@ -79,13 +80,10 @@ func TestUnderFire(t *testing.T) {
 }
 
 func startFire(t *testing.T) *fire {
-	nodes, patience := fireNodes, 2*time.Minute
-	if s := os.Getenv("ROLLCALL_NODES"); s != "" {
-		var err error
-		if nodes, err = strconv.Atoi(s); err != nil || nodes < fireNodes {
-			t.Fatalf("ROLLCALL_NODES: %q is not a number from %d", s, fireNodes)
-		}
-		patience = 10 * time.Minute // gossip of thousands takes its time
+	s := os.Getenv("ROLLCALL_NODES")
+	nodes, err := strconv.Atoi(s)
+	if err != nil || nodes < fireNodes {
+		t.Fatalf("ROLLCALL_NODES: %q is not a number from %d", s, fireNodes)
 	}
 	cfg := virtualConfig(58, nodes, 2)
 	if nodes < largeFrom {
@@ -112,7 +110,7 @@ func startFire(t *testing.T) *fire {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &fire{
-		Fleet: fleet, ctx: ctx, patience: patience,
+		Fleet: fleet, ctx: ctx,
 		web: &http.Client{Timeout: 4 * fireTimeout, Transport: &http.Transport{DisableKeepAlives: true}},
 	}
 	if nodes >= largeFrom {
@@ -179,7 +177,7 @@ func (f *fire) until(t *testing.T, what string, try func() error) {
 		case err == nil:
 			t.Logf("%s: after %v, %d tries", what, time.Since(began).Round(10*time.Millisecond), tries)
 			return
-		case time.Since(began) > f.patience:
+		case time.Since(began) > firePatience:
 			t.Fatalf("never, in %d tries: %s: %v", tries, what, err)
 		}
 		<-pause.C

@@ -17,7 +17,7 @@ import (
 // answer with data.
 func TestGrafana(t *testing.T) {
 	t.Parallel()
-	r := startFleet(t, 51, Config{Nodes: 3, Pods: 10, Backfill: 5 * time.Minute, Resolution: second})
+	r := startFleet(t, 51, Config{Nodes: 3, Pods: 10, Backfill: 10 * time.Minute, Resolution: defaultSlots})
 	// ask returns the series of an answer.
 	ask := func(route string, parameters url.Values) (series []struct{ Metric map[string]string }) {
 		resp, err := http.PostForm(r.url()+"/api/v1/"+route, parameters)
@@ -36,28 +36,23 @@ func TestGrafana(t *testing.T) {
 		}
 		return answer.Data.Result
 	}
-	var of map[string]string // the labels of a pod that has a network of its own
+	r.order("/nodes/node-3/agent?action=stop") // for the panels about silent nodes
+	r.eventually("a node is silent", func() bool {
+		return len(ask("query", url.Values{"query": {"kube_node_info unless on (node) up"}})) == 1
+	})
+	var of map[string]string // the labels of a pod that has its own network and enough history for rates
 	r.eventually("there is a pod with a network", func() bool {
-		pods := ask("query", url.Values{"query": {`kube_pod_info and on (namespace, pod) container_network_receive_bytes_total and on (namespace, pod) container_memory_working_set_bytes`}})
+		pods := ask("query", url.Values{"query": {`kube_pod_info{node!="node-3"} and on (namespace, pod) container_network_receive_bytes_total offset 5m and on (namespace, pod) container_memory_working_set_bytes`}})
 		if len(pods) > 0 {
 			of = pods[0].Metric
 		}
 		return len(pods) > 0
 	})
-	variables := strings.NewReplacer("$namespace", of["namespace"], "$pod", of["pod"], "$node", of["node"], "$__rate_interval", "1m", "$__range", "4m")
+	variables := strings.NewReplacer("$namespace", of["namespace"], "$pod", of["pod"], "$node", of["node"], "$__rate_interval", "2m", "$__range", "4m")
 	files, err := filepath.Glob("../../manifests/components/grafana/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}
-	for _, n := range r.nodes { // so that one is silent
-		if n.name != of["node"] {
-			r.order("/nodes/" + n.name + "/agent?action=stop")
-			break
-		}
-	}
-	r.eventually("a node is silent", func() bool {
-		return len(ask("query", url.Values{"query": {"kube_node_info unless on (node) up"}})) == 1
-	})
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -81,7 +76,7 @@ func TestGrafana(t *testing.T) {
 				now := time.Now().Unix()
 				route, parameters := "query", url.Values{"query": {variables.Replace(target.Expr)}, "time": {fmt.Sprint(now)}}
 				if !target.Instant {
-					route, parameters = "query_range", url.Values{"query": parameters["query"], "start": {fmt.Sprint(now - 240)}, "end": {fmt.Sprint(now)}, "step": {"5"}}
+					route, parameters = "query_range", url.Values{"query": parameters["query"], "start": {fmt.Sprint(now - 240)}, "end": {fmt.Sprint(now)}, "step": {"15"}}
 				}
 				if len(ask(route, parameters)) == 0 {
 					t.Errorf("%s, %s: no data for %s", dashboard.Title, p.Title, parameters.Get("query"))
@@ -95,12 +90,12 @@ func TestGrafana(t *testing.T) {
 // an agent. Names that nothing has make no difference.
 func TestLongLists(t *testing.T) {
 	t.Parallel()
-	p := rollcall(startFleet(t, 54, Config{Nodes: 2, Pods: 10, Backfill: time.Minute, Resolution: second}))
+	p := rollcall(startFleet(t, 54, Config{Nodes: 2, Pods: 10, Backfill: 5 * time.Minute, Resolution: defaultSlots}))
 	var unknown strings.Builder
 	for i := range 1000 {
 		fmt.Fprintf(&unknown, "|checkout-7d9fc6b94d-%05d", i)
 	}
-	end := time.Now().Unix() - 20
+	end := time.Now().Unix() - 60
 	span := url.Values{"start": {fmt.Sprint(end - 20)}, "end": {fmt.Sprint(end)}, "step": {"10"}}
 	for _, query := range []string{
 		`sum(container_memory_rss{container!="",pod=~"([a-m].*MORE)"})`,
@@ -109,9 +104,9 @@ func TestLongLists(t *testing.T) {
 		`topk(1, sum by (node) (container_memory_rss{container!="",pod=~"[a-m].*MORE"}))`,
 		`bottomk(2, sum by (node, pod) (container_memory_rss{container!="",pod=~"[a-m].*MORE"}))`,
 	} {
-		p.r.eventually("the same answer to "+query, func() bool { // on a busy machine, a node may be late
-			want := p.between(strings.ReplaceAll(query, "MORE", ""), span)
-			return len(want) > 0 && maps.Equal(p.between(strings.ReplaceAll(query, "MORE", unknown.String()), span), want)
-		})
+		want := p.between(strings.ReplaceAll(query, "MORE", ""), span)
+		if got := p.between(strings.ReplaceAll(query, "MORE", unknown.String()), span); len(want) == 0 || !maps.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", query, got, want)
+		}
 	}
 }

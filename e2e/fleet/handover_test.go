@@ -114,10 +114,6 @@ func TestUpdateKeepsHistory(t *testing.T) {
 	r := startFleet(t, 52, Config{Nodes: 2, Aggregators: 2, Pods: 10, Resolution: 5 * time.Second, Backfill: 20 * time.Minute}, func(f *Fleet) {
 		for _, n := range f.nodes {
 			n.cfg.Roster.Timing.LeaveSpread = roster.DefaultTiming().LeaveSpread // whoever has not heard of a leave is refused
-			n.cfg.Roster.Timing.SuspicionMult = 100                              // nobody dies
-		}
-		for _, a := range f.aggregators {
-			a.cfg.Roster.Timing.SuspicionMult = 100
 		}
 	})
 	old := r.nodes[0]

@@ -27,7 +27,8 @@ import (
 // The peer API answers aggregators of this fleet and nobody else; who is
 // refused is counted.
 func TestPeerAPIRefusesStrangers(t *testing.T) {
-	r := startFleet(t, 44, Config{Nodes: 2, Pods: 5, Resolution: second})
+	t.Parallel()
+	r := startFleet(t, 44, Config{Nodes: 2, Pods: 5, Resolution: defaultSlots})
 	other, err := identitytest.New(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -127,7 +128,8 @@ func askPeer(t *testing.T, f *Fleet, url string, files identity.Files) error {
 // Whoever answers at a node's address with another node's certificate is not
 // believed: the node is missing as unauthorized, and the others are there.
 func TestImpostorAtANodesAddress(t *testing.T) {
-	r := startFleet(t, 45, Config{Nodes: 3, Pods: 5, Resolution: second})
+	t.Parallel()
+	r := startFleet(t, 45, Config{Nodes: 3, Pods: 5, Resolution: defaultSlots})
 	victim, liar := r.nodes[1], r.nodes[2]
 	r.order("/nodes/node-2/agent?action=stop")
 
@@ -162,7 +164,7 @@ func TestImpostorAtANodesAddress(t *testing.T) {
 	defer impostor.Close()
 
 	r.eventually("node-2 is unauthorized", func() bool {
-		_, a := ask(t, r.url()+"/api/v1/node?window=10s")
+		_, a := ask(t, r.url()+"/api/v1/node?window=1m")
 		return a.Coverage.outcome("node-2") == "unauthorized" && a.Coverage.Answered == 2
 	})
 	if refused(t, r.aggregators[0].cfg.MetricsListen, "wrong_name") == 0 {

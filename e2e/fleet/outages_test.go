@@ -33,19 +33,19 @@ import (
 // while. In the end both have every sample of two hours before that and since, as the stand-ins
 // served it, and none twice.
 //
-// The database is away for 10 minutes, the store for 30. A minute has four slots, of a second
-// each; in make test-outages they have 15, and all times are real. If -short, it is a tenth of
-// that, and what is killed is not a process of its own.
+// With ROLLCALL_SOAK, the database is down for 10 minutes and the store for 30, and the programs
+// that are killed run as separate processes. Without it, the outages last 4 and 12 slots of one
+// second. The tests of sqlsink and remotewrite cover long outages in simulated time.
 func TestOutages(t *testing.T) {
-	t.Parallel()
-	slot, network := second, 53
-	if os.Getenv("ROLLCALL_SOAK") != "" {
-		slot, network = 15*time.Second, 55 // both may run at once
-	}
-	const minute, history = 4, 480 // slots
-	outage := 10 * minute * slot
 	if testing.Short() {
-		outage /= 10
+		t.Skip("runs in real time")
+	}
+	t.Parallel()
+	const minute, history = 4, 480 // slots
+	soak := os.Getenv("ROLLCALL_SOAK") != ""
+	slot, outage, network := fastSlots, minute*fastSlots, 53
+	if soak {
+		slot, outage, network = defaultSlots, 10*time.Minute, 55 // both variants may run at once
 	}
 	database, db := startDatabase(t)
 	store := promtest.Run(t, fmt.Sprintf("127.%d.255.2:19090", network), "storage: {tsdb: {out_of_order_time_window: 1d}}", "--web.enable-remote-write-receiver")
@@ -58,7 +58,7 @@ func TestOutages(t *testing.T) {
 		Nodes: 3, Aggregators: 2, Pods: 10, Resolution: slot, Backfill: history * slot,
 		Store: remotewrite.Config{URL: receiver + "/api/v1/write"}, Database: sink,
 	}, func(f *Fleet) {
-		if testing.Short() {
+		if !soak {
 			return
 		}
 		binary := build(t, "aggregator")
@@ -86,7 +86,7 @@ func TestOutages(t *testing.T) {
 		}
 	}
 	<-storeAway
-	if !testing.Short() {
+	if soak {
 		binary, n := build(t, "agent"), r.nodes[1]
 		r.order("/nodes/" + n.name + "/agent?action=stop")
 		n.begin = func(context.Context) (func(context.Context) error, error) {

@@ -59,10 +59,11 @@ var prometheusFamilies = map[string]struct {
 // TestPrometheus has a real Prometheus scrape three agents, one of which restarts, and
 // compares all that it has stored with what the stand-ins served.
 func TestPrometheus(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
 	t.Parallel()
-	r := startFleet(t, 48, Config{Nodes: 3, Pods: 10, Resolution: second}, func(f *Fleet) {
-		f.aggregators[0].cfg.Timeout = time.Minute // remote read is about everything at once
-	})
+	r := startFleet(t, 48, Config{Nodes: 3, Pods: 10, Resolution: fastSlots})
 	began := time.Now().Unix()
 	p := startPrometheus(t, r)
 	restarted := r.nodes[1]

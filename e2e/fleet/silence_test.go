@@ -11,7 +11,8 @@ import (
 // A kubelet whose certificate no known CA has signed, kubeadm's default, is the first
 // thing that many meet: whatever they ask says what is wrong, and what to do.
 func TestUntrustedKubelet(t *testing.T) {
-	r := startFleet(t, 47, Config{Nodes: 2, Pods: 5, Resolution: second})
+	t.Parallel()
+	r := startFleet(t, 43, Config{Nodes: 2, Pods: 5, Resolution: defaultSlots})
 	n := r.nodes[0]
 	others, err := identitytest.New(t.TempDir())
 	if err != nil {

@@ -27,6 +27,9 @@ const (
 
 // TestPage looks at one page after the other of one fleet, as a person does.
 func TestPage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a browser and a fleet in real time")
+	}
 	b := openTab(t)
 	f := startFleet(t)
 	for _, part := range []struct {

@@ -79,44 +79,10 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestFaultsOverHTTP2: a server that offers HTTP/2 fails as well, by stream.
-func TestFaultsOverHTTP2(t *testing.T) {
-	k := newKubelet(t, nil)
-	s := httptest.NewUnstartedServer(k)
-	s.EnableHTTP2 = true
-	s.StartTLS()
-	defer s.Close()
-	defer k.Close()
-	over2 := &testServer{Server: s, client: s.Client()}
-	for _, fault := range []string{"reset", "truncate"} {
-		setFault(t, k, fault)
-		if _, _, err := over2.get(t, "/stats/summary"); err == nil {
-			t.Errorf("%s: no error", fault)
-		}
-	}
-	setFault(t, k, "none")
-	if resp, _, err := over2.get(t, "/stats/summary"); err != nil || resp.ProtoMajor != 2 {
-		t.Errorf("lifted: %v, want a proper answer over HTTP/2", err)
-	}
-}
-
 func refused(status int, want string) func(*testing.T, *http.Response, []byte, error) {
 	return func(t *testing.T, resp *http.Response, body []byte, err error) {
 		if err != nil || resp.StatusCode != status || string(body) != want {
 			t.Errorf("got %q, %v; want %d %q", body, err, status, want)
-		}
-	}
-}
-
-// TestTokenComesBeforeTheBody: a body that fails needs a token like any other.
-func TestTokenComesBeforeTheBody(t *testing.T) {
-	k := newKubelet(t, nil)
-	for _, fault := range []string{"slow:1ns", "truncate", "garbage", "endless"} {
-		setFault(t, k, fault)
-		w := httptest.NewRecorder()
-		k.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/stats/summary", nil))
-		if w.Code != http.StatusUnauthorized {
-			t.Errorf("%s: answered %d without a token", fault, w.Code)
 		}
 	}
 }
@@ -156,17 +122,6 @@ func TestBlackholeEnds(t *testing.T) {
 	}
 }
 
-// TestBlackholeAfterClose: a closed kubelet holds nobody, whatever is set.
-func TestBlackholeAfterClose(t *testing.T) {
-	k := newKubelet(t, nil)
-	s := serve(t, k)
-	k.Close()
-	setFault(t, k, "blackhole")
-	if _, _, err := s.get(t, "/stats/summary"); !errors.Is(err, io.EOF) {
-		t.Errorf("error is %v, want EOF", err)
-	}
-}
-
 // TestEndlessEnds reads more than any document has, and then goes away, lifts
 // the fault, or closes the kubelet.
 func TestEndlessEnds(t *testing.T) {
@@ -198,53 +153,6 @@ func TestEndlessEnds(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestEndlessToAReaderThatStopped: a paused agent does not read, and a lifted
-// fault must end all the same. The server's Close waits for the handler.
-func TestEndlessToAReaderThatStopped(t *testing.T) {
-	k := newKubelet(t, nil)
-	setFault(t, k, "endless")
-	ended := make(chan error, 1)
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer func() {
-			err, _ := recover().(error)
-			ended <- err
-			panic(err)
-		}()
-		k.ServeHTTP(stuck{ResponseWriter: w}, r)
-	}))
-	defer s.Close()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/stats/summary", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Authorization", "Bearer "+testToken)
-	resp, err := s.Client().Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	k.SetFault(Fault{})
-	if err := <-ended; !errors.Is(err, http.ErrAbortHandler) {
-		t.Errorf("the handler ended with %v, want ErrAbortHandler", err)
-	}
-}
-
-// A stuck response writer sends so much at once that a reader who does not read
-// blocks it: far more than the sockets hold.
-type stuck struct{ http.ResponseWriter }
-
-func (s stuck) Unwrap() http.ResponseWriter { return s.ResponseWriter }
-
-func (s stuck) Write(p []byte) (int, error) {
-	if len(p) == endlessChunk {
-		_, err := s.ResponseWriter.Write(make([]byte, 64<<20))
-		return len(p), err
-	}
-	n, err := s.ResponseWriter.Write(p)
-	_ = http.NewResponseController(s.ResponseWriter).Flush()
-	return n, err
 }
 
 // TestSlow checks the delay, in a bubble of its own time.

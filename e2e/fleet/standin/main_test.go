@@ -58,3 +58,12 @@ func readFile(tb testing.TB, name string) []byte {
 	}
 	return b
 }
+
+func mustBody(t *testing.T, k *Kubelet, turn int64, f form) []byte {
+	t.Helper()
+	b, err := k.body(turn, f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}

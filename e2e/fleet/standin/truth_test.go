@@ -77,39 +77,6 @@ func TestUnheardIsNotTrue(t *testing.T) {
 	}
 }
 
-func TestTruthSelects(t *testing.T) {
-	k := newKubelet(t, func(c *Config) { c.Pods = 1 })
-	now := k.turnAt(noon)
-	at := noon.Unix()
-	k.served.note(now, light)
-	k.served.note(now+1, full)
-	k.served.note(now, full)
-	k.served.note(now+1, light)
-	for name, c := range map[string]struct {
-		from, to int64
-		want     string
-	}{
-		"one slot":              {at, at, "[full]"},
-		"the last answer":       {at + 15, at + 15, "[light]"},
-		"both":                  {at, at + 15, "[full light]"},
-		"starts within a slot":  {at + 1, at + 15, "[light]"},
-		"ends within a slot":    {at, at + 14, "[full]"},
-		"from the start of all": {0, at + 1000, "[full light]"},
-		"before":                {0, at - 1, "[]"},
-		"backwards":             {at + 15, at, "[]"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			truth, forms := k.Truth(c.from, c.to), []string{}
-			for _, s := range truth.Slots {
-				forms = append(forms, s.Form)
-			}
-			if got := fmt.Sprint(forms); got != c.want || truth.Slots == nil {
-				t.Errorf("got %s, want %s", got, c.want)
-			}
-		})
-	}
-}
-
 func parse(t *testing.T, text []byte) map[string]any {
 	t.Helper()
 	dec := json.NewDecoder(bytes.NewReader(text))

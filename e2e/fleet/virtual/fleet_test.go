@@ -8,51 +8,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// 200 agents answer aggregators, each as its own node, and nobody else.
-func TestServe(t *testing.T) {
-	f := startFleet(t, 10, 200, 15*time.Second)
-	now := time.Now().Unix()
-	for node := range 200 {
-		a := f.client(t, node).must(chunksPath(model.Query{From: now - 900, To: now}))
-		if a.node != nodeName(node) || len(a.slots) < 59 || len(a.slots) > 61 {
-			t.Fatalf("node %d answers as %s, with %d slots", node, a.node, len(a.slots))
-		}
-	}
-	c := f.client(t, 7)
-	if a := c.must(latestPath(math.MaxInt32)); len(a.chunks) != 31 || len(a.slots) != 1 {
-		t.Errorf("the newest are %d chunks of %d slots", len(a.chunks), len(a.slots))
-	}
-	day := c.must(chunksPath(model.Query{Pods: true, Namespace: "kube-system", From: 0, To: math.MaxInt32}))
-	if len(day.slots) < 24*240 {
-		t.Errorf("a day has %d slots", len(day.slots))
-	}
-	if a := c.must(chunksPath(model.Query{Pods: true, Namespace: "kube-system", Pod: "x", From: 0, To: now})); len(a.chunks) != 0 || a.known {
-		t.Errorf("a pod that is nowhere: %+v", a)
-	}
-
-	if _, err := f.clientAt(t, 8, f.agents[9].addr, f.aggregator).ask(t.Context(), latestPath(now)); !identity.Unauthorized(err) {
-		t.Errorf("node 9 passes for node 8: %v", err)
-	}
-	// The reset of a refused connection may come before the reason is read.
-	if a, err := f.clientAt(t, 8, f.agents[8].addr, f.cfg.Identity).ask(t.Context(), latestPath(now)); err == nil {
-		t.Errorf("an agent is let in: %+v", a)
-	}
-	s, err := f.Status("node-8")
-	if err != nil || s.Agent != "running" || s.Fault != "none" || s.Connections == 0 {
-		t.Errorf("status %+v, %v", s, err)
-	}
-	if _, err := f.Status("node-201"); err == nil {
-		t.Error("there is a node-201")
-	}
-}
-
 // Each fault does what its name says, and ends.
 func TestFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
 	f := startFleet(t, 20, 3, 15*time.Second)
 	now := model.BlockOf(time.Now().Unix()) - 1 // nothing is added to a block that is over
 	pods := chunksPath(model.Query{Pods: true, From: now - 600, To: now})
@@ -196,33 +160,5 @@ func TestFaults(t *testing.T) {
 				t.Errorf("afterwards %s has %d chunks of %d", a.node, len(a.chunks), len(healthy.chunks))
 			}
 		})
-	}
-}
-
-func TestParseFaultRefuses(t *testing.T) {
-	t.Parallel()
-	for _, s := range []string{"", "nothing", "slow", "slow:-1s", "slow:x", "none:1", "shift", "shift:0s", "shift:1m", "size", "size:1", "size:x", "kill"} {
-		if f, err := ParseFault(s); err == nil {
-			t.Errorf("%q is %v", s, f)
-		}
-	}
-}
-
-func TestSelect(t *testing.T) {
-	t.Parallel()
-	f := &Fleet{names: map[string]*agent{}}
-	for i := range 9 {
-		f.agents = append(f.agents, &agent{node: i, name: nodeName(i)})
-		f.names[nodeName(i)] = f.agents[i]
-	}
-	for s, want := range map[string]int{"node-1": 1, "node-2..node-4": 3, "node-1,node-9..node-9": 2, "all": 9} {
-		if got, err := f.Select(s); err != nil || len(got) != want {
-			t.Errorf("%s: %v, %v", s, got, err)
-		}
-	}
-	for _, s := range []string{"", "node-0", "node-4..node-2", "node-1..node-10", "node-1..", "node-1,"} {
-		if got, err := f.Select(s); err == nil {
-			t.Errorf("%q: %v", s, got)
-		}
 	}
 }

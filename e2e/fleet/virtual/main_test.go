@@ -60,16 +60,6 @@ func playedCast(t *testing.T) *cast {
 	return c
 }
 
-// castOf is a cast that has names, and no chunks.
-func castOf(t *testing.T, cfg *Config) *cast {
-	t.Helper()
-	r, err := recorded()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return newCast(cfg, r)
-}
-
 // A testFleet is a fleet that runs, and what it takes to talk to it.
 type testFleet struct {
 	*Fleet
@@ -134,4 +124,14 @@ func startFleet(t *testing.T, third byte, nodes int, resolution time.Duration) *
 		t.Fatal(err)
 	}
 	return &testFleet{f, load(identity.Peer{Role: identity.Aggregator, Name: "test"}), cfg.Label, keyFile, ctx}
+}
+
+// castOf is a cast that has names, and no chunks.
+func castOf(t *testing.T, cfg *Config) *cast {
+	t.Helper()
+	r, err := recorded()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return newCast(cfg, r)
 }

@@ -12,9 +12,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/pods"
 )
 
-// A podEncoder encodes pods as items of a PodMetricsList. It appends the bytes that
-// k8s.io/metrics and k8s.io/apimachinery make of the API's objects, which cost several
-// times as much. An encoder is for one list at a time, in one format.
+// A podEncoder encodes pods as items of a PodMetricsList. It handles one list at a
+// time, in one format.
+//
+// Its output is identical to that of the generated encoders. Those need an API object
+// with several maps for each pod, and would dominate the CPU time of an aggregator
+// whose pods are all listed in every slot.
 type podEncoder struct {
 	out []byte // to append to
 	// namespace and labels are those of the last pod, mostly of the next one, too, and

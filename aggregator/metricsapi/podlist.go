@@ -15,7 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/pods"
 )
 
-// A podUsage is what a pod uses. It takes a tenth of the memory of the API's object.
+// A podUsage is a pod's resource usage. It is much smaller than the API's object.
 type podUsage struct {
 	pod        *pods.Pod
 	begin, end int64 // the time in which that was measured, in Unix milliseconds

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"net/url"
 	"sync"
 	"sync/atomic"
@@ -60,8 +59,6 @@ type Config struct {
 	IdleTimeout time.Duration
 	// Resolution is the distance of slots; 0 is 15 s.
 	Resolution time.Duration
-	// NetHTTP has questions carried by net/http instead of [Direct].
-	NetHTTP bool
 	// Dial opens a connection; nil is a net.Dialer's.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
@@ -72,17 +69,14 @@ type Client struct {
 	budget     int64
 	roster     Roster
 	dialer     *Dialer
-	transport  Transport
+	transport  *Transport
 	chunks     encoded[model.Query]
 	latest     encoded[wire.Latest]
 	aggregates encoded[aggregate.Question]
 	usages     encoded[model.Query]
 	received   sync.Pool // of *received
 	resolution time.Duration
-	// debugs are for pages that take as long as a profile, 30 s: they must not
-	// have one of a node's two connections.
-	debugs *HTTP
-	opened opened
+	opened     opened
 }
 
 // New makes a client that shows the certificate of id. The metrics are
@@ -94,13 +88,7 @@ func New(cfg Config, r Roster, id *identity.Source, log *slog.Logger, reg promet
 		resolution: cmp.Or(cfg.Resolution, 15*time.Second),
 		dialer:     NewDialer(cfg.Dial, id, log, reg),
 	}
-	to := TransportConfig{Connect: c.dialer.Connect, IdleTimeout: cmp.Or(cfg.IdleTimeout, DefaultIdleTimeout)}
-	c.transport = NewDirect(to)
-	if cfg.NetHTTP {
-		c.transport = NewHTTP(to)
-	}
-	c.debugs = newHTTP(to)
-	c.debugs.over.DisableKeepAlives = true
+	c.transport = NewTransport(TransportConfig{Connect: c.dialer.Connect, IdleTimeout: cmp.Or(cfg.IdleTimeout, DefaultIdleTimeout)})
 	return c
 }
 
@@ -201,21 +189,6 @@ func (c *Client) ask(ctx context.Context, node string, q question, each func(wir
 		return in, failed(ctx, to, fmt.Errorf("read the answer: %w", err))
 	}
 	return in, nil
-}
-
-// Debug gets an agent's /debug/<page>, with the query as it stands in a URL.
-// The response may have any status; the caller closes its body. The body's
-// size is not bounded, its time only by ctx. An error is an [*Error].
-func (c *Client) Debug(ctx context.Context, node, page, rawQuery string) (*http.Response, error) {
-	to, err := c.locate(node)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := c.debugs.send(ctx, to.Target, wire.DebugPath+page, rawQuery)
-	if err != nil {
-		return nil, failed(ctx, to, err)
-	}
-	return resp, nil
 }
 
 // Close closes the connections that no question uses. It is called after the

@@ -1,12 +1,8 @@
 package agents
 
 import (
-	"context"
-	"errors"
-	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -85,22 +81,6 @@ func TestAgentMoves(t *testing.T) {
 		if n := f.dials.Load(); n != step.dials {
 			t.Errorf("%d connections, want %d", n, step.dials)
 		}
-	}
-}
-
-func TestTargetIsAHost(t *testing.T) {
-	for _, addr := range []string{"10.0.0.1:9810", "[fd00::1]:9810", "[::1]:9810", "[fe80::1%eth0]:9810"} {
-		t.Run(addr, func(t *testing.T) {
-			want := Target{Node: node, At: netip.MustParseAddrPort(addr)}
-			var got Target
-			transport := NewHTTP(TransportConfig{Connect: func(_ context.Context, to Target) (net.Conn, error) {
-				got = to
-				return nil, io.EOF
-			}})
-			if _, err := transport.Get(t.Context(), want, "/", ""); !errors.Is(err, io.EOF) || got != want {
-				t.Errorf("got %+v, %v; want %+v", got, err, want)
-			}
-		})
 	}
 }
 

@@ -26,10 +26,8 @@ var (
 	errHeader = errors.New("the answer's header is too long")
 )
 
-// readHead reads the head of an answer. It takes less than net/http does, which
-// is meant for servers of all kinds, and where that takes it, understands the
-// same: an agent's head is one of net/http's server. Parsing it in full, with
-// all headers, is a tenth of what a request costs.
+// readHead parses the status line and the header fields that a [Transport] needs.
+// It accepts fewer responses than net/http, but all that an agent sends.
 func readHead(in *bufio.Reader) (head, error) {
 	h := head{length: -1}
 	line, err := readLine(in)

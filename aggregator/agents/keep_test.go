@@ -149,49 +149,6 @@ func TestConnectionsAreOpenedAtABoundedRate(t *testing.T) {
 	}
 }
 
-// With net/http, two questions at a time to an agent begin a second connection. If the first
-// comes free before it is open, it is opened all the same, and not begun and
-// broken off each time.
-func TestDialsOfAnsweredRequestsGoOn(t *testing.T) {
-	f := newFleet(t)
-	f.serve(f.agentTLS(node), frames(node, "x"))
-	dialing, dial := make(chan struct{}, 2), make(chan struct{})
-	opened := make(chan error, 2)
-	c := f.client(Config{NetHTTP: true, Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		dialing <- struct{}{}
-		if f.dials.Add(1) == 2 {
-			select {
-			case <-dial:
-			case <-ctx.Done():
-			}
-			opened <- ctx.Err()
-		}
-		return new(net.Dialer).DialContext(ctx, network, addr)
-	}})
-	first, err := c.transport.Get(t.Context(), f.target(node), "/peer/v1/chunks", "from=1&to=2")
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-dialing
-	second := make(chan error)
-	ctx, cancel := context.WithCancel(t.Context())
-	go func() {
-		_, err := c.Ask(ctx, node, model.Query{}, nil)
-		second <- err
-	}()
-	<-dialing
-	_, _ = io.Copy(io.Discard, first.Body)
-	_ = first.Body.Close()
-	if err := <-second; err != nil {
-		t.Fatal(err)
-	}
-	cancel() // as whoever asked does in the end
-	close(dial)
-	if err := <-opened; err != nil {
-		t.Errorf("the second connection was given up: %v", err)
-	}
-}
-
 // A dial whose request was given up ends with it, and so do all when the client is closed.
 func TestDialsEnd(t *testing.T) {
 	f := newFleet(t)

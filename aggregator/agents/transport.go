@@ -1,28 +1,16 @@
 package agents
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"sync"
 	"time"
 )
-
-// A Transport carries requests to agents, over connections that it keeps. It
-// is safe for concurrent use. agentstest.TestTransport is what it has to pass.
-type Transport interface {
-	// Get sends a GET to the agent to, for a path with a query as it stands in a
-	// URL, and returns the head of its answer, whatever the status: a redirect is
-	// not followed. It returns when ctx ends, at whatever stage, and the
-	// connection is closed then; so it is if the body is closed before its end.
-	// A connection is used again only for that very Target. If it turns out to
-	// have died idle, the request is sent once more over another one. An error
-	// says what was being done, and wraps the connection's.
-	Get(ctx context.Context, to Target, path, rawQuery string) (*Response, error)
-	// Close closes connections that are idle. It is called after the last Get,
-	// and after the last body was closed.
-	Close()
-}
 
 // A Target is a node's agent and where it is.
 type Target struct {
@@ -40,7 +28,7 @@ type Response struct {
 	Body io.ReadCloser
 }
 
-// A TransportConfig is what all transports need.
+// A TransportConfig configures a [Transport].
 type TransportConfig struct {
 	// Connect opens a connection over which only that target answers; see
 	// [Dialer.Connect].
@@ -50,16 +38,86 @@ type TransportConfig struct {
 }
 
 const (
-	// perNode is how many connections there are to one node, busy or idle. Two
-	// questions at a time are common (a dashboard's nodes and pods), and each
-	// connection costs 30 KB here and in the agent. If there are more questions
-	// they wait for one another: with connections of their own they would cost a
-	// handshake each, every time, since only two would be kept.
+	// perNode limits the connections to one node, busy or idle. Two concurrent
+	// queries are common, such as a dashboard's nodes and pods. Further queries wait,
+	// because each extra connection costs a handshake and memory on both sides.
 	perNode = 2
-	// writeBuffer and readBuffer are the bytes of buffers of each connection,
-	// of which there are thousands: a request has 200 bytes, most answers 600,
-	// and what is larger goes past them.
+	// writeBuffer and readBuffer are the buffer sizes of a connection in use, in
+	// bytes. They fit a typical request and response.
 	writeBuffer, readBuffer = 512, 1 << 10
 	// maxHeader bounds the bytes of an answer's HTTP header; an agent sends 150.
 	maxHeader = 8 << 10
 )
+
+// A Transport is a minimal HTTP/1.1 client for agents. It is safe for concurrent use.
+//
+// It exists because an aggregator keeps a connection to every node. net/http holds
+// two goroutines and two buffers for each idle connection, and passes every request
+// between goroutines. With thousands of nodes, that takes a large part of the
+// aggregator's default memory limit and about doubles the CPU time of a query to all
+// nodes. A Transport runs a request in the caller's goroutine, and an idle connection
+// has no goroutine and no HTTP buffers.
+type Transport struct {
+	pool    pool
+	buffers sync.Pool // of *buffers
+}
+
+// buffers are those of a connection as long as it is in use.
+type buffers struct {
+	request []byte
+	in      *bufio.Reader
+}
+
+// NewTransport returns a Transport without connections.
+func NewTransport(cfg TransportConfig) *Transport {
+	t := &Transport{pool: pool{cfg: cfg, all: map[Target]*hostPool{}}}
+	t.buffers.New = func() any {
+		return &buffers{make([]byte, 0, writeBuffer), bufio.NewReaderSize(nil, readBuffer)}
+	}
+	return t
+}
+
+// Close closes idle connections at once, and the others when their requests end.
+func (t *Transport) Close() { t.pool.close() }
+
+// Get sends a GET request with an encoded path and query to an agent, and returns
+// the response whatever its status. It does not follow redirects.
+//
+// If ctx ends, or the body is closed before its end, the connection is closed.
+// A connection is reused only for the same Target. If a reused connection turns
+// out to be closed, Get sends the request once more on another one.
+func (t *Transport) Get(ctx context.Context, to Target, path, rawQuery string) (*Response, error) {
+	for again := false; ; again = true {
+		l, err := t.pool.take(ctx, to)
+		if err != nil {
+			return nil, fmt.Errorf("connect: %w", cmp.Or(ctx.Err(), err))
+		}
+		e := &exchange{transport: t, conn: l, ctx: ctx}
+		resp, err := e.begin(to, path, rawQuery)
+		if err == nil {
+			return resp, nil
+		}
+		if !l.used || again || !e.died(err) {
+			return nil, fmt.Errorf("wait for the answer: %w", cmp.Or(ctx.Err(), err))
+		}
+		t.pool.dropIdle(to) // whatever has closed one has closed the other
+	}
+}
+
+// appendRequest appends the request as it is sent.
+func appendRequest(b []byte, to Target, path, rawQuery string) ([]byte, error) {
+	b = append(append(b, "GET "...), path...)
+	if rawQuery != "" {
+		b = append(append(b, '?'), rawQuery...)
+	}
+	line := len(b)
+	b = append(append(b, " HTTP/1.1\r\nHost: "...), to.Node...)
+	for _, part := range [][]byte{b[len("GET "):line], b[len(b)-len(to.Node):]} {
+		for _, c := range part {
+			if c <= ' ' || c >= 0x7f {
+				return nil, fmt.Errorf("%q of %q cannot be sent", path, to.Node)
+			}
+		}
+	}
+	return append(b, "\r\n\r\n"...), nil
+}

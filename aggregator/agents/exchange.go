@@ -1,92 +1,24 @@
 package agents
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"net"
 	"net/http/httputil"
-	"sync"
 	"syscall"
 )
 
-// Direct is the [Transport] that speaks HTTP/1.1 itself, request by request in
-// the goroutine of whoever asks. Nothing waits on a connection that is idle, and
-// it has no buffers. net/http has two goroutines and buffers for each connection,
-// of which there are thousands, and hands each request to one and its answer back
-// by the other: nearly half of all CPU that a question to 5000 nodes took.
-type Direct struct {
-	pool    pool
-	buffers sync.Pool // of *buffers
-}
-
-// buffers are those of a connection as long as it is in use.
-type buffers struct {
-	request []byte
-	in      *bufio.Reader
-}
-
-// NewDirect makes a transport without connections.
-func NewDirect(cfg TransportConfig) *Direct {
-	d := &Direct{pool: pool{cfg: cfg, all: map[Target]*hostPool{}}}
-	d.buffers.New = func() any {
-		return &buffers{make([]byte, 0, writeBuffer), bufio.NewReaderSize(nil, readBuffer)}
-	}
-	return d
-}
-
-// Close implements [Transport].
-func (d *Direct) Close() { d.pool.close() }
-
-// Get implements [Transport].
-func (d *Direct) Get(ctx context.Context, to Target, path, rawQuery string) (*Response, error) {
-	for again := false; ; again = true {
-		l, err := d.pool.take(ctx, to)
-		if err != nil {
-			return nil, fmt.Errorf("connect: %w", cmp.Or(ctx.Err(), err))
-		}
-		e := &exchange{direct: d, conn: l, ctx: ctx}
-		resp, err := e.begin(to, path, rawQuery)
-		if err == nil {
-			return resp, nil
-		}
-		if !l.used || again || !e.died(err) {
-			return nil, fmt.Errorf("wait for the answer: %w", cmp.Or(ctx.Err(), err))
-		}
-		d.pool.dropIdle(to) // whatever has closed one has closed the other
-	}
-}
-
-// appendRequest appends the request as it is sent.
-func appendRequest(b []byte, to Target, path, rawQuery string) ([]byte, error) {
-	b = append(append(b, "GET "...), path...)
-	if rawQuery != "" {
-		b = append(append(b, '?'), rawQuery...)
-	}
-	line := len(b)
-	b = append(append(b, " HTTP/1.1\r\nHost: "...), to.Node...)
-	for _, part := range [][]byte{b[len("GET "):line], b[len(b)-len(to.Node):]} {
-		for _, c := range part {
-			if c <= ' ' || c >= 0x7f {
-				return nil, fmt.Errorf("%q of %q cannot be sent", path, to.Node)
-			}
-		}
-	}
-	return append(b, "\r\n\r\n"...), nil
-}
-
 // An exchange is one request and its answer. It is the answer's body, too.
 type exchange struct {
-	direct *Direct
-	conn   *pooledConn
-	ctx    context.Context
-	stop   func() bool // the watch over ctx
-	resp   Response
-	head   io.LimitedReader
+	transport *Transport
+	conn      *pooledConn
+	ctx       context.Context
+	stop      func() bool // the watch over ctx
+	resp      Response
+	head      io.LimitedReader
 	*buffers
 	came bool // any byte of the answer
 	last bool // the agent closes the connection after it
@@ -102,7 +34,7 @@ type exchange struct {
 func (e *exchange) begin(to Target, path, rawQuery string) (*Response, error) {
 	e.watch()
 	e.head = io.LimitedReader{R: e.conn.Conn, N: maxHeader}
-	e.buffers = e.direct.buffers.Get().(*buffers)
+	e.buffers = e.transport.buffers.Get().(*buffers)
 	e.in.Reset(&e.head)
 	h, err := e.answer(to, path, rawQuery)
 	if err != nil {
@@ -205,7 +137,7 @@ func (e *exchange) Close() error {
 func (e *exchange) end(whole bool) {
 	clean := whole && !e.last && e.in.Buffered() == 0
 	e.in.Reset(nil)
-	e.direct.buffers.Put(e.buffers)
+	e.transport.buffers.Put(e.buffers)
 	// If the watch has begun, the connection has a deadline in the past.
-	e.direct.pool.give(e.conn, e.stop() && clean)
+	e.transport.pool.give(e.conn, e.stop() && clean)
 }

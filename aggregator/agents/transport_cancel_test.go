@@ -1,4 +1,4 @@
-package agentstest
+package agents_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package agentstest
+package agents_test
 
 import (
 	"context"
@@ -28,13 +28,13 @@ const node = "node-1.example.internal"
 type bench struct {
 	t         *testing.T
 	authority *identitytest.Authority
-	transport agents.Transport
+	transport *agents.Transport
 	// connect opens connections; dials counts them.
 	connect func(ctx context.Context, to agents.Target) (net.Conn, error)
 	dials   atomic.Int32
 }
 
-func newBench(t *testing.T, open Open, as identity.Peer) *bench {
+func newBench(t *testing.T, as identity.Peer) *bench {
 	a, err := identitytest.New(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func newBench(t *testing.T, open Open, as identity.Peer) *bench {
 	b := &bench{t: t, authority: a}
 	dialer := agents.NewDialer(nil, b.load(as), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	b.connect = dialer.Connect
-	b.transport = open(agents.TransportConfig{
+	b.transport = agents.NewTransport(agents.TransportConfig{
 		Connect: func(ctx context.Context, to agents.Target) (net.Conn, error) {
 			b.dials.Add(1)
 			return b.connect(ctx, to)

@@ -1,4 +1,4 @@
-package agentstest
+package agents_test
 
 import (
 	"context"
@@ -19,11 +19,7 @@ import (
 // patience bounds what should happen at once.
 const patience = 10 * time.Second
 
-// Open makes the transport that is tested.
-type Open func(agents.TransportConfig) agents.Transport
-
-// TestTransport is what every [agents.Transport] has to pass.
-func TestTransport(t *testing.T, open Open) {
+func TestTransport(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		test func(b *bench)
@@ -45,11 +41,11 @@ func TestTransport(t *testing.T, open Open) {
 		{"close", closes},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			tc.test(newBench(t, open, identity.Peer{Role: identity.Aggregator, Name: "aggregator-0"}))
+			tc.test(newBench(t, identity.Peer{Role: identity.Aggregator, Name: "aggregator-0"}))
 		})
 	}
 	t.Run("refused certificate", func(t *testing.T) {
-		refused(newBench(t, open, identity.Peer{Role: identity.Agent, Name: "node-2"}))
+		refused(newBench(t, identity.Peer{Role: identity.Agent, Name: "node-2"}))
 	})
 }
 

@@ -106,7 +106,13 @@ func (m *maker) read(ctx context.Context, pod model.PodRef, from, to int64) erro
 	q := model.Query{
 		Pods: pod != model.PodRef{}, Namespace: pod.Namespace, Pod: pod.Name, From: from - lookBack, To: to, Metrics: model.AllMetrics,
 	}
-	return m.rows(ctx, q, func(_ model.PodRef, slot int64, sample *model.Sample) { m.take(slot, sample) })
+	if err := m.rows(ctx, q, m.take); err == nil {
+		return nil
+	}
+	// After a disk failure, the earlier slots may be unreadable. They must not delay
+	// new samples, so read again without them.
+	m.entities, q.From = m.entities[:0], from
+	return m.rows(ctx, q, m.take)
 }
 
 // rows gives the samples that answer a query to take. The error is the last one.
@@ -133,7 +139,7 @@ func (m *maker) rows(ctx context.Context, q model.Query, take func(model.PodRef,
 }
 
 // take adds a sample to entities.
-func (m *maker) take(slot int64, sample *model.Sample) {
+func (m *maker) take(_ model.PodRef, slot int64, sample *model.Sample) {
 	i := 0
 	for i < len(m.entities) && m.entities[i].Name != sample.Name {
 		i++

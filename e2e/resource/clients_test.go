@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -88,25 +89,25 @@ func TestOverload(t *testing.T) {
 	})
 }
 
-// checkBoard checks that the Dashboard gets the history of the last node.
+// checkBoard checks that the Dashboard gets the history of all nodes within two seconds.
 func (j *judge) checkBoard(a *aggregator) {
-	c, err := viewer.Within(a.board)
-	if err != nil {
-		j.t.Error(err)
-		return
-	}
-	node := j.names[len(j.names)-1]
-	for range 2 { // the first request starts loading the history of all nodes
-		var s viewer.Series
-		if s, _, err = c.Node(j.t.Context(), node, viewer.Memory); err != nil {
-			break
+	get := func() (graphs struct {
+		Items []struct{ MetricPoints []any }
+	}) { w := httptest.NewRecorder(); a.board.ServeHTTP(w, httptest.NewRequestWithContext(j.t.Context(), http.MethodGet, viewer.NodePath(strings.Join(j.names, ","), viewer.Memory), nil)); if err := json.Unmarshal(w.Body.Bytes(), &graphs); err != nil {
+		j.t.Errorf("%v: %s", err, w.Body)
+	}; return graphs }
+	later := time.After(2 * time.Second)
+	get() // starts loading the history
+	<-later
+	complete := 0
+	for _, item := range get().Items {
+		if len(item.MetricPoints) == 4 { // slots 0 to 45
+			complete++
 		}
-		if got, _ := s.At(j.epoch + 15); int64(got) == j.truth(node, false, j.epoch+15).Memory {
-			return
-		}
-		time.Sleep(500 * time.Millisecond)
 	}
-	j.t.Errorf("the Dashboard lacks the history of %s: %v", node, err)
+	if complete != len(j.names) {
+		j.t.Errorf("the Dashboard has the history of %d nodes, want %d", complete, len(j.names))
+	}
 }
 
 // A stalledWriter is the connection to a client that does not read, until it disconnects.

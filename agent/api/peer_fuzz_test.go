@@ -70,7 +70,7 @@ func FuzzPeer(f *testing.F) {
 // fuzzedRing has two blocks: one on disk and one in memory.
 func fuzzedRing(f *testing.F) *ring.Ring {
 	r := ring.Open(ring.Config{
-		Dir: "ring", FS: vfs.NewMem(), Resolution: 15 * time.Second, Retention: time.Hour,
+		Dir: "ring", FS: vfs.NewMem(), Resolution: 15 * time.Second, Retention: time.Hour, DiskTimeout: time.Minute,
 	}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	f.Cleanup(func() { _ = r.Close() })
 	for slot := int64(1795230000); slot < 1795230000+1000; slot += 15 {

@@ -25,7 +25,7 @@ import (
 // dir of [released.Version.Unpack].
 func openReleased(t *testing.T, dir, node string) *ring.Ring {
 	t.Helper()
-	r := ring.Open(ring.Config{Dir: filepath.Join(dir, node), Node: node, Resolution: 15 * time.Second, Retention: 24 * time.Hour},
+	r := ring.Open(ring.Config{Dir: filepath.Join(dir, node), Node: node, Resolution: 15 * time.Second, Retention: 24 * time.Hour, DiskTimeout: time.Minute},
 		slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	t.Cleanup(func() { _ = r.Close() })
 	if s := r.Status(); s.State != ring.OnDisk || len(s.SetAside) > 0 || s.Lost > 0 {

@@ -147,7 +147,7 @@ func TestResourceWithoutNewSamples(t *testing.T) {
 // BenchmarkResource is a scrape of the recorded node, whose ring is a quarter of an
 // hour long.
 func BenchmarkResource(b *testing.B) {
-	r := ring.Open(ring.Config{Dir: "ring", FS: vfs.NewMem(), Resolution: 15 * time.Second, Retention: time.Hour}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	r := ring.Open(ring.Config{Dir: "ring", FS: vfs.NewMem(), Resolution: 15 * time.Second, Retention: time.Hour, DiskTimeout: time.Minute}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	defer r.Close()
 	s := recordedScrape(b, "summary-full.jsonl.zst", "")
 	for slot := model.SlotOf(time.Now(), 15*time.Second) - 60*15; slot <= time.Now().Unix(); slot += 15 {

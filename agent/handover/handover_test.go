@@ -2,15 +2,18 @@ package handover
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -20,6 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/identity/identitytest"
+	"github.com/rollcall-metrics/rollcall/pkg/memnet"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -37,7 +41,7 @@ const (
 
 func newRing(t *testing.T) *ring.Ring {
 	t.Helper()
-	r := ring.Open(ring.Config{Dir: "data", Node: self.Name, FS: vfs.NewMem(), Resolution: slot * time.Second, Retention: 24 * time.Hour}, quiet, prometheus.NewRegistry())
+	r := ring.Open(ring.Config{Dir: "data", Node: self.Name, FS: vfs.NewMem(), Resolution: slot * time.Second, Retention: 24 * time.Hour, DiskTimeout: time.Minute}, quiet, prometheus.NewRegistry())
 	t.Cleanup(func() { _ = r.Close() })
 	return r
 }
@@ -141,53 +145,54 @@ func TestTake(t *testing.T) {
 		"another node's agent": {fault: pass, served: identity.Peer{Role: identity.Agent, Name: "node-2"}, want: "wrong_name", slots: own, asked: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			ca, err := identitytest.New(t.TempDir())
-			if err != nil {
-				t.Fatal(err)
-			}
-			old, r := newRing(t), newRing(t)
-			fill(t, old, 1, before)
-			fill(t, r, before-own+1, before)
-
-			var asked atomic.Int64
-			giver := &Giver{Ring: old, Mark: func() string { return fmt.Sprint(held(old)) }, Asked: func() {}, Log: quiet}
-			who := tt.served
-			if who.Name == "" {
-				who = self
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				n := asked.Add(1)
-				if name == "hangs" {
-					cancel()
+			synctest.Test(t, func(t *testing.T) {
+				ca, err := identitytest.New(t.TempDir())
+				if err != nil {
+					t.Fatal(err)
 				}
-				tt.fault(n, w, r, Only(giver, http.NotFoundHandler()))
-			}))
-			server.TLS = load(t, ca, who).ServerConfig(identity.Aggregator, self)
-			server.Config.ErrorLog = log.New(io.Discard, "", 0)
-			server.StartTLS()
-			defer server.Close()
-			if name == "is gone" {
-				server.Close()
-			}
+				old, r := newRing(t), newRing(t)
+				fill(t, old, 1, before)
+				fill(t, r, before-own+1, before)
 
-			taker := Taker{Ring: r, ID: load(t, ca, self), Log: quiet, Between: func(f func() error) error {
-				fill(t, old, before+1, before+since)
-				return f()
-			}}
-			mark, err := taker.Take(ctx, server.Listener.Addr().String())
-			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
-				t.Errorf("error %v, want %q", err, tt.want)
-			}
-			if n, newest := held(r); n != tt.slots || err == nil && mark != fmt.Sprint(n, newest) {
-				t.Errorf("%d slots up to %d, want %d; mark %q", n, newest, tt.slots, mark)
-			}
-			if n := asked.Load(); n != tt.asked {
-				t.Errorf("asked %d times, want %d", n, tt.asked)
-			}
-			fill(t, r, 1000, 1001) // it goes on
+				var asked atomic.Int64
+				giver := &Giver{Ring: old, Mark: func() string { return fmt.Sprint(held(old)) }, Asked: func() {}, Log: quiet}
+				who := tt.served
+				if who.Name == "" {
+					who = self
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				server := &http.Server{ErrorLog: log.New(io.Discard, "", 0), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					n := asked.Add(1)
+					if name == "hangs" {
+						cancel()
+					}
+					tt.fault(n, w, r, Only(giver, http.NotFoundHandler()))
+				})}
+				listener := memnet.Listen(netip.MustParseAddrPort("192.0.2.2:9810"))
+				secure := tls.NewListener(listener, load(t, ca, who).ServerConfig(identity.Aggregator, self))
+				go func() { _ = server.Serve(secure) }()
+				defer server.Close()
+				if name == "is gone" {
+					_ = listener.Close()
+				}
+
+				taker := Taker{Ring: r, ID: load(t, ca, self), Log: quiet, dial: listener.Dial, Between: func(f func() error) error {
+					fill(t, old, before+1, before+since)
+					return f()
+				}}
+				mark, err := taker.Take(ctx, listener.Addr().String())
+				if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+					t.Errorf("error %v, want %q", err, tt.want)
+				}
+				if n, newest := held(r); n != tt.slots || err == nil && mark != fmt.Sprint(n, newest) {
+					t.Errorf("%d slots up to %d, want %d; mark %q", n, newest, tt.slots, mark)
+				}
+				if n := asked.Load(); n != tt.asked {
+					t.Errorf("asked %d times, want %d", n, tt.asked)
+				}
+				fill(t, r, 1000, 1001) // it goes on
+			})
 		})
 	}
 }

@@ -40,13 +40,19 @@ type Taker struct {
 	Between func(f func() error) error
 	ID      *identity.Source
 	Log     *slog.Logger
+
+	dial func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP
 }
 
 // Take asks the agent at an address, "host:port", until ctx ends. If it fails, the ring
 // is as it was. mark is how far that agent's remote write is.
 func (t *Taker) Take(ctx context.Context, address string) (mark string, err error) {
+	dial := t.dial
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	}
 	c := client{address: address, http: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		DialContext:         dial,
 		TLSHandshakeTimeout: dialTimeout,
 		TLSClientConfig:     t.ID.ClientConfig(t.ID.Self()),
 		DisableKeepAlives:   true, // there are two requests

@@ -39,7 +39,7 @@ type benched struct {
 func newBenched(b testing.TB, pods int) *benched {
 	n := &benched{TB: b, slot: model.SlotOf(time.Now(), slotSeconds*time.Second)}
 	n.scrape = func(slot int64) *model.Scrape { return fullScrape(pods, slot) }
-	n.ring = ring.Open(ring.Config{Dir: b.TempDir(), Resolution: slotSeconds * time.Second, Retention: time.Hour}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	n.ring = ring.Open(ring.Config{Dir: b.TempDir(), Resolution: slotSeconds * time.Second, Retention: time.Hour, DiskTimeout: time.Minute}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	b.Cleanup(func() { _ = n.ring.Close() })
 	n.sender = New(testConfig, Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: b.TempDir()}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	n.sender.store.transport = &n.to

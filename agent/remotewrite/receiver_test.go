@@ -165,7 +165,7 @@ const slotSeconds = 15
 // newNode is of a node whose samples begin some time ago.
 func newNode(t *testing.T, ago time.Duration) *node {
 	t.Helper()
-	r := ring.Open(ring.Config{Dir: "ring", FS: vfs.NewMem(), Resolution: slotSeconds * time.Second, Retention: 24 * time.Hour},
+	r := ring.Open(ring.Config{Dir: "ring", FS: vfs.NewMem(), Resolution: slotSeconds * time.Second, Retention: 24 * time.Hour, DiskTimeout: time.Minute},
 		slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	n := &node{t: t, ring: r, newest: exposition.NewNewest("node-1"), want: points{}, slot: model.SlotOf(time.Now().Add(-ago), slotSeconds*time.Second)}
 	t.Cleanup(func() { _ = r.Close() })

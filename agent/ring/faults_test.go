@@ -242,6 +242,13 @@ func sizeOf(t *testing.T, fs vfs.FS, dir string) int64 {
 	return sum
 }
 
+// defaultTimeout is config with the default DiskTimeout, for tests in simulated time.
+func defaultTimeout(fs vfs.FS) Config {
+	cfg := config(fs)
+	cfg.DiskTimeout = 0
+	return cfg
+}
+
 // A disk that takes forever for a sync costs no slot: they are held in memory,
 // bounded, and written when it answers.
 func TestSlowDisk(t *testing.T) {
@@ -254,7 +261,7 @@ func TestSlowDisk(t *testing.T) {
 			}
 			return nil
 		}))
-		r, lines := logged(t, config(fs))
+		r, lines := logged(t, defaultTimeout(fs))
 		all := slots(t0, 1000)
 		mustAppend(t, r, all[:100]...)
 		slow.Store(true)
@@ -299,7 +306,7 @@ func TestHangsWhileLooking(t *testing.T) {
 		if err := mem.MkdirAll("data/ring.damaged-2026-11-21T120435Z-unreadable", 0o700); err != nil {
 			t.Fatal(err)
 		}
-		r := open(t, config(errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		r := open(t, defaultTimeout(errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if hangs.Load() && op.Kind == errorfs.OpList {
 				<-gate
 			}
@@ -332,7 +339,7 @@ func TestDiskHangs(t *testing.T) {
 			<-gate
 			return nil
 		}))
-		r := Open(config(fs), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		r := Open(defaultTimeout(fs), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 		if err := r.Append(t0, at(t0, 3)); !errors.Is(err, ErrNotStored) {
 			t.Fatal(err)
 		}

@@ -48,7 +48,6 @@ var ErrNotStored = errors.New("kept in memory, not on disk")
 var (
 	errClosed    = errors.New("the ring is closed")
 	errOpening   = errors.New("the store is being opened")
-	errLate      = fmt.Errorf("the disk took more than %v", appendWait)
 	errAbandoned = errors.New("the ring is abandoned")
 )
 
@@ -70,6 +69,9 @@ type Config struct {
 	// MaxDisk is how much the directory may take, in bytes; 0 is
 	// DefaultMaxDisk. It is kept by dropping the oldest blocks.
 	MaxDisk int64
+	// DiskTimeout is how long Append waits for the disk; 0 is 2 s. Open and Close wait at least
+	// as long. Tests raise it so that a busy machine does not fail them.
+	DiskTimeout time.Duration
 	// Tune, if not nil, changes Pebble's options before the store is opened.
 	// Tests use it to make flushes and compactions frequent.
 	Tune func(*pebble.Options)
@@ -135,6 +137,7 @@ func Open(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Ring {
 	if cfg.MaxDisk == 0 {
 		cfg.MaxDisk = DefaultMaxDisk
 	}
+	cfg.DiskTimeout = cmp.Or(cfg.DiskTimeout, appendWait)
 	r := &Ring{
 		cfg: cfg, log: log, dir: directory{fs: cfg.FS, path: cfg.Dir},
 		nextSeq: 1, missed: map[int64]string{}, next: make(chan struct{}),
@@ -142,7 +145,7 @@ func Open(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Ring {
 	}
 	r.metrics = newMetrics(reg, r)
 	go r.write()
-	timer := time.NewTimer(openWait)
+	timer := time.NewTimer(max(openWait, cfg.DiskTimeout))
 	defer timer.Stop()
 	select {
 	case <-r.ready:
@@ -209,14 +212,14 @@ func (r *Ring) Append(slot int64, s *model.Scrape) error {
 		r.log.Warn("pods left out of the ring", "slot", slot, "pods", len(refused), "err", refused[0])
 	}
 	r.poke()
-	timer := time.NewTimer(appendWait)
+	timer := time.NewTimer(r.cfg.DiskTimeout)
 	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
 	case <-timer.C:
 		r.noteLate()
-		return fmt.Errorf("%w: %w", ErrNotStored, cmp.Or(r.Err(), errLate))
+		return fmt.Errorf("%w: %w", ErrNotStored, cmp.Or(r.Err(), fmt.Errorf("the disk took more than %v", r.cfg.DiskTimeout)))
 	}
 }
 
@@ -271,7 +274,7 @@ func (r *Ring) Err() error {
 
 // state is Err. The caller holds r.mu.
 func (r *Ring) state() error {
-	if d := r.busyFor(); d >= appendWait {
+	if d := r.busyFor(); d >= r.cfg.DiskTimeout {
 		return fmt.Errorf("the disk of %s has not answered for %v: see what keeps it busy, or whether it is broken", r.cfg.Dir, d.Truncate(time.Second))
 	}
 	return r.err
@@ -289,7 +292,7 @@ func (r *Ring) busyFor() time.Duration {
 func (r *Ring) noteLate() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := r.state(); err != nil && !r.late && r.busyFor() >= appendWait {
+	if err := r.state(); err != nil && !r.late && r.busyFor() >= r.cfg.DiskTimeout {
 		r.late = true
 		r.metrics.errors.Inc()
 		r.log.Error("samples are kept in memory only", "dir", r.cfg.Dir, "err", err)
@@ -322,12 +325,13 @@ func (r *Ring) end(abandon bool) error {
 		close(r.stop)
 	}
 	r.mu.Unlock()
-	timer := time.NewTimer(closeWait)
+	wait := max(closeWait, r.cfg.DiskTimeout)
+	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
 	case <-r.stopped:
 		return r.endErr
 	case <-timer.C:
-		return fmt.Errorf("close the ring in %s: the disk has not answered for %v", r.cfg.Dir, closeWait)
+		return fmt.Errorf("close the ring in %s: the disk has not answered for %v", r.cfg.Dir, wait)
 	}
 }

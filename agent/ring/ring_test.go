@@ -32,6 +32,7 @@ const t0 = 1795230000 // a block's start
 func config(fs vfs.FS) Config {
 	return Config{
 		Dir: "data", Node: "node-1", FS: fs, Resolution: 15 * time.Second, Retention: 24 * time.Hour,
+		DiskTimeout: time.Minute,
 	}
 }
 

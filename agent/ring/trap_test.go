@@ -18,6 +18,7 @@ import (
 
 // quiet opens a ring whose log nobody reads.
 func quiet(cfg ring.Config) *ring.Ring {
+	cfg.DiskTimeout = time.Minute
 	return ring.Open(cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 }
 

@@ -37,7 +37,7 @@ func TestNetworkFallsOnlyWhenTheNodeRestarts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := slog.New(slog.DiscardHandler)
-			r := ring.Open(ring.Config{Dir: "ring", FS: vfs.NewMem(), Resolution: 15 * time.Second, Retention: time.Hour}, log, prometheus.NewRegistry())
+			r := ring.Open(ring.Config{Dir: "ring", FS: vfs.NewMem(), Resolution: 15 * time.Second, Retention: time.Hour, DiskTimeout: time.Minute}, log, prometheus.NewRegistry())
 			defer r.Close()
 			slot, boot, sum := int64(start), int64(start-1000), uint64(0)
 			k := fetch(func(form kubelet.Form) kubelet.Answer {

@@ -114,7 +114,7 @@ func (n *node) backfill(ctx context.Context, a *app.Agent, f *Fleet) error {
 		if late, ok := errors.AsType[*kubelet.Error](err); ok && late.Kind == kubelet.Timeout {
 			err = nil // this machine is busy: the history lacks a slot, as it would in a cluster
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, ring.ErrNotStored) { // a slow disk gets the sample later
 			return fmt.Errorf("%s: replay slot %d: %w", n.name, slot, err)
 		}
 		f.replayed.Add(1)

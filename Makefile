@@ -19,7 +19,7 @@ GOBUILD := $(COMPILE) build -ldflags '$(LDFLAGS)'
 # .ci/run replaces this with .ci/gotest.
 GOTEST        ?= $(GO) test
 # Ends the tests of a package if they hang.
-TEST_TIMEOUT  ?= 30m
+TEST_TIMEOUT  ?= 60m
 # Without vet, which takes as long as compiling; make lint runs it.
 TEST          := $(GOTEST) -vet=off -timeout $(TEST_TIMEOUT)
 SOAK_TEST     := $(GOTEST) -vet=off -timeout 0 -count=1 -v

@@ -3,97 +3,99 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
-	"regexp"
+	"runtime/debug"
+	"slices"
+	"sync/atomic"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/meter"
-	"github.com/rollcall-metrics/rollcall/e2e/bench/report"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 )
 
-// A bench is one run of the program.
+// A part is a part of the benchmark that can run alone.
+type part struct {
+	name  string
+	peers []peer
+	run   func(context.Context, *bench) error
+}
+
+var parts = []part{
+	{"small", []peer{metricsServer}, func(ctx context.Context, b *bench) error {
+		// These clusters are nearly idle, so they run at the same time.
+		var g errgroup.Group
+		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 3, pods: 30, realAgents: 3}, true) })
+		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 10, pods: 30, realAgents: 1}, false) })
+		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 10, pods: 110, realAgents: 1}, false) })
+		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 100, pods: 30, realAgents: 1}, false) })
+		return g.Wait()
+	}},
+	{"1000", []peer{metricsServer}, func(ctx context.Context, b *bench) error {
+		return b.measureMetricsAPI(ctx, size{nodes: 1000, pods: 30, realAgents: 1}, true)
+	}},
+	{"5000", nil, func(ctx context.Context, b *bench) error {
+		return b.measureMetricsAPI(ctx, size{nodes: 5000, pods: 30, realAgents: 1}, false)
+	}},
+	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {
+		return b.measureDashboards(ctx, size{nodes: b.dashboardNodes, pods: 30, realAgents: 1})
+	}},
+}
+
+func partNames() []string {
+	var names []string
+	for _, p := range parts {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+// A bench is one run of the benchmark.
 type bench struct {
-	*report.Run
-	cfg     Config
-	log     *slog.Logger
-	scratch string
-	site    *site
-
-	// What one measurement leaves for others; see the methods of these names.
-	ringDir, agentDir string
-	rosterCPU         float64 // millicores; 0: not measured
+	config
+	log       *slog.Logger
+	dir       string
+	recording *track.Recording
+	clusters  atomic.Uint32 // started so far
+	report    report
 }
 
-// measurements are all of them; names lists them for people.
-func (b *bench) measurements() []report.Measurement {
-	return []report.Measurement{
-		{Name: "binary", Do: b.binary},
-		{Name: "decode", Do: b.decode},
-		{Name: "store", Do: b.store},
-		{Name: "moving", Do: b.moving},
-		{Name: "read", Do: b.read},
-		{Name: "reopen", Do: b.reopen},
-		{Name: "speed", Do: b.speed},
-		{Name: "idle", Do: b.idle},
-		{Name: "pace", Do: b.pace},
-		{Name: "remote", Do: b.remote},
-		{Name: "gossip", Do: b.gossip},
-		{Name: "resident", Do: b.resident},
-		{Name: "crowd", Do: b.crowd},
-		{Name: "cluster", Do: b.cluster},
-		{Name: "days", Do: b.days},
+// run runs the selected parts and prints their results. A part that fails does not stop the others.
+func run(ctx context.Context, cfg config, out io.Writer, log *slog.Logger) (err error) {
+	if os.Geteuid() != 0 {
+		return errors.New("measuring working sets needs memory cgroups: run the benchmark as root")
 	}
-}
-
-// run measures, prints and writes.
-func run(ctx context.Context, cfg Config, out, progress io.Writer, log *slog.Logger) (err error) {
-	b := &bench{Run: report.NewRun(report.New("rollcall-agent on a full node", rows()), progress), cfg: cfg, log: log}
-	b.Slots = cfg.Slots
-	if b.Disk, err = meter.FileSystem(cfg.Dir); err != nil {
+	b := &bench{config: cfg, log: log}
+	if b.recording, err = track.Unpack(standin.Recording()); err != nil {
 		return err
 	}
-	if b.scratch, err = os.MkdirTemp(cfg.Dir, "rollcall-bench-"); err != nil {
+	// Not in /tmp, which may be in memory.
+	if b.dir, err = os.MkdirTemp("/var/tmp", "rollcall-bench-"); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(b.scratch)) }()
-	for _, dir := range []*string{&b.cfg.Profile, &b.cfg.Binary} { // children may look from elsewhere
-		if *dir != "" {
-			if *dir, err = filepath.Abs(*dir); err != nil {
+	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
+	selected := slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return !slices.Contains(cfg.only, p.name) })
+	// The peers are compiled first, because the compiler would disturb a measurement.
+	for _, part := range selected {
+		for _, p := range part.peers {
+			if err := p.build(ctx, log); err != nil {
 				return err
 			}
 		}
 	}
-	if cfg.Profile != "" {
-		if err := os.MkdirAll(b.cfg.Profile, 0o755); err != nil {
-			return err
+	var errs []error
+	for _, part := range selected {
+		if ctx.Err() != nil {
+			break
 		}
+		log.Info("running", "part", part.name)
+		if err := part.run(ctx, b); err != nil {
+			errs = append(errs, fmt.Errorf("part %s: %w", part.name, err))
+		}
+		debug.FreeOSMemory()
 	}
-	if b.site, err = newSite(b); err != nil {
-		return err
-	}
-	failed := b.Measure(ctx, regexp.MustCompile(cfg.Only), b.measurements()) // Validate has seen it
-	if ctx.Err() != nil {
-		return failed
-	}
-	b.describe()
-	if err := b.Print(out); err != nil {
-		return err
-	}
-	if cfg.JSON != "" {
-		failed = errors.Join(failed, b.Write(cfg.JSON))
-	}
-	return failed
-}
-
-// path is a place for scratch files.
-func (b *bench) path(name string) string { return filepath.Join(b.scratch, name) }
-
-// profile is where a child writes a profile, "" if nobody wants one.
-func (b *bench) profile(name string) string {
-	if b.cfg.Profile == "" {
-		return ""
-	}
-	return filepath.Join(b.cfg.Profile, name)
+	return errors.Join(append(errs, b.report.write(out))...)
 }

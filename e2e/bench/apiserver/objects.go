@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/nodes"
-	"github.com/rollcall-metrics/rollcall/e2e/bench/kubelets"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 )
 
@@ -37,12 +37,6 @@ func newLooks(deployments []virtual.Deployment) *looks {
 		l.templates = append(l.templates, podTemplate(i, d))
 	}
 	return l
-}
-
-// App is the label app of a deployment's pods: its name.
-func App(d virtual.Deployment) string {
-	app, _ := splitHash(d.Name)
-	return app
 }
 
 // splitHash takes the name of a ReplicaSet apart.
@@ -150,7 +144,7 @@ var resources = corev1.ResourceRequirements{
 }
 
 // nodeObject is the i-th node, as its kubelet says it now.
-func nodeObject(i int) *corev1.Node {
+func nodeObject(i int, addr netip.Addr) *corev1.Node {
 	name := fmt.Sprintf("node-%d", i+1)
 	zone := fmt.Sprintf("region-1%c", 'a'+i%3)
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
@@ -171,7 +165,7 @@ func nodeObject(i int) *corev1.Node {
 	n.Status.Capacity = corev1.ResourceList{corev1.ResourceCPU: quantity.MustParse("16"), corev1.ResourceMemory: quantity.MustParse("65536Mi"), corev1.ResourcePods: quantity.MustParse("110")}
 	n.Status.Allocatable = n.Status.Capacity
 	n.Status.Addresses = []corev1.NodeAddress{
-		{Type: corev1.NodeInternalIP, Address: kubelets.Address(i)}, {Type: corev1.NodeHostName, Address: name},
+		{Type: corev1.NodeInternalIP, Address: addr.String()}, {Type: corev1.NodeHostName, Address: name},
 	}
 	n.Status.NodeInfo = corev1.NodeSystemInfo{
 		MachineID: strings.Repeat("c", 32), SystemUUID: string(n.UID), BootID: string(n.UID), KernelVersion: "6.12.0", OSImage: "Linux",

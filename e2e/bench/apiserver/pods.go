@@ -25,12 +25,12 @@ type roll struct {
 	all  []*virtual.Resident // by namespace and name
 }
 
-func newRoll(census *virtual.Census, q Request, now time.Time) *roll {
+func newRoll(q Config, now time.Time) *roll {
 	r := &roll{
 		resource: newResource(func() runtime.Object { return &corev1.PodList{} }, func() object { return &corev1.Pod{} }),
-		census:   census, resolution: q.Resolution, looks: newLooks(q.Deployments), slot: model.SlotOf(now, q.Resolution),
+		census:   q.Census, resolution: q.Resolution, looks: newLooks(q.Deployments), slot: model.SlotOf(now, q.Resolution),
 	}
-	for pod := range census.At(r.slot) {
+	for pod := range q.Census.At(r.slot) {
 		r.all = append(r.all, &pod)
 	}
 	slices.SortFunc(r.all, byName)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,10 +22,8 @@ type object interface {
 // A resource is what can be listed and watched at one path. It is safe for
 // concurrent use.
 type resource struct {
-	list   func() runtime.Object // an empty one
-	empty  func() object
-	listed atomic.Int64 // objects
-	sent   atomic.Int64 // events
+	list  func() runtime.Object // an empty one
+	empty func() object
 
 	mu      sync.Mutex
 	states  map[int64]*state // by version
@@ -139,7 +136,6 @@ func (r *resource) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		left := int64(page.n - to)
 		about.SetRemainingItemCount(&left)
 	}
-	r.listed.Add(int64(len(items)))
 	reply(w, q, http.StatusOK, list)
 }
 

@@ -11,14 +11,12 @@ import (
 )
 
 // reviewAccess allows everyone everything.
-func (s *server) reviewAccess(w http.ResponseWriter, r *http.Request) {
-	s.accessReviews.Add(1)
+func reviewAccess(w http.ResponseWriter, r *http.Request) {
 	review(w, r, func(v *authorization.SubjectAccessReview) { v.Status.Allowed = true })
 }
 
-// reviewToken believes every token.
-func (s *server) reviewToken(w http.ResponseWriter, r *http.Request) {
-	s.tokenReviews.Add(1)
+// reviewToken accepts every token.
+func reviewToken(w http.ResponseWriter, r *http.Request) {
 	review(w, r, func(v *authentication.TokenReview) {
 		v.Status.Authenticated, v.Status.User.Username = true, "bench"
 	})

@@ -55,7 +55,6 @@ func (r *resource) serveWatch(w http.ResponseWriter, q *http.Request) {
 			s.send(e.kind, o)
 		}
 		s.flush()
-		r.sent.Add(int64(len(events)))
 		from = version
 		select {
 		case <-changed:

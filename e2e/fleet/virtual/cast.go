@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/fullnode"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -79,7 +79,7 @@ type host struct {
 	born int32
 }
 
-func newCast(cfg *Config, r *fullnode.Recording) *cast {
+func newCast(cfg *Config, r *track.Recording) *cast {
 	c := &cast{cfg: cfg, seed: mix(uint64(cfg.Seed)), works: map[[2]string]*workload{}, parts: make([][]part, cfg.Nodes)}
 	long := c.longLife()
 	for i := range podLives {
@@ -90,7 +90,7 @@ func newCast(cfg *Config, r *fullnode.Recording) *cast {
 		c.lives.jobs = append(c.lives.jobs, c.podLife(r, 2*podLives+i, 1, jobBlocks))
 	}
 	for i := range nodeLives {
-		c.lives.nodes = append(c.lives.nodes, c.newLife(2*podLives+jobLives+i, long, func(seed uint64, start int64) *fullnode.Track {
+		c.lives.nodes = append(c.lives.nodes, c.newLife(2*podLives+jobLives+i, long, func(seed uint64, start int64) *track.Track {
 			return r.NodeTrack(seed, start)
 		}))
 	}
@@ -109,17 +109,17 @@ func (c *cast) longLife() int {
 	return max(cmp.Or(c.cfg.life, lifeSlots)/slots/wave, 2) * wave
 }
 
-func (c *cast) newLife(i, blocks int, begin func(seed uint64, start int64) *fullnode.Track) *life {
+func (c *cast) newLife(i, blocks int, begin func(seed uint64, start int64) *track.Track) *life {
 	seed := mix(c.seed + uint64(i))
 	l := &life{resolution: int64(c.cfg.Resolution / time.Second), blocks: blocks}
 	l.first = int(seed % uint64(l.slots()))
 	l.phase = int(seed / 1000 % wave)
-	l.begin = func(start int64) *fullnode.Track { return begin(seed, start) }
+	l.begin = func(start int64) *track.Track { return begin(seed, start) }
 	return l
 }
 
-func (c *cast) podLife(r *fullnode.Recording, i, containers, blocks int) *life {
-	l := c.newLife(i, blocks, func(seed uint64, start int64) *fullnode.Track {
+func (c *cast) podLife(r *track.Recording, i, containers, blocks int) *life {
+	l := c.newLife(i, blocks, func(seed uint64, start int64) *track.Track {
 		return r.PodTrack(i%r.Pods(), containers, seed, start)
 	})
 	l.containers = containers

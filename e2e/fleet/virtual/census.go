@@ -5,8 +5,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/fullnode"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -38,7 +38,7 @@ func NewCensus(cfg Config) (*Census, error) {
 	if len(cfg.Deployments) == 0 {
 		return nil, errors.New("a census is of deployments, and there are none")
 	}
-	recording, err := fullnode.Unpack(standin.Recording())
+	recording, err := track.Unpack(standin.Recording())
 	if err != nil {
 		return nil, err
 	}

@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/fullnode"
 	"github.com/rollcall-metrics/rollcall/e2e/crowd"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/pkg/identity"
 )
 
@@ -34,7 +34,7 @@ func New(cfg Config) (*Fleet, error) {
 	if f.log == nil {
 		f.log = slog.New(slog.DiscardHandler)
 	}
-	recording, err := fullnode.Unpack(standin.Recording())
+	recording, err := track.Unpack(standin.Recording())
 	if err != nil {
 		return nil, err
 	}

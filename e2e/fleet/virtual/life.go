@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
-	"github.com/rollcall-metrics/rollcall/e2e/bench/fullnode"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -39,13 +39,13 @@ type life struct {
 	phase      int   // in which block of each wave it begins
 	containers int
 	restarts   int // slots after which a container restarts, 0 for never
-	begin      func(start int64) *fullnode.Track
+	begin      func(start int64) *track.Track
 	names      []string // of containers; for a census
 
 	once   sync.Once
 	failed error
 	pages  []page // one for each block, by age
-	marks  []*fullnode.Track
+	marks  []*track.Track
 }
 
 // A page is one block of a life.
@@ -88,19 +88,19 @@ func (l *life) play() error {
 }
 
 func (l *life) make() error {
-	track := l.begin(epoch + l.start())
+	t := l.begin(epoch + l.start())
 	l.pages = make([]page, l.blocks+1)
 	var b chunk.Builder
 	for age := range l.pages {
 		if age%markEvery == 0 {
-			l.marks = append(l.marks, track.Clone())
+			l.marks = append(l.marks, t.Clone())
 		}
 		p := &l.pages[age]
 		block := epoch + int64(age)*model.BlockSeconds
 		b.Reset(chunk.Header{Block: block, Resolution: time.Duration(l.resolution) * time.Second})
 		p.ends = make([]uint32, l.slots())
 		for i := range p.ends {
-			if samples := l.step(track, age, i); samples != nil {
+			if samples := l.step(t, age, i); samples != nil {
 				if err := b.Append(block+int64(i)*l.resolution, samples); err != nil {
 					return fmt.Errorf("play block %d: %w", age, err)
 				}
@@ -114,16 +114,16 @@ func (l *life) make() error {
 
 // step goes on to a slot, and returns what the agent stores of the kubelet's
 // answer, nil if there is nothing. It is valid until the next step.
-func (l *life) step(track *fullnode.Track, age, index int) []model.Sample {
+func (l *life) step(t *track.Track, age, index int) []model.Sample {
 	if !l.has(age, index) {
 		return nil
 	}
 	slot := epoch + int64(age)*model.BlockSeconds + int64(index)*l.resolution
 	if since := age*l.slots() + index - l.first; l.restarts > 0 && since > 0 && since%l.restarts == 0 {
-		track.Restart(0, slot-(l.resolution-1)/3)
+		t.Restart(0, slot-(l.resolution-1)/3)
 	}
 	// All nodes' kubelets are asked at about the same time.
-	samples := track.Next(slot + int64(sampler.Phase("", time.Duration(l.resolution)*time.Second)/time.Second))
+	samples := t.Next(slot + int64(sampler.Phase("", time.Duration(l.resolution)*time.Second)/time.Second))
 	for i := range samples {
 		// Whether a 0 is to be believed is for the agent's sampler to say.
 		if cpu, ok := samples[i].Get(model.CPU); ok && cpu == 0 {
@@ -151,11 +151,11 @@ func (l *life) body(age, index int) []byte {
 // samples plays a block again and returns what it shows in each slot, nil where
 // it shows nothing. The times are those of the template.
 func (l *life) samples(age int) [][]model.Sample {
-	track := l.marks[age/markEvery].Clone()
+	t := l.marks[age/markEvery].Clone()
 	all := make([][]model.Sample, l.slots())
 	for a := age / markEvery * markEvery; a <= age; a++ {
 		for i := range all {
-			if s := l.step(track, a, i); s != nil && a == age {
+			if s := l.step(t, a, i); s != nil && a == age {
 				all[i] = append([]model.Sample(nil), s...)
 			}
 		}

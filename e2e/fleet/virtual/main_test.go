@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/fullnode"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/pkg/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/identity/identitytest"
 	"github.com/rollcall-metrics/rollcall/pkg/roster"
@@ -36,7 +36,7 @@ func configOf(nodes int) *Config {
 const shortLife = 24 * 240
 
 // recorded is read once for all tests.
-var recorded = sync.OnceValues(func() (*fullnode.Recording, error) { return fullnode.Unpack(standin.Recording()) })
+var recorded = sync.OnceValues(func() (*track.Recording, error) { return track.Unpack(standin.Recording()) })
 
 // played is a cast of 100 nodes at 15 s whose templates have been played, for
 // all tests.

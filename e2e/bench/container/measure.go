@@ -1,0 +1,98 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
+)
+
+// pollInterval is how often the working set is read. The kernel keeps no peak of it.
+const pollInterval = 20 * time.Millisecond
+
+// A Usage is the resources that a container used during a measurement.
+type Usage struct {
+	// CPU is user and system time.
+	CPU     time.Duration
+	Elapsed time.Duration
+	// Peak is the largest working set, in bytes.
+	Peak int64
+}
+
+// Millicores returns the mean CPU usage.
+func (u Usage) Millicores() float64 { return 1000 * u.CPU.Seconds() / u.Elapsed.Seconds() }
+
+// Milliseconds returns the CPU time.
+func (u Usage) Milliseconds() float64 { return 1000 * u.CPU.Seconds() }
+
+// MiB returns the largest working set.
+func (u Usage) MiB() float64 { return float64(u.Peak) / (1 << 20) }
+
+// Measure calls work, and returns the usage of each container during the call.
+func Measure(work func() error, containers ...*Container) (map[*Container]Usage, error) {
+	usages := make([]Usage, len(containers))
+	ctx, done := context.WithCancel(context.Background())
+	defer done()
+	var watchers errgroup.Group
+	for i, c := range containers {
+		before, err := c.cpu()
+		if err != nil {
+			done()
+			return nil, errors.Join(err, watchers.Wait())
+		}
+		began := time.Now()
+		watchers.Go(func() error {
+			peak, peakErr := c.peak(ctx)
+			after, err := c.cpu()
+			usages[i] = Usage{CPU: after - before, Elapsed: time.Since(began), Peak: peak}
+			return errors.Join(peakErr, err)
+		})
+	}
+	err := work()
+	done()
+	if err := errors.Join(err, watchers.Wait()); err != nil {
+		return nil, err
+	}
+	result := make(map[*Container]Usage, len(containers))
+	for i, c := range containers {
+		result[c] = usages[i]
+	}
+	return result, nil
+}
+
+// peak polls the working set until ctx is done, and returns the maximum.
+func (c *Container) peak(ctx context.Context) (int64, error) {
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	var peak int64
+	for {
+		last := ctx.Err() != nil
+		now, err := c.cgroup.workingSet()
+		peak = max(peak, now)
+		if err != nil || last {
+			return peak, err
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// cpu returns the CPU time of the program so far. It reads the process's CPU clock, because
+// /proc counts ticks of 10 ms, and an idle agent uses only a few of them per minute.
+func (c *Container) cpu() (time.Duration, error) {
+	if err := c.Err(); err != nil {
+		return 0, err
+	}
+	// MAKE_PROCESS_CPUCLOCK(pid, CPUCLOCK_SCHED) in linux/posix-timers_types.h.
+	clock := int32(^c.cmd.Process.Pid)<<3 | 2
+	var t unix.Timespec
+	if err := unix.ClockGettime(clock, &t); err != nil {
+		return 0, fmt.Errorf("read the CPU clock of %s: %w", c.name, err)
+	}
+	return time.Duration(t.Nano()), nil
+}

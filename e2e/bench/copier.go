@@ -1,0 +1,168 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/promql/parser"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+const (
+	// copyWindow is the period that is copied at once. Prometheus rejects samples that are more
+	// than an hour older than its newest.
+	copyWindow = 30 * time.Minute
+	// writeSize is the approximate size of a write request in bytes. The stores accept 32 MiB.
+	writeSize = 2 << 20
+)
+
+// A copier copies the samples of some metrics from an aggregator to stores.
+type copier struct {
+	client  *http.Client
+	source  string // URL
+	stores  []*store
+	metrics []string
+	until   time.Time // end of the period that was copied
+}
+
+// metricNames returns the names of the metrics that the queries read.
+func metricNames(queries []query) ([]string, error) {
+	var names []string
+	for _, q := range queries {
+		_, params := timeRange{step: resolution}.request(q, time.Time{})
+		expr, err := parser.NewParser(parser.Options{}).ParseExpr(params.Get("query"))
+		if err != nil {
+			return nil, err
+		}
+		parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+			if selector, ok := node.(*parser.VectorSelector); ok {
+				names = append(names, selector.Name)
+			}
+			return nil
+		})
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+// catchUp copies all complete slots that have not been copied yet.
+func (c *copier) catchUp(ctx context.Context) error {
+	for {
+		newest := time.Now().Truncate(resolution).Add(-resolution)
+		if !c.until.Before(newest) {
+			break
+		}
+		from, to := c.until, c.until.Add(min(copyWindow, newest.Sub(c.until)))
+		g, ctx := errgroup.WithContext(ctx)
+		g.SetLimit(2)
+		for _, metric := range c.metrics {
+			g.Go(func() error { return c.copy(ctx, metric, from, to) })
+		}
+		if err := g.Wait(); err != nil {
+			return err
+		}
+		c.until = to
+	}
+	for _, s := range c.stores {
+		if err := s.flush(ctx, c.client); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copy copies the samples of a metric in (from, to].
+func (c *copier) copy(ctx context.Context, metric string, from, to time.Time) error {
+	series, err := c.read(ctx, metric, from, to)
+	if err == nil && len(series) == 0 {
+		series, err = c.evaluate(ctx, metric, from, to)
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", metric, err)
+	}
+	for len(series) > 0 {
+		size := 0
+		for size < min(len(series), writeSize) {
+			_, _, n := protowire.ConsumeField(series[size:])
+			if n < 0 {
+				return fmt.Errorf("read %s: %w", metric, protowire.ParseError(n))
+			}
+			size += n
+		}
+		request := s2.EncodeSnappy(nil, series[:size])
+		series = series[size:]
+		for _, s := range c.stores {
+			if _, err := c.post(ctx, s.url+"/api/v1/write", request); err != nil {
+				return fmt.Errorf("write %s: %w", metric, err)
+			}
+		}
+	}
+	return nil
+}
+
+// read returns stored samples as an encoded [prompb.WriteRequest]. It does not decode them,
+// because the result of a remote read has the same encoding.
+func (c *copier) read(ctx context.Context, metric string, from, to time.Time) ([]byte, error) {
+	request, err := (&prompb.ReadRequest{Queries: []*prompb.Query{{
+		StartTimestampMs: from.UnixMilli() + 1, EndTimestampMs: to.UnixMilli(),
+		Matchers: []*prompb.LabelMatcher{{Name: model.MetricNameLabel, Value: metric}},
+	}}}).Marshal()
+	if err != nil {
+		return nil, err
+	}
+	response, err := c.post(ctx, c.source+"/api/v1/read", s2.EncodeSnappy(nil, request))
+	if err != nil {
+		return nil, err
+	}
+	if response, err = s2.Decode(nil, response); err != nil {
+		return nil, err
+	}
+	_, _, tagSize := protowire.ConsumeTag(response)
+	if tagSize < 0 {
+		return nil, protowire.ParseError(tagSize)
+	}
+	result, n := protowire.ConsumeBytes(response[tagSize:])
+	return result, protowire.ParseError(n)
+}
+
+// evaluate is like read, for a metric that Rollcall computes at query time, such as
+// kubelet_running_pods. Remote read does not return those.
+func (c *copier) evaluate(ctx context.Context, metric string, from, to time.Time) ([]byte, error) {
+	body, err := postForm(ctx, c.client, c.source+"/api/v1/query_range", url.Values{
+		"query": {metric}, "start": {fmt.Sprint(from.Add(resolution).Unix())}, "end": {fmt.Sprint(to.Unix())}, "step": {resolution.String()},
+	})
+	if err != nil {
+		return nil, err
+	}
+	matrix, err := parseMatrix(body)
+	if err != nil {
+		return nil, err
+	}
+	series := make([]prompb.TimeSeries, len(matrix))
+	for i, stream := range matrix {
+		stream.Metric[model.MetricNameLabel] = model.LabelValue(metric)
+		for _, name := range slices.Sorted(maps.Keys(stream.Metric)) {
+			series[i].Labels = append(series[i].Labels, prompb.Label{Name: string(name), Value: string(stream.Metric[name])})
+		}
+		for _, v := range stream.Values {
+			series[i].Samples = append(series[i].Samples, prompb.Sample{Timestamp: int64(v.Timestamp), Value: float64(v.Value)})
+		}
+	}
+	return (&prompb.WriteRequest{Timeseries: series}).Marshal()
+}
+
+// post sends a protobuf message that is compressed with Snappy.
+func (c *copier) post(ctx context.Context, url string, message []byte) ([]byte, error) {
+	header := http.Header{"Content-Type": {"application/x-protobuf"}, "Content-Encoding": {"snappy"}}
+	return send(ctx, c.client, http.MethodPost, url, header, bytes.NewReader(message))
+}

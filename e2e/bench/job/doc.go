@@ -1,2 +1,0 @@
-// Package job is what agents do that are measured, in processes of their own.
-package job

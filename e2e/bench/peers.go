@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// A peer is a program that Rollcall is compared with. It is compiled from its Go module.
+type peer struct {
+	name, pkg, version string
+	// module is a module of this repository that requires this version of pkg.
+	// If it is empty, the peer is built in a module of its own.
+	module string
+}
+
+var (
+	metricsServer    = peer{"metrics-server", "sigs.k8s.io/metrics-server/cmd/metrics-server", "v0.9.0", "e2e/cluster/kubernetes"}
+	prometheusServer = peer{"Prometheus", "github.com/prometheus/prometheus/cmd/prometheus", "v0.316.0", ""} // Prometheus 3.16
+	victoriaMetrics  = peer{"VictoriaMetrics", "github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics", "v1.154.1", ""}
+)
+
+// peerToolchain compiles the peers that have their own module. VictoriaMetrics needs Go 1.27.
+const peerToolchain = "go1.27.3"
+
+// binary returns the path of the compiled program in the user's cache directory.
+func (p peer) binary() string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = os.TempDir()
+	}
+	return filepath.Join(cache, "rollcall", "peers", path.Base(p.pkg)+"-"+p.version)
+}
+
+// build compiles the program unless it is cached.
+func (p peer) build(ctx context.Context, log *slog.Logger) error {
+	if _, err := os.Stat(p.binary()); err == nil {
+		return nil
+	}
+	log.Info("compiling, which takes minutes", "peer", p.name, "version", p.version)
+	dir, env := p.module, append(os.Environ(), "CGO_ENABLED=0")
+	// remove_all_sd omits Prometheus' service discovery, which is most of its code.
+	commands := [][]string{{"build", "-tags=remove_all_sd", "-ldflags=-s -w", "-o", p.binary(), p.pkg}}
+	if dir == "" {
+		var err error
+		if dir, err = os.MkdirTemp("", "rollcall-peer-"); err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		env = append(env, "GOTOOLCHAIN="+peerToolchain)
+		commands = append([][]string{{"mod", "init", "peer"}, {"get", p.pkg + "@" + p.version}}, commands...)
+	}
+	for _, args := range commands {
+		cmd := exec.CommandContext(ctx, "go", args...)
+		cmd.Dir, cmd.Env = dir, env
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: go %s: %w\n%s", p.name, strings.Join(args, " "), err, out)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/rollcall-metrics/rollcall/agent/app"
+	"github.com/rollcall-metrics/rollcall/pkg/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// The ports, memory limits and probes are those of the manifests, with the component metrics-api.
+const (
+	apiPort, securePort                          = 8000, 8443
+	gossipPort, peerPort, debugPort, metricsPort = 7946, 9810, 9811, 9812
+
+	agentMemoryLimit, aggregatorMemoryLimit = 128 << 20, 1 << 30
+)
+
+// startAggregator starts the real aggregator, with metrics.k8s.io.
+func (c *cluster) startAggregator(ctx context.Context, name string, more ...string) (*pod, error) {
+	addr := c.newAddress()
+	if c.seeds == nil {
+		c.seeds = []string{hostPort(addr, gossipPort)}
+	}
+	args, err := c.memberFlags(identity.Peer{Role: identity.Aggregator, Name: name}, addr)
+	if err != nil {
+		return nil, err
+	}
+	args = append(args, "--name", name, "--listen", hostPort(addr, apiPort), "--debug-listen", hostPort(addr, debugPort),
+		"--expected-nodes", "kubernetes", "--own-namespace", ownNamespace, "--kubeconfig", c.kubeconfig,
+		"--resource-metrics", "--resource-listen", hostPort(addr, securePort), "--prometheus-compat-listen", "")
+	url := "http://" + hostPort(addr, apiPort)
+	return c.startPod(ctx, podSpec{
+		name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-aggregator"), args: slices.Concat(args, more), memoryLimit: aggregatorMemoryLimit,
+		readiness: probe{url + "/readyz", time.Second}, liveness: probe{url + "/healthz", 10 * time.Second},
+	})
+}
+
+// startAgents starts the real agents, each with a day of history.
+func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
+	token := filepath.Join(c.dir, "token")
+	if err := os.WriteFile(token, []byte("bench"), 0o600); err != nil {
+		return nil, err
+	}
+	var specs []podSpec
+	for i := c.nodes - c.realAgents; i < c.nodes; i++ {
+		name, addr := fmt.Sprint("node-", i+1), c.nodeAddress(i)
+		args, err := c.memberFlags(identity.Peer{Role: identity.Agent, Name: name}, addr)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, "--node-name", name, "--data-dir", c.dataDir(name),
+			"--peer-listen", hostPort(addr, peerPort), "--local-listen", hostPort(addr, debugPort),
+			"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", token)
+		if err := c.generateHistory(ctx, args); err != nil {
+			return nil, fmt.Errorf("generate the history of %s: %w", name, err)
+		}
+		url := "http://" + hostPort(addr, metricsPort)
+		specs = append(specs, podSpec{
+			name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-agent"), args: args, memoryLimit: agentMemoryLimit,
+			readiness: probe{url + "/readyz", 5 * time.Second}, liveness: probe{url + "/livez", 10 * time.Second},
+		})
+	}
+	var agents []*pod
+	for _, spec := range specs {
+		agent, err := c.startPod(ctx, spec)
+		if err != nil {
+			return nil, err
+		}
+		agents = append(agents, agent)
+	}
+	return agents, nil
+}
+
+// memberFlags returns the flags that agents and aggregators have in common.
+func (c *cluster) memberFlags(self identity.Peer, addr netip.Addr) ([]string, error) {
+	files, err := c.ca.Issue(self)
+	return []string{
+		"--metrics-listen", hostPort(addr, metricsPort), "--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--tls-ca-file", files.CA,
+		"--gossip-bind", addr.String(), "--cluster-label", gossipLabel, "--gossip-key-file", c.gossipKey, "--join", strings.Join(c.seeds, ","),
+	}, err
+}
+
+// generateHistory fills the ring of the agent with the given flags. It runs the agent's sampler
+// in this process, while the kubelets' clock runs through the last day.
+func (c *cluster) generateHistory(ctx context.Context, args []string) (err error) {
+	var cfg app.Config
+	fs := pflag.NewFlagSet("agent", pflag.ContinueOnError)
+	cfg.AddFlags(fs)
+	if err := fs.Parse(args); err != nil {
+		return err
+	}
+	agent, err := app.New(ctx, cfg, "bench", slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, agent.Close()) }()
+	defer c.replayed.Store(0)
+	for t := time.Now().Add(-retention); t.Before(time.Now()); t = t.Add(resolution) {
+		slot := model.SlotOf(t, resolution)
+		c.replayed.Store(slot)
+		if err := agent.Sampler().Sample(ctx, slot); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 }
 
 // The resolutions of tests. An agent on a busy machine can miss a fast slot, so tests that use
-// fastSlots are skipped with -short.
+// fastSlots do not run in parallel and are skipped with -short.
 const (
 	defaultSlots = 15 * time.Second
 	fastSlots    = time.Second

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/app"
@@ -105,11 +106,12 @@ func (n *node) serveKubelet(ctx context.Context, f *Fleet) (wait func() error, e
 func (n *node) backfill(ctx context.Context, a *app.Agent, f *Fleet) error {
 	res := int64(f.cfg.Resolution / time.Second)
 	slot := model.SlotOf(time.Now().Add(-f.cfg.Backfill), f.cfg.Resolution)
-	var clock time.Time
-	n.kubelet.SetClock(func() time.Time { return clock })
+	var clock atomic.Pointer[time.Time] // a request that timed out may still read it
+	clock.Store(new(time.Unix(slot, 0)))
+	n.kubelet.SetClock(func() time.Time { return *clock.Load() })
 	defer n.kubelet.SetClock(time.Now)
 	for ; slot < model.SlotOf(time.Now(), f.cfg.Resolution); slot += res {
-		clock = time.Unix(slot, 0).Add(sampler.Phase(n.name, f.cfg.Resolution))
+		clock.Store(new(time.Unix(slot, 0).Add(sampler.Phase(n.name, f.cfg.Resolution))))
 		err := a.Sampler().Sample(ctx, slot)
 		if late, ok := errors.AsType[*kubelet.Error](err); ok && late.Kind == kubelet.Timeout {
 			err = nil // this machine is busy: the history lacks a slot, as it would in a cluster

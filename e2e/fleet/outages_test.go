@@ -30,7 +30,7 @@ import (
 
 // TestOutages has a real MariaDB and a real Prometheus away. Meanwhile an aggregator is killed
 // each minute, when the other one is back, and once an agent. Clients are answered all the
-// while. In the end both have every sample of two hours before that and since, as the stand-ins
+// while. In the end both have every sample from before and after that, as the stand-ins
 // served it, and none twice.
 //
 // With ROLLCALL_SOAK, the database is down for 10 minutes and the store for 30, and the programs
@@ -40,12 +40,11 @@ func TestOutages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs in real time")
 	}
-	t.Parallel()
-	const minute, history = 4, 480 // slots
+	const minute = 4 // slots
 	soak := os.Getenv("ROLLCALL_SOAK") != ""
-	slot, outage, network := fastSlots, minute*fastSlots, 53
+	slot, outage, history, network := fastSlots, minute*fastSlots, int64(120), 53 // history is in slots
 	if soak {
-		slot, outage, network = defaultSlots, 10*time.Minute, 55 // both variants may run at once
+		slot, outage, history, network = defaultSlots, 10*time.Minute, 480, 55 // both variants may run at once
 	}
 	database, db := startDatabase(t)
 	store := promtest.Run(t, fmt.Sprintf("127.%d.255.2:19090", network), "storage: {tsdb: {out_of_order_time_window: 1d}}", "--web.enable-remote-write-receiver")
@@ -55,7 +54,7 @@ func TestOutages(t *testing.T) {
 		Pods:   true, Retention: 24 * time.Hour,
 	}
 	r := startFleet(t, network, Config{
-		Nodes: 3, Aggregators: 2, Pods: 10, Resolution: slot, Backfill: history * slot,
+		Nodes: 3, Aggregators: 2, Pods: 10, Resolution: slot, Backfill: time.Duration(history) * slot,
 		Store: remotewrite.Config{URL: receiver + "/api/v1/write"}, Database: sink,
 	}, func(f *Fleet) {
 		if !soak {

@@ -62,7 +62,6 @@ func TestPrometheus(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs in real time")
 	}
-	t.Parallel()
 	r := startFleet(t, 48, Config{Nodes: 3, Pods: 10, Resolution: fastSlots})
 	began := time.Now().Unix()
 	p := startPrometheus(t, r)

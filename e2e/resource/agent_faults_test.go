@@ -155,13 +155,15 @@ func endless(n *node) {
 // shiftBy makes an agent respond with a sample from outside the queried time.
 func shiftBy(d time.Duration) func(*node) {
 	return func(n *node) {
+		var pod model.PodRef
+		n.change(func() { pod = n.entities[1].pod })
 		n.answering(func(w http.ResponseWriter, r *http.Request) {
 			slot := model.SlotOf(time.Now().Add(d), resolution)
 			header := chunk.Header{Block: model.BlockOf(slot), Resolution: resolution}
 			var s model.Sample
 			s.Set(model.CPU, milli)
 			if q, _ := wire.ParseQuery(r.URL.Query()); q.Pods {
-				header.Pod, s.Name = n.entities[1].pod, "app"
+				header.Pod, s.Name = pod, "app"
 			}
 			b := chunk.NewBuilder(header)
 			if err := b.Append(slot, []model.Sample{s}); err != nil {

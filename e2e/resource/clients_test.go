@@ -91,16 +91,22 @@ func TestOverload(t *testing.T) {
 
 // checkBoard checks that the Dashboard gets the history of all nodes within two seconds.
 func (j *judge) checkBoard(a *aggregator) {
-	get := func() (graphs struct {
-		Items []struct{ MetricPoints []any }
-	}) { w := httptest.NewRecorder(); a.board.ServeHTTP(w, httptest.NewRequestWithContext(j.t.Context(), http.MethodGet, viewer.NodePath(strings.Join(j.names, ","), viewer.Memory), nil)); if err := json.Unmarshal(w.Body.Bytes(), &graphs); err != nil {
-		j.t.Errorf("%v: %s", err, w.Body)
-	}; return graphs }
+	type graph struct{ MetricPoints []any }
+	path := viewer.NodePath(strings.Join(j.names, ","), viewer.Memory)
+	get := func() []graph {
+		w := httptest.NewRecorder()
+		a.board.ServeHTTP(w, httptest.NewRequestWithContext(j.t.Context(), http.MethodGet, path, nil))
+		var list struct{ Items []graph }
+		if err := json.Unmarshal(w.Body.Bytes(), &list); err != nil {
+			j.t.Errorf("%v: %s", err, w.Body)
+		}
+		return list.Items
+	}
 	later := time.After(2 * time.Second)
 	get() // starts loading the history
 	<-later
 	complete := 0
-	for _, item := range get().Items {
+	for _, item := range get() {
 		if len(item.MetricPoints) == 4 { // slots 0 to 45
 			complete++
 		}

@@ -1,7 +1,6 @@
 package standin
 
 import (
-	"os"
 	"sync"
 	"testing"
 	"time"
@@ -49,15 +48,6 @@ func newKubelet(tb testing.TB, change func(*Config)) *Kubelet {
 
 // turnAt is the turn of a time.
 func (k *Kubelet) turnAt(t time.Time) int64 { return t.Unix() / k.resolution }
-
-func readFile(tb testing.TB, name string) []byte {
-	tb.Helper()
-	b, err := os.ReadFile(name)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return b
-}
 
 func mustBody(t *testing.T, k *Kubelet, turn int64, f form) []byte {
 	t.Helper()

@@ -22,7 +22,8 @@ func parse(t *testing.T, text string) objects {
 	all := objects{}
 	for document := range strings.SplitSeq("\n"+text, "\n---") {
 		var o map[string]any
-		if err := yaml.Unmarshal([]byte(document), &o); err != nil {
+		// The split took the last newline, which is part of a block scalar that ends the document.
+		if err := yaml.Unmarshal([]byte(document+"\n"), &o); err != nil {
 			t.Fatalf("%v:\n%s", err, document)
 		}
 		if len(o) == 0 {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/child"
+	"github.com/rollcall-metrics/rollcall/e2e/child"
 	"github.com/rollcall-metrics/rollcall/pkg/member"
 )
 
@@ -16,7 +16,7 @@ import (
 func build(t *testing.T, program string) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), program)
-	if err := child.BuildLike(t.Context(), binary, path.Join("github.com/rollcall-metrics/rollcall", program)); err != nil {
+	if err := child.Build(t.Context(), binary, path.Join("github.com/rollcall-metrics/rollcall", program)); err != nil {
 		t.Fatal(err)
 	}
 	return binary

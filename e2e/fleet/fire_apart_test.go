@@ -6,8 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/child"
-	"github.com/rollcall-metrics/rollcall/e2e/bench/meter"
+	"github.com/rollcall-metrics/rollcall/e2e/child"
 )
 
 // apartMemory is what an aggregator that is a process of its own is told to use,
@@ -40,11 +39,11 @@ func (f *fire) memory(a *aggregator, afresh bool) (uint64, error) {
 		return liveHeap(afresh), nil
 	}
 	if afresh {
-		if err := meter.ResetPeak(p.PID()); err != nil {
+		if err := p.ResetPeak(); err != nil {
 			return 0, err
 		}
 	}
-	peak, err := meter.PeakOf(p.PID())
+	peak, err := p.Peak()
 	return uint64(peak * (1 << 20)), err
 }
 

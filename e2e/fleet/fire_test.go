@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/child"
+	"github.com/rollcall-metrics/rollcall/e2e/child"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 )
 

@@ -6,10 +6,10 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/e2e/bench/meter"
 	"github.com/rollcall-metrics/rollcall/pkg/roster"
 )
 
@@ -39,7 +39,7 @@ func scale(t *testing.T, members int, stretch time.Duration) {
 	// What is scanned for garbage is the heap of all members.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	before := heap()
-	began, cpu := time.Now(), meter.CPU()
+	began, cpu := time.Now(), cpuTime()
 	f := start(t, Config{
 		Agents: members - 2, Aggregators: 2, Timing: Stretch(roster.DefaultTiming(), int(stretch)),
 		Every: 30 * time.Second * stretch / time.Duration(members), // as they start in a cluster
@@ -48,18 +48,18 @@ func scale(t *testing.T, members int, stretch time.Duration) {
 	took := await(t, 300*time.Second*stretch, "the aggregators know all", f.AggregatorsKnow)
 	t.Logf("the aggregators know all after another %v", (took / stretch).Round(100*time.Millisecond))
 	took = await(t, 300*time.Second*stretch, "all know all", f.AllKnow)
-	t.Logf("all know all after another %v, %.2f s of CPU", (took / stretch).Round(100*time.Millisecond), (meter.CPU() - cpu).Seconds())
+	t.Logf("all know all after another %v, %.2f s of CPU", (took / stretch).Round(100*time.Millisecond), (cpuTime() - cpu).Seconds())
 	quiet(t, f, stretch)
 	t.Logf("memory: %.2f MiB a member", (heap()-before)/float64(members))
 	idle(t, f, members, stretch)
 
 	for _, nth := range []int{0, 50} {
-		cpu = meter.CPU()
+		cpu = cpuTime()
 		seen := watched(t, f, 250*time.Millisecond*stretch, func() {
 			rolling(t, f, 2*time.Second*stretch, nth, func() { <-time.After(6 * time.Second * stretch) })
 		})
 		seen.Below /= stretch
-		t.Logf("rolling restart, killed one of %d: %v, %.2f s of CPU", nth, seen, (meter.CPU() - cpu).Seconds())
+		t.Logf("rolling restart, killed one of %d: %v, %.2f s of CPU", nth, seen, (cpuTime() - cpu).Seconds())
 		took = await(t, 300*time.Second*stretch, "the aggregators know all", f.AggregatorsKnow)
 		t.Logf("the aggregators know all %v later; of the others, the one who knows least finds %s", (took / stretch).Round(100*time.Millisecond), least(f))
 		if seen.Below > slot {
@@ -85,7 +85,7 @@ func partition(t *testing.T, f *Fleet, sides [2][]*Member, stretch time.Duration
 	t.Logf("the sides have given each other up after %v", (took / stretch).Round(100*time.Millisecond))
 	// Until nobody sends gossip to the dead any more.
 	<-time.After(60 * time.Second * stretch)
-	before, cpu := f.Traffic.Volume(), meter.CPU()
+	before, cpu := f.Traffic.Volume(), cpuTime()
 	f.Network.Heal()
 	began := time.Now()
 	await(t, patience, "the aggregators know all", f.AggregatorsKnow)
@@ -93,7 +93,7 @@ func partition(t *testing.T, f *Fleet, sides [2][]*Member, stretch time.Duration
 	await(t, patience, "all know all", f.AllKnow)
 	took = time.Since(began)
 	t.Logf("healed: the aggregators know all after %v, all know all after %v, %.2f s of CPU, %+v", (aggregators / stretch).Round(100*time.Millisecond),
-		(took / stretch).Round(100*time.Millisecond), (meter.CPU() - cpu).Seconds(), f.Traffic.Volume().Since(before))
+		(took / stretch).Round(100*time.Millisecond), (cpuTime() - cpu).Seconds(), f.Traffic.Volume().Since(before))
 	if aggregators > time.Minute*stretch {
 		t.Errorf("the sides took %v to find each other", aggregators/stretch)
 	}
@@ -126,9 +126,9 @@ func quiet(t *testing.T, f *Fleet, stretch time.Duration) {
 func idle(t *testing.T, f *Fleet, members int, stretch time.Duration) {
 	t.Helper()
 	const long = 30 * time.Second
-	before, cpu := f.Traffic.Volume(), meter.CPU()
+	before, cpu := f.Traffic.Volume(), cpuTime()
 	<-time.After(long * stretch)
-	sent, used := f.Traffic.Volume().Since(before), meter.CPU()-cpu
+	sent, used := f.Traffic.Volume().Since(before), cpuTime()-cpu
 	each := long.Seconds() * float64(members)
 	t.Logf("idle: %.3f %% of a core a member; packets %.2f/s with %.0f B/s, streams %.4f/s with %.0f B/s", 100*used.Seconds()/each,
 		float64(sent.Packets)/each, float64(sent.PacketBytes)/each, float64(sent.Streams)/each, float64(sent.StreamBytes)/each)
@@ -151,4 +151,11 @@ func heap() float64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return float64(m.HeapAlloc+m.StackInuse) / (1 << 20)
+}
+
+// cpuTime returns the user and system time of this process.
+func cpuTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // It fails only for a bad argument.
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

@@ -17,7 +17,7 @@ import (
 	// The fleet is made of these. Without them here, go test would repeat results of before they changed.
 	_ "github.com/rollcall-metrics/rollcall/agent/app"
 	_ "github.com/rollcall-metrics/rollcall/aggregator/app"
-	"github.com/rollcall-metrics/rollcall/e2e/bench/child"
+	"github.com/rollcall-metrics/rollcall/e2e/child"
 )
 
 // A fleet is one of three nodes with 20 minutes of history.
@@ -33,7 +33,7 @@ type fleet struct {
 func startFleet(t *testing.T) *fleet {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "fleet")
-	if err := child.BuildLike(t.Context(), program, "../fleet"); err != nil {
+	if err := child.Build(t.Context(), program, "../fleet"); err != nil {
 		t.Fatal(err)
 	}
 	f := &fleet{t: t, page: "http://127.50.255.1:8000", admin: "http://127.50.255.1:8090"}

@@ -95,7 +95,7 @@ spec:
           requests:
             cpu: 10m
             memory: 32Mi
-          # 22 to 35 MiB are used. The agent sets GOMEMLIMIT to nine tenths of the
+          # See docs/performance.md. The agent sets GOMEMLIMIT to nine tenths of the
           # limit itself; don't set it here, it would not follow a change. No CPU
           # limit: members of gossip that starve suspect each other.
           limits:

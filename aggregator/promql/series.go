@@ -64,7 +64,13 @@ func (it *iterator) here() chunkenc.ValueType {
 
 func (it *iterator) Seek(t int64) chunkenc.ValueType { //nolint:govet // it is not that of io.Seeker
 	it.i = max(it.i, 0)
-	it.i += sort.Search(it.series.len-it.i, func(n int) bool { return it.series.at(it.i+n).T >= t })
+	// The engine seeks to each step in turn, so the point is usually near. Doubling the distance
+	// bounds the search by how far it is, not by the length of the series.
+	n := 1
+	for it.i+n < it.series.len && it.series.at(it.i+n).T < t {
+		n *= 2
+	}
+	it.i += sort.Search(min(n, it.series.len-it.i), func(n int) bool { return it.series.at(it.i+n).T >= t })
 	return it.here()
 }
 

@@ -110,8 +110,11 @@ func (n *node) backfill(ctx context.Context, a *app.Agent, f *Fleet) error {
 	clock.Store(new(time.Unix(slot, 0)))
 	n.kubelet.SetClock(func() time.Time { return *clock.Load() })
 	defer n.kubelet.SetClock(time.Now)
-	for ; slot < model.SlotOf(time.Now(), f.cfg.Resolution); slot += res {
-		clock.Store(new(time.Unix(slot, 0).Add(sampler.Phase(n.name, f.cfg.Resolution))))
+	// The current slot is replayed too if its sample is due. Otherwise the agent would sample it
+	// as it starts, perhaps so late that the kubelet counts the request for the next slot.
+	phase := sampler.Phase(n.name, f.cfg.Resolution)
+	for ; slot <= model.SlotOf(time.Now().Add(-phase), f.cfg.Resolution); slot += res {
+		clock.Store(new(time.Unix(slot, 0).Add(phase)))
 		err := a.Sampler().Sample(ctx, slot)
 		if late, ok := errors.AsType[*kubelet.Error](err); ok && late.Kind == kubelet.Timeout {
 			err = nil // this machine is busy: the history lacks a slot, as it would in a cluster

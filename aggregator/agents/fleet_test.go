@@ -93,17 +93,23 @@ func (f *fleet) serve(config *tls.Config, h http.HandlerFunc) *httptest.Server {
 	return s
 }
 
-// listen runs a raw server in the place of node's agent. Its connections are
-// closed when the test ends.
+// listen runs a raw server in the place of node's agent.
 func (f *fleet) listen(handle func(net.Conn)) {
 	f.t.Helper()
+	f.put(node, ServeTCP(f.t, handle), roster.Alive)
+}
+
+// ServeTCP calls handle for each connection to the returned address. A connection is closed
+// when handle returns or the test ends. It is exported for the external tests.
+func ServeTCP(t testing.TB, handle func(net.Conn)) net.Addr {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		f.t.Fatal(err)
+		t.Fatal(err)
 	}
 	var all sync.WaitGroup
 	ended, end := context.WithCancel(context.Background())
-	f.t.Cleanup(func() { end(); _ = l.Close(); all.Wait() })
+	t.Cleanup(func() { end(); _ = l.Close(); all.Wait() })
 	all.Go(func() {
 		for {
 			c, err := l.Accept()
@@ -117,7 +123,7 @@ func (f *fleet) listen(handle func(net.Conn)) {
 			})
 		}
 	})
-	f.put(node, l.Addr(), roster.Alive)
+	return l.Addr()
 }
 
 // client is one with the certificate of an aggregator.

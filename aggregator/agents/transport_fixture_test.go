@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -82,30 +81,9 @@ func (b *bench) agent(h http.HandlerFunc) (*httptest.Server, agents.Target) {
 	return s, agents.Target{Node: node, At: netip.MustParseAddrPort(s.Listener.Addr().String())}
 }
 
-// listen has handle serve connections as they come. They are closed when it
-// returns, and in the end.
+// listen runs a raw server in the place of node's agent.
 func (b *bench) listen(handle func(net.Conn)) agents.Target {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	var all sync.WaitGroup
-	ended, end := context.WithCancel(context.Background())
-	b.t.Cleanup(func() { end(); _ = l.Close(); all.Wait() })
-	all.Go(func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			all.Go(func() {
-				defer context.AfterFunc(ended, func() { _ = c.Close() })()
-				defer func() { _ = c.Close() }()
-				handle(c)
-			})
-		}
-	})
-	return agents.Target{Node: node, At: netip.MustParseAddrPort(l.Addr().String())}
+	return agents.Target{Node: node, At: netip.MustParseAddrPort(agents.ServeTCP(b.t, handle).String())}
 }
 
 // answer is what came back.

@@ -175,17 +175,6 @@ func (c *Crowd) Addr(i int) netip.AddrPort {
 // if there are any.
 func (c *Crowd) Seed() string { return c.Addr(0).String() }
 
-// Hang makes members fall silent, and nobody in the crowd notices: guests have
-// to find out by their own probes, once in Members probe intervals.
-func (c *Crowd) Hang(members ...int) {
-	c.change(members, func(t *table, i int, m *member) { m.silent = true })
-}
-
-// Wake makes silent members answer again, as if they had only been slow.
-func (c *Crowd) Wake(members ...int) {
-	c.change(members, func(t *table, i int, m *member) { m.silent = false })
-}
-
 // Fail makes members fall silent, and the others suspect it at once, as one of
 // thousands would notice within a probe interval or two. Guests take them for
 // dead when their suspicion has timed out.

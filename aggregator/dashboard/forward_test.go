@@ -104,7 +104,7 @@ func TestForwardPaths(t *testing.T) {
 			"/api/v1/dashboards/x":                                              "/",
 			"/api/v1/node":                                                      "/",
 			"/api/v1/pod/kube-system?window=1m":                                 "/",
-			"/readyz":                                                           "/", // ours is somebody else's; an aggregator's must not be reached
+			"/readyz":                                                           "/", // the forwarder must not expose an aggregator's /readyz
 			"/debug/roster":                                                     "/",
 			"//api/v1/node":                                                     "/",
 			"/api/v1/dashboard/../node":                                         "/",
@@ -259,7 +259,7 @@ func TestForwardTriesAgain(t *testing.T) {
 // When nothing helps, the Dashboard is told that there are no metrics, and people why.
 func TestForwardNothing(t *testing.T) {
 	for name, aggregators := range map[string]http.HandlerFunc{
-		"nobody there": nil, "resets": abort, "silent": silent, "busy": refuse, "an old one": http.NotFound,
+		"no server": nil, "resets": abort, "silent": silent, "busy": refuse, "old version": http.NotFound,
 	} {
 		t.Run(name, func(t *testing.T) {
 			forward(t, aggregators, func(t *testing.T, f *forwarding) {
@@ -334,7 +334,7 @@ func TestForwardReady(t *testing.T) {
 		}
 		f.probe(t.Context(), f.to)
 		if err := f.Ready(); err == nil || !strings.Contains(err.Error(), "NetworkPolicies") {
-			t.Errorf("nobody answers: %v", err)
+			t.Errorf("with no reachable aggregator, Ready() = %v, want advice on NetworkPolicies", err)
 		}
 		well.Store(true)
 		f.probe(t.Context(), f.to)
@@ -348,7 +348,7 @@ func TestForwardReady(t *testing.T) {
 		}
 		time.Sleep(forwardLately)
 		if err := f.Ready(); err == nil {
-			t.Error("nobody answered lately")
+			t.Error("Ready() = nil, although no aggregator has responded recently")
 		}
 		well.Store(true)
 		f.get(http.MethodGet, "/api/v1/dashboard/x")

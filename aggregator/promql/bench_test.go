@@ -16,7 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// manyPods has each node answer with one pod, which all are the same.
+// manyPods is a fleet in which each node returns one pod, all with the same values.
 type manyPods struct {
 	*fakeFleet
 	nodes int
@@ -47,17 +47,17 @@ func (f *manyPods) Aggregate(_ context.Context, q aggregate.Question, m *aggrega
 	return coverage.Coverage{}, nil
 }
 
-// unread is an answer that nobody reads.
-type unread struct {
+// discardResponse is an [http.ResponseWriter] that keeps only the status.
+type discardResponse struct {
 	io.Writer
 	header http.Header
 	status int
 }
 
-func (u *unread) Header() http.Header    { return u.header }
-func (u *unread) WriteHeader(status int) { u.status = status }
+func (u *discardResponse) Header() http.Header    { return u.header }
+func (u *discardResponse) WriteHeader(status int) { u.status = status }
 
-// BenchmarkPods asks for an hour of each pod of a large namespace. What nodes do is not in it.
+// BenchmarkPods queries an hour of each pod of a large namespace. It excludes the agents' work.
 func BenchmarkPods(b *testing.B) {
 	f := &manyPods{fakeFleet: newFleet(b, 1), nodes: 3400}
 	h := handlerOf(f, func(c *Config) { c.MaxSamples = defaultMaxSamples })
@@ -68,7 +68,7 @@ func BenchmarkPods(b *testing.B) {
 		end-- // or it would be known
 		v.Set("start", fmt.Sprint(end-3600))
 		v.Set("end", fmt.Sprint(end))
-		w := &unread{io.Discard, http.Header{}, http.StatusOK}
+		w := &discardResponse{io.Discard, http.Header{}, http.StatusOK}
 		if h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/api/v1/query_range?"+v.Encode(), nil)); w.status != http.StatusOK {
 			b.Fatal(w.status)
 		}

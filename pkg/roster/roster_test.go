@@ -215,7 +215,7 @@ func TestKilledIsFoundAtOnce(t *testing.T) {
 // noticed: whoever probes one is joined by it, and tells of all.
 func TestKilledAggregatorFindsItsAgents(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fleet) {
-		patient := func(c *Config) { // nobody is declared dead, and nobody joins again
+		patient := func(c *Config) { // no member is declared dead or rejoins
 			c.Timing.SuspicionMult, c.Timing.Rejoin, c.Timing.RejoinAfter, c.Timing.PushPull = 1000, nil, time.Hour, time.Hour
 		}
 		a := f.start(identity.Aggregator, "aggregator-0", patient)
@@ -295,8 +295,8 @@ func (s *split) DialAddressTimeout(a memberlist.Address, timeout time.Duration) 
 func TestPartitionHealsThroughMissing(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fleet) {
 		var cut atomic.Bool
-		// Nobody but the aggregator's Missing can heal: the dead get no gossip, and
-		// agents don't join again.
+		// Only the aggregator's Missing can heal the partition: dead members receive no
+		// gossip, and agents do not rejoin.
 		hopeless := func(c *Config, far func(string) bool) {
 			c.Timing.GossipToTheDead = time.Nanosecond
 			c.Timing.Rejoin, c.Timing.RejoinAfter = nil, time.Hour

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -29,7 +30,7 @@ func (h *Handler) text(url string) string {
 		url = url[:maxURL] + "…"
 	}
 	fmt.Fprintf(&b, "URL: %s\n\nRollcall serves the Kubernetes Dashboard the last %v of nodes and pods, every %v.\n\n",
-		html.EscapeString(url), short(h.cfg.Window), short(h.cfg.Resolution))
+		html.EscapeString(url), obs.Duration(h.cfg.Window), obs.Duration(h.cfg.Resolution))
 	s := h.snapshot.Status()
 	queried, answered := 0, s.Nodes[coverage.OK]
 	for _, n := range s.Nodes {
@@ -42,11 +43,11 @@ func (h *Handler) text(url string) string {
 		fmt.Fprintf(&b, "Agents: %d are expected. None was queried yet, because this aggregator has had no request since it started.\n", s.Expected)
 	default:
 		fmt.Fprintf(&b, "Agents: %d are expected. In the last query, for %s (%v ago), %d responded in full and %d did not.\n",
-			s.Expected, s.Slot.Format(time.RFC3339), short(time.Since(*s.Slot).Round(time.Second)), answered, queried-answered)
+			s.Expected, s.Slot.Format(time.RFC3339), obs.Duration(time.Since(*s.Slot).Round(time.Second)), answered, queried-answered)
 	}
 	if s.Oldest != nil && s.Oldest.Slot.Before(*s.Slot) {
 		fmt.Fprintf(&b, "Oldest: %s last had values for %s, %v before that.\n",
-			s.Oldest.Node, s.Oldest.Slot.Format(time.RFC3339), short(s.Slot.Sub(s.Oldest.Slot)))
+			s.Oldest.Node, s.Oldest.Slot.Format(time.RFC3339), obs.Duration(s.Slot.Sub(s.Oldest.Slot)))
 	}
 	for i, m := range s.Missing {
 		if i == 0 {
@@ -86,16 +87,4 @@ func (h *Handler) lacking(b *strings.Builder) {
 		}
 		fmt.Fprintf(b, "  %s: %s\n", node, strings.ReplaceAll(lacking[node].Error(), "\n", " "))
 	}
-}
-
-// short formats a duration without trailing zero units: 15m, not 15m0s.
-func short(d time.Duration) string {
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = s[:len(s)-2]
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = s[:len(s)-2]
-	}
-	return s
 }

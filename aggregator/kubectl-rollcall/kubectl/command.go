@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,9 +97,7 @@ func newRoot(o *options, version string) *cobra.Command {
 	fs.StringVarP(&o.output, "output", "o", "", "format: wide, json, yaml or csv; in csv and json, CPU is in millicores and memory in bytes")
 	fs.BoolVarP(&o.watch, "watch", "w", false, "refresh every 15 seconds, until Ctrl-C")
 	o.connection.addFlags(fs)
-	for name, values := range map[string][]string{"output": formats} {
-		complete(root, name, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
-	}
+	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
 	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newMissing(o), newWhy(o), newPage(o))
 	return root
@@ -111,11 +110,22 @@ func complete(c *cobra.Command, flag string, f cobra.CompletionFunc) {
 	}
 }
 
-func (o *options) validate() error {
-	if o.output != "" && !slices.Contains(formats, o.output) {
-		return fmt.Errorf("--output %s: must be one of %s", o.output, strings.Join(formats, ", "))
+// addSort adds the flag --sort, whose default is the first of the values.
+func addSort(c *cobra.Command, sort *string, values []string, usage string) {
+	c.Flags().StringVar(sort, "sort", values[0], usage)
+	complete(c, "sort", cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// oneOf returns an error unless a flag has one of the values.
+func oneOf(flag, value string, values []string) error {
+	if !slices.Contains(values, value) {
+		return fmt.Errorf("--%s %s: must be one of %s", flag, value, strings.Join(values, ", "))
 	}
-	return o.connection.validate()
+	return nil
+}
+
+func (o *options) validate() error {
+	return cmp.Or(oneOf("output", cmp.Or(o.output, formats[0]), formats), o.connection.validate())
 }
 
 // watchEvery is the default sampling interval. A shorter one would show no new samples.

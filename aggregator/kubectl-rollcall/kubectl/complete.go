@@ -7,15 +7,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 )
 
 // completeWithin bounds a completion, because the user is waiting for it.
 const completeWithin = 3 * time.Second
 
-// names queries the latest samples at path. get extracts the names from the response.
-func (o *options) names(c *cobra.Command, path string, get func(*client.Response) []string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// names queries the latest samples at path, and returns a name for each node or pod.
+func (o *options) names(c *cobra.Command, path string, name func(key) string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	ctx, cancel := context.WithTimeout(c.Context(), completeWithin)
 	defer cancel()
 	api, stop, err := o.connection.open(ctx)
@@ -27,18 +25,16 @@ func (o *options) names(c *cobra.Command, path string, get func(*client.Response
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
-	names := get(resp)
+	var names []string
+	for k := range collect(resp) {
+		names = append(names, name(k))
+	}
 	slices.Sort(names)
 	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
 }
 
 func (o *options) completeNodes(c *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	return o.names(c, "node", func(a *client.Response) (names []string) {
-		for _, n := range a.Nodes {
-			names = append(names, n.Name)
-		}
-		return names
-	})
+	return o.names(c, "node", func(k key) string { return k.name })
 }
 
 func (o *options) completePods(c *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -46,19 +42,9 @@ func (o *options) completePods(c *cobra.Command, _ []string, _ string) ([]cobra.
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
-	return o.names(c, "pod/"+url.PathEscape(namespace), func(a *client.Response) (names []string) {
-		for _, p := range a.Pods {
-			names = append(names, p.Name)
-		}
-		return names
-	})
+	return o.names(c, "pod/"+url.PathEscape(namespace), func(k key) string { return k.name })
 }
 
 func (o *options) completeNamespaces(c *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	return o.names(c, "pod", func(a *client.Response) (names []string) {
-		for _, p := range a.Pods {
-			names = append(names, p.Namespace)
-		}
-		return names
-	})
+	return o.names(c, "pod", func(k key) string { return k.namespace })
 }

@@ -30,7 +30,7 @@ func newNode(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "node NAME", Short: "Show a node and its busiest pods", Args: one("node"), ValidArgsFunction: o.completeNodes,
 		Example: "  kubectl rollcall node node-1 --since 12h\n  kubectl rollcall node node-1 --at 03:12 --sort memory",
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := t.parse("pods"); err != nil {
+			if err := t.parse(); err != nil {
 				return err
 			}
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
@@ -51,12 +51,9 @@ func newNode(o *options) *cobra.Command {
 				return node, nil
 			})
 		}}
-	fs := c.Flags()
-	fs.SortFlags = false
-	t.addFlags(fs)
-	fs.StringVar(&t.sort, "sort", "cpu", "sort pods by cpu or memory (current usage), max (highest CPU) or name")
-	fs.BoolVar(&all, "all", false, "list all pods instead of the busiest ten")
-	complete(c, "sort", cobra.FixedCompletions(sorts, cobra.ShellCompDirectiveNoFileComp))
+	t.addFlags(c)
+	addSort(c, &t.sort, sorts, "sort pods by cpu or memory (current usage), max (highest CPU) or name")
+	c.Flags().BoolVar(&all, "all", false, "list all pods instead of the busiest ten")
 	return c
 }
 
@@ -91,7 +88,6 @@ func newPod(o *options) *cobra.Command {
 				return list, nil
 			})
 		}}
-	c.Flags().SortFlags = false
-	p.addFlags(c.Flags())
+	p.addFlags(c)
 	return c
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // newMissing returns the command that lists the nodes that do not respond.
@@ -60,7 +61,7 @@ func (m *missing) table(bool) [][]string {
 	for _, n := range m.Missing {
 		age := "-"
 		if n.AgeSeconds > 0 {
-			age = short(time.Duration(n.AgeSeconds)*time.Second) + " older"
+			age = obs.Duration(time.Duration(n.AgeSeconds)*time.Second) + " older"
 		}
 		rows = append(rows, []string{n.Node, n.Outcome, age, n.Error})
 	}

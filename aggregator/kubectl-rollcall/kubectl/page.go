@@ -2,8 +2,8 @@ package kubectl
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // newPage returns the command that serves the aggregator's web page on a local port.
@@ -51,7 +52,7 @@ func servePage(ctx context.Context, listener net.Listener, c *client.Client) err
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		},
 	}
-	server := &http.Server{ReadHeaderTimeout: timeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Reject other host names. A website could point its name here to read the responses
 		// (DNS rebinding).
 		if r.Host != listener.Addr().String() {
@@ -59,17 +60,9 @@ func servePage(ctx context.Context, listener net.Listener, c *client.Client) err
 			return
 		}
 		proxy.ServeHTTP(w, r)
-	})}
-	stopped := make(chan struct{})
-	defer context.AfterFunc(ctx, func() {
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		_ = errors.Join(server.Shutdown(last), server.Close()) // Close aborts the remaining requests
-		close(stopped)
-	})()
-	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	<-stopped
-	return nil
+	})
+	return obs.Serve(ctx, slog.New(slog.DiscardHandler), obs.Server{
+		Name: "page", Listener: listener, Handler: handler,
+		ReadHeaderTimeout: timeout, Grace: time.Second, MaxHeaderBytes: http.DefaultMaxHeaderBytes,
+	})
 }

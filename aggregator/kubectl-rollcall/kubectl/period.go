@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"strconv"
 	"time"
 
-	"github.com/spf13/pflag"
+	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 )
@@ -21,7 +22,9 @@ type period struct {
 	end time.Time
 }
 
-func (p *period) addFlags(fs *pflag.FlagSet) {
+func (p *period) addFlags(c *cobra.Command) {
+	fs := c.Flags()
+	fs.SortFlags = false
 	fs.DurationVar(&p.since, "since", time.Hour, "how far back MEAN, P95, HIGHEST and the graph go")
 	fs.StringVar(&p.at, "at", "", "show usage at this time instead of now: 03:12, 2026-11-21 03:12 or RFC 3339")
 }
@@ -108,9 +111,7 @@ func (p *period) history(ctx context.Context, c *client.Client, path string, fil
 	step := p.step()
 	fetch := func(aggregate string) (*client.Response, error) {
 		q := p.query(p.since)
-		for name, values := range filter {
-			q[name] = values
-		}
+		maps.Copy(q, filter)
 		if step > 0 {
 			q.Set("step", seconds(step))
 			q.Set("agg", aggregate)

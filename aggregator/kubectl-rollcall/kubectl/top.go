@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // graphCells is the width of a graph.
@@ -41,20 +43,17 @@ func newTopOf(o *options, kind string) *cobra.Command {
 	c := &cobra.Command{Use: kind + " [NAME…]", Aliases: []string{strings.TrimSuffix(kind, "s"), kind[:2]}, Short: "List " + kind + " by resource usage",
 		Example: fmt.Sprintf("  kubectl rollcall top %[1]s --since 4h --sort max\n  kubectl rollcall top %[1]s --at 03:12 -o csv", kind),
 		RunE: func(c *cobra.Command, names []string) error {
-			if err := t.parse(kind); err != nil {
+			if err := t.parse(); err != nil {
 				return err
 			}
 			return o.show(c.Context(), func(ctx context.Context, client *client.Client) (report, error) {
 				return t.run(ctx, client, kind, names)
 			})
 		}}
-	fs := c.Flags()
-	fs.SortFlags = false
-	t.addFlags(fs)
-	fs.StringVar(&t.sort, "sort", "cpu", "sort by cpu or memory (current usage), max (highest CPU) or name")
-	complete(c, "sort", cobra.FixedCompletions(sorts, cobra.ShellCompDirectiveNoFileComp))
+	t.addFlags(c)
+	addSort(c, &t.sort, sorts, "sort by cpu or memory (current usage), max (highest CPU) or name")
 	if kind == "pods" {
-		fs.BoolVarP(&t.allNamespaces, "all-namespaces", "A", false, "list the pods of all namespaces")
+		c.Flags().BoolVarP(&t.allNamespaces, "all-namespaces", "A", false, "list the pods of all namespaces")
 		c.ValidArgsFunction = o.completePods
 	} else {
 		c.ValidArgsFunction = o.completeNodes
@@ -62,11 +61,8 @@ func newTopOf(o *options, kind string) *cobra.Command {
 	return c
 }
 
-func (t *top) parse(kind string) error {
-	if !slices.Contains(sorts, t.sort) {
-		return fmt.Errorf("--sort %s: must be one of %s", t.sort, strings.Join(sorts, ", "))
-	}
-	return t.period.parse(t.now())
+func (t *top) parse() error {
+	return cmp.Or(oneOf("sort", t.sort, sorts), t.period.parse(t.now()))
 }
 
 func (t *top) run(ctx context.Context, c *client.Client, kind string, names []string) (report, error) {
@@ -102,9 +98,7 @@ func (t *top) run(ctx context.Context, c *client.Client, kind string, names []st
 // list queries the usage of the entities at path.
 func (p *period) list(ctx context.Context, c *client.Client, path string, filter url.Values, now time.Time) (*usages, error) {
 	q := p.newest()
-	for name, values := range filter {
-		q[name] = values
-	}
+	maps.Copy(q, filter)
 	newest, err := c.Get(ctx, path, q)
 	if err != nil {
 		return nil, err
@@ -124,19 +118,7 @@ func (p *period) describe(now time.Time, coverage client.Coverage) *usages {
 	if !p.end.IsZero() {
 		end = p.end
 	}
-	return &usages{begin: end.Add(-p.since), end: end, Since: short(p.since), At: end.UTC().Format(time.RFC3339), Missing: coverage.Missing, coverage: coverage}
-}
-
-// short formats a duration without trailing zero units: 4h, not 4h0m0s.
-func short(d time.Duration) string {
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = s[:len(s)-2]
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = s[:len(s)-2]
-	}
-	return s
+	return &usages{begin: end.Add(-p.since), end: end, Since: obs.Duration(p.since), At: end.UTC().Format(time.RFC3339), Missing: coverage.Missing, coverage: coverage}
 }
 
 // usages is a report of the usage of entities.

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // workloadSorts are the values of --sort. cpu and memory sort by the total unused request.
@@ -28,8 +29,8 @@ func newWorkloads(o *options) *cobra.Command {
 			"95 % of the time, none of a workload's pods used more than P95.",
 		Example: "  kubectl rollcall workloads -n shop\n  kubectl rollcall workloads -A --sort memory -o csv",
 		RunE: func(c *cobra.Command, _ []string) error {
-			if !slices.Contains(workloadSorts, sort) {
-				return fmt.Errorf("--sort %s: must be one of %s", sort, strings.Join(workloadSorts, ", "))
+			if err := oneOf("sort", sort, workloadSorts); err != nil {
+				return err
 			}
 			path := "workload"
 			if !all {
@@ -44,7 +45,7 @@ func newWorkloads(o *options) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				r := &workloads{Since: short(since), Items: resp.Workloads, Missing: resp.Coverage.Missing, coverage: resp.Coverage, namespaces: all}
+				r := &workloads{Since: obs.Duration(since), Items: resp.Workloads, Missing: resp.Coverage.Missing, coverage: resp.Coverage, namespaces: all}
 				r.order(sort)
 				return r, nil
 			})
@@ -52,9 +53,8 @@ func newWorkloads(o *options) *cobra.Command {
 	fs := c.Flags()
 	fs.SortFlags = false
 	fs.DurationVar(&since, "since", 24*time.Hour, "how far back P95 and HIGHEST go")
-	fs.StringVar(&sort, "sort", "cpu", "sort by cpu or memory (requested but unused) or name")
+	addSort(c, &sort, workloadSorts, "sort by cpu or memory (requested but unused) or name")
 	fs.BoolVarP(&all, "all-namespaces", "A", false, "list the workloads of all namespaces")
-	complete(c, "sort", cobra.FixedCompletions(workloadSorts, cobra.ShellCompDirectiveNoFileComp))
 	return c
 }
 

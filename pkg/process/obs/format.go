@@ -50,6 +50,18 @@ func Ago(now, t time.Time) string {
 	return "in " + Span(t.Sub(now)) // a clock is wrong
 }
 
+// Duration formats d as flags accept it, without trailing zero units: 15m, not 15m0s.
+func Duration(d time.Duration) string {
+	s := d.String()
+	if strings.HasSuffix(s, "m0s") {
+		s = s[:len(s)-2]
+	}
+	if strings.HasSuffix(s, "h0m") {
+		s = s[:len(s)-2]
+	}
+	return s
+}
+
 // Span formats a duration with at most two units: "12 s", "3 min 20 s".
 func Span(d time.Duration) string {
 	switch {

@@ -190,6 +190,8 @@ func (f *Forwarder) respondedSince(t time.Time) bool {
 
 // probe sends a health request. RoundTrip records the result.
 func (f *Forwarder) probe(ctx context.Context, to *url.URL) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	req := (&http.Request{Method: http.MethodGet, URL: &url.URL{Scheme: to.Scheme, Host: to.Host, Path: "/healthz"}, Header: http.Header{}}).WithContext(ctx)
 	if resp, err := f.RoundTrip(req); err == nil {
 		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 1<<10)) // allows reuse of the connection
@@ -269,8 +271,7 @@ func (f *Forwarder) attempts(req *http.Request) (*http.Response, error) {
 	}
 	switch {
 	case winner != nil:
-		winner.resp.Body = cancelOnClose{winner.resp.Body, winner.cancel}
-		return winner.resp, nil
+		return winner.resp, nil // its context ends with that of req
 	case !late:
 		return nil, failed
 	case failed != nil:
@@ -302,16 +303,4 @@ func send(over http.RoundTripper, req *http.Request) (*http.Response, error) {
 		return nil, notOK{resp.Status}
 	}
 	return resp, nil
-}
-
-// cancelOnClose cancels a request's context when its response body is closed.
-type cancelOnClose struct {
-	io.ReadCloser
-	cancel context.CancelFunc
-}
-
-// Close implements [io.Closer].
-func (c cancelOnClose) Close() error {
-	defer c.cancel()
-	return c.ReadCloser.Close()
 }

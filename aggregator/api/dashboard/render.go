@@ -37,13 +37,13 @@ func (h *Handler) render(w io.Writer, v *window, q *request, edge int64) {
 	}
 	r.ending = `],"metricName":` + string(coverage.AppendString(nil, q.named)) + `,"uids":[`
 	r.buf = append(r.buf, `{"items":`...)
-	items := 0
+	separator := byte('[')
 	for _, name := range q.names {
 		if !r.sum(name) {
 			continue
 		}
-		r.buf = append(r.buf, separator(items, '[')...)
-		items++
+		r.buf = append(r.buf, separator)
+		separator = ','
 		r.item(name)
 		if len(r.buf) >= flushAt {
 			if _, err := w.Write(r.buf); err != nil {
@@ -52,20 +52,12 @@ func (h *Handler) render(w io.Writer, v *window, q *request, edge int64) {
 			r.buf = r.buf[:0]
 		}
 	}
-	if items == 0 {
+	if separator == '[' {
 		r.buf = append(r.buf, "null}\n"...)
 	} else {
 		r.buf = append(r.buf, "]}\n"...)
 	}
 	_, _ = w.Write(r.buf)
-}
-
-// separator returns the byte before element i of a list.
-func separator(i int, open byte) []byte {
-	if i > 0 {
-		open = ','
-	}
-	return []byte{open}
 }
 
 // slot returns the slot of point i.

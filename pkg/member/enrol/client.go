@@ -56,16 +56,10 @@ type Client struct {
 	current *x509.Certificate
 	renew   time.Time // when current is due for renewal
 
-	failure atomic.Pointer[failure] // nil if the last attempt succeeded
+	failure atomic.Pointer[error] // of the last attempt
+	logged  time.Time             // when a continuing failure was last logged
 
 	predecessor atomic.Pointer[netip.AddrPort] // nil until there is a certificate
-}
-
-// A failure is the error of the last attempt, and the time when a failure was last
-// logged.
-type failure struct {
-	err    error
-	logged time.Time
 }
 
 // NewClient returns a Client with a new key. It registers metrics with reg.
@@ -112,8 +106,8 @@ func (c *Client) Run(ctx context.Context) {
 
 // Err returns the reason why the certificate is missing or could not be renewed, or nil.
 func (c *Client) Err() error {
-	if t := c.failure.Load(); t != nil {
-		return t.err
+	if err := c.failure.Load(); err != nil {
+		return *err
 	}
 	return nil
 }
@@ -129,22 +123,17 @@ func (c *Client) Predecessor() netip.AddrPort {
 
 // report records the result of an attempt and logs a failure.
 func (c *Client) report(err error) {
-	before, now := c.failure.Load(), time.Now()
+	c.failure.Store(&err)
 	if err == nil {
-		c.failure.Store(nil)
-		return
-	}
-	next := &failure{err: err, logged: now}
-	if before != nil && now.Sub(before.logged) < logEvery {
-		next.logged = before.logged
-	} else {
+		c.logged = time.Time{}
+	} else if time.Since(c.logged) >= logEvery {
+		c.logged = time.Now()
 		until := "none yet"
 		if c.current != nil {
 			until = c.current.NotAfter.UTC().Format(time.RFC3339)
 		}
 		c.log.Warn("no new certificate, trying again", "err", err, "valid_until", until)
 	}
-	c.failure.Store(next)
 }
 
 // renewIfDue ensures that the certificate is current and signed by a trusted CA.

@@ -11,7 +11,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net/url"
 	"time"
 )
@@ -40,10 +39,7 @@ func NewAuthority(name string, from, to time.Time) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create CA: %w", err)
 	}
-	c, err := template(name, from, to)
-	if err != nil {
-		return nil, fmt.Errorf("create CA: %w", err)
-	}
+	c := template(name, from, to)
 	c.IsCA, c.BasicConstraintsValid, c.MaxPathLenZero = true, true, true
 	c.KeyUsage = x509.KeyUsageCertSign
 	cert, err := create(c, c, key.Public(), key)
@@ -66,10 +62,7 @@ func (a *Authority) Issue(peer Peer, key crypto.PublicKey, from, to time.Time, c
 	if a.key == nil {
 		return nil, fmt.Errorf("issue %v: the CA has no key any more", peer)
 	}
-	c, err := template(peer.Name, from, to)
-	if err != nil {
-		return nil, fmt.Errorf("issue %v: %w", peer, err)
-	}
+	c := template(peer.Name, from, to)
 	c.URIs = []*url.URL{peer.URI()}
 	c.KeyUsage = x509.KeyUsageDigitalSignature
 	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
@@ -92,19 +85,15 @@ func create(c, parent *x509.Certificate, key crypto.PublicKey, signer crypto.Sig
 	return x509.ParseCertificate(der)
 }
 
-// template returns the fields that all certificates share.
-func template(name string, from, to time.Time) (*x509.Certificate, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, err
-	}
+// template returns the fields that all certificates share. Package x509 adds a random
+// serial number.
+func template(name string, from, to time.Time) *x509.Certificate {
 	return &x509.Certificate{
-		SerialNumber: serial,
 		// RFC 5280 limits a common name to 64 bytes. Rollcall does not use it.
 		Subject:   pkix.Name{CommonName: name[:min(len(name), 64)]},
 		NotBefore: from,
 		NotAfter:  to,
-	}, nil
+	}
 }
 
 // EncodeAuthorities encodes CAs as PEM. Each certificate is followed by its key, if it

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -55,24 +56,10 @@ func (p Peer) Validate() error {
 // nodes and pods. Such a name has at most 253 bytes and consists of labels joined by '.'.
 // A label may have any length, and consists of lowercase letters, digits and inner '-'.
 func ValidName(name string) bool {
-	if name == "" || len(name) > model.MaxName {
-		return false
-	}
-	// prev is the previous byte. The start of the name counts as a dot.
-	prev := byte('.')
-	for i := range len(name) {
-		c := name[i]
-		switch {
-		case 'a' <= c && c <= 'z' || '0' <= c && c <= '9':
-		case c == '-' && prev != '.':
-		case c == '.' && prev != '.' && prev != '-':
-		default:
-			return false
-		}
-		prev = c
-	}
-	return prev != '.' && prev != '-'
+	return len(name) <= model.MaxName && subdomain.MatchString(name)
 }
+
+var subdomain = regexp.MustCompile(`^[a-z0-9]+(?:(?:-+|\.)[a-z0-9]+)*$`)
 
 // PeerOf returns the peer that a certificate names. The caller must have verified the
 // certificate. It must have exactly one rollcall URI, in the form of [Peer.String]. URIs

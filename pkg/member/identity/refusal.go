@@ -52,10 +52,6 @@ func Unauthorized(err error) bool {
 		has[x509.CertificateInvalidError](err) ||
 		has[x509.UnknownAuthorityError](err) ||
 		has[x509.HostnameError](err) ||
-		has[x509.ConstraintViolationError](err) ||
-		has[x509.UnhandledCriticalExtension](err) ||
-		has[x509.InsecureAlgorithmError](err) ||
-		has[x509.SystemRootsError](err) ||
 		refusedByRemote(err)
 }
 

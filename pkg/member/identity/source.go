@@ -63,6 +63,14 @@ type material struct {
 	roots *x509.CertPool
 }
 
+func newMaterial(cert tls.Certificate, roots *x509.CertPool) (*material, error) {
+	if cert.Leaf == nil {
+		return nil, errors.New("certificate without a leaf")
+	}
+	self, err := PeerOf(cert.Leaf)
+	return &material{self: self, cert: cert, roots: roots}, err
+}
+
 // errNoCertificate fails handshakes before [Source.Install].
 var errNoCertificate = errors.New("this process has no certificate yet")
 
@@ -96,17 +104,14 @@ func New(self Peer, log *slog.Logger, reg prometheus.Registerer) *Source {
 // Install replaces the certificate and the trusted CAs. The certificate must name this
 // process.
 func (s *Source) Install(cert tls.Certificate, roots *x509.CertPool) error {
-	if cert.Leaf == nil {
-		return errors.New("install identity: certificate without a leaf")
-	}
-	self, err := PeerOf(cert.Leaf)
+	m, err := newMaterial(cert, roots)
 	if err != nil {
 		return fmt.Errorf("install identity: %w", err)
 	}
-	if self != s.self {
-		return fmt.Errorf("install identity: the certificate of %s, this process is %s", self, s.self)
+	if m.self != s.self {
+		return fmt.Errorf("install identity: the certificate of %s, this process is %s", m.self, s.self)
 	}
-	s.store(&material{self: self, cert: cert, roots: roots})
+	s.store(m)
 	return nil
 }
 
@@ -123,19 +128,16 @@ func (s *Source) Ready() <-chan struct{} { return s.ready }
 // With returns a Source with a fixed certificate and the CAs that s trusts now. It shares
 // the metrics and the log of s. It is for running many peers in one process.
 func (s *Source) With(cert tls.Certificate) (*Source, error) {
-	if cert.Leaf == nil {
-		return nil, errors.New("load identity: certificate without a leaf")
-	}
-	self, err := PeerOf(cert.Leaf)
-	if err != nil {
-		return nil, fmt.Errorf("load identity: %w", err)
-	}
 	trusted := s.now.Load()
 	if trusted == nil {
 		return nil, fmt.Errorf("load identity: %w", errNoCertificate)
 	}
-	twin := &Source{self: self, log: s.log, metrics: s.metrics, refused: s.refused, ready: make(chan struct{})}
-	twin.store(&material{self: self, cert: cert, roots: trusted.roots})
+	m, err := newMaterial(cert, trusted.roots)
+	if err != nil {
+		return nil, fmt.Errorf("load identity: %w", err)
+	}
+	twin := &Source{self: m.self, log: s.log, metrics: s.metrics, refused: s.refused, ready: make(chan struct{})}
+	twin.store(m)
 	return twin, nil
 }
 
@@ -208,15 +210,7 @@ func read(files Files) (content, error) {
 
 // digest identifies the files' content, or the error of reading them.
 func digest(c content, err error) [sha256.Size]byte {
-	h := sha256.New()
-	for _, b := range c {
-		sum := sha256.Sum256(b)
-		h.Write(sum[:])
-	}
-	if err != nil {
-		h.Write([]byte(err.Error()))
-	}
-	return [sha256.Size]byte(h.Sum(nil))
+	return sha256.Sum256(fmt.Appendf(nil, "%q %v", c, err))
 }
 
 func parse(files Files, c content) (*material, error) {
@@ -224,16 +218,12 @@ func parse(files Files, c content) (*material, error) {
 	if err != nil {
 		return nil, fmt.Errorf("certificate %s with key %s: %w", files.Cert, files.Key, err)
 	}
-	if cert.Leaf == nil {
-		return nil, errors.New("certificate without a leaf")
-	}
-	self, err := PeerOf(cert.Leaf)
+	m, err := newMaterial(cert, x509.NewCertPool())
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", files.Cert, err)
 	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(c[2]) {
+	if !m.roots.AppendCertsFromPEM(c[2]) {
 		return nil, fmt.Errorf("no CA certificate in %s", files.CA)
 	}
-	return &material{self: self, cert: cert, roots: roots}, nil
+	return m, nil
 }

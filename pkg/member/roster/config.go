@@ -91,10 +91,7 @@ func (c *Config) Validate() error {
 			bad("--join: %w", err)
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	return nil
+	return errors.Join(errs...)
 }
 
 // Address returns the address that is announced to other members.
@@ -133,6 +130,6 @@ func (c *Config) memberlist(self life, logTo io.Writer) *memberlist.Config {
 	m.SuspicionMult, m.SuspicionMaxTimeoutMult = t.SuspicionMult, t.SuspicionMaxMult
 	m.PushPullInterval, m.TCPTimeout = t.PushPull, t.TCPTimeout
 	m.DeadNodeReclaimTime = t.DeadNodeReclaim
-	m.HandoffQueueDepth, m.UDPBufferSize, m.QueueCheckInterval = t.HandoffQueueDepth, t.UDPBufferSize, t.QueueCheckInterval
+	m.HandoffQueueDepth, m.UDPBufferSize = t.HandoffQueueDepth, t.UDPBufferSize
 	return m
 }

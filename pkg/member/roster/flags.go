@@ -1,7 +1,6 @@
 package roster
 
 import (
-	"encoding/json"
 	"net/netip"
 
 	"github.com/spf13/pflag"
@@ -20,13 +19,4 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringSliceVar(&c.Join, "join", nil, "aggregators to join: addresses or DNS names, with or without port")
 	fs.StringVar(&c.Label, "cluster-label", "rollcall", "name of the cluster; members with a different label are ignored")
 	fs.StringVar(&c.KeyFile, "gossip-key-file", "", "file with the gossip keys, one per line in base64; the first encrypts outgoing messages; re-read when it changes")
-}
-
-// MarshalJSON encodes the snapshot for a debug page.
-func (s *Snapshot) MarshalJSON() ([]byte, error) {
-	return json.Marshal(struct {
-		Members []Member    `json:"members"`
-		Dead    []Departure `json:"dead"`
-		Left    []Departure `json:"left"`
-	}{s.Members(), s.Departed(), s.Left()})
 }

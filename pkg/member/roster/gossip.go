@@ -12,7 +12,8 @@ import (
 
 // A gossiper makes memberlist send gossip only while messages are queued. memberlist's
 // own timer would wake an idle process five times a second, which costs more than all
-// other gossip work.
+// other gossip work, and was most of an idle agent's CPU time. Every node pays that cost,
+// and the agents' total is what limits Rollcall in a large cluster (docs/performance.md).
 type gossiper struct {
 	pending chan struct{} // holds a token after a packet or an event, which may queue messages
 	sent    atomic.Uint64 // packets

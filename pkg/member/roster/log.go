@@ -88,22 +88,17 @@ func (l *memberlistLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+// levels maps the prefixes of memberlist's lines to their levels.
+var levels = map[string]slog.Level{
+	"[DEBUG": slog.LevelDebug, "[INFO": slog.LevelInfo, "[WARN": slog.LevelWarn, "[ERR": slog.LevelError, "[ERROR": slog.LevelError,
+}
+
 // parseLine splits "[WARN] memberlist: text".
 func parseLine(line string) (slog.Level, string) {
-	prefix, text, ok := strings.Cut(line, "] ")
+	prefix, text, _ := strings.Cut(line, "] ")
+	level, ok := levels[prefix]
 	if !ok {
 		return slog.LevelInfo, line
 	}
-	text = strings.TrimPrefix(text, "memberlist: ")
-	switch prefix {
-	case "[DEBUG":
-		return slog.LevelDebug, text
-	case "[INFO":
-		return slog.LevelInfo, text
-	case "[WARN":
-		return slog.LevelWarn, text
-	case "[ERR", "[ERROR":
-		return slog.LevelError, text
-	}
-	return slog.LevelInfo, line
+	return level, strings.TrimPrefix(text, "memberlist: ")
 }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -67,18 +68,10 @@ func splitTarget(target string, port int) (host string, _ uint16, _ error) {
 		host, text = target, strconv.Itoa(port)
 	}
 	p, err := strconv.ParseUint(text, 10, 16)
-	if _, ipErr := netip.ParseAddr(host); err != nil || p == 0 || ipErr != nil && !identity.ValidName(trimDot(host)) {
+	if _, ipErr := netip.ParseAddr(host); err != nil || p == 0 || ipErr != nil && !identity.ValidName(strings.TrimSuffix(host, ".")) {
 		return "", 0, fmt.Errorf("join %q: not a host or host:port", target)
 	}
 	return host, uint16(p), nil
-}
-
-// trimDot removes the trailing dot of a fully qualified name.
-func trimDot(host string) string {
-	if n := len(host); n > 0 && host[n-1] == '.' {
-		return host[:n-1]
-	}
-	return host
 }
 
 func without(addrs []netip.AddrPort, known map[netip.AddrPort]bool) []netip.AddrPort {

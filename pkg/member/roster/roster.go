@@ -33,8 +33,7 @@ type Roster struct {
 	stopGossip context.CancelFunc // stops sending gossip and publishing snapshots
 	gossiping  sync.WaitGroup
 
-	mu     sync.Mutex // held while closing
-	closed bool
+	closing sync.Once
 }
 
 // Start opens the gossip port and joins in the background; see [Roster.Joined]. It fails
@@ -177,31 +176,29 @@ func (r *Roster) ExpectSuccessor() { r.delegate.succeeded.Store(true) }
 // Dead. It takes Timing.LeaveSpread plus a few rounds of gossip, and stops early if ctx
 // ends. After Close or Kill, it does nothing.
 func (r *Roster) Close(ctx context.Context) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.closed {
-		return nil
-	}
-	r.closed = true
-	r.stopWork()
-	if err := r.leave(ctx); err != nil {
-		// Members that missed the announcement will consider this one dead. That is
-		// unavoidable, and normal when all members stop at once.
-		r.log.Info("leave may not have reached every member", "err", err)
-	}
-	return r.shutdown()
+	return r.stop(func() {
+		if err := r.leave(ctx); err != nil {
+			// Members that missed the announcement will consider this one dead. That is
+			// unavoidable, and normal when all members stop at once.
+			r.log.Info("leave may not have reached every member", "err", err)
+		}
+	})
 }
 
 // Kill stops the Roster without announcing a leave. Tests use it to simulate a crash.
-func (r *Roster) Kill() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.closed {
-		return nil
-	}
-	r.closed = true
-	r.stopWork()
-	return r.shutdown()
+func (r *Roster) Kill() error { return r.stop(func() {}) }
+
+// stop stops the Roster once. It calls leave while gossip still runs.
+func (r *Roster) stop(leave func()) (err error) {
+	r.closing.Do(func() {
+		r.stopWork()
+		leave()
+		err = r.list.Shutdown()
+		r.work.Wait()
+		r.stopGossip()
+		r.gossiping.Wait()
+	})
+	return err
 }
 
 // leave sets the leaving flag in the metadata, waits for it to spread, and leaves. It
@@ -229,7 +226,7 @@ func (r *Roster) awaitJoins(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, r.timing.LeaveTimeout)
 	defer cancel()
 	done := make(chan struct{})
-	go func() { // shutdown waits for the same goroutines
+	go func() { // stop waits for the same goroutines
 		r.work.Wait()
 		close(done)
 	}()
@@ -250,12 +247,4 @@ func (r *Roster) remaining(ctx context.Context) time.Duration {
 		d = 0
 	}
 	return max(d, time.Millisecond)
-}
-
-func (r *Roster) shutdown() error {
-	err := r.list.Shutdown()
-	r.work.Wait()
-	r.stopGossip()
-	r.gossiping.Wait()
-	return err
 }

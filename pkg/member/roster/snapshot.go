@@ -2,9 +2,8 @@ package roster
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
-	"sync"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -44,17 +43,7 @@ const (
 )
 
 func (s State) String() string {
-	switch s {
-	case Unknown:
-		return "unknown"
-	case Alive:
-		return "alive"
-	case Dead:
-		return "dead"
-	case Left:
-		return "left"
-	}
-	return fmt.Sprintf("state(%d)", uint8(s))
+	return [...]string{Unknown: "unknown", Alive: "alive", Dead: "dead", Left: "left"}[s]
 }
 
 // A Departure is a member's last announcement and the time when it died or left.
@@ -70,11 +59,6 @@ type Snapshot struct {
 	entries []*entry // by name and role; shared with other snapshots, read only
 	// next is closed when a newer snapshot replaces this one.
 	next chan struct{}
-
-	// byPeer is built by the first Lookup. A query to all nodes looks up each of them
-	// several times.
-	once   sync.Once
-	byPeer map[identity.Peer]*entry
 }
 
 // An entry is the record of one member, live or departed. It is immutable once it is in
@@ -116,16 +100,11 @@ func (s *Snapshot) members(keep func(*entry) bool) []Member {
 // announcement and the time of departure. For an Unknown member, it returns the zero
 // value.
 func (s *Snapshot) Lookup(role identity.Role, name string) (Departure, State) {
-	s.once.Do(func() {
-		s.byPeer = make(map[identity.Peer]*entry, len(s.entries))
-		for _, e := range s.entries {
-			s.byPeer[e.Peer()] = e
-		}
-	})
-	e := s.byPeer[identity.Peer{Role: role, Name: name}]
-	if e == nil {
+	i, ok := slices.BinarySearchFunc(s.entries, identity.Peer{Role: role, Name: name}, compareEntry)
+	if !ok {
 		return Departure{}, Unknown
 	}
+	e := s.entries[i]
 	return Departure{Member: e.Member, At: e.at}, e.state
 }
 

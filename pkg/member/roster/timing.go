@@ -33,8 +33,6 @@ type Timing struct {
 	HandoffQueueDepth int
 	// UDPBufferSize is the size of the largest packet, in bytes.
 	UDPBufferSize int
-	// QueueCheckInterval is how often memberlist measures its own queue.
-	QueueCheckInterval time.Duration
 
 	// StartJitter is an agent's maximum delay before its first join. Aggregators never wait.
 	StartJitter time.Duration
@@ -106,8 +104,7 @@ func DefaultTiming() Timing {
 		HandoffQueueDepth: 4096,
 		// Below the default of 1400, for overlay networks with an MTU of 1280 to
 		// 1450 and their headers.
-		UDPBufferSize:      1200,
-		QueueCheckInterval: 30 * time.Second, // memberlist's default
+		UDPBufferSize: 1200,
 		// If a tenth of 5000 agents restart together, this gives 250 joins a second, which two
 		// aggregators with one core each can serve. With JoinJitter's value, those agents would
 		// be missing for longer than a slot.

@@ -47,7 +47,7 @@ func (l local) Select(ctx context.Context, q query.Request) (*query.Result, erro
 		pods, failed = r.pods()
 		a = &query.Result{Parts: r.parts(l.node, pods), Coverage: covered}
 		if len(pods) == 0 && q.Namespace != "" && failed == nil {
-			a.Known, failed = l.ring.Knows(q.Namespace, q.Pod)
+			a.Known, failed = l.ring.HasSamples(q.Namespace, q.Pod)
 		}
 	} else {
 		var own [][]byte
@@ -92,7 +92,7 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 		}
 	}
 	if len(reply.Chunks) == 0 && q.Namespace != "" {
-		known, err := l.ring.Knows(q.Namespace, q.Pod)
+		known, err := l.ring.HasSamples(q.Namespace, q.Pod)
 		if reply.Known = known; err != nil {
 			cov.Lose(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Err: err.Error()})
 		}

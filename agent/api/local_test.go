@@ -50,8 +50,8 @@ func (s shelf) Pods(_ context.Context, q model.Query) ([]model.PodRef, error) {
 func (s shelf) Scrape(int64) (int64, model.Scrape, bool) { return 0, model.Scrape{}, false }
 func (s shelf) Await(context.Context, int64)             {}
 func (s shelf) Late(int64) bool                          { return false }
-func (s shelf) Knows(namespace, pod string) (bool, error) {
-	return s.History.Knows(namespace, pod), nil
+func (s shelf) HasSamples(namespace, pod string) (bool, error) {
+	return s.History.HasSamples(namespace, pod), nil
 }
 
 func TestLocalConforms(t *testing.T) {
@@ -139,7 +139,7 @@ func (d *day) Pods(context.Context, model.Query) ([]model.PodRef, error) { retur
 func (d *day) Await(context.Context, int64)             {}
 func (d *day) Late(int64) bool                          { return false }
 func (d *day) Scrape(int64) (int64, model.Scrape, bool) { return 0, model.Scrape{}, false }
-func (d *day) Knows(string, string) (bool, error)       { return true, nil }
+func (d *day) HasSamples(string, string) (bool, error)  { return true, nil }
 
 // path asks for all of the day.
 var path = fmt.Sprintf("/api/v1/pod?start=%d&end=%d", dayBegin, dayBegin+24*3600-1)

@@ -50,9 +50,9 @@ type Ring interface {
 	// Late reports whether a slot that Scrape returns arrived too late to be served to
 	// aggregators. See [wire.Latest].
 	Late(slot int64) bool
-	// Knows reports whether the ring has a sample of the pod, of any age. If pod is empty,
+	// HasSamples reports whether the ring has a sample of the pod, of any age. If pod is empty,
 	// it checks the namespace.
-	Knows(namespace, pod string) (bool, error)
+	HasSamples(namespace, pod string) (bool, error)
 }
 
 // A peer serves the peer API.
@@ -178,7 +178,7 @@ func (p *peer) chunks(ctx context.Context, out *wire.Writer, q model.Query) (kno
 	}
 	out.Silent(p.cfg.Silence.until(q.To))
 	if !known && q.Namespace != "" && failed == nil {
-		return p.ring.Knows(q.Namespace, q.Pod)
+		return p.ring.HasSamples(q.Namespace, q.Pod)
 	}
 	return known, failed
 }

@@ -52,7 +52,7 @@ func (f *fakeRing) Chunks(_ context.Context, q model.Query) iter.Seq2[[]byte, er
 		}
 	}
 }
-func (f *fakeRing) Knows(string, string) (bool, error)                        { return f.known, nil }
+func (f *fakeRing) HasSamples(string, string) (bool, error)                   { return f.known, nil }
 func (f *fakeRing) Pods(context.Context, model.Query) ([]model.PodRef, error) { return nil, nil }
 func (f *fakeRing) Await(context.Context, int64)                              {}
 func (f *fakeRing) Late(slot int64) bool                                      { return slot == f.late }

@@ -17,7 +17,7 @@ import (
 // What users hold on to stays: the agent's flags, routes and metrics, as
 // testdata/users.txt has them.
 func TestUsersGoOn(t *testing.T) {
-	all := released.Things{}
+	all := released.Interfaces{}
 	all.Flags(t, cli.Command{Name: "rollcall-agent", Config: &Config{}, Subcommands: []cli.Command{Prepare()}}, "NODE_NAME", "HOST_IP", "POD_IP", "REMOTE_WRITE_URL", "REMOTE_WRITE_USERNAME")
 
 	a := newAgent(t, "--node-name=node-1", "--kubelet-address=127.98.1.1", "--gossip-bind=127.98.1.1", "--gossip-advertise=127.98.1.1", "--data-dir="+t.TempDir(),

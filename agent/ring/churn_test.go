@@ -128,7 +128,7 @@ func checkVanished(t *testing.T, r *ring.Ring, n int) {
 		0: false, 2000: false, first*podsASlot - 1: false, first * podsASlot: true,
 		(last+slotsAPod)*podsASlot - 1: true, (last + slotsAPod) * podsASlot: false,
 	} {
-		if known, err := r.Knows("jobs", churnedPod(i).Name); known != want || err != nil {
+		if known, err := r.HasSamples("jobs", churnedPod(i).Name); known != want || err != nil {
 			t.Errorf("pod %d is known: %v, want %v; %v", i, known, want, err)
 		}
 	}

@@ -307,14 +307,14 @@ func (h *history) checkKnows(r *ring.Ring, namespace string) error {
 	before := r.Status()
 	may := h.names(held(&before))
 	for _, pod := range append([]string{"", "none"}, podNames...) {
-		known, err := r.Knows(namespace, pod)
+		known, err := r.HasSamples(namespace, pod)
 		if err != nil {
-			return fmt.Errorf("Knows(%q, %q): %w", namespace, pod, err)
+			return fmt.Errorf("HasSamples(%q, %q): %w", namespace, pod, err)
 		}
 		after := r.Status()
 		name, must := namespace+"/"+pod, h.names(held(&after))
 		if (known && !may[name]) || (!known && must[name]) {
-			return fmt.Errorf("Knows(%q, %q) = %v; in the history: %v", namespace, pod, known, must[name])
+			return fmt.Errorf("HasSamples(%q, %q) = %v; in the history: %v", namespace, pod, known, must[name])
 		}
 	}
 	return nil

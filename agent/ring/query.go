@@ -297,9 +297,9 @@ func (r *Ring) Pods(ctx context.Context, q model.Query) ([]model.PodRef, error) 
 	return pods, failed
 }
 
-// Knows reports whether the ring has a sample of the pod, of any age. If pod is empty, any pod of
+// HasSamples reports whether the ring has a sample of the pod, of any age. If pod is empty, any pod of
 // the namespace counts.
-func (r *Ring) Knows(namespace, pod string) (bool, error) {
+func (r *Ring) HasSamples(namespace, pod string) (bool, error) {
 	q := model.Query{Pods: true, Namespace: namespace, Pod: pod, From: -1 << 62, To: 1 << 62}
 	r.mu.Lock()
 	for _, b := range r.inMemory() {

@@ -329,8 +329,8 @@ func TestQueryFilters(t *testing.T) {
 		})
 	}
 	for name, want := range map[string]bool{"pod-001": true, "pod-00": false, "": true, "gone": false} {
-		if got, err := r.Knows("ns", name); got != want || err != nil {
-			t.Errorf("Knows(ns, %q) = %v, %v", name, got, err)
+		if got, err := r.HasSamples("ns", name); got != want || err != nil {
+			t.Errorf("HasSamples(ns, %q) = %v, %v", name, got, err)
 		}
 	}
 }
@@ -616,8 +616,8 @@ func TestMemoryOnlyUntilItCanBeRead(t *testing.T) {
 	if len(got) != 5 || err == nil || !strings.Contains(err.Error(), "permission denied") {
 		t.Fatalf("%d slots, error %v", len(got), err)
 	}
-	if known, err := r.Knows("ns", "gone"); known || err == nil {
-		t.Fatalf("Knows without a store = %v, %v", known, err)
+	if known, err := r.HasSamples("ns", "gone"); known || err == nil {
+		t.Fatalf("HasSamples without a store = %v, %v", known, err)
 	}
 	broken.Off()
 	checkHolds(t, r, appendUntilStored(t, r, all)...)

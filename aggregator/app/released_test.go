@@ -23,7 +23,7 @@ const nobody = `{"clusters": [{"name": "c", "cluster": {"server": "https://127.9
 // What users hold on to stays: the aggregator's flags, routes and metrics, as
 // testdata/users.txt has them. metrics.k8s.io is Kubernetes' own to define.
 func TestUsersGoOn(t *testing.T) {
-	all := released.Things{}
+	all := released.Interfaces{}
 	all.Flags(t, cli.Command{Name: "rollcall-aggregator", Config: &app.Config{Cluster: new(kube.Config)},
 		Subcommands: []cli.Command{kube.RotateGossipKey(""), app.ForwardDashboard("")}},
 		"POD_NAME", "POD_IP", "POD_NAMESPACE",

@@ -27,7 +27,7 @@ func (a oneAgent) Select(_ context.Context, node string, q model.Query, take fun
 	for _, c := range answer.Chunks {
 		take(len(c))
 	}
-	answer.Known = q.Namespace != "" && a.Knows(q.Namespace, q.Pod)
+	answer.Known = q.Namespace != "" && a.HasSamples(q.Namespace, q.Pod)
 	return answer, a.Err
 }
 

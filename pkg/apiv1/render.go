@@ -96,7 +96,7 @@ func (r *renderer) nodes(a *response) {
 		r.name(s.Node)
 		if r.allocatable != nil {
 			if of := r.allocatable(s.Node); of != (model.Resources{}) {
-				r.buf = fmt.Appendf(r.buf, `,"allocatable":{"cpu":%d,"memory":%d}`, Shown(model.CPU, of.CPU), of.Memory)
+				r.buf = fmt.Appendf(r.buf, `,"allocatable":{"cpu":%d,"memory":%d}`, ToAPIUnit(model.CPU, of.CPU), of.Memory)
 			}
 		}
 		r.points(s)
@@ -260,13 +260,13 @@ func (r *renderer) point(b []byte, slot int64, has uint32, values []uint64) []by
 			continue
 		}
 		b = append(b, r.keys[col]...)
-		b = strconv.AppendUint(b, Shown(r.metrics[col], v), 10)
+		b = strconv.AppendUint(b, ToAPIUnit(r.metrics[col], v), 10)
 	}
 	return append(b, '}')
 }
 
-// Shown converts a stored value to the unit of the HTTP API, rounding half up.
-func Shown(m model.Metric, v uint64) uint64 {
+// ToAPIUnit converts a stored value to the unit of the HTTP API, rounding half up.
+func ToAPIUnit(m model.Metric, v uint64) uint64 {
 	d := m.Describe()
 	stored, shown := d.Unit.PerBase, d.APIUnit.PerBase
 	if stored == shown {

@@ -76,7 +76,7 @@ func (t *track) add(p *series.Point, values []uint64, resolution int64) {
 		}
 	}
 	if p.Has&(1<<colCPU) != 0 {
-		t.cpu[end] = apiv1.Shown(model.CPU, values[colCPU])
+		t.cpu[end] = apiv1.ToAPIUnit(model.CPU, values[colCPU])
 		if _, gap := lastValue(t.cpu); gap {
 			if mean, ok := t.counted.meanTo(&now); ok {
 				fill(t.cpu, mean)
@@ -129,7 +129,7 @@ func (s *sample) meanTo(later *sample) (mean uint64, ok bool) {
 		return 0, false
 	}
 	seconds := later.measured - s.measured
-	return apiv1.Shown(model.CPU, (later.total-s.total)/seconds), true
+	return apiv1.ToAPIUnit(model.CPU, (later.total-s.total)/seconds), true
 }
 
 // at returns the value of a slot, or none.

@@ -55,8 +55,8 @@ func testReleasedAgents(t *testing.T, version released.Version) {
 			w := httptest.NewRecorder()
 			api.ServeHTTP(w, httptest.NewRequest(http.MethodGet, e.URL, nil))
 			if released.Recording() {
-				e.Request, e.Shown = agent.heard(), w.Body.Bytes()
-			} else if m := released.Missing(t, e.Shown, w.Body.Bytes()); m != "" {
+				e.Request, e.ClientResponse = agent.heard(), w.Body.Bytes()
+			} else if m := released.Missing(t, e.ClientResponse, w.Body.Bytes()); m != "" {
 				t.Errorf("the answer is not what it was: %s\n%.500s", m, w.Body)
 			}
 		})

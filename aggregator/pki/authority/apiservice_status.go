@@ -13,8 +13,8 @@ const grant = "apiservices (apiregistration.k8s.io), as the component metrics-ap
 // A RegistrationStatus describes where the API server routes metrics.k8s.io, and any
 // problems with that. It is served as JSON.
 type RegistrationStatus struct {
-	// Says summarizes the status in one sentence.
-	Says string `json:"says"`
+	// Summary summarizes the status in one sentence.
+	Summary string `json:"says"`
 	// Service is the APIService's backend as NAMESPACE/NAME, or empty if there is none or it
 	// is unknown. Ours is true if it is the aggregators' Service. Trusted is true if the
 	// APIService also has the current CAs.
@@ -56,15 +56,15 @@ func (r *apiService) status() RegistrationStatus {
 	}
 	switch {
 	case r.watcher.Forbidden():
-		s.Says = "This aggregator may not read APIService " + r.name + ". Update the manifests before you register it."
+		s.Summary = "This aggregator may not read APIService " + r.name + ". Update the manifests before you register it."
 		return s
 	case !listed:
-		s.Says = "It is not known yet where the API server routes metrics.k8s.io."
+		s.Summary = "It is not known yet where the API server routes metrics.k8s.io."
 		return s
 	case o == nil:
-		s.Says = "The API server does not serve this version of metrics.k8s.io: there is no APIService " + r.name + "."
+		s.Summary = "The API server does not serve this version of metrics.k8s.io: there is no APIService " + r.name + "."
 		if !r.optional {
-			s.Says += " The component metrics-api has one."
+			s.Summary += " The component metrics-api has one."
 		}
 		return s
 	}
@@ -73,14 +73,14 @@ func (r *apiService) status() RegistrationStatus {
 	s.Trusted = s.Ours && bundle != "" && trusts(o, bundle)
 	switch {
 	case !s.Ours:
-		s.Says = fmt.Sprintf("The API server routes metrics.k8s.io to %s, not to this fleet (%s).", s.Service, r.ours)
+		s.Summary = fmt.Sprintf("The API server routes metrics.k8s.io to %s, not to this fleet (%s).", s.Service, r.ours)
 		if bundle != "" && string(o.Spec.CABundle) == bundle {
 			problem("APIService %s names %s, but has the CA of this fleet, with which nothing there can be verified. Remove spec.caBundle, or name %s again.", r.name, s.Service, r.ours)
 		}
 	case !s.Trusted:
-		s.Says = "The API server routes metrics.k8s.io to this fleet, and cannot verify it yet."
+		s.Summary = "The API server routes metrics.k8s.io to this fleet, and cannot verify it yet."
 	default:
-		s.Says = "The API server routes metrics.k8s.io to this fleet, and trusts its CA."
+		s.Summary = "The API server routes metrics.k8s.io to this fleet, and trusts its CA."
 		if s.Available != "True" {
 			problem("The API server gets no responses from %s for APIService %s: %s", r.ours, r.name, s.Available)
 		}

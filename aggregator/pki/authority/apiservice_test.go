@@ -246,7 +246,7 @@ func TestRegistration(t *testing.T) {
 		says := func(want string, problems int) {
 			t.Helper()
 			synctest.Wait()
-			if got := r.Status(); !strings.Contains(got.Says, want) || len(got.Problems) != problems {
+			if got := r.Status(); !strings.Contains(got.Summary, want) || len(got.Problems) != problems {
 				t.Errorf("status %+v, want %q and %d problems", got, want, problems)
 			}
 		}
@@ -394,7 +394,7 @@ func TestRegistrationTrouble(t *testing.T) {
 		s.goAway(false)
 		time.Sleep(2 * time.Minute)
 		synctest.Wait()
-		if got := r.Status(); !strings.Contains(got.Says, "does not serve") || len(got.Problems) > 0 {
+		if got := r.Status(); !strings.Contains(got.Summary, "does not serve") || len(got.Problems) > 0 {
 			t.Errorf("status %+v", got)
 		}
 		s.change(rollcall)

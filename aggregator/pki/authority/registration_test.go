@@ -87,7 +87,7 @@ func TestRegistrationWithReleasedRBAC(t *testing.T) {
 		checkTrusted(t, s.v1beta1, objects.bundle())
 		time.Sleep(time.Hour - time.Second)
 		synctest.Wait()
-		if got := r.Status(); len(got.Problems) > 0 || !strings.Contains(got.V1.Says, "may not read") || s.v1.lists != 120 {
+		if got := r.Status(); len(got.Problems) > 0 || !strings.Contains(got.V1.Summary, "may not read") || s.v1.lists != 120 {
 			t.Errorf("%d lists of v1 in an hour, status %+v, of v1 %+v", s.v1.lists, got, got.V1)
 		}
 		if text := logged.String(); strings.Contains(text, "WARN") || strings.Count(text, "no permission") != 1 {

@@ -148,8 +148,8 @@ func (*ring) Await(context.Context, int64) {}
 // Late implements [api.Ring].
 func (*ring) Late(int64) bool { return false }
 
-// Knows implements [api.Ring].
-func (r *ring) Knows(namespace, pod string) (bool, error) {
+// HasSamples implements [api.Ring].
+func (r *ring) HasSamples(namespace, pod string) (bool, error) {
 	newest := r.newest()
 	q := model.Query{Pods: true, Namespace: namespace, Pod: pod}
 	return len(r.cast.pods(r.node, r.oldest(newest), newest, &q)) > 0, nil

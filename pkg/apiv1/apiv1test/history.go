@@ -62,9 +62,9 @@ func (h *History) Pods(q model.Query) []model.PodRef {
 	return slices.Compact(pods)
 }
 
-// Knows reports whether the history has a chunk of the pod at any time. If pod
+// HasSamples reports whether the history has a chunk of the pod at any time. If pod
 // is empty, any pod of the namespace counts.
-func (h *History) Knows(namespace, pod string) bool {
+func (h *History) HasSamples(namespace, pod string) bool {
 	return len(h.Chunks(model.Query{Pods: true, Namespace: namespace, Pod: pod, From: 0, To: 1 << 40})) > 0
 }
 
@@ -139,7 +139,7 @@ func (r reference) Select(_ context.Context, q query.Request) (*query.Result, er
 		return nil, query.Errorf(query.NotFound, "no node %q", q.Node)
 	}
 	a := query.Reply{Node: Node, Chunks: r.Chunks(q.Query)}
-	a.Known = q.Namespace != "" && r.Knows(q.Namespace, q.Pod)
+	a.Known = q.Namespace != "" && r.HasSamples(q.Namespace, q.Pod)
 	cov := coverage.Coverage{Expected: 1, Asked: 1, Answered: 1}
 	if r.Err != nil {
 		cov.Lose(coverage.Missing{Node: Node, Outcome: coverage.Truncated, Err: r.Err.Error()})

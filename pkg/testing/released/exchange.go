@@ -24,12 +24,12 @@ const Node = "node-1"
 // An Exchange is a recorded request from an aggregator to an agent, with the
 // response. Both ran the released version.
 type Exchange struct {
-	// URL is the client's request to the aggregator, and Shown is the response.
+	// URL is the client's request to the aggregator, and ClientResponse is its response.
 	// Both are empty if Latest is set, because the aggregator sends that
 	// request independently of clients.
-	URL    string          `json:"url,omitempty"`
-	Shown  json.RawMessage `json:"shown,omitempty"`
-	Latest *wire.Latest    `json:"latest,omitempty"`
+	URL            string          `json:"url,omitempty"`
+	ClientResponse json.RawMessage `json:"shown,omitempty"`
+	Latest         *wire.Latest    `json:"latest,omitempty"`
 	// Request and Answer are the HTTP/1.1 messages between aggregator and
 	// agent.
 	Request []byte `json:"request"`

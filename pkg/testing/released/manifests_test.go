@@ -47,7 +47,7 @@ func TestManifests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := Things{}
+	all := Interfaces{}
 	for _, file := range append(files, components...) {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -75,7 +75,7 @@ func TestManifests(t *testing.T) {
 }
 
 // note adds the object, and its labels and containers one by one: more of them are fine.
-func (o *object) note(all Things, dir string) {
+func (o *object) note(all Interfaces, dir string) {
 	name := strings.TrimSpace(dir + " " + o.Kind + " " + o.Metadata.Name)
 	all[name] = ""
 	if ns := o.Metadata.Namespace + o.Namespace; ns != "" {

@@ -19,16 +19,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 )
 
-// Things maps the interfaces that users depend on to their properties, for
+// Interfaces maps the interfaces that users depend on to their properties, for
 // [golden.Keep].
 //
 // [golden.Keep]: github.com/rollcall-metrics/rollcall/pkg/testing/golden#Keep
-type Things map[string]string
+type Interfaces map[string]string
 
 // Flags adds the flags of a command and its subcommands, with their types and
 // defaults. It sets the named environment variables for the test, and records a
 // default that comes from one of them as $NAME.
-func (all Things) Flags(t *testing.T, c cli.Command, environment ...string) {
+func (all Interfaces) Flags(t *testing.T, c cli.Command, environment ...string) {
 	t.Helper()
 	values := map[string]string{}
 	for i, name := range environment {
@@ -74,7 +74,7 @@ var description = regexp.MustCompile(`fqName: "(rollcall_[^"]*)".*variableLabels
 
 // Metrics adds the Rollcall metrics in a registry, with their labels. It
 // includes metrics that have no value yet.
-func (all Things) Metrics(reg *prometheus.Registry) {
+func (all Interfaces) Metrics(reg *prometheus.Registry) {
 	descriptions := make(chan *prometheus.Desc)
 	go func() {
 		reg.Describe(descriptions)
@@ -91,7 +91,7 @@ func (all Things) Metrics(reg *prometheus.Registry) {
 // response to a GET. The server argument identifies h, for example by the flag
 // that sets its address. A mux cannot list its routes, so callers must add new
 // ones to paths.
-func (all Things) Routes(server string, h http.Handler, paths ...string) {
+func (all Interfaces) Routes(server string, h http.Handler, paths ...string) {
 	for _, path := range paths {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))

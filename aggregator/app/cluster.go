@@ -78,6 +78,8 @@ type Backend struct {
 	// Settled returns an error while the aggregator is still waiting for other members. InFleet
 	// also returns one until the first connections to agents have been attempted.
 	Settled, InFleet func() error
+	// Ready holds the checks of /readyz.
+	Ready *obs.Probes
 	// Listen opens a listener that is closed if the aggregator never runs. Errors name the flag.
 	Listen func(ctx context.Context, flag, addr string) (net.Listener, error)
 }
@@ -88,15 +90,8 @@ type Services struct {
 	Servers []obs.Server
 	// Work runs, each function in its own goroutine, until the context ends.
 	Work []func(context.Context)
-	// Checks are added to /readyz, and Pages to /debug.
-	Checks []Check
-	Pages  []obs.Page
+	// Pages are added to /debug.
+	Pages []obs.Page
 	// Metrics replaces Env.Registry as the source of /metrics. It may be nil.
 	Metrics prometheus.Gatherer
-}
-
-// A Check is a named condition of readiness. Err returns nil if the condition holds.
-type Check struct {
-	Name string
-	Err  func() error
 }

@@ -50,11 +50,11 @@ func (g *greeter) Connect(app.Env) (app.Connection, error) {
 }
 
 func (g *greeter) services(ctx context.Context, b app.Backend) (app.Services, error) {
+	b.Ready.Add("greeting", func() error { return errors.New("still asleep") })
 	listener, err := b.Listen(ctx, "--greeting-listen", g.listen)
 	greet := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, g.text) })
 	return app.Services{
 		Servers: []obs.Server{{Name: "greeting", Listener: listener, Handler: greet}},
-		Checks:  []app.Check{{Name: "greeting", Err: func() error { return errors.New("still asleep") }}},
 		Pages:   []obs.Page{{Name: "greeting", Title: "The greeting", Data: func() any { return g.text }}},
 		Work: []func(context.Context){func(ctx context.Context) {
 			close(g.worked)

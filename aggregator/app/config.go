@@ -106,7 +106,10 @@ func (c *Config) Validate() error {
 	if c.Cluster != nil {
 		errs = append(errs, c.Cluster.Validate(c))
 	}
-	errs = append(errs, c.PromQL.Validate(), c.validateIdentity(), c.validateExpected(), obs.RequireLoopback("--debug-listen", c.DebugListen), c.validateDashboard())
+	errs = append(errs, c.PromQL.Validate(), c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen), c.validateDashboard())
+	if c.Expected != fromRoster && c.Expected != FromKubernetes {
+		errs = append(errs, fmt.Errorf("--expected-nodes %q is neither %s nor %s", c.Expected, FromKubernetes, fromRoster))
+	}
 	if c.Name == "" {
 		errs = append(errs, errors.New("--name is required; in Kubernetes set POD_NAME"))
 	} else {
@@ -137,13 +140,6 @@ func (c *Config) validateIdentity() error {
 	}
 	if err := c.Identity.Validate(); err != nil {
 		return fmt.Errorf("%w; or issue them, see --authority", err)
-	}
-	return nil
-}
-
-func (c *Config) validateExpected() error {
-	if c.Expected != fromRoster && c.Expected != FromKubernetes {
-		return fmt.Errorf("--expected-nodes %q is neither %s nor %s", c.Expected, FromKubernetes, fromRoster)
 	}
 	return nil
 }

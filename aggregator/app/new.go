@@ -108,12 +108,17 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	page := web.New(web.Config{Resolution: cfg.Resolution})
 	page.AddTo(public, http.NotFoundHandler()) // a browser loads the page before it has a token
 
+	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
+	ready := new(obs.Probes)
+	ready.Add("roster", members.settled)
+	ready.Add("connections", client.Connected)
+
 	// The services in Kubernetes: enrolment, the authenticated port and metrics.k8s.io.
 	survey := newSurvey(members, id, client)
 	var services Services
 	if kube.Services != nil {
 		services, err = kube.Services(ctx, Backend{
-			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Listen: a.listen,
+			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Ready: ready, Listen: a.listen,
 			Settled: members.settled, InFleet: func() error { return members.inFleet(client.Connected) },
 		})
 		if err != nil {
@@ -127,14 +132,6 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	from := sqlsink.Source{Fleet: all, Slots: newest.Slots, Resolution: cfg.Resolution, Timeout: cfg.Timeout}
 	if sink := sqlsink.New(cfg.SQL, from, log, reg); sink != nil {
 		a.work, pages = append(a.work, sink.Run), append(pages, sink.Page())
-	}
-
-	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
-	ready := new(obs.Probes)
-	ready.Add("roster", members.settled)
-	ready.Add("connections", client.Connected)
-	for _, c := range services.Checks {
-		ready.Add(c.Name, c.Err)
 	}
 
 	// The plain HTTP servers.

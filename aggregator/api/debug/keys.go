@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -53,53 +53,43 @@ func (s *Survey) ServeAll(w http.ResponseWriter, r *http.Request) { writeJSON(w,
 func writeJSON(w http.ResponseWriter, data any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
 	_ = json.NewEncoder(w).Encode(data) // fails if the client disconnects
 }
 
 // all queries every live member, and adds an error for each expected node without an agent.
 func (s *Survey) all(ctx context.Context) []roster.MemberKeys {
 	expected := s.Expected()
-	missing := map[string]bool{}
-	for _, node := range expected {
-		missing[node] = true
-	}
 	members := s.Roster().Members()
-	found := make([]roster.MemberKeys, len(members))
-	places := make(chan struct{}, surveyInFlight)
-	var fetching sync.WaitGroup
+	found, present := make([]roster.MemberKeys, len(members)), map[string]bool{}
+	var fetching errgroup.Group
+	fetching.SetLimit(surveyInFlight)
 	for i, m := range members {
-		places <- struct{}{}
-		fetching.Go(func() {
-			defer func() { <-places }()
-			found[i].Peer = m.Peer()
-			if m.Role == identity.Agent {
-				_, known := slices.BinarySearch(expected, m.Name)
-				found[i].Unexpected = !known
-			}
-			if m.Peer() == s.Self {
-				found[i].Keys = s.Own()
-				return
-			}
-			keys, err := s.one(ctx, m)
-			found[i].KeysInUse = keys
-			if err != nil {
+		found[i].Peer = m.Peer()
+		if m.Role == identity.Agent {
+			_, known := slices.BinarySearch(expected, m.Name)
+			found[i].Unexpected, present[m.Name] = !known, true
+		}
+		fetching.Go(func() (err error) {
+			if found[i].KeysInUse, err = s.one(ctx, m); err != nil {
 				found[i].Err = err.Error()
 			}
+			return nil
 		})
 	}
-	fetching.Wait()
-	for _, m := range found {
-		if m.Peer.Role == identity.Agent {
-			delete(missing, m.Peer.Name)
+	_ = fetching.Wait() // the errors are in found
+	for _, node := range expected {
+		if !present[node] {
+			found = append(found, roster.MemberKeys{Peer: identity.Peer{Role: identity.Agent, Name: node}, Err: "its agent is not here"})
 		}
-	}
-	for _, node := range slices.Sorted(maps.Keys(missing)) {
-		found = append(found, roster.MemberKeys{Peer: identity.Peer{Role: identity.Agent, Name: node}, Err: "its agent is not here"})
 	}
 	return found
 }
 
 func (s *Survey) one(ctx context.Context, m roster.Member) (roster.KeysInUse, error) {
+	if m.Peer() == s.Self {
+		return roster.KeysInUse{Keys: s.Own()}, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	resp, err := s.Fetch(ctx, m)

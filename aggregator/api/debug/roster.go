@@ -2,7 +2,6 @@ package debug
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"time"
@@ -95,9 +94,8 @@ func compare(e Expected, known members, now time.Time) rosterPage {
 			}
 		}
 	}
-	wanted := make(map[string]bool, len(nodes))
+	counts := map[roster.State]int{}
 	for _, node := range nodes {
-		wanted[node] = true
 		if here[node] {
 			continue
 		}
@@ -107,9 +105,10 @@ func compare(e Expected, known members, now time.Time) rosterPage {
 		}
 		m.Why = m.state.String()
 		p.Missing = append(p.Missing, m)
+		counts[m.state]++
 	}
 	for _, m := range agents {
-		if !wanted[m.Name] {
+		if _, wanted := slices.BinarySearch(nodes, m.Name); !wanted {
 			p.Unexpected = append(p.Unexpected, m)
 		}
 	}
@@ -117,18 +116,8 @@ func compare(e Expected, known members, now time.Time) rosterPage {
 		return cmp.Or(cmp.Compare(order(a.state), order(b.state)), b.Since.Compare(a.Since), cmp.Compare(a.Node, b.Node))
 	})
 	p.Counts = rosterCount{
-		Expected: len(nodes), Found: len(nodes) - len(p.Missing),
+		Expected: len(nodes), Found: len(nodes) - len(p.Missing), Dead: counts[roster.Dead], Left: counts[roster.Left], Unknown: counts[roster.Unknown],
 		Agents: len(agents), Unexpected: len(p.Unexpected), Aggregators: len(p.Aggregators), Unsupported: len(p.Unsupported),
-	}
-	for _, m := range p.Missing {
-		switch m.state {
-		case roster.Dead:
-			p.Counts.Dead++
-		case roster.Left:
-			p.Counts.Left++
-		default:
-			p.Counts.Unknown++
-		}
 	}
 	p.Problems = p.diagnose()
 	return p
@@ -150,8 +139,5 @@ func (p rosterPage) cut() rosterPage {
 
 // fullRoster serves the page as JSON with complete lists, which is a megabyte for 5000 nodes.
 func (p *Pages) fullRoster(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Content-Type-Options", "nosniff")
-	_ = json.NewEncoder(w).Encode(compare(p.Expected, p.Roster(), time.Now())) // fails if the client disconnects
+	writeJSON(w, compare(p.Expected, p.Roster(), time.Now()))
 }

@@ -1,6 +1,9 @@
 package metricsapi
 
 import (
+	"slices"
+	"strconv"
+
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 	"google.golang.org/protobuf/proto"
@@ -48,22 +51,15 @@ func WithAliases(g prometheus.Gatherer) prometheus.Gatherer {
 
 // bySuccess converts counters by outcome into counters by the label success.
 func bySuccess(by []*dto.Metric) []*dto.Metric {
-	sums := map[string]float64{"true": 0, "false": 0}
+	sums := map[bool]float64{}
 	for _, m := range by {
-		for _, l := range m.GetLabel() {
-			switch {
-			case l.GetName() != "outcome":
-			case l.GetValue() == "ok":
-				sums["true"] += m.GetCounter().GetValue()
-			default:
-				sums["false"] += m.GetCounter().GetValue()
-			}
-		}
+		ok := slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetName() == "outcome" && l.GetValue() == "ok" })
+		sums[ok] += m.GetCounter().GetValue()
 	}
 	var all []*dto.Metric
-	for _, success := range []string{"false", "true"} {
+	for _, success := range []bool{false, true} {
 		all = append(all, &dto.Metric{
-			Label:   []*dto.LabelPair{{Name: proto.String("success"), Value: proto.String(success)}},
+			Label:   []*dto.LabelPair{{Name: proto.String("success"), Value: proto.String(strconv.FormatBool(success))}},
 			Counter: &dto.Counter{Value: proto.Float64(sums[success])},
 		})
 	}

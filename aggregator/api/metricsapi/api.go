@@ -23,10 +23,16 @@ import (
 // Storage returns the resources "nodes" and "pods", which support get and list. It registers
 // metrics with reg, so call it once per registry.
 func Storage(fleet *Fleet, reg prometheus.Registerer) map[string]rest.Storage {
-	m := newServerMetrics(reg)
+	age := prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "rollcall_resource_age_seconds",
+		Help: "Age of values when metrics.k8s.io served them, measured from their timestamp.",
+		// The buckets suit slots of 15 s and kubelets that measure every 10 to 30 s.
+		Buckets: []float64{5, 10, 15, 20, 25, 30, 35, 40, 45, 50, 60, 75, 90, 120, 180},
+	})
+	reg.MustRegister(age)
 	return map[string]rest.Storage{
-		"nodes": nodeStorage{readOnly{kind: "NodeMetrics", object: &v1beta1.NodeMetrics{}, list: &v1beta1.NodeMetricsList{}}, fleet, m},
-		"pods":  podStorage{readOnly{kind: "PodMetrics", object: &v1beta1.PodMetrics{}, list: &v1beta1.PodMetricsList{}, namespaced: true}, fleet, m, newRooms(), newFormats()},
+		"nodes": nodeStorage{readOnly{kind: "NodeMetrics", object: &v1beta1.NodeMetrics{}, list: &v1beta1.NodeMetricsList{}}, fleet, age},
+		"pods":  podStorage{readOnly{kind: "PodMetrics", object: &v1beta1.PodMetrics{}, list: &v1beta1.PodMetricsList{}, namespaced: true}, fleet, age, newRooms(), newFormats()},
 	}
 }
 
@@ -79,12 +85,8 @@ func describe(cfg *server.Config, scheme *runtime.Scheme, version string) {
 	namer := openapinamer.NewDefinitionNamer(scheme)
 	cfg.OpenAPIConfig = server.DefaultOpenAPIConfig(definitions, namer)
 	cfg.OpenAPIV3Config = server.DefaultOpenAPIV3Config(definitions, namer)
-	for _, info := range []*string{&cfg.OpenAPIConfig.Info.Title, &cfg.OpenAPIV3Config.Info.Title} {
-		*info = "Rollcall"
-	}
-	for _, info := range []*string{&cfg.OpenAPIConfig.Info.Version, &cfg.OpenAPIV3Config.Info.Version} {
-		*info = version
-	}
+	cfg.OpenAPIConfig.Info.Title, cfg.OpenAPIConfig.Info.Version = "Rollcall", version
+	cfg.OpenAPIV3Config.Info = cfg.OpenAPIConfig.Info
 	chain := cfg.BuildHandlerChainFunc
 	cfg.BuildHandlerChainFunc = func(h http.Handler, c *server.Config) http.Handler {
 		return withoutHash(chain(h, c))

@@ -31,7 +31,7 @@ func measured(reported []container, p *pods.Pod) ([]container, error) {
 		if name == "" { // none runs
 			break
 		}
-		i, ok := slices.BinarySearchFunc(reported, name, func(c container, name string) int { return strings.Compare(c.name, name) })
+		i, ok := slices.BinarySearchFunc(reported, name, compareName)
 		if !ok {
 			return nil, fmt.Errorf("container %s has started, and was not measured yet", name)
 		}

@@ -8,6 +8,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
@@ -68,40 +69,19 @@ type Fleet struct {
 // view returns the snapshot of the last slot. It waits up to readyTimeout for needs and Joined, and
 // then returns their error as a 503.
 func (f *Fleet) view(ctx context.Context, needs ...func() error) (*snapshot.View, error) {
-	if err := f.await(ctx, append(needs, f.Joined)); err != nil {
-		return nil, apierrors.NewServiceUnavailable(err.Error())
+	var missing error
+	ready := func(context.Context) (bool, error) {
+		for _, need := range append(needs, f.Joined) {
+			if missing = need(); missing != nil {
+				break
+			}
+		}
+		return missing == nil, nil
+	}
+	if wait.PollUntilContextTimeout(ctx, readyPoll, readyTimeout, true, ready) != nil {
+		return nil, apierrors.NewServiceUnavailable(fmt.Sprintf("this aggregator is not ready yet: %v", missing))
 	}
 	limited, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	return f.Snapshot.Current(limited), nil
-}
-
-// await waits until all needs return nil.
-func (f *Fleet) await(ctx context.Context, needs []func() error) error {
-	missing := func() error {
-		for _, need := range needs {
-			if err := need(); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	err := missing()
-	if err == nil {
-		return nil
-	}
-	limited, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	tick := time.NewTicker(readyPoll)
-	defer tick.Stop()
-	for {
-		select {
-		case <-limited.Done():
-			return fmt.Errorf("this aggregator is not ready yet: %w", err)
-		case <-tick.C:
-			if err = missing(); err == nil {
-				return nil
-			}
-		}
-	}
 }

@@ -47,12 +47,10 @@ func (f *Fleet) whyNode(view *snapshot.View, node string) string {
 }
 
 func whyMissing(m *coverage.Missing) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "node %s: %s", m.Node, m.Outcome)
-	if m.Err != "" {
-		fmt.Fprintf(&b, " (%s)", m.Err)
+	if m.Err == "" {
+		return fmt.Sprintf("node %s: %s", m.Node, m.Outcome)
 	}
-	return b.String()
+	return fmt.Sprintf("node %s: %s (%s)", m.Node, m.Outcome, m.Err)
 }
 
 // whyPod explains why a running pod has no metrics.
@@ -90,26 +88,14 @@ const (
 )
 
 // absent counts, by node, the objects that a list omits because their node did not respond.
-type absent struct {
-	nodes map[string]*omitted
-}
+type absent map[string]omitted
 
 type omitted struct {
 	missing *coverage.Missing
 	count   int
 }
 
-func (a *absent) add(m *coverage.Missing) {
-	if a.nodes == nil {
-		a.nodes = map[string]*omitted{}
-	}
-	l := a.nodes[m.Node]
-	if l == nil {
-		l = &omitted{missing: m}
-		a.nodes[m.Node] = l
-	}
-	l.count++
-}
+func (a absent) add(m *coverage.Missing) { a[m.Node] = omitted{m, a[m.Node].count + 1} }
 
 // A reason is a failure that one or more nodes share.
 type reason struct {
@@ -120,11 +106,11 @@ type reason struct {
 
 // reasons groups the nodes by failure, with the most omitted objects first. Two failures are equal
 // if their texts differ only in names, addresses and times.
-func (a *absent) reasons() []*reason {
+func (a absent) reasons() []*reason {
 	kinds := map[string]*reason{}
 	var all []*reason
-	for _, name := range slices.Sorted(maps.Keys(a.nodes)) {
-		l := a.nodes[name]
+	for _, name := range slices.Sorted(maps.Keys(a)) {
+		l := a[name]
 		text := whyMissing(l.missing)
 		kind := obs.Kind(strings.ReplaceAll(text, name, "#"))
 		r := kinds[kind]
@@ -154,8 +140,8 @@ func (r *reason) String() string {
 
 // warn adds a warning about the omitted objects to the response, because the objects have no field
 // for it. kubectl prints the warning. The noun for one object is one.
-func (a *absent) warn(ctx context.Context, one string) {
-	if len(a.nodes) == 0 {
+func (a absent) warn(ctx context.Context, one string) {
+	if len(a) == 0 {
 		return
 	}
 	all := a.reasons()

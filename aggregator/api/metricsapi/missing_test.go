@@ -36,7 +36,7 @@ func TestWarning(t *testing.T) {
 		}, "[5 pods left out: node a:  (one); node b:  (two); node c:  (three); 2 more nodes for other reasons]"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var lost absent
+			lost := absent{}
 			for i := range c.missing {
 				lost.add(&c.missing[i])
 			}
@@ -47,7 +47,7 @@ func TestWarning(t *testing.T) {
 			}
 		})
 	}
-	var lost absent
+	lost := absent{}
 	for i := range 5000 {
 		lost.add(&coverage.Missing{Node: fmt.Sprint("node-", i), Outcome: coverage.Refused, Err: "no kubelet"})
 	}

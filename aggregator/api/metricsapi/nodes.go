@@ -2,9 +2,11 @@ package metricsapi
 
 import (
 	"context"
+	"errors"
 	"sort"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -17,8 +19,8 @@ import (
 // nodeStorage serves NodeMetrics.
 type nodeStorage struct {
 	readOnly
-	fleet   *Fleet
-	metrics *serverMetrics
+	fleet *Fleet
+	age   prometheus.Observer // of the served objects, in seconds
 }
 
 // Get returns the metrics of a node, or a 404 with the reason why it has none.
@@ -29,13 +31,12 @@ func (s nodeStorage) Get(ctx context.Context, name string, _ *metav1.GetOptions)
 	}
 	r := readers.Get().(*reader)
 	defer readers.Put(r)
-	m := new(v1beta1.NodeMetrics)
-	why, ok := s.node(r, view, name, m)
-	if !ok {
-		return nil, notFound(v1beta1.Resource("nodemetrics"), name, why)
+	m, err := s.node(r, view, name)
+	if err != nil {
+		return nil, notFound(v1beta1.Resource("nodemetrics"), name, err.Error())
 	}
-	s.metrics.served(time.Now(), m.Timestamp.Time)
-	return m, nil
+	s.age.Observe(time.Since(m.Timestamp.Time).Seconds())
+	return &m, nil
 }
 
 // List returns the metrics of the selected nodes, sorted by name. It omits nodes without metrics.
@@ -55,31 +56,26 @@ func (s nodeStorage) List(ctx context.Context, options *internalversion.ListOpti
 	r := readers.Get().(*reader)
 	defer readers.Put(r)
 	list := &v1beta1.NodeMetricsList{Items: make([]v1beta1.NodeMetrics, 0, len(names))}
-	var lost absent
+	lost, now := absent{}, time.Now()
 	for _, name := range names {
 		if !s.wanted(&want, name) {
 			continue
 		}
-		list.Items = append(list.Items, v1beta1.NodeMetrics{})
-		last := len(list.Items) - 1
-		if _, ok := s.node(r, view, name, &list.Items[last]); !ok {
-			list.Items = list.Items[:last]
+		m, err := s.node(r, view, name)
+		if err != nil {
 			if n, ok := view.On(name); ok && n.Missing() != nil {
 				lost.add(n.Missing())
 			}
 			continue
 		}
-		if want.full(last) { // this object starts the next page
-			list.Items = list.Items[:last]
-			list.Continue = position{Of: "nodes", Name: list.Items[last-1].Name}.token()
+		if want.full(len(list.Items)) { // this object starts the next page
+			list.Continue = position{Of: "nodes", Name: list.Items[len(list.Items)-1].Name}.token()
 			break
 		}
+		list.Items = append(list.Items, m)
+		s.age.Observe(now.Sub(m.Timestamp.Time).Seconds())
 	}
 	lost.warn(ctx, "node")
-	now := time.Now()
-	for i := range list.Items {
-		s.metrics.served(now, list.Items[i].Timestamp.Time)
-	}
 	return list, nil
 }
 
@@ -94,15 +90,15 @@ func (s nodeStorage) wanted(c *selection, name string) bool {
 	return ok && c.labels.Matches(l)
 }
 
-// node fills m with the metrics of a node, or returns the reason why it has none.
-func (s nodeStorage) node(r *reader, view *snapshot.View, name string, m *v1beta1.NodeMetrics) (why string, ok bool) {
+// node returns the metrics of a node, or the reason why it has none.
+func (s nodeStorage) node(r *reader, view *snapshot.View, name string) (m v1beta1.NodeMetrics, err error) {
 	n, ok := view.On(name)
 	if !ok || n.Own() == nil {
-		return s.fleet.whyNode(view, name), false
+		return m, errors.New(s.fleet.whyNode(view, name))
 	}
 	u, err := r.node(n.Own())
 	if err != nil {
-		return err.Error(), false
+		return m, err
 	}
 	m.Name = name
 	if l, ok := s.fleet.Nodes.Labels(name); ok {
@@ -110,7 +106,7 @@ func (s nodeStorage) node(r *reader, view *snapshot.View, name string, m *v1beta
 	}
 	m.Timestamp, m.Window = interval(u.begin, u.end)
 	m.Usage = u.list()
-	return "", true
+	return m, nil
 }
 
 // interval converts a range in Unix milliseconds into the API's timestamp and window.

@@ -3,10 +3,12 @@ package metricsapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -25,7 +27,7 @@ var readers = sync.Pool{New: func() any { return new(reader) }}
 type podStorage struct {
 	readOnly
 	fleet   *Fleet
-	metrics *serverMetrics
+	age     prometheus.Observer // of the served objects, in seconds
 	rooms   *rooms
 	formats formats
 }
@@ -42,17 +44,16 @@ func (s podStorage) Get(ctx context.Context, name string, _ *metav1.GetOptions) 
 	if !ok {
 		return nil, notFound(v1beta1.Resource("podmetrics"), full, "there is no running pod of that name")
 	}
-	b := builder{reader: readers.Get().(*reader)}
-	defer readers.Put(b.reader)
-	u, err := b.pod(view, p)
-	if err != nil {
-		why := err.Error()
-		if b.nothing {
-			why = s.fleet.whyPod(view, p)
-		}
-		return nil, notFound(v1beta1.Resource("podmetrics"), full, why)
+	r := readers.Get().(*reader)
+	defer readers.Put(r)
+	u, err := r.usageOfPod(view, p)
+	if errors.Is(err, errNotReported) {
+		err = errors.New(s.fleet.whyPod(view, p))
 	}
-	s.metrics.served(time.Now(), time.UnixMilli(u.end))
+	if err != nil {
+		return nil, notFound(v1beta1.Resource("podmetrics"), full, err.Error())
+	}
+	s.age.Observe(time.Since(time.UnixMilli(u.end)).Seconds())
 	return u.object(), nil
 }
 
@@ -73,13 +74,13 @@ func (s podStorage) List(ctx context.Context, options *internalversion.ListOptio
 		return nil, err
 	}
 	list := &podList{Items: make([]podUsage, 0, most), formats: s.formats}
-	b := builder{reader: readers.Get().(*reader)}
-	defer readers.Put(b.reader)
-	var lost absent
+	r := readers.Get().(*reader)
+	defer readers.Put(r)
+	lost, now := absent{}, time.Now()
 	for _, p := range candidates {
-		u, err := b.pod(view, p)
+		u, err := r.usageOfPod(view, p)
 		if err != nil {
-			if n, ok := view.On(p.Node); b.nothing && ok && n.Missing() != nil {
+			if n, ok := view.On(p.Node); errors.Is(err, errNotReported) && ok && n.Missing() != nil {
 				lost.add(n.Missing())
 			}
 			continue
@@ -90,12 +91,9 @@ func (s podStorage) List(ctx context.Context, options *internalversion.ListOptio
 			break
 		}
 		list.Items = append(list.Items, u)
+		s.age.Observe(now.Sub(time.UnixMilli(u.end)).Seconds())
 	}
 	lost.warn(ctx, "pod")
-	now := time.Now()
-	for i := range list.Items {
-		s.metrics.served(now, time.UnixMilli(list.Items[i].end))
-	}
 	return list, nil
 }
 
@@ -151,18 +149,8 @@ func (c *selection) most(n int) int {
 	return n
 }
 
-// A builder reads the usage of pods from the snapshot.
-type builder struct {
-	*reader
-	// arena holds the containers of many pods in one allocation.
-	arena []containerUsage
-	// nothing is set if the last pod's node has not reported that pod.
-	nothing bool
-}
-
-// pod returns the usage of a pod, or the reason why it is unknown.
-func (b *builder) pod(view *snapshot.View, p *pods.Pod) (u podUsage, err error) {
-	b.nothing = true
+// usageOfPod returns the usage of a pod, or the reason why it is unknown.
+func (r *reader) usageOfPod(view *snapshot.View, p *pods.Pod) (u podUsage, err error) {
 	n, ok := view.On(p.Node)
 	if !ok {
 		return u, errNotReported
@@ -171,8 +159,7 @@ func (b *builder) pod(view *snapshot.View, p *pods.Pod) (u podUsage, err error) 
 	if coded == nil {
 		return u, errNotReported
 	}
-	b.nothing = false
-	containers, err := b.reader.pod(coded, p)
+	containers, err := r.pod(coded, p)
 	if err != nil {
 		return u, err
 	}
@@ -181,32 +168,12 @@ func (b *builder) pod(view *snapshot.View, p *pods.Pod) (u podUsage, err error) 
 	// Until the container with the earliest end is measured again, the other values may change
 	// under the same timestamp. Ended containers count too, because aggregators observe an end at
 	// different times.
-	u = podUsage{pod: p, begin: containers[0].begin, end: containers[0].end}
-	shown := 0
-	for i := range containers {
-		u.begin, u.end = min(u.begin, containers[i].begin), min(u.end, containers[i].end)
-		if !containers[i].ended {
-			shown++
-		}
-	}
-	u.containers = b.allocate(shown)[:0]
-	for i := range containers {
-		if c := &containers[i]; !c.ended {
+	u = podUsage{pod: p, begin: containers[0].begin, end: containers[0].end, containers: make([]containerUsage, 0, len(containers))}
+	for _, c := range containers {
+		u.begin, u.end = min(u.begin, c.begin), min(u.end, c.end)
+		if !c.ended {
 			u.containers = append(u.containers, containerUsage{c.name, c.amounts})
 		}
 	}
 	return u, nil
-}
-
-// arenaSize is the number of containers in one allocation.
-const arenaSize = 64
-
-// allocate returns a slice for n containers.
-func (b *builder) allocate(n int) []containerUsage {
-	if n > len(b.arena) {
-		b.arena = make([]containerUsage, max(n, arenaSize))
-	}
-	taken := b.arena[:n:n]
-	b.arena = b.arena[n:]
-	return taken
 }

@@ -3,6 +3,8 @@ package metricsapi
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	core "k8s.io/api/core/v1"
@@ -124,20 +126,14 @@ func (r *reader) pod(b []byte, p *pods.Pod) ([]container, error) {
 	return measured(r.containers, p)
 }
 
-// add inserts a container in order of name, which is usually the order of arrival. Of two
-// containers with the same name, it keeps the one that started last.
+// add inserts a container in order of name. Of two containers with the same name, it keeps the one
+// that started last.
 func (r *reader) add(c container) {
-	i := len(r.containers)
-	for i > 0 && r.containers[i-1].name > c.name {
-		i--
+	if i, found := slices.BinarySearchFunc(r.containers, c.name, compareName); !found {
+		r.containers = slices.Insert(r.containers, i, c)
+	} else if r.containers[i].start < c.start {
+		r.containers[i] = c
 	}
-	if i > 0 && r.containers[i-1].name == c.name {
-		if r.containers[i-1].start < c.start {
-			r.containers[i-1] = c
-		}
-		return
-	}
-	r.containers = append(r.containers, container{})
-	copy(r.containers[i+1:], r.containers[i:])
-	r.containers[i] = c
 }
+
+func compareName(c container, name string) int { return strings.Compare(c.name, name) }

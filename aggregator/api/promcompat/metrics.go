@@ -1,6 +1,7 @@
 package promcompat
 
 import (
+	"bufio"
 	"fmt"
 	"net/http"
 	"time"
@@ -74,36 +75,26 @@ func (m *metrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		series[i] = query.NewReader(q, a, columns)
 	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	out := newText(w)
+	out := bufio.NewWriterSize(w, 32<<10)
 	for _, f := range ofNodes {
-		out.family(f)
+		writeHeader(out, f)
 		for s := range series[0].Series() {
-			if x, ok := f.value(s); ok {
-				out.line(f.name, x, "node", s.Node)
+			if x, ok := f.value(s); ok && writeLine(out, f.name, x, "node", s.Node) != nil {
+				return
 			}
 		}
 	}
 	for _, f := range ofPods {
-		out.family(f)
-		writePods(out, f, series[1])
-	}
-	out.end()
-}
-
-// writePods writes a line for each container. The label ip is empty, because only the API server
-// has a pod's address.
-func writePods(out *text, f family, pods *query.Reader) {
-	for s := range pods.Series() {
-		if s.Container == "" {
-			continue
-		}
-		if x, ok := f.value(s); ok {
-			out.line(f.name, x, "node", s.Node, "pod", s.Pod, "ip", "", "container", s.Container, "namespace", s.Namespace)
-		}
-		if out.failed() {
-			return
+		writeHeader(out, f)
+		for s := range series[1].Series() {
+			// The label ip is empty, because only the API server has a pod's address.
+			if x, ok := f.value(s); ok && s.Container != "" &&
+				writeLine(out, f.name, x, "node", s.Node, "pod", s.Pod, "ip", "", "container", s.Container, "namespace", s.Namespace) != nil {
+				return
+			}
 		}
 	}
+	_ = out.Flush() // fails if the client disconnects
 }
 
 // noSamples explains why no node has samples.

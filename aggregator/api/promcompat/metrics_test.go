@@ -1,6 +1,7 @@
 package promcompat
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -151,9 +152,10 @@ func TestNothingKnown(t *testing.T) {
 
 func TestStrangeNames(t *testing.T) {
 	var b strings.Builder
-	out := newText(&b)
-	out.line("m", 1, "pod", "a\"b\\c\nd\xff")
-	out.end()
+	out := bufio.NewWriter(&b)
+	if err := errors.Join(writeLine(out, "m", 1, "pod", "a\"b\\c\nd\xff"), out.Flush()); err != nil {
+		t.Fatal(err)
+	}
 	if want := `m{pod="a\"b\\c\nd` + "\uFFFD" + `"} 1` + "\n"; b.String() != want {
 		t.Errorf("%q, want %q", b.String(), want)
 	}

@@ -2,53 +2,31 @@ package promcompat
 
 import (
 	"bufio"
-	"io"
 	"strconv"
 	"strings"
 )
 
-// text writes Prometheus' text format line by line. client_golang can only write whole families.
-type text struct {
-	w      *bufio.Writer
-	err    error
-	escape *strings.Replacer
+// labelEscapes escapes a label's value in Prometheus' text format.
+var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+
+// writeHeader writes the header of a family. Its error is returned by the next write.
+func writeHeader(w *bufio.Writer, f family) {
+	_, _ = w.WriteString("# HELP " + f.name + " " + f.help + "\n# TYPE " + f.name + " gauge\n")
 }
 
-func newText(w io.Writer) *text {
-	return &text{w: bufio.NewWriterSize(w, 32<<10), escape: strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)}
-}
-
-// family writes the header of a family.
-func (t *text) family(f family) {
-	t.write([]byte("# HELP " + f.name + " " + f.help + "\n# TYPE " + f.name + " gauge\n"))
-}
-
-// line writes one sample. labels alternates names and values.
-func (t *text) line(name string, x float64, labels ...string) {
-	b := append(t.w.AvailableBuffer(), name...)
+// writeLine writes one sample, which client_golang can do only for a whole family. labels
+// alternates names and values.
+func writeLine(w *bufio.Writer, name string, x float64, labels ...string) error {
+	b := append(w.AvailableBuffer(), name...)
 	for i := 0; i < len(labels); i += 2 {
 		b = append(b, "{,"[min(i, 1)])
 		b = append(b, labels[i]...)
 		b = append(b, `="`...)
-		b = append(b, t.escape.Replace(strings.ToValidUTF8(labels[i+1], "\uFFFD"))...)
+		b = append(b, labelEscapes.Replace(strings.ToValidUTF8(labels[i+1], "\uFFFD"))...)
 		b = append(b, '"')
 	}
 	b = append(b, "} "...)
 	b = strconv.AppendFloat(b, x, 'g', -1, 64)
-	t.write(append(b, '\n'))
-}
-
-func (t *text) write(b []byte) {
-	if t.err == nil {
-		_, t.err = t.w.Write(b)
-	}
-}
-
-// failed reports whether a write has failed.
-func (t *text) failed() bool { return t.err != nil }
-
-func (t *text) end() {
-	if t.err == nil {
-		t.err = t.w.Flush()
-	}
+	_, err := w.Write(append(b, '\n'))
+	return err
 }

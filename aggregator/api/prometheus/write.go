@@ -119,17 +119,7 @@ func writeResult(w http.ResponseWriter, r *promql.Result, query string, limit in
 		out.text("]")
 	}
 	out.text("}")
-	for _, notes := range []struct {
-		name string
-		all  []string
-	}{{"warnings", warnings}, {"infos", infos}} {
-		if len(notes.all) > 0 {
-			out.text(`,"` + notes.name + `":`)
-			out.json(notes.all)
-		}
-	}
-	out.text("}\n")
-	out.flush()
+	out.end(warnings, infos)
 }
 
 // writeSeries writes the response of /api/v1/series, series by series.
@@ -138,12 +128,7 @@ func writeSeries(w http.ResponseWriter, found []labels.Labels, warnings []string
 	out := &writer{w: w}
 	out.text(`{"status":"success","data":`)
 	out.list(len(found), func(i int) { out.labels(found[i]) })
-	if len(warnings) > 0 {
-		out.text(`,"warnings":`)
-		out.json(warnings)
-	}
-	out.text("}\n")
-	out.flush()
+	out.end(warnings, nil)
 }
 
 // A writer buffers and streams a response. After a failed write, it discards the rest.
@@ -173,6 +158,20 @@ func (w *writer) json(v any) {
 		panic(err) // Strings always encode.
 	}
 	w.buf = append(w.buf, b...)
+}
+
+// end writes the fields that follow the data, and completes the response.
+func (w *writer) end(warnings, infos []string) {
+	if len(warnings) > 0 {
+		w.text(`,"warnings":`)
+		w.json(warnings)
+	}
+	if len(infos) > 0 {
+		w.text(`,"infos":`)
+		w.json(infos)
+	}
+	w.text("}\n")
+	w.flush()
 }
 
 func (w *writer) list(n int, item func(i int)) {

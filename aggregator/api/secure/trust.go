@@ -2,15 +2,14 @@ package secure
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apiserver/pkg/apis/apiserver"
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
 	"k8s.io/apiserver/pkg/authentication/request/headerrequest"
@@ -122,35 +121,23 @@ func semantic(h http.Handler) http.Handler {
 	})
 }
 
-// A verifier provides a CA once it has loaded one.
-type verifier interface {
-	VerifyOptions() (x509.VerifyOptions, bool)
-}
-
 // caTimeout is how long after the start a request waits for the CAs. They load about 100 ms after
 // the server starts to accept, and an earlier request would be anonymous. A CA may never load if
 // the API server forwards no requests.
 const caTimeout = 2 * time.Second
 
 // awaitCAs delays requests until all CAs have loaded, for at most caTimeout.
-func awaitCAs(h http.Handler, all ...verifier) http.Handler {
-	var known atomic.Bool
+func awaitCAs(h http.Handler, all ...dynamiccertificates.CAContentProvider) http.Handler {
 	until := time.Now().Add(caTimeout)
+	loaded := func(context.Context) (bool, error) {
+		return time.Now().After(until) || !slices.ContainsFunc(all, func(v dynamiccertificates.CAContentProvider) bool {
+			_, ok := v.VerifyOptions()
+			return !ok
+		}), nil
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for !known.Load() {
-			missing := slices.ContainsFunc(all, func(v verifier) bool {
-				_, ok := v.VerifyOptions()
-				return !ok
-			})
-			if !missing || time.Now().After(until) {
-				known.Store(true)
-				break
-			}
-			select {
-			case <-time.After(5 * time.Millisecond):
-			case <-r.Context().Done():
-				return
-			}
+		if time.Now().Before(until) && wait.PollUntilContextCancel(r.Context(), 5*time.Millisecond, true, loaded) != nil {
+			return
 		}
 		h.ServeHTTP(w, r)
 	})

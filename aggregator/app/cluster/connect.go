@@ -84,7 +84,8 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 		s.Work = append(s.Work, c.nodes.Run)
 	}
 	if c.pods != nil {
-		s.Work, s.Checks = append(s.Work, c.pods.Run), append(s.Checks, app.Check{Name: "pods", Err: c.pods.Synced})
+		s.Work = append(s.Work, c.pods.Run)
+		b.Ready.Add("pods", c.pods.Synced)
 	}
 	return s, nil
 }

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/enrol"
@@ -48,21 +50,13 @@ func (c *connection) enrolmentServer(ctx context.Context, b app.Backend) (obs.Se
 
 // agentOf returns the address of a node's running agent, or the zero value. During an update, the
 // agent that enrols takes over from that one.
-func (c *connection) agentOf(ctx context.Context, node string, settled func() error) netip.AddrPort {
-	ctx, cancel := context.WithTimeout(ctx, rosterWait)
-	defer cancel()
-	for {
-		m, state := c.env.Roster().Lookup(identity.Agent, node)
-		if state == roster.Alive {
-			return netip.AddrPortFrom(m.Addr, m.PeerPort)
+func (c *connection) agentOf(ctx context.Context, node string, settled func() error) (at netip.AddrPort) {
+	_ = wait.PollUntilContextTimeout(ctx, rosterPoll, rosterWait, true, func(context.Context) (bool, error) {
+		if m, state := c.env.Roster().Lookup(identity.Agent, node); state == roster.Alive {
+			at = netip.AddrPortFrom(m.Addr, m.PeerPort)
+			return true, nil
 		}
-		if settled() == nil {
-			return netip.AddrPort{}
-		}
-		select {
-		case <-ctx.Done():
-			return netip.AddrPort{}
-		case <-time.After(rosterPoll):
-		}
-	}
+		return settled() == nil, nil
+	})
+	return at
 }

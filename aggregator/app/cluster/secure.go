@@ -66,7 +66,7 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 			env.Log.Error("authenticated port is not served any more", "server", cfg.Name, "err", err)
 		}
 	})
-	s.Checks = append(s.Checks, app.Check{Name: cfg.Name, Err: server.Err})
+	b.Ready.Add(cfg.Name, server.Err)
 	s.Pages = append(s.Pages, obs.Page{Name: "resource", Title: "How " + cfg.Name + " is served", Data: func() any {
 		return c.portStatus(cfg.Name, server, registration)
 	}})

@@ -9,9 +9,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/util/flowcontrol"
 	registration "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 
@@ -54,22 +51,6 @@ type apiService struct {
 	// last warning.
 	loggedService string
 	logged        time.Time
-}
-
-// watch watches the object until ctx ends.
-func (r *apiService) watch(ctx context.Context) {
-	only := fields.OneTermEqualSelector(meta.ObjectNameField, r.name).String()
-	r.watcher.Run(ctx, watcher.Source{
-		List: func(ctx context.Context, opts meta.ListOptions) (runtime.Object, error) {
-			opts.FieldSelector = only
-			return r.services.List(ctx, opts)
-		},
-		Watch: func(ctx context.Context, opts meta.ListOptions) (watch.Interface, error) {
-			opts.FieldSelector = only
-			return r.services.Watch(ctx, opts)
-		},
-		Of: &registration.APIService{}, PageSize: 1, Optional: r.optional,
-	}, registrationStore{r})
 }
 
 // run reconciles whenever the object or the CAs change, and retries periodically until the
@@ -152,31 +133,6 @@ func (r *apiService) setObject(o *registration.APIService) {
 	case r.changed <- struct{}{}:
 	default: // a signal is already pending
 	}
-}
-
-// registrationStore is the [watcher.Store] for the APIService.
-type registrationStore struct{ r *apiService }
-
-// Set implements [watcher.Store].
-func (s registrationStore) Set(obj any) error {
-	o, ok := obj.(*registration.APIService)
-	if !ok {
-		return fmt.Errorf("%T is not an APIService", obj)
-	}
-	s.r.setObject(o)
-	return nil
-}
-
-func (s registrationStore) Delete(any) error {
-	s.r.setObject(nil)
-	return nil
-}
-
-func (s registrationStore) Replace(list []any) error {
-	if len(list) == 0 {
-		return s.Delete(nil)
-	}
-	return s.Set(list[0])
 }
 
 // serviceOf returns o's Service as NAMESPACE/NAME, or "" if the API server serves the API

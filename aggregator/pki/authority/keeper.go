@@ -30,10 +30,9 @@ const (
 // A Keeper maintains the CAs, the gossip keys and this aggregator's own certificate. It is
 // safe for concurrent use.
 type Keeper struct {
-	cfg  Config
-	name string
-	id   *identity.Source
-	log  *slog.Logger
+	cfg Config
+	id  *identity.Source
+	log *slog.Logger
 
 	known  atomic.Pointer[known]
 	public atomic.Pointer[public]
@@ -76,7 +75,7 @@ type Config struct {
 // New returns a Keeper, which sends no request until [Keeper.Run]. The Keeper installs this
 // aggregator's certificates in id. New registers its metrics with reg.
 func New(cfg Config, id *identity.Source, log *slog.Logger, reg prometheus.Registerer) *Keeper {
-	k := &Keeper{cfg: cfg, name: "rollcall", id: id, log: log, ready: make(chan struct{})}
+	k := &Keeper{cfg: cfg, id: id, log: log, ready: make(chan struct{})}
 	k.known.Store(&known{})
 	k.public.Store(&public{next: make(chan struct{})})
 	k.err.Store(new(errors.New("the certificate authority was not read yet")))
@@ -166,17 +165,13 @@ func (k *Keeper) GossipKeys() ([][]byte, error) {
 func (k *Keeper) reconcile(ctx context.Context, now time.Time) error {
 	next := *k.known.Load()
 	authorities, err := k.authorities(ctx, now)
-	switch {
-	case err != nil:
+	if err != nil {
 		err = fmt.Errorf("reconcile Secret %s: %w", AuthoritySecret, err)
-	default:
-		// A CA signs nothing before it is published.
-		if err = k.publish(ctx, bundle(authorities)); err == nil {
-			next.authorities = authorities
-			k.published(bundle(authorities))
-		} else {
-			err = fmt.Errorf("reconcile ConfigMap %s: %w", TrustConfigMap, err)
-		}
+	} else if err = k.publish(ctx, bundle(authorities)); err != nil {
+		err = fmt.Errorf("reconcile ConfigMap %s: %w", TrustConfigMap, err)
+	} else { // a CA signs nothing before it is published
+		next.authorities = authorities
+		k.published(bundle(authorities))
 	}
 	gossip, gossipErr := k.gossip(ctx, now)
 	if gossipErr != nil {
@@ -216,7 +211,7 @@ func (k *Keeper) authorities(ctx context.Context, now time.Time) ([]*identity.Au
 			// every agent.
 			before = k.known.Load().authorities
 		}
-		next, changed, err := renewAuthorities(before, k.name, now)
+		next, changed, err := renewAuthorities(before, "rollcall", now)
 		if err != nil {
 			return nil, err
 		}

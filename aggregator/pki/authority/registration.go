@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/util/flowcontrol"
 	registration "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 
@@ -17,8 +17,7 @@ import (
 // APIServices lists, watches, updates and deletes APIServices. The typed Kubernetes client
 // implements it.
 type APIServices interface {
-	List(ctx context.Context, opts meta.ListOptions) (*registration.APIServiceList, error)
-	Watch(ctx context.Context, opts meta.ListOptions) (watch.Interface, error)
+	ListWatcher[*registration.APIServiceList]
 	Update(ctx context.Context, o *registration.APIService, opts meta.UpdateOptions) (*registration.APIService, error)
 	Delete(ctx context.Context, name string, opts meta.DeleteOptions) error
 }
@@ -29,7 +28,7 @@ type RegistrationConfig struct {
 	// timeout, which would end watches.
 	APIServices APIServices
 	// Namespaces is used to watch the aggregators' namespace.
-	Namespaces Namespaces
+	Namespaces ListWatcher[*core.NamespaceList]
 	// Namespace and Service name the Service through which the API server reaches the
 	// aggregators.
 	Namespace, Service string
@@ -47,7 +46,8 @@ type RegistrationConfig struct {
 // the others. It is safe for concurrent use.
 type Registration struct {
 	v1beta1, v1 *apiService
-	namespace   ownNamespace
+	cfg         RegistrationConfig
+	namespace   *watcher.Watcher
 }
 
 // NewRegistration returns a Registration for the CAs that keeper publishes. It sends no
@@ -61,17 +61,28 @@ func NewRegistration(cfg RegistrationConfig, keeper *Keeper, metrics *watcher.Me
 			changed: make(chan struct{}, 1),
 		}
 	}
-	return &Registration{named(apiServiceV1beta1, false), named(apiServiceV1, true), newOwnNamespace(cfg, metrics, log)}
+	impact := func() string {
+		return "if this namespace is deleted, the APIServices of metrics.k8s.io have to be deleted by hand"
+	}
+	return &Registration{named(apiServiceV1beta1, false), named(apiServiceV1, true), cfg, watcher.New("namespaces", impact, log, metrics)}
 }
 
 // Run watches the APIServices and updates them as needed, until ctx ends.
 func (r *Registration) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	wg.Go(func() { r.namespace.watch(ctx) })
+	deleting := make(chan struct{}) // closed when the namespace's deletion starts, which is irreversible
 	for _, s := range []*apiService{r.v1beta1, r.v1} {
-		wg.Go(func() { s.watch(ctx) })
+		wg.Go(func() {
+			s.watcher.Run(ctx, oneObject(s.services, s.name, &registration.APIService{}, s.optional), observer[registration.APIService](s.setObject))
+		})
 		wg.Go(func() { s.run(ctx) })
-		wg.Go(func() { s.withdraw(ctx, r.namespace.deleting) })
+		wg.Go(func() { s.withdraw(ctx, deleting) })
 	}
+	started := sync.OnceFunc(func() { close(deleting) })
+	r.namespace.Run(ctx, oneObject(r.cfg.Namespaces, r.cfg.Namespace, &core.Namespace{}, false), observer[core.Namespace](func(o *core.Namespace) {
+		if o != nil && o.DeletionTimestamp != nil {
+			started()
+		}
+	}))
 	wg.Wait()
 }

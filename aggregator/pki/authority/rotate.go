@@ -8,18 +8,16 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 const (
 	// surveyEvery is how often a rotation queries all members for their keys.
 	surveyEvery = 5 * time.Second
-	// maxNamed is how many lagging members a message names.
-	maxNamed = 5
 )
 
 // A Rotation replaces the gossip key while the fleet runs. It has three steps: all members
@@ -184,18 +182,15 @@ func withFirst(keys []identity.GossipKey, first identity.GossipKey) []identity.G
 
 func same(a, b identity.GossipKey) bool { return bytes.Equal(a.Key, b.Key) }
 
-// names lists the first maxNamed members with their errors.
+// names lists the first few members with their errors.
 func names(members []roster.MemberKeys) string {
 	var texts []string
-	for _, m := range members[:min(len(members), maxNamed)] {
+	for _, m := range members {
 		text := m.Peer.String()
 		if m.Err != "" {
 			text += " (" + m.Err + ")"
 		}
 		texts = append(texts, text)
 	}
-	if more := len(members) - len(texts); more > 0 {
-		texts = append(texts, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(texts, ", ")
+	return obs.Some(texts, len(texts))
 }

@@ -1,6 +1,7 @@
 package enrol
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/ecdsa"
@@ -134,12 +135,9 @@ func (h *handler) enrol(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	// The server sets no deadline for bodies. SetReadDeadline cannot fail on the server's
 	// own connections.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(readTimeout))
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, enrol.MaxBody))
-	if err != nil {
-		return Claims{}, nil, &Refusal{Malformed, fmt.Errorf("read the request: %w", err)}
-	}
 	var req enrol.Request
-	if err := json.Unmarshal(body, &req); err != nil {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, enrol.MaxBody))
+	if err := cmp.Or(err, json.Unmarshal(body, &req)); err != nil {
 		return Claims{}, nil, &Refusal{Malformed, fmt.Errorf("read the request: %w", err)}
 	}
 	peer, csr, err := readCSR(req.CSR)

@@ -55,7 +55,7 @@ func (l local) Select(ctx context.Context, q query.Request) (*query.Result, erro
 		a = query.Collect(&q, []query.Reply{{Node: l.node, Chunks: own}}, covered)
 	}
 	if failed != nil {
-		a.Coverage.Lose(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Elapsed: time.Since(began), Err: failed.Error()})
+		a.Coverage.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Elapsed: time.Since(began), Err: failed.Error()})
 	} else if newest, why := l.silence.until(q.To); why != nil {
 		a.Explain(&q, l.node, query.Silence{Why: why.Error(), Newest: newest, Resolution: l.resolution})
 	}
@@ -68,10 +68,10 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 	slot, groups, failed := newest(ctx, l.ring, q.From, q.To)
 	cov := coverage.Coverage{Expected: 1, Asked: 1, Answered: 1}
 	if failed != nil {
-		cov.Lose(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Err: failed.Error()})
+		cov.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Err: failed.Error()})
 	}
 	if slot < q.To {
-		cov.Lose(l.late(slot, &q))
+		cov.MarkMissing(l.late(slot, &q))
 	}
 	if slot < q.From {
 		groups = nil
@@ -94,7 +94,7 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 	if len(reply.Chunks) == 0 && q.Namespace != "" {
 		known, err := l.ring.HasSamples(q.Namespace, q.Pod)
 		if reply.Known = known; err != nil {
-			cov.Lose(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Err: err.Error()})
+			cov.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Err: err.Error()})
 		}
 	}
 	return query.Collect(&q, []query.Reply{reply}, cov)

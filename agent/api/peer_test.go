@@ -160,7 +160,7 @@ func (a asked) Select(_ context.Context, q query.Request) (*query.Result, error)
 	n.Known = r.End.GetKnown()
 	cov := coverage.Coverage{Expected: 1, Asked: 1, Answered: 1}
 	if why := r.End.GetError(); why != "" {
-		cov.Lose(coverage.Missing{Node: "node-1", Outcome: coverage.Truncated, Err: why})
+		cov.MarkMissing(coverage.Missing{Node: "node-1", Outcome: coverage.Truncated, Err: why})
 	}
 	return query.Collect(&q, []query.Reply{n}, cov), nil
 }

@@ -86,7 +86,7 @@ func (a *Result) collect(q *Request, parts []Part, node string, b []byte, steps 
 		err = fmt.Errorf("samples of %v instead of the requested time range", time.Unix(c.Block, 0).UTC().Format(time.RFC3339))
 	}
 	if err != nil {
-		a.lose(node, err)
+		a.markUnreadable(node, err)
 		return parts
 	}
 	return append(parts, Part{Node: node, Chunk: c, Steps: steps})
@@ -102,9 +102,9 @@ func Parse(b []byte, ofPod bool) (chunk.Chunk, error) {
 	return c, err
 }
 
-// lose marks a node as missing if err is not nil.
-func (a *Result) lose(node string, err error) {
+// markUnreadable marks a node as missing if err is not nil.
+func (a *Result) markUnreadable(node string, err error) {
 	if err != nil {
-		a.Coverage.Lose(coverage.Missing{Node: node, Outcome: coverage.Truncated, Err: err.Error()})
+		a.Coverage.MarkMissing(coverage.Missing{Node: node, Outcome: coverage.Truncated, Err: err.Error()})
 	}
 }

@@ -69,7 +69,7 @@ func (r *Reader) Series() iter.Seq[*Series] {
 				continue
 			}
 			if err != nil {
-				r.result.lose(p.Node, err)
+				r.result.markUnreadable(p.Node, err)
 				continue
 			}
 			if open && !r.same(p, &of) {
@@ -87,7 +87,7 @@ func (r *Reader) Series() iter.Seq[*Series] {
 				r.settle()
 				r.node = p.Node
 			}
-			r.result.lose(p.Node, r.read(p))
+			r.result.markUnreadable(p.Node, r.read(p))
 		}
 		if open {
 			r.yield(&of, yield)
@@ -217,7 +217,7 @@ func (r *Reader) Verify() {
 			r.begin()
 			err = r.decode(p, verify)
 		}
-		r.result.lose(p.Node, err)
+		r.result.markUnreadable(p.Node, err)
 	}
 }
 
@@ -246,7 +246,7 @@ func (r *Reader) find(is func(*Part) bool) bool {
 		if !r.wants(p) {
 			continue
 		}
-		if r.result.lose(p.Node, err); err == nil && is(p) {
+		if r.result.markUnreadable(p.Node, err); err == nil && is(p) {
 			return true
 		}
 	}
@@ -265,6 +265,6 @@ func (r *Reader) hasContainer(p *Part) bool {
 	if errors.Is(err, errFound) {
 		return true
 	}
-	r.result.lose(p.Node, err)
+	r.result.markUnreadable(p.Node, err)
 	return false
 }

@@ -154,7 +154,7 @@ func (g Grant) Routing(node string, where *model.Selector) (string, *model.Selec
 // data the scope has left out.
 func (g Grant) Redact(c *coverage.Coverage) {
 	if !g.namesNodes {
-		c.Unname()
+		c.HideNodes()
 	}
 	if g.restricted() {
 		c.LeftOut = g.scope.caller.LeftOut()

@@ -142,7 +142,7 @@ func (r reference) Select(_ context.Context, q query.Request) (*query.Result, er
 	a.Known = q.Namespace != "" && r.HasSamples(q.Namespace, q.Pod)
 	cov := coverage.Coverage{Expected: 1, Asked: 1, Answered: 1}
 	if r.Err != nil {
-		cov.Lose(coverage.Missing{Node: Node, Outcome: coverage.Truncated, Err: r.Err.Error()})
+		cov.MarkMissing(coverage.Missing{Node: Node, Outcome: coverage.Truncated, Err: r.Err.Error()})
 	}
 	return query.Collect(&q, []query.Reply{a}, cov), nil
 }

@@ -90,18 +90,18 @@ type Coverage struct {
 	// because the caller is not authorized to see it.
 	LeftOut []string
 
-	// unnamed is the set of missing nodes after Unname, and nil before.
-	unnamed map[string]bool
+	// hidden is the set of missing nodes after HideNodes, and nil before.
+	hidden map[string]bool
 }
 
-// Unname removes node names and per-node details, for a caller who may not see
+// HideNodes removes node names and per-node details, for a caller who may not see
 // nodes. The number of missing nodes and their outcomes remain. It also applies
-// to nodes that [Coverage.Lose] adds later.
-func (c *Coverage) Unname() {
-	if c.unnamed != nil {
+// to nodes that [Coverage.MarkMissing] adds later.
+func (c *Coverage) HideNodes() {
+	if c.hidden != nil {
 		return
 	}
-	c.unnamed = map[string]bool{}
+	c.hidden = map[string]bool{}
 	strip := func(all []Missing) []Missing {
 		stripped := make([]Missing, len(all))
 		for i, m := range all {
@@ -110,7 +110,7 @@ func (c *Coverage) Unname() {
 		return stripped
 	}
 	for _, m := range c.Missing {
-		c.unnamed[m.Node] = true
+		c.hidden[m.Node] = true
 	}
 	c.Missing, c.Behind, c.Unsupported = strip(c.Missing), strip(c.Behind), nil
 }
@@ -126,14 +126,14 @@ func (c *Coverage) Share() float64 {
 	return float64(c.Answered) / float64(c.Expected)
 }
 
-// Lose marks a node that responded as missing, because its response turned out
+// MarkMissing marks a node that responded as missing, because its response turned out
 // to be unreadable. It does nothing if the node is already missing.
-func (c *Coverage) Lose(m Missing) {
-	if c.unnamed != nil {
-		if c.unnamed[m.Node] {
+func (c *Coverage) MarkMissing(m Missing) {
+	if c.hidden != nil {
+		if c.hidden[m.Node] {
 			return
 		}
-		c.unnamed[m.Node] = true
+		c.hidden[m.Node] = true
 		m = Missing{Outcome: m.Outcome, Age: m.Age}
 	} else if slices.ContainsFunc(c.Missing, func(o Missing) bool { return o.Node == m.Node }) {
 		return
@@ -146,7 +146,7 @@ func (c *Coverage) Lose(m Missing) {
 // sorts the nodes by name.
 func (c *Coverage) AppendJSON(b []byte) []byte {
 	limit := MaxListed
-	if c.unnamed != nil {
+	if c.hidden != nil {
 		limit = 0
 	}
 	missing, rest := listed(c.Missing, limit)

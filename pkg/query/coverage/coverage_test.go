@@ -87,8 +87,8 @@ func TestLose(t *testing.T) {
 	if !c.Complete() || c.Share() != 1 {
 		t.Fatal("not complete")
 	}
-	c.Lose(Missing{Node: "a", Outcome: Truncated})
-	c.Lose(Missing{Node: "a", Outcome: Truncated})
+	c.MarkMissing(Missing{Node: "a", Outcome: Truncated})
+	c.MarkMissing(Missing{Node: "a", Outcome: Truncated})
 	if c.Complete() || c.Share() != .5 || len(c.Missing) != 1 {
 		t.Fatalf("%+v", c)
 	}

@@ -105,19 +105,18 @@ func (d *Decoder) Row() *Row { return &d.state.entities[d.row].row }
 // [ErrCorrupt].
 func (d *Decoder) Err() error { return d.err }
 
-// Check decodes a whole chunk. It returns the names in the header, without
-// copying them, and the slot of the first row, or 0 if there is none. The
-// result whole reports whether all rows are valid; err concerns only the
-// header.
-func (d *Decoder) Check(b []byte) (n Names, first int64, whole bool, err error) {
-	c, n, err := parse(b)
+// Check decodes a whole chunk. It returns the slot of the first row, or 0 if
+// there is none. The result whole reports whether all rows are valid; err
+// concerns only the header.
+func (d *Decoder) Check(b []byte) (first int64, whole bool, err error) {
+	c, _, err := parse(b)
 	if err != nil {
-		return n, 0, false, err
+		return 0, false, err
 	}
 	first, _ = c.first()
 	for d.Reset(c); d.Next(); {
 	}
-	return n, first, d.err == nil, nil
+	return first, d.err == nil, nil
 }
 
 // readTuple reads a tuple's head, up to its first row.

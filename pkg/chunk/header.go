@@ -105,11 +105,6 @@ func NamesOf(b []byte) (Names, error) {
 	return n, err
 }
 
-// Equal reports whether n and o name the same pod.
-func (n *Names) Equal(o *Names) bool {
-	return bytes.Equal(n.UID, o.UID) && bytes.Equal(n.Name, o.Name) && bytes.Equal(n.Namespace, o.Namespace)
-}
-
 // Compare orders as [model.PodRef.Compare] does.
 func (n *Names) Compare(o *Names) int {
 	if d := bytes.Compare(n.Namespace, o.Namespace); d != 0 {

@@ -3,7 +3,6 @@ package expected
 import (
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -57,9 +56,6 @@ func OpenFile(path string, log *slog.Logger) (*File, error) {
 
 // Nodes returns the sorted names of the nodes. The caller owns the slice.
 func (f *File) Nodes() []string { return slices.Clone(f.latest().nodes) }
-
-// Addresses returns the address of each node that has one. The caller owns the map.
-func (f *File) Addresses() map[string]string { return maps.Clone(f.latest().addresses) }
 
 // Missing returns the addresses of the listed nodes whose agents are not alive, for
 // roster.Config.Missing.

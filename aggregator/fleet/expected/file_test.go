@@ -69,7 +69,7 @@ func TestOpenFile(t *testing.T) {
 			if got := f.Nodes(); !slices.Equal(got, tc.nodes) {
 				t.Errorf("nodes %q, want %q", got, tc.nodes)
 			}
-			if got := f.Addresses(); !maps.Equal(got, tc.addresses) {
+			if got := f.latest().addresses; !maps.Equal(got, tc.addresses) {
 				t.Errorf("addresses %q, want %q", got, tc.addresses)
 			}
 		})

@@ -21,20 +21,18 @@ type Snapshot interface {
 // aggregator that starts after their death has no record of them; use a [File] if that
 // matters. A Roster is safe for concurrent use.
 type Roster struct {
-	nodes func() (alive []roster.Member, dead []roster.Departure)
+	snapshot func() Snapshot
 }
 
 // FromRoster returns a Roster that calls snapshot for the current members.
 func FromRoster[S Snapshot](snapshot func() S) *Roster {
-	return &Roster{nodes: func() ([]roster.Member, []roster.Departure) {
-		s := snapshot()
-		return s.ByRole(identity.Agent), s.Departed()
-	}}
+	return &Roster{func() Snapshot { return snapshot() }}
 }
 
 // Nodes returns the sorted names of the expected nodes. The caller owns the slice.
 func (r *Roster) Nodes() []string {
-	alive, dead := r.nodes()
+	s := r.snapshot()
+	alive, dead := s.ByRole(identity.Agent), s.Departed()
 	nodes := make([]string, 0, len(alive)+len(dead))
 	for _, m := range alive {
 		nodes = append(nodes, m.Name)

@@ -47,10 +47,8 @@ func (a *execution) run(ctx context.Context) {
 	defer none()
 	work := func() {
 		defer none()
-		w := newWorker(a)
-		defer w.release()
 		for n := next.Add(1); n <= int64(len(a.plan.ready)); n = next.Add(1) {
-			w.visit(ctx, a.plan.ready[n-1])
+			a.visit(ctx, a.plan.ready[n-1])
 		}
 	}
 	places := min(f.places, len(a.plan.ready))
@@ -108,10 +106,8 @@ func (a *execution) probed(ctx context.Context, probes <-chan probe, done <-chan
 			if started < probesAtATime {
 				started++
 				workers.Go(func() {
-					w := newWorker(a)
-					defer w.release()
 					for i := range again {
-						w.visit(ctx, i)
+						a.visit(ctx, i)
 					}
 				})
 			}

@@ -22,7 +22,6 @@ type prober struct {
 	all   sync.WaitGroup
 
 	mu      sync.Mutex
-	closed  bool
 	running int                             // number of workers
 	queue   []string                        // nodes that wait for a worker
 	waiting map[string][]func(healthy bool) // callbacks of the queued and running probes
@@ -39,7 +38,7 @@ func newProber(timeout time.Duration, probe func(context.Context, string) error,
 func (p *prober) add(node string, then func(healthy bool)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed {
+	if p.life.Err() != nil {
 		then(false)
 		return
 	}
@@ -98,12 +97,11 @@ func (p *prober) len() int {
 // close cancels the probes and waits for them.
 func (p *prober) close() {
 	p.mu.Lock()
-	p.closed = true
+	p.stop()
 	for _, node := range p.queue {
 		p.leave(node, false)
 	}
 	p.queue = nil
 	p.mu.Unlock()
-	p.stop()
 	p.all.Wait()
 }

@@ -37,10 +37,7 @@ type Change struct {
 }
 
 func compareLocations(a, b Location) int {
-	if d := strings.Compare(a.Pod, b.Pod); d != 0 {
-		return d
-	}
-	return cmp.Compare(a.Node, b.Node)
+	return cmp.Or(strings.Compare(a.Pod, b.Pod), cmp.Compare(a.Node, b.Node))
 }
 
 // With returns p with the changes applied. If several changes have the same location,
@@ -55,13 +52,7 @@ func (p Pods) With(changes []Change) Pods {
 		changes[i].seq = int32(i)
 	}
 	slices.SortFunc(changes, func(a, b Change) int {
-		if d := strings.Compare(a.Namespace, b.Namespace); d != 0 {
-			return d
-		}
-		if d := compareLocations(a.Location, b.Location); d != 0 {
-			return d
-		}
-		return cmp.Compare(a.seq, b.seq)
+		return cmp.Or(strings.Compare(a.Namespace, b.Namespace), compareLocations(a.Location, b.Location), cmp.Compare(a.seq, b.seq))
 	})
 	next := make(Pods, 0, len(p)+1)
 	for len(changes) > 0 {

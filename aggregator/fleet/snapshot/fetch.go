@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,7 +40,10 @@ func (s *Snapshot) fetch(ctx context.Context, node string, q *request, reserve f
 		return x, &agents.Error{Node: node, Outcome: coverage.Refused, Err: err}
 	}
 	if whole && len(latest.Chunks) == 0 && has {
-		return x, &agents.Error{Node: node, Outcome: coverage.Refused, Err: lost(latest.Silent), Part: true}
+		// The node keeps its last values. Its kubelet does not respond, or its agent has just
+		// started.
+		why := cmp.Or(latest.Silent, "its agent has lost its samples, and has no new one yet")
+		return x, &agents.Error{Node: node, Outcome: coverage.Refused, Err: errors.New(why), Part: true}
 	}
 	if has && older(latest.Chunks, q.before.slot) {
 		latest.Chunks, to = slices.Concat(q.before.own, q.before.pods), q.before.slot
@@ -62,16 +66,6 @@ func (s *Snapshot) checkClock(l *agents.Latest) error {
 		how = "behind"
 	}
 	return fmt.Errorf("its clock is %v %s this aggregator's; check the clocks of both nodes", l.Ahead.Abs().Round(time.Second), how)
-}
-
-// lost returns the error for a node that responds but keeps its last values. Its agent has
-// lost its samples and has no new one, because the kubelet does not respond or the agent
-// has just started.
-func lost(silent string) error {
-	if silent != "" {
-		return errors.New(silent)
-	}
-	return errors.New("its agent has lost its samples, and has no new one yet")
 }
 
 // older reports whether a scrape precedes slot. That happens after a node's sampling

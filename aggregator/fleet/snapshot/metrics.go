@@ -1,10 +1,6 @@
 package snapshot
 
-import (
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
-)
+import "github.com/prometheus/client_golang/prometheus"
 
 type metrics struct {
 	rounds  prometheus.Counter
@@ -37,9 +33,4 @@ func newMetrics(reg prometheus.Registerer, s *Snapshot) *metrics {
 		gauge("rollcall_snapshot_bytes", "Bytes of the encoded values.", func(v *View) int { return v.stats.bytes }),
 		gauge("rollcall_snapshot_directory_size", "Pairs of a pod and a node that has samples of it.", func(v *View) int { return v.stats.locations }))
 	return m
-}
-
-func (m *metrics) observe(f *round) {
-	m.rounds.Inc()
-	m.seconds.Observe(time.Since(f.began).Seconds())
 }

@@ -1,10 +1,6 @@
 package snapshot
 
-import (
-	"slices"
-
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-)
+import "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 
 // A NodeView is one node's part of a [View]. It is immutable.
 type NodeView struct{ *nodeState }
@@ -47,31 +43,12 @@ func (n NodeView) Own() []byte {
 }
 
 // In returns the single-slot chunks of a namespace's pods, sorted by name.
-func (n NodeView) In(namespace string) [][]byte {
-	if n.scrape == nil {
-		return nil
-	}
-	pods := n.scrape.pods
-	from, _ := slices.BinarySearchFunc(pods, namespace, func(b []byte, namespace string) int { return compareName(b, namespace, "") })
-	to := from
-	for to < len(pods) && string(namesOf(pods[to]).Namespace) == namespace {
-		to++
-	}
-	return pods[from:to]
-}
+func (n NodeView) In(namespace string) [][]byte { return n.scrape.find(namespace, "") }
 
 // Pods returns the single-slot chunks of a pod, one for each UID that has this name.
 func (n NodeView) Pods(namespace, name string) [][]byte {
-	if n.scrape == nil {
+	if name == "" {
 		return nil
 	}
-	from, ok := n.scrape.find(namespace, name)
-	if !ok {
-		return nil
-	}
-	to := from + 1
-	for n.scrape.twice && to < len(n.scrape.pods) && compareName(n.scrape.pods[to], namespace, name) == 0 {
-		to++
-	}
-	return n.scrape.pods[from:to]
+	return n.scrape.find(namespace, name)
 }

@@ -28,7 +28,7 @@ func (a *prefetch) stop() {
 // slot when that is due. The caller holds s.mu.
 func (s *Snapshot) schedule(slot int64) {
 	s.prefetch.stop()
-	if s.closed || s.prefetch.never {
+	if s.life.Err() != nil || s.prefetch.never {
 		return
 	}
 	if s.prefetch.view != nil {
@@ -69,7 +69,7 @@ func (s *Snapshot) prefetchDue() {
 	defer s.mu.Unlock()
 	lasting := s.prefetch.last.Sub(s.prefetch.first) >= s.resolution/3 && s.lastRequested() >= slot-int64(s.resolution/time.Second)
 	wanted := s.prefetch.subscribers > 0 || lasting
-	if s.closed || s.round != nil || !wanted || s.current.Load().slot >= slot {
+	if s.life.Err() != nil || s.round != nil || !wanted || s.current.Load().slot >= slot {
 		return
 	}
 	s.start(slot, expected)

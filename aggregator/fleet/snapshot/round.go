@@ -69,7 +69,8 @@ func (s *Snapshot) run(f *round) {
 	s.round = nil
 	s.schedule(f.slot)
 	close(f.done)
-	s.metrics.observe(f)
+	s.metrics.rounds.Inc()
+	s.metrics.seconds.Observe(time.Since(f.began).Seconds())
 }
 
 func (f *round) add(x reply) {
@@ -84,11 +85,7 @@ func (s *Snapshot) apply(f *round) {
 	replies := f.replies
 	f.replies = nil
 	f.mu.Unlock()
-	most := 0
-	for i := range replies {
-		most += len(replies[i].changes)
-	}
-	changes := make([]index.Change, 0, most)
+	var changes []index.Change
 	now := time.Now()
 	for i := range replies {
 		n := s.nodes.all[replies[i].node]
@@ -120,7 +117,6 @@ func (s *Snapshot) sweep(f *round) {
 		a := s.nodes.all[p.Node].scrape
 		return p.Gone != 0 && a != nil && f.slot-p.Gone > int64(a.keep/time.Second)+model.BlockSeconds
 	})
-	s.nodes.free(dropped)
 	for number, past := range s.pods.GoneByNode(len(s.nodes.all)) {
 		if n := s.nodes.all[number]; n != nil {
 			n.past = past

@@ -1,10 +1,8 @@
 package snapshot
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"slices"
 	"sync"
 	"time"
@@ -35,14 +33,12 @@ const (
 
 // A scrape is a node's newest scrape. It is immutable.
 type scrape struct {
-	slot  int64         // in Unix seconds; 0 if the node has no sample
-	own   [][]byte      // the chunk of the node itself, empty if there is none
-	pods  [][]byte      // the pods' chunks, sorted by namespace, name and UID
-	sums  []uint32      // hashes of the pods' names; see [sumOf]
-	twice bool          // a pod name may occur with several UIDs
-	size  int           // bytes of all chunks
-	torn  bool          // some chunks have unreadable rows
-	keep  time.Duration // the node's retention
+	slot int64         // in Unix seconds; 0 if the node has no sample
+	own  [][]byte      // the chunk of the node itself, empty if there is none
+	pods [][]byte      // the pods' chunks, sorted by namespace, name and UID
+	size int           // bytes of all chunks
+	torn bool          // some chunks have unreadable rows
+	keep time.Duration // the node's retention
 	// resolution is the node's sampling interval, which is usually that of the snapshot.
 	resolution time.Duration
 	// silent is the kubelet's error, if the scrape is old or missing for that reason. It
@@ -124,85 +120,38 @@ func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []i
 	if len(resp.Chunks) > maxPods || len(resp.Pods) > maxLocations {
 		return nil, nil, fmt.Errorf("%d pods and %d more pod names exceed the limits of one node", len(resp.Chunks), len(resp.Pods))
 	}
-	same, err := a.read(q.before, to)
-	if err != nil {
+	if err := a.read(to); err != nil {
 		return nil, nil, err
 	}
-	now := a.pods
-	if same {
-		before, now = nil, nil
-	}
-	return a, q.changes(a, before, now, resp.Pods, whole), nil
+	return a, q.changes(a, before, resp.Pods, whole), nil
 }
 
-// read validates and arranges the chunks in a.pods, which must be of one slot no later
-// than to. It reports whether they are of the same pods as before, which is the usual
-// case.
-func (a *scrape) read(before *scrape, to int64) (same bool, _ error) {
+// read validates the chunks in a.pods, which must be of one slot no later than to. It sorts
+// them, and moves the node's own chunk to a.own.
+func (a *scrape) read(to int64) error {
 	rows := decoders.Get().(*chunk.Decoder)
 	defer decoders.Put(rows)
-	same = before != nil && len(a.pods) == len(before.own)+len(before.pods)
 	for i, b := range a.pods {
-		n, slot, whole, err := rows.Check(b)
+		slot, whole, err := rows.Check(b)
 		switch {
 		case err != nil:
-			return false, err
+			return err
 		case slot <= 0:
-			return false, errors.New("chunk without rows")
+			return errors.New("chunk without rows")
 		case slot > to:
-			return false, fmt.Errorf("requested slots up to %d, but received slot %d", to, slot)
+			return fmt.Errorf("requested slots up to %d, but received slot %d", to, slot)
 		case i > 0 && slot != a.slot:
-			return false, fmt.Errorf("a scrape of the slots %d and %d", a.slot, slot)
+			return fmt.Errorf("a scrape of the slots %d and %d", a.slot, slot)
 		}
 		a.slot = slot
 		a.size += len(b)
 		a.torn = a.torn || !whole
-		if same {
-			was := namesOf(before.chunk(i))
-			same = n.Equal(&was)
-		}
 	}
-	if !same {
-		a.arrange()
-		return false, nil
+	a.pods = tidy(a.pods)
+	if len(a.pods) > 0 && compareName(a.pods[0], "", "") == 0 { // it sorts first
+		a.own, a.pods = a.pods[:1:1], a.pods[1:]
 	}
-	own := len(before.own)
-	a.own, a.pods, a.sums, a.twice = a.pods[:own:own], a.pods[own:], before.sums, before.twice
-	return true, nil
-}
-
-// chunk returns chunk i. The node's own chunk comes first.
-func (a *scrape) chunk(i int) []byte {
-	if i < len(a.own) {
-		return a.own[i]
-	}
-	return a.pods[i-len(a.own)]
-}
-
-// arrange moves the node's own chunk from pods to own, and sorts and hashes the rest.
-func (a *scrape) arrange() {
-	sorted := true
-	var last chunk.Names
-	for i, b := range a.pods {
-		n := namesOf(b)
-		if i > 0 {
-			sorted = sorted && last.Compare(&n) < 0
-			a.twice = a.twice || bytes.Equal(last.Name, n.Name) && bytes.Equal(last.Namespace, n.Namespace)
-		}
-		last = n
-	}
-	if !sorted {
-		a.pods, a.twice = tidy(a.pods), true
-	}
-	if len(a.pods) > 0 {
-		if n := namesOf(a.pods[0]); len(n.Namespace) == 0 && len(n.Name) == 0 { // it sorts first
-			a.own, a.pods = a.pods[:1:1], a.pods[1:]
-		}
-	}
-	a.sums = make([]uint32, len(a.pods))
-	for i, b := range a.pods {
-		a.sums[i] = sumOf(namesOf(b).Name)
-	}
+	return nil
 }
 
 // namesOf returns the names of a validated chunk.
@@ -211,16 +160,18 @@ func namesOf(b []byte) chunk.Names {
 	return n
 }
 
+// compareChunks orders chunks by namespace, name and UID.
+func compareChunks(a, b []byte) int {
+	x, y := namesOf(a), namesOf(b)
+	return x.Compare(&y)
+}
+
 // tidy sorts chunks by pod. Of several chunks of one pod, it keeps the last.
 func tidy(pods [][]byte) [][]byte {
-	compare := func(a, b []byte) int {
-		x, y := namesOf(a), namesOf(b)
-		return x.Compare(&y)
-	}
-	slices.SortStableFunc(pods, compare)
+	slices.SortStableFunc(pods, compareChunks)
 	kept := pods[:0]
 	for i := range pods {
-		if i+1 == len(pods) || compare(pods[i+1], pods[i]) != 0 {
+		if i+1 == len(pods) || compareChunks(pods[i+1], pods[i]) != 0 {
 			kept = append(kept, pods[i])
 		}
 	}
@@ -229,41 +180,30 @@ func tidy(pods [][]byte) [][]byte {
 
 // changes returns the index changes for pods that have started, pods that have ended, and
 // pods that are only in the node's list.
-func (q *request) changes(a *scrape, before, now [][]byte, named []agents.PodName, whole bool) []index.Change {
+func (q *request) changes(a *scrape, before [][]byte, named []agents.PodName, whole bool) []index.Change {
 	var all []index.Change
 	add := func(namespace, pod string, gone int64) {
 		all = append(all, index.Change{Namespace: namespace, Location: index.Location{Pod: pod, Node: q.node, Gone: gone}})
 	}
-	for len(before) > 0 || len(now) > 0 {
-		var was, is chunk.Names
-		d := 0
+	// A pod whose UID has changed occurs twice, once in each list.
+	for now := a.pods; len(before) > 0 || len(now) > 0; {
 		switch {
-		case len(before) == 0:
-			d, is = 1, namesOf(now[0])
-		case len(now) == 0:
-			d, was = -1, namesOf(before[0])
-		default:
-			was, is = namesOf(before[0]), namesOf(now[0])
-			d = was.Compare(&is)
-		}
-		// A pod whose UID has changed occurs twice, once in each list.
-		if d <= 0 {
-			before = before[1:]
-		}
-		if d >= 0 {
-			now = now[1:]
-		}
-		switch {
-		case d > 0:
+		case len(before) > 0 && len(now) > 0 && compareChunks(before[0], now[0]) == 0:
+			before, now = before[1:], now[1:]
+		case len(before) == 0 || len(now) > 0 && compareChunks(before[0], now[0]) > 0:
+			is := namesOf(now[0])
 			add(string(is.Namespace), string(is.Name), 0)
-		case d < 0 && whole:
-			if namespace, pod := string(was.Namespace), string(was.Name); !a.has(namespace, pod) {
+			now = now[1:]
+		default:
+			was := namesOf(before[0])
+			if namespace, pod := string(was.Namespace), string(was.Name); whole && len(a.find(namespace, pod)) == 0 {
 				add(namespace, pod, q.to)
 			}
+			before = before[1:]
 		}
 	}
 	for _, n := range named {
-		if !a.has(n.Namespace, n.Name) {
+		if len(a.find(n.Namespace, n.Name)) == 0 {
 			add(n.Namespace, n.Name, q.to)
 		}
 	}
@@ -273,41 +213,21 @@ func (q *request) changes(a *scrape, before, now [][]byte, named []agents.PodNam
 // compareName compares a chunk's pod with a namespace and name. It ignores the UID.
 func compareName(b []byte, namespace, pod string) int {
 	n := namesOf(b)
-	if d := compareString(n.Namespace, namespace); d != 0 {
-		return d
-	}
-	return compareString(n.Name, pod)
+	return n.Compare(&chunk.Names{Namespace: []byte(namespace), Name: []byte(pod), UID: n.UID})
 }
 
-func compareString(b []byte, s string) int {
-	switch {
-	case string(b) < s:
-		return -1
-	case string(b) > s:
-		return 1
+// find returns the chunks of a pod, one for each UID, or of a whole namespace if pod is empty.
+// The scrape may be nil.
+func (a *scrape) find(namespace, pod string) [][]byte {
+	if a == nil {
+		return nil
 	}
-	return 0
-}
-
-// seed is the seed of sumOf.
-var seed = maphash.MakeSeed()
-
-// sumOf hashes a pod's name. Scanning a node's hashes is faster than a search by name,
-// which would read chunks that are scattered in memory.
-func sumOf(pod []byte) uint32 { return uint32(maphash.Bytes(seed, pod)) }
-
-// find returns the index of the pod's first chunk.
-func (a *scrape) find(namespace, pod string) (int, bool) {
-	sum := uint32(maphash.String(seed, pod))
-	for i := range a.sums {
-		if a.sums[i] == sum && compareName(a.pods[i], namespace, pod) == 0 {
-			return i, true
+	from, _ := slices.BinarySearchFunc(a.pods, pod, func(b []byte, pod string) int { return compareName(b, namespace, pod) })
+	to := from
+	for ; to < len(a.pods); to++ {
+		if n := namesOf(a.pods[to]); string(n.Namespace) != namespace || pod != "" && string(n.Name) != pod {
+			break
 		}
 	}
-	return 0, false
-}
-
-func (a *scrape) has(namespace, pod string) bool {
-	_, ok := a.find(namespace, pod)
-	return ok
+	return a.pods[from:to]
 }

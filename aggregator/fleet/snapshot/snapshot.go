@@ -55,12 +55,11 @@ type Snapshot struct {
 	stop   context.CancelFunc
 	rounds sync.WaitGroup
 
-	mu     sync.Mutex
-	nodes  table
-	pods   index.Pods
-	swept  int64 // slot in which expired pods were last removed
-	round  *round
-	closed bool
+	mu    sync.Mutex
+	nodes table
+	pods  index.Pods
+	swept int64 // slot in which expired pods were last removed
+	round *round
 }
 
 // New returns a snapshot, which is empty until the first request. It registers its metrics
@@ -77,10 +76,9 @@ func New(resolution time.Duration, client Agents, f Fanout, e Expected, reg prom
 // Close cancels the running round, if any, and waits for it.
 func (s *Snapshot) Close() {
 	s.mu.Lock()
-	s.closed = true
+	s.stop()
 	s.prefetch.stop()
 	s.mu.Unlock()
-	s.stop()
 	s.rounds.Wait()
 }
 
@@ -163,7 +161,7 @@ func (s *Snapshot) refresh() (v *View, f *round, fresh bool) {
 		v = s.current.Load()
 		fresh = v.whole
 	}
-	if s.round == nil && s.prefetch.view == nil && !s.closed && (!fresh || v.retryDue(time.Now())) {
+	if s.round == nil && s.prefetch.view == nil && s.life.Err() == nil && (!fresh || v.retryDue(time.Now())) {
 		s.start(slot, expected)
 	}
 	return v, s.round, fresh

@@ -18,18 +18,12 @@ type stats struct {
 	largest   int // bytes of the largest node's chunks
 	locations int
 	gone      int
-	oldest    oldest
-}
-
-// oldest identifies the node with the oldest scrape.
-type oldest struct {
-	node string
-	slot int64 // Unix seconds; 0: none
+	oldest    *OldestNode
 }
 
 func (s *stats) add(x *nodeState, a *scrape) {
-	if a != nil && a.slot != 0 && (s.oldest.slot == 0 || a.slot < s.oldest.slot) {
-		s.oldest = oldest{x.name, a.slot}
+	if a != nil && a.slot != 0 && (s.oldest == nil || a.slot < s.oldest.Slot.Unix()) {
+		s.oldest = &OldestNode{x.name, time.Unix(a.slot, 0).UTC()}
 	}
 	if s.nodes == nil {
 		s.nodes = map[coverage.Outcome]int{}
@@ -107,14 +101,10 @@ func (s *Snapshot) Status() Status {
 	due := time.Unix(s.shown(), 0).UTC()
 	st := Status{
 		Due: due, Expected: len(s.expected.Nodes()), Nodes: v.stats.nodes, Pods: v.stats.pods, Bytes: v.stats.bytes, LargestNode: v.stats.largest,
-		Directory: v.stats.locations, Gone: v.stats.gone, Namespaces: len(v.pods), Missing: []MissingNode{},
+		Directory: v.stats.locations, Gone: v.stats.gone, Namespaces: len(v.pods), Oldest: v.stats.oldest, Missing: []MissingNode{},
 	}
 	if v.slot != 0 {
-		slot := time.Unix(v.slot, 0).UTC()
-		st.Slot = &slot
-	}
-	if o := v.stats.oldest; o.slot != 0 {
-		st.Oldest = &OldestNode{o.node, time.Unix(o.slot, 0).UTC()}
+		st.Slot = new(time.Unix(v.slot, 0).UTC())
 	}
 	if f != nil {
 		st.Round = &RoundStatus{Since: f.began, Slot: time.Unix(f.slot, 0).UTC(), Nodes: len(f.nodes)}

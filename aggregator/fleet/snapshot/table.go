@@ -100,7 +100,7 @@ func (t *table) begin(expected []string) {
 func (t *table) of(name string) *node { return t.all[t.numbers[name]] }
 
 // drop removes the nodes that are no longer expected, and returns their numbers or nil.
-// The numbers are not reused until free is called.
+// The caller must remove them from the index before begin reuses them.
 func (t *table) drop() map[int32]bool {
 	var dropped map[int32]bool
 	for number, n := range t.all {
@@ -111,15 +111,8 @@ func (t *table) drop() map[int32]bool {
 			dropped = map[int32]bool{}
 		}
 		dropped[int32(number)] = true
-		t.all[number] = nil
+		t.all[number], t.unused = nil, append(t.unused, int32(number))
 		delete(t.numbers, n.name)
 	}
 	return dropped
-}
-
-// free allows the numbers to be reused. The index must no longer refer to them.
-func (t *table) free(numbers map[int32]bool) {
-	for number := range numbers {
-		t.unused = append(t.unused, number)
-	}
 }

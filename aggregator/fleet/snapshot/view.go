@@ -55,24 +55,25 @@ func (s *Snapshot) view(f *round) *View {
 	indexed := make([]index.Node, len(v.nodes))
 	for i, name := range f.expected {
 		n := s.nodes.of(name)
-		v.states[i] = v.stateOf(n)
-		v.nodes[n.number], v.byName[name] = &v.states[i], int32(i)
-		indexed[n.number] = n.indexed(v.states[i].current && v.states[i].missing == nil)
+		x := &v.states[i]
+		*x = v.stateOf(n)
+		v.nodes[n.number], v.byName[name] = x, int32(i)
+		indexed[n.number] = n.indexed(x.current && x.missing == nil)
 		v.whole = v.whole && n.tried == f.slot
-		if a := v.states[i].scrape; a != nil {
+		if a := x.scrape; a != nil {
 			v.oldest = min(v.oldest, a.slot)
 		}
-		if v.states[i].missing == nil {
+		if x.missing == nil {
 			v.ok++
 			_, _ = names.Write([]byte(name))
-			if a := v.states[i].scrape; a.slot != v.slot { // the node has another sampling interval
+			if a := x.scrape; a.slot != v.slot { // the node has another sampling interval
 				_, _ = fmt.Fprint(names, a.slot)
 			}
 		} else if retry := n.retry(f.slot); !retry.IsZero() && (v.retry.IsZero() || retry.Before(v.retry)) {
 			v.retry = retry
 		}
-		torn = torn || v.states[i].scrape != nil && v.states[i].scrape.torn
-		v.stats.add(&v.states[i], n.scrape)
+		torn = torn || x.scrape != nil && x.scrape.torn
+		v.stats.add(x, n.scrape)
 	}
 	v.Index = index.New(v.pods, indexed)
 	v.stats.locations, v.stats.gone = v.pods.Count()

@@ -39,26 +39,22 @@ func status(c query.Code) int {
 
 // Refuse writes err as an /api/v1 error response. Use it to reject a request
 // before it reaches the handler.
-func Refuse(w http.ResponseWriter, err error) {
-	status, body := errorJSON(err, nil)
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_, _ = w.Write(body)
-}
+func Refuse(w http.ResponseWriter, err error) { writeError(w, err, nil) }
 
-// errorJSON returns the status and body of an error response. c may be nil.
-func errorJSON(err error, c *coverage.Coverage) (code int, body []byte) {
+// writeError writes an error response. c may be nil.
+func writeError(w http.ResponseWriter, err error, c *coverage.Coverage) {
 	e := &query.Error{Code: query.Unavailable, Message: err.Error()}
 	_ = errors.As(err, &e)
-	body = append(body, `{"error":{"code":`...)
-	body = coverage.AppendString(body, string(e.Code))
-	body = append(body, `,"message":`...)
-	body = coverage.AppendString(body, e.Message)
-	body = append(body, '}')
+	body := coverage.AppendString([]byte(`{"error":{"code":`), string(e.Code))
+	body = append(coverage.AppendString(append(body, `,"message":`...), e.Message), '}')
 	if c != nil {
-		body = append(body, `,"coverage":`...)
-		body = c.AppendJSON(body)
+		body = c.AppendJSON(append(body, `,"coverage":`...))
 	}
-	return status(e.Code), append(body, '}', '\n')
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("Content-Type", "application/json")
+	if e.Code == query.TooManyRequests {
+		w.Header().Set("Retry-After", retryAfter)
+	}
+	w.WriteHeader(status(e.Code))
+	_, _ = w.Write(append(body, '}', '\n'))
 }

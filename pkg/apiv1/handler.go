@@ -46,11 +46,11 @@ func New(cfg Config, source query.Source) http.Handler {
 		e.GET(path, serve)
 	}
 	e.NoRoute(func(c *gin.Context) {
-		fail(c, query.Errorf(query.NotFound, "no such path: %s; try /api/v1/node or /api/v1/pod", c.Request.URL.Path), nil)
+		writeError(c.Writer, query.Errorf(query.NotFound, "no such path: %s; try /api/v1/node or /api/v1/pod", c.Request.URL.Path), nil)
 	})
 	e.NoMethod(func(c *gin.Context) {
 		c.Header("Allow", "GET, HEAD")
-		fail(c, query.Errorf(notAllowed, "%s is not supported, only GET and HEAD", c.Request.Method), nil)
+		writeError(c.Writer, query.Errorf(notAllowed, "%s is not supported, only GET and HEAD", c.Request.Method), nil)
 	})
 	return Compressed(e)
 }
@@ -97,7 +97,7 @@ func (h *handler) pods(c *gin.Context) {
 	}
 	defer a.Close()
 	if err := a.reader.Unknown(); err != nil && a.Coverage.Complete() {
-		fail(c, err, &a.Coverage)
+		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
 	h.respond(c, a, (*renderer).pods)
@@ -121,7 +121,7 @@ func (h *handler) run(c *gin.Context, q query.Request) *response {
 		p, err = parseParams(values, h.cfg, time.Now(), q.Pods)
 	}
 	if err != nil {
-		fail(c, err, nil)
+		writeError(c.Writer, err, nil)
 		return nil
 	}
 	q.From, q.To, q.Timeout = p.from, p.to, p.timeout
@@ -141,7 +141,7 @@ func (h *handler) run(c *gin.Context, q query.Request) *response {
 	}
 	found, err := h.source.Select(c.Request.Context(), q)
 	if err != nil {
-		fail(c, err, nil)
+		writeError(c.Writer, err, nil)
 		return nil
 	}
 	a := &response{found, q, p, query.NewReader(q, found, p.metrics), 0}
@@ -149,7 +149,7 @@ func (h *handler) run(c *gin.Context, q query.Request) *response {
 		a.reader.Verify()
 		if err := p.checkCoverage(&a.Coverage); err != nil {
 			a.Close()
-			fail(c, err, &a.Coverage)
+			writeError(c.Writer, err, &a.Coverage)
 			return nil
 		}
 	}
@@ -214,14 +214,4 @@ func hasTag(h http.Header, tag string) bool {
 		}
 	}
 	return false
-}
-
-// fail writes an error response. cov may be nil.
-func fail(c *gin.Context, err error, cov *coverage.Coverage) {
-	status, body := errorJSON(err, cov)
-	c.Header("Cache-Control", "no-store")
-	if status == http.StatusTooManyRequests {
-		c.Header("Retry-After", retryAfter)
-	}
-	c.Data(status, "application/json", body)
 }

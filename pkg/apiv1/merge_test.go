@@ -149,9 +149,9 @@ func TestAnotherTime(t *testing.T) {
 	}
 }
 
-// A node that makes up more slots than a day has is rendered all the same.
+// A node that reports more slots than a day has is rendered in full.
 func TestManySlots(t *testing.T) {
-	const slots = 2 * maxStamps
+	const slots = 2 * 24 * 60 * 60 / 15
 	var chunks [][]byte
 	for at := 0; at < slots; at += 60 {
 		chunks = append(chunks, build(t, model.PodRef{}, at, 60, ""))

@@ -20,12 +20,12 @@ func (h *handler) namespaces(c *gin.Context) {
 	defer a.Close()
 	for _, m := range a.params.metrics {
 		if m.Counter() {
-			fail(c, query.Errorf(query.Invalid, "parameter %q: the sum of counters such as %v falls when a pod ends", "metrics", m), nil)
+			writeError(c.Writer, query.Errorf(query.Invalid, "parameter %q: the sum of counters such as %v falls when a pod ends", "metrics", m), nil)
 			return
 		}
 	}
 	if err := a.reader.Unknown(); err != nil && a.Coverage.Complete() {
-		fail(c, err, &a.Coverage)
+		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
 	if text := a.params.choice.text; text != "" {

@@ -1,11 +1,9 @@
 package apiv1
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -29,44 +27,6 @@ type renderer struct {
 	// pod.
 	allocatable func(node string) model.Resources
 	containers  []Container
-	// stamps caches the JSON prefix of points, which is the same for all
-	// entities. It is sorted by slot, and at is the index of the latest hit.
-	stamps []stamp
-	at     int
-}
-
-// maxStamps limits the cached stamps to a day's worth. A node that reports more
-// slots then costs time, but no memory.
-const maxStamps = 24 * 60 * 60 / 15
-
-// A stamp is the JSON prefix of a slot's points, which holds the timestamp.
-type stamp struct {
-	slot int64
-	text string
-}
-
-// stamp returns the JSON prefix of a slot's points.
-func (r *renderer) stamp(slot int64) string {
-	switch next := r.at + 1; {
-	case next < len(r.stamps) && r.stamps[next].slot == slot:
-		r.at = next
-	case r.at < len(r.stamps) && r.stamps[r.at].slot == slot: // newest values share a slot
-	default:
-		r.find(slot)
-	}
-	return r.stamps[r.at].text
-}
-
-// find sets r.at to the stamp of a slot, and creates the stamp if necessary.
-func (r *renderer) find(slot int64) {
-	if len(r.stamps) == maxStamps {
-		r.stamps = r.stamps[:0]
-	}
-	var known bool
-	r.at, known = slices.BinarySearchFunc(r.stamps, slot, func(s stamp, slot int64) int { return cmp.Compare(s.slot, slot) })
-	if !known {
-		r.stamps = slices.Insert(r.stamps, r.at, stamp{slot, `{"timestamp":` + strconv.FormatInt(slot, 10)})
-	}
 }
 
 func newRenderer(p params, w io.Writer) *renderer {
@@ -160,21 +120,14 @@ func (r *renderer) starts(s *query.Series, a *response) {
 	if a.request.Pod != "" {
 		last = 0 // a start of 0 is unknown
 	}
-	open := false
+	separator := `,"starts":[`
 	for i := range s.Points() {
-		start := s.Points()[i].Start()
-		if start <= last {
-			continue
+		if start := s.Points()[i].Start(); start > last {
+			r.buf = strconv.AppendInt(append(r.buf, separator...), start, 10)
+			last, separator = start, ","
 		}
-		if last = start; open {
-			r.buf = append(r.buf, ',')
-		} else {
-			r.buf = append(r.buf, `,"starts":[`...)
-			open = true
-		}
-		r.buf = strconv.AppendInt(r.buf, start, 10)
 	}
-	if open {
+	if separator == "," {
 		r.buf = append(r.buf, ']')
 	}
 }
@@ -254,7 +207,7 @@ func (r *renderer) points(s *query.Series) {
 
 // point appends the present columns of a slot or step.
 func (r *renderer) point(b []byte, slot int64, has uint32, values []uint64) []byte {
-	b = append(b, r.stamp(slot)...)
+	b = strconv.AppendInt(append(b, `{"timestamp":`...), slot, 10)
 	for col, v := range values {
 		if has&(1<<col) == 0 {
 			continue
@@ -268,11 +221,10 @@ func (r *renderer) point(b []byte, slot int64, has uint32, values []uint64) []by
 // ToAPIUnit converts a stored value to the unit of the HTTP API, rounding half up.
 func ToAPIUnit(m model.Metric, v uint64) uint64 {
 	d := m.Describe()
-	stored, shown := d.Unit.PerBase, d.APIUnit.PerBase
-	if stored == shown {
+	if d.Unit.PerBase == d.APIUnit.PerBase {
 		return v
 	}
-	per := stored / shown
+	per := d.Unit.PerBase / d.APIUnit.PerBase
 	q := v / per
 	if v%per >= per/2 {
 		q++

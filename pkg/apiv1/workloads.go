@@ -92,7 +92,7 @@ var workloadParameters = []string{"window", "start", "end", "sort", "limit", "q"
 // workloads serves the requests and usage of containers, grouped by workload.
 func (h *handler) workloads(c *gin.Context) {
 	if h.cfg.Workloads == nil {
-		fail(c, query.Errorf(query.NotFound, "agents do not serve workloads; query an aggregator"), nil)
+		writeError(c.Writer, query.Errorf(query.NotFound, "agents do not serve workloads; query an aggregator"), nil)
 		return
 	}
 	values, err := parseQuery(c)
@@ -101,21 +101,21 @@ func (h *handler) workloads(c *gin.Context) {
 		p, err = parseWorkloads(values, h.cfg)
 	}
 	if err != nil {
-		fail(c, err, nil)
+		writeError(c.Writer, err, nil)
 		return
 	}
 	namespace := c.Param("namespace")
 	a, err := h.cfg.Workloads.Select(c.Request.Context(), WorkloadRequest{namespace, p.from, p.to, p.timeout})
 	if err != nil {
-		fail(c, err, nil)
+		writeError(c.Writer, err, nil)
 		return
 	}
 	if err := p.checkCoverage(&a.Coverage); err != nil {
-		fail(c, err, &a.Coverage)
+		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
 	if namespace != "" && len(a.Workloads) == 0 {
-		fail(c, query.Errorf(query.NotFound, "the API server has no running pod in namespace %q", namespace), &a.Coverage)
+		writeError(c.Writer, query.Errorf(query.NotFound, "the API server has no running pod in namespace %q", namespace), &a.Coverage)
 		return
 	}
 	total := p.choice.chooseWorkloads(a)
@@ -126,7 +126,12 @@ func (h *handler) workloads(c *gin.Context) {
 		a.writeCSV(c)
 		return
 	}
-	a.writeJSON(c, total)
+	body, _ := json.Marshal(struct { // cannot fail for this type
+		Workloads []Workload      `json:"workloads"`
+		Total     int             `json:"total"`
+		Coverage  json.RawMessage `json:"coverage"`
+	}{a.Workloads, total, a.Coverage.AppendJSON(nil)})
+	c.Data(http.StatusOK, "application/json", append(body, '\n'))
 }
 
 func parseWorkloads(v url.Values, cfg Config) (params, error) {
@@ -171,19 +176,6 @@ func (c *choice) chooseWorkloads(a *WorkloadResult) (total int) {
 		a.Workloads = a.Workloads[:min(total, c.limit)]
 	}
 	return total
-}
-
-func (a *WorkloadResult) writeJSON(c *gin.Context, total int) {
-	body, err := json.Marshal(struct {
-		Workloads []Workload      `json:"workloads"`
-		Total     int             `json:"total"`
-		Coverage  json.RawMessage `json:"coverage"`
-	}{a.Workloads, total, a.Coverage.AppendJSON(nil)})
-	if err != nil {
-		fail(c, err, nil)
-		return
-	}
-	c.Data(http.StatusOK, "application/json", append(body, '\n'))
 }
 
 // writeCSV writes a line for each container. CSV has no place for the coverage,

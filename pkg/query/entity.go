@@ -30,13 +30,9 @@ type entities struct {
 	request    *Request
 	columns    []model.Metric
 	used, free []*entity
-	last       int // index in used of the previous row's entity
 	byName     map[string]*entity
 	node       string // the node being read
 }
-
-// fewNames is the number of names up to which a linear search is faster than a map.
-const fewNames = 8
 
 // maxNames limits the distinct container names in a pod or chunk, so that a faulty agent
 // cannot exhaust memory.
@@ -46,39 +42,18 @@ var errNames = fmt.Errorf("more than %d containers in a pod", maxNames)
 
 // begin resets x for the next node or pod.
 func (x *entities) begin() {
-	x.free = append(x.free, x.used...)
-	x.used, x.last = x.used[:0], 0
-	if len(x.byName) > 0 {
-		clear(x.byName)
+	for _, e := range x.used {
+		delete(x.byName, e.name)
 	}
+	x.free, x.used = append(x.free, x.used...), x.used[:0]
 }
 
 // entity returns the entity with a name, creating it if necessary. It returns nil if there are
-// too many. It tries the successor of the last entity first, because the rows of each slot
-// have the same order.
+// too many.
 func (x *entities) entity(name string) *entity {
-	if next := x.last + 1; next < len(x.used) && x.used[next].name == name {
-		x.last = next
-		return x.used[next]
-	}
-	if len(x.used) <= fewNames {
-		for i, e := range x.used {
-			if e.name == name {
-				x.last = i
-				return e
-			}
-		}
-	} else if e := x.byName[name]; e != nil {
+	if e := x.byName[name]; e != nil || len(x.used) >= maxNames {
 		return e
 	}
-	if len(x.used) >= maxNames {
-		return nil
-	}
-	return x.make(name)
-}
-
-// make creates an entity.
-func (x *entities) make(name string) *entity {
 	var e *entity
 	if n := len(x.free); n > 0 {
 		e, x.free = x.free[n-1], x.free[:n-1]
@@ -90,16 +65,10 @@ func (x *entities) make(name string) *entity {
 	if q := x.request; q.Step > 0 {
 		e.steps.Reset(name, q.Step, q.Agg, x.columns)
 	}
-	x.last = len(x.used)
-	x.used = append(x.used, e)
-	if len(x.used) > fewNames {
-		if x.byName == nil {
-			x.byName = map[string]*entity{}
-		}
-		for _, e := range x.used[len(x.byName):] {
-			x.byName[e.name] = e
-		}
+	if x.byName == nil {
+		x.byName = map[string]*entity{}
 	}
+	x.used, x.byName[name] = append(x.used, e), e
 	return e
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 )
 
 // An index maps pods to their workloads.
@@ -14,34 +15,25 @@ type index struct {
 	containers int // of all workloads
 
 	byPod map[object]*workload // by namespace and pod name
-	// byName holds the workloads whose name is a prefix of their pods' names, by the form of
-	// the suffix.
-	byName map[suffix]map[object]*workload
+	// byName holds the workloads whose name is a prefix of their pods' names. The kind in its
+	// keys is the form of the suffix: single or double.
+	byName map[object]*workload
 }
 
 // An object identifies a Kubernetes object.
 type object struct{ namespace, kind, name string }
 
-// A suffix is the form of the text that a workload appends to its name to name a pod.
-type suffix int
-
+// The forms of the suffix that a workload appends to its name to name a pod.
 const (
 	// single is -x7k2p for a DaemonSet or a Job, and -0 for a StatefulSet.
-	single suffix = iota
+	single = "single"
 	// double is -5d7bc94f68-x7k2p for a Deployment, and -29912345-x7k2p for a CronJob.
-	double
+	double = "double"
 )
-
-func suffixOf(kind string) suffix {
-	if kind == "Deployment" || kind == "CronJob" {
-		return double
-	}
-	return single
-}
 
 // indexOf indexes pods. It skips pods that are known only from samples.
 func indexOf(pods iter.Seq[*kubestate.Pod]) *index {
-	x := &index{workloads: map[object]*workload{}, byPod: map[object]*workload{}, byName: map[suffix]map[object]*workload{single: {}, double: {}}}
+	x := &index{workloads: map[object]*workload{}, byPod: map[object]*workload{}, byName: map[object]*workload{}}
 	for p := range pods {
 		if p.Spec == nil {
 			continue
@@ -50,11 +42,15 @@ func indexOf(pods iter.Seq[*kubestate.Pod]) *index {
 		key := object{p.Namespace, owner.Kind, owner.Name}
 		w := x.workloads[key]
 		if w == nil {
-			w = newWorkload(p.Namespace, owner)
+			w = &workload{namespace: p.Namespace, owner: owner, used: map[string]*usage.Use{}}
 			x.workloads[key] = w
 			x.containers += len(p.Spec.Containers) + len(p.Spec.Sidecars)
-			if owner.Kind != "Pod" && owner.Kind != "StaticPod" {
-				x.byName[suffixOf(owner.Kind)][object{namespace: p.Namespace, name: owner.Name}] = w
+			switch owner.Kind {
+			case "Pod", "StaticPod":
+			case "Deployment", "CronJob":
+				x.byName[object{p.Namespace, double, owner.Name}] = w
+			default:
+				x.byName[object{p.Namespace, single, owner.Name}] = w
 			}
 		}
 		w.addPod(p)
@@ -76,11 +72,11 @@ func (x *index) of(namespace, pod string) *workload {
 	if !ok {
 		return nil
 	}
-	if w := x.byName[single][object{namespace: namespace, name: name}]; w != nil {
+	if w := x.byName[object{namespace, single, name}]; w != nil {
 		return w
 	}
 	if name, part, ok := cutLast(name); ok && generated.MatchString(part) {
-		return x.byName[double][object{namespace: namespace, name: name}]
+		return x.byName[object{namespace, double, name}]
 	}
 	return nil
 }

@@ -21,10 +21,6 @@ type workload struct {
 	used   map[string]*usage.Use // by container
 }
 
-func newWorkload(namespace string, owner kubestate.Owner) *workload {
-	return &workload{namespace: namespace, owner: owner, used: map[string]*usage.Use{}}
-}
-
 // addPod records one of the workload's pods.
 func (w *workload) addPod(p *kubestate.Pod) {
 	w.nodes = append(w.nodes, p.Node)

@@ -96,7 +96,7 @@ func TestOpenTransaction(t *testing.T) {
 			if short, all := len(waits.FindAll(sent.Bytes(), -1)), bytes.Count(sent.Bytes(), []byte("ALTER TABLE")); short != 1 || all != 1 {
 				t.Errorf("%d ALTER TABLE statements, %d with a timeout of 1 s; want 1 and 1", all, short)
 			}
-			p := page{writers: []*writer{w.writer}}
+			p := Sink{writers: []*writer{w.writer}}
 			if s := p.data().(sinksPage); len(s.Problems) != 1 || !strings.Contains(s.Problems[0], "open transaction") || s.Tables[0].Newest.Unix() != f.slot {
 				t.Errorf("want the newest slot written and the transaction reported, got %+v", s)
 			}

@@ -37,7 +37,7 @@ func TestRemedies(t *testing.T) {
 				c.wrong(&s)
 				w.server = &s
 				w.log.Set(w.write(t.Context()))
-				p := page{writers: []*writer{w.writer}}
+				p := Sink{writers: []*writer{w.writer}}
 				if problems := p.data().(sinksPage).Problems; len(problems) != 1 || !strings.Contains(problems[0], c.want) || strings.Contains(problems[0], password) {
 					t.Errorf("%q, want %q", problems, c.want)
 				}
@@ -46,7 +46,7 @@ func TestRemedies(t *testing.T) {
 		w.server = &right
 		w.must(t)
 		w.log.Set(nil)
-		p := page{writers: []*writer{w.writer}}
+		p := Sink{writers: []*writer{w.writer}}
 		if s := p.data().(sinksPage); len(s.Problems) != 0 || s.Tables[0].Newest.Unix() != f.slot {
 			t.Errorf("%+v", s)
 		}

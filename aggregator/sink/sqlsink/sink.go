@@ -24,7 +24,10 @@ type Source struct {
 }
 
 // A Sink writes samples to a database.
-type Sink struct{ page }
+type Sink struct {
+	writers []*writer
+	invalid error // why the sink is off
+}
 
 // New returns a sink that is not running yet, or nil if cfg has no host. If cfg is invalid, New
 // logs the error, and the sink writes nothing and reports the error on its debug page.
@@ -36,7 +39,7 @@ func New(cfg Config, from Source, log *slog.Logger, reg prometheus.Registerer) *
 		return nil
 	}
 	server, err := cfg.resolve()
-	s := &Sink{page{invalid: err}}
+	s := &Sink{invalid: err}
 	if err != nil {
 		log.Error("SQL sink is off: invalid settings", "err", err)
 		return s

@@ -8,12 +8,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
-// A page provides the data of /debug/sinks.
-type page struct {
-	writers []*writer
-	invalid error // why the sink is off
-}
-
 // A sinksPage is the content of /debug/sinks.
 type sinksPage struct {
 	Now          time.Time `json:"now"`
@@ -49,12 +43,12 @@ func unix(slot int64) *time.Time {
 	return &t
 }
 
-func (p *page) data() any {
-	s := sinksPage{Now: time.Now(), Problems: []string{}}
-	if p.invalid != nil {
-		s.Problems = append(s.Problems, fmt.Sprintf("Nothing is written to the database: %s. Correct the setting and restart the aggregators.", strings.ReplaceAll(p.invalid.Error(), "\n", "; ")))
+func (s *Sink) data() any {
+	page := sinksPage{Now: time.Now(), Problems: []string{}}
+	if s.invalid != nil {
+		page.Problems = append(page.Problems, fmt.Sprintf("Nothing is written to the database: %s. Correct the setting and restart the aggregators.", strings.ReplaceAll(s.invalid.Error(), "\n", "; ")))
 	}
-	for _, w := range p.writers {
+	for _, w := range s.writers {
 		w.mu.Lock()
 		t := w.status
 		w.mu.Unlock()
@@ -65,15 +59,15 @@ func (p *page) data() any {
 			if r := remedy(err); r != "" {
 				problem += " " + r
 			}
-			s.Problems = append(s.Problems, problem)
+			page.Problems = append(page.Problems, problem)
 		}
 		if t.Spared {
-			s.Problems = append(s.Problems, fmt.Sprintf("The table %s grows: it has rows older than a day, which may be wanted, so none are deleted. Set --sql-retention to delete old ones, or to 0 to keep all.", t.Table))
+			page.Problems = append(page.Problems, fmt.Sprintf("The table %s grows: it has rows older than a day, which may be wanted, so none are deleted. Set --sql-retention to delete old ones, or to 0 to keep all.", t.Table))
 		}
 		if t.Busy {
-			s.Problems = append(s.Problems, fmt.Sprintf("Old rows stay in %s, because an open transaction prevents changing its partitions. Find it in information_schema.innodb_trx and end it.", t.Table))
+			page.Problems = append(page.Problems, fmt.Sprintf("Old rows stay in %s, because an open transaction prevents changing its partitions. Find it in information_schema.innodb_trx and end it.", t.Table))
 		}
-		s.Tables = append(s.Tables, t)
+		page.Tables = append(page.Tables, t)
 	}
-	return s
+	return page
 }

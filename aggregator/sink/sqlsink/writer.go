@@ -236,7 +236,11 @@ func (w *writer) backfill(ctx context.Context, s *session) (int, error) {
 		}
 	}
 	n := 0
-	for _, node := range queryTargets(lacking) {
+	targets := []string{""} // all nodes
+	if len(lacking) <= fewNodes {
+		targets = slices.Collect(maps.Keys(lacking))
+	}
+	for _, node := range targets {
 		written, err := w.writeHistory(ctx, s, node, from, to, lacking, have)
 		if err != nil {
 			return 0, err
@@ -250,15 +254,6 @@ func (w *writer) backfill(ctx context.Context, s *session) (int, error) {
 	}
 	w.recordWrite(n, 0)
 	return n + len(have) + 1, nil
-}
-
-// queryTargets returns the nodes to query by name. If there are more than fewNodes, it
-// returns only "", which selects all nodes.
-func queryTargets(nodes map[string]bool) []string {
-	if len(nodes) > fewNodes {
-		return []string{""}
-	}
-	return slices.Collect(maps.Keys(nodes))
 }
 
 // writeHistory writes the missing slots in from..to from a node's history, or from all

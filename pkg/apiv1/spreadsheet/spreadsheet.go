@@ -19,20 +19,14 @@ var formula = regexp.MustCompile(`(^|[;\t\r\n])([ "]*[=+@-])`)
 // spreadsheet would evaluate as a formula. Numbers and valid names of
 // Kubernetes objects do not change.
 func WriteCSV(w io.Writer, rows [][]string) error {
-	out := csv.NewWriter(w)
-	var escaped []string
-	for _, row := range rows {
-		escaped = escaped[:0]
+	escaped := make([][]string, len(rows))
+	for i, row := range rows {
 		for _, cell := range row {
 			if _, err := strconv.ParseInt(cell, 10, 64); err != nil {
 				cell = formula.ReplaceAllString(cell, "$1'$2")
 			}
-			escaped = append(escaped, cell)
-		}
-		if err := out.Write(escaped); err != nil {
-			return err
+			escaped[i] = append(escaped[i], cell)
 		}
 	}
-	out.Flush()
-	return out.Error()
+	return csv.NewWriter(w).WriteAll(escaped)
 }

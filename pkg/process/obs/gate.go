@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,12 +16,10 @@ import (
 // server would read from a closed store.
 type gate struct {
 	mu      sync.Mutex
-	running int
 	stopped bool
-	empty   chan struct{} // closed when stopped and nothing runs
+	running sync.WaitGroup
+	count   atomic.Int64 // of running, for messages
 }
-
-func newGate() *gate { return &gate{empty: make(chan struct{})} }
 
 // wrap returns h behind the gate. A panic in h aborts only that request. It is
 // logged here, with the path, because net/http's own messages are at debug
@@ -30,7 +29,8 @@ func (g *gate) wrap(h http.Handler, log *slog.Logger) http.Handler {
 		if !g.enter() {
 			panic(http.ErrAbortHandler)
 		}
-		defer g.leave()
+		defer g.running.Done()
+		defer g.count.Add(-1)
 		defer func() {
 			v := recover()
 			if v == nil {
@@ -51,41 +51,26 @@ func (g *gate) enter() bool {
 	if g.stopped {
 		return false
 	}
-	g.running++
+	g.running.Add(1)
+	g.count.Add(1)
 	return true
 }
 
-func (g *gate) leave() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.running--
-	if g.stopped && g.running == 0 {
-		close(g.empty)
-	}
-}
-
-func (g *gate) count() int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.running
-}
-
 // stop rejects new handlers and waits for the running ones. The error reports
-// how many handlers of the named server are stuck. Call stop only once.
+// how many handlers of the named server are stuck.
 func (g *gate) stop(name string) error {
 	g.mu.Lock()
 	g.stopped = true
-	if g.running == 0 {
-		close(g.empty)
-	}
 	g.mu.Unlock()
-
-	timeout := time.NewTimer(stopWait)
-	defer timeout.Stop()
+	empty := make(chan struct{})
+	go func() { // outlives stop only together with a stuck handler
+		g.running.Wait()
+		close(empty)
+	}()
 	select {
-	case <-g.empty:
+	case <-empty:
 		return nil
-	case <-timeout.C:
-		return fmt.Errorf("stop %s: %d handlers still run %v after their requests were canceled", name, g.count(), stopWait)
+	case <-time.After(stopWait):
+		return fmt.Errorf("stop %s: %d handlers still run %v after their requests were canceled", name, g.count.Load(), stopWait)
 	}
 }

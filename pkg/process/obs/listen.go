@@ -74,7 +74,10 @@ func remedy(err error) string {
 func RequireLoopback(flagName, addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
-		return fmt.Errorf("%s %s: %w; want host:port, like 127.0.0.1:9811", dashed(flagName), addr, addrReason(err))
+		if a, ok := errors.AsType[*net.AddrError](err); ok {
+			err = errors.New(a.Err) // without the address, which would be repeated
+		}
+		return fmt.Errorf("%s %s: %w; want host:port, like 127.0.0.1:9811", dashed(flagName), addr, err)
 	}
 	if host == "localhost" {
 		return nil
@@ -85,14 +88,6 @@ func RequireLoopback(flagName, addr string) error {
 		return nil
 	}
 	return fmt.Errorf("%s %s: not a loopback address, and this listener has no authentication; want 127.0.0.1, [::1] or localhost", dashed(flagName), addr)
-}
-
-// addrReason removes the address from an error that would repeat it.
-func addrReason(err error) error {
-	if a := (*net.AddrError)(nil); errors.As(err, &a) {
-		return errors.New(a.Err)
-	}
-	return err
 }
 
 // dashed returns a flag's name with exactly two leading dashes.

@@ -11,21 +11,14 @@ import (
 // value, the error names the flag (--log-level or --log-format) and its valid
 // values.
 func NewLogger(w io.Writer, level, format string) (*slog.Logger, error) {
-	opts := &slog.HandlerOptions{}
 	// slog.Level.UnmarshalText would also accept "INFO+2" and any letter case.
 	// The flag should accept only the values that --help lists.
-	switch level {
-	case "debug":
-		opts.Level = slog.LevelDebug
-	case "info":
-		opts.Level = slog.LevelInfo
-	case "warn":
-		opts.Level = slog.LevelWarn
-	case "error":
-		opts.Level = slog.LevelError
-	default:
+	levels := map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
+	least, ok := levels[level]
+	if !ok {
 		return nil, fmt.Errorf("--log-level is %q, want debug, info, warn or error", level)
 	}
+	opts := &slog.HandlerOptions{Level: least}
 	switch format {
 	case "text":
 		return slog.New(slog.NewTextHandler(w, opts)), nil

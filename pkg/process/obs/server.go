@@ -6,7 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"log"
+	stdlog "log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -99,11 +99,17 @@ func Serve(ctx context.Context, log *slog.Logger, s Server) error {
 
 	requests, cutOff := context.WithCancel(context.WithoutCancel(ctx))
 	defer cutOff()
-	handlers, unused := newGate(), newUnused()
+	handlers, unused := new(gate), &unused{conns: map[net.Conn]struct{}{}}
 	srv := s.httpServer(requests, log, handlers, unused)
 
 	ended := make(chan error, 1)
-	go func() { ended <- s.serve(srv) }()
+	go func() {
+		if s.TLS != nil {
+			ended <- srv.ServeTLS(s.Listener, "", "")
+		} else {
+			ended <- srv.Serve(s.Listener)
+		}
+	}()
 	log.Info("serving", "address", addr, "tls", s.TLS != nil)
 
 	select {
@@ -118,7 +124,7 @@ func Serve(ctx context.Context, log *slog.Logger, s Server) error {
 	defer done()
 	unused.close()
 	if err := srv.Shutdown(grace); err != nil {
-		log.Warn("requests cut off", "handlers", handlers.count(), "err", err)
+		log.Warn("requests cut off", "handlers", handlers.count.Load(), "err", err)
 		cutOff()
 		_ = srv.Close() // Shutdown closed the listener, so only connections can fail here.
 	}
@@ -126,14 +132,6 @@ func Serve(ctx context.Context, log *slog.Logger, s Server) error {
 		log.Debug("listener failed while stopping", "err", err)
 	}
 	return handlers.stop(s.Name)
-}
-
-// serve accepts connections until srv is closed.
-func (s Server) serve(srv *http.Server) error {
-	if s.TLS != nil {
-		return srv.ServeTLS(s.Listener, "", "")
-	}
-	return srv.Serve(s.Listener)
 }
 
 func (s Server) httpServer(requests context.Context, log *slog.Logger, handlers *gate, unused *unused) *http.Server {
@@ -149,7 +147,7 @@ func (s Server) httpServer(requests context.Context, log *slog.Logger, handlers 
 		WriteTimeout:      s.WriteTimeout,
 		IdleTimeout:       cmp.Or(s.IdleTimeout, DefaultIdleTimeout),
 		MaxHeaderBytes:    cmp.Or(s.MaxHeaderBytes, DefaultMaxHeaderBytes),
-		ErrorLog:          errorLog(log),
+		ErrorLog:          stdlog.New(debugLines{log}, "", 0),
 		ConnState:         unused.track,
 		BaseContext:       func(net.Listener) context.Context { return requests },
 		// ReadTimeout is not set: it would cancel the context of every longer
@@ -157,12 +155,8 @@ func (s Server) httpServer(requests context.Context, log *slog.Logger, handlers 
 	}
 }
 
-// errorLog logs net/http's lines as an attribute of a constant message. It uses
+// debugLines logs net/http's lines as an attribute of a constant message. It uses
 // the debug level, because any client can cause them.
-func errorLog(to *slog.Logger) *log.Logger {
-	return log.New(debugLines{to}, "", 0)
-}
-
 type debugLines struct{ log *slog.Logger }
 
 func (d debugLines) Write(line []byte) (int, error) {

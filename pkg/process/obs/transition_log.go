@@ -2,6 +2,7 @@ package obs
 
 import (
 	"log/slog"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -41,11 +42,10 @@ func (c *TransitionLog) Set(err error) bool { return c.SetKind("", err) }
 // If kind is empty, it is derived from the error's text. If err is nil, kind is
 // ignored.
 func (c *TransitionLog) SetKind(kind string, err error) bool {
-	if err != nil && kind == "" {
-		kind = Kind(err.Error())
-	}
 	if err == nil {
 		kind = ""
+	} else if kind == "" {
+		kind = Kind(err.Error())
 	}
 	now := time.Now()
 
@@ -113,28 +113,13 @@ func Kind(text string) string {
 		switch bare := strings.Trim(w, ",;:.()[]\""); {
 		case len(bare) == 3 && strings.Trim(bare, "0123456789") == "":
 			// An HTTP status.
-		case bare != "" && isDigit(rune(bare[0])):
+		case bare != "" && '0' <= bare[0] && bare[0] <= '9':
 			words[i] = "#"
 		default:
-			words[i] = maskDigits(w)
+			words[i] = digits.ReplaceAllString(w, "#")
 		}
 	}
 	return strings.Join(words, " ")
 }
 
-// maskDigits replaces each run of digits with #.
-func maskDigits(w string) string {
-	var b strings.Builder
-	inNumber := false
-	for _, r := range w {
-		if !isDigit(r) {
-			b.WriteRune(r)
-		} else if !inNumber {
-			b.WriteByte('#')
-		}
-		inNumber = isDigit(r)
-	}
-	return b.String()
-}
-
-func isDigit(r rune) bool { return '0' <= r && r <= '9' }
+var digits = regexp.MustCompile(`[0-9]+`)

@@ -16,8 +16,6 @@ type unused struct {
 	closed bool
 }
 
-func newUnused() *unused { return &unused{conns: make(map[net.Conn]struct{})} }
-
 // track is an http.Server.ConnState.
 func (u *unused) track(c net.Conn, state http.ConnState) {
 	u.mu.Lock()

@@ -1,6 +1,7 @@
 package series
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -20,7 +21,7 @@ type Bins struct {
 	name     string
 	step     int64 // seconds
 	metrics  []model.Metric
-	reducers []reducer // of each metric
+	reducers []model.Aggregate // of each metric
 	// bins is sorted by slot. cells holds len(metrics) cells per bin, in the
 	// order in which the bins were created.
 	bins  []bin
@@ -42,35 +43,13 @@ type cell struct {
 	n      uint64 // for the last value: 1 + its offset in the step, in seconds
 }
 
-// A reducer is a model.Aggregate as a number.
-type reducer uint8
-
-const (
-	mean reducer = iota
-	last
-	largest
-	smallest
-)
-
-func reducerOf(a model.Aggregate) reducer {
-	switch a {
-	case model.Last:
-		return last
-	case model.Max:
-		return largest
-	case model.Min:
-		return smallest
-	}
-	return mean
-}
-
 // Reset empties the bins for another series. The caller must not modify metrics
 // while the bins are in use.
 func (b *Bins) Reset(name string, step int64, agg model.Aggregate, metrics []model.Metric) {
 	b.name, b.step, b.metrics = name, step, metrics
 	b.bins, b.cells, b.reducers, b.found = b.bins[:0], b.cells[:0], b.reducers[:0], 0
 	for _, m := range metrics {
-		b.reducers = append(b.reducers, reducerOf(agg.Of(m)))
+		b.reducers = append(b.reducers, cmp.Or(agg.Of(m), model.Mean))
 	}
 }
 
@@ -90,7 +69,7 @@ func (b *Bins) AddSeries(s *Series) {
 				continue
 			}
 			n := uint64(1)
-			if r == last {
+			if r == model.Last {
 				n += uint64(offset)
 			}
 			cells[col].add(r, values[col], n)
@@ -111,12 +90,12 @@ func (b *Bins) AddPart(values *chunk.Row, weights *model.Values) error {
 			continue
 		}
 		n, r := uint64(1), b.reducers[col]
-		if r == mean || r == last {
+		if r == model.Mean || r == model.Last {
 			// A mean has at most one value per second of its step, and a last
 			// value lies within the step. These bounds keep sums of weights
 			// from overflowing.
 			n, ok = weights.Get(m)
-			if r == last {
+			if r == model.Last {
 				n++
 			}
 			if !ok || n == 0 || n > uint64(b.step) {
@@ -152,21 +131,21 @@ func (b *Bins) find(slot int64) *bin {
 
 // add adds v. For a mean, v is a sum of n values. For a last value, n-1 is its
 // offset in the step, in seconds.
-func (c *cell) add(r reducer, v, n uint64) {
+func (c *cell) add(r model.Aggregate, v, n uint64) {
 	switch {
-	case r == mean:
+	case r == model.Mean:
 		var carry uint64
 		c.lo, carry = bits.Add64(c.lo, v, 0)
 		c.hi += carry
 		c.n += n
-	case c.n == 0, r == largest && v > c.lo, r == smallest && v < c.lo, r == last && n >= c.n:
+	case c.n == 0, r == model.Max && v > c.lo, r == model.Min && v < c.lo, r == model.Last && n >= c.n:
 		c.lo, c.n = v, n
 	}
 }
 
 // value returns the column's aggregated value.
-func (c *cell) value(r reducer) uint64 {
-	if r != mean {
+func (c *cell) value(r model.Aggregate) uint64 {
+	if r != model.Mean {
 		return c.lo
 	}
 	lo, carry := bits.Add64(c.lo, c.n/2, 0) // rounds half up
@@ -200,7 +179,7 @@ func (b *Bins) overflow() bool {
 
 // weighted reports whether partial steps need weights.
 func (b *Bins) weighted() bool {
-	return slices.Contains(b.reducers, mean) || slices.Contains(b.reducers, last)
+	return slices.Contains(b.reducers, model.Mean) || slices.Contains(b.reducers, model.Last)
 }
 
 // part writes step i to v and w, as values and weights.
@@ -215,9 +194,9 @@ func (b *Bins) part(i int, v, w *model.Sample) {
 		}
 		v.Set(m, c.lo)
 		switch b.reducers[col] {
-		case mean:
+		case model.Mean:
 			w.Set(m, c.n)
-		case last:
+		case model.Last:
 			w.Set(m, c.n-1)
 		}
 	}

@@ -20,7 +20,7 @@ type filter struct {
 // decoding error it also returns the rows before the error. The bytes are valid
 // until the next call.
 func (f *filter) narrow(c chunk.Chunk) ([]byte, error) {
-	rows, own, err := f.copy(c, f.selection.noOwn)
+	rows, own, err := f.copy(c, f.selection.NoOwn)
 	if rows == 0 && own {
 		rows, _, err = f.copy(c, false)
 	}
@@ -53,7 +53,7 @@ func (f *filter) copy(c chunk.Chunk, noOwn bool) (rows int, own bool, err error)
 			slot = row.Slot
 		}
 		f.samples = append(f.samples, row.Sample)
-		f.samples[len(f.samples)-1].Keep(f.selection.metrics)
+		f.samples[len(f.samples)-1].Keep(f.selection.Metrics)
 		rows++
 	}
 	return rows, own, errors.Join(f.decoder.Err(), f.append(slot))

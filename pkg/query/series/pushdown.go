@@ -59,12 +59,12 @@ func (n *Pushdown) Add(b []byte) error {
 		return err
 	}
 	n.pod = c.Pod
-	if !n.selection.where.Pod(c.Pod.Namespace, c.Pod.Name) {
+	if !n.selection.Where.Pod(c.Pod.Namespace, c.Pod.Name) {
 		return nil
 	}
 	n.selection.observe(&c)
 	switch {
-	case n.selection.step > 0:
+	case n.selection.Step > 0:
 		return n.hold(b, c)
 	case n.selection.all(&c):
 		return n.send(b, nil)

@@ -7,13 +7,7 @@ import (
 
 // A selection holds a query's conditions on the rows of chunks.
 type selection struct {
-	container string // "": all
-	where     *model.Selector
-	noOwn     bool
-	from, to  int64
-	metrics   model.Metrics
-	step      int64
-	agg       model.Aggregate
+	model.Query
 
 	// header is from the first chunk that has the container or, if none has it,
 	// from the first chunk. sawChunk reports whether header is set. If
@@ -25,21 +19,18 @@ type selection struct {
 }
 
 func selectionOf(q model.Query) selection {
-	c := selection{
-		container: q.Container, where: q.Where, noOwn: q.NoOwn, from: q.From, to: q.To,
-		metrics: q.Metrics & model.AllMetrics, step: q.Step, agg: q.Agg,
-	}
 	if q.Metrics == 0 {
-		c.metrics = model.AllMetrics &^ model.Extended
+		q.Metrics = model.AllMetrics &^ model.Extended
 	}
-	return c
+	q.Metrics &= model.AllMetrics
+	return selection{Query: q}
 }
 
 // all reports whether the whole chunk is selected. It ignores model.Extended,
 // because a chunk has those metrics only if the query names them.
 func (s *selection) all(c *chunk.Chunk) bool {
-	return s.container == "" && s.where == nil && !s.noOwn && s.metrics|model.Extended == model.AllMetrics && s.step == 0 &&
-		c.Block >= s.from && c.Block+model.BlockSeconds-1 <= s.to
+	return s.Container == "" && s.Where == nil && !s.NoOwn && s.Metrics|model.Extended == model.AllMetrics && s.Step == 0 &&
+		c.Block >= s.From && c.Block+model.BlockSeconds-1 <= s.To
 }
 
 // observe records that a chunk exists.
@@ -51,31 +42,31 @@ func (s *selection) observe(c *chunk.Chunk) {
 
 // matches reports whether a row is selected, ignoring noOwn.
 func (s *selection) matches(c *chunk.Chunk, row *chunk.Row) bool {
-	if s.container != "" {
-		if row.Name != s.container {
+	if s.Container != "" {
+		if row.Name != s.Container {
 			return false
 		}
 		if !s.sawContainer {
 			s.header, s.slot, s.sawContainer = c.Header, row.Slot, true
 		}
 	}
-	if !s.where.Match(model.ContainerLabel, row.Name) {
+	if !s.Where.Match(model.ContainerLabel, row.Name) {
 		return false
 	}
-	return row.Slot >= s.from && row.Slot <= s.to && row.Present()&uint32(s.metrics) != 0
+	return row.Slot >= s.From && row.Slot <= s.To && row.Present()&uint32(s.Metrics) != 0
 }
 
 // placeholder returns a chunk without values that shows whether the container
 // exists. It returns nil if the query names no container or there were no
 // chunks.
 func (s *selection) placeholder() []byte {
-	if s.container == "" || !s.sawChunk {
+	if s.Container == "" || !s.sawChunk {
 		return nil
 	}
 	b := chunk.NewBuilder(s.header)
 	if s.sawContainer {
 		// This cannot fail, because the slot lies in the chunk's block.
-		_ = b.Append(s.slot, []model.Sample{{Name: s.container}})
+		_ = b.Append(s.slot, []model.Sample{{Name: s.Container}})
 	}
 	return b.AppendChunk(nil)
 }

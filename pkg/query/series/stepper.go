@@ -33,11 +33,11 @@ type entity struct {
 func (s *stepper) init(c *selection) {
 	s.selection = c
 	for m := range model.NumMetrics {
-		if c.metrics.Has(m) {
+		if c.Metrics.Has(m) {
 			s.metrics = append(s.metrics, m)
 		}
 	}
-	a, b := c.step, int64(model.BlockSeconds)
+	a, b := c.Step, int64(model.BlockSeconds)
 	for b != 0 {
 		a, b = b, a%b
 	}
@@ -60,17 +60,15 @@ func (s *stepper) read(chunks []chunk.Chunk) (fits bool, failed error) {
 			failed = s.decoder.Err()
 		}
 	}
-	if s.selection.noOwn && len(s.used) > 1 {
-		s.used = slices.DeleteFunc(s.used, func(e *entity) bool {
-			if e.series.Name == "" {
-				s.free = append(s.free, e)
-			}
-			return e.series.Name == ""
-		})
+	if s.selection.NoOwn && len(s.used) > 1 {
+		if i := slices.IndexFunc(s.used, func(e *entity) bool { return e.series.Name == "" }); i >= 0 {
+			s.free = append(s.free, s.used[i])
+			s.used = slices.Delete(s.used, i, i+1)
+		}
 	}
 	for _, e := range s.used {
 		e.series.Finish()
-		e.bins.Reset(e.series.Name, s.selection.step, s.selection.agg, s.metrics)
+		e.bins.Reset(e.series.Name, s.selection.Step, s.selection.Agg, s.metrics)
 		e.bins.AddSeries(&e.series)
 		if e.bins.overflow() {
 			return false, failed

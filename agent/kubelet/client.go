@@ -40,13 +40,10 @@ const (
 
 // String returns "light" or "full".
 func (f Form) String() string {
-	switch f {
-	case Light:
-		return "light"
-	case Full:
+	if f == Full {
 		return "full"
 	}
-	return "form_" + strconv.Itoa(int(f))
+	return "light"
 }
 
 // query returns the URL query that selects the form.
@@ -141,7 +138,7 @@ func (c *Client) Fetch(ctx context.Context, form Form) (Response, error) {
 		failure = decodeResponse(&resp)
 	}
 	if failure == nil {
-		c.lastSize[min(form, Full)].Store(int64(len(resp.Body)))
+		c.lastSize[form].Store(int64(len(resp.Body)))
 		return resp, nil
 	}
 	if failure.Kind == Unauthorized || failure.Kind == Forbidden {
@@ -212,7 +209,7 @@ func (c *Client) readBody(ctx context.Context, httpResp *http.Response, resp *Re
 	}
 	// Allow an eighth more than last time, plus the space that ReadFrom needs to detect the end
 	// without growing.
-	last := min(max(c.lastSize[min(resp.Form, Full)].Load(), httpResp.ContentLength), c.cfg.MaxBody)
+	last := min(max(c.lastSize[resp.Form].Load(), httpResp.ContentLength), c.cfg.MaxBody)
 	body.Grow(int(last+last/8) + bytes.MinRead)
 	_, err := body.ReadFrom(io.LimitReader(httpResp.Body, c.cfg.MaxBody+1))
 	resp.Body = body.Bytes()

@@ -53,7 +53,7 @@ func TestKindsAndForms(t *testing.T) {
 		Unreachable.String(): "unreachable", Timeout.String(): "timeout", Canceled.String(): "canceled",
 		Unauthorized.String(): "unauthorized", Forbidden.String(): "forbidden", Failed.String(): "failed",
 		Malformed.String(): "malformed", Truncated.String(): "truncated", TooLarge.String(): "too_large",
-		Kind(0).String(): "kind_0", Light.String(): "light", Full.String(): "full", Form(9).String(): "form_9",
+		Light.String(): "light", Full.String(): "full",
 	} {
 		if got != want {
 			t.Errorf("%q, want %q", got, want)

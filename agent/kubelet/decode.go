@@ -55,7 +55,6 @@ type decoder struct {
 	mute                              bool   // flaws are not recorded
 
 	nodeInterfaces [][]byte // names of the node's interfaces, in data
-	lastInterface  int      // index of the last match
 
 	lastText []byte // the source of lastTime; most timestamps equal the previous one
 	lastTime instant
@@ -94,12 +93,12 @@ func (d *decoder) object(of *field, e *entity) {
 	guess := 0
 	for more := d.scan.begin('{'); more; more = d.scan.next('}') {
 		var f *field
-		if guess < len(of.fields) && d.scan.member(of.fields[guess].quoted) {
+		if guess < len(of.fields) && d.scan.accept(of.fields[guess].quoted) {
 			f = of.fields[guess] // the usual case
 			guess++
 		} else {
-			name, plain := d.scan.name()
-			f, guess = of.find(name, plain, guess)
+			f, guess = of.find(d.scan.text(), guess)
+			d.scan.expect(":")
 		}
 		if f == nil || f.kind == unused {
 			d.scan.skip()

@@ -1,59 +1,34 @@
 package kubelet
 
-import (
-	"fmt"
-	"strconv"
-)
+import "fmt"
 
-// A Kind classifies a failed request to the kubelet.
-type Kind uint8
+// A Kind classifies a failed request to the kubelet. It serves as the value of a metric label.
+type Kind string
 
 const (
 	// Unreachable: there was no response. The connection or the TLS handshake failed.
-	Unreachable Kind = iota + 1
+	Unreachable Kind = "unreachable"
 	// Timeout: the response was incomplete at Config.Timeout or the caller's deadline.
-	Timeout
+	Timeout Kind = "timeout"
 	// Canceled: the caller canceled the request.
-	Canceled
+	Canceled Kind = "canceled"
 	// Unauthorized: the kubelet rejected the credentials (401), or the token is unreadable (status
 	// 0).
-	Unauthorized
+	Unauthorized Kind = "unauthorized"
 	// Forbidden: the kubelet denied access (403).
-	Forbidden
+	Forbidden Kind = "forbidden"
 	// Failed: any other status except 200, including redirects.
-	Failed
+	Failed Kind = "failed"
 	// Malformed: a complete body that is not a summary.
-	Malformed
+	Malformed Kind = "malformed"
 	// Truncated: the connection ended before the body did.
-	Truncated
+	Truncated Kind = "truncated"
 	// TooLarge: the body exceeds Config.MaxBody.
-	TooLarge
+	TooLarge Kind = "too_large"
 )
 
-// String returns the kind as a metric label, such as "unreachable" or "too_large".
-func (k Kind) String() string {
-	switch k {
-	case Unreachable:
-		return "unreachable"
-	case Timeout:
-		return "timeout"
-	case Canceled:
-		return "canceled"
-	case Unauthorized:
-		return "unauthorized"
-	case Forbidden:
-		return "forbidden"
-	case Failed:
-		return "failed"
-	case Malformed:
-		return "malformed"
-	case Truncated:
-		return "truncated"
-	case TooLarge:
-		return "too_large"
-	}
-	return "kind_" + strconv.Itoa(int(k))
-}
+// String returns the kind as a label value.
+func (k Kind) String() string { return string(k) }
 
 // An Error describes a failed request. Its text ends with a suggested fix.
 type Error struct {

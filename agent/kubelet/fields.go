@@ -167,16 +167,14 @@ func skipped(prefix string, names ...string) []field {
 // tree builds an object from tables of fields. Dotted paths become nested objects.
 func tree(tables ...[]field) *field {
 	root := &field{kind: objectField}
-	for _, table := range tables {
-		for _, leaf := range table {
-			parent := root
-			for i := range len(leaf.path) {
-				if leaf.path[i] == '.' {
-					parent = parent.child(field{path: leaf.path[:i], kind: objectField})
-				}
+	for _, leaf := range slices.Concat(tables...) {
+		parent := root
+		for i := range len(leaf.path) {
+			if leaf.path[i] == '.' {
+				parent = parent.child(field{path: leaf.path[:i], kind: objectField})
 			}
-			parent.child(leaf)
 		}
+		parent.child(leaf)
 	}
 	return root
 }
@@ -198,21 +196,11 @@ func (parent *field) child(f field) *field {
 	return &f
 }
 
-// find returns the member with this name, and the index at which to start the next search. As in
-// encoding/json, it falls back to a case-insensitive match. plain is true if name is ASCII.
-func (parent *field) find(name []byte, plain bool, guess int) (found *field, next int) {
-	for i := guess; i < len(parent.fields); i++ {
-		if string(name) == parent.fields[i].name {
-			return parent.fields[i], i + 1
-		}
-	}
-	for i := range guess {
-		if string(name) == parent.fields[i].name {
-			return parent.fields[i], i + 1
-		}
-	}
+// find returns the member with this name, and the index of the member that is expected next. As in
+// encoding/json, names match in any case.
+func (parent *field) find(name []byte, guess int) (found *field, next int) {
 	for i, f := range parent.fields {
-		if (len(name) == len(f.name) || !plain) && strings.EqualFold(string(name), f.name) {
+		if strings.EqualFold(string(name), f.name) {
 			return f, i + 1
 		}
 	}

@@ -119,20 +119,20 @@ func TestHostileBodies(t *testing.T) {
 			}
 			failure, _ := errors.AsType[*Error](err)
 			switch {
-			case test.kind == 0 && err != nil:
+			case test.kind == "" && err != nil:
 				t.Fatal(err)
-			case test.kind != 0 && (failure == nil || failure.Kind != test.kind || !strings.Contains(err.Error(), test.part)):
+			case test.kind != "" && (failure == nil || failure.Kind != test.kind || !strings.Contains(err.Error(), test.part)):
 				t.Fatalf("error %v, want %v with %q", err, test.kind, test.part)
-			case test.kind == 0 && groups != test.groups:
+			case test.kind == "" && groups != test.groups:
 				t.Errorf("%d groups, want %d", groups, test.groups)
-			case test.kind == 0 && test.part != "" && (len(skipped) == 0 || !strings.Contains(skipped[0], test.part)):
+			case test.kind == "" && test.part != "" && (len(skipped) == 0 || !strings.Contains(skipped[0], test.part)):
 				t.Errorf("notes %q, want %q first", skipped, test.part)
 			}
 
 			cfg, _ := startKubelet(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, test.body) })
 			client := startClient(t, cfg)
 			answer, err := client.Fetch(context.Background(), Full)
-			if test.kind != 0 {
+			if test.kind != "" {
 				checkFailure(t, answer, err, test.kind, test.part)
 			} else if err != nil || len(answer.Scrape.Groups) != test.groups {
 				t.Errorf("fetched %d groups, error %v", len(answer.Scrape.Groups), err)

@@ -3,6 +3,8 @@ package kubelet
 import (
 	"bytes"
 	"math"
+	"regexp"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -80,24 +82,14 @@ func (d *decoder) readInterfaces(e *entity) {
 	d.mute = false
 }
 
-// isHardware reports whether name is one that Linux, systemd or biosdevname gives to hardware.
-// Virtual interfaces, which count the same bytes again, have other names: bonds, bridges, VLANs,
+// hardwareName matches the names that Linux, systemd or biosdevname gives to hardware. Virtual
+// interfaces, which count the same bytes again, have other names: bonds, bridges, VLANs (ens3.100),
 // tunnels and the pods' veth devices.
+var hardwareName = regexp.MustCompile(`^((en|eth|em|ib|wl|ww)[[:alnum:]]|p\d)[[:alnum:]]*$`)
+
+// isHardware reports whether name is that of hardware. On AWS, pods' veth devices begin with eni.
 func isHardware(name []byte) bool {
-	for _, c := range name {
-		if !isDigit(c) && (c|0x20 < 'a' || c|0x20 > 'z') {
-			return false // ens3.100 is a VLAN
-		}
-	}
-	if bytes.HasPrefix(name, []byte("eni")) {
-		return false // a pod's veth device on AWS
-	}
-	for _, prefix := range [...]string{"en", "eth", "em", "ib", "wl", "ww"} {
-		if len(name) > len(prefix) && string(name[:len(prefix)]) == prefix {
-			return true
-		}
-	}
-	return len(name) > 1 && name[0] == 'p' && isDigit(name[1])
+	return hardwareName.Match(name) && !bytes.HasPrefix(name, []byte("eni"))
 }
 
 // isSoftware reports whether name is one that Linux, its tools or a network plugin gives to a
@@ -125,7 +117,7 @@ func (d *decoder) matchInterface(e *entity, name []byte) {
 	switch {
 	case string(name) == defaultInterface || rx == 0 && tx == 0:
 	case e != &d.node:
-		if !d.usesHostNetwork(e) && d.isNodeInterface(name) {
+		if !d.usesHostNetwork(e) && slices.ContainsFunc(d.nodeInterfaces, func(n []byte) bool { return bytes.Equal(n, name) }) {
 			e.network.shared++
 		}
 	case len(d.nodeInterfaces) < maxNodeInterfaces:
@@ -138,18 +130,6 @@ func (d *decoder) matchInterface(e *entity, name []byte) {
 // measurements.
 func (d *decoder) usesHostNetwork(pod *entity) bool {
 	return pod.network.shared > len(d.nodeInterfaces)/2
-}
-
-// isNodeInterface reports whether the node has this interface. The search starts after the last match,
-// because the order is usually the same.
-func (d *decoder) isNodeInterface(name []byte) bool {
-	for range d.nodeInterfaces {
-		d.lastInterface = (d.lastInterface + 1) % len(d.nodeInterfaces)
-		if bytes.Equal(d.nodeInterfaces[d.lastInterface], name) {
-			return true
-		}
-	}
-	return false
 }
 
 // setNetwork sets the sample's byte and error counters. It uses the first available source: the

@@ -19,16 +19,6 @@ type notes struct {
 	more  int // notes beyond the last line
 }
 
-// add records a skipped part and its place, such as "pod shop/cart container app" or "node". It
-// formats nothing once the list is full.
-func (n *notes) add(where place, text string) {
-	if len(n.lines) >= maxNotes-1 {
-		n.more++
-		return
-	}
-	n.lines = append(n.lines, where.String()+": "+text)
-}
-
 // list returns the notes, the last of which counts those left out.
 func (n *notes) list() []string {
 	if n.more > 0 {
@@ -43,8 +33,7 @@ type flaw struct {
 	text      string
 }
 
-// flaw records a problem with the current entity. Like add, it formats nothing once the list is
-// full.
+// flaw records a problem with the current entity. It formats nothing once the list is full.
 func (d *decoder) flaw(format string, args ...any) {
 	switch {
 	case d.mute:
@@ -74,13 +63,16 @@ func (d *decoder) wrongType(path string) {
 // flushFlaws converts the pending flaws into notes about the given place.
 func (d *decoder) flushFlaws(where place) {
 	for _, f := range d.flaws {
-		where.container = f.container
-		d.notes.add(where, f.text)
+		if where.container = f.container; len(d.notes.lines) < maxNotes-1 {
+			d.notes.lines = append(d.notes.lines, where.String()+": "+f.text)
+		} else {
+			d.notes.more++
+		}
 	}
 	d.flaws = d.flaws[:0]
 }
 
-// A place is the subject of a note. It is formatted only if needed.
+// A place is the subject of a note, such as a container or the node. It is formatted only if needed.
 type place struct {
 	namespace, pod []byte // both empty: the node
 	container      string

@@ -24,14 +24,10 @@ func dropPressure(scrape *model.Scrape) {
 	}
 	for i := range scrape.Groups {
 		g := &scrape.Groups[i]
-		empty := false
 		for j := range g.Samples {
 			g.Samples[j].Keep(^model.Metrics(pressureMetrics))
-			empty = empty || !hasValues(&g.Samples[j])
 		}
-		if empty {
-			g.Samples = slices.DeleteFunc(g.Samples, func(s model.Sample) bool { return !hasValues(&s) })
-		}
+		g.Samples = slices.DeleteFunc(g.Samples, func(s model.Sample) bool { return !hasValues(&s) })
 	}
 	scrape.Groups = slices.DeleteFunc(scrape.Groups, func(g model.PodSamples) bool { return len(g.Samples) == 0 })
 }

@@ -1,6 +1,7 @@
 package kubelet
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
@@ -21,11 +22,10 @@ const maxDepth = 10_000
 //
 // where each iteration reads a name and a value, or a value.
 type scanner struct {
-	data    []byte
-	pos     int
-	depth   int
-	closers []byte // skip's stack of expected closing brackets; reused
-	err     error
+	data  []byte
+	pos   int
+	depth int
+	err   error
 }
 
 // fail records a syntax error at pos.
@@ -93,41 +93,36 @@ func (s *scanner) next(closer byte) (more bool) {
 // closer returns the closing bracket for open.
 func closer(open byte) byte { return open + 2 } // holds for both pairs in ASCII
 
-// name reads a member's name and the colon after it. plain is as for string.
-func (s *scanner) name() (name []byte, plain bool) {
-	raw, plain := s.string()
-	s.colon()
-	if !plain {
-		raw = unescape(raw)
-	}
-	return raw, plain
-}
-
-// member reads a member's name and colon if the input continues with quoted.
-func (s *scanner) member(quoted string) bool {
+// accept reads token if the input continues with it.
+func (s *scanner) accept(token string) bool {
 	s.peek()
-	if rest := s.data[s.pos:]; len(rest) < len(quoted) || string(rest[:len(quoted)]) != quoted {
+	if rest := s.data[s.pos:]; len(rest) < len(token) || string(rest[:len(token)]) != token {
 		return false
 	}
-	s.pos += len(quoted)
+	s.pos += len(token)
 	return true
 }
 
-func (s *scanner) colon() {
-	if s.pos < len(s.data) && s.data[s.pos] == ':' || s.peek() == ':' {
-		s.pos++
-		return
+// expect reads a colon, or a word like null.
+func (s *scanner) expect(token string) {
+	s.peek()
+	for _, c := range []byte(token) {
+		if !s.oneOf(c, c) {
+			s.fail(token)
+			return
+		}
 	}
-	s.fail("a colon")
 }
 
 // text reads a string and returns its value, as a slice of the data if possible.
 func (s *scanner) text() []byte {
-	raw, plain := s.string()
-	if !plain {
-		return unescape(raw)
+	quoted, plain := s.string()
+	if plain {
+		return quoted[1 : len(quoted)-1]
 	}
-	return raw
+	var value string
+	_ = json.Unmarshal(quoted, &value) // fails only if string has recorded an error
+	return []byte(value)
 }
 
 // ordinary marks the bytes that represent themselves in a string.
@@ -138,155 +133,115 @@ var ordinary = func() (t [256]bool) {
 	return t
 }()
 
-// string reads a string and returns the bytes between its quotes. plain is true if they are ASCII
-// without escapes, and so equal the value.
-func (s *scanner) string() (raw []byte, plain bool) {
+// string reads a string and returns it with its quotes. plain is true if it is ASCII without
+// escapes.
+func (s *scanner) string() (quoted []byte, plain bool) {
 	if s.peek() != '"' {
 		s.fail("a string")
-		return nil, true
+		return nil, false
 	}
-	data, start := s.data, s.pos+1
+	data := s.data
 	plain = true
-	for i := start; ; i++ {
-		for i < len(data) && ordinary[data[i]] {
-			i++
-		}
-		switch {
-		case i < len(data) && data[i] == '"':
-			s.pos = i + 1
-			return data[start:i], plain
-		case i < len(data) && data[i] == '\\' && escapeLen(data[i:]) > 0:
-			i += escapeLen(data[i:]) - 1
-		case i >= len(data) || data[i] < 0x80:
+	for i := s.pos + 1; i < len(data); i++ {
+		switch c := data[i]; {
+		case ordinary[c]:
+			continue
+		case c < ' ':
 			s.pos = i
 			s.fail("the rest of a string")
-			return nil, true
+			return nil, false
+		case c == '\\':
+			i++
+		case c == '"':
+			if quoted = data[s.pos : i+1]; !plain && !json.Valid(quoted) {
+				s.fail("a string without invalid escapes")
+				return nil, false
+			}
+			s.pos = i + 1
+			return quoted, plain
 		}
 		plain = false
 	}
+	s.pos = len(data)
+	s.fail("the rest of a string")
+	return nil, false
 }
 
 // number reads a number. As in encoding/json, ok is true only for a uint64 without sign, fraction
 // or exponent.
 func (s *scanner) number() (v uint64, ok bool) {
+	digits := s.skipNumber()
+	if digits == nil {
+		return 0, false
+	}
+	v, err := strconv.ParseUint(string(digits), 10, 64)
+	return v, err == nil
+}
+
+// skipNumber reads a number. It returns the digits if there is no sign, fraction or exponent.
+func (s *scanner) skipNumber() (digits []byte) {
 	s.peek()
+	negative := s.oneOf('-', '-')
 	start := s.pos
-	i, negative := start, false
-	if i < len(s.data) && s.data[i] == '-' {
-		i, negative = i+1, true
+	if !s.oneOf('0', '0') { // no digit may follow a leading 0
+		s.digits("a value")
 	}
-	first := i
-	for i < len(s.data) && isDigit(s.data[i]) {
-		v = v*10 + uint64(s.data[i]-'0')
-		i++
+	digits = s.data[start:s.pos]
+	if s.oneOf('.', '.') {
+		s.digits("a digit")
 	}
-	if n := i - first; n > 1 && s.data[first] == '0' {
-		i = first + 1 // no digit may follow a leading 0
-	} else if n == 0 {
-		s.pos = i
-		s.fail("a value")
-		return 0, false
+	if s.oneOf('e', 'E') {
+		s.oneOf('+', '-')
+		s.digits("a digit")
 	}
-	s.pos = i
-	if whole := !s.fraction(); negative || !whole {
-		return 0, false
+	if negative || s.pos > start+len(digits) {
+		return nil
 	}
-	if i-first > len("9999999999999999999") { // shorter numbers cannot overflow
-		v, err := strconv.ParseUint(string(s.data[first:i]), 10, 64)
-		return v, err == nil
-	}
-	return v, true
+	return digits
 }
 
-// fraction reads the optional fraction and exponent of a number.
-func (s *scanner) fraction() (found bool) {
-	if s.pos < len(s.data) && s.data[s.pos] == '.' {
-		s.pos++
-		s.digits()
-		found = true
+// oneOf reads the next byte if it is a or b.
+func (s *scanner) oneOf(a, b byte) bool {
+	if s.pos == len(s.data) || s.data[s.pos] != a && s.data[s.pos] != b {
+		return false
 	}
-	if s.pos < len(s.data) && s.data[s.pos]|0x20 == 'e' {
-		s.pos++
-		if s.pos < len(s.data) && (s.data[s.pos] == '+' || s.data[s.pos] == '-') {
-			s.pos++
-		}
-		s.digits()
-		found = true
-	}
-	return found
+	s.pos++
+	return true
 }
 
-// digits reads one or more digits.
-func (s *scanner) digits() {
+// digits reads one or more digits. want describes them in the error.
+func (s *scanner) digits(want string) {
 	start := s.pos
 	for s.pos < len(s.data) && isDigit(s.data[s.pos]) {
 		s.pos++
 	}
 	if s.pos == start {
-		s.fail("a digit")
+		s.fail(want)
 	}
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// literal reads a word like null.
-func (s *scanner) literal(word string) {
-	for i := range len(word) {
-		if s.pos >= len(s.data) || s.data[s.pos] != word[i] {
-			s.fail(word)
-			return
-		}
-		s.pos++
-	}
-}
-
-// skip reads and validates one value of any type. It is not recursive, so each level of nesting
-// costs one byte.
+// skip reads and validates one value of any type. maxDepth bounds the recursion.
 func (s *scanner) skip() {
-	s.closers = s.closers[:0]
-	for s.err == nil {
-		switch c := s.peek(); c {
-		case '{', '[':
-			if s.begin(c) {
-				s.closers = append(s.closers, closer(c))
-				s.skipName()
-				continue
+	switch c := s.peek(); c {
+	case '{', '[':
+		for more := s.begin(c); more; more = s.next(closer(c)) {
+			if c == '{' {
+				s.string()
+				s.expect(":")
 			}
-		case '"':
-			s.string()
-		case 't':
-			s.literal("true")
-		case 'f':
-			s.literal("false")
-		case 'n':
-			s.literal("null")
-		default:
-			s.number()
+			s.skip()
 		}
-		if !s.skipEnds() {
-			return
-		}
+	case '"':
+		s.string()
+	case 't':
+		s.expect("true")
+	case 'f':
+		s.expect("false")
+	case 'n':
+		s.expect("null")
+	default:
+		s.skipNumber()
 	}
-}
-
-// skipEnds reads the closing brackets after a value. It reports whether the skipped value has
-// another element.
-func (s *scanner) skipEnds() (more bool) {
-	for n := len(s.closers); n > 0; n = len(s.closers) {
-		if s.next(s.closers[n-1]) {
-			s.skipName()
-			return true
-		}
-		s.closers = s.closers[:n-1]
-	}
-	return false
-}
-
-// skipName reads a member's name, if an object is being skipped.
-func (s *scanner) skipName() {
-	if s.closers[len(s.closers)-1] != '}' {
-		return
-	}
-	s.string()
-	s.colon()
 }

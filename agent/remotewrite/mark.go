@@ -40,6 +40,11 @@ type mark struct {
 	After *model.PodRef `json:"after,omitempty"`
 }
 
+func (m mark) encode() []byte {
+	b, _ := json.Marshal(m) // strings and integers cannot fail
+	return b
+}
+
 // id identifies the store in the mark. Another URL or tenant counts as a new store, which receives
 // the initial backfill.
 func (c *Config) id(node string) string {
@@ -86,12 +91,9 @@ func (f *markFile) load(store string) (mark, error) {
 
 // save writes the mark.
 func (f *markFile) save(m mark) error {
-	b, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
+	b := m.encode()
 	b = append(b, bytes.Repeat([]byte{' '}, max(markSize-len(b), 0))...)
-	err = f.do(func() error {
+	err := f.do(func() error {
 		file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 		if err != nil {
 			return err
@@ -115,11 +117,7 @@ func (s *Sender) Mark() string {
 	if err != nil || m.Sent == 0 {
 		return ""
 	}
-	b, err := json.Marshal(m)
-	if err != nil {
-		return ""
-	}
-	return string(b)
+	return string(m.encode())
 }
 
 // Resume sets the position at which Run starts to the previous agent's [Sender.Mark]. It must be
@@ -139,11 +137,10 @@ var errDiskTimeout = fmt.Errorf("the disk took more than %v", markTimeout)
 
 // do runs work once earlier file operations have ended. It gives up after markTimeout.
 func (f *markFile) do(work func() error) error {
-	timer := time.NewTimer(markTimeout)
-	defer timer.Stop()
+	timeout := time.After(markTimeout)
 	select {
 	case f.busy <- struct{}{}:
-	case <-timer.C:
+	case <-timeout:
 		return errDiskTimeout
 	}
 	done := make(chan error, 1)
@@ -155,7 +152,7 @@ func (f *markFile) do(work func() error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-timer.C:
+	case <-timeout:
 		return errDiskTimeout
 	}
 }

@@ -138,12 +138,10 @@ func (s *Sender) run(ctx context.Context) {
 	defer s.store.reset()
 	defer s.save()
 	for wait := s.untilTurn(); ; {
-		timer := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():
-			timer.Stop()
 			return
-		case <-timer.C:
+		case <-time.After(wait):
 		}
 		began := time.Now()
 		s.retried = false

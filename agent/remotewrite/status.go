@@ -133,7 +133,7 @@ func (s *Sender) recordAttempt(err error) {
 	}
 	err = cmp.Or(err, s.refused)
 	kind := ""
-	if a := (*responseError)(nil); errors.As(err, &a) { // its text may name another series each time
+	if a, ok := errors.AsType[*responseError](err); ok { // its text may name another series each time
 		kind = "status " + strconv.Itoa(a.status)
 	}
 	s.log.SetKind(kind, err)
@@ -153,7 +153,7 @@ func (s *Sender) Page() obs.Page {
 
 func (s *Sender) data() any {
 	if s == nil {
-		return disabledStatus{State: "off: --remote-write-url (REMOTE_WRITE_URL) is empty"}
+		return map[string]string{"state": "off: --remote-write-url (REMOTE_WRITE_URL) is empty"}
 	}
 	s.mu.Lock()
 	p := s.status
@@ -179,9 +179,4 @@ func (s *Sender) data() any {
 		p.Problems = append(p.Problems, fmt.Sprintf("After a restart, the agent will resend samples that the store already has: %v. See /debug/ring.", err))
 	}
 	return p
-}
-
-// A disabledStatus is the page of an agent without remote write.
-type disabledStatus struct {
-	State string `json:"state"`
 }

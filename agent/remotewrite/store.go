@@ -190,22 +190,9 @@ func (s *store) reset() {
 // withGrace returns a context that is canceled the given duration after ctx.
 func withGrace(ctx context.Context, by time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		timer := time.NewTimer(by)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			cancel()
-		case <-longer.Done():
-		}
-	})
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(by, cancel) })
 	return longer, func() { stop(); cancel() }
 }
 
 // userAgent returns the User-Agent header that the protocol requires.
-func userAgent(version string) string {
-	if version == "" {
-		version = "devel"
-	}
-	return "rollcall-agent/" + version
-}
+func userAgent(version string) string { return "rollcall-agent/" + cmp.Or(version, "devel") }

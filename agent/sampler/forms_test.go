@@ -64,7 +64,7 @@ func TestLightFormWhenFullFails(t *testing.T) {
 		kind kubelet.Kind
 	}{
 		"an HTTP error":     {0, kubelet.Failed},
-		"it hangs":          {time.Hour, 0},
+		"it hangs":          {time.Hour, ""},
 		"too large":         {0, kubelet.TooLarge},
 		"truncated":         {0, kubelet.Truncated},
 		"malformed":         {0, kubelet.Malformed},

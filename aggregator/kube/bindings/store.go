@@ -5,17 +5,13 @@ package bindings
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	rbac "k8s.io/api/rbac/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authentication/user"
 
@@ -29,13 +25,6 @@ const (
 	staleAfter = time.Minute
 )
 
-// RoleBindings lists and watches the RoleBindings of all namespaces. Client-go's typed
-// client implements it.
-type RoleBindings interface {
-	List(ctx context.Context, opts metav1.ListOptions) (*rbac.RoleBindingList, error)
-	Watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error)
-}
-
 // A subject is a user or a group. A service account is a user.
 type subject struct {
 	group bool
@@ -44,37 +33,22 @@ type subject struct {
 
 // A Store holds the subjects of all RoleBindings. It is safe for concurrent use.
 type Store struct {
-	client  RoleBindings
+	client  watcher.Client[*rbac.RoleBindingList]
 	watcher *watcher.Watcher
 
 	mu       sync.RWMutex
 	subjects map[types.NamespacedName][]subject // nil: not listed yet
 }
 
-// New returns a Store, which is empty until Run.
-func New(client RoleBindings, metrics *watcher.Metrics, log *slog.Logger) *Store {
+// New returns a Store, which is empty until Run. The client must cover all namespaces.
+func New(client watcher.Client[*rbac.RoleBindingList], metrics *watcher.Metrics, log *slog.Logger) *Store {
 	impact := func() string { return "a tenant's query about all namespaces takes a review for each" }
 	return &Store{client: client, watcher: watcher.New("rolebindings", impact, log, metrics)}
 }
 
 // Run watches the RoleBindings until ctx ends.
 func (s *Store) Run(ctx context.Context) {
-	s.watcher.Run(ctx, watcher.Source{
-		List: s.list, Watch: s.client.Watch, Of: &rbac.RoleBinding{}, PageSize: pageSize, Optional: true,
-	}, watchStore{s})
-}
-
-// list returns a page without the metadata that the store does not use.
-func (s *Store) list(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-	page, err := s.client.List(ctx, opts)
-	if err != nil {
-		return nil, err
-	}
-	for i := range page.Items {
-		b := &page.Items[i]
-		b.ObjectMeta = metav1.ObjectMeta{Namespace: b.Namespace, Name: b.Name}
-	}
-	return page, nil
+	watcher.Run(ctx, s.watcher, watcher.Source[*rbac.RoleBindingList]{Client: s.client, PageSize: pageSize, Optional: true}, watchStore{s})
 }
 
 // Namespaces returns the namespaces with a RoleBinding that names the user or one of the
@@ -98,12 +72,16 @@ func (s *Store) Namespaces(u user.Info) (map[string]bool, bool) {
 	return bound, s.subjects != nil
 }
 
-// parse returns the name and the subjects of a RoleBinding.
-func parse(obj any) (types.NamespacedName, []subject, error) {
-	b, ok := obj.(*rbac.RoleBinding)
-	if !ok {
-		return types.NamespacedName{}, nil, fmt.Errorf("%T is not a RoleBinding", obj)
-	}
+// An item is the name and the subjects of a RoleBinding.
+type item struct {
+	name     types.NamespacedName
+	subjects []subject
+}
+
+// watchStore implements [watcher.Store].
+type watchStore struct{ *Store }
+
+func (watchStore) Convert(b *rbac.RoleBinding) (item, error) {
 	subjects := make([]subject, len(b.Subjects))
 	for i, s := range b.Subjects {
 		subjects[i] = subject{s.Kind == rbac.GroupKind, s.Name}
@@ -111,42 +89,27 @@ func parse(obj any) (types.NamespacedName, []subject, error) {
 			subjects[i].name = serviceaccount.MakeUsername(cmp.Or(s.Namespace, b.Namespace), s.Name)
 		}
 	}
-	return types.NamespacedName{Namespace: b.Namespace, Name: b.Name}, subjects, nil
+	return item{types.NamespacedName{Namespace: b.Namespace, Name: b.Name}, subjects}, nil
 }
 
-// watchStore implements [watcher.Store].
-type watchStore struct{ *Store }
-
-func (f watchStore) Set(obj any) error {
-	name, subjects, err := parse(obj)
-	if err != nil {
-		return err
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.subjects[name] = subjects
-	return nil
+func (s watchStore) Set(b item) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.subjects[b.name] = b.subjects
 }
 
-func (f watchStore) Delete(obj any) error {
-	name, _, err := parse(obj)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.subjects, name)
-	return err
+func (s watchStore) Delete(b item) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.subjects, b.name)
 }
 
-func (f watchStore) Replace(list []any) error {
+func (s watchStore) Replace(list []item) {
 	all := make(map[types.NamespacedName][]subject, len(list))
-	for _, obj := range list {
-		name, subjects, err := parse(obj)
-		if err != nil {
-			return err
-		}
-		all[name] = subjects
+	for _, b := range list {
+		all[b.name] = b.subjects
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.subjects = all
-	return nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.subjects = all
 }

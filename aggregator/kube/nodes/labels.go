@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -42,10 +43,4 @@ func (l Labels) All(yield func(key, value string) bool) {
 }
 
 // Map returns the labels in a new map, which takes 2 KB for 24 labels.
-func (l Labels) Map() map[string]string {
-	all := make(map[string]string, len(l.of))
-	for _, l := range l.of {
-		all[l.key.Value()] = l.value.Value()
-	}
-	return all
-}
+func (l Labels) Map() map[string]string { return maps.Collect(l.All) }

@@ -24,19 +24,6 @@ type node struct {
 // A label is an interned key and value, because most nodes have the same labels.
 type label struct{ key, value unique.Handle[string] }
 
-// strip removes the fields that the store does not use, mostly image names and managed
-// fields. They would otherwise stay in memory until the last page of a list arrives.
-func strip(n *corev1.Node) {
-	*n = corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels, ResourceVersion: n.ResourceVersion, CreationTimestamp: n.CreationTimestamp},
-		Spec:       corev1.NodeSpec{Taints: n.Spec.Taints, Unschedulable: n.Spec.Unschedulable},
-		Status: corev1.NodeStatus{
-			Capacity: n.Status.Capacity, Allocatable: n.Status.Allocatable, Conditions: n.Status.Conditions,
-			Addresses: n.Status.Addresses, NodeInfo: n.Status.NodeInfo,
-		},
-	}
-}
-
 // nodeOf converts a Node. It leaves the reason empty.
 func nodeOf(n *corev1.Node) node {
 	kept := node{state: stateOf(n)}

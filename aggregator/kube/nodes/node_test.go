@@ -48,19 +48,6 @@ func realistic(i int) *corev1.Node {
 	return n
 }
 
-func TestStrip(t *testing.T) {
-	n := realistic(0)
-	n.ResourceVersion = "7"
-	want := &corev1.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels, ResourceVersion: "7", CreationTimestamp: n.CreationTimestamp},
-		Spec:       corev1.NodeSpec{Taints: n.Spec.Taints}, Status: n.Status,
-	}
-	want.Status.Images = nil
-	if strip(n); !reflect.DeepEqual(n, want) {
-		t.Errorf("left is %+v", n)
-	}
-}
-
 func TestKept(t *testing.T) {
 	n := realistic(0)
 	kept := nodeOf(n)
@@ -99,16 +86,12 @@ func TestStates(t *testing.T) {
 		t.Error("there are nodes before any is listed")
 	}
 	n := realistic(3)
-	if err := (nodeStore{c}).Replace([]any{n}); err != nil {
-		t.Fatal(err)
-	}
+	nodeStore{c}.Replace([]node{nodeOf(n)})
 	before := c.nodes[n.Name].state
 	for _, status := range []corev1.ConditionStatus{"False", "True"} {
 		n.Status.Conditions[3].LastHeartbeatTime = metav1.Unix(1795263999, 0)
 		n.Status.Conditions[3].Status = status
-		if err := (nodeStore{c}).Set(n); err != nil {
-			t.Fatal(err)
-		}
+		nodeStore{c}.Set(nodeOf(n))
 		if same := c.nodes[n.Name].state == before; same != (status == "False") {
 			t.Errorf("Ready is %s: the same state: %v", status, same)
 		}

@@ -15,8 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/watch"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
@@ -27,26 +25,12 @@ import (
 // DefaultDaemonSet is the name of the agent's DaemonSet in Rollcall's manifests.
 const DefaultDaemonSet = "rollcall-agent"
 
-// Nodes lists and watches Nodes. Client-go's typed client implements it.
-type Nodes interface {
-	List(ctx context.Context, opts metav1.ListOptions) (*corev1.NodeList, error)
-	Watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error)
-}
-
-// DaemonSets lists and watches the DaemonSets of one namespace. Client-go's typed client
-// implements it.
-type DaemonSets interface {
-	List(ctx context.Context, opts metav1.ListOptions) (*appsv1.DaemonSetList, error)
-	Watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error)
-}
-
-// A Config configures a [Store]. The clients must not have a timeout, which would end
-// watches.
+// A Config configures a [Store].
 type Config struct {
-	Nodes Nodes
+	Nodes watcher.Client[*corev1.NodeList]
 	// DaemonSets is the client for Namespace. Only the agent's DaemonSet is requested; an
 	// empty name means [DefaultDaemonSet]. Namespace is used only in messages.
-	DaemonSets           DaemonSets
+	DaemonSets           watcher.Client[*appsv1.DaemonSetList]
 	Namespace, DaemonSet string
 }
 

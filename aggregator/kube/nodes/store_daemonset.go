@@ -1,39 +1,32 @@
 package nodes
 
 import (
-	"fmt"
+	"context"
 
 	appsv1 "k8s.io/api/apps/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
-// daemonSetStore is the [watcher.Store] for the agent's DaemonSet.
-type daemonSetStore struct{ *Store }
-
-// Set implements [watcher.Store].
-func (s daemonSetStore) Set(obj any) error {
-	ds, ok := obj.(*appsv1.DaemonSet)
-	if !ok {
-		return fmt.Errorf("%T is not a DaemonSet", obj)
+// watchDaemonSet keeps c.rule in sync with the agent's DaemonSet until ctx ends.
+func (c *Store) watchDaemonSet(ctx context.Context) {
+	check := func(_ *appsv1.DaemonSetList, _ bool, err error) error {
+		if err != nil {
+			c.ruleUnavailable()
+		}
+		return err
 	}
-	s.setRule(newRule(ds))
-	return nil
+	from := watcher.Source[*appsv1.DaemonSetList]{Client: c.cfg.DaemonSets, Check: check}
+	watcher.RunOne(ctx, c.daemonSetWatcher, from, c.cfg.DaemonSet, c.setDaemonSet)
 }
 
-func (s daemonSetStore) Delete(any) error {
-	s.setRule(nil)
-	return nil
-}
-
-func (s daemonSetStore) Replace(list []any) error {
-	if len(list) == 0 {
-		s.setRule(nil)
-		return nil
+// setDaemonSet installs the rule of the DaemonSet, which is nil if it does not exist, and logs
+// each change.
+func (c *Store) setDaemonSet(ds *appsv1.DaemonSet) {
+	var r *rule
+	if ds != nil {
+		r = newRule(ds)
 	}
-	return s.Set(list[0])
-}
-
-// setRule installs the DaemonSet's rule, nil if there is not a DaemonSet, and logs each change.
-func (c *Store) setRule(r *rule) {
 	c.mu.Lock()
 	same := c.ruleRequested && c.absent == (r == nil) && c.rule.same(r)
 	c.mu.Unlock()
@@ -42,7 +35,9 @@ func (c *Store) setRule(r *rule) {
 	}
 	c.change(func() {
 		c.rule, c.absent, c.ruleRequested = r, r == nil, true
-		c.classifyAll()
+		for name, n := range c.nodes {
+			c.nodes[name] = c.classify(name, n)
+		}
 	})
 	attrs := []any{"namespace", c.cfg.Namespace, "name", c.cfg.DaemonSet, "unsupported", len(c.Unsupported())}
 	if r == nil {

@@ -1,69 +1,64 @@
 package nodes
 
 import (
-	"fmt"
+	"context"
+	"errors"
 	"reflect"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
+
+// pageSize is the number of nodes in one list request. It is smaller than that of
+// pods because a node lists its images, and a page is decoded at once.
+const pageSize = 250
+
+// watchNodes keeps c.nodes in sync with the API server until ctx ends.
+func (c *Store) watchNodes(ctx context.Context) {
+	check := func(page *corev1.NodeList, first bool, err error) error {
+		if err == nil && first && len(page.Items) == 0 {
+			// With no nodes, every result would look complete. Such a response is probably
+			// not from an API server: {} also decodes to an empty list.
+			return errors.New("the list of nodes is empty")
+		}
+		return err
+	}
+	watcher.Run(ctx, c.nodeWatcher, watcher.Source[*corev1.NodeList]{Client: c.cfg.Nodes, PageSize: pageSize, Check: check}, nodeStore{c})
+}
 
 // nodeStore is the [watcher.Store] for Nodes.
 type nodeStore struct{ *Store }
 
-// Set implements [watcher.Store].
-func (s nodeStore) Set(obj any) error {
-	n, ok := obj.(*corev1.Node)
-	if !ok {
-		return fmt.Errorf("%T is not a Node", obj)
-	}
-	kept := nodeOf(n)
+func (nodeStore) Convert(n *corev1.Node) (node, error) { return nodeOf(n), nil }
+
+func (s nodeStore) Set(n node) {
+	name := n.state.Name
 	s.mu.Lock()
-	old, known := s.nodes[n.Name]
-	same := known && old.same(kept)
-	if same && !reflect.DeepEqual(old.state, kept.state) {
-		old.state = kept.state
-		s.nodes[n.Name] = old
+	old, known := s.nodes[name]
+	same := known && old.same(n)
+	if same && !reflect.DeepEqual(old.state, n.state) {
+		old.state = n.state
+		s.nodes[name] = old
 	}
 	s.mu.Unlock()
-	if same {
-		return nil // usually a kubelet's status update
+	if !same { // Most events are a kubelet's status update.
+		s.change(func() { s.nodes[name] = s.classify(name, n) })
 	}
-	s.change(func() { s.nodes[n.Name] = s.classify(n.Name, kept) })
-	return nil
 }
 
-func (s nodeStore) Delete(obj any) error {
-	n, ok := obj.(*corev1.Node)
-	if !ok {
-		return fmt.Errorf("%T is not a Node", obj)
-	}
-	s.change(func() { delete(s.nodes, n.Name) })
-	return nil
-}
+func (s nodeStore) Delete(n node) { s.change(func() { delete(s.nodes, n.state.Name) }) }
 
-func (s nodeStore) Replace(list []any) error {
-	nodes := make(map[string]node, len(list))
-	for _, obj := range list {
-		n, ok := obj.(*corev1.Node)
-		if !ok {
-			return fmt.Errorf("%T is not a Node", obj)
-		}
-		nodes[n.Name] = nodeOf(n)
-	}
+func (s nodeStore) Replace(list []node) {
 	s.change(func() {
-		s.nodes = nodes
-		s.classifyAll()
+		s.nodes = make(map[string]node, len(list))
+		for _, n := range list {
+			s.nodes[n.state.Name] = s.classify(n.state.Name, n)
+		}
 	})
-	return nil
 }
 
-// classifyAll applies the rule to all nodes. The caller holds c.mu.
-func (c *Store) classifyAll() {
-	for name, n := range c.nodes {
-		c.nodes[name] = c.classify(name, n)
-	}
-}
-
+// classify applies the rule to a node. The caller holds c.mu.
 func (c *Store) classify(name string, n node) node {
 	n.reason = c.rule.reason(n.full(name))
 	return n

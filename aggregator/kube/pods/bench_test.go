@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
@@ -41,30 +40,20 @@ func BenchmarkKept(b *testing.B) {
 func full(b *testing.B, stateful bool) *Store {
 	reg := prometheus.NewRegistry()
 	s := New(Config{}, watcher.NewMetrics(reg), slog.New(slog.DiscardHandler), reg)
-	var list []any
+	var list []*Pod
 	for from := 0; from < many; from += pageSize {
 		page := &corev1.PodList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
 		for i := range pageSize {
 			page.Items = append(page.Items, *realistic(from+i, stateful))
 		}
 		b.StartTimer()
-		left, err := s.strip(page)
-		if err != nil {
-			b.Fatal(err)
-		}
-		items, err := meta.ExtractList(left)
-		if err != nil {
-			b.Fatal(err)
-		}
-		for _, item := range items {
-			list = append(list, item)
+		for i := range page.Items {
+			list = append(list, s.convert(&page.Items[i]))
 		}
 		b.StopTimer()
 	}
 	b.StartTimer()
-	if err := (watchStore{s}).Replace(list); err != nil {
-		b.Fatal(err)
-	}
+	watchStore{s}.Replace(list)
 	b.StopTimer()
 	return s
 }
@@ -87,9 +76,7 @@ func BenchmarkSet(b *testing.B) {
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		p.Labels["tier"] = fmt.Sprint(i % 2)
-		if err := (watchStore{s}).Set(p); err != nil {
-			b.Fatal(err)
-		}
+		watchStore{s}.Set(s.convert(p))
 	}
 }
 

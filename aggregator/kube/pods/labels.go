@@ -2,9 +2,7 @@ package pods
 
 import (
 	"hash/maphash"
-	"maps"
 	"sync"
-	"weak"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 )
@@ -45,15 +43,13 @@ func (l *Labels) Map() map[string]string {
 // takes 3 MB.
 const maxStrings = 1 << 15
 
-// An interner deduplicates values among pods. It is safe for concurrent use.
+// An interner deduplicates values among pods. The caller of its methods holds mu, except for
+// count.
 type interner struct {
 	hash func(set map[string]string) uint64
 
-	mu sync.Mutex
-	// sets holds label sets by hash. Unused ones are pruned when the map has pruneAt
-	// entries. On a hash collision, the newer set replaces the older.
-	sets    map[uint64]weak.Pointer[Labels]
-	pruneAt int
+	mu   sync.Mutex
+	sets pool[Labels]
 	// strings is cleared when it reaches maxStrings. Pods keep the strings they have, and
 	// interning starts again.
 	strings map[string]string
@@ -70,8 +66,7 @@ func newInterner() *interner {
 			}
 			return sum
 		},
-		sets: map[uint64]weak.Pointer[Labels]{}, strings: map[string]string{},
-		specs: newPool[kubestate.Spec](), states: newPool[state](),
+		sets: newPool[Labels](), strings: map[string]string{}, specs: newPool[kubestate.Spec](), states: newPool[state](),
 	}
 }
 
@@ -80,45 +75,26 @@ func (i *interner) labels(set map[string]string) *Labels {
 	if len(set) == 0 {
 		return nil
 	}
-	hash := i.hash(set)
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if known := i.sets[hash].Value(); known != nil && maps.Equal(known.set, set) {
+	l := NewLabels(set)
+	if known := i.sets.share(i.hash(set), l); known != l {
 		return known
 	}
-	l := NewLabels(make(map[string]string, len(set)))
+	l.set = make(map[string]string, len(set))
 	for key, value := range set {
 		l.set[i.shared(key)] = i.shared(value)
 	}
-	if len(i.sets) >= i.pruneAt {
-		i.prune()
-	}
-	i.sets[hash] = weak.Make(l)
 	return l
-}
-
-// prune removes the sets that have been garbage collected. The caller holds i.mu.
-func (i *interner) prune() {
-	maps.DeleteFunc(i.sets, func(_ uint64, l weak.Pointer[Labels]) bool { return l.Value() == nil })
-	i.pruneAt = 2*len(i.sets) + 1000 // amortizes the cost of pruning
 }
 
 // count returns the number of sets that were in use at the last garbage collection.
 func (i *interner) count() int {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.prune()
-	return len(i.sets)
+	i.sets.prune()
+	return len(i.sets.byHash)
 }
 
-// string returns the interned copy of s.
-func (i *interner) string(s string) string {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	return i.shared(s)
-}
-
-// shared is like string, but the caller holds i.mu.
+// shared returns the interned copy of s.
 func (i *interner) shared(s string) string {
 	if known, ok := i.strings[s]; ok {
 		return known

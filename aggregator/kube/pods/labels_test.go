@@ -84,8 +84,8 @@ func TestInternerForgets(t *testing.T) {
 		if n%10_000 == 0 {
 			runtime.GC()
 		}
-		if len(i.sets) > 50_000 || len(i.strings) > maxStrings {
-			t.Fatalf("%d sets and %d strings", len(i.sets), len(i.strings))
+		if len(i.sets.byHash) > 50_000 || len(i.strings) > maxStrings {
+			t.Fatalf("%d sets and %d strings", len(i.sets.byHash), len(i.strings))
 		}
 	}
 	runtime.GC()

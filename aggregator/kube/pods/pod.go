@@ -8,8 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 )
@@ -121,12 +119,3 @@ func (p *Pod) compare(namespace, name string) int {
 	}
 	return strings.Compare(p.Name, name)
 }
-
-// listed makes a Pod a [runtime.Object], which client-go requires of list items.
-type listed Pod
-
-// GetObjectKind implements [runtime.Object].
-func (*listed) GetObjectKind() schema.ObjectKind { return schema.EmptyObjectKind }
-
-// DeepCopyObject returns l itself, which is immutable.
-func (l *listed) DeepCopyObject() runtime.Object { return l }

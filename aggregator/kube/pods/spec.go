@@ -25,25 +25,27 @@ func newPool[T any]() pool[T] {
 	return pool[T]{seed: maphash.MakeSeed(), byHash: map[uint64]weak.Pointer[T]{}}
 }
 
-// share returns a pooled value that equals v, or else adds and returns v. key must be
-// derived from v.
-func (p *pool[T]) share(key string, v *T) *T {
-	hash := maphash.String(p.seed, key)
+// share returns a pooled value that equals v, or else adds and returns v. hash must be derived
+// from v. On a collision, the newer value replaces the older.
+func (p *pool[T]) share(hash uint64, v *T) *T {
 	if known := p.byHash[hash].Value(); known != nil && reflect.DeepEqual(known, v) {
 		return known
 	}
 	if len(p.byHash) >= p.pruneAt {
-		maps.DeleteFunc(p.byHash, func(_ uint64, v weak.Pointer[T]) bool { return v.Value() == nil })
-		p.pruneAt = 2*len(p.byHash) + 1000 // amortizes the cost of pruning
+		p.prune()
 	}
 	p.byHash[hash] = weak.Make(v)
 	return v
 }
 
+// prune removes the values that have been garbage collected.
+func (p *pool[T]) prune() {
+	maps.DeleteFunc(p.byHash, func(_ uint64, v weak.Pointer[T]) bool { return v.Value() == nil })
+	p.pruneAt = 2*len(p.byHash) + 1000 // amortizes the cost of pruning
+}
+
 // specOf returns the shared part of a pod's spec, which is usually equal within a workload.
 func (i *interner) specOf(p *corev1.Pod) *kubestate.Spec {
-	i.mu.Lock()
-	defer i.mu.Unlock()
 	s := &kubestate.Spec{
 		HostNetwork: p.Spec.HostNetwork, PriorityClass: i.shared(p.Spec.PriorityClassName), QOS: i.shared(string(p.Status.QOSClass)),
 	}
@@ -60,10 +62,10 @@ func (i *interner) specOf(p *corev1.Pod) *kubestate.Spec {
 			s.Sidecars = append(s.Sidecars, i.container(c))
 		}
 	}
-	return i.specs.share(key, s)
+	return i.specs.share(maphash.String(i.specs.seed, key), s)
 }
 
-// container converts a container's spec. The caller holds i.mu.
+// container converts a container's spec.
 func (i *interner) container(c *corev1.Container) kubestate.Container {
 	return kubestate.Container{
 		Name: i.shared(c.Name), Image: i.shared(c.Image),
@@ -85,8 +87,6 @@ type state struct {
 // stateOf returns the state of a pod. It shares the common case, in which all containers are
 // running and none has restarted.
 func (i *interner) stateOf(p *corev1.Pod) *state {
-	i.mu.Lock()
-	defer i.mu.Unlock()
 	s, names := &state{i.shared(string(p.Status.Phase)), make([]kubestate.ContainerState, len(p.Status.ContainerStatuses))}, ""
 	for j := range p.Status.ContainerStatuses {
 		c := &p.Status.ContainerStatuses[j]
@@ -109,5 +109,5 @@ func (i *interner) stateOf(p *corev1.Pod) *state {
 	if slices.ContainsFunc(s.containers, func(c kubestate.ContainerState) bool { return c.Restarts > 0 || !c.Running }) {
 		return s // unlikely to equal another pod's state
 	}
-	return i.states.share(names, s)
+	return i.states.share(maphash.String(i.states.seed, names), s)
 }

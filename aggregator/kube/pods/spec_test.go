@@ -27,13 +27,11 @@ func TestStates(t *testing.T) {
 	crashed.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{
 		Reason: "OOMKilled", ExitCode: 137, StartedAt: metav1.Unix(2000, 0), FinishedAt: metav1.Unix(3000, 0),
 	}
-	var list []any
+	var list []*Pod
 	for _, p := range []*corev1.Pod{one, two, realistic(2, false), realistic(perWorkload*10, false)} {
-		list = append(list, (*listed)(s.convert(p)))
+		list = append(list, s.convert(p))
 	}
-	if err := (watchStore{s}).Replace(list); err != nil {
-		t.Fatal(err)
-	}
+	watchStore{s}.Replace(list)
 	var all []*kubestate.Pod
 	for p := range s.States(one.Namespace) {
 		all = append(all, p)
@@ -58,9 +56,7 @@ func TestStates(t *testing.T) {
 	pending := realistic(3, false)
 	for _, phase := range []corev1.PodPhase{corev1.PodPending, corev1.PodRunning} {
 		pending.Status.Phase = phase
-		if err := (watchStore{s}).Set(pending); err != nil {
-			t.Fatal(err)
-		}
+		watchStore{s}.Set(s.convert(pending))
 		var phases []string
 		for p := range s.States(pending.Namespace) {
 			if p.Name == pending.Name {

@@ -1,7 +1,7 @@
 package pods
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -13,23 +13,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/watch"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
-// Pods lists and watches the Pods of all namespaces. Client-go's typed client implements it.
-type Pods interface {
-	List(ctx context.Context, opts metav1.ListOptions) (*corev1.PodList, error)
-	Watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error)
-}
-
 // A Config configures a [Store].
 type Config struct {
-	// Pods is the client. It must not have a timeout, which would end watches.
-	Pods Pods
+	// Pods is the client for all namespaces.
+	Pods watcher.Client[*corev1.PodList]
 	// Namespaces restricts the store to these namespaces. Empty means all.
 	Namespaces []string
 }
@@ -135,14 +127,16 @@ func (s *Store) wants(p *corev1.Pod) bool {
 
 // convert returns p as a Pod. It returns the stored Pod if no field of it has changed.
 func (s *Store) convert(p *corev1.Pod) *Pod {
+	s.interner.mu.Lock()
+	defer s.interner.mu.Unlock()
 	name := p.Name + uidOf(p) // one string for both: 16 bytes less
 	kept := Pod{
-		Namespace: s.interner.string(p.Namespace),
+		Namespace: s.interner.shared(p.Namespace),
 		Name:      name[:len(p.Name)], UID: name[len(p.Name):],
-		Node:   s.interner.string(p.Spec.NodeName),
+		Node:   s.interner.shared(p.Spec.NodeName),
 		Labels: s.interner.labels(p.Labels),
 
-		Containers: s.interner.string(runningIn(p)),
+		Containers: s.interner.shared(runningIn(p)),
 		Ended:      endedIn(p),
 
 		start: seconds(&p.CreationTimestamp), spec: s.interner.specOf(p), state: s.interner.stateOf(p),
@@ -151,17 +145,13 @@ func (s *Store) convert(p *corev1.Pod) *Pod {
 		kept.start = seconds(p.Status.StartTime)
 	}
 	if kept.Containers == "" {
-		kept.Idle = s.interner.string(idleIn(p))
+		kept.Idle = s.interner.shared(idleIn(p))
 	}
-	known, ok := s.Get(p.Namespace, p.Name)
-	if !ok {
-		known = indexIn(&s.pending).get(p.Namespace, p.Name)
-		ok = known != nil
-	}
-	if ok && reflect.DeepEqual(known.state, kept.state) {
+	known := cmp.Or(s.index().get(p.Namespace, p.Name), indexIn(&s.pending).get(p.Namespace, p.Name))
+	if known != nil && reflect.DeepEqual(known.state, kept.state) {
 		kept.state = known.state
 	}
-	if ok && *known == kept {
+	if known != nil && *known == kept {
 		return known
 	}
 	return &kept

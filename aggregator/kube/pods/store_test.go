@@ -318,17 +318,9 @@ func TestNoPods(t *testing.T) {
 func TestBadObjects(t *testing.T) {
 	inCluster(t, nil, func(f *fixture) {
 		s := watchStore{f.Store}
-		for name, err := range map[string]error{
-			"set a node":          s.Set(&corev1.Node{}),
-			"set nil":             s.Set(nil),
-			"set without a name":  s.Set(pod("a/=1@n")),
-			"delete a node":       s.Delete(&corev1.Node{}),
-			"no namespace":        s.Delete(pod("/x")),
-			"replace with a pod":  s.Replace([]any{pod("a/x=1@n")}),
-			"replace with a node": s.Replace([]any{&corev1.Node{}}),
-		} {
-			if err == nil {
-				t.Errorf("%s: no error", name)
+		for _, bad := range []string{"a/=1@n", "/x"} {
+			if _, err := s.Convert(pod(bad)); err == nil {
+				t.Errorf("%s: no error", bad)
 			}
 		}
 		if f.Synced() == nil {
@@ -349,9 +341,7 @@ func TestReadersAndChanges(t *testing.T) {
 	inCluster(t, nil, func(f *fixture) {
 		s := watchStore{f.Store}
 		const each = 2000 // in two namespaces, always as many in one as in the other
-		if err := s.Replace(nil); err != nil {
-			t.Fatal(err)
-		}
+		s.Replace(nil)
 		var readers sync.WaitGroup
 		ended := make(chan struct{})
 		for range 4 {
@@ -378,12 +368,10 @@ func TestReadersAndChanges(t *testing.T) {
 		}
 		for i := range each {
 			for _, namespace := range []string{"a", "b"} {
-				if err := s.Set(pod(fmt.Sprintf("%s/pod-%04d=%d@n", namespace, i*7919%each, i), "app="+namespace)); err != nil {
-					t.Error(err)
-				}
+				s.Set(s.convert(pod(fmt.Sprintf("%s/pod-%04d=%d@n", namespace, i*7919%each, i), "app="+namespace)))
 			}
 			if i%3 == 0 {
-				_ = s.Delete(pod(fmt.Sprintf("a/pod-%04d", i/3)))
+				s.Delete(s.convert(pod(fmt.Sprintf("a/pod-%04d", i/3))))
 			}
 		}
 		close(ended)

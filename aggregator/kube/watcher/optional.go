@@ -5,7 +5,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // PermissionEvery is how often the permission for an optional [Source] is checked while it
@@ -18,12 +17,12 @@ const retryEvery = 5 * time.Second
 // Forbidden reports whether the source is optional and the permission to list it is missing.
 func (w *Watcher) Forbidden() bool { return w.forbidden.Load() }
 
-// awaitPermission returns once the source can be listed, or ctx ends. It reports no
+// awaitPermission returns once list succeeds, or ctx ends. It reports no
 // failures, because the watchers of required sources already report an outage.
-func (w *Watcher) awaitPermission(ctx context.Context, from Source) {
+func (w *Watcher) awaitPermission(ctx context.Context, list func(context.Context) error) {
 	for {
 		limited, cancel := context.WithTimeout(ctx, listTimeout*time.Second)
-		_, err := list(limited, from.List, metav1.ListOptions{Limit: 1})
+		err := list(limited)
 		cancel()
 		wait := retryEvery
 		switch {

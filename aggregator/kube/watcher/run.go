@@ -1,12 +1,17 @@
 package watcher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metainternal "k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 )
@@ -24,46 +29,56 @@ const (
 // took that long, such a response is too large for both sides.
 var errListExpired = errors.New("the list expired before its last page")
 
+// A Client lists and watches a resource whose list has the type L. Client-go's typed clients
+// implement it. It must not have a timeout, which would end watches.
+type Client[L runtime.Object] interface {
+	List(ctx context.Context, opts metav1.ListOptions) (L, error)
+	Watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error)
+}
+
 // A Source describes how to list and watch a resource, or a subset of it.
-type Source struct {
-	// List returns one page. It may add selectors to the options, but must not change the
-	// others. All pages stay in memory until the last one arrives, so List should drop
-	// unused fields. The items need not have the type of Of. An error counts as a failed
-	// request.
-	List cache.ListWithContextFunc
-	// Watch starts a watch. It treats options and errors as List does.
-	Watch cache.WatchFuncWithContext
-	// Of is an empty object of the type in watch events. Events of other types are dropped.
-	Of runtime.Object
+type Source[L runtime.Object] struct {
+	Client Client[L]
+	// Fields is a field selector. Empty selects all objects.
+	Fields string
 	// PageSize is the number of objects in one list request. It must be positive.
 	PageSize int64
-	// Optional marks a resource that the RBAC rules of a release do not grant. [Watcher.Run]
-	// waits for the permission, and reports no failure until then.
+	// Check, if not nil, receives the result of each list request, and returns the error that
+	// counts as its result. first is set for the first page.
+	Check func(page L, first bool, err error) error
+	// Optional marks a resource that the RBAC rules of a release do not grant. [Run] waits for
+	// the permission, and reports no failure until then.
 	Optional bool
 }
 
-// A Store receives the objects of a [Source]. Its methods are called one at a time, Replace
-// first. Errors are logged at debug level. An error from Replace also causes a new list.
-type Store interface {
-	// Set adds or updates an object.
-	Set(obj any) error
-	// Delete removes an object. obj is its last state.
-	Delete(obj any) error
-	// Replace replaces all objects with list, which is in page order. The store owns the
-	// slice.
-	Replace(list []any) error
+// A Store receives objects of the type O, and holds them as items of the type T. Its methods
+// are called one at a time, and Replace before Set and Delete.
+type Store[O, T any] interface {
+	// Convert returns the item of an object. It should drop unused fields, because the items
+	// of all pages stay in memory until the last page arrives. An error fails a list request.
+	// For an event, it is logged at debug level, and the event is dropped.
+	Convert(*O) (T, error)
+	// Set adds or updates an item.
+	Set(T)
+	// Delete removes an item, which has the last state of its object.
+	Delete(T)
+	// Replace replaces all items. The list is in page order, and the store owns it.
+	Replace([]T)
 }
 
-// Run keeps a store in sync with a source until ctx ends. It must be called only once. While
-// the API server is down, the store keeps its contents and Run retries: first after about a
-// second, then less often, but at least once a minute.
-func (w *Watcher) Run(ctx context.Context, from Source, into Store) {
+// Run keeps a store in sync with a source until ctx ends. It must be called only once for
+// w. While the API server is down, the store keeps its contents and Run retries: first after
+// about a second, then less often, but at least once a minute.
+func Run[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Source[L], into Store[O, T]) {
 	if from.Optional {
-		w.awaitPermission(ctx, from)
+		w.awaitPermission(ctx, func(ctx context.Context) error {
+			_, err := list(ctx, from, into, metav1.ListOptions{Limit: 1})
+			return err
+		})
 	}
 	requests := pagedLists{&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-			got, err := list(ctx, from.List, opts)
+			got, err := list(ctx, from, into, opts)
 			if ctx.Err() == nil {
 				w.recordRequest(verbList, err)
 			}
@@ -71,7 +86,8 @@ func (w *Watcher) Run(ctx context.Context, from Source, into Store) {
 		},
 		WatchFuncWithContext: func(parent context.Context, opts metav1.ListOptions) (watch.Interface, error) {
 			ctx, cancel := context.WithTimeout(parent, time.Duration(*opts.TimeoutSeconds)*time.Second+watchGrace)
-			events, err := from.Watch(ctx, opts)
+			opts.FieldSelector = from.Fields
+			events, err := from.Client.Watch(ctx, opts)
 			if parent.Err() == nil {
 				w.recordRequest(verbWatch, err)
 			}
@@ -82,13 +98,31 @@ func (w *Watcher) Run(ctx context.Context, from Source, into Store) {
 			return limitedWatch{events, cancel}, nil
 		},
 	}}
-	r := cache.NewReflectorWithOptions(requests, from.Of, reflectorStore{w, into}, cache.ReflectorOptions{Name: w.resource})
+	r := cache.NewReflectorWithOptions(requests, new(O), reflectorStore[O, T]{w, into}, cache.ReflectorOptions{Name: w.resource})
 	r.WatchListPageSize = from.PageSize
 	r.RunWithContext(withQuietLog(ctx, w.log))
 }
 
-// list requests one page.
-func list(ctx context.Context, page cache.ListWithContextFunc, opts metav1.ListOptions) (runtime.Object, error) {
+// RunOne is like [Run] for the object with the given name. It calls set with each state of
+// the object, or with nil if the object does not exist.
+func RunOne[L runtime.Object, O any](ctx context.Context, w *Watcher, from Source[L], name string, set func(*O)) {
+	from.Fields, from.PageSize = fields.OneTermEqualSelector(metav1.ObjectNameField, name).String(), 1
+	Run(ctx, w, from, one[O](set))
+}
+
+// one is the [Store] of a single object.
+type one[O any] func(*O)
+
+func (one[O]) Convert(o *O) (*O, error) { return o, nil }
+
+func (set one[O]) Set(o *O) { set(o) }
+
+func (set one[O]) Delete(*O) { set(nil) }
+
+func (set one[O]) Replace(list []*O) { set(cmp.Or(list...)) }
+
+// list requests one page, and converts its objects.
+func list[L runtime.Object, O, T any](ctx context.Context, from Source[L], into Store[O, T], opts metav1.ListOptions) (runtime.Object, error) {
 	if opts.Limit == 0 {
 		return nil, errListExpired // client-go omits the limit only in this case
 	}
@@ -96,8 +130,31 @@ func list(ctx context.Context, page cache.ListWithContextFunc, opts metav1.ListO
 	// reflector accepts in one response, however large.
 	opts.ResourceVersion, opts.ResourceVersionMatch = "", ""
 	opts.TimeoutSeconds = new(int64(listTimeout))
-	return page(ctx, opts)
+	opts.FieldSelector = from.Fields
+	page, err := from.Client.List(ctx, opts)
+	if from.Check != nil {
+		err = from.Check(page, opts.Continue == "", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	header := any(page).(metav1.ListInterface)
+	items := &metainternal.List{ListMeta: metav1.ListMeta{ResourceVersion: header.GetResourceVersion(), Continue: header.GetContinue()}}
+	err = meta.EachListItem(page, func(o runtime.Object) error {
+		item, err := into.Convert(any(o).(*O))
+		items.Items = append(items.Items, &listed[T]{item})
+		return err
+	})
+	return items, err
 }
+
+// listed makes an item a [runtime.Object], which client-go requires of the items of a list.
+type listed[T any] struct{ item T }
+
+func (*listed[T]) GetObjectKind() schema.ObjectKind { return schema.EmptyObjectKind }
+
+// DeepCopyObject returns l itself, which is immutable.
+func (l *listed[T]) DeepCopyObject() runtime.Object { return l }
 
 // pagedLists makes the reflector list page by page, which every API server supports. With
 // the alternative, a streaming list, client-go can take a minute to stop.
@@ -117,31 +174,42 @@ func (w limitedWatch) Stop() {
 	w.cancel()
 }
 
-// reflectorStore adapts a Store to cache.ReflectorStore.
-type reflectorStore struct {
+// reflectorStore adapts a Store to cache.ReflectorStore. The reflector drops events whose
+// object is not an *O.
+type reflectorStore[O, T any] struct {
 	watcher *Watcher
-	into    Store
+	into    Store[O, T]
 }
 
-// Add implements cache.ReflectorStore.
-func (r reflectorStore) Add(obj any) error {
+// event converts the object of an event, and passes its item to apply.
+func (r reflectorStore[O, T]) event(obj any, apply func(T)) error {
 	r.watcher.recordContact()
-	return r.into.Set(obj)
+	item, err := r.into.Convert(obj.(*O))
+	if err == nil {
+		apply(item)
+	}
+	return err
 }
 
-func (r reflectorStore) Update(obj any) error { return r.Add(obj) }
+func (r reflectorStore[O, T]) Add(obj any) error { return r.event(obj, r.into.Set) }
 
-func (r reflectorStore) Delete(obj any) error {
-	r.watcher.recordContact()
-	return r.into.Delete(obj)
+func (r reflectorStore[O, T]) Update(obj any) error { return r.Add(obj) }
+
+func (r reflectorStore[O, T]) Delete(obj any) error { return r.event(obj, r.into.Delete) }
+
+func (r reflectorStore[O, T]) Replace(list []any, _ string) error {
+	items := make([]T, len(list))
+	for i, l := range list {
+		items[i] = l.(*listed[T]).item
+	}
+	r.into.Replace(items)
+	return nil
 }
 
-func (r reflectorStore) Replace(list []any, _ string) error { return r.into.Replace(list) }
-
-func (reflectorStore) Resync() error { return nil }
+func (reflectorStore[O, T]) Resync() error { return nil }
 
 // Bookmark is called about once a minute, even if no object changes.
-func (r reflectorStore) Bookmark(string) error {
+func (r reflectorStore[O, T]) Bookmark(string) error {
 	r.watcher.recordContact()
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // The verbs of requests to the API server.
@@ -38,7 +37,7 @@ type Failure struct {
 	Err   error     // of the latest failure
 }
 
-// New returns a Watcher, which sends no request until [Watcher.Run]. resource is the plural
+// New returns a Watcher, which sends no request until [Run]. resource is the plural
 // name, as in RBAC rules. impact describes the effect of an outage of the API server, for
 // the log.
 func New(resource string, impact func() string, log *slog.Logger, metrics *Metrics) *Watcher {
@@ -71,7 +70,7 @@ func (f *Failure) Hint(grant string) string {
 		return " Check that the API server accepts this aggregator's service account token."
 	case errors.Is(f.Err, errListExpired):
 		return " Check why the API server lists them so slowly."
-	case reasonOf(f.Err) == "":
+	case apierrors.ReasonForError(f.Err) == "": // The error is not from the API server.
 		return " Check that this aggregator can reach the API server."
 	}
 	return ""
@@ -113,10 +112,7 @@ func (w *Watcher) fail(verb string, err error) {
 	}
 	w.failed[verb] = f
 	// Compare reasons, not texts: a network error has a different port each time.
-	if !known || reasonOf(before.Err) != reasonOf(err) {
+	if !known || apierrors.ReasonForError(before.Err) != apierrors.ReasonForError(err) {
 		w.log.Warn("API server request failed", "resource", w.resource, "verb", verb, "err", err, "meanwhile", impact)
 	}
 }
-
-// reasonOf returns the status reason of err, or "" if err is not from the API server.
-func reasonOf(err error) metav1.StatusReason { return apierrors.ReasonForError(err) }

@@ -20,7 +20,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
 	typedcore "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -35,33 +34,32 @@ type names struct {
 	kept map[string]bool
 }
 
-func (n *names) Set(obj any) error {
-	name := obj.(*corev1.Node).Name
-	if name == "bad" {
-		return errors.New("bad")
+func (*names) Convert(n *corev1.Node) (string, error) {
+	if n.Name == "bad" {
+		return "", errors.New("bad")
 	}
+	return n.Name, nil
+}
+
+func (n *names) Set(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.kept[name] = true
-	return nil
 }
 
-func (n *names) Delete(obj any) error {
+func (n *names) Delete(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	delete(n.kept, obj.(*corev1.Node).Name)
-	return nil
+	delete(n.kept, name)
 }
 
-func (n *names) Replace(list []any) error {
+func (n *names) Replace(list []string) {
 	n.mu.Lock()
 	n.kept = map[string]bool{}
 	n.mu.Unlock()
-	var errs []error
-	for _, obj := range list {
-		errs = append(errs, n.Set(obj))
+	for _, name := range list {
+		n.Set(name)
 	}
-	return errors.Join(errs...)
 }
 
 // fixture is a store of nodes that follows a server, two a page.
@@ -90,12 +88,7 @@ func following(t *testing.T, prepare, test func(f *fixture)) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			f.Watcher.Run(ctx, watcher.Source{
-				List: func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-					return core.Nodes().List(ctx, opts)
-				},
-				Watch: core.Nodes().Watch, Of: &corev1.Node{}, PageSize: 2,
-			}, &f.store)
+			watcher.Run(ctx, f.Watcher, watcher.Source[*corev1.NodeList]{Client: core.Nodes(), PageSize: 2}, &f.store)
 		})
 		f.stop = func() {
 			cancel()

@@ -17,7 +17,7 @@ import (
 // APIServices lists, watches, updates and deletes APIServices. The typed Kubernetes client
 // implements it.
 type APIServices interface {
-	ListWatcher[*registration.APIServiceList]
+	watcher.Client[*registration.APIServiceList]
 	Update(ctx context.Context, o *registration.APIService, opts meta.UpdateOptions) (*registration.APIService, error)
 	Delete(ctx context.Context, name string, opts meta.DeleteOptions) error
 }
@@ -28,7 +28,7 @@ type RegistrationConfig struct {
 	// timeout, which would end watches.
 	APIServices APIServices
 	// Namespaces is used to watch the aggregators' namespace.
-	Namespaces ListWatcher[*core.NamespaceList]
+	Namespaces watcher.Client[*core.NamespaceList]
 	// Namespace and Service name the Service through which the API server reaches the
 	// aggregators.
 	Namespace, Service string
@@ -73,16 +73,16 @@ func (r *Registration) Run(ctx context.Context) {
 	deleting := make(chan struct{}) // closed when the namespace's deletion starts, which is irreversible
 	for _, s := range []*apiService{r.v1beta1, r.v1} {
 		wg.Go(func() {
-			s.watcher.Run(ctx, oneObject(s.services, s.name, &registration.APIService{}, s.optional), observer[registration.APIService](s.setObject))
+			watcher.RunOne(ctx, s.watcher, watcher.Source[*registration.APIServiceList]{Client: s.services, Optional: s.optional}, s.name, s.setObject)
 		})
 		wg.Go(func() { s.run(ctx) })
 		wg.Go(func() { s.withdraw(ctx, deleting) })
 	}
 	started := sync.OnceFunc(func() { close(deleting) })
-	r.namespace.Run(ctx, oneObject(r.cfg.Namespaces, r.cfg.Namespace, &core.Namespace{}, false), observer[core.Namespace](func(o *core.Namespace) {
+	watcher.RunOne(ctx, r.namespace, watcher.Source[*core.NamespaceList]{Client: r.cfg.Namespaces}, r.cfg.Namespace, func(o *core.Namespace) {
 		if o != nil && o.DeletionTimestamp != nil {
 			started()
 		}
-	}))
+	})
 	wg.Wait()
 }

@@ -27,7 +27,7 @@ import (
 
 // Capabilities are the optional parts of the peer API that [Peer] serves. An agent
 // announces them in the roster.
-const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter
+const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch
 
 // A Ring provides the node's stored samples. *ring.Ring implements it. It must be safe
 // for concurrent use.
@@ -97,7 +97,7 @@ func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prom
 		serve(p, w, r, wire.ParseLatest, p.latest)
 	})
 	mux.HandleFunc("GET "+aggregate.Path, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, aggregate.ParseRequest, p.aggregate)
+		serve(p, w, r, func(url.Values) ([]aggregate.Request, error) { return aggregate.ParseRequests(r.URL.RawQuery) }, p.aggregateAll)
 	})
 	mux.HandleFunc("GET "+usage.Path, func(w http.ResponseWriter, r *http.Request) {
 		serve(p, w, r, usage.ParseQuery, p.usage)
@@ -191,6 +191,22 @@ type aggregateBuffer struct {
 }
 
 var aggregateBuffers = sync.Pool{New: func() any { return new(aggregateBuffer) }}
+
+// aggregateAll writes the groups of each request; see [wire.Separator]. It stops at the first
+// failure, because the aggregator discards an incomplete response.
+func (p *peer) aggregateAll(ctx context.Context, out *wire.Writer, all []aggregate.Request) (known bool, failed error) {
+	for i, q := range all {
+		if i > 0 {
+			failed = cmp.Or(failed, broken(out.Group(nil)))
+		}
+		if failed == nil {
+			var found bool
+			found, failed = p.aggregate(ctx, out, q)
+			known = known || found
+		}
+	}
+	return known, failed
+}
 
 // aggregate writes the aggregated groups of the node's series. It holds the selected
 // chunks in encoded form, and decodes one series at a time.

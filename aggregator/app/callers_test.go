@@ -122,7 +122,16 @@ func (c *cluster) Select(ctx context.Context, node string, q model.Query, _ func
 	})}, nil
 }
 
-func (c *cluster) Aggregate(ctx context.Context, node string, q aggregate.Request, take func(int) bool, each func([]byte) error) error {
+func (c *cluster) Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(int) bool, each func(int, []byte) error) error {
+	for i, q := range all {
+		if err := c.aggregate(ctx, node, q, take, func(b []byte) error { return each(i, b) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *cluster) aggregate(ctx context.Context, node string, q aggregate.Request, take func(int) bool, each func([]byte) error) error {
 	q, err := aggregate.ParseRequest(aggregate.Values(q)) // as it goes over the wire
 	if err != nil {
 		return err

@@ -14,27 +14,45 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// Aggregate runs an aggregation on the agents and adds their groups to m, which must have been
-// created for q. Data outside the scope has no series, even if q names it.
-func (s *Scoped) Aggregate(ctx context.Context, q aggregate.Request, m *aggregate.Merger, timeout time.Duration) (coverage.Coverage, error) {
-	g, err := s.policy.Scope(ctx).Samples(ctx, query.Subject{Pods: q.Of != model.Nodes, Namespace: q.Namespace})
-	if err != nil {
-		return coverage.Coverage{}, err
+// Aggregate runs the request of each merger on the agents, adds their groups to it, and returns
+// the coverage of each. A node receives all of its aggregations together, and evaluates only the
+// steps in the period of its target. Data outside the scope has no series, even if a request names
+// it.
+func (s *Scoped) Aggregate(ctx context.Context, mergers []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
+	ops, requests := make([]operation, len(mergers)), make([]aggregate.Request, len(mergers))
+	for i, m := range mergers {
+		q := m.Request()
+		g, err := s.policy.Scope(ctx).Samples(ctx, query.Subject{Pods: q.Of != model.Nodes, Namespace: q.Namespace})
+		if err != nil {
+			return nil, err
+		}
+		sel := selection{namespace: q.Namespace, pod: q.Pod, where: q.Where}
+		// The sampling interval of an agent is at most one block.
+		sel.from, sel.to = aggregate.Span(q.Metric, q.Start-q.Window.Milliseconds(), q.End, model.BlockSeconds*time.Second)
+		q.Where = g.Narrow(q.Where.Without(model.NodeLabel))
+		shorten(&q, m)
+		ops[i], requests[i] = operation{g, sel}, q
 	}
-	sel := selection{namespace: q.Namespace, pod: q.Pod, where: q.Where}
-	// The sampling interval of an agent is at most one block.
-	sel.from, sel.to = aggregate.Span(q.Metric, q.Start-q.Window.Milliseconds(), q.End, model.BlockSeconds*time.Second)
-	q.Where = g.Narrow(q.Where.Without(model.NodeLabel))
-	shorten(&q, m)
 	var tooMuch error
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	covered, err := s.fleet.merge(ctx, g, sel, timeout,
-		func(ctx context.Context, t Target, take func(int) bool, each func([]byte) error) error {
-			return s.fleet.Agents.Aggregate(ctx, t.Agent, q, take, each)
+	covered, err := s.fleet.merge(ctx, ops, timeout,
+		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) error {
+			var parts []aggregate.Request
+			var taskOf []int
+			for i, t := range tasks {
+				if part, ok := requests[t.operation].Within(t.From, t.To); ok {
+					parts, taskOf = append(parts, part), append(taskOf, i)
+				}
+			}
+			if len(parts) == 0 {
+				return nil
+			}
+			return s.fleet.Agents.Aggregate(ctx, tasks[0].Agent, parts, take, func(i int, group []byte) error { return each(taskOf[i], group) })
 		},
-		func(node string, group []byte) error {
-			err := m.Add(node, group)
+		func(t task, group []byte) error {
+			part, _ := requests[t.operation].Within(t.From, t.To)
+			err := mergers[t.operation].AddPart(t.Node, &part, group)
 			if _, ok := errors.AsType[*aggregate.TooMuchError](err); ok && tooMuch == nil {
 				tooMuch = err
 				stop()

@@ -2,8 +2,9 @@
 //
 // Every query takes the same three steps. Its [query.Scope] limits it to the data that the
 // request may read. The planner turns its selection and time range into a list of [Target]s.
-// The fan-out then runs one operation (select, aggregate or usage) on each target, and reports
-// the coverage. A query for the newest values skips the fan-out and reads the snapshot.
+// The fan-out then runs an operation (select, aggregate or usage) on each target, and reports
+// the coverage. Several aggregations share one request to each node. A query for the newest
+// values skips the fan-out and reads the snapshot.
 package fleet
 
 import (
@@ -36,7 +37,7 @@ type Fanout interface {
 // Agents sends a request to the agent of one node. *agents.Client implements it.
 type Agents interface {
 	Select(ctx context.Context, node string, q model.Query, take func(bytes int) bool) (query.Reply, error)
-	Aggregate(ctx context.Context, node string, q aggregate.Request, take func(bytes int) bool, each func([]byte) error) error
+	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) error
 	Usage(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) error
 }
 

@@ -55,9 +55,14 @@ func (f *fakeAgents) Select(_ context.Context, node string, _ model.Query, _ fun
 	return query.Reply{Node: node}, nil
 }
 
-func (f *fakeAgents) Aggregate(ctx context.Context, node string, _ aggregate.Request, _ func(int) bool, each func([]byte) error) error {
+func (f *fakeAgents) Aggregate(ctx context.Context, node string, all []aggregate.Request, _ func(int) bool, each func(int, []byte) error) error {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
-	return each(aggregated)
+	for i := range all {
+		if err := each(i, aggregated); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (f *fakeAgents) Usage(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) error {
@@ -188,7 +193,7 @@ func TestAggregate(t *testing.T) {
 			f := newFleet(t, nodes{"a", "b", "c"}, true, fanout.New(fanout.Config{}, a, prometheus.NewRegistry()), a)
 			c.q.Operator = aggregate.Sum
 			m := aggregate.NewMerger(&c.q, false, 10)
-			if _, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: c.namespaces}).Aggregate(t.Context(), c.q, m, time.Minute); err != nil {
+			if _, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: c.namespaces}).Aggregate(t.Context(), []*aggregate.Merger{m}, time.Minute); err != nil {
 				t.Fatal(err)
 			}
 			slices.Sort(a.asked)
@@ -200,6 +205,29 @@ func TestAggregate(t *testing.T) {
 				t.Errorf("asked %s, sum %v; want %s, %v", got, sum, c.asked, c.sum)
 			}
 		})
+	}
+}
+
+// Each node gets one request, with the aggregations that select it.
+func TestAggregateSeveral(t *testing.T) {
+	var mergers []*aggregate.Merger
+	for _, text := range []string{`node!="b"`, `node="b"`, `node!="d"`} {
+		where, err := model.ParseSelector(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mergers = append(mergers, aggregate.NewMerger(&aggregate.Request{Of: model.Nodes, Where: where, Operator: aggregate.Sum}, false, 10))
+	}
+	a := &fakeAgents{}
+	f := newFleet(t, nodes{"a", "b", "c"}, true, fanout.New(fanout.Config{}, a, prometheus.NewRegistry()), a)
+	covered, err := f.Scoped(anonymous).Aggregate(t.Context(), mergers, time.Minute)
+	if slices.Sort(a.asked); err != nil || !slices.Equal(a.asked, []string{"a", "b", "c"}) {
+		t.Fatalf("requests to %v, error %v", a.asked, err)
+	}
+	for i, n := range []int{2, 1, 3} {
+		if sum := mergers[i].Groups()[aggregate.Key{}][0]; sum != float64(2*n) || covered[i].Expected != n {
+			t.Errorf("aggregation %d: sum %v, coverage %+v; want %d nodes", i, sum, covered[i], n)
+		}
 	}
 }
 

@@ -39,39 +39,78 @@ func run(ctx context.Context, share admission, targets []Target, timeout time.Du
 	return execution{results, fanout.Coverage(nodesOf(targets), results), q.End}, nil
 }
 
-// A recordsFunc sends one request whose response is a stream of records, and passes them to each.
-type recordsFunc func(ctx context.Context, t Target, take func(bytes int) bool, each func([]byte) error) error
+// An operation is a query whose responses are streams of records.
+type operation struct {
+	grant query.Grant
+	selection
+}
 
-// merge runs request on the targets of a selection and passes each record to add. Calls to add
-// are serialized. Only responses in transit count against the budget.
-func (f *Fleet) merge(ctx context.Context, g query.Grant, s selection, timeout time.Duration,
-	request recordsFunc, add func(node string, record []byte) error,
-) (covered coverage.Coverage, err error) {
-	defer g.Redact(&covered)
-	if g.Empty() {
-		return coverage.Coverage{}, nil
-	}
-	p, err := f.plan(ctx, g, s, timeout)
-	if err != nil {
-		return coverage.Coverage{}, err
+// A task is the part of an operation that one target serves.
+type task struct {
+	Target
+	operation int // an index
+}
+
+// A recordsFunc sends tasks of one node to their agent, and passes each record of the response to
+// each, with the index of its task.
+type recordsFunc func(ctx context.Context, tasks []task, take func(bytes int) bool, each func(int, []byte) error) error
+
+// merge runs operations in one fan-out, and returns the coverage of each. A node that fails is
+// missing from all of its operations. merge passes each record to add, and serializes these calls.
+// Only responses in transit count against the budget.
+func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duration, request recordsFunc, add func(task, []byte) error) ([]coverage.Coverage, error) {
+	var targets []Target // of all operations, without periods
+	var tasks [][]task   // of each target
+	index := map[Target]int{}
+	plans := make([]plan, len(ops))
+	for i, op := range ops {
+		if op.grant.Empty() {
+			continue
+		}
+		var err error
+		if plans[i], err = f.plan(ctx, op.grant, op.selection, timeout); err != nil {
+			return nil, err
+		}
+		timeout = plans[i].timeout
+		for _, t := range plans[i].targets {
+			at, ok := index[t.route()]
+			if !ok {
+				at, index[t.route()] = len(targets), len(targets)
+				targets, tasks = append(targets, t.route()), append(tasks, nil)
+			}
+			tasks[at] = append(tasks[at], task{t, i})
+		}
 	}
 	var mu sync.Mutex
-	e, err := run(ctx, f.Fanout, p.targets, p.timeout, func(ctx context.Context, i int, take func(int) bool) error {
+	e, err := run(ctx, f.Fanout, targets, timeout, func(ctx context.Context, i int, take func(int) bool) error {
 		held := 0
 		count := func(bytes int) bool { held += bytes; return take(bytes) }
 		defer func() { take(-held) }()
-		return request(ctx, p.targets[i], count, func(record []byte) error {
-			if !s.where.Match(model.NodeLabel, p.targets[i].Node) { // see [query.Grant.Routing]
+		return request(ctx, tasks[i], count, func(j int, record []byte) error {
+			t := tasks[i][j]
+			if !ops[t.operation].where.Match(model.NodeLabel, t.Node) { // see [query.Grant.Routing]
 				return nil
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			return add(p.targets[i].Node, record)
+			return add(t, record)
 		})
 	})
 	if err != nil {
-		return coverage.Coverage{}, err
+		return nil, err
 	}
 	e.release()
-	return e.coverage, nil
+	covered := make([]coverage.Coverage, len(ops))
+	for i, p := range plans {
+		results := make([]fanout.Result, len(p.targets))
+		for j, t := range p.targets {
+			results[j] = e.results[index[t.route()]]
+		}
+		covered[i] = fanout.Coverage(nodesOf(p.targets), results)
+		ops[i].grant.Redact(&covered[i])
+	}
+	return covered, nil
 }
+
+// route returns the target without its period.
+func (t Target) route() Target { return Target{Node: t.Node, Agent: t.Agent} }

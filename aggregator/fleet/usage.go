@@ -27,13 +27,13 @@ func (s *Scoped) Usage(ctx context.Context, q model.Query, timeout time.Duration
 		q.Where = narrowed
 	}
 	var use usage.Use
-	return s.fleet.merge(ctx, g, sel, timeout,
-		func(ctx context.Context, t Target, take func(int) bool, each func([]byte) error) error {
+	covered, err := s.fleet.merge(ctx, []operation{{g, sel}}, timeout,
+		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) error {
 			sent := q
-			sent.From, sent.To = t.From, t.To
-			return s.fleet.Agents.Usage(ctx, t.Agent, sent, take, each)
+			sent.From, sent.To = tasks[0].From, tasks[0].To
+			return s.fleet.Agents.Usage(ctx, tasks[0].Agent, sent, take, func(record []byte) error { return each(0, record) })
 		},
-		func(_ string, record []byte) error {
+		func(_ task, record []byte) error {
 			if filterHere {
 				if of, err := use.Read(record); err != nil || !g.Has(of.Namespace) {
 					return err
@@ -41,4 +41,8 @@ func (s *Scoped) Usage(ctx context.Context, q model.Query, timeout time.Duration
 			}
 			return add(record)
 		})
+	if err != nil {
+		return coverage.Coverage{}, err
+	}
+	return covered[0], nil
 }

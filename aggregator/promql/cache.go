@@ -1,10 +1,6 @@
 package promql
 
 import (
-	"cmp"
-	"context"
-	"crypto/sha256"
-	"fmt"
 	"iter"
 	"maps"
 	"math"
@@ -12,10 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 const (
@@ -147,78 +140,4 @@ func (r *resultCache) put(key string, k *cacheEntry) {
 	}
 	r.entries[key] = k
 	r.bytes += size
-}
-
-// aggregate returns the value of each group at each step, or NaN if there is none. The nodes
-// compute the steps that are not cached. The caller must not modify the values. aggregate calls
-// take for their memory.
-func (q *querier) aggregate(ctx context.Context, req aggregate.Request, byNode bool, take func(int64) error) (map[aggregate.Key][]float64, coverage.Coverage, error) {
-	all, steps, step := req, req.Steps(), req.Step.Milliseconds()
-	var key string
-	var cached *cacheEntry
-	if step > 0 {
-		aligned := req
-		aligned.Start, aligned.End = req.Start%step, req.Start%step // Only the alignment is part of the key.
-		grant, err := q.fleet.Policy().Scope(ctx).Objects(ctx, query.Subject{Pods: req.Of != model.Nodes, Namespace: req.Namespace})
-		if err != nil {
-			return nil, coverage.Coverage{}, err
-		}
-		key = grant.Key() + aggregate.Values(aligned).Encode()
-		if byNode {
-			key += " by node"
-		}
-		key = fmt.Sprintf("%x", sha256.Sum256([]byte(key))) // Conditions can be long.
-		if cached = q.cache.get(key, req.Start); cached != nil {
-			req.Start = min(cached.end, all.Start+int64(steps-1)*step) + step
-			if err := take(cached.size()); err != nil { // It may be evicted while the query uses it.
-				return nil, coverage.Coverage{}, err
-			}
-		}
-	}
-	known := int((req.Start - all.Start) / max(step, 1)) // steps
-	if known == steps {
-		return maps.Collect(cached.between(all.Start, known)), coverage.Coverage{}, nil
-	}
-	now := time.Now()
-	m := aggregate.NewMerger(&req, byNode, q.cfg.MaxSamples)
-	if err := cmp.Or(ctx.Err(), m.Charge(take)); err != nil {
-		return nil, coverage.Coverage{}, err
-	}
-	covered, err := q.fleet.Aggregate(ctx, req, m, q.session.opts.Timeout)
-	if err = cmp.Or(err, ctx.Err()); err != nil {
-		return nil, covered, err
-	}
-	groups := m.Groups()
-	if cached != nil {
-		n := len(groups) // Cached and new values are copied into one slice per group.
-		for k := range cached.groups {
-			if groups[k] == nil {
-				n++
-			}
-		}
-		if err := take(int64(n) * int64(steps) * valueBytes); err != nil {
-			return nil, covered, err
-		}
-		for k, values := range groups {
-			groups[k] = slices.Concat(absent(known), values)
-		}
-		for k, values := range cached.between(all.Start, known) {
-			if groups[k] == nil {
-				groups[k] = absent(steps)
-			}
-			copy(groups[k], values)
-		}
-	}
-	if settled := now.Add(-settledAfter).UnixMilli(); step > 0 && covered.Complete() && all.Start <= settled {
-		n := min(steps, int((settled-all.Start)/step)+1)
-		k := &cacheEntry{
-			start: all.Start, end: all.Start + int64(n-1)*step, step: step, groups: make(map[aggregate.Key][]float64, len(groups)),
-			used: now, span: all.End - all.Start, spanAt: now,
-		}
-		for key, values := range groups {
-			k.groups[key] = values[:n]
-		}
-		q.cache.put(key, k)
-	}
-	return groups, covered, nil
 }

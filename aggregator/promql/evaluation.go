@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
@@ -22,6 +23,8 @@ type evaluation struct {
 	*querier
 	query promql.Query
 	plans []*plan
+	// aggregated waits for the results of all plans. The first call queries the nodes.
+	aggregated func() error
 
 	statement *parser.EvalStmt
 	selectors []*parser.VectorSelector // in the order in which the engine selects them
@@ -35,6 +38,7 @@ type evaluation struct {
 func (e *evaluation) run(ctx context.Context) *promql.Result {
 	ctx, e.abort = context.WithCancelCause(ctx)
 	defer e.abort(nil)
+	e.aggregated = sync.OnceValue(func() error { return e.aggregate(ctx, e.plans) })
 	e.fetches.SetLimit(maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
 	e.sets = map[parser.Expr]*seriesSet{}
@@ -86,7 +90,7 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 		}()
 		var err error
 		if p := e.planned(ms); p != nil {
-			err = p.fetch(ctx, e.querier, set)
+			err = p.fetch(ctx, e, set)
 		} else {
 			err = e.fetchAll(ctx, ms, hints, set)
 		}

@@ -32,7 +32,7 @@ type Fleet interface {
 	// Policy returns the access rules that the fleet enforces. The evaluator applies them to
 	// Kubernetes objects and cached results.
 	Policy() query.Policy
-	Aggregate(ctx context.Context, q aggregate.Request, m *aggregate.Merger, timeout time.Duration) (coverage.Coverage, error)
+	Aggregate(ctx context.Context, mergers []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error)
 }
 
 // An Evaluator evaluates PromQL over a fleet. It is safe for concurrent use.

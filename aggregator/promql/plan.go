@@ -41,7 +41,11 @@ type part struct {
 	// the kind.
 	by       []string
 	constant map[string]string
+	aggregation
 }
+
+// byNode reports whether the groups of different nodes stay apart.
+func (p *part) byNode() bool { return slices.ContainsFunc(p.by, isNode) }
 
 // A planner replaces aggregations by placeholder selectors.
 type planner struct {
@@ -258,20 +262,24 @@ func podLabel(kind model.Kinds) string {
 }
 
 // fetch adds the groups to the set. Several parts may have groups with the same labels.
-func (p *plan) fetch(ctx context.Context, q *querier, set *seriesSet) error {
+func (p *plan) fetch(ctx context.Context, e *evaluation, set *seriesSet) error {
+	q := e.querier
 	if p.objects != nil {
 		return p.objects.fetch(ctx, q, p.steps, set)
+	}
+	if err := e.aggregated(); err != nil {
+		return err
 	}
 	add := func(l labels.Labels, values []float64) error {
 		return set.add(stepped(l, values, p.steps.start, p.steps.every))
 	}
 	if len(p.parts) == 1 {
-		return p.parts[0].fetch(ctx, q, set, add)
+		return p.parts[0].read(q, set, add)
 	}
 	found := map[string][]float64{}
 	for i := range p.parts {
-		part, scratch := &p.parts[i], q.newSet()
-		err := part.fetch(ctx, q, scratch, func(l labels.Labels, values []float64) error {
+		part := &p.parts[i]
+		err := part.read(q, set, func(l labels.Labels, values []float64) error {
 			key := l.String()
 			if had := found[key]; had != nil {
 				part.request.Operator.Join(had, values)
@@ -286,21 +294,16 @@ func (p *plan) fetch(ctx context.Context, q *querier, set *seriesSet) error {
 		if err != nil {
 			return err
 		}
-		set.warnings.Merge(scratch.warnings)
-		scratch.release()
+		part.memory.release()
+		part.aggregation = aggregation{}
 	}
 	return nil
 }
 
-// fetch calls each with every group's labels and its values at all steps.
-func (p *part) fetch(ctx context.Context, q *querier, set *seriesSet, each func(labels.Labels, []float64) error) error {
-	byNode := slices.ContainsFunc(p.by, isNode)
-	groups, covered, err := q.aggregate(ctx, p.request, byNode, set.take)
-	if err != nil {
-		return err
-	}
+// read calls each with every group's labels and its values at all steps.
+func (p *part) read(q *querier, set *seriesSet, each func(labels.Labels, []float64) error) error {
 	var b labels.ScratchBuilder
-	keys := slices.AppendSeq(make([]aggregate.Key, 0, len(groups)), maps.Keys(groups))
+	keys := slices.AppendSeq(make([]aggregate.Key, 0, len(p.groups)), maps.Keys(p.groups))
 	slices.SortFunc(keys, aggregate.Key.Compare)
 	for _, key := range keys {
 		b.Reset()
@@ -321,9 +324,9 @@ func (p *part) fetch(ctx context.Context, q *querier, set *seriesSet, each func(
 			}
 		}
 		b.Sort()
-		if err := each(b.Labels(), groups[key]); err != nil {
+		if err := each(b.Labels(), p.groups[key]); err != nil {
 			return err
 		}
 	}
-	return q.reportMissing(&covered, set)
+	return q.reportMissing(&p.coverage, set)
 }

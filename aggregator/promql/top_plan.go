@@ -2,7 +2,6 @@ package promql
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
@@ -27,7 +26,7 @@ func (p *planner) planTop(a *parser.AggregateExpr, at steps) *plan {
 	}
 	for i := range found.parts {
 		one := &found.parts[i]
-		if !slices.ContainsFunc(one.by, isNode) {
+		if !one.byNode() {
 			return nil
 		}
 		if one.request.Top = int(k.Val); a.Op == parser.BOTTOMK {

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 )
 
 const (
@@ -76,8 +77,11 @@ func NewReaderIn(memory []byte, r io.Reader) (*Reader, error) {
 	if field != fieldHeader {
 		return nil, malformed("it does not begin with a header")
 	}
+	if err := proto.Unmarshal(b, &fr.header); err != nil {
+		return nil, malformed("header: %v", err)
+	}
 	fr.Header = &fr.header
-	return fr, header(b, &fr.header)
+	return fr, nil
 }
 
 // Memory returns the most recently allocated buffer.
@@ -115,27 +119,7 @@ func (r *Reader) Next() (Item, error) {
 	return Item{}, malformed("frame of an unknown kind")
 }
 
-// The messages are parsed by hand to avoid reflection for each node's response.
-
-func header(b []byte, h *Header) error {
-	err := fields(b, func(field protowire.Number, value []byte, number uint64) {
-		switch field {
-		case 1:
-			h.Node = string(value)
-		case 2:
-			h.Resolution = uint32(number)
-		case 3:
-			h.Retention = number
-		case 4:
-			h.Time = number
-		}
-	})
-	if err == nil && !utf8.ValidString(h.Node) {
-		err = malformed("name of the node")
-	}
-	return err
-}
-
+// end parses an End. Unlike proto.Unmarshal, it accepts texts that are not valid UTF-8.
 func end(b []byte, e *End) error {
 	return fields(b, func(field protowire.Number, value []byte, number uint64) {
 		switch field {

@@ -72,19 +72,7 @@ func (w *Writer) bytes(field protowire.Number, b []byte) error {
 // the bytes.
 func (w *Writer) Binned(values, weights []byte) error {
 	w.chunks++
-	size := protowire.SizeTag(fieldValues) + protowire.SizeBytes(len(values))
-	if len(weights) > 0 {
-		size += protowire.SizeTag(fieldWeights) + protowire.SizeBytes(len(weights))
-	}
-	w.head(fieldBinned, protowire.SizeBytes(size))
-	w.buf = binary.AppendUvarint(w.buf, uint64(size))
-	w.buf = protowire.AppendTag(w.buf, fieldValues, protowire.BytesType)
-	w.buf = protowire.AppendBytes(w.buf, values)
-	if len(weights) > 0 {
-		w.buf = protowire.AppendTag(w.buf, fieldWeights, protowire.BytesType)
-		w.buf = protowire.AppendBytes(w.buf, weights)
-	}
-	return w.flush(false)
+	return w.message(fieldBinned, &Binned{Values: values, Weights: weights})
 }
 
 // Pod writes the name of a pod that has samples, but none in this response.
@@ -99,7 +87,11 @@ func (w *Writer) Unlisted(err error) { w.unlisted = err }
 // Silent records why samples are missing at the end of the requested range, unless err is
 // nil. newest is the slot of the newest stored sample in Unix seconds, or 0 if there is
 // none.
-func (w *Writer) Silent(newest int64, err error) { w.newest, w.silent = newest, err }
+func (w *Writer) Silent(newest int64, err error) {
+	if err != nil {
+		w.newest, w.silent = newest, err
+	}
+}
 
 // End writes the end frame and flushes the response. known reports whether the agent has
 // samples of the requested object. why is the reason that the response is incomplete, or

@@ -24,7 +24,11 @@ type manyPods struct {
 	group []byte // of no labels
 }
 
-func (f *manyPods) Aggregate(_ context.Context, q aggregate.Request, m *aggregate.Merger, _ time.Duration) (coverage.Coverage, error) {
+func (f *manyPods) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
+	return oneByOne(ctx, all, timeout, f.aggregate)
+}
+
+func (f *manyPods) aggregate(_ context.Context, q aggregate.Request, m *aggregate.Merger, _ time.Duration) (coverage.Coverage, error) {
 	if f.group == nil {
 		alone := q
 		alone.By = aggregate.Labels{}

@@ -22,9 +22,13 @@ type counting struct {
 	steps int
 }
 
-func (c *counting) Aggregate(ctx context.Context, q aggregate.Request, m *aggregate.Merger, timeout time.Duration) (coverage.Coverage, error) {
+func (c *counting) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
+	return oneByOne(ctx, all, timeout, c.aggregate)
+}
+
+func (c *counting) aggregate(ctx context.Context, q aggregate.Request, m *aggregate.Merger, timeout time.Duration) (coverage.Coverage, error) {
 	c.steps += q.Steps()
-	return c.fakeFleet.Aggregate(ctx, q, m, timeout)
+	return c.fakeFleet.aggregate(ctx, q, m, timeout)
 }
 
 // A dashboard that refreshes costs its new steps only, and shows the same.

@@ -69,7 +69,11 @@ func (f *fakeFleet) chunksOf(r *query.Reply, q model.Query) [][]byte {
 	})
 }
 
-func (f *fakeFleet) Aggregate(_ context.Context, q aggregate.Request, m *aggregate.Merger, _ time.Duration) (coverage.Coverage, error) {
+func (f *fakeFleet) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
+	return oneByOne(ctx, all, timeout, f.aggregate)
+}
+
+func (f *fakeFleet) aggregate(_ context.Context, q aggregate.Request, m *aggregate.Merger, _ time.Duration) (coverage.Coverage, error) {
 	for _, r := range f.replies {
 		if !q.Where.Match(model.NodeLabel, r.Node) {
 			continue
@@ -86,6 +90,19 @@ func (f *fakeFleet) Aggregate(_ context.Context, q aggregate.Request, m *aggrega
 		}
 	}
 	return f.covered(), nil
+}
+
+// oneByOne implements Aggregate with a function for one aggregation.
+func oneByOne(ctx context.Context, all []*aggregate.Merger, timeout time.Duration,
+	run func(context.Context, aggregate.Request, *aggregate.Merger, time.Duration) (coverage.Coverage, error),
+) (covered []coverage.Coverage, err error) {
+	covered = make([]coverage.Coverage, len(all))
+	for i, m := range all {
+		if covered[i], err = run(ctx, m.Request(), m, timeout); err != nil {
+			return nil, err
+		}
+	}
+	return covered, nil
 }
 
 // still runs a test whose clock stands still, some minutes into a block: all that it asks is

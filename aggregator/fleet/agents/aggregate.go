@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -14,30 +16,60 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// Aggregate evaluates an aggregation on a node and calls each for every encoded group. If
-// the agent cannot evaluate it, Aggregate fetches the samples and aggregates them
-// locally. Cancellation, reserve and errors work as in [Client.Select].
-func (c *Client) Aggregate(ctx context.Context, node string, q aggregate.Request, reserve func(bytes int) bool, each func([]byte) error) error {
-	var need roster.Capabilities
-	if q.Window >= time.Millisecond && max(q.Window, q.Step) <= maxPushdown {
-		need = roster.CanAggregate | required(q.Query(c.resolution))
+// maxBatch limits the URL parameters of a request with several aggregations, in bytes. Agents
+// accept a header of 16 KiB.
+const maxBatch = 12 << 10
+
+// Aggregate evaluates aggregations on a node. Once all have succeeded, it calls each for every
+// encoded group, with the index of its aggregation. The bytes are valid until each returns.
+//
+// The aggregations are sent in one request if the agent supports that, and otherwise one by one.
+// If the agent cannot evaluate one, Aggregate fetches the samples and aggregates them locally.
+// Cancellation, reserve and errors work as in [Client.Select].
+func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Request, reserve func(bytes int) bool, each func(int, []byte) error) error {
+	size := 1
+	if m, _ := c.roster.Lookup(identity.Agent, node); m.Capabilities.Has(roster.CanBatch) &&
+		!slices.ContainsFunc(all, isLocal) && len(c.aggregates.of(aggregate.Values, all...)) <= maxBatch {
+		size = len(all)
 	}
-	return c.groups(ctx, node, need, request{
-		path: aggregate.Path, rawQuery: c.aggregates.of(q, aggregate.Values),
-		limit: c.budget, hint: "; aggregate by fewer labels, or use a larger step or a shorter time range", reserve: reserve,
-	}, func() ([][]byte, error) { return c.aggregateLocally(ctx, node, &q, reserve) }, each)
+	var calls []call
+	for batch := range slices.Chunk(all, size) {
+		one := call{request: request{
+			path: aggregate.Path, rawQuery: c.aggregates.of(aggregate.Values, batch...), reserve: reserve,
+			limit: c.budget * int64(size), hint: "; aggregate by fewer labels, or use a larger step or a shorter time range",
+		}, operations: size, local: func() ([][]byte, error) { return c.aggregateLocally(ctx, node, &batch[0], reserve) }}
+		if !isLocal(batch[0]) { // An agent with CanBatch meets the needs of the others too.
+			one.need = roster.CanAggregate | required(batch[0].Query(c.resolution))
+		}
+		calls = append(calls, one)
+	}
+	return c.groups(ctx, node, calls, each)
 }
 
-// A groupBuffer holds the groups of one response and their backing memory.
+// isLocal reports whether q exceeds what any agent evaluates.
+func isLocal(q aggregate.Request) bool {
+	return q.Window < time.Millisecond || max(q.Window, q.Step) > maxPushdown
+}
+
+// A call is a request for the groups of some operations. If the agent lacks a capability in need,
+// or if need is empty, local computes the groups instead.
+type call struct {
+	request
+	operations int
+	need       roster.Capabilities
+	local      func() ([][]byte, error)
+}
+
+// A groupBuffer holds the groups of one node, and the memory of its first response. An empty group
+// ends an operation.
 type groupBuffer struct {
 	memory []byte
 	groups [][]byte
 }
 
-// groups sends a request for groups and, once the response is complete, calls each for
-// every group. The bytes are valid until each returns. If the agent lacks a capability in
-// need, or if need is empty, local computes the groups instead.
-func (c *Client) groups(ctx context.Context, node string, need roster.Capabilities, q request, local func() ([][]byte, error), each func([]byte) error) error {
+// groups makes the calls in turn. Once all have succeeded, it calls each for every group, with the
+// index of its operation.
+func (c *Client) groups(ctx context.Context, node string, calls []call, each func(int, []byte) error) error {
 	// Buffers are reused: a query of one hour reads thousands of responses of about 40 KB.
 	r, ok := c.buffers.Get().(*groupBuffer)
 	if !ok {
@@ -45,24 +77,37 @@ func (c *Client) groups(ctx context.Context, node string, need roster.Capabiliti
 	}
 	defer c.buffers.Put(r)
 	clear(r.groups) // release the memory of earlier responses
-	r.groups, q.memory = r.groups[:0], &r.memory
-	err := c.negotiate(node, need, func(have roster.Capabilities) (err error) {
-		if need == 0 || !have.Has(need) {
-			r.groups, err = local()
+	r.groups, calls[0].memory = r.groups[:0], &r.memory
+	for _, q := range calls {
+		operations := 1
+		err := c.negotiate(node, q.need, func(have roster.Capabilities) error {
+			if q.need == 0 || !have.Has(q.need) {
+				groups, err := q.local()
+				r.groups = append(r.groups, groups...)
+				return err
+			}
+			_, err := c.fetch(ctx, node, q.request, func(item wire.Item) {
+				if item.Group != nil {
+					if r.groups = append(r.groups, item.Group); len(item.Group) == 0 {
+						operations++
+					}
+				}
+			})
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		_, err = c.fetch(ctx, node, q, func(item wire.Item) {
-			if item.Group != nil {
-				r.groups = append(r.groups, item.Group)
-			}
-		})
-		return err
-	})
-	if err != nil {
-		return err
+		if operations != q.operations {
+			return &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("received the results of %d operations, not %d", operations, q.operations)}
+		}
+		r.groups = append(r.groups, nil)
 	}
+	operation := 0
 	for _, b := range r.groups {
-		if err := each(b); err != nil {
+		if len(b) == 0 {
+			operation++
+		} else if err := each(operation, b); err != nil {
 			return &Error{Node: node, Outcome: coverage.Truncated, Err: err}
 		}
 	}

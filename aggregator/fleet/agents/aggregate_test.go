@@ -39,7 +39,7 @@ func TestAggregate(t *testing.T) {
 	for _, agent := range []string{"an older agent", "one of this version", "the same again"} {
 		m := aggregate.NewMerger(&q, false, 100)
 		var groups [][]byte
-		err := client.Aggregate(t.Context(), node, q, nil, func(b []byte) error {
+		err := client.Aggregate(t.Context(), node, []aggregate.Request{q}, nil, func(_ int, b []byte) error {
 			groups = append(groups, append([]byte(nil), b...))
 			return m.Add(node, b)
 		})
@@ -109,7 +109,7 @@ func BenchmarkAggregate(b *testing.B) {
 	m := aggregate.NewMerger(&q, false, 1e6)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := client.Aggregate(b.Context(), node, q, nil, func(g []byte) error { return m.Add(node, g) }); err != nil {
+		if err := client.Aggregate(b.Context(), node, []aggregate.Request{q}, nil, func(_ int, g []byte) error { return m.Add(node, g) }); err != nil {
 			b.Fatal(err)
 		}
 	}

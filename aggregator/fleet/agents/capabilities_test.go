@@ -19,7 +19,7 @@ import (
 // The client chooses its requests by the announced capabilities. Only an agent that
 // announces none gets a second request after it rejects the first.
 func TestCapabilities(t *testing.T) {
-	const all = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter
+	const all = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch
 	where, err := model.ParseSelector(`pod=~"cart.*"`)
 	if err != nil {
 		t.Fatal(err)
@@ -28,10 +28,20 @@ func TestCapabilities(t *testing.T) {
 	selects := func(q model.Query) func(*Client) error {
 		return func(c *Client) error { _, err := c.Select(t.Context(), node, q, nil); return err }
 	}
-	aggregates := func(m model.Metric, window, step time.Duration) func(*Client) error {
-		q := aggregate.Request{Of: model.Pods, Metric: m, Window: window, Step: step, Operator: aggregate.Sum, Start: 1795230000e3, End: 1795230000e3}
-		return func(c *Client) error { return c.Aggregate(t.Context(), node, q, nil, discard) }
+	requestOf := func(m model.Metric, window, step time.Duration) aggregate.Request {
+		return aggregate.Request{Of: model.Pods, Metric: m, Window: window, Step: step, Operator: aggregate.Sum, Start: 1795230000e3, End: 1795230000e3}
 	}
+	batch := func(all ...aggregate.Request) func(*Client) error {
+		return func(c *Client) error {
+			return c.Aggregate(t.Context(), node, all, nil, func(int, []byte) error { return nil })
+		}
+	}
+	aggregates := func(m model.Metric, window, step time.Duration) func(*Client) error {
+		return batch(requestOf(m, window, step))
+	}
+	short := requestOf(model.WorkingSet, time.Minute, 0)
+	long := short
+	long.Namespace = strings.Repeat("n", maxBatch/2)
 	sums := func(period time.Duration) func(*Client) error {
 		q := usage.Query("", 0, int64(period/time.Second))
 		return func(c *Client) error { return c.Usage(t.Context(), node, q, nil, discard) }
@@ -56,6 +66,13 @@ func TestCapabilities(t *testing.T) {
 		"usage":                       {all, all, sums(time.Hour), "usage"},
 		"usage, not served":           {all &^ roster.CanSumUsage, all, sums(time.Hour), "chunks"},
 		"announced but rejected":      {all, 0, sum, "aggregate!"},
+
+		"batch":                 {all, all, batch(short, short, long), "aggregate"},
+		"batch, not served":     {all &^ roster.CanBatch, all, batch(short, short), "aggregate aggregate"},
+		"batch, too long":       {all, all, batch(long, long), "aggregate aggregate"},
+		"batch, partly local":   {all, all, batch(short, requestOf(model.WorkingSet, time.Microsecond, 0)), "aggregate chunks"},
+		"batch, second release": {0, all, batch(short, short), "aggregate aggregate"},
+		"batch, first release":  {0, 0, batch(short, short), "aggregate! chunks aggregate! chunks"},
 
 		"longest window":   {all, all, aggregates(model.WorkingSet, maxPushdown, maxPushdown), "aggregate"},
 		"window too long":  {all, all, aggregates(model.WorkingSet, maxPushdown+time.Second, 0), "chunks"},
@@ -109,13 +126,14 @@ func (a *limitedAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var need roster.Capabilities
-	name := path.Base(r.URL.Path)
+	name, operations := path.Base(r.URL.Path), 1
 	q, err := wire.ParseQuery(r.URL.Query())
 	switch r.URL.Path {
 	case aggregate.Path:
-		var request aggregate.Request
-		request, err = aggregate.ParseRequest(r.URL.Query())
-		q, need = request.Query(15*time.Second), roster.CanAggregate
+		var all []aggregate.Request
+		if all, err = aggregate.ParseRequests(r.URL.RawQuery); err == nil {
+			q, need, operations = all[0].Query(15*time.Second), roster.CanAggregate, len(all)
+		}
 	case usage.Path:
 		q, err = usage.ParseQuery(r.URL.Query())
 		need = roster.CanSumUsage
@@ -132,5 +150,9 @@ func (a *limitedAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.requests = append(a.requests, name)
-	_ = begin(w, node).End(false, nil)
+	out := begin(w, node)
+	for range operations - 1 {
+		_ = out.Group(nil)
+	}
+	_ = out.End(false, nil)
 }

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -117,7 +119,7 @@ func (c *Client) Select(ctx context.Context, node string, q model.Query, reserve
 func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (query.Reply, error) {
 	reply := query.Reply{Node: node}
 	in, err := c.fetch(ctx, node, request{
-		path: wire.ChunksPath, rawQuery: c.chunks.of(q, wire.Values),
+		path: wire.ChunksPath, rawQuery: c.chunks.of(wire.Values, q),
 		limit: c.budget, hint: "; use a larger step=, a shorter window, a namespace or fewer metrics=", reserve: reserve,
 	}, func(item wire.Item) {
 		switch {
@@ -142,14 +144,19 @@ type queryCache[Q comparable] struct {
 }
 
 type cachedQuery[Q comparable] struct {
-	query Q
-	raw   string
+	queries []Q
+	raw     string
 }
 
-func (e *queryCache[Q]) of(q Q, values func(Q) url.Values) string {
+// of returns the encoding of one query, or of several that are sent in one request.
+func (e *queryCache[Q]) of(values func(Q) url.Values, queries ...Q) string {
 	last := e.last.Load()
-	if last == nil || last.query != q {
-		last = &cachedQuery[Q]{q, values(q).Encode()}
+	if last == nil || !slices.Equal(last.queries, queries) {
+		var encoded []string
+		for _, q := range queries {
+			encoded = append(encoded, values(q).Encode())
+		}
+		last = &cachedQuery[Q]{slices.Clone(queries), strings.Join(encoded, wire.Separator)}
 		e.last.Store(last)
 	}
 	return last.raw

@@ -42,7 +42,7 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	var reply Latest
 	chunks := make([][]byte, 0, 128) // on the stack, with room for a full node
 	in, err := c.fetch(ctx, node, request{
-		path: wire.LatestPath, rawQuery: c.latest.of(q, wire.Latest.Values), limit: min(c.budget, maxLatest), reserve: reserve,
+		path: wire.LatestPath, rawQuery: c.latest.of(wire.Latest.Values, q), limit: min(c.budget, maxLatest), reserve: reserve,
 	}, func(item wire.Item) {
 		switch {
 		case item.Chunk != nil:

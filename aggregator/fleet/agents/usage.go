@@ -22,10 +22,13 @@ func (c *Client) Usage(ctx context.Context, node string, q model.Query, reserve 
 	if uint64(q.To-q.From) <= uint64(maxPushdown/time.Second) {
 		need = roster.CanSumUsage | required(q)
 	}
-	return c.groups(ctx, node, need, request{
-		path: usage.Path, rawQuery: c.usages.of(q, wire.Values),
-		limit: c.budget, hint: "; select a namespace or a shorter window", reserve: reserve,
-	}, func() ([][]byte, error) { return c.usageLocally(ctx, node, q, reserve) }, each)
+	return c.groups(ctx, node, []call{{
+		request: request{
+			path: usage.Path, rawQuery: c.usages.of(wire.Values, q),
+			limit: c.budget, hint: "; select a namespace or a shorter window", reserve: reserve,
+		},
+		operations: 1, need: need, local: func() ([][]byte, error) { return c.usageLocally(ctx, node, q, reserve) },
+	}}, func(_ int, b []byte) error { return each(b) })
 }
 
 // usageLocally fetches a node's samples and summarizes them.

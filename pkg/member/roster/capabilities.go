@@ -3,7 +3,7 @@ package roster
 // Capabilities is the set of optional parts of the peer API that a member serves.
 //
 // The empty set means that the member announces nothing, not that it serves nothing.
-// Released agents predate capabilities, and some of them serve all four below.
+// Released agents predate capabilities, and some of them serve the first four below.
 type Capabilities uint8
 
 // The values are bits of the flags byte in the gossip metadata, so they must not change.
@@ -17,6 +17,8 @@ const (
 	CanSelectExtended
 	// CanFilter means that the agent applies a query's label matchers (model.Query.Where).
 	CanFilter
+	// CanBatch means that the agent evaluates several aggregations in one request (wire.Separator).
+	CanBatch
 )
 
 // Has reports whether c includes every capability in want.

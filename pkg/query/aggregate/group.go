@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -161,6 +162,22 @@ func (g *group) append(b []byte, key Key, exact bool) []byte {
 	}
 	b = appendValues(b, g.values, exact)
 	return appendValues(b, g.counts, true)
+}
+
+// decode reads the values and counts of n steps, starting at step first. The other steps get no
+// value.
+func (g *group) decode(b []byte, first, n int) (err error) {
+	if n < len(g.values) {
+		g.values = absent(len(g.values))
+		clear(g.counts)
+	}
+	if b, err = readValues(g.values[first:first+n], b); err == nil && g.counts != nil {
+		b, err = readValues(g.counts[first:first+n], b)
+	}
+	if len(b) > 0 {
+		return fmt.Errorf("%w: %d bytes too many for %d steps", errGroup, len(b), n)
+	}
+	return err
 }
 
 var errGroup = errors.New("malformed group")

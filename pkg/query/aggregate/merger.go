@@ -46,6 +46,9 @@ func NewMerger(q *Request, byNode bool, limit int) *Merger {
 	return &Merger{request: q, byNode: byNode, limit: limit, groups: map[string]*merged{}, read: newGroup(q.Operator, q.Steps()), top: newRanking(q)}
 }
 
+// Request returns the request that the merger was created for.
+func (m *Merger) Request() Request { return *m.request }
+
 // Filter makes the merger apply conditions that the nodes did not apply. The nodes must send all
 // groups, not only their top ones. They must group by the labels in by, which must include those of
 // the conditions.
@@ -68,7 +71,10 @@ func (m *Merger) Charge(take func(bytes int64) error) error {
 
 // Add adds a group that a node has sent. It does not retain b. A [TooMuchError] concerns the whole
 // query, not this node.
-func (m *Merger) Add(node string, b []byte) error {
+func (m *Merger) Add(node string, b []byte) error { return m.AddPart(node, m.request, b) }
+
+// AddPart is like [Merger.Add] for the response to part of the request; see [Request.Within].
+func (m *Merger) AddPart(node string, part *Request, b []byte) error {
 	wanted, by := true, m.request.By
 	var err error
 	label := func(name model.Label, kept bool) (value []byte) {
@@ -85,14 +91,8 @@ func (m *Merger) Add(node string, b []byte) error {
 	if err != nil || !wanted {
 		return err
 	}
-	if b, err = readValues(m.read.values, b); err != nil {
+	if err := m.read.decode(b, int((part.Start-m.request.Start)/max(1, part.Step.Milliseconds())), part.Steps()); err != nil {
 		return err
-	}
-	if b, err = readValues(m.read.counts, b); err != nil {
-		return err
-	}
-	if len(b) > 0 {
-		return fmt.Errorf("%w: %d bytes too many for %d steps", errGroup, len(b), m.request.Steps())
 	}
 	if m.top != nil {
 		if m.top.add(m.read); !m.top.ranks(m.read) {

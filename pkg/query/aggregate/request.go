@@ -1,6 +1,7 @@
 package aggregate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -70,6 +71,18 @@ func (q *Request) Steps() int {
 	return int((q.End-q.Start)/q.Step.Milliseconds()) + 1
 }
 
+// Within returns the request for those steps that lie between two times, in whole Unix seconds. It
+// returns false if there are none.
+func (q *Request) Within(from, to int64) (Request, bool) {
+	part := *q
+	part.End = min(q.End, to*1000+999)
+	if early := from*1000 - q.Start; early > 0 {
+		step := max(1, q.Step.Milliseconds())
+		part.Start += (early + step - 1) / step * step
+	}
+	return part, part.Start <= part.End
+}
+
 // Query returns the query for the samples that the request needs, on a node with the given sampling
 // interval.
 func (q *Request) Query(resolution time.Duration) model.Query {
@@ -110,6 +123,19 @@ func (l Labels) String() string {
 		}
 	}
 	return strings.Join(names, ",")
+}
+
+// ParseRequests parses encoded requests that are joined by [wire.Separator].
+func ParseRequests(rawQuery string) (all []Request, err error) {
+	for raw := range strings.SplitSeq(rawQuery, wire.Separator) {
+		v, malformed := url.ParseQuery(raw)
+		q, err := ParseRequest(v)
+		if err = cmp.Or(malformed, err); err != nil {
+			return nil, err
+		}
+		all = append(all, q)
+	}
+	return all, nil
 }
 
 // ParseRequest is the inverse of [Values]. An unknown parameter is an error.

@@ -18,15 +18,13 @@ type Pages struct {
 	Resolution time.Duration
 	Summary    func() sampler.Status
 	Ring       func() ring.Status
-	// Roster returns the content of the roster page. If that is a [Roster], the page also
-	// lists problems.
-	Roster func() any
+	Roster     func() Roster
 	// Waiting returns why this agent is not in the roster yet, or nil. Keys returns the IDs
 	// of the gossip keys in use. Both may be nil.
 	Waiting func() error
 	Keys    func() []string
 	// Config is displayed unchanged, so it must hold no secrets.
-	Config any
+	Config map[string]string
 	// More holds the pages of optional components.
 	More []obs.Page
 }
@@ -43,6 +41,15 @@ func Debug(p Pages) http.Handler {
 	}, p.More...))
 	obs.HandlePprof(mux)
 	return mux
+}
+
+// config is /debug/config. It never lists problems, because an agent with invalid flags does not
+// start.
+func (p *Pages) config() any { return configPage{Problems: []string{}, Flags: p.Config} }
+
+type configPage struct {
+	obs.Problems `json:"problems"`
+	Flags        map[string]string `json:"flags"`
 }
 
 // since formats a start time for use within a sentence. It returns "" for the zero time.

@@ -43,11 +43,7 @@ type roleCounts struct {
 }
 
 func (p *Pages) roster() any {
-	data := p.Roster()
-	r, ok := data.(Roster)
-	if !ok {
-		return data
-	}
+	r := p.Roster()
 	page := rosterPage{
 		Members: notNil(r.Members()), Dead: notNil(r.Departed()), Left: notNil(r.Left()),
 		now: time.Now(), node: p.Node,

@@ -60,7 +60,7 @@ func healthy() Pages {
 				Open:   &ring.BlockInfo{Seq: 2, Start: end, First: end, Last: slot, Resolution: 15, Slots: 59, Groups: 56, Bytes: 71000},
 			}
 		},
-		Roster: func() any {
+		Roster: func() Roster {
 			return members{alive: []roster.Member{
 				member("node-1", identity.Agent, 1), member("node-2", identity.Agent, 2), member("rollcall-aggregator-0", identity.Aggregator, 3),
 			}}
@@ -87,7 +87,7 @@ func ringIs(change func(*ring.Status)) func(*Pages) {
 }
 
 func rosterIs(m func() members) func(*Pages) {
-	return func(p *Pages) { p.Roster = func() any { return m() } }
+	return func(p *Pages) { p.Roster = func() Roster { return m() } }
 }
 
 var forbidden = &kubelet.Error{Kind: kubelet.Forbidden, Status: 403, Err: errors.New(

@@ -34,7 +34,7 @@ func (p *peer) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (kno
 		}
 		coded = b.AppendChunk(coded[:0])
 		if out.Chunk(coded) != nil {
-			return known, errBroken
+			return known, wire.ErrBroken
 		}
 		known = true
 	}
@@ -45,15 +45,21 @@ func (p *peer) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (kno
 	// unreadable older block makes the list incomplete, but does not invalidate the scrape.
 	pods, err := p.ring.Pods(ctx, model.Query{Pods: true, From: q.Since, To: 1 << 62})
 	out.Unlisted(err)
-	for i, ref := range pods {
-		if i > 0 && ref.Namespace == pods[i-1].Namespace && ref.Name == pods[i-1].Name {
-			continue // another UID
-		}
+	for _, ref := range podNames(pods) {
 		if len(named(groups, ref.Namespace, ref.Name)) == 0 && out.Pod(ref.Namespace, ref.Name) != nil {
-			return known, errBroken
+			return known, wire.ErrBroken
 		}
 	}
 	return known, nil
+}
+
+// podNames drops the UIDs from sorted pods, and returns each name once.
+func podNames(pods []model.PodRef) []model.PodRef {
+	names := slices.Clone(pods)
+	for i := range names {
+		names[i].UID = ""
+	}
+	return slices.Compact(names)
 }
 
 // build encodes one group as a chunk. It returns false for an invalid group, which the

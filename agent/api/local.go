@@ -152,14 +152,7 @@ func (r *reading) pods() ([]model.PodRef, error) {
 	ctx, done := r.begin()
 	defer done()
 	refs, err := r.ring.Pods(ctx, r.query)
-	pods := make([]model.PodRef, 0, len(refs))
-	for i, ref := range refs {
-		if i > 0 && ref.Namespace == refs[i-1].Namespace && ref.Name == refs[i-1].Name {
-			continue // another UID
-		}
-		pods = append(pods, model.PodRef{Namespace: ref.Namespace, Name: ref.Name})
-	}
-	return pods, err
+	return podNames(refs), err
 }
 
 // parts reads one pod at a time. It yields an empty part before each pod, so that the

@@ -113,7 +113,7 @@ func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prom
 
 // serve parses a request and writes the response. respond writes the frames between the
 // header and the end. It reports whether the requested object is known, and why the
-// response is incomplete. It returns errBroken if a write fails.
+// response is incomplete.
 func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(url.Values) (Q, error),
 	respond func(context.Context, *wire.Writer, Q) (known bool, err error),
 ) {
@@ -140,12 +140,9 @@ func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(ur
 	p.seconds.Observe(time.Since(began).Seconds())
 }
 
-// errBroken means that the aggregator has disconnected.
-var errBroken = errors.New("the response cannot be written")
-
 // end writes the end frame and returns the value of the result label.
 func (p *peer) end(ctx context.Context, out *wire.Writer, known bool, failed error) string {
-	if ctx.Err() != nil || errors.Is(failed, errBroken) {
+	if ctx.Err() != nil || errors.Is(failed, wire.ErrBroken) {
 		return "broken"
 	}
 	p.reading.Set(failed)
@@ -161,19 +158,19 @@ func (p *peer) end(ctx context.Context, out *wire.Writer, known bool, failed err
 // chunks writes exactly the data that a query selects. A damaged chunk does not prevent
 // the others from being written.
 func (p *peer) chunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	n := series.NewPushdown(q, frames{out})
+	n := series.NewPushdown(q, out)
 	for c, err := range p.ring.Chunks(ctx, q) {
 		if err == nil {
 			// The object is known even if the query selects nothing from this chunk.
 			known = true
 			err = n.Add(c)
 		}
-		if errors.Is(err, errBroken) {
+		if errors.Is(err, wire.ErrBroken) {
 			return known, err
 		}
 		failed = cmp.Or(failed, err)
 	}
-	if err := n.End(); failed == nil || errors.Is(err, errBroken) {
+	if err := n.End(); failed == nil || errors.Is(err, wire.ErrBroken) {
 		failed = err
 	}
 	out.Silent(p.cfg.Silence.until(q.To))
@@ -197,7 +194,7 @@ var aggregateBuffers = sync.Pool{New: func() any { return new(aggregateBuffer) }
 func (p *peer) aggregateAll(ctx context.Context, out *wire.Writer, all []aggregate.Request) (known bool, failed error) {
 	for i, q := range all {
 		if i > 0 {
-			failed = cmp.Or(failed, broken(out.Group(nil)))
+			failed = cmp.Or(failed, out.Group(nil))
 		}
 		if failed == nil {
 			var found bool
@@ -227,8 +224,8 @@ func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Requ
 	}
 	result := query.Collect(&req, []query.Reply{{Node: p.cfg.Node, Chunks: m.chunks[:n]}}, coverage.Coverage{})
 	m.reader.Reset(req, result, aggregate.Columns(q.Metric))
-	if aggregate.Node(&q, &m.reader, p.cfg.Resolution, out.Group) != nil {
-		return true, errBroken
+	if err := aggregate.Node(&q, &m.reader, p.cfg.Resolution, out.Group); err != nil {
+		return true, err
 	}
 	if missing := result.Coverage.Missing; failed == nil && len(missing) > 0 {
 		failed = errors.New(missing[0].Err)
@@ -241,23 +238,9 @@ func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Requ
 func (p *peer) usage(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
 	var gone error
 	known, failed = usage.Node(q, p.ring.Chunks(ctx, q), func(b []byte) bool {
-		gone = broken(out.Group(b))
+		gone = out.Group(b)
 		return gone == nil
 	})
 	out.Silent(p.cfg.Silence.until(q.To))
 	return known, cmp.Or(gone, failed)
-}
-
-// frames adapts a [wire.Writer] so that write errors become errBroken.
-type frames struct{ out *wire.Writer }
-
-func (f frames) Chunk(b []byte) error { return broken(f.out.Chunk(b)) }
-
-func (f frames) Binned(values, weights []byte) error { return broken(f.out.Binned(values, weights)) }
-
-func broken(err error) error {
-	if err != nil {
-		return errBroken
-	}
-	return nil
 }

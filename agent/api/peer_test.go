@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/apiv1test"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -68,7 +69,7 @@ func debugPages() http.Handler {
 			return sampler.Status{Slot: 15, Err: errors.New("no kubelet"), Response: kubelet.Response{Status: 500, Body: []byte(`failed "x"`)}}
 		},
 		Ring:   func() ring.Status { return ring.Status{State: "disk"} },
-		Roster: func() any { return "nobody" },
+		Roster: func() Roster { return members{alive: []roster.Member{{Name: "nobody"}}} },
 		Config: map[string]string{"--node-name": "node-1"},
 	})
 }

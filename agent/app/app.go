@@ -264,7 +264,7 @@ func (a *Agent) debug() http.Handler {
 		Node: a.cfg.Node, Resolution: a.cfg.Resolution,
 		Summary: a.sampler.Status,
 		Ring:    a.ring.Status,
-		Roster:  func() any { return a.snapshot() },
+		Roster:  func() api.Roster { return a.snapshot() },
 		Waiting: a.joinErr,
 		Keys:    a.gossipKeys,
 		Config:  cli.Settings(a.cfg.flags),

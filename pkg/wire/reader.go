@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -51,9 +50,6 @@ type Reader struct {
 	Header *Header
 	End    *End // set once Next returned io.EOF
 	chunks uint64
-	// Storage for Header and End.
-	header Header
-	end    End
 }
 
 // NewReader reads the header frame of a response. size is the declared length of the
@@ -69,7 +65,7 @@ func NewReader(r io.Reader, size int64) (*Reader, error) {
 // buffer, pass the result of [Reader.Memory] once the previous response's items are no
 // longer needed.
 func NewReaderIn(memory []byte, r io.Reader) (*Reader, error) {
-	fr := &Reader{r: r, buf: memory[:0]}
+	fr := &Reader{r: r, buf: memory[:0], Header: &Header{}}
 	field, b, err := fr.frame()
 	if err != nil {
 		return nil, err
@@ -77,10 +73,9 @@ func NewReaderIn(memory []byte, r io.Reader) (*Reader, error) {
 	if field != fieldHeader {
 		return nil, malformed("it does not begin with a header")
 	}
-	if err := proto.Unmarshal(b, &fr.header); err != nil {
+	if err := proto.Unmarshal(b, fr.Header); err != nil {
 		return nil, malformed("header: %v", err)
 	}
-	fr.Header = &fr.header
 	return fr, nil
 }
 
@@ -107,10 +102,10 @@ func (r *Reader) Next() (Item, error) {
 		r.chunks++
 		return Item{Group: b}, nil
 	case fieldEnd:
-		if err := end(b, &r.end); err != nil {
+		r.End = &End{}
+		if err := end(b, r.End); err != nil {
 			return Item{}, err
 		}
-		r.End = &r.end
 		if r.End.GetChunks() != r.chunks {
 			return Item{}, malformed("received %d chunks, but %d were sent", r.chunks, r.End.GetChunks())
 		}
@@ -154,19 +149,12 @@ func binned(b []byte) (item Item, err error) {
 	return item, err
 }
 
-func pod(b []byte) (item Item, err error) {
-	err = fields(b, func(field protowire.Number, value []byte, _ uint64) {
-		switch field {
-		case 1:
-			item.Namespace = string(value)
-		case 2:
-			item.Pod = string(value)
-		}
-	})
-	if err == nil && (item.Namespace == "" || item.Pod == "" || !utf8.ValidString(item.Namespace) || !utf8.ValidString(item.Pod)) {
-		err = malformed("pod without a name")
+func pod(b []byte) (Item, error) {
+	var p Pod
+	if proto.Unmarshal(b, &p) != nil || p.GetNamespace() == "" || p.GetName() == "" {
+		return Item{}, malformed("pod without a name")
 	}
-	return item, err
+	return Item{Namespace: p.GetNamespace(), Pod: p.GetName()}, nil
 }
 
 // frame reads the next frame, which has one field of a known kind.

@@ -2,6 +2,8 @@ package wire
 
 import (
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -34,7 +36,10 @@ const (
 	fieldWeights protowire.Number = 2
 )
 
-// A Writer writes one response. It is not safe for concurrent use.
+// ErrBroken means that a response could not be written, because its reader has disconnected.
+var ErrBroken = errors.New("the response cannot be written")
+
+// A Writer writes one response. Its write errors wrap [ErrBroken]. It is not safe for concurrent use.
 type Writer struct {
 	w       io.Writer
 	buf     []byte
@@ -144,7 +149,8 @@ func (w *Writer) flush(force bool) error {
 		return w.failed
 	}
 	for part := range slices.Chunk(w.buf, maxRecord) {
-		if _, w.failed = w.w.Write(part); w.failed != nil {
+		if _, err := w.w.Write(part); err != nil {
+			w.failed = fmt.Errorf("%w: %w", ErrBroken, err)
 			break
 		}
 	}

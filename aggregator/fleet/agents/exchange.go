@@ -31,7 +31,7 @@ type exchange struct {
 
 // begin sends the request and reads the response header. An error ends the exchange.
 func (e *exchange) begin(to Target, path, rawQuery string) (*Response, error) {
-	e.watch()
+	e.stop = context.AfterFunc(e.ctx, e.conn.expire) // interrupts I/O
 	e.head = io.LimitedReader{R: e.conn.Conn, N: maxHeader}
 	e.buffers = e.transport.buffers.Get().(*buffers)
 	e.in.Reset(&e.head)
@@ -52,11 +52,6 @@ func (e *exchange) begin(to Target, path, rawQuery string) (*Response, error) {
 	}
 	e.resp = Response{Status: h.status, ContentType: h.contentType, Length: h.length, Body: e}
 	return &e.resp, nil
-}
-
-// watch interrupts I/O on the connection when ctx ends.
-func (e *exchange) watch() {
-	e.stop = context.AfterFunc(e.ctx, e.conn.expire)
 }
 
 func (e *exchange) roundTrip(to Target, path, rawQuery string) (head, error) {

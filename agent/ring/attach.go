@@ -121,26 +121,36 @@ func (r *Ring) load(readOnly bool) (*store, contents, error) {
 
 // create makes a new store.
 func (r *Ring) create() (*store, contents, error) {
-	err := r.writable()
-	if err == nil {
-		err = r.dir.fs.RemoveAll(r.dir.join(storeName)) // left by an interrupted creation
-	}
-	var st *store
-	if err == nil {
-		st, err = openStore(r.cfg, r.dir.join(storeName), false, true, r.listener())
-	}
+	st, err := r.newStore(storeName)
 	if err != nil {
 		return nil, contents{}, fmt.Errorf("create the ring in %s: %w", r.cfg.Dir, err)
 	}
 	return st, contents{}, nil
 }
 
-// writable returns nil if the directory has free space and accepts writes.
-func (r *Ring) writable() error {
+// newStore creates an empty store of that name, in place of any that an interrupted creation left.
+func (r *Ring) newStore(name string) (*store, error) {
+	if err := r.writable(); err != nil {
+		return nil, err
+	}
+	if err := r.dir.fs.RemoveAll(r.dir.join(name)); err != nil {
+		return nil, err
+	}
+	return openStore(r.cfg, r.dir.join(name), false, true, r.listener())
+}
+
+// checkSpace records the free space for [Ring.Status], and returns an error if it is too small.
+func (r *Ring) checkSpace() error {
 	free, err := r.dir.freeSpace()
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.free = free
-	r.mu.Unlock()
+	return err
+}
+
+// writable returns nil if the directory has free space and accepts writes.
+func (r *Ring) writable() error {
+	err := r.checkSpace()
 	if err == nil {
 		err = r.dir.probe()
 	}
@@ -171,13 +181,7 @@ func (r *Ring) replace(slug string, reason error) (*store, contents, error) {
 	fail := func(err error) (*store, contents, error) {
 		return nil, contents{}, fmt.Errorf("the store cannot be replaced yet: %w; reason for replacing it: %w", err, reason)
 	}
-	if err := r.writable(); err != nil {
-		return fail(err)
-	}
-	if err := r.dir.fs.RemoveAll(r.dir.join(newName)); err != nil {
-		return fail(err)
-	}
-	st, err := openStore(r.cfg, r.dir.join(newName), false, true, r.listener())
+	st, err := r.newStore(newName)
 	if err != nil {
 		return fail(err)
 	}
@@ -243,19 +247,11 @@ func (r *Ring) merge(loaded contents) {
 	if r.seqKnown {
 		// The ring has reopened its own store. Memory holds complete copies of the blocks in both
 		// places. Closed blocks that were written just before the failure need no second write.
-		stored := map[uint64]bool{}
-		for i := range loaded.blocks {
-			stored[loaded.blocks[i].Seq] = true
-		}
-		waiting := r.waiting[:0:0]
-		for _, b := range r.waiting {
-			if !slices.ContainsFunc(append(b.earlier, b.seq), func(seq uint64) bool { return stored[seq] }) {
-				waiting = append(waiting, b)
-			}
-		}
-		r.waiting = waiting
+		r.waiting = slices.DeleteFunc(r.waiting, func(b *block) bool {
+			return slices.ContainsFunc(loaded.blocks, func(info BlockInfo) bool { return b.had(info.Seq) })
+		})
 		for _, b := range r.inMemory() {
-			if open != nil && slices.Contains(append(b.earlier, b.seq), open.seq) {
+			if open != nil && b.had(open.seq) {
 				open = nil
 			}
 		}
@@ -267,7 +263,7 @@ func (r *Ring) merge(loaded contents) {
 		// The records after the damage would remain among future ones. Under a new sequence number,
 		// the next record holds the whole block.
 		open.seq = r.allocSeq()
-		open.markUnstored()
+		open.stored = extent{}
 	}
 	r.renumber()
 	if open != nil {
@@ -279,13 +275,16 @@ func (r *Ring) merge(loaded contents) {
 	}
 }
 
+// had reports whether seq is or was the block's sequence number.
+func (b *block) had(seq uint64) bool { return seq == b.seq || slices.Contains(b.earlier, seq) }
+
 // renumber gives the blocks in memory sequence numbers above all stored ones, because it is unknown
 // which of their parts are on disk.
 func (r *Ring) renumber() {
 	for _, b := range r.inMemory() {
 		b.earlier = append(b.earlier, b.seq)
 		b.seq = r.allocSeq()
-		b.markUnstored()
+		b.stored = extent{}
 	}
 }
 

@@ -21,28 +21,15 @@ type block struct {
 	sampled    []bool         // by slot index: whether the slot has samples
 	missed     map[int]string // by slot index: the reason why the slot has none
 	last       int            // index of the last sampled slot; −1 before the first
-
-	// The extent of the records on disk.
-	storedLast int // index of the slot of the last record; −1 before the first
-	// recordedLast is like storedLast, but includes the record that is being written.
-	recordedLast int
+	stored     extent         // of the records on disk
 }
 
 // A chunkSet is a set of chunks that grow together.
 type chunkSet struct {
 	header  chunk.Header // common to all chunks, except for the pod
 	without model.Metrics
-	groups  []*group
+	groups  []*chunk.Builder
 	index   map[model.PodRef]int
-	// The number of groups in the records on disk, and including the last record.
-	stored, recorded int
-}
-
-// A group is one growing chunk.
-type group struct {
-	*chunk.Builder
-	stored   int // bytes of the body in the records on disk
-	recorded int // the same including the last record, which may not be on disk
 }
 
 func newBlock(seq uint64, start int64, resolution time.Duration) *block {
@@ -54,7 +41,6 @@ func newBlock(seq uint64, start int64, resolution time.Duration) *block {
 		sampled:    make([]bool, model.BlockSeconds/int64(resolution/time.Second)),
 		missed:     map[int]string{},
 		last:       -1,
-		storedLast: -1,
 	}
 }
 
@@ -118,14 +104,14 @@ func (s *chunkSet) append(slot int64, g *model.PodSamples) error {
 }
 
 // group returns the pod's group, and creates it if necessary.
-func (s *chunkSet) group(pod model.PodRef) *group {
+func (s *chunkSet) group(pod model.PodRef) *chunk.Builder {
 	i, ok := s.index[pod]
 	if !ok {
 		i = len(s.groups)
 		s.index[pod] = i
 		h := s.header
 		h.Pod = pod
-		g := &group{Builder: chunk.NewBuilder(h)}
+		g := chunk.NewBuilder(h)
 		g.Without = s.without
 		s.groups = append(s.groups, g)
 	}
@@ -154,7 +140,7 @@ func (b *block) latest() (slot int64, scrape model.Scrape, ok bool) {
 }
 
 // allGroups returns the regular groups and the extension groups.
-func (b *block) allGroups() []*group { return slices.Concat(b.groups, b.extensions.groups) }
+func (b *block) allGroups() []*chunk.Builder { return slices.Concat(b.groups, b.extensions.groups) }
 
 // info describes the block. Slots after the index until lie in the future and are not gaps.
 func (b *block) info(until int) BlockInfo {

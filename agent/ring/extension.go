@@ -106,11 +106,7 @@ func (j *joiner) entries(p piece) iter.Seq2[entry, error] {
 // read loads the extension chunks of a piece.
 func (j *joiner) read(p piece) (failed error) {
 	j.extended = map[extensionKey]model.Values{}
-	for e, err := range j.view.extensions(p) {
-		var c chunk.Chunk
-		if err == nil {
-			c, err = chunk.Parse(e.value)
-		}
+	for c, err := range j.view.extensions(p) {
 		if err != nil {
 			failed = errors.Join(failed, err)
 			continue
@@ -184,20 +180,10 @@ func (j *joiner) append(slot int64) error {
 // volumes yields the chunks of volumes, under the names of their claims.
 func (v *view) volumes(p piece) iter.Seq2[entry, error] {
 	return func(yield func(entry, error) bool) {
-		for e, err := range v.extensions(p) {
-			var c chunk.Chunk
-			if err == nil {
-				c, err = chunk.Parse(e.value)
-			}
-			if err != nil {
-				if !yield(entry{}, err) {
-					return
-				}
-				continue
-			}
+		for c, err := range v.extensions(p) {
 			namespace, claim := parseExtensionRef(c.Pod)
 			c.Pod = model.PodRef{Namespace: namespace, Name: claim}
-			if claim != "" && matches(&v.query, c.Pod) && !yield(entry{value: c.Append(nil)}, nil) {
+			if (err != nil || claim != "" && matches(&v.query, c.Pod)) && !yield(entry{value: c.Append(nil)}, err) {
 				return
 			}
 		}

@@ -24,11 +24,7 @@ const maxFailures = 8
 // nil, it visits the chunks of those blocks instead. k and v are valid until visit returns. at is
 // Pebble's sequence number.
 func readTable(fs vfs.FS, path string, seqs []uint64, visit func(k, v []byte, at uint64)) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic of Pebble: %v", p)
-		}
-	}()
+	defer recoverPebble(&err)
 	f, err := fs.Open(path)
 	if err != nil {
 		return err
@@ -87,11 +83,7 @@ func readTable(fs vfs.FS, path string, seqs []uint64, visit func(k, v []byte, at
 
 // readLog calls visit for each key set in a write-ahead log, up to the first unreadable record.
 func readLog(l wal.LogicalLog, visit func(k, v []byte, at uint64)) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic of Pebble: %v", p)
-		}
-	}()
+	defer recoverPebble(&err)
 	r := l.OpenForRead()
 	defer func() { err = errors.Join(err, r.Close()) }()
 	for {

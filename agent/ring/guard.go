@@ -22,8 +22,6 @@ type guard struct {
 	onFreeze func(error)           // called once, from the goroutine whose write failed
 }
 
-func newGuard(fs vfs.FS, frozen func(error)) *guard { return &guard{FS: fs, onFreeze: frozen} }
-
 // errReadOnly is the cause with which the guard of a read-only store is frozen.
 var errReadOnly = errors.New("opened for reading only")
 
@@ -60,7 +58,7 @@ func (g *guard) file(f func() (vfs.File, error)) (vfs.File, error) {
 		return err
 	})
 	if file == nil {
-		return newDiscardFile(), nil
+		return discardFile{vfs.NewMemFile(nil)}, nil
 	}
 	return &guardedFile{file, g}, nil
 }
@@ -178,8 +176,6 @@ func (f *guardedFile) Close() error {
 
 // A discardFile replaces a file created after the guard froze. It is empty and discards all writes.
 type discardFile struct{ vfs.File }
-
-func newDiscardFile() vfs.File { return discardFile{vfs.NewMemFile(nil)} }
 
 func (discardFile) Write(p []byte) (int, error)            { return len(p), nil }
 func (discardFile) WriteAt(p []byte, _ int64) (int, error) { return len(p), nil }

@@ -15,15 +15,15 @@ import (
 // goroutine whose change failed has told the store.
 func TestWriteAfterFreezing(t *testing.T) {
 	st, b := someStore(t), someBlock()
-	if err := st.writeRecord(0, b.appendRecord(nil)); err != nil {
+	if err := st.writeRecord(0, b.record(b.stored)); err != nil {
 		t.Fatal(err)
 	}
 	st.guard.onFreeze = func(error) {} // it has not come to telling
 	st.guard.freeze(syscall.EIO)
-	if err := st.writeRecord(0, b.appendRecord(nil)); err == nil {
+	if err := st.writeRecord(0, b.record(b.stored)); err == nil {
 		t.Error("a record that went nowhere is taken for written")
 	}
-	if _, err := st.writeBlock(b); err == nil {
+	if err := st.writeBlock(b); err == nil {
 		t.Error("a block that went nowhere is taken for written")
 	}
 	if err := st.deleteBlocks(3); err == nil {
@@ -38,7 +38,7 @@ func TestWriteAfterFreezing(t *testing.T) {
 // nowhere, and to read that table: it gives up.
 func TestDeletionAfterFreezing(t *testing.T) {
 	st, b := someStore(t), someBlock()
-	if _, err := st.writeBlock(b); err != nil {
+	if err := st.writeBlock(b); err != nil {
 		t.Fatal(err)
 	}
 	st.guard.freeze(syscall.EIO)

@@ -270,7 +270,7 @@ func (h *history) checkLatest(r *ring.Ring) error {
 	s := r.Status()
 	if !ok {
 		// A restart right after a block was closed finds none that is open.
-		if s.Open != nil || !r.Empty() {
+		if _, _, ok := r.Latest(); s.Open != nil || ok {
 			return fmt.Errorf("no latest slot, but open is %+v", s.Open)
 		}
 		return nil

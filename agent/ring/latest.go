@@ -48,11 +48,9 @@ func (r *Ring) Await(ctx context.Context, slot int64) {
 	if left <= 0 || left > 2*maxAwait || !sampledLast {
 		return
 	}
-	timer := time.NewTimer(min(left, maxAwait))
-	defer timer.Stop()
 	select {
 	case <-next:
-	case <-timer.C:
+	case <-time.After(min(left, maxAwait)):
 	case <-ctx.Done():
 	}
 }

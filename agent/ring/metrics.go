@@ -1,6 +1,9 @@
 package ring
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
 
 type metrics struct {
 	append  prometheus.Histogram
@@ -14,40 +17,24 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer, r *Ring) *metrics {
-	m := &metrics{
-		append: prometheus.NewHistogram(prometheus.HistogramOpts{
+	reg.MustRegister(statusCollector{r})
+	counter := func(name, help string) prometheus.Counter {
+		return promauto.With(reg).NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+	}
+	return &metrics{
+		append: promauto.With(reg).NewHistogram(prometheus.HistogramOpts{
 			Name: "rollcall_ring_append_seconds",
 			Help: "Time to append one slot, including the sync to disk.",
 			// From an NVMe disk's sync to a network disk that is stuck.
 			Buckets: []float64{.0003, .001, .003, .01, .03, .1, .3, 1, 3, 10},
 		}),
-		written: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "rollcall_ring_record_bytes_total",
-			Help: "Bytes of records written for the open block.",
-		}),
-		errors: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "rollcall_ring_errors_total",
-			Help: "Errors of the store: opening, writing, background work, damage.",
-		}),
-		refused: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "rollcall_ring_refused_groups_total",
-			Help: "Pods whose samples could not be encoded and are not in the ring.",
-		}),
-		lost: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "rollcall_ring_lost_blocks_total",
-			Help: "Closed blocks dropped from memory because the store could not be written for too long.",
-		}),
+		written:  counter("rollcall_ring_record_bytes_total", "Bytes of records written for the open block."),
+		errors:   counter("rollcall_ring_errors_total", "Errors of the store: opening, writing, background work, damage."),
+		refused:  counter("rollcall_ring_refused_groups_total", "Pods whose samples could not be encoded and are not in the ring."),
+		lost:     counter("rollcall_ring_lost_blocks_total", "Closed blocks dropped from memory because the store could not be written for too long."),
+		dropped:  counter("rollcall_ring_dropped_blocks_total", "Blocks deleted early to keep the directory within --max-disk."),
+		setAside: counter("rollcall_ring_damaged_stores_total", "Damaged stores that were set aside; their readable data was kept."),
 	}
-	m.dropped = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "rollcall_ring_dropped_blocks_total",
-		Help: "Blocks deleted early to keep the directory within --max-disk.",
-	})
-	m.setAside = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "rollcall_ring_damaged_stores_total",
-		Help: "Damaged stores that were set aside; their readable data was kept.",
-	})
-	reg.MustRegister(m.append, m.written, m.errors, m.refused, m.lost, m.dropped, m.setAside, statusCollector{r})
-	return m
 }
 
 // statusCollector derives its gauges from the ring's Status, so that the two agree.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -114,13 +115,23 @@ func (v *view) entries(p piece) iter.Seq2[entry, error] {
 	})
 }
 
-// extensions yields the extension chunks of a piece.
-func (v *view) extensions(p piece) iter.Seq2[entry, error] {
+// extensions yields the extension chunks of a piece, or an error for each unreadable one.
+func (v *view) extensions(p piece) iter.Seq2[chunk.Chunk, error] {
 	want := append(chunkPrefix(p.seq), 0)
 	if v.query.Namespace != "" {
 		want = append(append(want, v.query.Namespace...), 0)
 	}
-	return v.scan(p, p.extensions, want, func(name []byte) bool { return name[1] != 0 })
+	return func(yield func(chunk.Chunk, error) bool) {
+		for e, err := range v.scan(p, p.extensions, want, func(name []byte) bool { return name[1] != 0 }) {
+			var c chunk.Chunk
+			if err == nil {
+				c, err = chunk.Parse(e.value)
+			}
+			if !yield(c, err) {
+				return
+			}
+		}
+	}
 }
 
 // scan yields inMemory if the piece is in memory. Otherwise it yields the stored entries whose keys
@@ -281,10 +292,7 @@ func (r *Ring) Pods(ctx context.Context, q model.Query) ([]model.PodRef, error) 
 				failed = errors.Join(failed, err)
 				break
 			}
-			name := e.key[len(chunkPrefix(0)):]
-			if _, ok := names[string(name)]; !ok {
-				names[string(name)] = struct{}{}
-			}
+			names[string(e.key[len(chunkPrefix(0)):])] = struct{}{}
 		}
 	}
 	pods := make([]model.PodRef, 0, len(names))
@@ -301,16 +309,6 @@ func (r *Ring) Pods(ctx context.Context, q model.Query) ([]model.PodRef, error) 
 // the namespace counts.
 func (r *Ring) HasSamples(namespace, pod string) (bool, error) {
 	q := model.Query{Pods: true, Namespace: namespace, Pod: pod, From: -1 << 62, To: 1 << 62}
-	r.mu.Lock()
-	for _, b := range r.inMemory() {
-		for _, g := range b.groups {
-			if matches(&q, g.Header().Pod) {
-				r.mu.Unlock()
-				return true, nil
-			}
-		}
-	}
-	r.mu.Unlock()
 	v, err := r.openView(q, true)
 	if err != nil {
 		return false, err

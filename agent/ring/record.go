@@ -25,96 +25,85 @@ const recordVersion = 1
 // errRecord is wrapped by all errors about invalid records.
 var errRecord = errors.New("damaged record of the open block")
 
-// appendRecord appends a record of the data that is not on disk yet. The caller calls markRecorded
-// once the record is written.
-func (b *block) appendRecord(dst []byte) []byte {
-	dst = append(dst, recordVersion)
+// An extent is the size of a block at some time. Blocks only grow, so the data beyond an extent is
+// the data that was added since. The zero extent is that of an empty block.
+type extent struct {
+	slots              int   // index of the last sampled slot + 1
+	groups, extensions []int // bytes in the body of each chunk
+}
+
+// extent returns the block's current size.
+func (b *block) extent() extent { return extent{b.last + 1, b.sizes(), b.extensions.sizes()} }
+
+func (s *chunkSet) sizes() []int {
+	sizes := make([]int, len(s.groups))
+	for i, g := range s.groups {
+		sizes[i] = len(g.Body())
+	}
+	return sizes
+}
+
+// slotsBeyond returns the indexes of the sampled slots beyond an extent.
+func (b *block) slotsBeyond(e extent) (indexes []int) {
+	for i := e.slots; i <= b.last; i++ {
+		if b.sampled[i] {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// unstored counts the slots that no record on disk holds.
+func (b *block) unstored() int { return len(b.slotsBeyond(b.stored)) }
+
+// record returns a record of the data beyond an extent.
+func (b *block) record(since extent) []byte {
+	dst := []byte{recordVersion}
 	dst = binary.AppendUvarint(dst, uint64(b.resolution/time.Second))
 	dst = binary.AppendVarint(dst, b.start/model.BlockSeconds)
 	dst = binary.AppendUvarint(dst, b.seq)
-	dst = binary.AppendUvarint(dst, uint64(b.storedLast+1))
+	dst = binary.AppendUvarint(dst, uint64(since.slots))
 
-	var slots uint64
-	for _, sampled := range b.sampled[b.storedLast+1:] {
-		if sampled {
-			slots++
-		}
-	}
-	dst = binary.AppendUvarint(dst, slots)
-	for i := b.storedLast + 1; i <= b.last; i++ {
-		if b.sampled[i] {
-			dst = binary.AppendUvarint(dst, uint64(i))
-		}
+	slots := b.slotsBeyond(since)
+	dst = binary.AppendUvarint(dst, uint64(len(slots)))
+	for _, i := range slots {
+		dst = binary.AppendUvarint(dst, uint64(i))
 	}
 
-	dst = b.appendGrown(dst)
+	dst = b.appendGrown(dst, since.groups)
 	if len(b.extensions.groups) > 0 {
-		dst = b.extensions.appendGrown(dst)
+		dst = b.extensions.appendGrown(dst, since.extensions)
 	}
-	b.recordedLast = b.last
 	return dst
 }
 
-// appendGrown appends the new groups and the new tuples.
-func (s *chunkSet) appendGrown(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(s.groups)-s.stored))
-	for _, g := range s.groups[s.stored:] {
+// appendGrown appends the groups and the tuples that were added since the chunks had these sizes.
+func (s *chunkSet) appendGrown(dst []byte, sizes []int) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(s.groups)-len(sizes)))
+	for _, g := range s.groups[len(sizes):] {
 		pod := g.Header().Pod
 		for _, name := range []string{pod.Namespace, pod.Name, pod.UID} {
 			dst = binary.AppendUvarint(dst, uint64(len(name)))
 			dst = append(dst, name...)
 		}
 	}
+	from := make([]int, len(s.groups))
+	copy(from, sizes)
 	grown := uint64(0)
-	for _, g := range s.groups {
-		if len(g.Body()) > g.stored {
+	for i, g := range s.groups {
+		if len(g.Body()) > from[i] {
 			grown++
 		}
 	}
 	dst = binary.AppendUvarint(dst, grown)
 	for i, g := range s.groups {
-		if tuples := g.Body()[g.stored:]; len(tuples) > 0 {
+		if tuples := g.Body()[from[i]:]; len(tuples) > 0 {
 			dst = binary.AppendUvarint(dst, uint64(i))
 			dst = binary.AppendUvarint(dst, uint64(len(tuples)))
 			dst = append(dst, tuples...)
 		}
-		g.recorded = len(g.Body())
 	}
-	s.recorded = len(s.groups)
 	return dst
-}
-
-// markRecorded marks the last record as written. The block may have grown since.
-func (b *block) markRecorded() {
-	b.storedLast = b.recordedLast
-	for _, s := range []*chunkSet{&b.chunkSet, &b.extensions} {
-		s.stored = s.recorded
-		for _, g := range s.groups[:s.stored] {
-			g.stored = g.recorded
-		}
-	}
-}
-
-// markStored marks the whole block as written.
-func (b *block) markStored() {
-	b.storedLast = b.last
-	for _, s := range []*chunkSet{&b.chunkSet, &b.extensions} {
-		s.stored = len(s.groups)
-		for _, g := range s.groups {
-			g.stored = len(g.Body())
-		}
-	}
-}
-
-// markUnstored marks the whole block as not written.
-func (b *block) markUnstored() {
-	b.storedLast = -1
-	for _, s := range []*chunkSet{&b.chunkSet, &b.extensions} {
-		s.stored = 0
-		for _, g := range s.groups {
-			g.stored = 0
-		}
-	}
 }
 
 // A recordHead identifies a record's block and its position in it.

@@ -129,9 +129,7 @@ func Open(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Ring {
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default
 	}
-	if cfg.MaxDisk == 0 {
-		cfg.MaxDisk = DefaultMaxDisk
-	}
+	cfg.MaxDisk = cmp.Or(cfg.MaxDisk, DefaultMaxDisk)
 	cfg.DiskTimeout = cmp.Or(cfg.DiskTimeout, appendWait)
 	r := &Ring{
 		cfg: cfg, log: log, dir: directory{fs: cfg.FS, path: cfg.Dir},
@@ -140,11 +138,9 @@ func Open(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Ring {
 	}
 	r.metrics = newMetrics(reg, r)
 	go r.write()
-	timer := time.NewTimer(max(openWait, cfg.DiskTimeout))
-	defer timer.Stop()
 	select {
 	case <-r.ready:
-	case <-timer.C:
+	case <-time.After(max(openWait, cfg.DiskTimeout)):
 		r.logSlowDisk()
 	}
 	return r
@@ -208,12 +204,10 @@ func (r *Ring) Append(slot int64, s *model.Scrape) error {
 		r.log.Warn("pods left out of the ring", "slot", slot, "pods", len(refused), "err", refused[0])
 	}
 	r.wakeWriter()
-	timer := time.NewTimer(r.cfg.DiskTimeout)
-	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
-	case <-timer.C:
+	case <-time.After(r.cfg.DiskTimeout):
 		r.logSlowDisk()
 		return fmt.Errorf("%w: %w", ErrNotStored, cmp.Or(r.Err(), fmt.Errorf("the disk took more than %v", r.cfg.DiskTimeout)))
 	}
@@ -294,14 +288,6 @@ func (r *Ring) logSlowDisk() {
 	}
 }
 
-// Empty reports whether the ring has no open block. That is the case until a new ring receives its
-// first sample.
-func (r *Ring) Empty() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.open == nil
-}
-
 // Close writes pending data, waits for running queries and closes the store. It returns within 10
 // s, even if the disk hangs.
 func (r *Ring) Close() error { return r.end(false) }
@@ -321,12 +307,10 @@ func (r *Ring) end(abandon bool) error {
 	}
 	r.mu.Unlock()
 	wait := max(closeWait, r.cfg.DiskTimeout)
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
 	select {
 	case <-r.stopped:
 		return r.endErr
-	case <-timer.C:
+	case <-time.After(wait):
 		return fmt.Errorf("close the ring in %s: the disk has not responded for %v", r.cfg.Dir, wait)
 	}
 }

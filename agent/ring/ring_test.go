@@ -852,7 +852,7 @@ func TestQueryIsCancelled(t *testing.T) {
 func FuzzRecord(f *testing.F) {
 	b := newBlock(7, t0, 15*time.Second)
 	b.append(t0, at(t0, 2))
-	f.Add(b.appendRecord(nil))
+	f.Add(b.record(b.stored))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		h, err := parseRecord(data)
 		if err != nil {

@@ -2,7 +2,6 @@ package ring
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -131,8 +130,7 @@ func (s *salvage) add(k, v []byte, at uint64) {
 		s.node = string(v)
 	case !ok:
 	case k[0] == keyBlock:
-		var info BlockInfo
-		if json.Unmarshal(v, &info) == nil && info.Seq == seq && info.validate() == nil {
+		if info, err := decodeBlockInfo(v); err == nil && info.Seq == seq {
 			s.infos[seq] = info
 		}
 	case k[0] == keyChunk:

@@ -11,7 +11,7 @@ import (
 // that can be read.
 func FuzzKeys(f *testing.F) {
 	b := someBlock()
-	f.Add(recordKey(3), b.appendRecord(nil))
+	f.Add(recordKey(3), b.record(b.stored))
 	f.Add(chunkKey(7, model.PodRef{}), b.groups[0].AppendChunk(nil))
 	f.Add(chunkKey(7, b.groups[1].Header().Pod), b.groups[1].AppendChunk(nil))
 	f.Add(chunkKey(1<<63, b.groups[1].Header().Pod), b.groups[1].AppendChunk(nil))

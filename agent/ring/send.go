@@ -2,6 +2,7 @@ package ring
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -26,14 +27,14 @@ func (r *Ring) Send(ctx context.Context, w io.Writer, after uint64) error {
 		if r.closed {
 			return errClosed
 		}
-		return fmt.Errorf("history on disk cannot be read: %w", r.unavailable())
+		return fmt.Errorf("history on disk cannot be read: %w", cmp.Or(r.state(), errOpening))
 	}
 	st, stored, memory := r.store, r.stored, r.memoryEntries()
 	st.readers.Add(1)
 	r.mu.Unlock()
 	defer st.readers.Done()
 
-	s := newSender(w)
+	s := sender{w: bufio.NewWriterSize(w, sendBuffer)}
 	first, err := s.chunks(ctx, st, after)
 	if err != nil {
 		return fmt.Errorf("send the ring: %w", err)
@@ -57,39 +58,10 @@ func (r *Ring) Send(ctx context.Context, w io.Writer, after uint64) error {
 func (r *Ring) memoryEntries() []entry {
 	var all []entry
 	for _, b := range r.waiting {
-		for _, g := range b.allGroups() {
-			all = append(all, entry{chunkKey(b.seq, g.Header().Pod), g.AppendChunk(nil)})
-		}
-		info := b.info(len(b.sampled))
-		all = append(all, entry{blockKey(b.seq), info.encode()})
+		all = append(all, b.closedEntries()...)
 	}
 	if r.open != nil {
-		all = append(all, entry{recordKey(r.open.last), r.open.fullRecord()})
-	}
-	return all
-}
-
-// unavailable returns the reason why there is no store. The caller holds r.mu.
-func (r *Ring) unavailable() error {
-	if err := r.state(); err != nil {
-		return err
-	}
-	return errOpening
-}
-
-// fullRecord returns one record that holds the entire block.
-func (b *block) fullRecord() []byte {
-	all := *b // a copy, so that the marks of b stay unchanged
-	all.storedLast, all.chunkSet, all.extensions = -1, b.unmarked(), b.extensions.unmarked()
-	return all.appendRecord(nil)
-}
-
-// unmarked returns a copy of s in which nothing is marked as written.
-func (s *chunkSet) unmarked() chunkSet {
-	all := *s
-	all.stored, all.groups = 0, make([]*group, len(s.groups))
-	for i, g := range s.groups {
-		all.groups[i] = &group{Builder: g.Builder}
+		all = append(all, entry{recordKey(r.open.last), r.open.record(extent{})})
 	}
 	return all
 }
@@ -105,8 +77,6 @@ type sender struct {
 	sum uint32
 	buf []byte
 }
-
-func newSender(w io.Writer) *sender { return &sender{w: bufio.NewWriterSize(w, sendBuffer)} }
 
 func (s *sender) entry(key, value []byte) {
 	s.buf = binary.AppendUvarint(s.buf[:0], uint64(len(key)))

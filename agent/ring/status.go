@@ -33,12 +33,15 @@ type BlockInfo struct {
 	Gaps []Gap `json:"gaps,omitempty"`
 }
 
-// validate rejects values that a ring cannot have written.
-func (b *BlockInfo) validate() error {
-	if b.Groups < 0 || b.Slots < 0 || b.Lost < 0 || b.Bytes < 0 || b.Start%model.BlockSeconds != 0 || b.Resolution > model.BlockSeconds {
-		return fmt.Errorf("block %d is invalid", b.Seq)
+// decodeBlockInfo is the inverse of encode. It rejects values that a ring cannot have written.
+func decodeBlockInfo(text []byte) (b BlockInfo, err error) {
+	if err := json.Unmarshal(text, &b); err != nil {
+		return b, err
 	}
-	return model.ValidateResolution(time.Duration(b.Resolution) * time.Second)
+	if b.Groups < 0 || b.Slots < 0 || b.Lost < 0 || b.Bytes < 0 || b.Start%model.BlockSeconds != 0 || b.Resolution > model.BlockSeconds {
+		return b, fmt.Errorf("block %d is invalid", b.Seq)
+	}
+	return b, model.ValidateResolution(time.Duration(b.Resolution) * time.Second)
 }
 
 // encode returns the stored form of b. Marshalling numbers and strings cannot fail.
@@ -149,15 +152,4 @@ func (s *Status) span(b *BlockInfo) {
 		s.Oldest = b.First
 	}
 	s.Newest = b.Last
-}
-
-// unstored counts the slots that no record on disk holds.
-func (b *block) unstored() int {
-	n := 0
-	for _, sampled := range b.sampled[b.storedLast+1:] {
-		if sampled {
-			n++
-		}
-	}
-	return n
 }

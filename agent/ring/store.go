@@ -3,7 +3,6 @@ package ring
 import (
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -106,20 +105,15 @@ type listener struct {
 // is set, it changes nothing in dir.
 func openStore(cfg Config, dir string, readOnly, create bool, l listener) (st *store, err error) {
 	s := &store{dir: dir, node: cfg.Node, readOnly: readOnly, onFail: l.failed}
-	s.guard = newGuard(cfg.FS, func(err error) {
+	s.guard = &guard{FS: cfg.FS, onFreeze: func(err error) {
 		if !readOnly {
 			s.fail(fmt.Errorf("write: %w", err))
 		}
-	})
+	}}
 	if readOnly {
 		s.guard.freeze(errReadOnly)
 	}
-	// Pebble panics on some damaged files.
-	defer func() {
-		if p := recover(); p != nil {
-			st, err = nil, fmt.Errorf("panic of Pebble: %v", p)
-		}
-	}()
+	defer recoverPebble(&err)
 	o := options(s, l)
 	o.ReadOnly, o.ErrorIfNotExists = readOnly, !create
 	if cfg.Tune != nil {
@@ -140,26 +134,36 @@ func openStore(cfg Config, dir string, readOnly, create bool, l listener) (st *s
 	return s, nil
 }
 
+// recoverPebble, when deferred, turns a panic into an error. Pebble panics on some damaged files.
+func recoverPebble(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("panic of Pebble: %v", p)
+	}
+}
+
 // writeRecord writes a record of the open block and syncs it.
 func (s *store) writeRecord(index int, record []byte) error {
 	return errors.Join(s.db.Set(recordKey(index), record, pebble.Sync), s.broken())
 }
 
 // writeBlock writes a closed block and syncs it.
-func (s *store) writeBlock(b *block) (BlockInfo, error) {
-	info := b.info(len(b.sampled))
+func (s *store) writeBlock(b *block) error {
 	batch := s.db.NewBatch()
-	var buf []byte
-	for _, g := range b.allGroups() {
-		buf = g.AppendChunk(buf[:0])
-		if err := batch.Set(chunkKey(b.seq, g.Header().Pod), buf, nil); err != nil {
-			return info, errors.Join(err, batch.Close())
+	for _, e := range b.closedEntries() {
+		if err := batch.Set(e.key, e.value, nil); err != nil {
+			return errors.Join(err, batch.Close())
 		}
 	}
-	if err := batch.Set(blockKey(b.seq), info.encode(), nil); err != nil {
-		return info, errors.Join(err, batch.Close())
+	return errors.Join(batch.Commit(pebble.Sync), batch.Close(), s.broken())
+}
+
+// closedEntries returns the keys and values that store a closed block.
+func (b *block) closedEntries() (all []entry) {
+	for _, g := range b.allGroups() {
+		all = append(all, entry{chunkKey(b.seq, g.Header().Pod), g.AppendChunk(nil)})
 	}
-	return info, errors.Join(batch.Commit(pebble.Sync), batch.Close(), s.broken())
+	info := b.info(len(b.sampled))
+	return append(all, entry{blockKey(b.seq), info.encode()})
 }
 
 // deleteBlocks deletes the blocks before seq. It excises the chunks instead of writing tombstones,
@@ -220,11 +224,7 @@ func (s *store) load() (contents, error) {
 		}
 		switch seq, _ := keySeq(it.Key()); it.Key()[0] {
 		case keyBlock:
-			var info BlockInfo
-			err := json.Unmarshal(v, &info)
-			if err == nil {
-				err = info.validate()
-			}
+			info, err := decodeBlockInfo(v)
 			if err != nil {
 				return l, errors.Join(fmt.Errorf("list of blocks: %w", err), it.Close())
 			}
@@ -335,7 +335,7 @@ func replay(heads []recordHead) (*block, error) {
 			good, again := replay(heads[:i:i])
 			return good, errors.Join(err, again)
 		}
-		b.markStored()
+		b.stored = b.extent()
 	}
 	return b, nil
 }

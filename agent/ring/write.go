@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -112,14 +113,10 @@ func (r *Ring) flush() error {
 		defer r.mu.Unlock()
 		return fmt.Errorf("%w: %w", ErrNotStored, r.err)
 	}
-	waiting := r.waiting
+	waiting := slices.Clone(r.waiting)
 	r.mu.Unlock()
 
-	free, err := r.dir.freeSpace()
-	r.mu.Lock()
-	r.free = free
-	r.mu.Unlock()
-	if err != nil {
+	if err := r.checkSpace(); err != nil {
 		return r.failed(err)
 	}
 	if !r.dir.exists(storeName) { // Pebble would keep writing to deleted files
@@ -127,13 +124,12 @@ func (r *Ring) flush() error {
 		return r.failed(errGone)
 	}
 	for _, b := range waiting {
-		info, err := st.writeBlock(b)
-		if err != nil {
+		if err := st.writeBlock(b); err != nil {
 			return r.failed(fmt.Errorf("write the block of %d: %w", b.start, err))
 		}
 		r.mu.Lock()
-		r.stored = append(r.stored, info)
-		r.drop(b)
+		r.stored = append(r.stored, b.info(len(b.sampled)))
+		r.waiting = slices.DeleteFunc(r.waiting, func(w *block) bool { return w == b })
 		r.mu.Unlock()
 	}
 	if err := r.flushRecord(st); err != nil {
@@ -159,16 +155,6 @@ func (r *Ring) flush() error {
 	return nil
 }
 
-// drop removes a written block from r.waiting, if it is still there. The caller holds r.mu.
-func (r *Ring) drop(b *block) {
-	for i, w := range r.waiting {
-		if w == b {
-			r.waiting = append(r.waiting[:i:i], r.waiting[i+1:]...)
-			return
-		}
-	}
-}
-
 // flushRecord writes the open block's new data as one record.
 func (r *Ring) flushRecord(st *store) error {
 	r.mu.Lock()
@@ -177,14 +163,14 @@ func (r *Ring) flushRecord(st *store) error {
 		r.mu.Unlock()
 		return nil
 	}
-	record, index := b.appendRecord(nil), b.last
+	record, index, written := b.record(b.stored), b.last, b.extent()
 	r.mu.Unlock()
 	if err := st.writeRecord(index, record); err != nil {
 		return fmt.Errorf("write slot %d: %w", b.slot(index), err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	b.markRecorded()
+	b.stored = written // the block may have grown since
 	r.metrics.written.Add(float64(len(record)))
 	return nil
 }

@@ -295,7 +295,6 @@ func (l *slotList) Append(slot int64, s *model.Scrape) error {
 	return nil
 }
 func (l *slotList) Miss(int64, string) {}
-func (l *slotList) Empty() bool        { return len(l.slots) == 0 }
 func (l *slotList) Latest() (int64, model.Scrape, bool) {
 	return 0, model.Scrape{}, false
 }

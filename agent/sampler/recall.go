@@ -66,22 +66,16 @@ func (r *recaller) read(b []byte) error {
 		}
 		g.Samples = append(g.Samples, s)
 	}
-	if len(g.Samples) == 0 {
-		return r.decoder.Err()
+	if len(g.Samples) > 0 {
+		r.groups = append(r.groups, g)
 	}
-	r.groups = append(r.groups, g)
 	return r.decoder.Err()
 }
 
 // sorted returns the groups sorted by PodRef. After the clock was set back, two chunks can cover
 // the same time. The pod's later group then wins.
 func (r *recaller) sorted() []model.PodSamples {
+	slices.Reverse(r.groups)
 	slices.SortStableFunc(r.groups, func(a, b model.PodSamples) int { return a.Pod.Compare(b.Pod) })
-	kept := r.groups[:0]
-	for i, g := range r.groups {
-		if i+1 == len(r.groups) || r.groups[i+1].Pod != g.Pod {
-			kept = append(kept, g)
-		}
-	}
-	return kept
+	return slices.CompactFunc(r.groups, func(a, b model.PodSamples) bool { return a.Pod == b.Pod })
 }

@@ -41,7 +41,6 @@ type Ring interface {
 	Append(slot int64, s *model.Scrape) error
 	Miss(slot int64, reason string)
 	Latest() (slot int64, s model.Scrape, ok bool)
-	Empty() bool
 }
 
 // A Config holds the settings of a [Sampler].
@@ -136,12 +135,10 @@ func (s *Sampler) Run(ctx context.Context) {
 		s.turn <- struct{}{}
 		s.sampleNow(ctx)
 		<-s.turn
-		timer := time.NewTimer(time.Until(s.next(time.Now())))
 		select {
 		case <-ctx.Done():
-			timer.Stop()
 			return
-		case <-timer.C:
+		case <-time.After(time.Until(s.next(time.Now()))):
 		}
 	}
 }
@@ -157,10 +154,8 @@ func (s *Sampler) sampleNow(ctx context.Context) {
 // Between calls f between two samples of Run. f may replace the ring's history. The sampler then
 // resumes from the ring, as after a restart.
 func (s *Sampler) Between(ctx context.Context, f func() error) error {
-	timer := time.NewTimer(s.untilQuiet(time.Now()))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(s.untilQuiet(time.Now())):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -234,7 +229,17 @@ func (s *Sampler) Sample(ctx context.Context, slot int64) error {
 		status = fmt.Errorf("%w: %w", ErrLightOnly, s.full.err)
 	}
 	s.recordStatus(slot, &resp, status)
-	return s.store(slot, &resp, err)
+	s.recordAttempt(slot, err)
+	if err != nil {
+		s.ring.Miss(slot, err.Error())
+		return err
+	}
+	if err := s.ring.Append(slot, &resp.Scrape); err != nil {
+		return fmt.Errorf("slot %d: %w", slot, err)
+	}
+	s.metrics.newest.Set(float64(slot))
+	s.log.Debug("slot stored", "slot", slot, "form", resp.Form.String(), "entities", resp.Scrape.Entities())
+	return nil
 }
 
 func (s *Sampler) fetch(ctx context.Context, form kubelet.Form) (kubelet.Response, error) {
@@ -253,20 +258,5 @@ func (s *Sampler) clean(slot int64, a *kubelet.Response) error {
 	if len(a.Scrape.Groups) == 0 {
 		return errors.New("all measurements in the kubelet's response are minutes old or in the future; check that it still measures (its log, cAdvisor), and check the node's clock")
 	}
-	return nil
-}
-
-// store appends a cleaned response to the ring, or records why the slot has no sample.
-func (s *Sampler) store(slot int64, a *kubelet.Response, failed error) error {
-	s.recordAttempt(slot, failed)
-	if failed != nil {
-		s.ring.Miss(slot, failed.Error())
-		return failed
-	}
-	if err := s.ring.Append(slot, &a.Scrape); err != nil {
-		return fmt.Errorf("slot %d: %w", slot, err)
-	}
-	s.metrics.newest.Set(float64(slot))
-	s.log.Debug("slot stored", "slot", slot, "form", a.Form.String(), "entities", a.Scrape.Entities())
 	return nil
 }

@@ -58,7 +58,6 @@ func (f *fakeRing) Append(slot int64, s *model.Scrape) error {
 	return f.err
 }
 func (f *fakeRing) Miss(slot int64, why string) { f.missed[slot] = why }
-func (f *fakeRing) Empty() bool                 { return len(f.slots) == 0 }
 
 func (f *fakeRing) Chunks(_ context.Context, q model.Query) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {

@@ -36,7 +36,7 @@ func (s *Sampler) Status() Status {
 
 // Ready returns nil once the ring has a sample.
 func (s *Sampler) Ready() error {
-	if !s.ring.Empty() {
+	if _, _, ok := s.ring.Latest(); ok {
 		return nil
 	}
 	s.mu.Lock()
@@ -52,7 +52,7 @@ func (s *Sampler) recordStatus(slot int64, a *kubelet.Response, err error) {
 	s.status.Response.Scrape.Groups = nil
 	s.mu.Unlock()
 	kind := ""
-	if e := (*kubelet.Error)(nil); errors.As(err, &e) {
+	if e, ok := errors.AsType[*kubelet.Error](err); ok {
 		kind = e.Kind.String()
 	}
 	s.change.SetKind(kind, err)
@@ -102,7 +102,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 
 func (m *metrics) fetched(form kubelet.Form, a kubelet.Response, err error) {
 	result := "ok"
-	if e := (*kubelet.Error)(nil); errors.As(err, &e) {
+	if e, ok := errors.AsType[*kubelet.Error](err); ok {
 		result = e.Kind.String()
 	} else if err != nil {
 		result = "error"

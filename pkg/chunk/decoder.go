@@ -39,7 +39,6 @@ type Decoder struct {
 	err   error
 	skip  uint32 // mask of the metrics to skip
 	wants func(name string) bool
-	names map[string]string // interned names; nil until an entity's name is first replaced
 
 	tables []Table
 }
@@ -141,24 +140,6 @@ func (d *Decoder) readTuple() error {
 	return nil
 }
 
-// maxNames limits the interned names of a decoder, to 1.2 MB if all have the
-// maximum length. The containers of thousands of pods have a few hundred names.
-const maxNames = 4096
-
-// name returns b as an interned string. Without interning, names would cause
-// most of the decoder's allocations.
-func (d *Decoder) name(b []byte) string {
-	if s, ok := d.names[string(b)]; ok {
-		return s
-	}
-	if d.names == nil || len(d.names) == maxNames {
-		d.names = map[string]string{}
-	}
-	s := string(b)
-	d.names[s] = s
-	return s
-}
-
 // define adds an entity. Consecutive chunks usually have the same names at the
 // same indexes, so it reuses the previous name if it can.
 func (d *Decoder) define(name []byte, start int64) {
@@ -170,12 +151,8 @@ func (d *Decoder) define(name []byte, start int64) {
 	}
 	e := &d.state.entities[i]
 	row := &e.row
-	switch {
-	case row.Name == string(name):
-	case row.Name == "":
+	if row.Name != string(name) {
 		row.Name = string(name)
-	default:
-		row.Name = d.name(name)
 	}
 	row.Start, row.Values = start, model.Values{}
 	e.coder, e.skip = coder{}, d.skip

@@ -2,6 +2,7 @@ package chunk
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"time"
 
@@ -107,13 +108,7 @@ func NamesOf(b []byte) (Names, error) {
 
 // Compare orders as [model.PodRef.Compare] does.
 func (n *Names) Compare(o *Names) int {
-	if d := bytes.Compare(n.Namespace, o.Namespace); d != 0 {
-		return d
-	}
-	if d := bytes.Compare(n.Name, o.Name); d != 0 {
-		return d
-	}
-	return bytes.Compare(n.UID, o.UID)
+	return cmp.Or(bytes.Compare(n.Namespace, o.Namespace), bytes.Compare(n.Name, o.Name), bytes.Compare(n.UID, o.UID))
 }
 
 // First returns the slot of a chunk's first row, in Unix seconds, without

@@ -1,6 +1,7 @@
 package aggregate
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -103,15 +104,7 @@ func minimum(w *window) (float64, bool) { return slices.MinFunc(w.points, byValu
 
 func maximum(w *window) (float64, bool) { return slices.MaxFunc(w.points, byValue).V, true }
 
-func byValue(a, b Point) int {
-	switch {
-	case a.V < b.V:
-		return -1
-	case a.V > b.V:
-		return 1
-	}
-	return 0
-}
+func byValue(a, b Point) int { return cmp.Compare(a.V, b.V) }
 
 // sum adds with Neumaier's compensation, as Prometheus does.
 func sum(w *window) (float64, bool) {

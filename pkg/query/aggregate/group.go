@@ -2,7 +2,6 @@ package aggregate
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -43,13 +42,7 @@ func (g *group) value(step int) float64 {
 	return g.values[step]
 }
 
-func absent(steps int) []float64 {
-	values := make([]float64, steps)
-	for i := range values {
-		values[i] = math.NaN()
-	}
-	return values
-}
+func absent(steps int) []float64 { return slices.Repeat([]float64{math.NaN()}, steps) }
 
 // Join aggregates values into the values of a group, step by step. NaN means no value. For [Avg],
 // it adds the sums.
@@ -181,12 +174,3 @@ func (g *group) decode(b []byte, first, n int) (err error) {
 }
 
 var errGroup = errors.New("malformed group")
-
-// readLabel reads a label from the beginning of a group.
-func readLabel(b []byte) (label, rest []byte, err error) {
-	n, at := binary.Uvarint(b)
-	if at <= 0 || n > uint64(len(b)-at) {
-		return nil, nil, errGroup
-	}
-	return b[at : at+int(n)], b[at+int(n):], nil
-}

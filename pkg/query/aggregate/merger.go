@@ -77,10 +77,13 @@ func (m *Merger) Add(node string, b []byte) error { return m.AddPart(node, m.req
 func (m *Merger) AddPart(node string, part *Request, b []byte) error {
 	wanted, by := true, m.request.By
 	var err error
-	label := func(name model.Label, kept bool) (value []byte) {
-		if err == nil {
-			value, b, err = readLabel(b)
+	label := func(name model.Label, kept bool) []byte {
+		value, n := protowire.ConsumeBytes(b)
+		if n < 0 {
+			err = errGroup
+			return nil
 		}
+		b = b[n:]
 		wanted = wanted && (m.where == nil || m.where.Match(name, string(value)))
 		if !kept {
 			return nil

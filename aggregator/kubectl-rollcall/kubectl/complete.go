@@ -29,6 +29,11 @@ func (o *options) names(c *cobra.Command, path string, name func(key) string) ([
 	for k := range collect(resp) {
 		names = append(names, name(k))
 	}
+	if path == "node" { // a node exists even if it does not respond
+		for _, m := range resp.Coverage.Missing {
+			names = append(names, m.Node)
+		}
+	}
 	slices.Sort(names)
 	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
 }

@@ -34,11 +34,11 @@ func newNode(o *options) *cobra.Command {
 				return err
 			}
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				node, err := t.list(ctx, c, "node/"+url.PathEscape(args[0]), nil, t.now())
+				node, err := t.list(ctx, c, "node/"+url.PathEscape(args[0]), nil, t.now(), collect)
 				if err != nil {
 					return nil, err
 				}
-				pods, err := t.list(ctx, c, "pod", url.Values{"node": {args[0]}}, t.now())
+				pods, err := t.list(ctx, c, "pod", url.Values{"node": {args[0]}}, t.now(), collect)
 				if err != nil {
 					return nil, err
 				}
@@ -46,7 +46,8 @@ func newNode(o *options) *cobra.Command {
 				if !all {
 					pods.Items = pods.Items[:min(len(pods.Items), busiest)]
 				}
-				node.namespaces = true
+				node.namespaces, node.where = true, "the node "+args[0]
+				node.cover(node.coverage.merge(pods.coverage))
 				node.Items = append(node.Items, pods.Items...)
 				return node, nil
 			})
@@ -73,16 +74,10 @@ func newPod(o *options) *cobra.Command {
 			}
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
 				path := "pod/" + url.PathEscape(namespace) + "/" + url.PathEscape(args[0])
-				past, err := p.history(ctx, c, path, nil)
+				list, err := p.list(ctx, c, path, nil, o.now(), containers)
 				if err != nil {
 					return nil, err
 				}
-				newest, err := c.Get(ctx, path, p.newest())
-				if err != nil {
-					return nil, err
-				}
-				list := p.describe(o.now(), past.mean.Coverage)
-				list.Items = entities(newest, past, list.begin, list.end, graphCells, containers)
 				list.order("name")
 				list.where = "the pod " + namespace + "/" + args[0]
 				return list, nil

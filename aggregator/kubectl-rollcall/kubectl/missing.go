@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +23,7 @@ func newMissing(o *options) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				return &missing{Expected: resp.Coverage.Expected, Missing: resp.Coverage.Missing, Unsupported: resp.Coverage.Unsupported, notListed: resp.Coverage.NotListed, leftOut: resp.Coverage.LeftOut}, nil
+				return &missing{Expected: resp.Coverage.Expected, Missing: resp.Coverage.Missing, Unsupported: resp.Coverage.Unsupported, NotListed: resp.Coverage.NotListed, coverage: resp.Coverage}, nil
 			})
 		}}
 }
@@ -33,25 +32,13 @@ func newMissing(o *options) *cobra.Command {
 type missing struct {
 	Expected    int                  `json:"expected"`
 	Missing     []client.Missing     `json:"missing"`
+	NotListed   map[string]int       `json:"notListed,omitempty"`
 	Unsupported []client.Unsupported `json:"unsupported,omitempty"`
 
-	notListed map[string]int
-	leftOut   []string
+	coverage client.Coverage
 }
 
-func (m *missing) remarks() (lines []string) {
-	if len(m.leftOut) > 0 {
-		return m.leftOut
-	}
-	if len(m.Missing) == 0 {
-		lines = append(lines, fmt.Sprintf("No node is missing: all %d have new values.", m.Expected))
-	}
-	for outcome, n := range m.notListed {
-		lines = append(lines, fmt.Sprintf("%d more nodes are not listed: %s.", n, outcome))
-	}
-	slices.Sort(lines)
-	return lines
-}
+func (m *missing) remarks() []string { return tableRemarks(m.coverage) }
 
 func (m *missing) table(bool) [][]string {
 	if len(m.Missing)+len(m.Unsupported) == 0 {

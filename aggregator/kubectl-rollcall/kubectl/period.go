@@ -105,6 +105,9 @@ func (p *period) step() time.Duration {
 // A history holds the mean and the maximum of each step of a period.
 type history struct{ mean, highest *client.Response }
 
+// coverage returns the coverage of all requests of the history.
+func (h history) coverage() client.Coverage { return merge(h.mean.Coverage, h.highest.Coverage) }
+
 // history queries the period's series. A short period needs only one query, because raw
 // samples include the maxima.
 func (p *period) history(ctx context.Context, c *client.Client, path string, filter url.Values) (history, error) {

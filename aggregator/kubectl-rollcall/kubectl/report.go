@@ -10,7 +10,6 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/spreadsheet"
 )
 
@@ -109,30 +108,4 @@ func plain(v *int64) string {
 		return ""
 	}
 	return strconv.FormatInt(*v, 10)
-}
-
-// namedInRemark is the number of missing nodes that a remark names.
-const namedInRemark = 3
-
-// coverageRemarks describes the missing nodes, and the data that the user may not see.
-func coverageRemarks(c client.Coverage) []string {
-	count := len(c.Missing)
-	for _, n := range c.NotListed {
-		count += n
-	}
-	if c.Complete || count == 0 {
-		return c.LeftOut
-	}
-	if len(c.Missing) == 0 { // the user may not see node names
-		return append([]string{fmt.Sprintf("%d of %d nodes did not answer, or have nothing new.", count, c.Expected)}, c.LeftOut...)
-	}
-	var names []string
-	for _, m := range c.Missing[:min(len(c.Missing), namedInRemark)] {
-		names = append(names, m.Node)
-	}
-	more := ""
-	if rest := count - len(names); rest > 0 {
-		more = fmt.Sprintf(" and %d more", rest)
-	}
-	return append([]string{fmt.Sprintf("%d of %d nodes did not answer, or have nothing new: %s%s. See: kubectl rollcall missing", count, c.Expected, strings.Join(names, ", "), more)}, c.LeftOut...)
 }

@@ -3,6 +3,7 @@ package kubectl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -78,47 +79,41 @@ func (t *top) run(ctx context.Context, c *client.Client, kind string, names []st
 			where = "the namespace " + namespace
 		}
 	}
-	list, err := t.list(ctx, c, path, nil, t.now())
+	list, err := t.list(ctx, c, path, nil, t.now(), collect)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
-		if !slices.ContainsFunc(list.Items, func(e entity) bool { return e.Name == name }) {
-			return nil, fmt.Errorf("there is no %s %s in that period; omit the name to list all", strings.TrimSuffix(kind, "s"), name)
-		}
-	}
-	if len(names) > 0 {
-		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return !slices.Contains(names, e.Name) })
+	if err := list.keep(strings.TrimSuffix(kind, "s"), names); err != nil {
+		return nil, err
 	}
 	list.namespaces, list.where = t.allNamespaces, where
 	list.order(t.sort)
 	return list, nil
 }
 
-// list queries the usage of the entities at path.
-func (p *period) list(ctx context.Context, c *client.Client, path string, filter url.Values, now time.Time) (*usages, error) {
+// list queries the usage of the entities at path. split extracts them from a response.
+func (p *period) list(ctx context.Context, c *client.Client, path string, filter url.Values, now time.Time, split func(*client.Response) map[key]pair) (*usages, error) {
 	q := p.newest()
 	maps.Copy(q, filter)
 	newest, err := c.Get(ctx, path, q)
-	if err != nil {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "not_found" {
+		newest = &client.Response{} // only the history can tell that it did not exist
+	} else if err != nil {
 		return nil, err
 	}
 	past, err := p.history(ctx, c, path, filter)
 	if err != nil {
 		return nil, err
 	}
-	list := p.describe(now, newest.Coverage)
-	list.Items = entities(newest, past, list.begin, list.end, graphCells, collect)
-	return list, nil
-}
-
-// describe returns an empty report for the period.
-func (p *period) describe(now time.Time, coverage client.Coverage) *usages {
+	covered := coverage{current: newest.Coverage, history: past.coverage()}
 	end := now
 	if !p.end.IsZero() {
-		end = p.end
+		end, covered = p.end, coverage{history: covered.all()}
 	}
-	return &usages{begin: end.Add(-p.since), end: end, Since: obs.Duration(p.since), At: end.UTC().Format(time.RFC3339), Missing: coverage.Missing, coverage: coverage}
+	list := &usages{begin: end.Add(-p.since), end: end, Since: obs.Duration(p.since), At: end.UTC().Format(time.RFC3339)}
+	list.Items = entities(newest, past, list.begin, list.end, graphCells, split)
+	list.cover(covered)
+	return list, nil
 }
 
 // usages is a report of the usage of entities.
@@ -127,15 +122,42 @@ type usages struct {
 	At    string `json:"at"`
 	Since string `json:"since"`
 	// Items have CPU in millicores and memory in bytes.
-	Items   []entity         `json:"items"`
-	Missing []client.Missing `json:"missing"`
+	Items []entity `json:"items"`
+	verdict
 
 	begin, end time.Time
-	coverage   client.Coverage
+	coverage   coverage
 	// where describes the selection, for messages.
 	where string
+	// unknown holds the requested nodes or pods whose data is missing, for messages.
+	unknown []string
 	// namespaces is true if the table has a namespace column.
 	namespaces bool
+}
+
+// cover sets the report's coverage.
+func (u *usages) cover(c coverage) { u.coverage, u.verdict = c, c.verdict() }
+
+// keep removes the nodes or pods that are not named, unless names is empty. It fails if
+// one of the names does not exist.
+func (u *usages) keep(kind string, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	for _, name := range names {
+		if slices.ContainsFunc(u.Items, func(e entity) bool { return e.Name == name }) {
+			continue
+		}
+		if err := u.coverage.checkAbsent(kind, name); err != nil {
+			return err
+		}
+		u.unknown = append(u.unknown, "the "+kind+" "+name)
+	}
+	u.Items = slices.DeleteFunc(u.Items, func(e entity) bool { return !slices.Contains(names, e.Name) })
+	if kind == "node" {
+		u.cover(u.coverage.ofNodes(names))
+	}
+	return nil
 }
 
 // order sorts the items in descending order. Items without a value come last.
@@ -157,12 +179,15 @@ func (u *usages) order(by string) {
 	})
 }
 
-func (u *usages) remarks() []string {
-	lines := coverageRemarks(u.coverage)
-	if len(u.Items) == 0 {
-		lines = append([]string{"Nothing found in " + u.where + " between " + u.begin.Format(time.DateTime) + " and " + u.end.Format(time.DateTime) + "."}, lines...)
+func (u *usages) remarks() (lines []string) {
+	empty := u.unknown
+	if len(u.Items)+len(empty) == 0 {
+		empty = []string{u.where}
 	}
-	return lines
+	for _, selection := range empty {
+		lines = append(lines, u.coverage.empty(selection, "between "+u.begin.Format(time.DateTime)+" and "+u.end.Format(time.DateTime)))
+	}
+	return append(lines, u.coverage.remarks()...)
 }
 
 func (u *usages) table(wide bool) [][]string {

@@ -93,9 +93,9 @@ func entities(newest *client.Response, past history, begin, end time.Time, cells
 	if past.highest != past.mean {
 		highest = split(past.highest)
 	}
-	for k, p := range now {
+	for k := range now {
 		if _, ok := mean[k]; !ok {
-			mean[k] = p // it has just started
+			mean[k] = pair{} // it has just started, or its history is missing
 		}
 	}
 	all := make([]entity, 0, len(mean))
@@ -130,11 +130,15 @@ func summarize(now, mean, highest series, begin, end time.Time, cells int) usage
 	average := int64(math.Round(sum / float64(len(values))))
 	// Nearest-rank percentile: the lowest value that 95 % of the values do not exceed.
 	p95 := values[int(math.Ceil(0.95*float64(len(values))))-1]
+	u.Mean, u.P95 = &average, &p95
+	if len(highest) == 0 { // the highest mean is not the highest value
+		return u
+	}
 	most := values[len(values)-1]
 	for _, value := range highest {
 		most = max(most, value)
 	}
-	u.Mean, u.P95, u.Highest = &average, &p95, &most
+	u.Highest = &most
 	return u
 }
 

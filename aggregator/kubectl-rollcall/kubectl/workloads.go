@@ -45,7 +45,8 @@ func newWorkloads(o *options) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				r := &workloads{Since: obs.Duration(since), Items: resp.Workloads, Missing: resp.Coverage.Missing, coverage: resp.Coverage, namespaces: all}
+				covered := coverage{history: resp.Coverage}
+				r := &workloads{Since: obs.Duration(since), Items: resp.Workloads, verdict: covered.verdict(), coverage: covered, namespaces: all}
 				r.order(sort)
 				return r, nil
 			})
@@ -62,10 +63,10 @@ func newWorkloads(o *options) *cobra.Command {
 type workloads struct {
 	Since string `json:"since"`
 	// Items have CPU in millicores and memory in bytes.
-	Items   []client.Workload `json:"items"`
-	Missing []client.Missing  `json:"missing"`
+	Items []client.Workload `json:"items"`
+	verdict
 
-	coverage   client.Coverage
+	coverage   coverage
 	namespaces bool
 }
 
@@ -86,7 +87,7 @@ func (r *workloads) order(by string) {
 	slices.SortStableFunc(r.Items, func(a, b client.Workload) int { return cmp.Compare(unused(b), unused(a)) })
 }
 
-func (r *workloads) remarks() []string { return coverageRemarks(r.coverage) }
+func (r *workloads) remarks() []string { return r.coverage.remarks() }
 
 func (r *workloads) table(wide bool) [][]string {
 	rows := [][]string{{"WORKLOAD", "CONTAINER", "PODS", "CPU REQUEST", "P95", "HIGHEST", "LIMIT", "MEMORY REQUEST", "P95", "HIGHEST", "LIMIT"}}

@@ -75,7 +75,13 @@ type Coverage struct {
 	Missing   []Missing
 	NotListed map[string]int
 	// Behind lists the nodes that responded but have no recent samples.
-	Behind []Missing
+	// BehindNotListed counts the others.
+	Behind          []Missing
+	BehindNotListed int
+	// Gaps lists the nodes that responded but lack samples within the queried
+	// range. GapsNotListed counts the others.
+	Gaps          []Missing
+	GapsNotListed int
 	// Unsupported lists the nodes that cannot run the agent. They are not
 	// expected.
 	Unsupported []Unsupported

@@ -49,6 +49,7 @@ func TestPage(t *testing.T) {
 		{"debug pages", testDebugPages},
 		{"agent", testAgent},
 		{"tenant", testTenant},
+		{"coverage", testCoverage},
 		{"pictures", testPictures},
 		{"missing node", testMissing}, // last, as the node stays away
 	} {

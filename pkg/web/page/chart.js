@@ -1,4 +1,5 @@
 // Line charts over time, drawn on a canvas.
+import { noSamples } from './coverage.js';
 import { color, context, h } from './dom.js';
 import { highest, newest } from './history.js';
 import { between } from './state.js';
@@ -65,7 +66,7 @@ export class Chart {
     if (this.empty) {
       c.fillStyle = color('soft');
       c.textAlign = 'center';
-      c.fillText(this.history.coverage.complete ? 'No samples in this time range' : 'Unknown while nodes are missing', (this.width + left) / 2, this.height / 2);
+      c.fillText(noSamples(this.history.coverage), (this.width + left) / 2, this.height / 2);
     }
     this.drawCursor(c);
     this.drawLegend();

@@ -1,5 +1,6 @@
 // Time series with common steps. Unknown values are NaN.
 import { now } from './api.js';
+import { merge, returned, withGaps } from './coverage.js';
 
 // resolution is the server's sampling interval, in seconds.
 export const resolution = Number(document.querySelector('meta[name=resolution]').content);
@@ -22,8 +23,24 @@ const steps = [1, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200];
 // resolution.
 export const stepFor = (seconds, points) => steps.find(step => step % resolution === 0 && seconds / step <= points) ?? 7200;
 
+// A Retry schedules the repetition of a query whose response lacked nodes. The
+// delay doubles from 1 slot to 16, because a node may be down for days and the
+// query may be expensive.
+export class Retry {
+  slots = 0;
+  at = Infinity;
+
+  get due() { return newestSlot() >= this.at; }
+
+  after({ complete }) {
+    this.slots = complete ? 0 : Math.min(16, 2 * this.slots || 1);
+    this.at = complete ? Infinity : newestSlot() + this.slots * resolution;
+  }
+}
+
 // A History caches the series of a query. It fetches the whole range once, and
-// then only the new steps.
+// then only the new steps and those that lacked a node that has returned.
+// coverage is that of all cached steps.
 export class History {
   // read(response) yields [key, points, container start times] for each series.
   constructor(time, points, read) {
@@ -33,6 +50,8 @@ export class History {
     this.size = Math.floor(time.seconds / this.step) + 1;
     this.first = 0; // the first step, in Unix seconds
     this.fetchedTo = 0; // the last step that was fetched
+    this.partial = []; // {from, to, coverage} of each fetch that lacked data, oldest first
+    this.retry = new Retry();
     this.series = new Map();
     this.starts = new Map();
   }
@@ -40,26 +59,36 @@ export class History {
   get last() { return this.first + (this.size - 1) * this.step; }
 
   // due reports whether new data can be available.
-  get due() { return !this.fetchedTo || (!this.time.start && newestSlot() >= this.fetchedTo + this.step); }
+  get due() { return !this.fetchedTo || this.retry.due || (!this.time.start && newestSlot() >= this.fetchedTo + this.step); }
 
-  // update fetches new steps with get(parameters) and returns the response.
+  // update fetches new steps with get(parameters) and returns the last response.
   async update(get) {
-    const parameters = { step: this.step };
-    if (this.time.start) {
-      parameters.start = this.time.start;
-      parameters.end = this.time.end;
-    } else if (this.fetchedTo) {
-      // Fetch the unfinished step again, and the one before, because nodes may
-      // have been late. Never fetch steps before the start of the range.
-      parameters.start = Math.max(this.fetchedTo - this.step, Math.floor((newestSlot() - this.time.seconds) / this.step) * this.step);
+    let response;
+    if (this.time.start || !this.fetchedTo) {
+      response = await this.fetch(get, 0);
     } else {
-      parameters.window = this.time.seconds;
+      // Fetch the unfinished step again, and the one before, because nodes may
+      // have been late. If they have no such pod, earlier steps may.
+      response = await this.fetch(get, this.fetchedTo - this.step).catch(error => error.status === 404 ? this.fetch(get, 0) : Promise.reject(error));
+      const lost = this.partial.find(({ coverage }) => returned(coverage, response.coverage));
+      if (lost) response = await this.fetch(get, lost.from);
     }
-    const response = await get(parameters);
-    const end = this.time.end ?? newestSlot();
-    this.moveTo(Math.floor(end / this.step) * this.step);
+    this.retry.after(this.coverage);
+    return response;
+  }
+
+  // fetch fetches the steps from a time to the end of the range, or all steps
+  // if from is 0.
+  async fetch(get, from) {
+    const { start, end, seconds } = this.time, { step } = this;
+    // Never fetch steps before the start of the range.
+    const range = start ? { start, end } : from ? { start: Math.max(from, Math.floor((newestSlot() - seconds) / step) * step) } : { window: seconds };
+    const response = await get({ step, ...range }), { coverage } = response;
+    this.moveTo(Math.floor((end ?? newestSlot()) / step) * step);
     this.fetchedTo = this.last;
-    this.coverage = response.coverage;
+    this.partial = this.partial.filter(old => old.from < from && old.to >= this.first);
+    this.coverage = merge([coverage, ...this.partial.map(old => old.coverage)]);
+    if (!coverage.complete || withGaps(coverage)) this.partial.push({ from, to: this.last, coverage });
     for (const [key, points, starts = []] of this.read(response)) {
       this.put(key, points);
       if (starts.length) this.starts.set(key, new Set([...this.starts.get(key) ?? [], ...starts]));

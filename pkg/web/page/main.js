@@ -1,7 +1,7 @@
 // The frame around all views: routing, time range, keyboard shortcuts, search
 // and refreshing.
 import { APIError, TokenError, debug, get, getDebug, node, now } from './api.js';
-import { showCoverage, showVerdict } from './coverage.js';
+import { merge, showCoverage, showVerdict, unsearched } from './coverage.js';
 import { h } from './dom.js';
 import { newestSlot, untilNextSlot } from './history.js';
 import { addSearch } from './search.js';
@@ -35,6 +35,9 @@ class Page {
   get(path, parameters) { return get(path, parameters, this.end.signal); }
   getDebug(path) { return getDebug(path, this.end.signal); }
 
+  // showProblems shows the number of a debug page's problems in the status line.
+  showProblems(problems) { showVerdict($('coverage'), problems); }
+
   // again renders the view from scratch.
   again = () => show();
 
@@ -65,18 +68,25 @@ function show() {
   showHeader();
   const trouble = h('p', { role: 'alert', class: 'trouble', hidden: true });
   $('main').replaceChildren(trouble, view.element);
-  if (!$('coverage').hasChildNodes()) $('coverage').append(h('p', {}, 'Loading…'));
+  $('coverage').className = '';
+  $('coverage').replaceChildren(h('p', {}, 'Loading…'));
   keepUpToDate(page, view, trouble);
 }
 
-// keepUpToDate fetches static data once. It refreshes live data every slot
-// while the tab is visible.
+// keepUpToDate refreshes a view every slot while the tab is visible. Static data
+// is refreshed only while it is incomplete. The view must call report(part,
+// coverage) for each kind of data that it shows.
 async function keepUpToDate(mine, view, trouble) {
-  const report = ({ problems, ...coverage }) => problems ? showVerdict($('coverage'), problems)
-    : showCoverage($('coverage'), coverage, mine.state.time.end ?? newestSlot(), name => mine.link('node', name));
+  const parts = new Map(), failed = 'the failed query';
+  const showParts = () => showCoverage($('coverage'), parts, mine.state.time.end ?? newestSlot(), name => mine.link('node', name));
+  const report = (part, coverage) => {
+    parts.set(part, coverage);
+    if (!mine.end.signal.aborted) showParts();
+  };
   while (!mine.end.signal.aborted) {
     try {
       await view.update(report);
+      if (parts.delete(failed)) showParts();
       mine.drawn ??= performance.mark('drawn'); // for tests and measurements
       trouble.hidden = true;
     } catch (error) {
@@ -89,10 +99,10 @@ async function keepUpToDate(mine, view, trouble) {
       if (!(error instanceof APIError)) console.error(error);
       trouble.textContent = error.message;
       trouble.hidden = false;
-      if (error.coverage) report(error.coverage);
+      if (error.coverage) report(failed, error.coverage);
       else if (!$('coverage').className) $('coverage').replaceChildren(); // remove the placeholder
     }
-    if ((mine.state.time.start || view.still) && trouble.hidden) return;
+    if ((mine.state.time.start || view.still) && trouble.hidden && [...parts.values()].every(({ complete }) => complete)) return;
     await new Promise(resolve => setTimeout(resolve, 1000 * Math.max(1, untilNextSlot())));
     if (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
   }
@@ -193,12 +203,16 @@ document.addEventListener('keydown', event => {
 
 const search = addSearch($('search'), async text => {
   const find = (path, limit) => get(path, { latest: true, q: text, limit });
-  const [{ nodes }, { namespaces }, { pods }] = await Promise.all([find('node', 5), find('namespace', 5), find('pod', 10)]);
-  return [
-    ...nodes.map(({ name }) => ({ kind: 'node', name, href: page.link('node', name) })),
+  const responses = await Promise.all([find('node', 5), find('namespace', 5), find('pod', 10)]), [{ nodes }, { namespaces }, { pods }] = responses;
+  const coverage = merge(responses.map(response => response.coverage));
+  // A node exists even if it does not respond.
+  const silent = coverage.missing.map(entry => entry.node).filter(name => name.includes(text.toLowerCase())).slice(0, 5);
+  const suggestions = [
+    ...[...new Set([...nodes.map(({ name }) => name), ...silent])].map(name => ({ kind: 'node', name, href: page.link('node', name) })),
     ...namespaces.map(({ name }) => ({ kind: 'namespace', name, href: page.link('ns', name) })),
     ...pods.map(({ namespace, name }) => ({ kind: 'pod', name: `${namespace}/${name}`, href: page.link('pod', namespace, name) })),
   ];
+  return { suggestions, warning: unsearched(coverage) };
 });
 
 document.documentElement.dataset.theme = remember() ?? '';

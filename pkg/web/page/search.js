@@ -1,16 +1,18 @@
 // The search field. It suggests names and opens the selected one.
 import { h } from './dom.js';
 
-// find(text) returns a promise of suggestions, each {kind, name, href}.
+// find(text) returns a promise of {suggestions, warning}. Each suggestion is
+// {kind, name, href}.
 export function addSearch(form, find) {
   const input = form.querySelector('input'), list = form.querySelector('ul');
-  let found = [], at = -1, searches = 0;
+  let found = [], warning = '', at = -1, searches = 0;
   let searched = ''; // the text that found belongs to
 
   const show = () => {
     list.replaceChildren(...found.map(({ kind, name, href }, i) => h('li', { id: `found-${i}`, role: 'option', 'aria-selected': String(i === at) },
       h('a', { href, tabindex: -1 }, name, h('small', {}, kind)))));
-    if (!found.length && input.value.trim()) list.append(h('li', { role: 'option', 'aria-disabled': 'true' }, 'Nothing found'));
+    const note = warning || (!found.length && input.value.trim() ? 'Nothing found' : '');
+    if (note) list.append(h('li', { role: 'option', 'aria-disabled': 'true' }, note));
     list.hidden = !list.childElementCount;
     input.setAttribute('aria-expanded', String(!list.hidden));
     if (at < 0) input.removeAttribute('aria-activedescendant');
@@ -23,10 +25,10 @@ export function addSearch(form, find) {
   };
   const look = async () => {
     const text = input.value.trim(), mine = ++searches;
-    const suggestions = text ? await find(text) : [];
+    const result = text ? await find(text) : { suggestions: [] };
     if (mine !== searches) return false; // a newer search has started
     searched = text;
-    found = suggestions;
+    ({ suggestions: found, warning } = result);
     at = found.length ? 0 : -1;
     show();
     return true;

@@ -23,11 +23,11 @@ export class DebugView {
     this.element = h('div', {}, h('h1', {}, 'Debug pages'));
   }
 
-  async update(report) {
+  async update() {
     const { page, name, own } = this, path = [...own, ''].map(encodeURIComponent).join('/');
     const [overview, data] = await Promise.all([page.getDebug(path), name ? page.getDebug(path + name) : undefined]);
     const { problems, pages, ...rest } = data ?? overview;
-    report({ problems: problems ?? [] });
+    page.showProblems(problems ?? []);
     const title = overview.pages.find(other => other.path.endsWith(`/${name}`))?.title;
     this.element.replaceChildren(
       h('h1', {}, name ? title ?? name : 'Is anything wrong?', h('small', {}, own.length ? `agent of ${own[1]}` : node ? 'this agent' : 'this aggregator')),

@@ -1,7 +1,7 @@
 // All nodes: a heat map, totals over time, and the nodes with the highest
 // usage.
 import { Chart } from '../chart.js';
-import { outcome } from '../coverage.js';
+import { counted, noNode, outcome, summed } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, add, highest, newest, newestSlot, resolution } from '../history.js';
 import { NodeMap } from '../nodemap.js';
@@ -47,7 +47,6 @@ export class FleetView {
     this.pressure = new History(time.end ? { start: time.end - 120, end: time.end, seconds: 120 } : { seconds: 120 }, 2, series);
     this.pressures = new Map(); // each node's highest pressure, by name
     this.done = new Map(); // the slot in which each task last succeeded
-    this.coverage = {}; // of the latest node and namespace responses
     this.title = h('h1', {}, 'Nodes');
     this.ofNodes = h('div', {}, h('section', {}, this.verdict, this.tools(), this.map.element),
       h('div', { class: 'pair' }, this.cpu.element, this.memory.element), this.table.element);
@@ -67,6 +66,7 @@ export class FleetView {
 
   async update(report) {
     const { page } = this, { time } = page.state;
+    this.report = report;
     // Querying 5000 nodes takes the aggregator a fifth of a second, and
     // scanning their pods takes longer. At that size, refresh nodes every fifth
     // slot and pods every 25th.
@@ -75,12 +75,12 @@ export class FleetView {
       await this.every(pace, 'nodes', async () => {
         const response = await page.get('node', { latest: true });
         this.setNodes(response);
-        this.cover(report, 'nodes', response.coverage);
+        report('current values', response.coverage);
         this.show();
       });
     }
     this.history ??= new History(time, Math.max(12, Math.min(120, maxPoints / (this.nodes.size || 500))), series);
-    await Promise.all([this.updateHistory(report), this.every(pace ** 2, 'pods', () => Promise.all([this.updatePods(), this.updateNamespaces(report)]))]);
+    await Promise.all([this.updateHistory(), this.every(pace ** 2, 'pods', () => Promise.all([this.updatePods(), this.updateNamespaces()]))]);
     await this.every(pace ** 2, 'pressure', () => this.updatePressure());
   }
 
@@ -92,19 +92,18 @@ export class FleetView {
     this.done.set(name, slot);
   }
 
-  async updateHistory(report) {
+  async updateHistory() {
     if (!this.history.due) return;
     const response = await this.history.update(parameters => this.page.get('node', parameters));
-    if (this.page.state.time.start) {
-      this.setNodes(response);
-      this.cover(report, 'nodes', response.coverage);
-    }
+    if (this.page.state.time.start) this.setNodes(response);
+    this.report('history', this.history.coverage);
     this.show();
   }
 
   async updatePressure() {
     if (!this.pressure.due) return;
     await this.pressure.update(parameters => this.page.get('node', { ...parameters, metrics: ['measured', ...Object.keys(pressures)] }));
+    this.report('pressure', this.pressure.coverage);
     for (const name of this.pressure.series.keys()) {
       const known = Object.entries(pressures).map(([metric, of]) => ({ pressure: newest(this.pressure.rate(name, metric)) / 1e6, pressureOf: of }))
         .filter(({ pressure }) => !Number.isNaN(pressure));
@@ -123,14 +122,16 @@ export class FleetView {
   // updatePods lists the pods with the highest usage.
   async updatePods() {
     const response = await this.page.get('pod', { ...this.when, sort: this.pods.sort === 'cpu' ? 'cpu' : 'memory', limit: 50 }), rows = podRows(undefined, response);
-    this.pods.show(rows, { title: `Top pods, of ${response.total.toLocaleString('en')}`, columns: podColumns(this.page, rows, false) });
+    this.report('top pods', response.coverage);
+    const title = counted(response.total, 'pod', response.coverage);
+    this.pods.show(rows, { title: response.total ? `Top of ${title}` : title, columns: podColumns(this.page, rows, false) });
   }
 
-  async updateNamespaces(report) {
+  async updateNamespaces() {
     const all = await this.page.get('namespace', this.when);
-    this.cover(report, 'namespaces', all.coverage);
+    this.report('namespaces', all.coverage);
     const namespaces = all.namespaces.map(({ name, pods, metrics }) => ({ name, pods, cpu: metrics.at(-1)?.cpu ?? NaN, memory: metrics.at(-1)?.memory ?? NaN }));
-    this.namespaces.show(namespaces, { title: count(namespaces.length, 'namespace'), columns: [
+    this.namespaces.show(namespaces, { title: counted(namespaces.length, 'namespace', all.coverage), columns: [
       { key: 'name', title: 'Namespace', value: row => row.name, cell: row => h('a', { href: this.page.link('ns', row.name) }, row.name) },
       { key: 'pods', title: 'Pods', number: true, class: 'minor', value: row => row.pods, cell: row => row.pods.toLocaleString('en') },
       usage({ key: 'cpu', title: 'CPU', unit: cores, rows: namespaces }),
@@ -138,18 +139,12 @@ export class FleetView {
     ] });
   }
 
-  // cover reports the coverage and the omitted data. It hides the node section
-  // if the user may not see nodes.
-  cover(report, of, coverage) {
-    this.coverage[of] = coverage;
-    const { nodes, namespaces } = this.coverage;
-    this.ofNodes.hidden = Boolean(nodes?.leftOut);
-    this.title.textContent = this.ofNodes.hidden ? 'Namespaces' : 'Nodes';
-    report({ ...(this.ofNodes.hidden && namespaces) || nodes || namespaces, leftOut: [nodes, namespaces].flatMap(coverage => coverage?.leftOut ?? []) });
-  }
-
-  // setNodes updates the nodes from a response.
+  // setNodes updates the nodes from a response. It hides the node section if the
+  // user may not see nodes.
   setNodes({ nodes, coverage }) {
+    this.coverage = coverage;
+    this.ofNodes.hidden = Boolean(coverage.leftOut);
+    this.title.textContent = this.ofNodes.hidden ? 'Namespaces' : 'Nodes';
     const before = this.nodes.size, answered = new Set();
     for (const { name, metrics, allocatable } of nodes) {
       const point = metrics.at(-1);
@@ -188,7 +183,7 @@ export class FleetView {
     if (!rows.some(row => row.allocatable)) {
       this.verdict.replaceChildren('Hot nodes are not marked, because this aggregator has no data on allocatable resources.');
     } else if (!hot.length) {
-      this.verdict.replaceChildren(`No node uses ${limit} of its CPU or memory.`);
+      this.verdict.replaceChildren(`${noNode(this.coverage)} uses ${limit} of its CPU or memory.`);
     } else {
       this.verdict.replaceChildren(h('b', { class: 'warm' }, `${count(hot.length, 'node uses', 'nodes use')} ${limit} or more of ${hot.length === 1 ? 'its' : 'their'} CPU or memory: `),
         ...some.flatMap((row, i) => [i ? ', ' : '', h('a', { href: this.page.link('node', row.name) }, row.name)]), hot.length > some.length ? ` and ${count(hot.length - some.length, 'other')}` : '');
@@ -212,7 +207,7 @@ export class FleetView {
     const column = (name, key) => row => this.history?.series.get(row.name)?.[key];
     const over = `over ${duration(this.page.state.time.seconds)}`;
     // The coverage may not name all missing nodes.
-    const { expected } = this.coverage.nodes, named = rows.length < expected ? `${rows.length.toLocaleString('en')} of ` : '';
+    const { expected } = this.coverage, named = rows.length < expected ? `${rows.length.toLocaleString('en')} of ` : '';
     this.table.show(rows, { title: named + count(Math.max(rows.length, expected), 'node'), columns: [
       { key: 'name', title: 'Node', value: row => row.name, cell: row => [h('a', { href: this.page.link('node', row.name) }, row.name), row.why ? h('span', { class: row.state === 'old' ? 'soft' : 'bad' }, ` ${row.why}`) : ''] },
       usage({ key: 'cpu', title: 'CPU', unit: cores, rows, share: row => share(row, 'cpu') }),
@@ -224,8 +219,7 @@ export class FleetView {
   }
 
   showTotals() {
-    const { history } = this, { complete, answered, expected } = history.coverage;
-    const who = complete ? 'all nodes' : `the ${answered.toLocaleString('en')} of ${count(expected, 'node')} that answered`;
+    const { history } = this, who = summed(history.coverage);
     for (const [chart, metric, title] of [[this.cpu, 'cpu', 'CPU'], [this.memory, 'memory', 'Memory']]) {
       const { sum, known } = add([...history.series.keys()].map(name => history.values(name, metric)), history.size);
       const all = Math.max(highest(known), 1);

@@ -1,9 +1,10 @@
 // One namespace: totals over time, and its pods.
 import { Chart } from '../chart.js';
+import { counted, without } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, add } from '../history.js';
 import { Table } from '../table.js';
-import { bytes, cores, count } from '../units.js';
+import { bytes, cores } from '../units.js';
 import { podColumns, podRows, podSeries } from './pods.js';
 import { workloadsLink } from './workloads.js';
 
@@ -24,29 +25,30 @@ export class NamespaceView {
   async update(report) {
     const { page } = this, { time } = page.state, path = `pod/${encodeURIComponent(this.name)}`;
     if (!time.start) {
-      this.latest = await page.get(path, { latest: true });
-      report(this.latest.coverage);
+      // Only the history can tell that the namespace had no pods.
+      this.latest = await page.get(path, { latest: true }).catch(error => error.status === 404 && error.coverage ? { pods: [], coverage: error.coverage } : Promise.reject(error));
+      report('current values', this.latest.coverage);
       this.showPods();
     }
     this.history ??= new History(time, Math.max(12, Math.min(120, maxPoints / (this.latest?.pods.length || 500))), podSeries);
     if (!this.history.due) return;
-    const { coverage } = await this.history.update(parameters => page.get(path, parameters));
-    if (time.start) report(coverage);
+    await this.history.update(parameters => page.get(path, parameters));
+    report('history', this.history.coverage);
     this.showPods();
-    this.showTotals(coverage);
+    this.showTotals();
   }
 
   showPods() {
     const rows = podRows(this.history, this.latest);
-    this.table.show(rows, { title: count(rows.length, 'pod'), columns: podColumns(this.page, rows) });
+    this.table.show(rows, { title: counted(rows.length, 'pod', (this.latest ?? this.history).coverage), columns: podColumns(this.page, rows) });
   }
 
-  showTotals(coverage) {
-    const { history } = this, absent = coverage.expected - coverage.answered;
+  showTotals() {
+    const { history } = this, lacks = without(history.coverage);
     for (const [chart, metric] of [[this.cpu, 'cpu'], [this.memory, 'memory']]) {
       const { sum } = add([...history.series.keys()].map(key => history.values(key, metric)), history.size);
-      chart.show({ history, lines: [{ label: 'total', color: 'line1', values: sum, certain: () => !absent }],
-        note: () => absent ? h('span', { class: 'bad' }, `without ${count(absent, 'node')} that may run its pods`) : '' });
+      chart.show({ history, lines: [{ label: 'total', color: 'line1', values: sum, certain: () => !lacks }],
+        note: () => lacks ? h('span', { class: 'bad' }, lacks) : '' });
     }
   }
 }

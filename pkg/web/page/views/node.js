@@ -1,10 +1,11 @@
 // One node: its usage over time, and its pods.
 import { debug, node as own } from '../api.js';
 import { Chart } from '../chart.js';
+import { counted } from '../coverage.js';
 import { h } from '../dom.js';
 import { History } from '../history.js';
 import { Table } from '../table.js';
-import { bytes, bytesPerSecond, cores, count, duration, percent } from '../units.js';
+import { bytes, bytesPerSecond, cores, duration, percent } from '../units.js';
 import { problemList } from './debug.js';
 import { pressures } from './fleet.js';
 import { podColumns, podRows, podSeries } from './pods.js';
@@ -38,14 +39,14 @@ export class NodeView {
     const metrics = ['measured', 'cpu', 'memory', ...Object.keys(pressures), 'networkRx', 'networkTx'];
     if (history.due) {
       const response = await history.update(parameters => page.get(`node/${encodeURIComponent(name)}`, { ...parameters, metrics }));
-      report(response.coverage);
+      report('charts', history.coverage);
       this.showCharts(response.nodes[0]?.allocatable);
     }
     if (this.pods.due) await this.pods.update(parameters => page.get('pod', { ...parameters, node: name }));
     const latest = page.state.time.start ? undefined : await page.get('pod', { latest: true, node: name });
-    // A node that does not respond can still have values for three slots.
-    if (latest && (latest.coverage.complete || history.coverage.complete)) report(latest.coverage);
-    this.showPods(podRows(this.pods, latest), latest?.coverage.missing[0]);
+    report('history of pods', this.pods.coverage);
+    if (latest) report('current values', latest.coverage);
+    this.showPods(podRows(this.pods, latest), (latest ?? this.pods).coverage);
   }
 
   showCharts(allocatable) {
@@ -56,7 +57,9 @@ export class NodeView {
     this.network.show({ history, lines: [['networkRx', 'received'], ['networkTx', 'sent']].map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric) })) });
   }
 
-  showPods(rows, missing) {
-    this.table.show(rows, { note: missing?.ageSeconds ? `These values are ${duration(missing.ageSeconds)} old.` : undefined, title: rows.length || this.pods.coverage.complete ? count(rows.length, 'pod') : 'Pods are unknown while the node is missing', columns: podColumns(this.page, rows) });
+  showPods(rows, coverage) {
+    // A node that does not respond can still have values for three slots.
+    const age = rows.length && coverage.missing.find(entry => entry.outcome === 'stale')?.ageSeconds;
+    this.table.show(rows, { note: age ? `These values are ${duration(age)} old.` : undefined, title: counted(rows.length, 'pod', coverage), columns: podColumns(this.page, rows) });
   }
 }

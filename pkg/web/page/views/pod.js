@@ -32,7 +32,7 @@ export class PodView {
     const { page, containers, pod, path } = this;
     if (containers.due) {
       const response = await containers.update(parameters => page.get(path, parameters));
-      report(response.coverage);
+      report('CPU and memory', containers.coverage);
       const node = response.pods[0]?.node;
       if (node) this.where.replaceChildren(' on ', h('a', { href: page.link('node', node) }, node));
       this.showContainers(new Map(response.pods[0]?.containers.map(container => [container.name, container])));
@@ -40,6 +40,7 @@ export class PodView {
     if (pod.due) {
       const metrics = ['measured', ...Object.keys(pressures), 'networkRx', 'networkTx'];
       await pod.update(parameters => page.get(path, { ...parameters, metrics }));
+      report('pressure and network', pod.coverage);
       this.showPod();
     }
   }

@@ -1,7 +1,7 @@
 // Workloads: the requests and usage of their containers.
 import { download, now } from '../api.js';
 import { h } from '../dom.js';
-import { highest } from '../history.js';
+import { Retry, highest } from '../history.js';
 import { write } from '../state.js';
 import { Table } from '../table.js';
 import { bytes, cores, count, duration, withUnit } from '../units.js';
@@ -21,6 +21,7 @@ export class WorkloadsView {
   constructor(page, namespace) {
     Object.assign(this, { page, namespace });
     this.path = namespace ? `workload/${encodeURIComponent(namespace)}` : 'workload';
+    this.retry = new Retry();
     this.table = new Table({ title: 'Containers', sort: 'cpuunused', some: 30 });
     this.verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
     this.element = h('div', {}, h('h1', {}, 'Workloads', namespace ? h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace)) : ''),
@@ -31,11 +32,12 @@ export class WorkloadsView {
     const { page, path } = this, { time } = page.state;
     // Nodes read the whole range for this query, so refresh only after 1 % of
     // the range has passed.
-    if (this.fetchedAt > now() - time.seconds / 100) return;
+    if (this.fetchedAt > now() - time.seconds / 100 && !this.retry.due) return;
     const when = time.start ? { start: time.start, end: time.end } : { window: time.seconds };
     const { workloads, coverage } = await page.get(path, when);
     this.fetchedAt = now();
-    report(coverage);
+    this.retry.after(coverage);
+    report('history', coverage);
     const rows = workloads.flatMap(({ containers, ...workload }) => containers.map(container => row(workload, container, containers.length > 1)));
     const more = rows.filter(({ cpu, memory }) => cpu.state || memory.state).length;
     this.covered = highest(rows.map(({ covered }) => covered));

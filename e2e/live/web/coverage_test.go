@@ -1,0 +1,108 @@
+package web
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+)
+
+const status = `document.getElementById("coverage").className`
+
+// loseNode rewrites a response of /api/v1 as if node-1 had timed out.
+func loseNode(r *http.Response) error {
+	var body map[string]any
+	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
+		return err
+	}
+	for list, key := range map[string]string{"nodes": "name", "pods": "node"} {
+		if items, ok := body[list].([]any); ok {
+			body[list] = slices.DeleteFunc(items, func(item any) bool { return item.(map[string]any)[key] == "node-1" })
+		}
+	}
+	expected := body["coverage"].(map[string]any)["expected"].(float64)
+	body["coverage"] = map[string]any{
+		"expected": expected, "answered": expected - 1, "complete": false,
+		"missing": []any{map[string]any{"node": "node-1", "outcome": "timeout", "error": "no response in time"}},
+	}
+	text, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	r.Header.Del("Content-Length")
+	r.Header.Del("ETag")
+	defer r.Body.Close()
+	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
+	return nil
+}
+
+// testCoverage lets node-1 time out in some of each view's requests, and then return.
+func testCoverage(b *tab, f *fleet) {
+	var failing atomic.Value // node-1 is lost from responses whose URL contains this string
+	const never = " "
+	failing.Store(never)
+	proxy := f.proxy(func(r *http.Response) error {
+		if u := r.Request.URL.String(); strings.Contains(u, "/api/v1/") && strings.Contains(u, failing.Load().(string)) {
+			return loseNode(r)
+		}
+		return nil
+	})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("Accept-Encoding")
+		r.Header.Del("If-None-Match")
+		proxy.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	defer b.open("about:blank")
+	open := func(when, view, want string) {
+		b.t.Helper()
+		failing.Store(when)
+		b.open(server.URL + "/#/" + view)
+		await(b, `performance.getEntriesByName("drawn").length`, 1)
+		await(b, status, "incomplete")
+		await(b, `document.body.innerText.includes("`+want+`")`, true)
+	}
+	address, _, _ := past()
+	pod := "pod/shop/" + f.pod("shop")
+
+	open("sort=", "", "affects: top pods")
+	open("psiCpuSome", "", "affects: pressure")
+	open("step=", "ns/shop", "affects: history")
+	open("latest=", "ns/shop", "pods, not counting missing nodes")
+	open("node=", "node/node-1"+address, "affects: history of pods")
+	open("latest=", "node/node-1", "Pods are unknown while the node is missing")
+	open("networkRx", pod, "affects: pressure and network")
+
+	// The search offers a silent node, and does not deny its pods.
+	open("latest=", "", "affects: current values")
+	b.press("/")
+	b.write("node-1")
+	await(b, `document.getElementById("found").textContent`, "node-1nodeNot searched: 1 missing node")
+
+	// Only the query for the whole range fails. New steps must not clear the warning.
+	const trend = `[...document.querySelectorAll("main tbody tr")].find(row => row.cells[0].textContent === "node-1").querySelector(".trend").childElementCount > 0`
+	open("window=900", "?range=15m", "affects: history")
+	await(b, trend, false)
+	eval[any](b, `document.querySelector("#coverage summary").click()`)
+	b.pictures("missing-history")
+	before := eval[string](b, coverage)
+	await(b, coverage+` !== `+strconv.Quote(before), true) // the next refresh changes the time
+	await(b, status, "incomplete")
+	failing.Store(never)
+	await(b, status, "complete")
+	await(b, trend, true)
+	await(b, `document.querySelector(".chart h2").textContent.startsWith("CPU of all nodes")`, true)
+
+	// Views that are otherwise fetched once, or rarely, recover too.
+	for _, view := range []string{pod + address, "workloads"} {
+		open("/", view, "missing")
+		failing.Store(never)
+		await(b, status, "complete")
+		b.rows()
+	}
+}

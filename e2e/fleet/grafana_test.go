@@ -38,7 +38,7 @@ func TestGrafana(t *testing.T) {
 	}
 	r.order("/nodes/node-3/agent?action=stop") // for the panels about silent nodes
 	r.eventually("a node is silent", func() bool {
-		return len(ask("query", url.Values{"query": {"kube_node_info unless on (node) up"}})) == 1
+		return len(ask("query", url.Values{"query": {"kube_node_info unless on (node) (up == 1)"}})) == 1
 	})
 	var of map[string]string // the labels of a pod that has its own network and enough history for rates
 	r.eventually("there is a pod with a network", func() bool {

@@ -25,6 +25,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
+	promapi "github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
 	allnodes "github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
@@ -32,6 +33,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -45,7 +47,8 @@ type aggregator struct {
 	api     *watchertest.Server
 	every   time.Duration // its resolution, from its next start on
 	storage map[string]rest.Storage
-	v1      http.Handler // /api/v1
+	v1      http.Handler   // /api/v1
+	prom    *http.ServeMux // Prometheus' routes
 	board   *dashboard.Handler
 	fanout  *fanout.Fanout
 	close   func()
@@ -82,6 +85,10 @@ func (a *aggregator) start() {
 	}).Scoped(query.Policy{Anonymous: true})
 	a.board = dashboard.New(dashboard.Config{Resolution: a.every}, newest, all.Reserve(), reg)
 	a.v1 = apiv1.New(apiv1.Config{Resolution: a.every, Timeout: 5 * time.Second}, all)
+	a.prom = http.NewServeMux()
+	promapi.New(promql.New(promql.Config{
+		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: objects{f, running},
+	}, all, silent), reg).AddTo(a.prom)
 	ctx, stop := context.WithCancel(f.t.Context())
 	var following sync.WaitGroup
 	following.Go(func() { running.Run(ctx) })

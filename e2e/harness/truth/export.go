@@ -1,0 +1,142 @@
+package truth
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/url"
+
+	"github.com/klauspost/compress/snappy"
+	"github.com/prometheus/common/expfmt"
+	prommodel "github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/prompb"
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// network is a metric that is sampled in every fourth slot. PromQL interpolates it, but other
+// systems must receive only measurements.
+const network = "container_network_receive_bytes_total"
+
+// exported returns a random metric, and a selector of some of its series.
+func (j *Judge) exported() (name, namespace string, matchers []*labels.Matcher, err error) {
+	if name, namespace = j.metric(); j.Rand.IntN(4) == 0 {
+		name = network
+	}
+	matchers, err = parser.NewParser(parser.Options{}).ParseMetricSelector(selector(name, namespace))
+	return name, namespace, matchers, err
+}
+
+// RemoteRead checks that remote read returns all measurements and stale markers of a period, and
+// nothing else.
+func (j *Judge) RemoteRead(ctx context.Context) error {
+	name, namespace, matchers, err := j.exported()
+	if err != nil {
+		return err
+	}
+	from, to := j.period()
+	query := &prompb.Query{StartTimestampMs: from * 1000, EndTimestampMs: to * 1000}
+	for _, m := range matchers {
+		query.Matchers = append(query.Matchers, &prompb.LabelMatcher{Type: prompb.LabelMatcher_Type(m.Type), Name: m.Name, Value: m.Value})
+	}
+	got, err := j.read(ctx, query)
+	if err == nil {
+		err = j.verdict(question{
+			namespace: namespace, times: steps(from, to, 1), tolerance: exact,
+			truth: func(h *History) (Values, error) {
+				all := h.series(name, j.Store).matching(matchers).values()
+				maps.DeleteFunc(all, func(k Key, _ float64) bool { return k.Time < from*1000 || k.Time > to*1000 })
+				return all, nil
+			},
+		}, got)
+	}
+	return about(fmt.Sprintf("remote read of %s from %d to %d", selector(name, namespace), from, to), err)
+}
+
+func (j *Judge) read(ctx context.Context, query *prompb.Query) (got result, err error) {
+	req, err := (&prompb.ReadRequest{Queries: []*prompb.Query{query}}).Marshal()
+	if err != nil {
+		return got, err
+	}
+	body, incomplete, err := j.sendTwice(ctx, "/api/v1/read", snappy.Encode(nil, req))
+	if err != nil {
+		return got, err
+	}
+	if body, err = snappy.Decode(nil, body); err != nil {
+		return got, err
+	}
+	var resp prompb.ReadResponse
+	err = resp.Unmarshal(body)
+	got = result{Values{}, incomplete}
+	for _, r := range resp.Results {
+		for _, s := range r.Timeseries {
+			name := identify(s.ToLabels(&labels.ScratchBuilder{}, nil).Map())
+			for _, p := range s.Samples {
+				got.values.add(name, p.Timestamp, p.Value)
+			}
+		}
+	}
+	return got, err
+}
+
+// sendTwice is send for a protocol without warnings. The request under /strict shows whether
+// nodes are missing.
+func (j *Judge) sendTwice(ctx context.Context, path string, req []byte) (body []byte, incomplete bool, err error) {
+	if body, err = j.send(ctx, path, req); err == nil && !j.Store {
+		incomplete, err = j.refused(ctx, "/strict"+path, req)
+	}
+	return body, incomplete, err
+}
+
+// Federate checks that /federate returns the last measurement of each series that has not ended.
+func (j *Judge) Federate(ctx context.Context) error {
+	name, namespace, matchers, err := j.exported()
+	if err != nil {
+		return err
+	}
+	now := j.Now()
+	got, err := j.scrape(ctx, "/federate?match[]="+url.QueryEscape(selector(name, namespace)))
+	if err == nil {
+		err = j.verdict(question{
+			namespace: namespace, times: []int64{now.Unix()}, tolerance: exact,
+			truth: func(h *History) (Values, error) {
+				all := Values{}
+				for _, s := range h.series(name, false).matching(matchers) {
+					last := s.Floats[len(s.Floats)-1]
+					k := Key{identify(s.Metric.Map()), last.T}
+					// The last measurement of the network is often older than the lookback.
+					_, served := got.values[k]
+					if !value.IsStaleNaN(last.F) && (last.T > now.Add(-Lookback).UnixMilli() || name == network && served) {
+						all[k] = last.F
+					}
+				}
+				return all, nil
+			},
+		}, got)
+	}
+	return about("federation of "+selector(name, namespace), err)
+}
+
+func (j *Judge) scrape(ctx context.Context, path string) (result, error) {
+	body, incomplete, err := j.sendTwice(ctx, path, nil)
+	got := result{Values{}, incomplete}
+	decoder := expfmt.SampleDecoder{Dec: expfmt.NewDecoder(bytes.NewReader(body), expfmt.NewFormat(expfmt.TypeTextPlain)), Opts: &expfmt.DecodeOptions{}}
+	for err == nil {
+		var samples prommodel.Vector
+		if err = decoder.Decode(&samples); errors.Is(err, io.EOF) {
+			return got, nil
+		}
+		for _, s := range samples {
+			all := map[string]string{}
+			for name, v := range s.Metric {
+				all[string(name)] = string(v)
+			}
+			got.values.add(identify(all), int64(s.Timestamp), float64(s.Value))
+		}
+	}
+	return got, err
+}

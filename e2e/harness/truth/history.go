@@ -1,0 +1,107 @@
+package truth
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// Slot is the sampling interval, in seconds.
+const Slot = 15
+
+// An Entity is a node, a pod on a node, or a container of that pod.
+type Entity struct{ Node, Namespace, Pod, Container string }
+
+// Kind returns "node", "pod" or "container".
+func (e Entity) Kind() string {
+	switch {
+	case e.Pod == "":
+		return "node"
+	case e.Container == "":
+		return "pod"
+	}
+	return "container"
+}
+
+// A Sample is what a kubelet served about one entity in one slot.
+type Sample struct {
+	Entity
+	Slot, Start int64 // Unix seconds
+	model.Values
+}
+
+// Value returns a metric in the kubelet's unit, or 0 if it is absent.
+func (s *Sample) Value(m model.Metric) float64 {
+	v, _ := s.Get(m)
+	return float64(v)
+}
+
+// A History records the responses of kubelets. The zero value is ready to use. Add is safe for
+// concurrent use, but must not run while the history is read.
+type History struct {
+	mu    sync.Mutex
+	nodes map[string]map[int64][]Sample // by node and slot
+}
+
+// Add records a response. It replaces an earlier one for the same slot.
+func (h *History) Add(node string, slot int64, groups []model.PodSamples) {
+	var samples []Sample
+	for _, g := range groups {
+		for _, s := range g.Samples {
+			samples = append(samples, Sample{Entity{node, g.Pod.Namespace, g.Pod.Name, s.Name}, slot, s.Start, s.Values})
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.nodes == nil {
+		h.nodes = map[string]map[int64][]Sample{}
+	}
+	if h.nodes[node] == nil {
+		h.nodes[node] = map[int64][]Sample{}
+	}
+	h.nodes[node][slot] = samples
+}
+
+// Nodes returns the sorted names of the nodes that have served a response.
+func (h *History) Nodes() []string { return slices.Sorted(maps.Keys(h.nodes)) }
+
+// Samples returns the samples of the slots from from to to, by node and then by slot.
+func (h *History) Samples(from, to int64) (all []Sample) {
+	for _, node := range h.Nodes() {
+		for _, slot := range h.slots(node) {
+			if from <= slot && slot <= to {
+				all = append(all, h.nodes[node][slot]...)
+			}
+		}
+	}
+	return all
+}
+
+// slots returns the sorted slots in which a node has served a response.
+func (h *History) slots(node string) []int64 { return slices.Sorted(maps.Keys(h.nodes[node])) }
+
+// without returns the history of all other nodes.
+func (h *History) without(nodes []string) *History {
+	rest := maps.Clone(h.nodes)
+	maps.DeleteFunc(rest, func(node string, _ map[int64][]Sample) bool { return slices.Contains(nodes, node) })
+	return &History{nodes: rest}
+}
+
+// A gap is a time in which a node has served nothing, from the first slot that it lacks.
+type gap struct {
+	Span
+	before []Sample // of the last slot before it
+}
+
+// gaps returns a node's gaps. The last one is the future.
+func (h *History) gaps(node string) (all []gap) {
+	slots := append(h.slots(node), Forever)
+	for i, slot := range slots[:len(slots)-1] {
+		if next := slots[i+1]; next > slot+Slot {
+			all = append(all, gap{Span{slot + Slot, next}, h.nodes[node][slot]})
+		}
+	}
+	return all
+}

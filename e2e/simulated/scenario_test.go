@@ -1,0 +1,135 @@
+package simulated
+
+import (
+	"fmt"
+	"iter"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/aggregator/kubectl-rollcall/kubectl"
+	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+)
+
+// The capacity of every node.
+const nodeCores, nodeMemory = 8, 32 << 30
+
+// objects implements [kubestate.Source] for an aggregator.
+type objects struct {
+	fleet *fleet
+	pods  *pods.Store
+}
+
+func (o objects) Pods(namespace string) iter.Seq[*kubestate.Pod] { return o.pods.States(namespace) }
+
+func (o objects) PodsUnknown() error { return o.pods.Synced() }
+
+func (o objects) Nodes() iter.Seq[*kubestate.Node] {
+	var all []*kubestate.Node
+	for _, name := range o.fleet.expected.Nodes() {
+		all = append(all, &kubestate.Node{
+			Name: name, Start: o.fleet.epoch, Conditions: []kubestate.Condition{{Type: "Ready", Status: "True", Since: o.fleet.epoch}},
+			Capacity: []kubestate.Amount{{Resource: "cpu", Value: nodeCores}, {Resource: "memory", Value: nodeMemory}},
+		})
+	}
+	return slices.Values(all)
+}
+
+// A replay is a fleet whose kubelets and API server follow a scenario.
+type replay struct {
+	*fleet
+	scenario *truth.Scenario
+	history  *truth.History
+	next     int64 // the first second whose events have not happened, in Unix seconds
+}
+
+// play adds the nodes of a scenario to an empty fleet, and starts it.
+func (f *fleet) play(s *truth.Scenario) *replay {
+	r := &replay{fleet: f, scenario: s, history: &truth.History{}, next: f.epoch}
+	for _, n := range s.Nodes {
+		f.join(n.Name).asks = &truth.Kubelet{Scenario: s, Node: n, History: r.history, Now: time.Now}
+	}
+	f.begin()
+	return r
+}
+
+// advance creates and deletes the scenario's pods until so many seconds after the beginning.
+func (r *replay) advance(second int64) {
+	for ; r.next <= r.epoch+second; r.next++ {
+		for _, p := range r.scenario.Pods {
+			switch r.next {
+			case p.From:
+				var containers []string
+				for _, c := range p.Containers {
+					containers = append(containers, c.Name)
+				}
+				r.until(r.next - r.epoch)
+				r.tell(r.nodes[p.Node], p.Namespace+"/"+p.Name+"/"+p.UID, containers...)
+			case p.To:
+				r.until(r.next - r.epoch)
+				r.forget(p.Namespace + "/" + p.Name)
+			}
+		}
+	}
+	r.until(second)
+}
+
+// lose ends the agent of a node, and lets gossip report it.
+func (r *replay) lose(node string) {
+	r.nodes[node].kill()
+	for _, a := range r.all {
+		a.hear(node, roster.Dead)
+	}
+}
+
+// judge returns a judge of the first aggregator.
+func (r *replay) judge(random *rand.Rand) *truth.Judge {
+	return &truth.Judge{
+		History: r.history, Client: &http.Client{Transport: r.all[0]}, URL: "http://aggregator", Rand: random, Begin: r.epoch, Now: time.Now,
+	}
+}
+
+// ServeHTTP serves Prometheus' routes and /api/v1, as port 8000 does.
+func (a *aggregator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if _, pattern := a.prom.Handler(r); pattern != "" {
+		a.prom.ServeHTTP(w, r)
+		return
+	}
+	a.v1.ServeHTTP(w, r)
+}
+
+// RoundTrip implements [http.RoundTripper] without a network.
+func (a *aggregator) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	a.ServeHTTP(w, httptest.NewRequestWithContext(r.Context(), r.Method, r.URL.String(), r.Body))
+	return w.Result(), nil
+}
+
+// plugin runs kubectl rollcall against the aggregator, and returns its standard output. The plugin
+// needs a socket, which stops the simulated clock while it is open. It also uses the process's
+// arguments and output, so the test must not be parallel.
+func (a *aggregator) plugin(args ...string) ([]byte, error) {
+	server := httptest.NewServer(a)
+	defer server.Close()
+	var files [2]*os.File // standard output and standard error
+	for i := range files {
+		var err error
+		if files[i], err = os.CreateTemp(a.fleet.t.TempDir(), ""); err != nil {
+			return nil, err
+		}
+		defer files[i].Close()
+	}
+	defer func(args []string, stdout, stderr *os.File) { os.Args, os.Stdout, os.Stderr = args, stdout, stderr }(os.Args, os.Stdout, os.Stderr)
+	os.Args, os.Stdout, os.Stderr = append([]string{"kubectl-rollcall", "--server", server.URL}, args...), files[0], files[1]
+	if code := kubectl.Main(a.fleet.t.Context(), "test"); code != 0 {
+		message, _ := os.ReadFile(files[1].Name())
+		return nil, fmt.Errorf("exit code %d: %s", code, message)
+	}
+	return os.ReadFile(files[0].Name())
+}

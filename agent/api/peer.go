@@ -187,6 +187,22 @@ type aggregateBuffer struct {
 	reader query.Reader
 }
 
+// copy returns copies of the chunks, which are valid until the next call, and the final error.
+func (m *aggregateBuffer) copy(chunks iter.Seq2[[]byte, error]) (_ [][]byte, failed error) {
+	n := 0
+	for c, err := range chunks {
+		if failed = err; err != nil {
+			continue
+		}
+		if n == len(m.chunks) {
+			m.chunks = append(m.chunks, nil)
+		}
+		m.chunks[n] = append(m.chunks[n][:0], c...)
+		n++
+	}
+	return m.chunks[:n], failed
+}
+
 var aggregateBuffers = sync.Pool{New: func() any { return new(aggregateBuffer) }}
 
 // aggregateAll writes the groups of each request; see [wire.Separator]. It stops at the first
@@ -210,19 +226,12 @@ func (p *peer) aggregateAll(ctx context.Context, out *wire.Writer, all []aggrega
 func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Request) (known bool, failed error) {
 	m := aggregateBuffers.Get().(*aggregateBuffer)
 	defer aggregateBuffers.Put(m)
-	req := query.Request{Query: q.Query(p.cfg.Resolution)}
-	n := 0 // chunks
-	for c, err := range p.ring.Chunks(ctx, req.Query) {
-		if failed = err; err != nil {
-			continue
-		}
-		if n == len(m.chunks) {
-			m.chunks = append(m.chunks, nil)
-		}
-		m.chunks[n] = append(m.chunks[n][:0], c...)
-		n++
-	}
-	result := query.Collect(&req, []query.Reply{{Node: p.cfg.Node, Chunks: m.chunks[:n]}}, coverage.Coverage{})
+	req := q.Select(p.cfg.Resolution)
+	reply, failed := req.Fetch(req.Query, nil, func(q model.Query, _ func(int) bool) (query.Reply, error) {
+		chunks, err := m.copy(p.ring.Chunks(ctx, q))
+		return query.Reply{Node: p.cfg.Node, Chunks: chunks}, err
+	})
+	result := query.Collect(&req, []query.Reply{reply}, coverage.Coverage{})
 	m.reader.Reset(req, result, aggregate.Columns(q.Metric))
 	if err := aggregate.Node(&q, &m.reader, p.cfg.Resolution, out.Group); err != nil {
 		return true, err
@@ -231,7 +240,7 @@ func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Requ
 		failed = errors.New(missing[0].Err)
 	}
 	out.Silent(p.cfg.Silence.until(req.To))
-	return n > 0, failed
+	return len(reply.Chunks) > 0, failed
 }
 
 // usage writes a usage summary for each container.

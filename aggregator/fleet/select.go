@@ -52,7 +52,9 @@ func (f *Fleet) history(ctx context.Context, p plan, q query.Request) (*query.Re
 	e, err := run(ctx, f.Fanout, p.targets, p.timeout, func(ctx context.Context, i int, take func(int) bool) (err error) {
 		t, sent := p.targets[i], q.Query
 		sent.Where, sent.From, sent.To = where, t.From, t.To
-		replies[i], err = f.Agents.Select(ctx, t.Agent, sent, take)
+		replies[i], err = q.Fetch(sent, take, func(sent model.Query, take func(int) bool) (query.Reply, error) {
+			return f.Agents.Select(ctx, t.Agent, sent, take)
+		})
 		return err
 	})
 	if err != nil {

@@ -72,7 +72,8 @@ func (q *querier) cores(ctx context.Context) map[string]int {
 }
 
 // derive adds the series that are derived from the points of one series. cores is the number of
-// cores by node. slot is the sampling interval and end is the end of the query, in milliseconds.
+// cores by node. slot is the result of resampleEvery, and end is the end of the query, in
+// milliseconds.
 func (d *derivation) derive(l labels.Labels, found *query.Series, points []aggregate.Point, cores map[string]int, slot, end int64, set *seriesSet) error {
 	n := 1
 	if d.perCore {
@@ -89,6 +90,9 @@ func (d *derivation) derive(l labels.Labels, found *query.Series, points []aggre
 	var booted float64
 	for i := range points {
 		p := &points[i]
+		if p.IsStale() {
+			continue
+		}
 		for at < len(samples)-1 && measured() < p.T {
 			at++
 		}
@@ -125,11 +129,20 @@ const sameBoot = 60
 // and agents read the last measurement every 15 s.
 const maxDelay = 45_000
 
+// resampleEvery returns the interval for resample, in milliseconds. It is 0 if only measurements
+// may be returned.
+func (q *querier) resampleEvery() int64 {
+	if q.measured {
+		return 0
+	}
+	return q.cfg.Resolution.Milliseconds()
+}
+
 // resample returns a counter's value at every slot until end, by linear interpolation and
 // extrapolation. The engine lowers a rate if seconds are missing at either end of its window. An
 // idle core would then seem busy, because its usage is 1 minus the rate of the mode idle.
 func resample(points []aggregate.Point, slot, end int64) []aggregate.Point {
-	if len(points) < 2 {
+	if len(points) < 2 || slot == 0 {
 		return points
 	}
 	var all []aggregate.Point

@@ -12,14 +12,15 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 const (
-	// lookback is the default lookback delta. With Prometheus' five minutes, a pod would stay
-	// visible for that long after it has ended.
+	// lookback is the default lookback delta, unless the sampling interval needs a longer one.
+	// With Prometheus' five minutes, a silent node would keep its last values for that long.
 	lookback = time.Minute
 	// maxTimeout limits the timeout of a query, unless [Config.Timeout] is longer. Grafana
 	// requests more.
@@ -85,7 +86,8 @@ func (e *Evaluator) OpenAccount(ctx context.Context, n int64) (*budget.Account, 
 type Options struct {
 	// Timeout limits the duration, including any wait for memory. The default is [Config.Timeout].
 	Timeout time.Duration
-	// Lookback is the engine's lookback delta. If it is not positive, it is one minute.
+	// Lookback is the engine's lookback delta. If it is not positive, it is one minute, or
+	// four sampling intervals if that is longer.
 	Lookback time.Duration
 	// Strict turns missing nodes into an error with the code [query.Incomplete]. Otherwise
 	// [Config.Partial] applies.
@@ -109,7 +111,7 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 	opts.Timeout = min(cmp.Or(opts.Timeout, e.cfg.Timeout), e.MaxTimeout())
 	opts.Strict = opts.Strict || e.cfg.Partial == "deny"
 	if opts.Lookback <= 0 {
-		opts.Lookback = lookback
+		opts.Lookback = max(lookback, (model.StaleSlots+1)*e.cfg.Resolution)
 	}
 	if opts.Account == nil {
 		if opts.Account, err = e.OpenAccount(ctx, 0); err != nil {

@@ -28,6 +28,9 @@ type querier struct {
 	session *Session
 	memory  *budget.Account
 	points  atomic.Int64 // raw samples read so far
+	// measured is set if another system stores the samples. It gets no interpolated or extrapolated
+	// points, because a later measurement may contradict them.
+	measured bool
 
 	mu       sync.Mutex
 	coverage coverage.Coverage // see [Result.Coverage]
@@ -74,15 +77,32 @@ func (q *querier) selectFleet(ctx context.Context, req query.Request) (*query.Re
 	return a, err
 }
 
+// errTooNew reports that the newest values were measured after the time of a query.
+var errTooNew = errors.New("the newest values are too new")
+
 // fetch adds the series of a selection to the set.
 func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectHints, set *seriesSet) error {
 	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
-	columns := aggregate.Columns(s.family.metric)
-	req.Metrics = model.MetricsOf(columns...)
-	req.From, req.To = aggregate.Span(s.family.metric, hints.Start, hints.End, q.cfg.Resolution)
-	if hints.Step == 0 && hints.Range == 0 && aggregate.Rare&req.Metrics == 0 && time.Since(time.UnixMilli(hints.End)) < q.cfg.Resolution {
-		req.Newest(q.cfg.Resolution) // The aggregator's snapshot has these values.
+	req.Metrics = model.MetricsOf(aggregate.Columns(s.family.metric)...)
+	rare := aggregate.Rare&req.Metrics != 0
+	// Only earlier samples keep the idle time of a busy core from falling; see derive.
+	needsHistory := rare || q.measured && s.family.derived != nil && s.family.derived.perCore
+	if hints.Step == 0 && hints.Range == 0 && !needsHistory && time.Since(time.UnixMilli(hints.End)) < q.cfg.Resolution {
+		newest, before := req, *set
+		newest.Newest(q.cfg.Resolution) // The aggregator's snapshot has these values.
+		if err := q.read(ctx, s, newest, hints.End, set); !errors.Is(err, errTooNew) {
+			return err
+		}
+		set.restore(before)
 	}
+	req.From, req.To = aggregate.Span(s.family.metric, hints.Start, hints.End, q.cfg.Resolution)
+	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || rare) // see [aggregate.Request.Ends]
+	return q.read(ctx, s, req, hints.End, set)
+}
+
+// read runs a request for a selection, and adds its series to the set. They have no points after
+// end, in Unix milliseconds. If that would omit any of the newest values, read returns errTooNew.
+func (q *querier) read(ctx context.Context, s selection, req query.Request, end int64, set *seriesSet) error {
 	a, err := q.selectFleet(ctx, req)
 	if isHidden(err) {
 		return nil
@@ -91,6 +111,10 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 		return err
 	}
 	defer a.Close()
+	if req.Latest && a.Slot*1000 > end { // Pods may have ended since.
+		return errTooNew
+	}
+	columns := aggregate.Columns(s.family.metric)
 	var b labels.ScratchBuilder
 	var points []aggregate.Point
 	var cores map[string]int
@@ -101,8 +125,15 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 		if s.of&found.Kind == 0 {
 			continue
 		}
-		points = aggregate.Points(points[:0], found.Series, s.family.metric, q.cfg.Resolution)
-		for len(points) > 0 && points[len(points)-1].T > hints.End {
+		if q.measured {
+			points = aggregate.Measurements(points[:0], found, s.family.metric)
+		} else {
+			points = aggregate.Points(points[:0], found, s.family.metric, q.cfg.Resolution)
+		}
+		for len(points) > 0 && points[len(points)-1].T > end {
+			if req.Latest {
+				return errTooNew
+			}
 			points = points[:len(points)-1]
 		}
 		if len(points) == 0 {
@@ -121,7 +152,7 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 		}
 		l := s.family.labelsOf(&b, found)
 		if d := s.family.derived; d != nil {
-			err = d.derive(l, found, points, cores, q.cfg.Resolution.Milliseconds(), hints.End, set)
+			err = d.derive(l, found, points, cores, q.resampleEvery(), end, set)
 		} else {
 			err = set.add(sampled(l, slices.Clone(points)))
 		}

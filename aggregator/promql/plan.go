@@ -180,7 +180,8 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if a.Param != nil || !slices.Contains(aggregate.Operators, operator) {
 		return nil
 	}
-	e, window, function := unwrap(a.Expr), p.lookback, aggregate.Function("")
+	e, lookback := p.whileCurrent(unwrap(a.Expr))
+	window, function := p.lookback, aggregate.Function("")
 	if c, ok := e.(*parser.Call); ok && len(c.Args) == 1 {
 		m, ok := unwrap(c.Args[0]).(*parser.MatrixSelector)
 		var err error
@@ -215,7 +216,7 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 			s := &found[i]
 			result.parts = append(result.parts, part{name: s.family.name, by: by, constant: constant, request: aggregate.Request{
 				Of: kind, Namespace: s.Namespace, Pod: s.Pod, Container: s.Container, Where: s.Where, Metric: s.family.metric,
-				Function: function, Window: window, Operator: operator, By: groupingOf(by, kind),
+				Function: function, Window: window, Lookback: lookback, Operator: operator, By: groupingOf(by, kind),
 				Start: at.start - offset, End: at.end - offset, Step: time.Duration(at.every) * time.Millisecond,
 			}})
 		}

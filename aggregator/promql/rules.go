@@ -27,12 +27,12 @@ var (
 // that need no samples of their own. No join with kube_pod_info is needed, because a pod's samples
 // already have the label node.
 var recorded = map[string]rule{
-	"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_irate":  {expr: `sum by (cluster, namespace, pod, container, node) (irate(container_cpu_usage_seconds_total{job="kubelet", image!=""}[5m]))`},
-	"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_rate5m": {expr: `sum by (cluster, namespace, pod, container, node) (rate(container_cpu_usage_seconds_total{job="kubelet", image!=""}[5m]))`},
-	"node_namespace_pod_container:container_memory_working_set_bytes":           {expr: `sum by (cluster, namespace, pod, container, node) (container_memory_working_set_bytes{job="kubelet", image!=""})`},
-	"node_namespace_pod_container:container_memory_rss":                         {expr: `sum by (cluster, namespace, pod, container, node) (container_memory_rss{job="kubelet", image!=""})`},
+	"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_irate":  containerRate("irate"),
+	"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_rate5m": containerRate("rate"),
+	"node_namespace_pod_container:container_memory_working_set_bytes":           containerGauge("container_memory_working_set_bytes"),
+	"node_namespace_pod_container:container_memory_rss":                         containerGauge("container_memory_rss"),
 	"node_namespace_pod_container:container_memory_cache":                       {expr: `container_memory_cache{image!=""}`},
-	"node_namespace_pod_container:container_memory_swap":                        {expr: `sum by (cluster, namespace, pod, container, node) (container_memory_swap{job="kubelet", image!=""})`},
+	"node_namespace_pod_container:container_memory_swap":                        containerGauge("container_memory_swap"),
 
 	// Pods that have ended have no series, so all pods are active.
 	"cluster:namespace:pod_cpu:active:kube_pod_container_resource_requests":    {expr: `kube_pod_container_resource_requests{resource="cpu"}`},
@@ -43,7 +43,7 @@ var recorded = map[string]rule{
 	"namespace_cpu:kube_pod_container_resource_limits:sum":                     {expr: `sum by (cluster, namespace) (kube_pod_container_resource_limits{resource="cpu"})`},
 	"namespace_memory:kube_pod_container_resource_requests:sum":                {expr: `sum by (cluster, namespace) (kube_pod_container_resource_requests{resource="memory"})`},
 	"namespace_memory:kube_pod_container_resource_limits:sum":                  {expr: `sum by (cluster, namespace) (kube_pod_container_resource_limits{resource="memory"})`},
-	"node_namespace_pod:kube_pod_info:":                                        {expr: `group by (cluster, node, namespace, pod) (kube_pod_info)`},
+	"node_namespace_pod:kube_pod_info:":                                        {expr: `group by (cluster, node, namespace, pod) (kube_pod_info{node!=""})`},
 
 	"kubelet_running_pods":       {`count by (node, instance) (container_memory_working_set_bytes{pod!="", container=""})`, kubelets},
 	"kubelet_running_containers": {`count by (node, instance) (container_memory_working_set_bytes{container!=""})`, kubelets},
@@ -72,6 +72,20 @@ var recorded = map[string]rule{
 	"instance:node_network_transmit_bytes_excluding_lo:rate5m": {`sum without (device) (rate(node_network_transmit_bytes_total[5m]))`, exported},
 	"instance:node_network_receive_bytes_physical:rate5m":      {`sum without (device) (rate(node_network_receive_bytes_total[5m]))`, exported},
 	"instance:node_network_transmit_bytes_physical:rate5m":     {`sum without (device) (rate(node_network_transmit_bytes_total[5m]))`, exported},
+}
+
+// containerRate returns the rule for a rate of CPU time. A rate outlasts its series by its window,
+// so the rule keeps it only while the series exists. kube-prometheus joins with kube_pod_info for
+// that, which Rollcall lacks for pods that have ended.
+func containerRate(function string) rule {
+	const x = `container_cpu_usage_seconds_total{job="kubelet", image!=""}`
+	return rule{expr: `sum by (cluster, namespace, pod, container, node) (` + function + `(` + x + `[5m]) and ` + x + `)`}
+}
+
+// containerGauge returns the rule that copies the containers' series of a metric, with all their
+// labels. As a sum, it can be merged with an enclosing one.
+func containerGauge(name string) rule {
+	return rule{expr: `sum by (cluster, namespace, pod, container, node, instance, job, metrics_path, image) (` + name + `{job="kubelet", image!=""})`}
 }
 
 // recordedName returns the metric name of a selector. It resolves a pattern that matches only one

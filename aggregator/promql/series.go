@@ -128,6 +128,13 @@ func (s *seriesSet) release() {
 	s.series, s.bytes = nil, 0
 }
 
+// restore drops the series that were added since before was copied from s.
+func (s *seriesSet) restore(before seriesSet) {
+	s.memory.Release(s.bytes - before.bytes)
+	clear(s.series[len(before.series):])
+	*s = before
+}
+
 func (s *seriesSet) sort() {
 	slices.SortFunc(s.series, func(a, b *series) int { return labels.Compare(a.labels, b.labels) })
 }

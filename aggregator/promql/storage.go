@@ -80,11 +80,12 @@ func truncate(list []string, hints *storage.LabelHints) []string {
 // Close implements [storage.LabelQuerier]. The memory is released with the session's account.
 func (*querier) Close() error { return nil }
 
-// Latest calls each with the latest sample of every series that matches any selector, in order
-// of metric name. It omits recorded series, and holds only one metric in memory at a time.
+// Latest calls each with the latest measurement of every series that matches any selector, in order
+// of metric name. It omits ended and recorded series, and holds only one metric in memory at a time.
 func (s *Session) Latest(ctx context.Context, all []Selector, each func(name string, l labels.Labels, p aggregate.Point)) error {
 	q, now := s.querier(), time.Now()
-	hints := &storage.SelectHints{Start: now.Add(-lookback).UnixMilli() + 1, End: now.UnixMilli()}
+	q.measured = true
+	hints := &storage.SelectHints{Start: now.Add(-s.opts.Lookback).UnixMilli() + 1, End: now.UnixMilli()}
 	fetches := map[string][]func(*seriesSet) error{} // by metric name
 	for _, m := range all {
 		for _, s := range m.samples {
@@ -103,7 +104,7 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 		}
 		seen := map[uint64]bool{}
 		for _, s := range set.series {
-			if hash := s.labels.Hash(); !seen[hash] {
+			if hash := s.labels.Hash(); !seen[hash] && !s.at(s.len-1).IsStale() {
 				seen[hash] = true
 				each(name, s.labels, s.at(s.len-1))
 			}
@@ -114,10 +115,11 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 }
 
 // Read returns the series of each query of a remote read, sorted by labels, and the number of
-// samples in the longest series. The series may start before the query's range. The limits on
-// text and samples apply to the sum of the queries.
+// samples in the longest series. The series hold measurements and stale markers, and may start
+// before the query's range. The limits on text and samples apply to the sum of the queries.
 func (s *Session) Read(ctx context.Context, queries []*prompb.Query) (found [][]storage.Series, longest int, err error) {
 	q := s.querier()
+	q.measured = true
 	var size textSize
 	samples := 0
 	for _, req := range queries {

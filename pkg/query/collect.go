@@ -27,6 +27,8 @@ type Reply struct {
 	// Silence is set if the node lacks the newest requested slots because its kubelet returns
 	// no data.
 	Silence Silence
+	// Timeline is set by [Request.Fetch].
+	Timeline Timeline
 }
 
 // Collect merges the replies to a request into a result with the coverage c. A node whose
@@ -34,7 +36,7 @@ type Reply struct {
 func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 	// Sorting makes every process resolve conflicts between nodes in the same way.
 	slices.SortStableFunc(replies, func(x, y Reply) int { return cmp.Compare(x.Node, y.Node) })
-	a := &Result{Coverage: c}
+	a := &Result{Coverage: c, timelines: map[string]Timeline{}}
 	a.explain(q, replies)
 	most := 0
 	for i := range replies {
@@ -44,6 +46,9 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 	for i := range replies {
 		r := &replies[i]
 		a.Known = a.Known || r.Known
+		if q.Ends {
+			a.timelines[r.Node] = r.Timeline
+		}
 		before := len(parts)
 		for _, b := range r.Chunks {
 			parts = a.collect(q, parts, r.Node, b, nil)

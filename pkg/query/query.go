@@ -28,6 +28,10 @@ type Request struct {
 	// ByNode returns separate series for each node that has run a pod. Otherwise a pod that
 	// moved, such as a StatefulSet's, has one series.
 	ByNode bool
+	// Ends requests the [Timeline] of each node, which shows where its pods, containers or volumes
+	// end. It needs ByNode or a single node. The newest scrape has no timeline, because it omits
+	// those that have ended.
+	Ends bool
 	// Timeout limits querying and reading. It excludes the time that the client takes to
 	// receive the response.
 	Timeout time.Duration
@@ -73,6 +77,8 @@ type Result struct {
 	Slot, Oldest int64
 	// Done, if not nil, is called by Close.
 	Done func()
+
+	timelines map[string]Timeline // by node
 }
 
 // Any reports whether the result has a readable part.

@@ -22,6 +22,8 @@ type Series struct {
 	Namespace, Pod, Container string
 	// Kind is the kind of the entity.
 	Kind model.Kinds
+	// Timeline is that of the node, if the request has Ends set.
+	Timeline Timeline
 	*series.Series
 }
 
@@ -128,6 +130,7 @@ func (r *Reader) yield(of *Part, yield func(*Series) bool) bool {
 	if len(r.used) > 1 {
 		slices.SortFunc(r.used, func(a, b *entity) int { return cmp.Compare(a.name, b.name) })
 	}
+	s.Timeline = r.result.timelines[of.Node]
 	s.Namespace, s.Pod = of.Chunk.Pod.Namespace, of.Chunk.Pod.Name
 	for _, e := range r.used {
 		if e.len() == 0 || !r.wantsName(e.name) { // steps are decoded for all names

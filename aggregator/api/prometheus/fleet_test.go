@@ -51,10 +51,18 @@ func (f *fakeFleet) Select(_ context.Context, q query.Request) (*query.Result, e
 	var replies []query.Reply
 	for _, r := range f.replies {
 		if q.Where.Match(model.NodeLabel, r.Node) {
-			replies = append(replies, query.Reply{Node: r.Node, Chunks: f.chunksOf(&r, q.Query)})
+			replies = append(replies, f.fetch(&r, &q))
 		}
 	}
 	return query.Collect(&q, replies, f.covered()), nil
+}
+
+// fetch returns a node's reply to a request.
+func (f *fakeFleet) fetch(r *query.Reply, q *query.Request) query.Reply {
+	reply, _ := q.Fetch(q.Query, nil, func(q model.Query, _ func(int) bool) (query.Reply, error) {
+		return query.Reply{Node: r.Node, Chunks: f.chunksOf(r, q)}, nil
+	})
+	return reply
 }
 
 // chunksOf are those of a node that a query is about.
@@ -82,8 +90,8 @@ func (f *fakeFleet) aggregate(_ context.Context, q aggregate.Request, m *aggrega
 		if err != nil {
 			return coverage.Coverage{}, err
 		}
-		asked := query.Request{Query: parsed.Query(resolution)}
-		a := query.Collect(&asked, []query.Reply{{Node: r.Node, Chunks: f.chunksOf(&r, asked.Query)}}, coverage.Coverage{})
+		asked := parsed.Select(resolution)
+		a := query.Collect(&asked, []query.Reply{f.fetch(&r, &asked)}, coverage.Coverage{})
 		err = aggregate.Node(&parsed, query.NewReader(asked, a, aggregate.Columns(q.Metric)), resolution, func(b []byte) error { return m.Add(r.Node, b) })
 		if err != nil {
 			return coverage.Coverage{}, err
@@ -136,7 +144,7 @@ func newFleet(t testing.TB, nodes int) *fakeFleet {
 			for block := end - 4*model.BlockSeconds; block <= end; block += model.BlockSeconds {
 				b := chunk.NewBuilder(chunk.Header{Pod: pod, Block: block, Resolution: resolution})
 				for slot := block; slot < block+model.BlockSeconds && slot <= time.Now().Unix(); slot += 15 {
-					if r.IntN(20) == 0 {
+					if r.IntN(20) == 0 && slot < time.Now().Unix()-120 { // No series has ended recently.
 						continue
 					}
 					samples := make([]model.Sample, len(names))

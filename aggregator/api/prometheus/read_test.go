@@ -16,6 +16,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
@@ -71,7 +72,12 @@ func TestRead(t *testing.T) {
 	if len(want) < 4 {
 		t.Fatalf("only %d series are known", len(want))
 	}
-	sample := func(t int64, v float64) string { return fmt.Sprintf("%d %s ", t, appendFloat(nil, v)) }
+	sample := func(t int64, v float64) string {
+		if value.IsStaleNaN(v) { // A query does not show stale markers.
+			return ""
+		}
+		return fmt.Sprintf("%d %s ", t, appendFloat(nil, v))
+	}
 
 	t.Run("samples", func(t *testing.T) {
 		w := remoteRead(t, h, "/api/v1/read", asked)

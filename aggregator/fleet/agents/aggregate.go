@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -40,6 +41,9 @@ func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Req
 		}, operations: size, local: func() ([][]byte, error) { return c.aggregateLocally(ctx, node, &batch[0], reserve) }}
 		if !isLocal(batch[0]) { // An agent with CanBatch meets the needs of the others too.
 			one.need = roster.CanAggregate | required(batch[0].Query(c.resolution))
+			if batch[0].Ends() || batch[0].Lookback > 0 {
+				one.need |= roster.CanBatch
+			}
 		}
 		calls = append(calls, one)
 	}
@@ -116,8 +120,10 @@ func (c *Client) groups(ctx context.Context, node string, calls []call, each fun
 
 // aggregateLocally fetches a node's samples and aggregates them.
 func (c *Client) aggregateLocally(ctx context.Context, node string, q *aggregate.Request, reserve func(bytes int) bool) (all [][]byte, err error) {
-	req := query.Request{Query: q.Query(c.resolution)}
-	reply, err := c.Select(ctx, node, req.Query, reserve)
+	req := q.Select(c.resolution)
+	reply, err := req.Fetch(req.Query, reserve, func(q model.Query, reserve func(int) bool) (query.Reply, error) {
+		return c.Select(ctx, node, q, reserve)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func TestCapabilities(t *testing.T) {
 		return func(c *Client) error { _, err := c.Select(t.Context(), node, q, nil); return err }
 	}
 	requestOf := func(m model.Metric, window, step time.Duration) aggregate.Request {
-		return aggregate.Request{Of: model.Pods, Metric: m, Window: window, Step: step, Operator: aggregate.Sum, Start: 1795230000e3, End: 1795230000e3}
+		return aggregate.Request{Of: model.Pods, Metric: m, Function: "max_over_time", Window: window, Step: step, Operator: aggregate.Sum, Start: 1795230000e3, End: 1795230000e3}
 	}
 	batch := func(all ...aggregate.Request) func(*Client) error {
 		return func(c *Client) error {
@@ -49,6 +49,8 @@ func TestCapabilities(t *testing.T) {
 	full := selects(model.Query{Pods: true, Where: where, Metrics: model.MetricsOf(model.CPU, model.NetworkRxErrors)})
 	volumes := selects(model.Query{Pods: true, Volumes: true})
 	sum := aggregates(model.WorkingSet, time.Minute, 0)
+	selector := requestOf(model.WorkingSet, time.Minute, 0)
+	selector.Function = ""
 
 	for name, tt := range map[string]struct {
 		announces, serves roster.Capabilities
@@ -62,7 +64,7 @@ func TestCapabilities(t *testing.T) {
 		"volumes, not stored":         {roster.CanFilter, all, volumes, ""},
 		"aggregate":                   {all, all, sum, "aggregate"},
 		"aggregate, not served":       {all &^ roster.CanAggregate, all, sum, "chunks"},
-		"aggregate, not stored":       {roster.CanAggregate, all, aggregates(model.NetworkRxErrors, time.Minute, 0), ""},
+		"aggregate, not stored":       {roster.CanAggregate, all, aggregates(model.NetworkRxErrors, time.Minute, 0), "chunks"},
 		"usage":                       {all, all, sums(time.Hour), "usage"},
 		"usage, not served":           {all &^ roster.CanSumUsage, all, sums(time.Hour), "chunks"},
 		"announced but rejected":      {all, 0, sum, "aggregate!"},
@@ -73,6 +75,10 @@ func TestCapabilities(t *testing.T) {
 		"batch, partly local":   {all, all, batch(short, requestOf(model.WorkingSet, time.Microsecond, 0)), "aggregate chunks"},
 		"batch, second release": {0, all, batch(short, short), "aggregate aggregate"},
 		"batch, first release":  {0, 0, batch(short, short), "aggregate! chunks aggregate! chunks"},
+
+		"ends":                 {all, all, batch(selector), "aggregate"},
+		"ends, not served":     {all &^ roster.CanBatch, all, batch(selector), "chunks chunks"},
+		"ends, second release": {0, all &^ roster.CanBatch, batch(selector), "aggregate! chunks chunks"},
 
 		"longest window":   {all, all, aggregates(model.WorkingSet, maxPushdown, maxPushdown), "aggregate"},
 		"window too long":  {all, all, aggregates(model.WorkingSet, maxPushdown+time.Second, 0), "chunks"},
@@ -133,6 +139,9 @@ func (a *limitedAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		var all []aggregate.Request
 		if all, err = aggregate.ParseRequests(r.URL.RawQuery); err == nil {
 			q, need, operations = all[0].Query(15*time.Second), roster.CanAggregate, len(all)
+			if r.URL.Query().Has("lookback") {
+				need |= roster.CanBatch
+			}
 		}
 	case usage.Path:
 		q, err = usage.ParseQuery(r.URL.Query())

@@ -18,6 +18,7 @@ const (
 	// CanFilter means that the agent applies a query's label matchers (model.Query.Where).
 	CanFilter
 	// CanBatch means that the agent evaluates several aggregations in one request (wire.Separator).
+	// It also ends the series of an aggregation with their pods (aggregate.Request.Ends).
 	CanBatch
 )
 

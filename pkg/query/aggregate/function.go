@@ -52,8 +52,12 @@ func (f Function) Estimates() bool {
 
 // Steps sets the value of each step, or NaN if there is none. Step i is at t = start + i*step, and
 // its window is (t-length, t]. All times are in milliseconds. The points must be sorted by time.
+// A stale marker ends the value of a plain selector, and the other functions ignore it.
 func (f Function) Steps(values []float64, points []Point, start, step, length int64) {
 	value := functions[f]
+	if f != "" && slices.ContainsFunc(points, Point.IsStale) {
+		points = slices.DeleteFunc(slices.Clone(points), Point.IsStale)
+	}
 	w := &window{rising: true}
 	for i := 1; i < len(points) && w.rising; i++ {
 		w.rising = points[i-1].V <= points[i].V

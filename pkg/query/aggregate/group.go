@@ -79,19 +79,20 @@ func (o Operator) Join(into, values []float64) {
 	}
 }
 
-// Node evaluates a request on one node. r must read the result of [Request.Query]. Node calls yield
+// Node evaluates a request on one node. r must read the result of [Request.Select]. Node calls yield
 // with each group, encoded for [Merger.Add]. The bytes are valid until yield returns.
 func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]byte) error) error {
 	steps := q.Steps()
 	groups := map[Key]*group{}
 	var order []Key
 	var points []Point
-	one := make([]float64, steps) // the values of one series
+	one := make([]float64, steps)     // the values of one series
+	current := make([]float64, steps) // those of its plain selector
 	for s := range r.Series() {
 		if s.Kind&q.Of == 0 {
 			continue
 		}
-		if points = Points(points[:0], s.Series, q.Metric, resolution); len(points) == 0 {
+		if points = Points(points[:0], s, q.Metric, resolution); len(points) == 0 {
 			continue
 		}
 		var key Key
@@ -111,6 +112,14 @@ func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]by
 			order = append(order, key)
 		}
 		q.Function.Steps(one, points, q.Start, q.Step.Milliseconds(), q.Window.Milliseconds())
+		if q.Lookback > 0 {
+			Function("").Steps(current, points, q.Start, q.Step.Milliseconds(), q.Lookback.Milliseconds())
+			for i, v := range current {
+				if math.IsNaN(v) {
+					one[i] = math.NaN()
+				}
+			}
+		}
 		g.add(q.Operator, one)
 	}
 	if top := newRanking(q); top != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -47,6 +48,9 @@ type Request struct {
 	// the maximum age of the last value.
 	Function Function
 	Window   time.Duration
+	// Lookback, if positive, omits the function's value wherever a plain selector with this lookback
+	// has none, as f(x[w]) and x does in PromQL. It must not exceed Window.
+	Lookback time.Duration
 	// Start is the first step and End is the upper bound of the last, in Unix milliseconds. Step is
 	// the interval between steps. If it is 0, there is one step.
 	Start, End int64
@@ -93,6 +97,18 @@ func (q *Request) Query(resolution time.Duration) model.Query {
 	}
 }
 
+// Ends reports whether the result depends on where series end. Functions ignore stale markers, but
+// a marker also stops the additional points of a rare metric.
+func (q *Request) Ends() bool {
+	return q.Of != model.Nodes && (q.Function == "" || q.Lookback > 0 || Rare&(1<<q.Metric) != 0)
+}
+
+// Select returns the request for all that [Node] reads: [Request.Query], and the node's timeline if
+// it is needed.
+func (q *Request) Select(resolution time.Duration) query.Request {
+	return query.Request{Query: q.Query(resolution), Ends: q.Ends()}
+}
+
 // Path is the route of aggregations in the peer API.
 const Path = "/peer/v1/aggregate"
 
@@ -108,6 +124,9 @@ func Values(q Request) url.Values {
 	v.Set("every", strconv.FormatInt(q.Step.Milliseconds(), 10))
 	v.Set("operator", string(q.Operator))
 	v.Set("by", q.By.String())
+	if q.Ends() || q.Lookback > 0 { // Released agents do not end series, and reject this parameter.
+		v.Set("lookback", strconv.FormatInt(q.Lookback.Milliseconds(), 10))
+	}
 	if q.Top != 0 { // Older agents reject this parameter.
 		v.Set("top", strconv.Itoa(q.Top))
 	}
@@ -153,6 +172,8 @@ func ParseRequest(v url.Values) (q Request, err error) {
 			q.Function, failed = ParseFunction(value)
 		case "window":
 			q.Window, failed = parseMilliseconds(value)
+		case "lookback":
+			q.Lookback, failed = parseMilliseconds(value)
 		case "every":
 			q.Step, failed = parseMilliseconds(value)
 		case "operator":
@@ -195,6 +216,8 @@ func (q *Request) validate(selected model.Query) error {
 		return fmt.Errorf("parameter top exceeds %d in magnitude", MaxTop)
 	case q.Window <= 0, q.Operator == "":
 		return errors.New("parameters window and operator are required")
+	case q.Lookback > q.Window:
+		return errors.New("parameter lookback exceeds window")
 	case q.Step > 0 && (q.End-q.Start)/q.Step.Milliseconds() >= MaxSteps:
 		return fmt.Errorf("more than %d steps", MaxSteps)
 	}

@@ -1,0 +1,106 @@
+package query
+
+import (
+	"cmp"
+	"sort"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+)
+
+// A Timeline holds the slots in which a node listed its pods, or its volumes. A pod, container or
+// volume that has no sample in one of these slots has ended. Nothing is known about other slots.
+// The zero Timeline has no slots.
+type Timeline struct{ runs []slotRun }
+
+// A slotRun holds the slots first, first+every, … up to last, in Unix seconds.
+type slotRun struct{ first, last, every int64 }
+
+// After returns the first slot after the given one, and false if there is none.
+func (t Timeline) After(slot int64) (int64, bool) {
+	i := sort.Search(len(t.runs), func(i int) bool { return t.runs[i].last > slot })
+	if i == len(t.runs) {
+		return 0, false
+	}
+	r := t.runs[i]
+	if slot < r.first {
+		return r.first, true
+	}
+	return slot + r.every - (slot-r.first)%r.every, true
+}
+
+// add adds a slot that follows all others.
+func (t *Timeline) add(slot int64) {
+	if n := len(t.runs); n > 0 {
+		if r := &t.runs[n-1]; r.first == r.last || slot == r.last+r.every {
+			r.last, r.every = slot, slot-r.last
+			return
+		}
+	}
+	t.runs = append(t.runs, slotRun{first: slot, last: slot})
+}
+
+// Fetch returns one node's reply to sent, which is the request's query or a part of it. If the
+// request has Ends set, the reply includes the node's timeline. With an error, the reply may be
+// partial.
+//
+// read runs a query on the node, and calls take, which may be nil, for the bytes of the response.
+// A negative amount returns bytes. The timeline does not refer to the chunks that read returned.
+func (q *Request) Fetch(sent model.Query, take func(bytes int) bool, read func(model.Query, func(bytes int) bool) (Reply, error)) (Reply, error) {
+	if !q.Ends {
+		return read(sent, take)
+	}
+	// The timeline is read first. Otherwise a slot that is sampled between the two queries would
+	// end every series.
+	timeline, timelineErr := readTimeline(sent, take, read)
+	reply, err := read(sent, take)
+	if err != nil { // The samples that are missing would look like ends.
+		return reply, cmp.Or(timelineErr, err)
+	}
+	if len(reply.Chunks) == 0 {
+		return reply, nil
+	}
+	reply.Timeline = timeline
+	return reply, timelineErr
+}
+
+// readTimeline derives the timeline for the pods or volumes of q from the node's own samples.
+func readTimeline(q model.Query, take func(int) bool, read func(model.Query, func(int) bool) (Reply, error)) (t Timeline, err error) {
+	columns := []model.Metric{model.Measured}
+	if q.Volumes { // Only the kubelet's full form has volumes and the node's storage.
+		columns = append(columns, model.RootFS)
+	}
+	count, held := take, 0
+	if take != nil {
+		count = func(bytes int) bool { held += bytes; return take(bytes) }
+		defer func() { take(-held) }()
+	}
+	reply, err := read(model.Query{From: q.From, To: q.To, Metrics: model.MetricsOf(columns...)}, count)
+	var node series.Series
+	node.Reset("", columns)
+	var d chunk.Decoder
+	d.Only(model.MetricsOf(columns...), nil)
+	for _, b := range reply.Chunks {
+		c, parseErr := chunk.Parse(b)
+		if c.Pod != (model.PodRef{}) {
+			continue
+		}
+		tables, decodeErr := d.Tables(c, columns, q.From, q.To)
+		for i := range tables {
+			node.AddTable(&tables[i])
+		}
+		err = cmp.Or(err, parseErr, decodeErr)
+	}
+	node.Finish()
+	var measured uint64
+	for _, p := range node.Points() {
+		before := measured
+		measured = node.Values(&p)[0]
+		// The sampler may repeat the node's last sample, with its storage, in a slot of the light form.
+		if !q.Volumes || p.Has&2 != 0 && (measured != before || measured == 0) {
+			t.add(p.Slot)
+		}
+	}
+	return t, err
+}

@@ -45,7 +45,7 @@ func derivedFamilies() []family {
 		},
 		{
 			name: exposition.StartTime, help: "When the container was started, in Unix seconds.", metric: model.Measured,
-			kinds: map[model.Kinds]map[string]string{model.Containers: cadvisor}, derived: &derivation{value: started},
+			kinds: map[model.Kinds]map[string]string{model.Containers: kubeletLabels(model.Containers, exposition.Cadvisor)}, derived: &derivation{value: started},
 		},
 		{
 			name: "node_boot_time_seconds", help: "When the node was started, in Unix seconds.", metric: model.Measured,
@@ -71,10 +71,10 @@ func (q *querier) cores(ctx context.Context) map[string]int {
 	return all
 }
 
-// derive adds the series that are derived from the points of one series. cores is the number of
-// cores by node. slot is the result of resampleEvery, and end is the end of the query, in
+// derive adds the matching series that are derived from the points of one series. cores is the
+// number of cores by node. slot is the result of resampleEvery, and end is the end of the query, in
 // milliseconds.
-func (d *derivation) derive(l labels.Labels, found *query.Series, points []aggregate.Point, cores map[string]int, slot, end int64, set *seriesSet) error {
+func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.Series, points []aggregate.Point, cores map[string]int, slot, end int64, set *seriesSet) error {
 	n := 1
 	if d.perCore {
 		n = cores[found.Node]
@@ -112,13 +112,27 @@ func (d *derivation) derive(l labels.Labels, found *query.Series, points []aggre
 	if err := set.take(int64(cap(points)-measurements) * pointBytes); err != nil {
 		return err
 	}
-	b := labels.NewBuilder(l)
-	for core := range n {
-		if err := set.add(sampled(b.Set("cpu", strconv.Itoa(core)).Labels(), points)); err != nil {
+	for _, core := range coreLabels(l, ms, n) {
+		if err := set.add(sampled(core, points)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// coreLabel holds the number of a core.
+const coreLabel = "cpu"
+
+// coreLabels returns the labels of those of a node's n cores that match. l lacks only coreLabel.
+func coreLabels(l labels.Labels, ms []*labels.Matcher, n int) []labels.Labels {
+	var all []labels.Labels
+	b := labels.NewBuilder(l)
+	for core := range n {
+		if number := strconv.Itoa(core); matches(ms, coreLabel, number) {
+			all = append(all, b.Set(coreLabel, number).Labels())
+		}
+	}
+	return all
 }
 
 // sameBoot is how much a node's start time may vary without a reboot, in seconds. A kubelet

@@ -34,7 +34,7 @@ func TestBusyCores(t *testing.T) {
 		points = append(points, aggregate.Point{T: measured * 1000, V: float64(i * 15 * 2)})
 	}
 	set := &seriesSet{memory: account}
-	if err := idle.derived.derive(labels.EmptyLabels(), &query.Series{Node: "node-1", Series: s}, points, map[string]int{"node-1": 2}, 15_000, 1600_000, set); err != nil {
+	if err := idle.derived.derive(labels.EmptyLabels(), nil, &query.Series{Node: "node-1", Series: s}, points, map[string]int{"node-1": 2}, 15_000, 1600_000, set); err != nil {
 		t.Fatal(err)
 	}
 	if len(set.series) != 2 {

@@ -8,7 +8,6 @@
 // A query passes through these steps:
 //
 //	limits.go      check the size of the text, and parse it
-//	rules.go       replace recorded names by their definitions
 //	plan.go        replace aggregations that nodes can compute by placeholder selectors
 //	evaluation.go  read all selectors, reserve the engine's memory, and run the engine
 //
@@ -18,6 +17,7 @@
 //	fetch.go       reads raw samples, and reports missing nodes
 //	cache.go       caches the aggregations that nodes have computed
 //	objects.go     builds the kube_* series from Pods and Nodes
+//	computed.go    evaluates rules, each as a query of its own
 //
-// The metric families are listed in family.go and derived.go.
+// The metric families are listed in family.go, derived.go and rules.go.
 package promql

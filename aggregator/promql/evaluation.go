@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -28,7 +29,9 @@ type evaluation struct {
 
 	statement *parser.EvalStmt
 	selectors []*parser.VectorSelector // in the order in which the engine selects them
+	nested    map[parser.Expr]bool     // the selectors within subqueries
 	sets      map[parser.Expr]*seriesSet
+	reserved  int64 // bytes taken for the engine
 	fetches   errgroup.Group
 	// abort stops the engine and the fetches with an error.
 	abort context.CancelCauseFunc
@@ -41,10 +44,11 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 	e.aggregated = sync.OnceValue(func() error { return e.aggregate(ctx, e.plans) })
 	e.fetches.SetLimit(maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
-	e.sets = map[parser.Expr]*seriesSet{}
-	parser.Inspect(e.statement.Expr, func(n parser.Node, _ []parser.Node) error {
+	e.sets, e.nested = map[parser.Expr]*seriesSet{}, map[parser.Expr]bool{}
+	parser.Inspect(e.statement.Expr, func(n parser.Node, path []parser.Node) error {
 		if v, ok := n.(*parser.VectorSelector); ok {
 			e.selectors = append(e.selectors, v)
+			e.nested[v] = slices.ContainsFunc(path, func(n parser.Node) bool { _, ok := n.(*parser.SubqueryExpr); return ok })
 		}
 		return nil
 	})
@@ -67,10 +71,26 @@ func (e *evaluation) reserve(ctx context.Context) {
 	}
 	bytes, err := estimate(ctx, e.statement, e.sets, e.cfg.Resolution)
 	if err == nil {
-		err = e.memory.Take(bytes)
+		e.reserved, err = bytes, e.memory.Take(bytes)
 	}
 	if err != nil {
 		e.abort(err)
+	}
+}
+
+// release closes the query, and returns its memory to the session.
+func (e *evaluation) release() {
+	e.query.Close()
+	e.memory.Release(e.reserved)
+	for _, set := range e.sets {
+		set.release()
+	}
+	for _, p := range e.plans {
+		for i := range p.parts {
+			if memory := p.parts[i].memory; memory != nil {
+				memory.release()
+			}
+		}
 	}
 }
 
@@ -80,8 +100,11 @@ func (e *evaluation) Querier(int64, int64) (storage.Querier, error) { return e, 
 // Select implements [storage.Querier]. The engine calls it for all selectors before it reads
 // any set, so the sets are filled concurrently, and the last call waits for all of them.
 func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHints, ms ...*labels.Matcher) storage.SeriesSet {
-	set := e.newSet()
-	e.sets[e.selectors[len(e.sets)]] = set
+	set, v := e.newSet(), e.selectors[len(e.sets)]
+	e.sets[v] = set
+	if hints.Range == 0 && hints.Step > 0 {
+		hints.End = e.lastStep(v, e.nested[v], hints)
+	}
 	e.fetches.Go(func() error {
 		defer func() { // as the engine and net/http do in their goroutines
 			if bug := recover(); bug != nil {

@@ -97,12 +97,15 @@ type Description struct {
 	Unit string `json:"unit"`
 }
 
-// Metadata returns the descriptions of all metrics by name. Recorded series have none.
+// Metadata returns the descriptions of all metrics by name.
 func Metadata() map[string]Description {
 	all := map[string]Description{}
 	for i := range families {
 		f := &families[i]
 		all[f.name] = Description{Type: f.metricType(), Help: f.help}
+	}
+	for i := range rules {
+		all[rules[i].name] = Description{Type: "gauge", Help: rules[i].help}
 	}
 	for _, f := range kubestate.Families() {
 		d := Description{Type: "gauge", Help: f.Help}

@@ -54,6 +54,11 @@ func (q *querier) fetchAll(ctx context.Context, ms []*labels.Matcher, hints *sto
 			return err
 		}
 	}
+	for _, r := range rulesOf(ctx, ms) {
+		if err := q.fetchRule(ctx, r, ms, hints, set); err != nil {
+			return err
+		}
+	}
 	return ctx.Err()
 }
 
@@ -152,7 +157,7 @@ func (q *querier) read(ctx context.Context, s selection, req query.Request, end 
 		}
 		l := s.family.labelsOf(&b, found)
 		if d := s.family.derived; d != nil {
-			err = d.derive(l, found, points, cores, q.resampleEvery(), end, set)
+			err = d.derive(l, s.matchers, found, points, cores, q.resampleEvery(), end, set)
 		} else {
 			err = set.add(sampled(l, slices.Clone(points)))
 		}

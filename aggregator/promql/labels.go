@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
@@ -31,11 +31,11 @@ type Selector struct {
 	matchers []*labels.Matcher
 	samples  []selection
 	objects  []*kubestate.Family
-	recorded []labels.Labels // the current series, if the selector has a recorded name
+	rules    []*rule
 }
 
 func newSelector(ctx context.Context, ms []*labels.Matcher) Selector {
-	return Selector{matchers: ms, samples: selections(ctx, ms), objects: objectFamilies(ctx, ms)}
+	return Selector{matchers: ms, samples: selections(ctx, ms), objects: objectFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
 }
 
 // selectionBytes is the memory of a selection without its matchers, and matcherBytes that of
@@ -59,7 +59,7 @@ func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]Selecto
 		if err != nil {
 			return nil, Invalidf(`invalid parameter "match[]": %w`, err)
 		}
-		m, err := s.resolve(ctx, text, ms)
+		m, err := s.resolve(ctx, ms)
 		if err != nil {
 			return nil, err
 		}
@@ -68,27 +68,23 @@ func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]Selecto
 	return all, nil
 }
 
-// resolve returns the selector with the given text and matchers. It evaluates a recorded name
-// to find its series.
-func (s *Session) resolve(ctx context.Context, text string, ms []*labels.Matcher) (Selector, error) {
+// resolve returns the selector with the given matchers.
+func (s *Session) resolve(ctx context.Context, ms []*labels.Matcher) (Selector, error) {
 	m := newSelector(ctx, ms)
-	if err := cmp.Or(ctx.Err(), s.opts.Account.Take(int64(len(m.samples)*(selectionBytes+len(ms)*matcherBytes)))); err != nil {
-		return m, err
+	return m, cmp.Or(ctx.Err(), s.opts.Account.Take(int64(len(m.samples)*(selectionBytes+len(ms)*matcherBytes))))
+}
+
+// currentOf calls take with the labels of each current series of a rule.
+func (q *querier) currentOf(ctx context.Context, r *rule, ms []*labels.Matcher, set *seriesSet, take func(labels.Labels) error) error {
+	found := q.newSet()
+	defer found.release()
+	now := time.Now().UnixMilli()
+	err := q.fetchRule(ctx, r, ms, &storage.SelectHints{Start: now, End: now}, found)
+	for _, s := range found.series {
+		err = cmp.Or(err, take(s.labels))
 	}
-	i := slices.IndexFunc(ms, func(m *labels.Matcher) bool { return m.Name == nameLabel && m.Type == labels.MatchEqual })
-	if i < 0 || recorded[ms[i].Value].expr == "" {
-		return m, nil
-	}
-	result, err := s.Instant(ctx, text, time.Now())
-	if err != nil {
-		return m, err
-	}
-	defer result.Close()
-	vector, _ := result.Value.(promql.Vector)
-	for _, sample := range vector {
-		m.recorded = append(m.recorded, labels.NewBuilder(sample.Metric).Set(nameLabel, ms[i].Value).Labels())
-	}
-	return m, nil
+	set.warnings.Merge(found.warnings)
+	return err
 }
 
 // Series returns the labels of the series that currently match any selector. It returns at most
@@ -116,8 +112,8 @@ func (s *Session) Series(ctx context.Context, all []Selector, limit int) (found 
 		for _, f := range m.objects {
 			err = cmp.Or(err, q.samplesOf(ctx, f, m.matchers, set, func(s *kubestate.Sample) error { return add(objectLabels(&b, f, s)) }))
 		}
-		for _, l := range m.recorded {
-			err = cmp.Or(err, add(l))
+		for _, r := range m.rules {
+			err = cmp.Or(err, q.currentOf(ctx, r, m.matchers, set, add))
 		}
 	}
 	if err != nil {
@@ -154,8 +150,10 @@ func (*Session) LabelNames(ctx context.Context, all []Selector) ([]string, error
 				names[name] = true
 			}
 		}
-		for _, l := range m.recorded {
-			l.Range(func(l labels.Label) { names[l.Name] = true })
+		for _, r := range m.rules {
+			for _, name := range append(r.labelNames(), nameLabel) {
+				names[name] = true
+			}
 		}
 	}
 	return sortedKeys(names), ctx.Err()
@@ -193,8 +191,15 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []Selector) 
 				err = cmp.Or(err, q.newest(ctx, s, true, set, func(x *query.Series) error { return add(valueOf(x, name)) }))
 			}
 		}
-		for _, l := range m.recorded {
-			values[l.Get(name)] = true
+		for _, r := range m.rules {
+			switch {
+			case name == nameLabel:
+				values[r.name] = true
+			case !slices.Contains(r.entity, name):
+				values[r.constant[name]] = true
+			case len(m.samples) == 0:
+				err = cmp.Or(err, q.currentOf(ctx, r, m.matchers, set, func(l labels.Labels) error { return add(l.Get(name)) }))
+			}
 		}
 		for _, f := range m.objects {
 			switch {
@@ -209,17 +214,6 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []Selector) 
 	}
 	if err != nil {
 		return nil, nil, err
-	}
-	if name == nameLabel {
-		for _, m := range all {
-			for name, rule := range recorded {
-				if ctx.Err() == nil && matches(m.matchers, nameLabel, name) && !slices.ContainsFunc(m.matchers, func(m *labels.Matcher) bool {
-					return m.Name != nameLabel && !slices.Contains(entityLabels, m.Name) && !m.Matches(rule.constant[m.Name])
-				}) {
-					values[name] = true
-				}
-			}
-		}
 	}
 	return sortedKeys(values), set.warnings, ctx.Err()
 }

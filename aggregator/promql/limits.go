@@ -172,8 +172,13 @@ func (e *Evaluator) addExpanded(ctx context.Context, s *textSize, n parser.Node,
 	}
 	switch n := n.(type) {
 	case *parser.VectorSelector:
-		if expanded := e.expand(ctx, n); expanded != n {
-			return e.addExpanded(ctx, s, expanded, depth)
+		if found := onlyRules(ctx, n.LabelMatchers); found != nil {
+			for _, r := range found {
+				if err := e.addExpanded(ctx, s, e.definition(r, n.LabelMatchers), depth); err != nil {
+					return err
+				}
+			}
+			return nil
 		}
 		for _, m := range n.LabelMatchers {
 			if err := s.addMatcher(m.Type, m.Name, m.Value); err != nil {

@@ -36,12 +36,12 @@ func (p *planner) planObjects(a *parser.AggregateExpr, at steps) *plan {
 		v.Timestamp != nil || v.StartOrEnd != 0 || v.OriginalOffsetExpr != nil || v.Anchored || v.Smoothed {
 		return nil
 	}
-	found := objectFamilies(p.ctx, v.LabelMatchers)
-	if len(found) != 1 || len(selections(p.ctx, v.LabelMatchers)) > 0 {
+	found := newSelector(p.ctx, v.LabelMatchers)
+	if len(found.objects) != 1 || len(found.samples)+len(found.rules) > 0 {
 		return nil
 	}
 	return &plan{steps: at, objects: &objectPlan{
-		family: found[0], matchers: v.LabelMatchers, operator: operator, grouping: a.Grouping, without: a.Without,
+		family: found.objects[0], matchers: v.LabelMatchers, operator: operator, grouping: a.Grouping, without: a.Without,
 		offset: v.OriginalOffset.Milliseconds(), lookback: p.lookback.Milliseconds(),
 	}}
 }

@@ -68,18 +68,9 @@ func (e *evaluation) planned(ms []*labels.Matcher) *plan {
 	return nil
 }
 
-// rewrite expands recorded names, and replaces the aggregations that nodes can compute by
-// placeholders. It may modify e.
+// rewrite replaces the aggregations that nodes can compute by placeholders. It may modify e.
 func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 	switch x := e.(type) {
-	case *parser.VectorSelector:
-		if expanded := p.expand(p.ctx, x); expanded != e {
-			return p.rewrite(expanded, at)
-		}
-	case *parser.MatrixSelector:
-		if expanded := p.expandRange(p.ctx, x); expanded != e {
-			return p.rewrite(expanded, at)
-		}
 	case *parser.AggregateExpr:
 		if plan := p.planOf(p.simplify(x), at); plan != nil {
 			return p.selector(plan)
@@ -116,11 +107,9 @@ func (p *planner) selector(of *plan) parser.Expr {
 	}}
 }
 
-// simplify expands the recorded series in an aggregation, collapses it, and returns it.
+// simplify inlines the rule in an aggregation, collapses it, and returns it.
 func (p *planner) simplify(a *parser.AggregateExpr) *parser.AggregateExpr {
-	if v, ok := a.Expr.(*parser.VectorSelector); ok {
-		a.Expr = p.expand(p.ctx, v)
-	}
+	p.inline(a)
 	collapse(a)
 	return a
 }
@@ -194,8 +183,9 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if !ok || v.Timestamp != nil || v.StartOrEnd != 0 || v.OriginalOffsetExpr != nil || v.Anchored || v.Smoothed {
 		return nil
 	}
-	found := selections(p.ctx, v.LabelMatchers)
-	if len(found) == 0 || len(objectFamilies(p.ctx, v.LabelMatchers)) > 0 || (at.every > 0 && (at.end-at.start)/at.every >= aggregate.MaxSteps) {
+	selected := newSelector(p.ctx, v.LabelMatchers)
+	found := selected.samples
+	if len(found) == 0 || len(selected.objects)+len(selected.rules) > 0 || (at.every > 0 && (at.end-at.start)/at.every >= aggregate.MaxSteps) {
 		return nil
 	}
 	result := &plan{steps: at}
@@ -210,6 +200,7 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 				continue
 			}
 			by := slices.Compact(slices.Sorted(slices.Values(a.Grouping)))
+			by = slices.DeleteFunc(by, func(label string) bool { return isNode(label) && !slices.Contains(nodeLabelsOf(constant), label) })
 			if a.Without {
 				by = labelsWithout(kind, constant, a.Grouping)
 			}

@@ -23,11 +23,11 @@ type Result struct {
 	// complete, if no node was queried.
 	Coverage coverage.Coverage
 
-	query promql.Query
+	evaluation *evaluation
 }
 
 // Close lets the engine reuse the memory of Value, which becomes invalid. Calling it is optional.
-func (r *Result) Close() { r.query.Close() }
+func (r *Result) Close() { r.evaluation.query.Close() }
 
 // Instant evaluates a query at one time.
 func (s *Session) Instant(ctx context.Context, text string, t time.Time) (*Result, error) {
@@ -88,7 +88,7 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if matrix, ok := result.Value.(promql.Matrix); ok && step > 0 && q.isEstimate(rewritten) {
 		roundMatrix(matrix)
 	}
-	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: q.coverage, query: q.query}, nil
+	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: q.coverage, evaluation: q}, nil
 }
 
 // checkSubqueries refuses subqueries with more steps than a query may have samples, in an

@@ -1,154 +1,204 @@
 package promql
 
 import (
-	"context"
+	"maps"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// A rule defines a series that Prometheus would record, or that is computed from other series.
+// A rule defines series that are computed from other series, as a recording rule does. Several
+// rules may have the same name, if their series have different labels.
 type rule struct {
+	name string
+	labelSet
+	help string
+	// expr computes the values. Each of its selectors, and its result, must have those of the
+	// labels node, namespace, pod and container that the series have. Matchers on these labels
+	// can then be applied to the selectors.
 	expr string
-	// constant holds labels that the series has in Prometheus, but that the selectors of expr lack.
+}
+
+// A labelSet describes all labels of a rule's series, except the metric name.
+type labelSet struct {
+	// entity lists the labels whose values come from the result of the rule's expression.
+	entity   []string
 	constant map[string]string
+	// unchanged is set if the expression's result has exactly these labels.
+	unchanged bool
+}
+
+// labelNames returns the label names of the rule's series, without the metric name.
+func (r *rule) labelNames() []string {
+	return slices.AppendSeq(slices.Clone(r.entity), maps.Keys(r.constant))
+}
+
+// labelsOf returns the labels of the rule's series for a series in the result of its expression.
+func (r *rule) labelsOf(result labels.Labels) labels.Labels {
+	b := labels.NewBuilder(labels.FromMap(r.constant)).Set(nameLabel, r.name)
+	for _, name := range r.entity {
+		b.Set(name, result.Get(sourceLabel(name)))
+	}
+	return b.Labels()
+}
+
+// sourceLabel returns the label of a rule's expression that provides an entity label.
+func sourceLabel(name string) string {
+	if isNode(name) {
+		return "node"
+	}
+	return name
+}
+
+// grouped describes series that have only the labels by which their expression groups.
+func grouped(names ...string) labelSet { return labelSet{entity: names, unchanged: true} }
+
+// fromCadvisor describes a kind of cAdvisor's series.
+func fromCadvisor(kind model.Kinds, names ...string) labelSet {
+	return labelSet{entity: append(names, "node", "instance"), constant: kubeletLabels(kind, exposition.Cadvisor)}
+}
+
+// fromKubelet describes the series that a kubelet reports about itself.
+func fromKubelet(more map[string]string) labelSet {
+	constant := kubeletLabels(model.Nodes, exposition.Kubelet)
+	maps.Copy(constant, more)
+	return labelSet{entity: []string{"node", "instance"}, constant: constant}
+}
+
+// fromResource describes kube-state-metrics' series of containers' requests or limits.
+func fromResource(resource, unit string) labelSet {
+	return labelSet{ofContainer.entity, map[string]string{"job": kubestate.StateMetrics, "resource": resource, "unit": unit}, true}
 }
 
 var (
-	exported = map[string]string{"job": "node-exporter"}
-	cadvisor = kubeletLabels(model.Containers, exposition.Cadvisor)
-	kubelets = map[string]string{"job": "kubelet", "metrics_path": "/metrics", "container_state": "running"}
+	ofContainer = grouped("namespace", "pod", "container", "node")
+	ofCadvisor  = fromCadvisor(model.Containers, "namespace", "pod", "container")
+	ofExporter  = labelSet{entity: nodeLabels, constant: map[string]string{"job": kubestate.NodeExporter}}
 )
 
-// recorded defines the series that well-known dashboards expect from recording rules, and others
-// that need no samples of their own. No join with kube_pod_info is needed, because a pod's samples
+const (
+	cacheHelp    = "Memory in use that is not anonymous memory."
+	receiveHelp  = "Bytes per second that the node received, over five minutes."
+	transmitHelp = "Bytes per second that the node sent, over five minutes."
+	// perContainer is a sum that nodes compute, and that can be merged with an enclosing one.
+	perContainer = "sum by (namespace, pod, container, node) "
+)
+
+// containerRate returns the expression for a rate of CPU time. A rate outlasts its series by its
+// window, so the rule keeps it only while the series exists. kube-prometheus joins with
+// kube_pod_info for that, which Rollcall lacks for pods that have ended.
+func containerRate(function string) string {
+	const x = `container_cpu_usage_seconds_total{image!=""}`
+	return perContainer + "(" + function + "(" + x + "[5m]) and " + x + ")"
+}
+
+// rules lists the series that well-known dashboards expect from recording rules, and others that
+// need no samples of their own. No join with kube_pod_info is needed, because a pod's samples
 // already have the label node.
-var recorded = map[string]rule{
-	"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_irate":  containerRate("irate"),
-	"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_rate5m": containerRate("rate"),
-	"node_namespace_pod_container:container_memory_working_set_bytes":           containerGauge("container_memory_working_set_bytes"),
-	"node_namespace_pod_container:container_memory_rss":                         containerGauge("container_memory_rss"),
-	"node_namespace_pod_container:container_memory_cache":                       {expr: `container_memory_cache{image!=""}`},
-	"node_namespace_pod_container:container_memory_swap":                        containerGauge("container_memory_swap"),
+var rules = []rule{
+	{
+		"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_irate", ofContainer, "Cores that the container used between its last two samples.",
+		containerRate("irate"),
+	},
+	{
+		"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_rate5m", ofContainer, "Cores that the container used, over five minutes.",
+		containerRate("rate"),
+	},
+	{
+		"node_namespace_pod_container:container_memory_working_set_bytes", ofCadvisor, "Working set of the container.",
+		perContainer + `(container_memory_working_set_bytes{image!=""})`,
+	},
+	{"node_namespace_pod_container:container_memory_rss", ofCadvisor, "Anonymous memory of the container.", perContainer + `(container_memory_rss{image!=""})`},
+	{"node_namespace_pod_container:container_memory_swap", ofCadvisor, "Swap that the container uses.", perContainer + `(container_memory_swap{image!=""})`},
+	{"node_namespace_pod_container:container_memory_cache", ofCadvisor, cacheHelp, `container_memory_usage_bytes{image!=""} - container_memory_rss{image!=""}`},
+
+	{"container_memory_cache", ofCadvisor, cacheHelp, `container_memory_usage_bytes{image!=""} - container_memory_rss{image!=""}`},
+	{
+		"container_memory_cache", fromCadvisor(model.Pods, "namespace", "pod"), cacheHelp,
+		`container_memory_usage_bytes{pod!="", container=""} - container_memory_rss{pod!="", container=""}`,
+	},
+	{"container_memory_cache", fromCadvisor(model.Nodes), cacheHelp, `container_memory_usage_bytes{id="/"} - container_memory_rss{id="/"}`},
+
+	// cAdvisor has no series of a pod without a node.
+	{"container_spec_memory_limit_bytes", ofCadvisor, "Memory limit of the container.", `kube_pod_container_resource_limits{resource="memory", node!=""}`},
+	{
+		"container_spec_cpu_quota", ofCadvisor, "CPU limit of the container, in microseconds per period.",
+		`kube_pod_container_resource_limits{resource="cpu", node!=""} * 100000`,
+	},
+	{
+		"container_spec_cpu_period", ofCadvisor, "Period of the container's CPU limit, in microseconds.",
+		`kube_pod_container_resource_limits{resource="cpu", node!=""} * 0 + 100000`,
+	},
 
 	// Pods that have ended have no series, so all pods are active.
-	"cluster:namespace:pod_cpu:active:kube_pod_container_resource_requests":    {expr: `kube_pod_container_resource_requests{resource="cpu"}`},
-	"cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits":      {expr: `kube_pod_container_resource_limits{resource="cpu"}`},
-	"cluster:namespace:pod_memory:active:kube_pod_container_resource_requests": {expr: `kube_pod_container_resource_requests{resource="memory"}`},
-	"cluster:namespace:pod_memory:active:kube_pod_container_resource_limits":   {expr: `kube_pod_container_resource_limits{resource="memory"}`},
-	"namespace_cpu:kube_pod_container_resource_requests:sum":                   {expr: `sum by (cluster, namespace) (kube_pod_container_resource_requests{resource="cpu"})`},
-	"namespace_cpu:kube_pod_container_resource_limits:sum":                     {expr: `sum by (cluster, namespace) (kube_pod_container_resource_limits{resource="cpu"})`},
-	"namespace_memory:kube_pod_container_resource_requests:sum":                {expr: `sum by (cluster, namespace) (kube_pod_container_resource_requests{resource="memory"})`},
-	"namespace_memory:kube_pod_container_resource_limits:sum":                  {expr: `sum by (cluster, namespace) (kube_pod_container_resource_limits{resource="memory"})`},
-	"node_namespace_pod:kube_pod_info:":                                        {expr: `group by (cluster, node, namespace, pod) (kube_pod_info{node!=""})`},
+	{
+		"cluster:namespace:pod_cpu:active:kube_pod_container_resource_requests", fromResource("cpu", "core"), "CPU request of the container.",
+		`kube_pod_container_resource_requests{resource="cpu"}`,
+	},
+	{
+		"cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits", fromResource("cpu", "core"), "CPU limit of the container.",
+		`kube_pod_container_resource_limits{resource="cpu"}`,
+	},
+	{
+		"cluster:namespace:pod_memory:active:kube_pod_container_resource_requests", fromResource("memory", "byte"), "Memory request of the container.",
+		`kube_pod_container_resource_requests{resource="memory"}`,
+	},
+	{
+		"cluster:namespace:pod_memory:active:kube_pod_container_resource_limits", fromResource("memory", "byte"), "Memory limit of the container.",
+		`kube_pod_container_resource_limits{resource="memory"}`,
+	},
+	{
+		"namespace_cpu:kube_pod_container_resource_requests:sum", grouped("namespace"), "CPU requests of the namespace.",
+		`sum by (namespace) (kube_pod_container_resource_requests{resource="cpu"})`,
+	},
+	{
+		"namespace_cpu:kube_pod_container_resource_limits:sum", grouped("namespace"), "CPU limits of the namespace.",
+		`sum by (namespace) (kube_pod_container_resource_limits{resource="cpu"})`,
+	},
+	{
+		"namespace_memory:kube_pod_container_resource_requests:sum", grouped("namespace"), "Memory requests of the namespace.",
+		`sum by (namespace) (kube_pod_container_resource_requests{resource="memory"})`,
+	},
+	{
+		"namespace_memory:kube_pod_container_resource_limits:sum", grouped("namespace"), "Memory limits of the namespace.",
+		`sum by (namespace) (kube_pod_container_resource_limits{resource="memory"})`,
+	},
+	{"node_namespace_pod:kube_pod_info:", grouped("node", "namespace", "pod"), "1 for each pod that has a node.", `group by (node, namespace, pod) (kube_pod_info{node!=""})`},
 
-	"kubelet_running_pods":       {`count by (node, instance) (container_memory_working_set_bytes{pod!="", container=""})`, kubelets},
-	"kubelet_running_containers": {`count by (node, instance) (container_memory_working_set_bytes{container!=""})`, kubelets},
-	"kubelet_node_name":          {`group by (node, instance) (up)`, kubelets},
+	{"kubelet_running_pods", fromKubelet(nil), "Pods that have samples.", `count by (node) (container_memory_working_set_bytes{pod!="", container=""})`},
+	{
+		"kubelet_running_containers", fromKubelet(map[string]string{"container_state": "running"}), "Containers that have samples.",
+		`count by (node) (container_memory_working_set_bytes{container!=""})`,
+	},
+	{"kubelet_node_name", fromKubelet(nil), "1 for each node that has samples.", `group by (node) (node_time_seconds)`},
 
 	// Cached is the usage outside the working set, and MemFree is the unused memory, so that
 	// MemTotal - MemFree - Buffers - Cached is the working set.
-	"container_memory_cache":         {expr: `container_memory_usage_bytes - container_memory_rss`},
-	"node_memory_MemAvailable_bytes": {`node_memory_MemTotal_bytes - on (node) group_left () node_memory_working_set_bytes`, exported},
-	"node_memory_MemFree_bytes":      {`node_memory_MemTotal_bytes - on (node) group_left () container_memory_usage_bytes{id="/"}`, exported},
-	"node_memory_Cached_bytes":       {`node_memory_MemTotal_bytes * 0 + on (node) group_left () (container_memory_usage_bytes{id="/"} - container_memory_working_set_bytes{id="/"})`, exported},
-	"node_memory_Buffers_bytes":      {`node_memory_MemTotal_bytes * 0`, exported},
+	{"node_memory_MemAvailable_bytes", ofExporter, "Memory of the node outside its working set.", `node_memory_MemTotal_bytes - on (node) node_memory_working_set_bytes`},
+	{"node_memory_MemFree_bytes", ofExporter, "Memory of the node that is not in use.", `node_memory_MemTotal_bytes - on (node) container_memory_usage_bytes{id="/"}`},
+	{
+		"node_memory_Cached_bytes", ofExporter, "Memory in use outside the node's working set.",
+		`node_memory_MemTotal_bytes * 0 + on (node) (container_memory_usage_bytes{id="/"} - container_memory_working_set_bytes{id="/"})`,
+	},
+	{"node_memory_Buffers_bytes", ofExporter, "0, because node_memory_Cached_bytes includes the buffers.", `node_memory_MemTotal_bytes * 0`},
+	{":node_memory_MemAvailable_bytes:sum", grouped(), "Available memory of all nodes.", `sum(node_memory_MemAvailable_bytes)`},
+	{"instance:node_memory_utilisation:ratio", ofExporter, "Share of the node's memory in its working set.", `node_memory_working_set_bytes / on (node) node_memory_MemTotal_bytes`},
 
-	"container_spec_memory_limit_bytes": {`kube_pod_container_resource_limits{resource="memory"}`, cadvisor},
-	"container_spec_cpu_quota":          {`kube_pod_container_resource_limits{resource="cpu"} * 100000`, cadvisor},
-	"container_spec_cpu_period":         {`kube_pod_container_resource_limits{resource="cpu"} * 0 + 100000`, cadvisor},
+	{"instance:node_num_cpu:sum", ofExporter, "Cores of the node.", `sum by (node) (machine_cpu_cores)`},
+	{"node:node_num_cpu:sum", grouped("node"), "Cores of the node.", `sum by (node) (machine_cpu_cores)`},
+	{"instance:node_cpu_utilisation:rate5m", ofExporter, "Share of the node's cores in use, over five minutes.", `node:node_cpu_utilization:ratio_rate5m`},
+	{
+		"node:node_cpu_utilization:ratio_rate5m", grouped("node"), "Share of the node's cores in use, over five minutes.",
+		`sum by (node) (rate(node_cpu_usage_seconds_total[5m])) / on (node) machine_cpu_cores`,
+	},
+	{"cluster:node_cpu:ratio_rate5m", grouped(), "Mean share of the nodes' cores in use, over five minutes.", `avg(node:node_cpu_utilization:ratio_rate5m)`},
 
-	":node_memory_MemAvailable_bytes:sum":                      {expr: `sum by (cluster) (node_memory_MemAvailable_bytes)`},
-	"instance:node_num_cpu:sum":                                {`sum by (node, instance) (machine_cpu_cores)`, exported},
-	"node:node_num_cpu:sum":                                    {expr: `sum by (cluster, node) (machine_cpu_cores)`},
-	"instance:node_cpu_utilisation:rate5m":                     {`sum by (node, instance) (rate(node_cpu_usage_seconds_total[5m])) / on (node, instance) machine_cpu_cores`, exported},
-	"node:node_cpu_utilization:ratio_rate5m":                   {expr: `sum by (node) (rate(node_cpu_usage_seconds_total[5m])) / on (node) machine_cpu_cores`},
-	"cluster:node_cpu:ratio_rate5m":                            {expr: `avg by (cluster) (node:node_cpu_utilization:ratio_rate5m)`},
-	"instance:node_memory_utilisation:ratio":                   {`1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes`, exported},
-	"instance:node_network_receive_bytes_excluding_lo:rate5m":  {`sum without (device) (rate(node_network_receive_bytes_total[5m]))`, exported},
-	"instance:node_network_transmit_bytes_excluding_lo:rate5m": {`sum without (device) (rate(node_network_transmit_bytes_total[5m]))`, exported},
-	"instance:node_network_receive_bytes_physical:rate5m":      {`sum without (device) (rate(node_network_receive_bytes_total[5m]))`, exported},
-	"instance:node_network_transmit_bytes_physical:rate5m":     {`sum without (device) (rate(node_network_transmit_bytes_total[5m]))`, exported},
-}
-
-// containerRate returns the rule for a rate of CPU time. A rate outlasts its series by its window,
-// so the rule keeps it only while the series exists. kube-prometheus joins with kube_pod_info for
-// that, which Rollcall lacks for pods that have ended.
-func containerRate(function string) rule {
-	const x = `container_cpu_usage_seconds_total{job="kubelet", image!=""}`
-	return rule{expr: `sum by (cluster, namespace, pod, container, node) (` + function + `(` + x + `[5m]) and ` + x + `)`}
-}
-
-// containerGauge returns the rule that copies the containers' series of a metric, with all their
-// labels. As a sum, it can be merged with an enclosing one.
-func containerGauge(name string) rule {
-	return rule{expr: `sum by (cluster, namespace, pod, container, node, instance, job, metrics_path, image) (` + name + `{job="kubelet", image!=""})`}
-}
-
-// recordedName returns the metric name of a selector. It resolves a pattern that matches only one
-// recorded name, because Lens selects kubelet_running_pods together with its former name.
-func recordedName(ctx context.Context, v *parser.VectorSelector) string {
-	if v.Name != "" || len(selections(ctx, v.LabelMatchers)) > 0 || len(objectFamilies(ctx, v.LabelMatchers)) > 0 {
-		return v.Name
-	}
-	found := ""
-	for name := range recorded {
-		if ctx.Err() == nil && matches(v.LabelMatchers, nameLabel, name) {
-			if found != "" {
-				return "" // Several rules do not form one expression.
-			}
-			found = name
-		}
-	}
-	return found
-}
-
-// expand returns the definition of a recorded series, with the selector's matchers applied. Any
-// other selector is returned unchanged.
-func (e *Evaluator) expand(ctx context.Context, v *parser.VectorSelector) parser.Expr {
-	r, ok := recorded[recordedName(ctx, v)]
-	if !ok {
-		return v
-	}
-	var passed []*labels.Matcher
-	for _, m := range v.LabelMatchers {
-		switch value, constant := r.constant[m.Name]; {
-		case m.Name == nameLabel:
-		case !constant:
-			passed = append(passed, m)
-		case !m.Matches(value):
-			return v // It selects no series.
-		}
-	}
-	expr, err := e.parser.ParseExpr(r.expr)
-	if err != nil {
-		return v // A test parses all rules.
-	}
-	parser.Inspect(expr, func(n parser.Node, _ []parser.Node) error {
-		if s, ok := n.(*parser.VectorSelector); ok {
-			s.LabelMatchers = append(s.LabelMatchers, passed...)
-			s.OriginalOffset, s.OriginalOffsetExpr, s.Timestamp, s.StartOrEnd = v.OriginalOffset, v.OriginalOffsetExpr, v.Timestamp, v.StartOrEnd
-		}
-		return nil
-	})
-	if _, ok := expr.(*parser.BinaryExpr); ok {
-		return &parser.ParenExpr{Expr: expr}
-	}
-	return expr
-}
-
-// expandRange turns a range selector of a recorded series into a subquery.
-func (e *Evaluator) expandRange(ctx context.Context, m *parser.MatrixSelector) parser.Expr {
-	v, ok := m.VectorSelector.(*parser.VectorSelector)
-	if !ok || m.RangeExpr != nil {
-		return m
-	}
-	expr := e.expand(ctx, v)
-	if expr == m.VectorSelector {
-		return m
-	}
-	return &parser.SubqueryExpr{Expr: expr, Range: m.Range}
+	{"instance:node_network_receive_bytes_excluding_lo:rate5m", ofExporter, receiveHelp, `sum by (node) (rate(node_network_receive_bytes_total[5m]))`},
+	{"instance:node_network_receive_bytes_physical:rate5m", ofExporter, receiveHelp, `sum by (node) (rate(node_network_receive_bytes_total[5m]))`},
+	{"instance:node_network_transmit_bytes_excluding_lo:rate5m", ofExporter, transmitHelp, `sum by (node) (rate(node_network_transmit_bytes_total[5m]))`},
+	{"instance:node_network_transmit_bytes_physical:rate5m", ofExporter, transmitHelp, `sum by (node) (rate(node_network_transmit_bytes_total[5m]))`},
 }

@@ -7,9 +7,9 @@ import (
 )
 
 func TestRulesParse(t *testing.T) {
-	for name, rule := range recorded {
+	for _, rule := range rules {
 		if _, err := parser.NewParser(parser.Options{}).ParseExpr(rule.expr); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v", rule.name, err)
 		}
 	}
 }

@@ -18,6 +18,7 @@ type selection struct {
 	family *family
 	of     model.Kinds
 	model.Query
+	matchers []*labels.Matcher
 }
 
 // claimLabel holds the name of a volume's claim. Volumes have no label pod.
@@ -49,13 +50,13 @@ func selections(ctx context.Context, ms []*labels.Matcher) []selection {
 		}
 		of := model.Kinds(0)
 		for kind, constant := range f.kinds {
-			if kindMatches(ms, kind, constant) {
+			if f.kindMatches(ms, kind, constant) {
 				of |= kind
 			}
 		}
 		for _, kinds := range []model.Kinds{of & model.Nodes, of &^ model.Nodes} {
 			if kinds != 0 {
-				found = append(found, selection{f, kinds, queryOf(ms, kinds, compiled)})
+				found = append(found, selection{f, kinds, queryOf(ms, kinds, nodeLabelsOf(f.kinds[kinds]), compiled), ms})
 			}
 		}
 	}
@@ -74,14 +75,15 @@ func matches(ms []*labels.Matcher, name, value string) bool {
 
 // kindMatches reports whether series of a kind can satisfy the matchers. It checks only labels that
 // are constant, or that the kind lacks.
-func kindMatches(ms []*labels.Matcher, kind model.Kinds, constant map[string]string) bool {
+func (f *family) kindMatches(ms []*labels.Matcher, kind model.Kinds, constant map[string]string) bool {
 	for _, m := range ms {
 		switch {
-		case m.Name == nameLabel, isNode(m.Name):
+		case m.Name == nameLabel, slices.Contains(nodeLabelsOf(constant), m.Name):
 		case kind != model.Nodes && m.Name == "namespace":
 		case kind&(model.Pods|model.Containers) != 0 && m.Name == "pod":
 		case kind == model.Containers && m.Name == "container":
 		case kind == model.Volumes && m.Name == claimLabel:
+		case f.derived != nil && f.derived.perCore && m.Name == coreLabel:
 		case !m.Matches(constant[m.Name]):
 			return false
 		}
@@ -95,9 +97,10 @@ type condition struct {
 	op, value string
 }
 
-// queryOf translates the matchers that nodes can evaluate to a query for series of these kinds.
-// Families share the matchers in compiled, because a regular expression can be large.
-func queryOf(ms []*labels.Matcher, of model.Kinds, compiled map[condition]model.Matcher) model.Query {
+// queryOf translates the matchers that nodes can evaluate to a query for series of these kinds,
+// which have the given node labels. Families share the matchers in compiled, because a regular
+// expression can be large.
+func queryOf(ms []*labels.Matcher, of model.Kinds, nodeLabels []string, compiled map[condition]model.Matcher) model.Query {
 	q := model.Query{Pods: of != model.Nodes, Volumes: of == model.Volumes}
 	var where []model.Matcher
 	add := func(label model.Label, op, value string) {
@@ -114,7 +117,7 @@ func queryOf(ms []*labels.Matcher, of model.Kinds, compiled map[condition]model.
 	equal := map[string]string{}
 	for _, m := range ms {
 		switch {
-		case isNode(m.Name):
+		case slices.Contains(nodeLabels, m.Name):
 			add(model.NodeLabel, m.Type.String(), m.Value)
 		case of == model.Nodes:
 		case of == model.Volumes && m.Name == claimLabel:

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
-	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
@@ -17,8 +16,8 @@ import (
 
 // Querier implements [storage.Queryable].
 //
-// Select returns stored, derived and kube_* series, but no recorded ones. LabelNames and
-// LabelValues describe the current series, whatever the time range.
+// Select returns the series of all metrics. LabelNames and LabelValues
+// describe the current series, whatever the time range.
 func (s *Session) Querier(mint, maxt int64) (storage.Querier, error) {
 	return rangeQuerier{s.querier(), mint, maxt}, nil
 }
@@ -52,7 +51,7 @@ func rangeHints(start, end int64) *storage.SelectHints {
 
 // LabelNames implements [storage.LabelQuerier].
 func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	m, err := q.session.resolve(ctx, (&parser.VectorSelector{LabelMatchers: ms}).String(), ms)
+	m, err := q.session.resolve(ctx, ms)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -62,7 +61,7 @@ func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, ms 
 
 // LabelValues implements [storage.LabelQuerier].
 func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	m, err := q.session.resolve(ctx, (&parser.VectorSelector{LabelMatchers: ms}).String(), ms)
+	m, err := q.session.resolve(ctx, ms)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -81,7 +80,7 @@ func truncate(list []string, hints *storage.LabelHints) []string {
 func (*querier) Close() error { return nil }
 
 // Latest calls each with the latest measurement of every series that matches any selector, in order
-// of metric name. It omits ended and recorded series, and holds only one metric in memory at a time.
+// of metric name. It omits ended series, and holds only one metric in memory at a time.
 func (s *Session) Latest(ctx context.Context, all []Selector, each func(name string, l labels.Labels, p aggregate.Point)) error {
 	q, now := s.querier(), time.Now()
 	q.measured = true
@@ -93,6 +92,9 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 		}
 		for _, f := range m.objects {
 			fetches[f.Name] = append(fetches[f.Name], func(set *seriesSet) error { return q.fetchObjects(ctx, f, m.matchers, hints, set) })
+		}
+		for _, r := range m.rules {
+			fetches[r.name] = append(fetches[r.name], func(set *seriesSet) error { return q.fetchRule(ctx, r, m.matchers, hints, set) })
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fetches)) {

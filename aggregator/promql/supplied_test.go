@@ -43,8 +43,7 @@ func TestSupplied(t *testing.T) {
 	described := Metadata()
 	known := func(name string) bool {
 		_, ok := described[name]
-		_, rule := recorded[name]
-		return ok || rule
+		return ok
 	}
 	asked, err := os.ReadFile("testdata/dashboards.txt")
 	if err != nil {
@@ -100,7 +99,7 @@ func TestNamesAreDocumented(t *testing.T) {
 	}
 	_, table, _ := strings.Cut(string(doc), "| metrics | from |")
 	table, _, _ = strings.Cut(table, "\n\n")
-	names := slices.AppendSeq(slices.Collect(maps.Keys(Metadata())), maps.Keys(recorded))
+	names := slices.Collect(maps.Keys(Metadata()))
 	for _, m := range regexp.MustCompile("`(.+?)`").FindAllStringSubmatch(table, -1) {
 		matches := regexp.MustCompile("^" + strings.ReplaceAll(m[1], "*", ".*") + "$").MatchString
 		if !slices.ContainsFunc(names, matches) {

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -84,9 +82,6 @@ func (c *copier) catchUp(ctx context.Context) error {
 // copy copies the samples of a metric in (from, to].
 func (c *copier) copy(ctx context.Context, metric string, from, to time.Time) error {
 	series, err := c.read(ctx, metric, from, to)
-	if err == nil && len(series) == 0 {
-		series, err = c.evaluate(ctx, metric, from, to)
-	}
 	if err != nil {
 		return fmt.Errorf("read %s: %w", metric, err)
 	}
@@ -110,7 +105,7 @@ func (c *copier) copy(ctx context.Context, metric string, from, to time.Time) er
 	return nil
 }
 
-// read returns stored samples as an encoded [prompb.WriteRequest]. It does not decode them,
+// read returns samples as an encoded [prompb.WriteRequest]. It does not decode them,
 // because the result of a remote read has the same encoding.
 func (c *copier) read(ctx context.Context, metric string, from, to time.Time) ([]byte, error) {
 	request, err := (&prompb.ReadRequest{Queries: []*prompb.Query{{
@@ -133,32 +128,6 @@ func (c *copier) read(ctx context.Context, metric string, from, to time.Time) ([
 	}
 	result, n := protowire.ConsumeBytes(response[tagSize:])
 	return result, protowire.ParseError(n)
-}
-
-// evaluate is like read, for a metric that Rollcall computes at query time, such as
-// kubelet_running_pods. Remote read does not return those.
-func (c *copier) evaluate(ctx context.Context, metric string, from, to time.Time) ([]byte, error) {
-	body, err := postForm(ctx, c.client, c.source+"/api/v1/query_range", url.Values{
-		"query": {metric}, "start": {fmt.Sprint(from.Add(resolution).Unix())}, "end": {fmt.Sprint(to.Unix())}, "step": {resolution.String()},
-	})
-	if err != nil {
-		return nil, err
-	}
-	matrix, err := parseMatrix(body)
-	if err != nil {
-		return nil, err
-	}
-	series := make([]prompb.TimeSeries, len(matrix))
-	for i, stream := range matrix {
-		stream.Metric[model.MetricNameLabel] = model.LabelValue(metric)
-		for _, name := range slices.Sorted(maps.Keys(stream.Metric)) {
-			series[i].Labels = append(series[i].Labels, prompb.Label{Name: string(name), Value: string(stream.Metric[name])})
-		}
-		for _, v := range stream.Values {
-			series[i].Samples = append(series[i].Samples, prompb.Sample{Timestamp: int64(v.Timestamp), Value: float64(v.Value)})
-		}
-	}
-	return (&prompb.WriteRequest{Timeseries: series}).Marshal()
 }
 
 // post sends a protobuf message that is compressed with Snappy.

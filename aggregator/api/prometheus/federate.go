@@ -54,7 +54,10 @@ func (w *writer) sample(name string, l labels.Labels, p aggregate.Point) {
 			separator = ','
 		}
 	})
-	w.buf = strconv.AppendFloat(append(w.buf, "} "...), p.V, 'g', -1, 64)
+	if separator == ',' {
+		w.buf = append(w.buf, '}')
+	}
+	w.buf = strconv.AppendFloat(append(w.buf, ' '), p.V, 'g', -1, 64)
 	w.buf = strconv.AppendInt(append(w.buf, ' '), p.T, 10)
 	w.text("\n")
 }

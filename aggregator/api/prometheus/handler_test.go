@@ -8,6 +8,7 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -141,6 +142,9 @@ func TestFederate(t *testing.T) {
 		t.Errorf("%d %s", w.Code, body)
 	}
 	problems, err := promlint.New(get(h, "/federate", "match[]", `{__name__=~".+"}`).Body).Lint()
+	problems = slices.DeleteFunc(problems, func(p promlint.Problem) bool { // The linter is for exporters, not for rules.
+		return strings.Contains(p.Metric, ":")
+	})
 	if err != nil || len(problems) > 0 {
 		t.Errorf("promlint: %v, %v", problems, err)
 	}

@@ -9,7 +9,7 @@ const leastBefore = 30
 
 var containerFamilies = []Family{
 	{
-		Name: "kube_pod_container_info", Job: stateMetrics, Help: "1, with the container's image.", Labels: []string{"container", "image"},
+		Name: "kube_pod_container_info", Job: StateMetrics, Help: "1, with the container's image.", Labels: []string{"container", "image"},
 		ofPod: func(p *Pod, add add) {
 			if p.Spec == nil {
 				return
@@ -23,7 +23,7 @@ var containerFamilies = []Family{
 	amounts("requests", "The container's request for a resource.", func(c *Container) []Amount { return c.Requests }),
 	amounts("limits", "The container's limit for a resource.", func(c *Container) []Amount { return c.Limits }),
 	{
-		Name: statusPrefix + "restarts_total", Job: stateMetrics, Help: "Restarts of the container.", Counter: true, Labels: []string{"container"},
+		Name: statusPrefix + "restarts_total", Job: StateMetrics, Help: "Restarts of the container.", Counter: true, Labels: []string{"container"},
 		ofPod: func(p *Pod, add add) {
 			for i := range p.Containers {
 				c := &p.Containers[i]
@@ -41,7 +41,7 @@ var containerFamilies = []Family{
 	reason("waiting_reason", "1, with the reason why the container waits.", func(c *ContainerState) string { return c.Waiting }),
 	reason("terminated_reason", "1, with the reason why the container has ended.", func(c *ContainerState) string { return c.Terminated }),
 	{
-		Name: statusPrefix + "last_terminated_exitcode", Job: stateMetrics, Help: "The exit code with which the container ended last.", Labels: []string{"container"},
+		Name: statusPrefix + "last_terminated_exitcode", Job: StateMetrics, Help: "The exit code with which the container ended last.", Labels: []string{"container"},
 		ofPod: func(p *Pod, add add) {
 			for i := range p.Containers {
 				if c := &p.Containers[i]; c.LastTerminated != "" {
@@ -57,7 +57,7 @@ var containerFamilies = []Family{
 // amounts returns the family of container requests or limits.
 func amounts(name, help string, of func(*Container) []Amount) Family {
 	return Family{
-		Name: "kube_pod_container_resource_" + name, Job: stateMetrics, Help: help, Labels: []string{"container", "resource", "unit"},
+		Name: "kube_pod_container_resource_" + name, Job: StateMetrics, Help: help, Labels: []string{"container", "resource", "unit"},
 		ofPod: func(p *Pod, add add) {
 			if p.Spec == nil {
 				return
@@ -75,7 +75,7 @@ func amounts(name, help string, of func(*Container) []Amount) Family {
 
 // state returns a family that is 1 for each container in a state, and 0 for the others.
 func state(name, help string, is func(*ContainerState) bool) Family {
-	return Family{Name: statusPrefix + name, Job: stateMetrics, Help: help, Labels: []string{"container"}, ofPod: func(p *Pod, add add) {
+	return Family{Name: statusPrefix + name, Job: StateMetrics, Help: help, Labels: []string{"container"}, ofPod: func(p *Pod, add add) {
 		for i := range p.Containers {
 			c := &p.Containers[i]
 			s := add(number(is(c)), podLabels(p, "container", c.Name)...)
@@ -86,7 +86,7 @@ func state(name, help string, is func(*ContainerState) bool) Family {
 
 // reason returns a family with a series for each container that has a reason.
 func reason(name, help string, why func(*ContainerState) string) Family {
-	return Family{Name: statusPrefix + name, Job: stateMetrics, Help: help, Labels: []string{"container", "reason"}, ofPod: func(p *Pod, add add) {
+	return Family{Name: statusPrefix + name, Job: StateMetrics, Help: help, Labels: []string{"container", "reason"}, ofPod: func(p *Pod, add add) {
 		for i := range p.Containers {
 			if c := &p.Containers[i]; why(c) != "" {
 				s := add(1, podLabels(p, "container", c.Name, "reason", why(c))...)

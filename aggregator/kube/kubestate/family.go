@@ -55,7 +55,7 @@ func Families() []Family { return families }
 
 // The job labels that these series usually have in Prometheus.
 const (
-	stateMetrics = "kube-state-metrics"
+	StateMetrics = "kube-state-metrics"
 	NodeExporter = "node-exporter"
 )
 

@@ -16,7 +16,7 @@ func exporterLabels(n *Node, more ...string) []string {
 
 var nodeFamilies = []Family{
 	{
-		Name: "kube_node_info", Job: stateMetrics, Help: "1 for each node.",
+		Name: "kube_node_info", Job: StateMetrics, Help: "1 for each node.",
 		Labels: []string{"kernel_version", "os_image", "container_runtime_version", "kubelet_version", "internal_ip"},
 		ofNode: func(n *Node, add add) {
 			add(1, nodeLabels(n, "kernel_version", n.Kernel, "os_image", n.OS, "container_runtime_version", n.Runtime,
@@ -24,7 +24,7 @@ var nodeFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_node_labels", Job: stateMetrics, Help: "1, with the node's labels.",
+		Name: "kube_node_labels", Job: StateMetrics, Help: "1, with the node's labels.",
 		ofNode: func(n *Node, add add) {
 			if n.Labels != nil {
 				add(1, labelsOf(n.Labels, nodeLabels(n)...)...)
@@ -32,7 +32,7 @@ var nodeFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_node_role", Job: stateMetrics, Help: "1 for each role of the node.", Labels: []string{"role"},
+		Name: "kube_node_role", Job: StateMetrics, Help: "1 for each role of the node.", Labels: []string{"role"},
 		ofNode: func(n *Node, add add) {
 			if n.Labels == nil {
 				return
@@ -45,7 +45,7 @@ var nodeFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_node_spec_unschedulable", Job: stateMetrics, Help: "1 if the node is unschedulable.",
+		Name: "kube_node_spec_unschedulable", Job: StateMetrics, Help: "1 if the node is unschedulable.",
 		ofNode: func(n *Node, add add) {
 			if len(n.Conditions) > 0 {
 				add(number(n.Unschedulable), nodeLabels(n)...)
@@ -53,7 +53,7 @@ var nodeFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_node_status_condition", Job: stateMetrics, Help: "1 for the status that the condition has, 0 for the others.", Labels: []string{"condition", "status"},
+		Name: "kube_node_status_condition", Job: StateMetrics, Help: "1 for the status that the condition has, 0 for the others.", Labels: []string{"condition", "status"},
 		ofNode: func(n *Node, add add) {
 			for _, c := range n.Conditions {
 				for _, status := range []string{"True", "False", "Unknown"} {
@@ -90,7 +90,7 @@ var nodeFamilies = []Family{
 
 // nodeAmounts returns a family with a series for each resource of a node.
 func nodeAmounts(name, help string, of func(*Node) []Amount) Family {
-	return Family{Name: "kube_node_status_" + name, Job: stateMetrics, Help: help, Labels: []string{"resource", "unit"}, ofNode: func(n *Node, add add) {
+	return Family{Name: "kube_node_status_" + name, Job: StateMetrics, Help: help, Labels: []string{"resource", "unit"}, ofNode: func(n *Node, add add) {
 		for _, a := range of(n) {
 			resource, unit := unitOf(a.Resource)
 			add(a.Value, nodeLabels(n, "resource", resource, "unit", unit)...)

@@ -14,7 +14,7 @@ func podLabels(p *Pod, more ...string) []string {
 
 var podFamilies = []Family{
 	{
-		Name: "kube_pod_info", Job: stateMetrics, Help: "1 for each pod that has not ended.",
+		Name: "kube_pod_info", Job: StateMetrics, Help: "1 for each pod that has not ended.",
 		Labels: []string{"uid", "host_network", "priority_class", "created_by_kind", "created_by_name"},
 		ofPod: func(p *Pod, add add) {
 			labels := podLabels(p, "node", p.Node, "uid", p.UID)
@@ -26,7 +26,7 @@ var podFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_pod_start_time", Job: stateMetrics, Help: "When the pod was started, in Unix seconds.",
+		Name: "kube_pod_start_time", Job: StateMetrics, Help: "When the pod was started, in Unix seconds.",
 		ofPod: func(p *Pod, add add) {
 			if p.Start != 0 && p.Phase != "Pending" {
 				add(float64(p.Start), podLabels(p)...)
@@ -34,15 +34,15 @@ var podFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_pod_status_phase", Job: stateMetrics, Help: "1 for the pod's phase; pods that have ended have none.", Labels: []string{"phase"},
+		Name: "kube_pod_status_phase", Job: StateMetrics, Help: "1 for the pod's phase; pods that have ended have none.", Labels: []string{"phase"},
 		ofPod: func(p *Pod, add add) { add(1, podLabels(p, "phase", p.Phase)...) },
 	},
 	{
-		Name: "kube_pod_status_scheduled", Job: stateMetrics, Help: "1, with a condition that is true if the pod is scheduled.", Labels: []string{"condition"},
+		Name: "kube_pod_status_scheduled", Job: StateMetrics, Help: "1, with a condition that is true if the pod is scheduled.", Labels: []string{"condition"},
 		ofPod: func(p *Pod, add add) { add(1, podLabels(p, "condition", strconv.FormatBool(p.Node != ""))...) },
 	},
 	{
-		Name: "kube_pod_status_qos_class", Job: stateMetrics, Help: "1 for the pod's quality of service class.", Labels: []string{"qos_class"},
+		Name: "kube_pod_status_qos_class", Job: StateMetrics, Help: "1 for the pod's quality of service class.", Labels: []string{"qos_class"},
 		ofPod: func(p *Pod, add add) {
 			if p.Spec != nil && p.Spec.QOS != "" {
 				add(1, podLabels(p, "qos_class", p.Spec.QOS)...)
@@ -50,7 +50,7 @@ var podFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_pod_labels", Job: stateMetrics, Help: "1, with the pod's labels.",
+		Name: "kube_pod_labels", Job: StateMetrics, Help: "1, with the pod's labels.",
 		ofPod: func(p *Pod, add add) {
 			if p.Spec != nil {
 				add(1, labelsOf(maps.All(p.Labels), podLabels(p)...)...)
@@ -58,7 +58,7 @@ var podFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_pod_owner", Job: stateMetrics, Help: "1, with the pod's controller.", Labels: []string{"owner_kind", "owner_name", "owner_is_controller"},
+		Name: "kube_pod_owner", Job: StateMetrics, Help: "1, with the pod's controller.", Labels: []string{"owner_kind", "owner_name", "owner_is_controller"},
 		ofPod: func(p *Pod, add add) {
 			if p.Spec == nil {
 				return
@@ -71,12 +71,12 @@ var podFamilies = []Family{
 		},
 	},
 	{
-		Name: "kube_replicaset_owner", Job: stateMetrics, Help: "1, with the Deployment of a ReplicaSet that has running pods.", once: true,
+		Name: "kube_replicaset_owner", Job: StateMetrics, Help: "1, with the Deployment of a ReplicaSet that has running pods.", once: true,
 		Labels: []string{"replicaset", "owner_kind", "owner_name", "owner_is_controller"},
 		ofPod:  ownerOfOwner("ReplicaSet", "replicaset"),
 	},
 	{
-		Name: "kube_job_owner", Job: stateMetrics, Help: "1, with the CronJob of a Job that has running pods.", once: true,
+		Name: "kube_job_owner", Job: StateMetrics, Help: "1, with the CronJob of a Job that has running pods.", once: true,
 		Labels: []string{"job_name", "owner_kind", "owner_name", "owner_is_controller"},
 		ofPod:  ownerOfOwner("Job", "job_name"),
 	},

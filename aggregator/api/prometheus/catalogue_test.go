@@ -1,0 +1,318 @@
+package prometheus
+
+import (
+	"encoding/json"
+	"fmt"
+	"iter"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/prompb"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// fullCluster has two nodes with a pod each, and every field that a metric needs.
+type fullCluster struct{ started int64 }
+
+var fullNamespaces = []string{"shop", "batch"} // by node
+
+func (c fullCluster) Pods(namespace string) iter.Seq[*kubestate.Pod] {
+	var all []*kubestate.Pod
+	for i, owner := range []kubestate.Owner{{Kind: "ReplicaSet", Name: "web-abc"}, {Kind: "Job", Name: "report-29000000"}} {
+		amounts := []kubestate.Amount{{Resource: "cpu", Value: float64(i + 1)}, {Resource: "memory", Value: float64(i+1) * 1e9}}
+		if namespace != "" && namespace != fullNamespaces[i] {
+			continue
+		}
+		all = append(all, &kubestate.Pod{
+			Namespace: fullNamespaces[i], Name: fmt.Sprint("pod-", i+1), UID: fmt.Sprint("uid-", i+1), Node: fmt.Sprint("node-", i+1),
+			Phase: "Running", Start: c.started, Labels: map[string]string{"pod-template-hash": "abc"},
+			Spec: &kubestate.Spec{Owner: owner, QOS: "Guaranteed", Containers: []kubestate.Container{{Name: "app", Image: "app:1", Requests: amounts, Limits: amounts}}},
+			Containers: []kubestate.ContainerState{
+				{Name: "app", Running: true, LastTerminated: "OOMKilled"}, {Name: "next", Waiting: "ErrImagePull"}, {Name: "done", Terminated: "Completed"},
+			},
+		})
+	}
+	return slices.Values(all)
+}
+
+func (fullCluster) PodsUnknown() error { return nil }
+
+func (c fullCluster) Nodes() iter.Seq[*kubestate.Node] {
+	var all []*kubestate.Node
+	for i := range 2 {
+		amounts := []kubestate.Amount{{Resource: "cpu", Value: 2}, {Resource: "memory", Value: float64(i+1) * 8e9}}
+		all = append(all, &kubestate.Node{
+			Name: fmt.Sprint("node-", i+1), Start: c.started, Kernel: "6.12", Capacity: amounts, Allocatable: amounts,
+			Labels:     maps.All(map[string]string{"node-role.kubernetes.io/worker": "true"}),
+			Conditions: []kubestate.Condition{{Type: "Ready", Status: "True", Since: c.started}},
+		})
+	}
+	return slices.Values(all)
+}
+
+// fullFleet returns the samples of fullCluster since started: every metric of every kind. All
+// values grow in each slot, so that a value from another time shows.
+func fullFleet(t *testing.T, started int64) *fakeFleet {
+	t.Helper()
+	f := &fakeFleet{volumes: map[string][][]byte{}}
+	for n, namespace := range fullNamespaces {
+		chunks := func(pod model.PodRef, kinds ...model.Kinds) (all [][]byte) {
+			for block := started; block <= time.Now().Unix(); block += model.BlockSeconds {
+				b := chunk.NewBuilder(chunk.Header{Pod: pod, Block: block, Resolution: resolution})
+				for slot := block; slot < block+model.BlockSeconds && slot <= model.NewestVisibleSlot(time.Now(), resolution); slot += 15 {
+					samples := make([]model.Sample, len(kinds))
+					for i, kind := range kinds {
+						s, age := &samples[i], uint64(slot-started)
+						if s.Start = started; kind == model.Containers {
+							s.Name = "app"
+						}
+						for m := range model.NumMetrics {
+							if m.Describe().Of&kind != 0 && !model.Derived.Has(m) {
+								s.Set(m, (1000+age+age*age/1000)*uint64(n+1)*uint64(model.NumMetrics-m)*1000)
+							}
+						}
+						s.Set(model.Measured, uint64(slot))
+					}
+					if err := b.Append(slot, samples); err != nil {
+						t.Fatal(err)
+					}
+				}
+				all = append(all, b.AppendChunk(nil))
+			}
+			return all
+		}
+		node, pod := fmt.Sprint("node-", n+1), model.PodRef{Namespace: namespace, Name: fmt.Sprint("pod-", n+1), UID: "uid"}
+		f.replies = append(f.replies, query.Reply{Node: node, Chunks: append(chunks(model.PodRef{}, model.Nodes), chunks(pod, model.Pods, model.Containers)...)})
+		f.volumes[node] = chunks(model.PodRef{Namespace: namespace, Name: "data"}, model.Volumes)
+	}
+	return f
+}
+
+// A catalogueClient queries a full fleet.
+type catalogueClient struct {
+	*testing.T
+	http.Handler
+}
+
+func newCatalogueClient(t *testing.T) (catalogueClient, *fakeFleet) {
+	started := model.BlockOf(time.Now().Unix()) - model.BlockSeconds
+	f := fullFleet(t, started)
+	return catalogueClient{t, handlerOf(f, func(c *promql.Config) { c.Objects = fullCluster{started} })}, f
+}
+
+// data decodes the field data of a response.
+func (c catalogueClient) data(into any, path string, parameters ...string) {
+	c.Helper()
+	w := get(c.Handler, "/api/v1/"+path, parameters...)
+	if err := json.Unmarshal(w.Body.Bytes(), &struct{ Data any }{into}); err != nil || w.Code != http.StatusOK {
+		c.Fatalf("%s %q: %d %s: %v", path, parameters, w.Code, w.Body, err)
+	}
+}
+
+// A vector maps the labels of series to their values.
+type vector map[labels.Labels]float64
+
+// query returns the last value of each series.
+func (c catalogueClient) query(path, text string, parameters ...string) vector {
+	c.Helper()
+	var data struct {
+		Result []struct {
+			Metric labels.Labels
+			Value  [2]any
+			Values [][2]any
+		}
+	}
+	c.data(&data, path, append(parameters, "query", text)...)
+	all := vector{}
+	for _, s := range data.Result {
+		if len(s.Values) > 0 {
+			s.Value = s.Values[len(s.Values)-1]
+		}
+		v, err := strconv.ParseFloat(fmt.Sprint(s.Value[1]), 64)
+		if err != nil {
+			c.Fatal(err)
+		}
+		all[s.Metric] = v
+	}
+	return all
+}
+
+func (c catalogueClient) instant(text string, at int64) vector {
+	c.Helper()
+	return c.query("query", text, "time", fmt.Sprint(at))
+}
+
+func (c catalogueClient) equal(form string, got, want vector) {
+	c.Helper()
+	if !maps.EqualFunc(got, want, func(a, b float64) bool { return math.Abs(a-b) <= 1e-8*math.Abs(b) }) {
+		c.Errorf("%s:\n got %v\nwant %v", form, got, want)
+	}
+}
+
+// sameSeries compares only the labels.
+func (c catalogueClient) sameSeries(form string, got []labels.Labels, want vector) {
+	c.Helper()
+	slices.SortFunc(got, labels.Compare)
+	if sorted := slices.SortedFunc(maps.Keys(want), labels.Compare); !slices.EqualFunc(got, sorted, labels.Equal) {
+		c.Errorf("%s:\n got %v\nwant %v", form, got, sorted)
+	}
+}
+
+func (v vector) where(name string, keep func(value string) bool) vector {
+	kept := maps.Clone(v)
+	maps.DeleteFunc(kept, func(l labels.Labels, _ float64) bool { return !keep(l.Get(name)) })
+	return kept
+}
+
+// labelValues returns the sorted values of each label.
+func (v vector) labelValues() map[string][]string {
+	all := map[string][]string{}
+	for l := range v {
+		l.Range(func(l labels.Label) {
+			all[l.Name] = slices.Compact(slices.Sorted(slices.Values(append(all[l.Name], l.Value))))
+		})
+	}
+	return all
+}
+
+// Every metric has the same series in every form of a query, and on every route.
+func TestEveryMetricInEveryForm(t *testing.T) { still(t, testEveryMetricInEveryForm) }
+
+func testEveryMetricInEveryForm(t *testing.T) {
+	c, _ := newCatalogueClient(t)
+	now, names := time.Now().Unix(), slices.Sorted(maps.Keys(promql.Metadata()))
+	var listed []string
+	if c.data(&listed, "label/__name__/values"); !slices.Equal(listed, names) {
+		t.Errorf("the names are %v, and the metadata has %v", listed, names)
+	}
+	everything := c.instant(`{__name__=~".+"}`, now)
+	for _, name := range names {
+		want := everything.where("__name__", func(v string) bool { return v == name })
+		if len(want) == 0 {
+			t.Errorf("%s has no series", name)
+		}
+		c.equal(name, c.instant(name, now), want)
+		c.equal(name+" by a pattern", c.instant(`{__name__=~"nothing|`+name+`"}`, now), want)
+		c.checkMatchers(name, want)
+		c.checkTimes(name)
+		c.checkExports(name, want)
+	}
+}
+
+// checkMatchers selects and groups by each label of a metric, and by labels that it may lack.
+func (c catalogueClient) checkMatchers(name string, want vector) {
+	now, values := time.Now().Unix(), want.labelValues()
+	delete(values, "__name__")
+	for _, label := range []string{"node", "instance", "kubernetes_node", "pod", "job", "resource", "cluster"} {
+		values[label] = append(values[label], "")
+	}
+	for label, all := range values {
+		text := fmt.Sprintf("%s{%s=%q}", name, label, all[0])
+		c.equal(text, c.instant(text, now), want.where(label, func(v string) bool { return v == all[0] }))
+		text = fmt.Sprintf("%s{%s!~%q}", name, label, `\Q`+all[0]+`\E`)
+		c.equal(text, c.instant(text, now), want.where(label, func(v string) bool { return v != all[0] }))
+		by, without := vector{}, vector{}
+		for l, v := range want {
+			by[labels.NewBuilder(l).Keep(label).Labels()] += v
+			without[labels.NewBuilder(l).Del("__name__", label).Labels()]++
+		}
+		text = fmt.Sprintf("sum by (%s) (%s)", label, name)
+		c.equal(text, c.instant(text, now), by)
+		text = fmt.Sprintf("count without (%s) (%s)", label, name)
+		c.equal(text, c.instant(text, now), without)
+	}
+}
+
+// checkTimes reaches one earlier time in all the ways that PromQL has.
+func (c catalogueClient) checkTimes(name string) {
+	now := time.Now().Unix()
+	then := (now-180)/60*60 + 7 // not the start of a slot
+	want, offset := c.instant(name, then), now-then
+	for _, text := range []string{
+		fmt.Sprintf("%s @ %d", name, then),
+		fmt.Sprintf("%s offset %ds", name, offset),
+		fmt.Sprintf("%s @ %d offset 1m", name, then+60),
+		fmt.Sprintf("last_over_time((%s offset 53s)[2m:1m] @ %d)", name, then+60),
+		fmt.Sprintf("last_over_time((%s @ %d)[2m:1m])", name, then),
+	} {
+		c.equal(text, c.instant(text, now), want)
+	}
+	for _, step := range []int64{7, 100} { // The end is not a step.
+		got := c.query("query_range", name, "start", fmt.Sprint(then-3*step), "end", fmt.Sprint(then+5), "step", fmt.Sprint(step))
+		c.equal(fmt.Sprintf("%s every %d s", name, step), got, want)
+	}
+	c.equal(name+"[2m]", c.instant(name+"[2m]", then), c.instant(name, then-7))
+}
+
+// checkExports reads a metric by federation and by remote read.
+func (c catalogueClient) checkExports(name string, want vector) {
+	body := get(c.Handler, "/federate", "match[]", name).Body.String()
+	for l := range want {
+		text := strings.ReplaceAll(labels.NewBuilder(l).Del("__name__").Labels().String(), `", `, `",`)
+		if !strings.Contains(body, "\n"+name+strings.TrimSuffix(text, "{}")+" ") {
+			c.Errorf("/federate lacks %v:\n%s", l, body)
+		}
+	}
+	if !strings.Contains(body, "# TYPE "+name+" "+promql.Metadata()[name].Type+"\n") || strings.Count(body, "\n"+name) != len(want) {
+		c.Errorf("/federate of %s, want a type and %d series:\n%s", name, len(want), body)
+	}
+	now := time.Now().UnixMilli()
+	w := remoteRead(c.T, c.Handler, "/api/v1/read", &prompb.ReadRequest{Queries: []*prompb.Query{
+		{StartTimestampMs: now - 300_000, EndTimestampMs: now, Matchers: []*prompb.LabelMatcher{{Name: "__name__", Value: name}}},
+	}})
+	var response prompb.ReadResponse
+	plain, err := s2.Decode(nil, w.Body.Bytes())
+	if err != nil || response.Unmarshal(plain) != nil || len(response.Results) != 1 {
+		c.Fatalf("remote read of %s: %d %s", name, w.Code, w.Body)
+	}
+	var series []labels.Labels
+	for _, s := range response.Results[0].Timeseries {
+		series = append(series, s.ToLabels(&labels.ScratchBuilder{}, nil))
+	}
+	c.sameSeries("remote read of "+name, series, want)
+}
+
+// Computed metrics join with the measured ones, and nodes compute their aggregations.
+func TestComputedMetrics(t *testing.T) { still(t, testComputedMetrics) }
+
+func testComputedMetrics(t *testing.T) {
+	c, f := newCatalogueClient(t)
+	now := time.Now().Unix()
+	for text, same := range map[string]string{
+		`container_memory_working_set_bytes{pod="pod-2"} / container_spec_memory_limit_bytes`:                                `container_memory_working_set_bytes{pod="pod-2", container="app"} / 2e9`,
+		`container_memory_cache + container_memory_rss`:                                                                      `container_memory_usage_bytes + 0`,
+		`sum(container_spec_cpu_quota / container_spec_cpu_period)`:                                                          `vector(3)`,
+		`sum(node_memory_MemTotal_bytes - node_memory_MemAvailable_bytes)`:                                                   `sum(node_memory_working_set_bytes)`,
+		`sum(node_memory_MemTotal_bytes - node_memory_MemFree_bytes - node_memory_Buffers_bytes - node_memory_Cached_bytes)`: `sum(node_memory_working_set_bytes)`,
+		`sum(instance:node_cpu_utilisation:rate5m * instance:node_num_cpu:sum)`:                                              `sum(rate(node_cpu_usage_seconds_total[5m]))`,
+	} {
+		want := c.instant(same, now)
+		if len(want) == 0 {
+			t.Errorf("%s is empty", same)
+		}
+		c.equal(text, c.instant(text, now), want)
+	}
+	const irate = "node_namespace_pod_container:container_cpu_usage_seconds_total:sum_irate"
+	for _, text := range []string{
+		irate, `sum by (cluster, namespace) (` + irate + `{cluster=""})`, `topk(3, sum by (node, pod) (` + irate + `))`, `max_over_time(` + irate + `[5m])`,
+		`sum by (pod) (node_namespace_pod_container:container_memory_rss{job="kubelet"})`, `sum by (instance) (kubelet_running_pods)`,
+	} {
+		f.pulled.Store(0)
+		if got := c.query("query_range", text, "start", fmt.Sprint(now-300), "end", fmt.Sprint(now), "step", "15"); len(got) == 0 || f.pulled.Load() > 0 {
+			t.Errorf("%s: %d series, %d requests for raw samples", text, len(got), f.pulled.Load())
+		}
+	}
+}

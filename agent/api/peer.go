@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -98,6 +99,9 @@ func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prom
 	})
 	mux.HandleFunc("GET "+aggregate.Path, func(w http.ResponseWriter, r *http.Request) {
 		serve(p, w, r, func(url.Values) ([]aggregate.Request, error) { return aggregate.ParseRequests(r.URL.RawQuery) }, p.aggregateAll)
+	})
+	mux.HandleFunc("GET "+sum.Path, func(w http.ResponseWriter, r *http.Request) {
+		serve(p, w, r, sum.ParseQuery, p.sums)
 	})
 	mux.HandleFunc("GET "+usage.Path, func(w http.ResponseWriter, r *http.Request) {
 		serve(p, w, r, usage.ParseQuery, p.usage)
@@ -241,6 +245,14 @@ func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Requ
 	}
 	out.Silent(p.cfg.Silence.until(req.To))
 	return len(reply.Chunks) > 0, failed
+}
+
+// sums writes the sum of each namespace.
+func (p *peer) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
+	var gone error
+	known, failed = sum.Node(q, p.ring.Chunks(ctx, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
+	out.Silent(p.cfg.Silence.until(q.To))
+	return known, cmp.Or(gone, failed)
 }
 
 // usage writes a usage summary for each container.

@@ -36,6 +36,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -161,6 +162,20 @@ func (c *cluster) Usage(ctx context.Context, node string, q model.Query, take fu
 	return err
 }
 
+func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) error {
+	reply, err := c.Select(ctx, node, q, take)
+	if err != nil {
+		return err
+	}
+	q.Where = nil // the aggregator must filter too
+	_, err = sum.Node(q, func(yield func([]byte, error) bool) {
+		for _, b := range reply.Chunks {
+			yield(b, nil)
+		}
+	}, func(b []byte) { _ = each(b) })
+	return err
+}
+
 // Latest implements [snapshot.Agents].
 func (c *cluster) Latest(ctx context.Context, node string, q wire.Latest, _ func(int) bool) (agents.Latest, error) {
 	if err := c.Probe(ctx, node); err != nil {
@@ -260,7 +275,8 @@ func requests(begin int64) []string {
 	span := fmt.Sprintf("start=%d&end=%d", begin+10*60, begin+40*60)
 	all := []string{
 		"/api/v1/node?" + span, "/api/v1/node?latest=true", "/api/v1/node/node-2?" + span, "/api/v1/node/node-lost?" + span,
-		"/api/v1/namespace?" + span, "/api/v1/namespace?latest=true", "/api/v1/namespace/vault?" + span, "/api/v1/namespace/shop?" + span,
+		"/api/v1/namespace?" + span, "/api/v1/namespace?latest=true", "/api/v1/namespace?step=5m&" + span, "/api/v1/pod?sum=true&step=5m&" + span,
+		"/api/v1/namespace/vault?" + span, "/api/v1/namespace/shop?" + span,
 		"/api/v1/pod?" + span, "/api/v1/pod?latest=true", "/api/v1/pod/shop?" + span, "/api/v1/pod/vault?latest=true",
 		"/api/v1/pod/vault/safe-0?" + span, "/api/v1/pod/vault/safe-1", "/api/v1/pod/shop/cart/app?" + span, "/api/v1/pod/vault/safe-0/app",
 		"/api/v1/pod?latest=true&sort=cpu&limit=1", "/api/v1/pod?latest=true&q=safe", "/api/v1/namespace?latest=true&q=vau", "/api/v1/pod?step=5m&agg=max&" + span,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/workloads"
@@ -97,6 +98,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		source := a.fleet.Scoped(policy)
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, Containers: containers{kube.Objects}.of,
+			Sums:      &namespaces.Source{Fleet: source, Memory: fan.Memory()},
 			Workloads: &workloads.Source{Policy: policy, Objects: kube.Objects, Fleet: source, Memory: fan.Memory()},
 		}, source)
 	}

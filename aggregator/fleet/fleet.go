@@ -2,7 +2,7 @@
 //
 // Every query takes the same three steps. Its [query.Scope] limits it to the data that the
 // request may read. The planner turns its selection and time range into a list of [Target]s.
-// The fan-out then runs an operation (select, aggregate or usage) on each target, and reports
+// The fan-out then runs an operation (select, aggregate, sum or usage) on each target, and reports
 // the coverage. Several aggregations share one request to each node. A query for the newest
 // values skips the fan-out and reads the snapshot.
 package fleet
@@ -38,6 +38,7 @@ type Fanout interface {
 type Agents interface {
 	Select(ctx context.Context, node string, q model.Query, take func(bytes int) bool) (query.Reply, error)
 	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) error
+	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) error
 	Usage(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) error
 }
 

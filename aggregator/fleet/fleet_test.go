@@ -70,6 +70,10 @@ func (f *fakeAgents) Usage(ctx context.Context, node string, _ model.Query, _ fu
 	return each([]byte(node))
 }
 
+func (f *fakeAgents) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) error {
+	return f.Usage(ctx, node, q, take, each)
+}
+
 // aggregated is a group without labels, and with one step whose value is 2.
 var aggregated = []byte{0, 0, 0, 0xff, 0xff, 0xff, 0x7f, 0, 0, 0, 0, 0, 0, 0, 0x40}
 

@@ -25,6 +25,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
 	promapi "github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
 	allnodes "github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
@@ -84,11 +85,11 @@ func (a *aggregator) start() {
 		Expected: &f.expected, Joined: func() bool { return true }, Fanout: questions, Agents: client, Snapshot: newest,
 	}).Scoped(query.Policy{Anonymous: true})
 	a.board = dashboard.New(dashboard.Config{Resolution: a.every}, newest, all.Reserve(), reg)
-	a.v1 = apiv1.New(apiv1.Config{Resolution: a.every, Timeout: 5 * time.Second}, all)
 	a.prom = http.NewServeMux()
 	promapi.New(promql.New(promql.Config{
 		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: objects{f, running},
 	}, all, silent), reg).AddTo(a.prom)
+	a.v1 = apiv1.New(apiv1.Config{Resolution: a.every, Timeout: 5 * time.Second, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()}}, all)
 	ctx, stop := context.WithCancel(f.t.Context())
 	var following sync.WaitGroup
 	following.Go(func() { running.Run(ctx) })

@@ -42,28 +42,22 @@ func (c *choice) itemOf(p *query.Part) item {
 	return item{namespace: p.Chunk.Pod.Namespace, name: p.Chunk.Pod.Name}
 }
 
-// filterByName removes the parts whose name does not contain text.
-func filterByName(a *query.Result, text string, name func(*query.Part) string) {
-	all := a.Parts
-	a.Parts = func(yield func(*query.Part, error) bool) {
-		for p, err := range all {
-			if strings.Contains(name(p), text) && !yield(p, err) {
-				return
-			}
-		}
-	}
-}
-
 // choose reduces a result with the given metrics to the chosen nodes or pods.
 // It returns their number before the limit was applied.
 func (c *choice) choose(q query.Request, a *query.Result, metrics []model.Metric) (total int) {
 	if c.text != "" {
-		filterByName(a, c.text, func(p *query.Part) string {
-			if i := c.itemOf(p); i.namespace != "" {
-				return i.namespace + "/" + i.name
+		all := a.Parts
+		a.Parts = func(yield func(*query.Part, error) bool) {
+			for p, err := range all {
+				name := p.Node
+				if i := c.itemOf(p); i.namespace != "" {
+					name = i.namespace + "/" + i.name
+				}
+				if strings.Contains(name, c.text) && !yield(p, err) {
+					return
+				}
 			}
-			return p.Node
-		})
+		}
 	}
 	var best []item
 	var last item // the lowest item that survived the latest cut
@@ -74,7 +68,9 @@ func (c *choice) choose(q query.Request, a *query.Result, metrics []model.Metric
 			last = best[c.limit-1]
 		}
 	}
-	for i := range c.items(query.NewReader(q, a, append(slices.Clip(metrics), c.sort))) {
+	// Steps can be summed only before they are downsampled.
+	q.Sum = q.Sum || q.Pods && q.Container == "" && q.Step == 0
+	for i := range c.items(query.NewReader(q, a, append(slices.Clip(metrics), c.sort)), q.Sum) {
 		total++
 		if last.name != "" && c.compare(i, last) > 0 {
 			continue
@@ -108,8 +104,9 @@ func (c *choice) choose(q query.Request, a *query.Result, metrics []model.Metric
 }
 
 // items yields each node or pod with its newest value in the reader's last
-// column. A pod's value is the sum over its containers.
-func (c *choice) items(r *query.Reader) iter.Seq[item] {
+// column. A pod's value is the sum over its containers, which the reader has
+// computed if summed is set.
+func (c *choice) items(r *query.Reader, summed bool) iter.Seq[item] {
 	return func(yield func(item) bool) {
 		var current item
 		for s := range r.Series() {
@@ -120,7 +117,7 @@ func (c *choice) items(r *query.Reader) iter.Seq[item] {
 				}
 				current = next
 			}
-			if points := s.Points(); len(points) > 0 && c.sort != model.Measured && (s.Pod == "" || s.Container != "") {
+			if points := s.Points(); len(points) > 0 && c.sort != model.Measured && (summed || s.Pod == "" || s.Container != "") {
 				values := s.Values(&points[len(points)-1])
 				current.value += values[len(values)-1]
 			}

@@ -30,6 +30,9 @@ type Config struct {
 	Containers func(namespace, pod string) []Container
 	// Workloads, if not nil, serves the workload routes. Agents leave it nil.
 	Workloads Workloads
+	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
+	// adds up the pods of the source, which suits a single node.
+	Sums Sums
 }
 
 // New returns the handler of /api/v1. It responds to other paths with 404 and
@@ -81,7 +84,7 @@ func (h *handler) routes() map[string]gin.HandlerFunc {
 
 // nodes serves all nodes or one node.
 func (h *handler) nodes(c *gin.Context) {
-	if a := h.run(c, query.Request{Node: c.Param("node")}); a != nil {
+	if a := h.parse(c, query.Request{Node: c.Param("node")}); a != nil && h.run(c, a) {
 		defer a.Close()
 		h.respond(c, a, (*renderer).nodes)
 	}
@@ -89,10 +92,10 @@ func (h *handler) nodes(c *gin.Context) {
 
 // pods serves all pods, a namespace's pods, one pod or one container.
 func (h *handler) pods(c *gin.Context) {
-	a := h.run(c, query.Request{Query: model.Query{
+	a := h.parse(c, query.Request{Query: model.Query{
 		Pods: true, Namespace: c.Param("namespace"), Pod: c.Param("pod"), Container: c.Param("container"),
 	}})
-	if a == nil {
+	if a == nil || !h.run(c, a) {
 		return
 	}
 	defer a.Close()
@@ -112,13 +115,17 @@ type response struct {
 	total   int // number of nodes or pods before the limit was applied
 }
 
-// run parses the parameters and queries the source. On failure it writes an
-// error response and returns nil.
-func (h *handler) run(c *gin.Context, q query.Request) *response {
+// parse completes q from the parameters, and returns a response without a
+// result. On failure it writes an error response and returns nil.
+func (h *handler) parse(c *gin.Context, q query.Request) *response {
 	values, err := parseQuery(c)
 	var p params
 	if err == nil {
 		p, err = parseParams(values, h.cfg, time.Now(), q.Pods)
+	}
+	p.container, q.Sum = q.Container, q.Sum || p.sum
+	if err == nil && q.Sum {
+		err = p.checkSum()
 	}
 	if err != nil {
 		writeError(c.Writer, err, nil)
@@ -128,7 +135,7 @@ func (h *handler) run(c *gin.Context, q query.Request) *response {
 	if p.latest {
 		q.Newest(h.cfg.Resolution)
 	}
-	q.Metrics, p.container = model.MetricsOf(p.metrics...), q.Container
+	q.Metrics = model.MetricsOf(p.metrics...)
 	if by := p.choice.sort; by != model.Measured {
 		q.Metrics |= model.MetricsOf(by)
 	}
@@ -137,23 +144,29 @@ func (h *handler) run(c *gin.Context, q query.Request) *response {
 	}
 	if q.Pods {
 		q.Node = p.node
-		q.NoOwn = !p.explicit
+		q.NoOwn = !p.explicit && !q.Sum
 	}
-	found, err := h.source.Select(c.Request.Context(), q)
-	if err != nil {
+	return &response{request: q, params: p}
+}
+
+// run queries the source. On failure it writes an error response and returns
+// false.
+func (h *handler) run(c *gin.Context, a *response) bool {
+	var err error
+	if a.Result, err = h.source.Select(c.Request.Context(), a.request); err != nil {
 		writeError(c.Writer, err, nil)
-		return nil
+		return false
 	}
-	a := &response{found, q, p, query.NewReader(q, found, p.metrics), 0}
-	if p.partial > 0 {
+	a.reader = query.NewReader(a.request, a.Result, a.params.metrics)
+	if a.params.partial > 0 {
 		a.reader.Verify()
-		if err := p.checkCoverage(&a.Coverage); err != nil {
+		if err := a.params.checkCoverage(&a.Coverage); err != nil {
 			a.Close()
 			writeError(c.Writer, err, &a.Coverage)
-			return nil
+			return false
 		}
 	}
-	return a
+	return true
 }
 
 // checkCoverage returns an error if fewer nodes responded than the partial

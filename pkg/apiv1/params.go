@@ -31,6 +31,8 @@ type params struct {
 	latest   bool  // only the newest point, whatever its time
 	step     int64 // seconds; 0: every slot
 	agg      model.Aggregate
+	exact    bool // steps are cut to the range, and means have their counts
+	sum      bool // one series per pod instead of its containers
 	metrics  []model.Metric
 	explicit bool // the request names the metrics
 	node     string
@@ -59,8 +61,12 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 		case "agg":
 			p.agg, err = model.ParseAggregate(value)
 		case "latest":
-			if p.latest = value == "true"; !p.latest && value != "false" {
-				err = query.Errorf(query.Invalid, "%q is neither true nor false", value)
+			p.latest, err = parseBool(value)
+		case "exact":
+			p.exact, err = parseBool(value)
+		case "sum":
+			if p.sum, err = parseBool(value); p.sum && !pods {
+				err = query.Errorf(query.Invalid, "it is for pods")
 			}
 		case "metrics":
 			p.explicit = true
@@ -93,7 +99,7 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 				err = query.Errorf(query.Invalid, "it is empty")
 			}
 		default:
-			return p, query.Errorf(query.Invalid, "unknown parameter %q; known are window, start, end, step, agg, latest, metrics, sort, limit, q, partial, timeout and, for pods, node", name)
+			return p, query.Errorf(query.Invalid, "unknown parameter %q; known are window, start, end, step, agg, exact, latest, metrics, sort, limit, q, partial, timeout and, for pods, node and sum", name)
 		}
 		if err != nil {
 			return p, query.Errorf(query.Invalid, "parameter %q: %v", name, err)
@@ -106,6 +112,17 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 		return p, p.rejectTime(v)
 	}
 	return p, p.parseTime(v, now)
+}
+
+// checkSum returns an error if the parameters do not allow a sum over containers.
+func (p *params) checkSum() error {
+	if p.container != "" {
+		return query.Errorf(query.Invalid, "parameter %q is for pods, not for one container", "sum")
+	}
+	if i := slices.IndexFunc(p.metrics, model.Metric.Counter); i >= 0 {
+		return query.Errorf(query.Invalid, "parameter %q: the sum of counters such as %v falls when a pod ends", "metrics", p.metrics[i])
+	}
+	return nil
 }
 
 // rejectTime returns an error for the time parameters, which conflict with
@@ -154,13 +171,21 @@ func (p *params) parseTime(v url.Values, now time.Time) error {
 		p.from++ // the first whole second that is not before start
 	}
 	if p.step > 0 {
-		// A partial first step would change with the time of the request.
-		p.from -= ((p.from % p.step) + p.step) % p.step
+		if !p.exact { // a partial first step would change with the time of the request
+			p.from = (&model.Query{From: p.from, Step: p.step}).FirstStep()
+		}
 		if (p.to-p.from)/p.step > maxSteps {
 			return query.Errorf(query.Invalid, "parameter %q: the window has more than %d steps of %ds; use a longer step, or none", "step", maxSteps, p.step)
 		}
 	}
 	return nil
+}
+
+func parseBool(s string) (bool, error) {
+	if s != "true" && s != "false" {
+		return false, query.Errorf(query.Invalid, "%q is neither true nor false", s)
+	}
+	return s == "true", nil
 }
 
 // parseInstant parses Unix seconds or RFC 3339.

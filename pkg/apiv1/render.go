@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/series"
 )
 
 // flushAt is the buffer size at which JSON is written, in bytes: a few packets.
@@ -59,7 +61,7 @@ func (r *renderer) nodes(a *response) {
 				r.buf = fmt.Appendf(r.buf, `,"allocatable":{"cpu":%d,"memory":%d}`, ToAPIUnit(model.CPU, of.CPU), of.Memory)
 			}
 		}
-		r.points(s)
+		r.points(s.Series)
 		r.buf = append(r.buf, '}')
 		if r.flush(false); r.failed != nil {
 			return
@@ -85,7 +87,7 @@ func (r *renderer) pods(a *response) {
 			r.comma(&first)
 			r.container(s.Container)
 			r.starts(s, a)
-			r.points(s)
+			r.points(s.Series)
 			r.buf = append(r.buf, '}')
 		}
 		if r.flush(false); r.failed != nil {
@@ -140,11 +142,11 @@ func (r *renderer) begin(s *query.Series, a *response) {
 	r.name(s.Pod)
 	r.buf = append(r.buf, `,"node":`...)
 	r.name(s.Node)
-	if r.explicit && a.params.container == "" {
+	if r.sum || r.explicit && a.params.container == "" {
 		// Some metrics exist only for the pod itself: network and ephemeral
 		// storage.
 		if s.Container == "" {
-			r.points(s)
+			r.points(s.Series)
 		} else {
 			r.buf = append(r.buf, `,"metrics":[]`...)
 		}
@@ -185,7 +187,7 @@ func (r *renderer) name(s string) {
 }
 
 // points appends a series' points as the member "metrics".
-func (r *renderer) points(s *query.Series) {
+func (r *renderer) points(s *series.Series) {
 	points := s.Points()
 	b := append(r.buf, `,"metrics":[`...)
 	for i := range points {
@@ -193,7 +195,7 @@ func (r *renderer) points(s *query.Series) {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = r.point(b, p.Slot, p.Has, s.Values(p))
+		b = r.point(b, s, p)
 		if len(b) >= flushAt {
 			r.buf = b
 			if r.flush(false); r.failed != nil {
@@ -206,14 +208,18 @@ func (r *renderer) points(s *query.Series) {
 }
 
 // point appends the present columns of a slot or step.
-func (r *renderer) point(b []byte, slot int64, has uint32, values []uint64) []byte {
-	b = strconv.AppendInt(append(b, `{"timestamp":`...), slot, 10)
-	for col, v := range values {
-		if has&(1<<col) == 0 {
+func (r *renderer) point(b []byte, s *series.Series, p *series.Point) []byte {
+	b = strconv.AppendInt(append(b, `{"timestamp":`...), p.Slot, 10)
+	for col, v := range s.Values(p) {
+		if p.Has&(1<<col) == 0 {
 			continue
 		}
 		b = append(b, r.keys[col]...)
 		b = strconv.AppendUint(b, ToAPIUnit(r.metrics[col], v), 10)
+		if r.exact && r.step > 0 && s.Counts(p)[col] > 0 {
+			b = append(b, strings.TrimSuffix(r.keys[col], `":`)...)
+			b = strconv.AppendUint(append(b, `Count":`...), s.Counts(p)[col], 10)
+		}
 	}
 	return append(b, '}')
 }

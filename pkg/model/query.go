@@ -21,6 +21,11 @@ type Query struct {
 	// NoOwn omits a pod's own samples and keeps those of its containers. If a
 	// pod has no other samples, its own are kept to show that it existed.
 	NoOwn bool
+	// Sum replaces the series of each pod with one series that has an empty
+	// name: the sum of its containers in each slot. Where no container has a
+	// value, the pod's own counts instead. The sum precedes downsampling. Sum
+	// requires Pods, and excludes Container and NoOwn.
+	Sum bool
 	// From and To are the inclusive bounds of the slots, in Unix seconds.
 	From, To int64
 	// Metrics is the set of metrics to return. 0 means all except [Extended].
@@ -29,6 +34,15 @@ type Query struct {
 	// using Agg.
 	Step int64
 	Agg  Aggregate
+}
+
+// FirstStep returns the start of the step that contains From, or From if there
+// are no steps.
+func (q *Query) FirstStep() int64 {
+	if q.Step == 0 {
+		return q.From
+	}
+	return q.From - (q.From%q.Step+q.Step)%q.Step
 }
 
 // Metrics is a set of metrics: bit m is metric m.
@@ -60,6 +74,17 @@ func (s Metrics) Has(m Metric) bool { return s&(1<<m) != 0 }
 
 // Len returns the number of metrics in the set.
 func (s Metrics) Len() int { return bits.OnesCount32(uint32(s)) }
+
+// List returns the metrics in ascending order.
+func (s Metrics) List() []Metric {
+	var all []Metric
+	for m := range NumMetrics {
+		if s.Has(m) {
+			all = append(all, m)
+		}
+	}
+	return all
+}
 
 // An Aggregate is a function that reduces the slots of one step to one value.
 // For counters, Mean is replaced by Last, because the mean of a counter is

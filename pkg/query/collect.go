@@ -86,7 +86,7 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 // collect appends a chunk to parts if it is valid.
 func (a *Result) collect(q *Request, parts []Part, node string, b []byte, steps *Steps) []Part {
 	c, err := Parse(b, q.Pods)
-	if err == nil && (c.Block > q.To || c.Block+model.BlockSeconds <= q.From) {
+	if err == nil && (c.Block > q.To || c.Block+model.BlockSeconds <= q.FirstStep()) {
 		// The node's clock is wrong, or its agent misread the request.
 		err = fmt.Errorf("samples of %v instead of the requested time range", time.Unix(c.Block, 0).UTC().Format(time.RFC3339))
 	}

@@ -31,7 +31,8 @@ type entities struct {
 	columns    []model.Metric
 	used, free []*entity
 	byName     map[string]*entity
-	node       string // the node being read
+	node       string        // the node being read
+	total      series.Series // scratch
 }
 
 // maxNames limits the distinct container names in a pod or chunk, so that a faulty agent
@@ -82,7 +83,7 @@ func (x *entities) addStep(row *chunk.Row, weights *model.Values) error {
 		return errNames
 	}
 	q := x.request
-	if row.Slot < q.From || row.Slot > q.To {
+	if row.Slot < q.FirstStep() || row.Slot > q.To {
 		return nil
 	}
 	if q.Step == 0 {
@@ -99,18 +100,40 @@ func (e *entity) observe(node string, slot, start int64) {
 	}
 }
 
-// settle completes the slots of the current node. It sorts them, and downsamples them if the
-// request has a step.
-func (x *entities) settle() {
+// settle completes the slots of the current node, which is the pod's last one if last is set. It
+// sorts them, and sums and downsamples them as the request requires.
+func (x *entities) settle(last bool) {
+	q := x.request
 	for _, e := range x.used {
 		e.slots.Finish()
 		if n := e.slots.Len(); n > 0 {
 			p := &e.slots.Points()[n-1]
+			if q.Sum {
+				e = x.used[0]
+			}
 			e.observe(x.node, p.Slot, p.Start())
 		}
-		if x.request.Step > 0 {
+	}
+	if q.Sum && (last || q.Step > 0) {
+		x.sum()
+	}
+	if q.Step > 0 {
+		for _, e := range x.used {
 			e.steps.AddSeries(&e.slots)
 			e.slots.Reset(e.name, x.columns)
 		}
 	}
+}
+
+// sum moves the slots of all entities into the pod's own, which is the first; see
+// [model.Query.Sum].
+func (x *entities) sum() {
+	own := x.used[0]
+	x.total.Reset("", x.columns)
+	for _, e := range x.used[1:] {
+		x.total.Sum(&e.slots)
+		e.slots.Reset(e.name, x.columns)
+	}
+	x.total.Fill(&own.slots)
+	own.slots, x.total = x.total, own.slots
 }

@@ -14,7 +14,7 @@ import (
 // A Request selects series of nodes or pods.
 //
 // A source may return more than Container, Where, NoOwn, Metrics, From and To select, and it
-// may return slots instead of steps. A [Reader] removes the excess. If a source omits all
+// may return slots instead of steps or sums. A [Reader] does the rest. If a source omits all
 // samples of a container that appears in the chunks around the window, it must leave a row
 // without values. If the container appears in none, it must leave a chunk without rows. Both
 // show that the container or pod exists.

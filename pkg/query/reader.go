@@ -86,7 +86,7 @@ func (r *Reader) Series() iter.Seq[*Series] {
 				open, of, r.node = true, *p, p.Node
 			}
 			if r.node != p.Node {
-				r.settle()
+				r.settle(false)
 				r.node = p.Node
 			}
 			r.result.markUnreadable(p.Node, r.read(p))
@@ -121,7 +121,7 @@ func (r *Reader) same(a, b *Part) bool {
 
 // yield yields the series of the current node or pod, whose first part is of.
 func (r *Reader) yield(of *Part, yield func(*Series) bool) bool {
-	r.settle()
+	r.settle(true)
 	q, s := &r.request, &r.yielded
 	if !q.Pods {
 		*s = Series{Node: of.Node, Kind: model.Nodes, Series: r.pointsOf(r.used[0])}
@@ -133,7 +133,7 @@ func (r *Reader) yield(of *Part, yield func(*Series) bool) bool {
 	s.Timeline = r.result.timelines[of.Node]
 	s.Namespace, s.Pod = of.Chunk.Pod.Namespace, of.Chunk.Pod.Name
 	for _, e := range r.used {
-		if e.len() == 0 || !r.wantsName(e.name) { // steps are decoded for all names
+		if e.len() == 0 || q.Sum && e.name != "" || !r.wantsName(e.name) { // steps are decoded for all names
 			continue
 		}
 		s.Node, s.Container, s.Series = e.node, e.name, r.pointsOf(e)

@@ -46,6 +46,9 @@ func Values(q model.Query) url.Values {
 	if q.NoOwn {
 		v.Set("own", "false")
 	}
+	if q.Sum {
+		v.Set("sum", "true")
+	}
 	if q.Metrics != 0 {
 		v.Set("metrics", strconv.FormatUint(uint64(q.Metrics), 10))
 	}
@@ -82,6 +85,8 @@ func ParseQuery(v url.Values) (model.Query, error) {
 			var own bool
 			own, err = strconv.ParseBool(value)
 			q.NoOwn = !own
+		case "sum":
+			q.Sum, err = strconv.ParseBool(value)
 		case "metrics":
 			var set uint64
 			set, err = strconv.ParseUint(value, 10, 32)
@@ -120,6 +125,8 @@ func ParseQuery(v url.Values) (model.Query, error) {
 		return q, errors.New("parameter volumes needs pods=true")
 	case !q.Pods && q.NoOwn:
 		return q, errors.New("parameter own=false needs pods=true")
+	case q.Sum && (!q.Pods || q.NoOwn || q.Container != ""):
+		return q, errors.New("parameter sum needs pods=true, and all rows of the pods")
 	case v.Has("step") != v.Has("agg"):
 		return q, errors.New("parameters step and agg need each other")
 	}

@@ -40,6 +40,9 @@ func required(q model.Query) (need roster.Capabilities) {
 	if q.Where != nil {
 		need |= roster.CanFilter
 	}
+	if q.Sum {
+		need |= roster.CanBatch
+	}
 	return need
 }
 
@@ -48,6 +51,9 @@ func required(q model.Query) (need roster.Capabilities) {
 func restrict(q model.Query, have roster.Capabilities) (_ model.Query, ok bool) {
 	if !have.Has(roster.CanFilter) {
 		q.Where = nil // the aggregator filters the larger response
+	}
+	if q.Sum && !have.Has(roster.CanBatch) {
+		q.Sum, q.Step, q.Agg = false, 0, "" // the aggregator needs the slots to add them up
 	}
 	if have.Has(roster.CanSelectExtended) || !required(q).Has(roster.CanSelectExtended) {
 		return q, true

@@ -75,6 +75,7 @@ type Client struct {
 	chunks     queryCache[model.Query]
 	latest     queryCache[wire.Latest]
 	aggregates queryCache[aggregate.Request]
+	sums       queryCache[model.Query]
 	usages     queryCache[model.Query]
 	buffers    sync.Pool // of *groupBuffer
 	resolution time.Duration

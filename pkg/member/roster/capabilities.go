@@ -19,6 +19,7 @@ const (
 	CanFilter
 	// CanBatch means that the agent evaluates several aggregations in one request (wire.Separator).
 	// It also ends the series of an aggregation with their pods (aggregate.Request.Ends).
+	// It adds up containers (model.Query.Sum) and namespaces (package sum).
 	CanBatch
 )
 

@@ -98,6 +98,7 @@ type Coverage struct {
 // nodes. The number of missing nodes and their outcomes remain. It also applies
 // to nodes that [Coverage.MarkMissing] adds later.
 func (c *Coverage) HideNodes() {
+	c.Unsupported = nil
 	if c.hidden != nil {
 		return
 	}
@@ -112,7 +113,7 @@ func (c *Coverage) HideNodes() {
 	for _, m := range c.Missing {
 		c.hidden[m.Node] = true
 	}
-	c.Missing, c.Behind, c.Unsupported = strip(c.Missing), strip(c.Behind), nil
+	c.Missing, c.Behind = strip(c.Missing), strip(c.Behind)
 }
 
 // Complete reports whether every expected node responded.

@@ -160,12 +160,14 @@ func (b *Bins) Points(dst *Series) {
 		x := &b.bins[i]
 		p := Point{Slot: x.slot, start: x.start, at: len(dst.values)}
 		for col, r := range b.reducers {
-			v := uint64(0)
+			var v, n uint64
 			if c := &b.cells[x.at+col]; c.n > 0 {
 				p.Has |= 1 << col
-				v = c.value(r)
+				if v = c.value(r); r == model.Mean {
+					n = c.n
+				}
 			}
-			dst.values = append(dst.values, v)
+			dst.values, dst.counts = append(dst.values, v), append(dst.counts, n)
 		}
 		dst.points = append(dst.points, p)
 	}

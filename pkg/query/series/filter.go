@@ -2,6 +2,7 @@ package series
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -64,7 +65,22 @@ func (f *filter) append(slot int64) error {
 	if len(f.samples) == 0 {
 		return nil
 	}
+	if f.selection.Sum {
+		f.omitOwn()
+	}
 	err := f.builder.Append(slot, f.samples)
 	f.samples = f.samples[:0]
 	return err
+}
+
+// omitOwn removes the pod's own sample from the gathered ones, unless the sum
+// needs one of its values.
+func (f *filter) omitOwn() {
+	var ofContainers uint32
+	for i := range f.samples {
+		if f.samples[i].Name != "" {
+			ofContainers |= f.samples[i].Present()
+		}
+	}
+	f.samples = slices.DeleteFunc(f.samples, func(s model.Sample) bool { return s.Name == "" && s.Present()&^ofContainers == 0 })
 }

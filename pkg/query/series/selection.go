@@ -29,7 +29,7 @@ func selectionOf(q model.Query) selection {
 // all reports whether the whole chunk is selected. It ignores model.Extended,
 // because a chunk has those metrics only if the query names them.
 func (s *selection) all(c *chunk.Chunk) bool {
-	return s.Container == "" && s.Where == nil && !s.NoOwn && s.Metrics|model.Extended == model.AllMetrics && s.Step == 0 &&
+	return s.Container == "" && s.Where == nil && !s.NoOwn && !s.Sum && s.Metrics|model.Extended == model.AllMetrics && s.Step == 0 &&
 		c.Block >= s.From && c.Block+model.BlockSeconds-1 <= s.To
 }
 

@@ -19,6 +19,8 @@ type Series struct {
 	points   []Point
 	values   []uint64
 	unsorted bool
+	// counts is parallel to values if the points are steps, and otherwise empty.
+	counts []uint64
 }
 
 // A Point is one slot of a series. [Series.Values] returns its values.
@@ -38,7 +40,7 @@ func (p *Point) Start() int64 { return p.start }
 // modify metrics while the series is in use.
 func (s *Series) Reset(name string, metrics []model.Metric) {
 	s.Name, s.metrics = name, metrics
-	s.points, s.values, s.unsorted = s.points[:0], s.values[:0], false
+	s.points, s.values, s.counts, s.unsorted = s.points[:0], s.values[:0], s.counts[:0], false
 }
 
 // Len returns the number of points.
@@ -49,6 +51,10 @@ func (s *Series) Points() []Point { return s.points }
 
 // Values returns a point's value for each metric. An absent value is 0.
 func (s *Series) Values(p *Point) []uint64 { return s.values[p.at : p.at+len(s.metrics)] }
+
+// Counts returns the number of slots that each mean of a step is computed from.
+// The series must come from [Bins.Points]. Columns that are not means have 0.
+func (s *Series) Counts(p *Point) []uint64 { return s.counts[p.at : p.at+len(s.metrics)] }
 
 // Add adds a sample of an entity that started at start. It ignores a sample
 // that has none of the metrics. If two samples share a slot, the younger

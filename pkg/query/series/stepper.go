@@ -17,7 +17,8 @@ type stepper struct {
 	resolution          time.Duration
 	decoder             chunk.Decoder
 	used, free          []*entity
-	last                int // index in used of the previous row's entity
+	last                int    // index in used of the previous row's entity
+	total               Series // scratch
 	values, weights     chunk.Builder
 	v, w                []model.Sample
 	coded, codedWeights []byte
@@ -31,12 +32,7 @@ type entity struct {
 }
 
 func (s *stepper) init(c *selection) {
-	s.selection = c
-	for m := range model.NumMetrics {
-		if c.Metrics.Has(m) {
-			s.metrics = append(s.metrics, m)
-		}
-	}
+	s.selection, s.metrics = c, c.Metrics.List()
 	a, b := c.Step, int64(model.BlockSeconds)
 	for b != 0 {
 		a, b = b, a%b
@@ -68,6 +64,11 @@ func (s *stepper) read(chunks []chunk.Chunk) (fits bool, failed error) {
 	}
 	for _, e := range s.used {
 		e.series.Finish()
+	}
+	if s.selection.Sum {
+		s.sum()
+	}
+	for _, e := range s.used {
 		e.bins.Reset(e.series.Name, s.selection.Step, s.selection.Agg, s.metrics)
 		e.bins.AddSeries(&e.series)
 		if e.bins.overflow() {
@@ -75,6 +76,21 @@ func (s *stepper) read(chunks []chunk.Chunk) (fits bool, failed error) {
 		}
 	}
 	return true, failed
+}
+
+// sum replaces the entities with one that holds their sum; see [model.Query.Sum].
+func (s *stepper) sum() {
+	own := s.entity("")
+	s.total.Reset("", s.metrics)
+	for _, e := range s.used {
+		if e != own {
+			s.total.Sum(&e.series)
+			s.free = append(s.free, e)
+		}
+	}
+	s.total.Fill(&own.series)
+	own.series, s.total = s.total, own.series
+	s.used = append(s.used[:0], own)
 }
 
 // entity returns the entity with that name, and creates it if necessary. The

@@ -29,8 +29,8 @@ func ParseQuery(v url.Values) (model.Query, error) {
 	switch {
 	case err != nil:
 		return q, err
-	case !q.Pods, q.Step != 0:
-		return q, errors.New("a usage query must select pods and have no step")
+	case !q.Pods, q.Step != 0, q.Sum:
+		return q, errors.New("a usage query must select pods and have no step or sum")
 	case uint64(q.To)-uint64(q.From) > maxRange: // cannot overflow, because From is not after To
 		return q, errors.New("from and to are more than a year apart")
 	}

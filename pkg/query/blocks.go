@@ -1,0 +1,52 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"iter"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// ReadBlocks decodes the chunks of one node's pods, which must arrive in block order. It calls
+// visit for the part of each series that lies in one block. It holds one block at a time,
+// because two of its chunks can have the same slots of a pod.
+//
+// ReadBlocks reports whether there was any chunk, and returns the first error. After an error,
+// it still visits all readable samples.
+func ReadBlocks(q model.Query, chunks iter.Seq2[[]byte, error], columns []model.Metric, visit func(*Series)) (known bool, failed error) {
+	var (
+		request = Request{Query: q}
+		reader  Reader
+		block   int64
+		held    [][]byte
+	)
+	flush := func() {
+		result := Collect(&request, []Reply{{Chunks: held}}, coverage.Coverage{})
+		reader.Reset(request, result, columns)
+		for s := range reader.Series() {
+			visit(s)
+		}
+		if missing := result.Coverage.Missing; len(missing) > 0 {
+			failed = cmp.Or(failed, errors.New(missing[0].Err))
+		}
+		held = held[:0]
+	}
+	for b, err := range chunks {
+		known = known || err == nil
+		c, invalid := Parse(b, true)
+		if err = cmp.Or(err, invalid); err != nil {
+			failed = cmp.Or(failed, err)
+			continue
+		}
+		if c.Block != block {
+			flush()
+			block = c.Block
+		}
+		held = append(held, bytes.Clone(b))
+	}
+	flush()
+	return known, failed
+}

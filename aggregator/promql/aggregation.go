@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -48,7 +49,11 @@ func (q *querier) aggregate(ctx context.Context, plans []*plan) error {
 		for i, p := range batch {
 			rest := p.request
 			rest.Start += int64(p.known) * rest.Step.Milliseconds()
-			mergers[i] = aggregate.NewMerger(&rest, p.byNode(), q.cfg.MaxSamples)
+			limit := q.cfg.MaxSamples
+			if rest.PerSeries {
+				limit = math.MaxInt // The engine applies the limit, and counts no steps without a value.
+			}
+			mergers[i] = aggregate.NewMerger(&rest, p.byNode(), limit)
 			if err := cmp.Or(ctx.Err(), mergers[i].Charge(p.memory.take)); err != nil {
 				return err
 			}

@@ -25,14 +25,14 @@ func TestRange(t *testing.T) {
 	run := func(text string, step time.Duration, opts promql.Options) (*promql.Result, error) {
 		return e.Range(t.Context(), text, start, start.Add(10*time.Minute), step, opts)
 	}
-	result, err := run(nodeMemory, time.Minute, promql.Options{})
+	result, err := run(nodeMemory, 30*time.Second, promql.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if matrix, _ := result.Value.(engine.Matrix); len(matrix) != 1 || len(result.Warnings) != 1 || result.Coverage.Share() != 0.5 {
 		t.Errorf("got %+v, want one series, one warning and half of the nodes", result)
 	}
-	_, err = run(nodeMemory, time.Minute, promql.Options{Strict: true})
+	_, err = run(nodeMemory, 30*time.Second, promql.Options{Strict: true})
 	if failed, ok := errors.AsType[*query.Error](err); !ok || failed.Code != query.Incomplete {
 		t.Errorf("strict: %v", err)
 	}

@@ -68,9 +68,14 @@ func (e *evaluation) planned(ms []*labels.Matcher) *plan {
 	return nil
 }
 
-// rewrite replaces the aggregations that nodes can compute by placeholders. It may modify e.
+// rewrite replaces the aggregations and series that nodes can compute by placeholders. It may
+// modify e.
 func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 	switch x := e.(type) {
+	case *parser.VectorSelector:
+		if plan := p.planSeries(x, at); plan != nil {
+			return p.selector(plan)
+		}
 	case *parser.AggregateExpr:
 		if plan := p.planOf(p.simplify(x), at); plan != nil {
 			return p.selector(plan)
@@ -87,8 +92,13 @@ func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 	case *parser.UnaryExpr:
 		x.Expr = p.rewrite(x.Expr, at)
 	case *parser.Call:
+		if plan := p.planSeries(x, at); plan != nil {
+			return p.selector(plan)
+		}
 		for i := range x.Args {
-			x.Args[i] = p.rewrite(x.Args[i], at)
+			if _, plain := unwrap(x.Args[i]).(*parser.VectorSelector); !plain || !inspectsSelector(x) {
+				x.Args[i] = p.rewrite(x.Args[i], at)
+			}
 		}
 	case *parser.SubqueryExpr:
 		if inner, ok := p.within(x, at); ok {

@@ -16,7 +16,7 @@ func (e *evaluation) isEstimate(expr parser.Expr) bool {
 		return false
 	}
 	p := e.planned(v.LabelMatchers)
-	return p != nil && slices.ContainsFunc(p.parts, func(one part) bool { return one.request.Function.Estimates() })
+	return p != nil && slices.ContainsFunc(p.parts, func(one part) bool { return one.request.Function.Estimates() && !one.request.PerSeries })
 }
 
 // roundMatrix rounds the result of a range query. Agents send estimates with nine significant

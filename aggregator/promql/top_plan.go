@@ -1,8 +1,6 @@
 package promql
 
 import (
-	"maps"
-
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -16,12 +14,15 @@ func (p *planner) planTop(a *parser.AggregateExpr, at steps) *plan {
 	if !ok || (a.Op != parser.TOPK && a.Op != parser.BOTTOMK) || a.Without || len(a.Grouping) > 0 || !(1 <= k.Val && k.Val <= aggregate.MaxTop) {
 		return nil
 	}
-	inner, grouped := unwrap(a.Expr).(*parser.AggregateExpr)
-	if !grouped { // each series is a group
-		inner = &parser.AggregateExpr{Op: parser.MAX, Without: true, Expr: a.Expr}
+	var found *plan
+	if inner, grouped := unwrap(a.Expr).(*parser.AggregateExpr); grouped {
+		if found = p.planOf(p.simplify(inner), at); found != nil && len(found.parts) != 1 {
+			return nil
+		}
+	} else {
+		found = p.planEach(a.Expr, at)
 	}
-	found := p.planOf(p.simplify(inner), at)
-	if found == nil || found.objects != nil || (grouped && len(found.parts) > 1) {
+	if found == nil {
 		return nil
 	}
 	for i := range found.parts {
@@ -31,10 +32,6 @@ func (p *planner) planTop(a *parser.AggregateExpr, at steps) *plan {
 		}
 		if one.request.Top = int(k.Val); a.Op == parser.BOTTOMK {
 			one.request.Top *= -1
-		}
-		if f := one.request.Function; !grouped && (f == "" || f == "last_over_time") { // These keep the metric name.
-			one.by, one.constant = append(one.by, nameLabel), maps.Clone(one.constant)
-			one.constant[nameLabel] = one.name
 		}
 	}
 	return found

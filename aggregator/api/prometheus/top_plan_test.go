@@ -20,7 +20,7 @@ func testTopAsPulled(t *testing.T) {
 	h := handlerOf(f)
 	end := time.Now().Unix()
 	ask := func(text string) map[string]float64 {
-		return values(t, get(h, "/api/v1/query_range", "start", fmt.Sprint(end-1800), "end", fmt.Sprint(end), "step", "137", "query", text))
+		return values(t, get(h, "/api/v1/query_range", "start", fmt.Sprint(end-1800), "end", fmt.Sprint(end), "step", "37", "query", text))
 	}
 	const cpu = `rate(container_cpu_usage_seconds_total{container!=""}[5m])`
 	for _, of := range []string{

@@ -41,7 +41,7 @@ func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Req
 		}, operations: size, local: func() ([][]byte, error) { return c.aggregateLocally(ctx, node, &batch[0], reserve) }}
 		if !isLocal(batch[0]) { // An agent with CanBatch meets the needs of the others too.
 			one.need = roster.CanAggregate | required(batch[0].Query(c.resolution))
-			if batch[0].Ends() || batch[0].Lookback > 0 {
+			if batch[0].Ends() || batch[0].Lookback > 0 || batch[0].PerSeries {
 				one.need |= roster.CanBatch
 			}
 		}

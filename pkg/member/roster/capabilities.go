@@ -18,7 +18,8 @@ const (
 	// CanFilter means that the agent applies a query's label matchers (model.Query.Where).
 	CanFilter
 	// CanBatch means that the agent evaluates several aggregations in one request (wire.Separator).
-	// It also ends the series of an aggregation with their pods (aggregate.Request.Ends).
+	// It also ends the series of an aggregation with their pods (aggregate.Request.Ends), and
+	// computes single series (aggregate.Request.PerSeries).
 	// It adds up containers (model.Query.Sum) and namespaces (package sum).
 	CanBatch
 )

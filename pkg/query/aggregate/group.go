@@ -22,6 +22,14 @@ func (k Key) Compare(o Key) int {
 	return cmp.Or(strings.Compare(k.Node, o.Node), strings.Compare(k.Namespace, o.Namespace), strings.Compare(k.Pod, o.Pod), strings.Compare(k.Container, o.Container))
 }
 
+// append encodes the labels of a group on one node.
+func (k Key) append(b []byte) []byte {
+	for _, label := range []string{k.Namespace, k.Pod, k.Container} {
+		b = protowire.AppendString(b, label)
+	}
+	return b
+}
+
 // A group holds the aggregate of some series at each step, or NaN if there is none. An average is
 // stored as sums and counts.
 type group struct{ values, counts []float64 }
@@ -85,6 +93,7 @@ func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]by
 	steps := q.Steps()
 	groups := map[Key]*group{}
 	var order []Key
+	var b []byte
 	var points []Point
 	one := make([]float64, steps)     // the values of one series
 	current := make([]float64, steps) // those of its plain selector
@@ -95,30 +104,23 @@ func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]by
 		if points = Points(points[:0], s, q.Metric, resolution); len(points) == 0 {
 			continue
 		}
-		var key Key
-		if q.By.Namespace {
-			key.Namespace = s.Namespace
-		}
-		if q.By.Pod {
-			key.Pod = s.Pod
-		}
-		if q.By.Container {
-			key.Container = s.Container
+		key := q.By.keyOf(s)
+		q.evaluate(one, current, points)
+		if q.PerSeries { // Holding all series would take memory for each step of each ended pod.
+			if !slices.ContainsFunc(one, func(v float64) bool { return v == v }) {
+				continue
+			}
+			b = appendSeries(key.append(b[:0]), one)
+			if err := yield(b); err != nil {
+				return err
+			}
+			continue
 		}
 		g := groups[key]
 		if g == nil {
 			g = newGroup(q.Operator, steps)
 			groups[key] = g
 			order = append(order, key)
-		}
-		q.Function.Steps(one, points, q.Start, q.Step.Milliseconds(), q.Window.Milliseconds())
-		if q.Lookback > 0 {
-			Function("").Steps(current, points, q.Start, q.Step.Milliseconds(), q.Lookback.Milliseconds())
-			for i, v := range current {
-				if math.IsNaN(v) {
-					one[i] = math.NaN()
-				}
-			}
 		}
 		g.add(q.Operator, one)
 	}
@@ -128,7 +130,6 @@ func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]by
 		}
 		order = slices.DeleteFunc(order, func(key Key) bool { return !top.ranks(groups[key]) })
 	}
-	var b []byte
 	for _, key := range order {
 		b = groups[key].append(b[:0], key, !q.Function.Estimates())
 		if err := yield(b); err != nil {
@@ -136,6 +137,34 @@ func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]by
 		}
 	}
 	return nil
+}
+
+// keyOf returns the key of the group that a series belongs to on its node.
+func (l Labels) keyOf(s *query.Series) (key Key) {
+	if l.Namespace {
+		key.Namespace = s.Namespace
+	}
+	if l.Pod {
+		key.Pod = s.Pod
+	}
+	if l.Container {
+		key.Container = s.Container
+	}
+	return key
+}
+
+// evaluate sets the values of one series at all steps. It overwrites current, which must have the
+// same length.
+func (q *Request) evaluate(values, current []float64, points []Point) {
+	q.Function.Steps(values, points, q.Start, q.Step.Milliseconds(), q.Window.Milliseconds())
+	if q.Lookback > 0 {
+		Function("").Steps(current, points, q.Start, q.Step.Milliseconds(), q.Lookback.Milliseconds())
+		for i, v := range current {
+			if math.IsNaN(v) {
+				values[i] = math.NaN()
+			}
+		}
+	}
 }
 
 // add adds a series to the group. It may modify values.
@@ -157,12 +186,9 @@ func (g *group) add(o Operator, values []float64) {
 	o.Join(g.values, values)
 }
 
-// append encodes the group: its length-prefixed labels, its values, and the counts of an average.
+// append encodes the group: its labels, its values, and the counts of an average.
 func (g *group) append(b []byte, key Key, exact bool) []byte {
-	for _, label := range []string{key.Namespace, key.Pod, key.Container} {
-		b = protowire.AppendString(b, label)
-	}
-	b = appendValues(b, g.values, exact)
+	b = appendValues(key.append(b), g.values, exact)
 	return appendValues(b, g.counts, true)
 }
 

@@ -61,6 +61,9 @@ type Request struct {
 	// Top, if positive, lets nodes omit groups that are not among the Top largest at any step. A
 	// negative value selects the smallest. The groups of different nodes must then be kept apart.
 	Top int
+	// PerSeries is set if each group is one series. Nodes then send exact values, and shorten the
+	// gaps before a pod starts and after it ends. Operator must be Max, and Top 0.
+	PerSeries bool
 }
 
 // Labels selects the labels to group by. There is no field for the node, because each node returns
@@ -130,6 +133,9 @@ func Values(q Request) url.Values {
 	if q.Top != 0 { // Older agents reject this parameter.
 		v.Set("top", strconv.Itoa(q.Top))
 	}
+	if q.PerSeries {
+		v.Set("series", "true")
+	}
 	return v
 }
 
@@ -182,6 +188,8 @@ func ParseRequest(v url.Values) (q Request, err error) {
 			}
 		case "by":
 			q.By, failed = parseLabels(value)
+		case "series":
+			q.PerSeries, failed = strconv.ParseBool(value)
 		case "top":
 			q.Top, failed = strconv.Atoi(value)
 		default:
@@ -214,6 +222,8 @@ func (q *Request) validate(selected model.Query) error {
 		return errors.New("parameter of is not a valid combination of kinds")
 	case q.Top < -MaxTop || q.Top > MaxTop:
 		return fmt.Errorf("parameter top exceeds %d in magnitude", MaxTop)
+	case q.PerSeries && (q.Operator != Max || q.Top != 0):
+		return errors.New("parameter series needs operator=max, and excludes top")
 	case q.Window <= 0, q.Operator == "":
 		return errors.New("parameters window and operator are required")
 	case q.Lookback > q.Window:

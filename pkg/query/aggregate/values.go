@@ -17,7 +17,30 @@ const (
 
 	// none and whole are reserved differences: there is no value, or the value follows in 64 bits.
 	none, whole = math.MinInt32, math.MaxInt32
+
+	// gap is the bits of a NaN. A whole value of gap+n stands for n steps without a value. It is
+	// shorter than minGap times none.
+	gap, minGap = 0x7ff8 << 48, 4
 )
+
+// appendSeries appends exact values, with gaps. Released aggregators cannot read gaps.
+func appendSeries(b []byte, values []float64) []byte {
+	from := 0 // the first value that is not appended yet
+	for i := 0; i < len(values); i++ {
+		n := 0
+		for i+n < len(values) && math.IsNaN(values[i+n]) {
+			n++
+		}
+		if n >= minGap {
+			b = appendValues(b, values[from:i], true)
+			b = binary.LittleEndian.AppendUint32(b, whole)
+			b = binary.LittleEndian.AppendUint64(b, gap+uint64(n))
+			from = i + n
+		}
+		i += n
+	}
+	return appendValues(b, values[from:], true)
+}
 
 // appendValues appends the values of all steps. It rounds them unless exact is set.
 func appendValues(b []byte, values []float64, exact bool) []byte {
@@ -43,10 +66,10 @@ func appendValues(b []byte, values []float64, exact bool) []byte {
 	return b
 }
 
-// readValues decodes the output of appendValues, and returns the remaining bytes.
+// readValues decodes the output of appendValues or appendSeries, and returns the remaining bytes.
 func readValues(values []float64, b []byte) ([]byte, error) {
 	last := uint64(0)
-	for i := range values {
+	for i := 0; i < len(values); i++ {
 		if len(b) < 4 {
 			return nil, errGroup
 		}
@@ -62,6 +85,12 @@ func readValues(values []float64, b []byte) ([]byte, error) {
 			bits := binary.LittleEndian.Uint64(b)
 			b = b[8:]
 			values[i], last = math.Float64frombits(bits), bits>>dropped
+			if n := bits - gap; 0 < n && n <= uint64(len(values)-i) {
+				for j := range int(n) {
+					values[i+j] = math.NaN()
+				}
+				i, last = i+int(n)-1, 0
+			}
 		default:
 			last += uint64(int64(d))
 			values[i] = math.Float64frombits(last << dropped)

@@ -1,8 +1,10 @@
 package aggregate
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -51,5 +53,16 @@ func TestValues(t *testing.T) {
 				t.Fatalf("%s: the first %d of %d bytes are enough", name, n, len(b))
 			}
 		}
+	}
+}
+
+// A gap takes 12 bytes, whatever its length.
+func TestSeriesWithGaps(t *testing.T) {
+	want := slices.Concat(absent(1000), []float64{0.1, 2, 2}, absent(3), []float64{2}, absent(4), []float64{2, 0}, absent(500))
+	b := appendSeries(nil, want)
+	got := make([]float64, len(want))
+	rest, err := readValues(got, b)
+	if err != nil || len(rest) > 0 || len(b) > 120 || fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("%d bytes, %d left, error %v: got %v", len(b), len(rest), err, got)
 	}
 }

@@ -1,0 +1,54 @@
+package promql
+
+import (
+	"maps"
+
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// slotsPerStep is how many slots a series must have per step for nodes to compute its steps. An
+// exact value takes up to 12 bytes, so the samples of fewer slots are cheaper to send.
+const slotsPerStep = 4
+
+// planSeries returns a plan in which nodes compute each series of a selector, or of a function of
+// a range selector. It returns nil if they cannot, or if reading the samples is cheaper.
+func (p *planner) planSeries(e parser.Expr, at steps) *plan {
+	if _, plain := e.(*parser.VectorSelector); plain && at.start == at.end {
+		return nil // The window is short, and the snapshot may have the values.
+	}
+	found := p.planEach(e, at)
+	if found == nil {
+		return nil
+	}
+	for i := range found.parts {
+		q := &found.parts[i].request
+		if slots := (q.End - q.Start + q.Window.Milliseconds()) / p.cfg.Resolution.Milliseconds(); slots < int64(q.Steps())*slotsPerStep {
+			return nil
+		}
+		q.PerSeries = true
+	}
+	return found
+}
+
+// planEach returns a plan in which each series of e is a group with the labels of that series, or
+// nil if nodes cannot compute e.
+func (p *planner) planEach(e parser.Expr, at steps) *plan {
+	found := p.planOf(&parser.AggregateExpr{Op: parser.MAX, Without: true, Expr: e}, at)
+	if found == nil || found.objects != nil {
+		return nil
+	}
+	for i := range found.parts {
+		one := &found.parts[i]
+		if f := one.request.Function; f == "" || f == "last_over_time" { // These keep the metric name.
+			one.by, one.constant = append(one.by, nameLabel), maps.Clone(one.constant)
+			one.constant[nameLabel] = one.name
+		}
+	}
+	return found
+}
+
+// inspectsSelector reports whether a function reads more of its argument than labels and values:
+// the time of each sample, or the matchers. A placeholder has neither.
+func inspectsSelector(c *parser.Call) bool {
+	return c.Func.Name == "timestamp" || c.Func.Name == "absent"
+}

@@ -38,7 +38,7 @@ func newNode(o *options) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				pods, err := t.list(ctx, c, "pod", url.Values{"node": {args[0]}}, t.now(), collect)
+				pods, err := t.list(ctx, c, "pod", url.Values{"node": {args[0]}, "sum": {"true"}}, t.now(), collect)
 				if err != nil {
 					return nil, err
 				}

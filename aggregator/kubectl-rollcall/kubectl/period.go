@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -103,7 +104,11 @@ func (p *period) step() time.Duration {
 }
 
 // A history holds the mean and the maximum of each step of a period.
-type history struct{ mean, highest *client.Response }
+type history struct {
+	mean, highest *client.Response
+	// approximate is set if the steps have no weights, and those of pods are sums of steps.
+	approximate bool
+}
 
 // coverage returns the coverage of all requests of the history.
 func (h history) coverage() client.Coverage { return merge(h.mean.Coverage, h.highest.Coverage) }
@@ -112,15 +117,19 @@ func (h history) coverage() client.Coverage { return merge(h.mean.Coverage, h.hi
 // samples include the maxima.
 func (p *period) history(ctx context.Context, c *client.Client, path string, filter url.Values) (history, error) {
 	step := p.step()
+	approximate := false
 	fetch := func(aggregate string) (*client.Response, error) {
 		q := p.query(p.since)
 		maps.Copy(q, filter)
 		if step > 0 {
 			q.Set("step", seconds(step))
 			q.Set("agg", aggregate)
+			q.Set("exact", "true")
 		}
 		q.Set("timeout", "1m")
-		return c.Get(ctx, path, q)
+		resp, released, err := get(ctx, c, path, q)
+		approximate = approximate || released && step > 0
+		return resp, err
 	}
 	mean, err := fetch("mean")
 	if e := (*client.Error)(nil); errors.As(err, &e) && e.Code == "invalid_parameter" && step > 0 && step < coarse {
@@ -128,8 +137,21 @@ func (p *period) history(ctx context.Context, c *client.Client, path string, fil
 		mean, err = fetch("mean")
 	}
 	if err != nil || step == 0 {
-		return history{mean, mean}, err
+		return history{mean, mean, false}, err
 	}
 	highest, err := fetch("max")
-	return history{mean, highest}, err
+	return history{mean, highest, approximate}, err
+}
+
+// get is like c.Get, but repeats a request without the parameters sum and exact if the
+// aggregator is a release that rejects them.
+func get(ctx context.Context, c *client.Client, path string, q url.Values) (_ *client.Response, released bool, err error) {
+	resp, err := c.Get(ctx, path, q)
+	if e, ok := errors.AsType[*client.Error](err); ok && strings.HasPrefix(e.Message, "unknown parameter") {
+		q.Del("sum")
+		q.Del("exact")
+		resp, err = c.Get(ctx, path, q)
+		return resp, true, err
+	}
+	return resp, false, err
 }

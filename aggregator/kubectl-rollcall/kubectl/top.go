@@ -68,7 +68,9 @@ func (t *top) parse() error {
 
 func (t *top) run(ctx context.Context, c *client.Client, kind string, names []string) (report, error) {
 	path, where := "node", "all nodes"
+	filter := url.Values{}
 	if kind == "pods" {
+		filter.Set("sum", "true")
 		path, where = "pod", "all namespaces"
 		if !t.allNamespaces {
 			namespace, err := t.connection.namespace()
@@ -79,7 +81,7 @@ func (t *top) run(ctx context.Context, c *client.Client, kind string, names []st
 			where = "the namespace " + namespace
 		}
 	}
-	list, err := t.list(ctx, c, path, nil, t.now(), collect)
+	list, err := t.list(ctx, c, path, filter, t.now(), collect)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +97,7 @@ func (t *top) run(ctx context.Context, c *client.Client, kind string, names []st
 func (p *period) list(ctx context.Context, c *client.Client, path string, filter url.Values, now time.Time, split func(*client.Response) map[key]pair) (*usages, error) {
 	q := p.newest()
 	maps.Copy(q, filter)
-	newest, err := c.Get(ctx, path, q)
+	newest, _, err := get(ctx, c, path, q)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "not_found" {
 		newest = &client.Response{} // only the history can tell that it did not exist
 	} else if err != nil {
@@ -112,6 +114,7 @@ func (p *period) list(ctx context.Context, c *client.Client, path string, filter
 	}
 	list := &usages{begin: end.Add(-p.since), end: end, Since: obs.Duration(p.since), At: end.UTC().Format(time.RFC3339)}
 	list.Items = entities(newest, past, list.begin, list.end, graphCells, split)
+	list.approximate = past.approximate
 	list.cover(covered)
 	return list, nil
 }
@@ -131,6 +134,8 @@ type usages struct {
 	where string
 	// unknown holds the requested nodes or pods whose data is missing, for messages.
 	unknown []string
+	// approximate is that of the history.
+	approximate bool
 	// namespaces is true if the table has a namespace column.
 	namespaces bool
 }
@@ -186,6 +191,9 @@ func (u *usages) remarks() (lines []string) {
 	}
 	for _, selection := range empty {
 		lines = append(lines, u.coverage.empty(selection, "between "+u.begin.Format(time.DateTime)+" and "+u.end.Format(time.DateTime)))
+	}
+	if u.approximate {
+		lines = append(lines, "MEAN, P95 and HIGHEST are approximate. Update the aggregators, or use --since 1h.")
 	}
 	return append(lines, u.coverage.remarks()...)
 }

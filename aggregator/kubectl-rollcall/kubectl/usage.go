@@ -1,6 +1,8 @@
 package kubectl
 
 import (
+	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -33,17 +35,20 @@ type entity struct {
 // A series maps the start of each step, in Unix seconds, to its value.
 type series map[int64]int64
 
-// A pair holds the CPU and memory series of an entity.
-type pair struct{ cpu, memory series }
+// A pair holds the CPU and memory series of an entity, and the number of slots in each of
+// their means. A step without a count has the weight 1.
+type pair struct{ cpu, memory, cpuCounts, memoryCounts series }
 
 // add adds the points of a node, or of one of a pod's containers.
 func (p pair) add(points []client.Point) {
 	for _, point := range points {
 		if point.CPU != nil {
 			p.cpu[point.Timestamp] += *point.CPU
+			p.cpuCounts[point.Timestamp] = point.CPUCount
 		}
 		if point.Memory != nil {
 			p.memory[point.Timestamp] += *point.Memory
+			p.memoryCounts[point.Timestamp] = point.MemoryCount
 		}
 	}
 }
@@ -52,14 +57,14 @@ func (p pair) add(points []client.Point) {
 type key struct{ namespace, name string }
 
 // collect returns the series of a response's nodes and pods. A pod's series is the sum of
-// its containers, as in kubectl top.
+// its containers, as in kubectl top. Only released aggregators leave that sum to the client.
 func collect(resp *client.Response) map[key]pair {
 	all := make(map[key]pair, len(resp.Nodes)+len(resp.Pods))
 	for _, n := range resp.Nodes {
 		all[key{"", n.Name}] = newPair(n.Metrics)
 	}
 	for _, p := range resp.Pods {
-		sum := newPair(nil)
+		sum := newPair(p.Metrics)
 		for _, c := range p.Containers {
 			sum.add(c.Metrics)
 		}
@@ -80,7 +85,7 @@ func containers(resp *client.Response) map[key]pair {
 }
 
 func newPair(points []client.Point) pair {
-	p := pair{series{}, series{}}
+	p := pair{series{}, series{}, series{}, series{}}
 	p.add(points)
 	return p
 }
@@ -102,14 +107,14 @@ func entities(newest *client.Response, past history, begin, end time.Time, cells
 	for k, p := range mean {
 		all = append(all, entity{
 			Namespace: k.namespace, Name: k.name,
-			CPU:    summarize(now[k].cpu, p.cpu, highest[k].cpu, begin, end, cells),
-			Memory: summarize(now[k].memory, p.memory, highest[k].memory, begin, end, cells),
+			CPU:    summarize(now[k].cpu, p.cpu, p.cpuCounts, highest[k].cpu, begin, end, cells),
+			Memory: summarize(now[k].memory, p.memory, p.memoryCounts, highest[k].memory, begin, end, cells),
 		})
 	}
 	return all
 }
 
-func summarize(now, mean, highest series, begin, end time.Time, cells int) usage {
+func summarize(now, mean, counts, highest series, begin, end time.Time, cells int) usage {
 	u := usage{graph: graph(mean, begin, end, cells)}
 	var newest int64
 	for at, value := range now {
@@ -120,21 +125,23 @@ func summarize(now, mean, highest series, begin, end time.Time, cells int) usage
 	if len(mean) == 0 {
 		return u
 	}
-	values := make([]int64, 0, len(mean))
-	var sum float64
-	for _, value := range mean {
-		values = append(values, value)
-		sum += float64(value)
+	steps := slices.SortedFunc(maps.Keys(mean), func(a, b int64) int { return cmp.Compare(mean[a], mean[b]) })
+	weight := func(at int64) float64 { return float64(max(1, counts[at])) }
+	var sum, slots float64
+	for _, at := range steps {
+		sum, slots = sum+float64(mean[at])*weight(at), slots+weight(at)
 	}
-	slices.Sort(values)
-	average := int64(math.Round(sum / float64(len(values))))
-	// Nearest-rank percentile: the lowest value that 95 % of the values do not exceed.
-	p95 := values[int(math.Ceil(0.95*float64(len(values))))-1]
+	average := int64(math.Round(sum / slots))
+	// Nearest-rank percentile: the lowest value that 95 % of the slots do not exceed.
+	var p95 int64
+	for i, below := 0, 0.0; below < 0.95*slots; i++ {
+		p95, below = mean[steps[i]], below+weight(steps[i])
+	}
 	u.Mean, u.P95 = &average, &p95
 	if len(highest) == 0 { // the highest mean is not the highest value
 		return u
 	}
-	most := values[len(values)-1]
+	most := mean[steps[len(steps)-1]]
 	for _, value := range highest {
 		most = max(most, value)
 	}

@@ -1,8 +1,12 @@
 package kubectl
 
 import (
+	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -15,12 +19,38 @@ func TestSummarize(t *testing.T) {
 	for i := range int64(100) {
 		past[i] = i + 1
 	}
-	u := summarize(series{98: 7, 99: 8}, past, series{50: 200}, begin, begin.Add(100*time.Second), 4)
+	u := summarize(series{98: 7, 99: 8}, past, nil, series{50: 200}, begin, begin.Add(100*time.Second), 4)
 	if *u.Now != 8 || *u.Mean != 51 || *u.P95 != 95 || *u.Highest != 200 || u.graph != "▂▄▆█" {
 		t.Errorf("now %d, mean %d, p95 %d, highest %d, graph %s", *u.Now, *u.Mean, *u.P95, *u.Highest, u.graph)
 	}
-	if u := summarize(nil, nil, nil, begin, begin.Add(time.Minute), 4); u.Now != nil || u.Mean != nil || u.graph != "    " {
+	if u := summarize(nil, nil, nil, nil, begin, begin.Add(time.Minute), 4); u.Now != nil || u.Mean != nil || u.graph != "    " {
 		t.Errorf("nothing is %+v", u)
+	}
+}
+
+// A pod has an init container for one slot, and another container for the 19 slots after it.
+func TestUsageOfSummedPod(t *testing.T) {
+	for released, want := range map[bool]string{
+		false: "shop,job,,195,100,2000,,,,",
+		true:  "MEAN, P95 and HIGHEST are approximate",
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			const step = `{"timestamp":60,"cpu":2000,"cpuCount":1},{"timestamp":120,"cpu":100,"cpuCount":19}`
+			switch sum := r.FormValue("sum") == "true"; {
+			case released && (sum || r.FormValue("exact") != ""):
+				http.Error(w, `{"error":{"code":"invalid_parameter","message":"unknown parameter \"sum\""}}`, http.StatusBadRequest)
+			case r.FormValue("latest") != "":
+				fmt.Fprint(w, `{"pods":[],"coverage":{"complete":true}}`)
+			case sum && r.FormValue("exact") == "true":
+				fmt.Fprint(w, `{"pods":[{"namespace":"shop","name":"job","metrics":[`+step+`]}],"coverage":{"complete":true}}`)
+			default:
+				fmt.Fprint(w, `{"pods":[{"namespace":"shop","name":"job","containers":[{"metrics":[{"timestamp":60,"cpu":1}]}]}],"coverage":{"complete":true}}`)
+			}
+		}))
+		t.Cleanup(server.Close)
+		if got := call(t.Context(), false, "top", "pods", "-A", "--since", "4h", "-o", "csv", "--server", server.URL); !strings.Contains(got, want) {
+			t.Errorf("released %t: got %q, want %q", released, got, want)
+		}
 	}
 }
 

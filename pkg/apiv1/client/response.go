@@ -16,9 +16,10 @@ type Node struct {
 	Metrics []Point
 }
 
-// A Pod has a series for each container.
+// A Pod has a series for each container or, with sum=true, their sum in Metrics.
 type Pod struct {
 	Namespace, Name string
+	Metrics         []Point
 	Containers      []Container
 }
 
@@ -36,6 +37,8 @@ type Point struct {
 	CPU *int64
 	// Memory is in bytes.
 	Memory *int64
+	// CPUCount and MemoryCount are the numbers of slots in a mean, with exact=true.
+	CPUCount, MemoryCount int64
 }
 
 // A Workload is the top-level owner of a set of pods, such as a Deployment.

@@ -125,6 +125,23 @@ export class History {
   // values returns a column of a series, or all NaN if there is none.
   values(key, name) { return this.series.get(key)?.[name] ?? new Float64Array(this.size).fill(NaN); }
 
+  // total returns the mean of the sum of all series in each step, and the
+  // number of series with a value. It weights each mean by its number of slots,
+  // so the query must have exact=true. The step's number of slots is that of
+  // its longest series.
+  total(name) {
+    const sum = new Float64Array(this.size), slots = new Uint32Array(this.size), known = new Uint32Array(this.size);
+    for (const { [name]: means = [], [`${name}Count`]: counts } of this.series.values()) {
+      means.forEach((mean, i) => {
+        if (Number.isNaN(mean)) return;
+        sum[i] += mean * counts[i];
+        slots[i] = Math.max(slots[i], counts[i]);
+        known[i]++;
+      });
+    }
+    return { sum: sum.map((value, i) => value / slots[i]), known };
+  }
+
   // rate returns a counter's increase per second. It divides by the time
   // between the kubelet's measurements, which are less evenly spaced than
   // slots. Some counters are read only every fourth slot; their rate also
@@ -151,19 +168,6 @@ export class History {
     // an earlier start.
     return [...this.starts.get(key) ?? []].sort((a, b) => a - b).filter((start, i) => first >= 0 && start >= this.first + (i > 0 ? 0 : first + 1) * this.step);
   }
-}
-
-// add returns the sum of the series, and the number of known values in each
-// step.
-export function add(all, size) {
-  const sum = new Float64Array(size).fill(NaN), known = new Uint32Array(size);
-  for (const values of all) {
-    for (let i = 0; i < size; i++) {
-      if (Number.isNaN(values[i])) continue;
-      sum[i] = known[i]++ ? sum[i] + values[i] : values[i];
-    }
-  }
-  return { sum, known };
 }
 
 export const newest = values => values.findLast(value => !Number.isNaN(value)) ?? NaN;

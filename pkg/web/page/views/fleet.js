@@ -3,7 +3,7 @@
 import { Chart } from '../chart.js';
 import { counted, noNode, outcome, summed } from '../coverage.js';
 import { h } from '../dom.js';
-import { History, add, highest, newest, newestSlot, resolution } from '../history.js';
+import { History, highest, newest, newestSlot, resolution } from '../history.js';
 import { NodeMap } from '../nodemap.js';
 import { Table, full, trend, usage } from '../table.js';
 import { bytes, cores, count, duration, percent, withUnit } from '../units.js';
@@ -94,7 +94,7 @@ export class FleetView {
 
   async updateHistory() {
     if (!this.history.due) return;
-    const response = await this.history.update(parameters => this.page.get('node', parameters));
+    const response = await this.history.update(parameters => this.page.get('node', { ...parameters, exact: true }));
     if (this.page.state.time.start) this.setNodes(response);
     this.report('history', this.history.coverage);
     this.show();
@@ -121,7 +121,7 @@ export class FleetView {
 
   // updatePods lists the pods with the highest usage.
   async updatePods() {
-    const response = await this.page.get('pod', { ...this.when, sort: this.pods.sort === 'cpu' ? 'cpu' : 'memory', limit: 50 }), rows = podRows(undefined, response);
+    const response = await this.page.get('pod', { ...this.when, sum: true, sort: this.pods.sort === 'cpu' ? 'cpu' : 'memory', limit: 50 }), rows = podRows(undefined, response);
     this.report('top pods', response.coverage);
     const title = counted(response.total, 'pod', response.coverage);
     this.pods.show(rows, { title: response.total ? `Top of ${title}` : title, columns: podColumns(this.page, rows, false) });
@@ -221,7 +221,7 @@ export class FleetView {
   showTotals() {
     const { history } = this, who = summed(history.coverage);
     for (const [chart, metric, title] of [[this.cpu, 'cpu', 'CPU'], [this.memory, 'memory', 'Memory']]) {
-      const { sum, known } = add([...history.series.keys()].map(name => history.values(name, metric)), history.size);
+      const { sum, known } = history.total(metric);
       const all = Math.max(highest(known), 1);
       chart.show({ title: `${title} of ${who}`, history, lines: [{ label: 'total', color: 'line1', values: sum, certain: i => known[i] >= 0.99 * all }],
         note: i => known[i] < all ? h('span', { class: 'bad' }, `only ${count(known[i], 'node')}`) : '' });

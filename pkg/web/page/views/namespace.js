@@ -2,10 +2,10 @@
 import { Chart } from '../chart.js';
 import { counted, without } from '../coverage.js';
 import { h } from '../dom.js';
-import { History, add } from '../history.js';
+import { History } from '../history.js';
 import { Table } from '../table.js';
 import { bytes, cores } from '../units.js';
-import { podColumns, podRows, podSeries } from './pods.js';
+import { getPods, podColumns, podRows, podSeries } from './pods.js';
 import { workloadsLink } from './workloads.js';
 
 // maxPoints limits the points that the browser holds for all containers
@@ -26,16 +26,21 @@ export class NamespaceView {
     const { page } = this, { time } = page.state, path = `pod/${encodeURIComponent(this.name)}`;
     if (!time.start) {
       // Only the history can tell that the namespace had no pods.
-      this.latest = await page.get(path, { latest: true }).catch(error => error.status === 404 && error.coverage ? { pods: [], coverage: error.coverage } : Promise.reject(error));
+      this.latest = await page.get(path, { latest: true, sum: true }).catch(error => error.status === 404 && error.coverage ? { pods: [], coverage: error.coverage } : Promise.reject(error));
       report('current values', this.latest.coverage);
       this.showPods();
     }
     this.history ??= new History(time, Math.max(12, Math.min(120, maxPoints / (this.latest?.pods.length || 500))), podSeries);
+    this.totals ??= new History(time, 120, response => response.namespaces.map(({ name, metrics }) => [name, metrics]));
+    if (this.totals.due) {
+      await this.totals.update(parameters => page.get(`namespace/${encodeURIComponent(this.name)}`, parameters));
+      report('charts', this.totals.coverage);
+      this.showTotals();
+    }
     if (!this.history.due) return;
-    await this.history.update(parameters => page.get(path, parameters));
+    await this.history.update(parameters => getPods(page, path, parameters));
     report('history', this.history.coverage);
     this.showPods();
-    this.showTotals();
   }
 
   showPods() {
@@ -44,10 +49,9 @@ export class NamespaceView {
   }
 
   showTotals() {
-    const { history } = this, lacks = without(history.coverage);
+    const { totals: history } = this, lacks = without(history.coverage);
     for (const [chart, metric] of [[this.cpu, 'cpu'], [this.memory, 'memory']]) {
-      const { sum } = add([...history.series.keys()].map(key => history.values(key, metric)), history.size);
-      chart.show({ history, lines: [{ label: 'total', color: 'line1', values: sum, certain: () => !lacks }],
+      chart.show({ history, lines: [{ label: 'total', color: 'line1', values: history.values(this.name, metric), certain: () => !lacks }],
         note: () => lacks ? h('span', { class: 'bad' }, lacks) : '' });
     }
   }

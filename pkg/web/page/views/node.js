@@ -8,7 +8,7 @@ import { Table } from '../table.js';
 import { bytes, bytesPerSecond, cores, duration, percent } from '../units.js';
 import { problemList } from './debug.js';
 import { pressures } from './fleet.js';
-import { podColumns, podRows, podSeries } from './pods.js';
+import { getPods, podColumns, podRows, podSeries } from './pods.js';
 
 export class NodeView {
   constructor(page, name) {
@@ -42,8 +42,8 @@ export class NodeView {
       report('charts', history.coverage);
       this.showCharts(response.nodes[0]?.allocatable);
     }
-    if (this.pods.due) await this.pods.update(parameters => page.get('pod', { ...parameters, node: name }));
-    const latest = page.state.time.start ? undefined : await page.get('pod', { latest: true, node: name });
+    if (this.pods.due) await this.pods.update(parameters => getPods(page, 'pod', { ...parameters, node: name }));
+    const latest = page.state.time.start ? undefined : await page.get('pod', { latest: true, sum: true, node: name });
     report('history of pods', this.pods.coverage);
     if (latest) report('current values', latest.coverage);
     this.showPods(podRows(this.pods, latest), (latest ?? this.pods).coverage);

@@ -1,26 +1,38 @@
 // Lists of pods, shared by the node and namespace views.
+import { merge } from '../coverage.js';
 import { h } from '../dom.js';
-import { add, newest } from '../history.js';
+import { newest } from '../history.js';
 import { trend, usage } from '../table.js';
 import { bytes, cores, duration, moment } from '../units.js';
 
 const key = (pod, container = '') => `${pod.namespace}/${pod.name}/${container}`;
 
-// podSeries yields the series of the containers in a response.
+// getPods queries the history of pods for podSeries. The server adds up each
+// pod's containers, because a sum of their means would be wrong. The containers
+// themselves are needed for their restarts.
+export async function getPods(page, path, parameters) {
+  const sums = await page.get(path, { ...parameters, sum: true }), containers = await page.get(path, parameters);
+  return { pods: [...sums.pods, ...containers.pods], coverage: merge([sums.coverage, containers.coverage]) };
+}
+
+// podSeries yields the series of the pods and containers in a response.
 export function* podSeries(response) {
-  for (const pod of response.pods) for (const container of pod.containers) yield [key(pod, container.name), container.metrics, container.starts];
+  for (const pod of response.pods) {
+    if (pod.metrics) yield [key(pod), pod.metrics];
+    for (const container of pod.containers) yield [key(pod, container.name), container.metrics, container.starts];
+  }
 }
 
 // podRows returns a row for each pod in latest or, if latest is undefined, in
-// history. One of the two may be undefined.
+// history. One of the two may be undefined. latest must be a response to
+// sum=true.
 export function podRows(history, latest) {
   const containers = Map.groupBy(history?.series.keys() ?? [], name => name.slice(0, name.lastIndexOf('/') + 1));
-  const total = (names, metric) => add(names.map(name => history.values(name, metric)), history.size).sum;
   const row = (namespace, name) => {
-    const names = containers.get(key({ namespace, name }));
+    const pod = key({ namespace, name }), names = containers.get(pod);
     if (!names) return { namespace, name, restarts: [] };
     const restarts = names.flatMap(container => history.restarts(container)).sort((a, b) => a - b);
-    return { namespace, name, cpuPast: total(names, 'cpu'), memoryPast: total(names, 'memory'), restarts };
+    return { namespace, name, cpuPast: history.values(pod, 'cpu'), memoryPast: history.values(pod, 'memory'), restarts };
   };
   if (!latest) {
     return [...containers.keys()].map(prefix => {
@@ -29,7 +41,7 @@ export function podRows(history, latest) {
     });
   }
   return latest.pods.map(pod => {
-    const now = metric => pod.containers.reduce((sum, { metrics }) => sum + (metrics.at(-1)?.[metric] ?? 0), 0);
+    const now = metric => pod.metrics.at(-1)?.[metric] ?? NaN;
     return { ...row(pod.namespace, pod.name), cpu: now('cpu'), memory: now('memory') };
   });
 }

@@ -15,6 +15,7 @@
 //
 //	selector.go    translates label matchers to queries of the fleet
 //	fetch.go       reads raw samples, and reports missing nodes
+//	up.go          builds up, which also has series of missing nodes
 //	cache.go       caches the aggregations that nodes have computed
 //	objects.go     builds the kube_* series from Pods and Nodes
 //	computed.go    evaluates rules, each as a query of its own

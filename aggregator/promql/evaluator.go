@@ -73,6 +73,11 @@ func (e *Evaluator) objects(ctx context.Context) kubestate.Source {
 	return kubestate.Scoped(ctx, e.fleet.Policy(), e.cfg.Objects)
 }
 
+// defaultLookback returns the default of [Options.Lookback].
+func (e *Evaluator) defaultLookback() time.Duration {
+	return max(lookback, (model.StaleSlots+1)*e.cfg.Resolution)
+}
+
 // MaxTimeout returns the upper limit of [Options.Timeout].
 func (e *Evaluator) MaxTimeout() time.Duration { return max(maxTimeout, e.cfg.Timeout) }
 
@@ -111,7 +116,7 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 	opts.Timeout = min(cmp.Or(opts.Timeout, e.cfg.Timeout), e.MaxTimeout())
 	opts.Strict = opts.Strict || e.cfg.Partial == "deny"
 	if opts.Lookback <= 0 {
-		opts.Lookback = max(lookback, (model.StaleSlots+1)*e.cfg.Resolution)
+		opts.Lookback = e.defaultLookback()
 	}
 	if opts.Account == nil {
 		if opts.Account, err = e.OpenAccount(ctx, 0); err != nil {

@@ -15,8 +15,6 @@ type family struct {
 	metric     model.Metric
 	// kinds maps each kind of entity that has series to its constant labels.
 	kinds map[model.Kinds]map[string]string
-	// one makes the value of every sample 1.
-	one bool
 	// derived computes the values from those of the metric. If it is nil, they are the same.
 	derived *derivation
 }
@@ -42,10 +40,14 @@ func kubeletLabels(kind model.Kinds, style exposition.Style) map[string]string {
 // listFamilies returns the families of package exposition, and those that only PromQL has.
 func listFamilies() []family {
 	type kinds = map[model.Kinds]map[string]string
-	all := []family{{
-		name: "up", help: "1 while the node has samples.", metric: model.Measured, one: true,
-		kinds: kinds{model.Nodes: {"job": "kubelet", "metrics_path": string(exposition.Cadvisor)}},
-	}}
+	var all []family
+	// Alerts select the first of these endpoints, and dashboards the second.
+	for _, style := range []exposition.Style{exposition.Kubelet, exposition.Cadvisor} {
+		all = append(all, family{
+			name: upName, help: "1 while the node has samples, and 0 while it is expected to have them but has none.", metric: model.Measured,
+			kinds: kinds{model.Nodes: {"job": "kubelet", "metrics_path": string(style)}},
+		})
+	}
 	for _, f := range exposition.PromQL.Families() {
 		of := kinds{}
 		for _, kind := range []model.Kinds{model.Nodes, model.Pods, model.Containers, model.Volumes} {

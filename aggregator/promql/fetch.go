@@ -87,6 +87,9 @@ var errTooNew = errors.New("the newest values are too new")
 
 // fetch adds the series of a selection to the set.
 func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectHints, set *seriesSet) error {
+	if s.family.name == upName {
+		return q.fetchUp(ctx, s, hints, set)
+	}
 	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
 	req.Metrics = model.MetricsOf(aggregate.Columns(s.family.metric)...)
 	rare := aggregate.Rare&req.Metrics != 0
@@ -146,11 +149,6 @@ func (q *querier) read(ctx context.Context, s selection, req query.Request, end 
 		}
 		if q.points.Add(int64(len(points))) > int64(q.cfg.MaxSamples) {
 			return &TooManySamplesError{q.cfg.MaxSamples}
-		}
-		if s.family.one {
-			for i := range points {
-				points[i].V = 1
-			}
 		}
 		if err := set.take(int64(len(points)) * pointBytes); err != nil {
 			return err

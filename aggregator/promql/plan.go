@@ -201,7 +201,7 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	result := &plan{steps: at}
 	offset := v.OriginalOffset.Milliseconds()
 	for i := range found {
-		if found[i].family != found[0].family || found[0].family.one || found[0].family.derived != nil {
+		if found[i].family != found[0].family || found[0].family.name == upName || found[0].family.derived != nil {
 			return nil // Series of several metrics would collide without their names.
 		}
 		for _, kind := range slices.Sorted(maps.Keys(found[i].family.kinds)) { // topk breaks ties by order

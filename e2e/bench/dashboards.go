@@ -77,7 +77,7 @@ func (d *dashboards) prepare(ctx context.Context) (err error) {
 	}
 	for _, aggregator := range []*pod{source, d.aggregator} {
 		err := aggregator.await(ctx, func(ctx context.Context) error {
-			_, err := postForm(ctx, d.client, strictURL(aggregator)+"/api/v1/query", url.Values{"query": {"up"}})
+			_, err := postForm(ctx, d.client, strictURL(aggregator)+"/api/v1/query", url.Values{"query": {"node_time_seconds"}})
 			return err
 		})
 		if err != nil {

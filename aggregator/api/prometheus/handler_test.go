@@ -32,7 +32,7 @@ func TestAnswers(t *testing.T) {
 	}{
 		{"a number", "/api/v1/query", []string{"query", "1+1", "time", "4"}, 200, `{"status":"success","data":{"resultType":"scalar","result":[4,"2"]}}`},
 		{"a string", "/api/v1/query", []string{"query", `"a<b"`, "time", "4.5"}, 200, `"resultType":"string","result":[4.500,"a\u003cb"]`},
-		{"a vector", "/api/v1/query", []string{"query", "count(up)", "time", now}, 200, `"result":[{"metric":{},"value":[` + now + `,"2"]}]`},
+		{"a vector", "/api/v1/query", []string{"query", `count(up{metrics_path="/metrics"})`, "time", now}, 200, `"result":[{"metric":{},"value":[` + now + `,"2"]}]`},
 		{"the usual look-back", "/api/v1/query", []string{"query", "count(container_memory_working_set_bytes) > 0", "time", now, "lookback_delta", "0"}, 200, `"value":[` + now},
 		{"a negative look-back", "/api/v1/query", []string{"query", "count(container_memory_working_set_bytes) > 0", "time", now, "lookback_delta", "-60"}, 200, `"value":[` + now},
 		{"nothing", "/api/v1/query", []string{"query", "nothing_at_all"}, 200, `"resultType":"vector","result":[]`},
@@ -54,7 +54,7 @@ func TestAnswers(t *testing.T) {
 		{"an unknown label", "/api/v1/label/flavour/values", nil, 200, `"data":[]`},
 		{"labels", "/api/v1/labels", []string{"match[]", "up"}, 200, `"data":["__name__","instance","job","metrics_path","node"]`},
 		{"series", "/api/v1/series", []string{"match[]", "up", "match[]", `up{node="node-1"}`}, 200, `"data":[{"__name__":"up","instance":"node-1"`},
-		{"metadata", "/api/v1/metadata", []string{"metric", "up"}, 200, `{"up":[{"type":"gauge","help":"1 while the node has samples.","unit":""}]}`},
+		{"metadata", "/api/v1/metadata", []string{"metric", "up"}, 200, `{"up":[{"type":"gauge","help":"1 while the node has samples, and 0 while it is expected to have them but has none.","unit":""}]}`},
 		{"rules", "/api/v1/rules", nil, 200, `{"groups":[]}`},
 		{"exemplars", "/api/v1/query_exemplars", []string{"query", "up"}, 200, `"data":[]`},
 		{"version", "/api/v1/status/buildinfo", nil, 200, `"version":"` + engineVersion + `"`},

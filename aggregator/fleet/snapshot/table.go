@@ -18,6 +18,9 @@ type node struct {
 	tried  int64
 	result fanout.Result
 	failed time.Time
+	// downSince is the first slot of the current run of views without values of the node, or 0.
+	// downSeen is the slot of the last such view.
+	downSince, downSeen int64
 
 	expected uint64 // the table's mark when it was last expected
 	past     int    // upper bound of the node's ended pods in the index

@@ -57,6 +57,7 @@ func (s *Snapshot) view(f *round) *View {
 		n := s.nodes.of(name)
 		x := &v.states[i]
 		*x = v.stateOf(n)
+		n.trackOutage(x, f.slot)
 		v.nodes[n.number], v.byName[name] = x, int32(i)
 		indexed[n.number] = n.indexed(x.current && x.missing == nil)
 		v.whole = v.whole && n.tried == f.slot
@@ -81,6 +82,27 @@ func (s *Snapshot) view(f *round) *View {
 		v.tag = fmt.Sprintf("%d-%d-%x", v.slot, v.ok, names.Sum64())
 	}
 	return v
+}
+
+// outageGap is the longest time between two views that continue an outage, in seconds. Without
+// queries there are no views, and the node may have been up in between. Alerts are evaluated more
+// often than this.
+const outageGap = 300
+
+// trackOutage updates n.downSince from the node's state in the view of a slot, and reports it in
+// that state. An outstanding response does not begin an outage.
+func (n *node) trackOutage(x *nodeState, slot int64) {
+	up := x.scrape != nil || x.missing == nil
+	if up || slot-n.downSeen > outageGap {
+		n.downSince = 0
+	}
+	if up {
+		return
+	}
+	if !x.pending {
+		n.downSince, n.downSeen = cmp.Or(n.downSince, slot), slot
+	}
+	x.missing.DownSince = n.downSince
 }
 
 // errNotYet is the error of a node whose response is outstanding.

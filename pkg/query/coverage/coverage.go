@@ -58,6 +58,10 @@ type Missing struct {
 	// Age is how far the node's newest values lag behind the queried time. It
 	// is set for Stale, and for NoSamples if the node has older samples.
 	Age time.Duration
+	// DownSince is the slot since which the aggregator has found no values of
+	// the node, in Unix seconds. It is set only for queries of the newest
+	// values, and is 0 while older values are still served.
+	DownSince int64
 	// Err is a human-readable explanation. It may be empty.
 	Err string
 }

@@ -1,0 +1,186 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// upName is the metric that is 1 at each measurement of a node, and 0 in each slot in which the
+// node is known to have none. It has no samples before the node's history begins. The history of
+// an unreachable node is unknown, so its zeros begin when this aggregator found it down.
+const upName = "up"
+
+// longestOutage is how far before a query's range fetchUp looks for a node's last sample, in
+// seconds. It is the default retention.
+const longestOutage = 24 * 60 * 60
+
+// never is a time after all others.
+const never = math.MaxInt64
+
+// A nodeHistory holds what is known about one node's samples.
+type nodeHistory struct {
+	// points are the measurements.
+	points []aggregate.Point
+	// silentFrom is when the zeros before the first point begin, in Unix milliseconds, or never.
+	silentFrom int64
+}
+
+// fetchUp adds the series of up to the set. It reports a missing node only if its values are
+// unknown at a time that the selector needs.
+func (q *querier) fetchUp(ctx context.Context, s selection, hints *storage.SelectHints, set *seriesSet) error {
+	req := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}
+	req.Metrics = model.MetricsOf(model.Measured)
+	newest := req
+	newest.Newest(q.cfg.Resolution)
+	nodes, covered, err := q.measurements(ctx, newest, set)
+	if err != nil {
+		return err
+	}
+	down, last := map[string]int64{}, int64(0) // in Unix milliseconds
+	for _, m := range covered.Missing {
+		if m.DownSince != 0 && s.Where.Match(model.NodeLabel, m.Node) {
+			down[m.Node], last = m.DownSince*1000, max(last, m.DownSince*1000)
+		}
+	}
+	for _, n := range nodes {
+		if len(n.points) > 0 {
+			last = max(last, n.points[len(n.points)-1].T)
+		}
+	}
+	if hints.Step > 0 || hints.Range > 0 || last > hints.End || time.Since(time.UnixMilli(hints.End)) >= q.cfg.Resolution {
+		if nodes, covered, err = q.upHistory(ctx, req, hints, set); err != nil {
+			return err
+		}
+	}
+	for name, since := range down {
+		if nodes[name] == nil {
+			nodes[name] = &nodeHistory{silentFrom: never}
+		}
+		nodes[name].silentFrom = min(nodes[name].silentFrom, since)
+	}
+	var b labels.ScratchBuilder
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		points := nodes[name].up(hints.Start, min(hints.End, time.Now().UnixMilli()), q.cfg.Resolution.Milliseconds(), q.silence())
+		if len(points) == 0 {
+			continue
+		}
+		if q.points.Add(int64(len(points))) > int64(q.cfg.MaxSamples) {
+			return &TooManySamplesError{q.cfg.MaxSamples}
+		}
+		l := s.family.labelsOf(&b, &query.Series{Node: name, Kind: model.Nodes})
+		if err := cmp.Or(set.take(int64(cap(points))*pointBytes), set.add(sampled(l, points))); err != nil {
+			return err
+		}
+	}
+	needed := hints.Start
+	if hints.Range == 0 {
+		needed = q.firstStep(hints)
+	}
+	unknown := coverage.Coverage{Expected: covered.Expected, Asked: covered.Asked}
+	for _, m := range covered.Missing {
+		if since, ok := down[m.Node]; !responded(m) && (!ok || since > needed) {
+			unknown.Missing = append(unknown.Missing, m)
+		}
+	}
+	unknown.Answered = unknown.Expected - len(unknown.Missing)
+	return q.reportMissing(&unknown, set)
+}
+
+// responded reports whether a node is missing only because it lacks samples.
+func responded(m coverage.Missing) bool {
+	return m.Outcome == coverage.NoSamples || m.Outcome == coverage.Stale
+}
+
+// silence returns how long a node stays up after a measurement, in milliseconds. It is as long as
+// the node's other series last by default.
+func (q *querier) silence() int64 {
+	return q.defaultLookback().Milliseconds()
+}
+
+// upHistory reads the measurements of the nodes that respond in full.
+func (q *querier) upHistory(ctx context.Context, req query.Request, hints *storage.SelectHints, set *seriesSet) (map[string]*nodeHistory, coverage.Coverage, error) {
+	req.From, req.To = aggregate.Span(model.Measured, max(0, hints.Start)-q.silence(), hints.End, q.cfg.Resolution)
+	nodes, covered, err := q.measurements(ctx, req, set)
+	if err != nil {
+		return nil, covered, err
+	}
+	for _, m := range covered.Missing {
+		if !responded(m) {
+			delete(nodes, m.Node) // The gaps of a partial response are no outages.
+		}
+	}
+	// Samples that begin late follow an outage if the node has older ones.
+	var late []string
+	for name, n := range nodes {
+		if len(n.points) == 0 || n.points[0].T > hints.Start {
+			late = append(late, name)
+		}
+	}
+	if len(late) == 0 || req.From <= longestOutage {
+		return nodes, covered, nil
+	}
+	req.From, req.To, req.Step, req.Agg = req.From-longestOutage, req.From, model.BlockSeconds, model.Last
+	req.Where = req.Where.And(model.NodeLabel, late)
+	older, _, err := q.measurements(ctx, req, set)
+	for name, n := range older {
+		if len(n.points) > 0 && nodes[name] != nil {
+			nodes[name].silentFrom = hints.Start
+		}
+	}
+	return nodes, covered, err
+}
+
+// measurements runs a request for nodes, and returns those that responded. The set accounts for
+// their memory.
+func (q *querier) measurements(ctx context.Context, req query.Request, set *seriesSet) (map[string]*nodeHistory, coverage.Coverage, error) {
+	nodes := map[string]*nodeHistory{}
+	a, err := q.selectFleet(ctx, req)
+	if isHidden(err) {
+		return nodes, coverage.Coverage{}, nil
+	}
+	if err != nil {
+		return nil, coverage.Coverage{}, err
+	}
+	defer a.Close()
+	for found := range query.NewReader(req, a, aggregate.Columns(model.Measured)).Series() {
+		points := aggregate.Measurements(nil, found, model.Measured)
+		if err := set.take(entryBytes + int64(cap(points))*pointBytes); err != nil {
+			return nil, coverage.Coverage{}, err
+		}
+		nodes[found.Node] = &nodeHistory{points, never}
+	}
+	return nodes, a.Coverage, ctx.Err()
+}
+
+// up returns the points of up from start to end. The zeros lie at multiples of slot, and begin at
+// most silence after a measurement. All times are in milliseconds.
+func (n *nodeHistory) up(start, end, slot, silence int64) []aggregate.Point {
+	var points []aggregate.Point
+	next := n.silentFrom / slot * slot // the time of the next zero
+	zerosUntil := func(last int64) {
+		for t := max(next, start/slot*slot); t <= last; t += slot {
+			points = append(points, aggregate.Point{T: t})
+		}
+	}
+	for _, p := range n.points {
+		if p.T > end {
+			break
+		}
+		zerosUntil(p.T - 1)
+		points, next = append(points, aggregate.Point{T: p.T, V: 1}), (p.T+silence)/slot*slot
+	}
+	zerosUntil(end)
+	return points
+}

@@ -57,7 +57,8 @@ func (l local) Select(ctx context.Context, q query.Request) (*query.Result, erro
 	if failed != nil {
 		a.Coverage.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Elapsed: time.Since(began), Err: failed.Error()})
 	} else if newest, why := l.silence.until(q.To); why != nil {
-		a.Explain(&q, l.node, query.Silence{Why: why.Error(), Newest: newest, Resolution: l.resolution})
+		s := query.Silence{Why: why.Error(), Newest: newest, Resolution: l.resolution}
+		s.Record(&a.Coverage, l.node, &q)
 	}
 	return a, nil
 }

@@ -60,6 +60,7 @@ type Ring interface {
 type peer struct {
 	cfg       PeerConfig
 	ring      Ring
+	gaps      gaps
 	reading   *obs.TransitionLog
 	responses *prometheus.CounterVec
 	seconds   prometheus.Histogram
@@ -72,6 +73,9 @@ type PeerConfig struct {
 	Resolution, Retention time.Duration
 	// Silence reports kubelet failures. It may be nil.
 	Silence Silence
+	// ReportGaps reports past periods without samples. The first query then reads the node's
+	// own samples of the whole ring.
+	ReportGaps bool
 }
 
 // Peer returns the handler of the peer API, which package wire defines. It does not
@@ -137,6 +141,9 @@ func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(ur
 		Time:       uint64(began.UnixMilli()),
 	})
 	if err == nil {
+		if r.Header.Get(wire.ProgressHeader) != "" {
+			out.EnableProgress()
+		}
 		known, failed := respond(r.Context(), out, q)
 		result = p.end(r.Context(), out, known, failed)
 	}
@@ -159,11 +166,40 @@ func (p *peer) end(ctx context.Context, out *wire.Writer, known bool, failed err
 	return "ok"
 }
 
+// read yields the chunks that match q, and reports progress meanwhile.
+func (p *peer) read(ctx context.Context, out *wire.Writer, q model.Query) iter.Seq2[[]byte, error] {
+	return withProgress(out, p.ring.Chunks(ctx, q))
+}
+
+// withProgress reports progress before each element. A timer would also report it while the disk
+// hangs.
+func withProgress[T any](out *wire.Writer, all iter.Seq2[T, error]) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for v, err := range all {
+			if out.Progress(); !yield(v, err) {
+				return
+			}
+		}
+	}
+}
+
+// reportSilence records which slots of q have no samples.
+func (p *peer) reportSilence(ctx context.Context, out *wire.Writer, q model.Query) {
+	out.Silent(p.cfg.Silence.until(q.To))
+	if p.cfg.ReportGaps {
+		read := func(own model.Query) iter.Seq2[[]byte, error] { return p.read(ctx, out, own) }
+		p.gaps.update(read, time.Now().Add(-p.cfg.Retention).Unix()-model.BlockSeconds, q.To)
+		for _, gap := range p.gaps.within(q.From, q.To) {
+			out.Gap(gap.From, gap.To)
+		}
+	}
+}
+
 // chunks writes exactly the data that a query selects. A damaged chunk does not prevent
 // the others from being written.
 func (p *peer) chunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
 	n := series.NewPushdown(q, out)
-	for c, err := range p.ring.Chunks(ctx, q) {
+	for c, err := range p.read(ctx, out, q) {
 		if err == nil {
 			// The object is known even if the query selects nothing from this chunk.
 			known = true
@@ -177,7 +213,7 @@ func (p *peer) chunks(ctx context.Context, out *wire.Writer, q model.Query) (kno
 	if err := n.End(); failed == nil || errors.Is(err, wire.ErrBroken) {
 		failed = err
 	}
-	out.Silent(p.cfg.Silence.until(q.To))
+	p.reportSilence(ctx, out, q)
 	if !known && q.Namespace != "" && failed == nil {
 		return p.ring.HasSamples(q.Namespace, q.Pod)
 	}
@@ -232,10 +268,11 @@ func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Requ
 	defer aggregateBuffers.Put(m)
 	req := q.Select(p.cfg.Resolution)
 	reply, failed := req.Fetch(req.Query, nil, func(q model.Query, _ func(int) bool) (query.Reply, error) {
-		chunks, err := m.copy(p.ring.Chunks(ctx, q))
+		chunks, err := m.copy(p.read(ctx, out, q))
 		return query.Reply{Node: p.cfg.Node, Chunks: chunks}, err
 	})
 	result := query.Collect(&req, []query.Reply{reply}, coverage.Coverage{})
+	result.Parts = withProgress(out, result.Parts)
 	m.reader.Reset(req, result, aggregate.Columns(q.Metric))
 	if err := aggregate.Node(&q, &m.reader, p.cfg.Resolution, out.Group); err != nil {
 		return true, err
@@ -243,25 +280,25 @@ func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Requ
 	if missing := result.Coverage.Missing; failed == nil && len(missing) > 0 {
 		failed = errors.New(missing[0].Err)
 	}
-	out.Silent(p.cfg.Silence.until(req.To))
+	p.reportSilence(ctx, out, req.Query)
 	return len(reply.Chunks) > 0, failed
 }
 
 // sums writes the sum of each namespace.
 func (p *peer) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
 	var gone error
-	known, failed = sum.Node(q, p.ring.Chunks(ctx, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
-	out.Silent(p.cfg.Silence.until(q.To))
+	known, failed = sum.Node(q, p.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
+	p.reportSilence(ctx, out, q)
 	return known, cmp.Or(gone, failed)
 }
 
 // usage writes a usage summary for each container.
 func (p *peer) usage(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
 	var gone error
-	known, failed = usage.Node(q, p.ring.Chunks(ctx, q), func(b []byte) bool {
+	known, failed = usage.Node(q, p.read(ctx, out, q), func(b []byte) bool {
 		gone = out.Group(b)
 		return gone == nil
 	})
-	out.Silent(p.cfg.Silence.until(q.To))
+	p.reportSilence(ctx, out, q)
 	return known, cmp.Or(gone, failed)
 }

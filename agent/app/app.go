@@ -215,7 +215,9 @@ func (a *Agent) servers() []obs.Server {
 			Name: "peer", Listener: a.listeners[0], TLS: a.id.ServerConfig(identity.Aggregator, a.id.Self()),
 			Handler: handover.Handler(
 				&handover.Server{Ring: a.ring, Mark: a.remote.Mark, OnRequest: a.expectSuccessor, Log: a.log},
-				api.Peer(api.PeerConfig{Node: a.cfg.Node, Resolution: a.cfg.Resolution, Retention: a.cfg.Duration, Silence: a.sampler.Silence}, a.ring, debug, a.log, a.reg)),
+				api.Peer(api.PeerConfig{
+					Node: a.cfg.Node, Resolution: a.cfg.Resolution, Retention: a.cfg.Duration, Silence: a.sampler.Silence, ReportGaps: true,
+				}, a.ring, debug, a.log, a.reg)),
 			IdleTimeout: peerIdleTimeout, ReadHeaderTimeout: peerHeaderTimeout, WriteTimeout: peerWriteTimeout,
 		},
 		{Name: "local", Listener: a.listeners[1], Handler: a.localHandler(debug)},

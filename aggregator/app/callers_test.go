@@ -123,13 +123,13 @@ func (c *cluster) Select(ctx context.Context, node string, q model.Query, _ func
 	})}, nil
 }
 
-func (c *cluster) Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(int) bool, each func(int, []byte) error) error {
+func (c *cluster) Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 	for i, q := range all {
 		if err := c.aggregate(ctx, node, q, take, func(b []byte) error { return each(i, b) }); err != nil {
-			return err
+			return query.Silence{}, err
 		}
 	}
-	return nil
+	return query.Silence{}, nil
 }
 
 func (c *cluster) aggregate(ctx context.Context, node string, q aggregate.Request, take func(int) bool, each func([]byte) error) error {
@@ -147,10 +147,10 @@ func (c *cluster) aggregate(ctx context.Context, node string, q aggregate.Reques
 }
 
 // Usage implements [fleet.Agents].
-func (c *cluster) Usage(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) error {
+func (c *cluster) Usage(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
 	reply, err := c.Select(ctx, node, q, take)
 	if err != nil {
-		return err
+		return query.Silence{}, err
 	}
 	_, err = usage.Node(q, func(yield func([]byte, error) bool) {
 		for _, b := range reply.Chunks {
@@ -159,13 +159,13 @@ func (c *cluster) Usage(ctx context.Context, node string, q model.Query, take fu
 			}
 		}
 	}, func(b []byte) bool { return each(bytes.Clone(b)) == nil })
-	return err
+	return query.Silence{}, err
 }
 
-func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) error {
+func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
 	reply, err := c.Select(ctx, node, q, take)
 	if err != nil {
-		return err
+		return query.Silence{}, err
 	}
 	q.Where = nil // the aggregator must filter too
 	_, err = sum.Node(q, func(yield func([]byte, error) bool) {
@@ -173,7 +173,7 @@ func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func
 			yield(b, nil)
 		}
 	}, func(b []byte) { _ = each(b) })
-	return err
+	return query.Silence{}, err
 }
 
 // Latest implements [snapshot.Agents].

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -48,6 +49,8 @@ type Connection struct {
 	Expected debug.Expected
 	// Objects lists the cluster's Nodes and Pods.
 	Objects kubestate.Source
+	// Placements records where the pods of each namespace have run.
+	Placements fleet.Placements
 	// Allocatable returns the resources that a node offers to pods.
 	Allocatable func(node string) model.Resources
 	// Authority installs certificates in Env.Identity. It is required if Config.Authority is set.

@@ -82,7 +82,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.DebugListen, "debug-listen", "127.0.0.1:9811", "loopback address of /debug")
 	fs.StringVar(&c.MetricsListen, "metrics-listen", ":9812", "address of /metrics")
 	fs.DurationVar(&c.Timeout, "request-timeout", 5*time.Second, "timeout of a request that sets none")
-	fs.DurationVar(&c.Fanout.NodeTimeout, "node-timeout", 1500*time.Millisecond, "timeout of the request to one node")
+	fs.DurationVar(&c.Fanout.NodeTimeout, "node-timeout", 1500*time.Millisecond, "how long the request to one node may make no progress")
 	fs.IntVar(&c.Fanout.InFlight, "in-flight", 256, "maximum number of nodes that one query contacts at a time")
 	fs.Int64Var(&c.Agents.NodeBudget, "node-budget", agents.DefaultNodeBudget, "maximum size of one node's response, in bytes")
 	fs.Int64Var(&c.Fanout.QueryBudget, "query-budget", fanout.DefaultQueryBudget, "maximum total size of the responses to one query, and maximum memory of one PromQL query, in bytes")

@@ -83,7 +83,10 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	client := agents.New(cfg.Agents, agents.RosterFunc(gossip.lookup), id, log, reg)
 	fan := fanout.New(cfg.Fanout, client, reg)
 	newest := snapshot.New(cfg.Resolution, client, fan, members.expected, reg)
-	a.fleet = &fleet.Fleet{Expected: members.expected, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest}
+	a.fleet = &fleet.Fleet{
+		Expected: members.expected, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest,
+		Placements: kube.Placements, Resolution: cfg.Resolution,
+	}
 	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}
 	all, restricted := a.fleet.Scoped(anyone), a.fleet.Scoped(callersOnly)
 	board := dashboard.New(dashboard.Config{Resolution: cfg.Resolution, Window: cfg.DashboardWindow, Namespaces: cfg.Namespaces}, newest, all.Reserve(), reg)

@@ -26,9 +26,8 @@ func (s *Scoped) Aggregate(ctx context.Context, mergers []*aggregate.Merger, tim
 		if err != nil {
 			return nil, err
 		}
-		sel := selection{namespace: q.Namespace, pod: q.Pod, where: q.Where}
-		// The sampling interval of an agent is at most one block.
-		sel.from, sel.to = aggregate.Span(q.Metric, q.Start-q.Window.Milliseconds(), q.End, model.BlockSeconds*time.Second)
+		sel := selection{namespace: q.Namespace, pod: q.Pod, where: q.Where, anyDelay: true}
+		sel.from, sel.to = aggregate.Span(q.Metric, q.Start-q.Window.Milliseconds(), q.End, s.fleet.Resolution)
 		q.Where = g.Narrow(q.Where.Without(model.NodeLabel))
 		shorten(&q, m)
 		ops[i], requests[i] = operation{g, sel}, q
@@ -37,7 +36,7 @@ func (s *Scoped) Aggregate(ctx context.Context, mergers []*aggregate.Merger, tim
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	covered, err := s.fleet.merge(ctx, ops, timeout,
-		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) error {
+		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 			var parts []aggregate.Request
 			var taskOf []int
 			for i, t := range tasks {
@@ -46,7 +45,7 @@ func (s *Scoped) Aggregate(ctx context.Context, mergers []*aggregate.Merger, tim
 				}
 			}
 			if len(parts) == 0 {
-				return nil
+				return query.Silence{}, nil
 			}
 			return s.fleet.Agents.Aggregate(ctx, tasks[0].Agent, parts, take, func(i int, group []byte) error { return each(taskOf[i], group) })
 		},

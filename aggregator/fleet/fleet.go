@@ -37,9 +37,9 @@ type Fanout interface {
 // Agents sends a request to the agent of one node. *agents.Client implements it.
 type Agents interface {
 	Select(ctx context.Context, node string, q model.Query, take func(bytes int) bool) (query.Reply, error)
-	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) error
-	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) error
-	Usage(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) error
+	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
+	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
+	Usage(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
 }
 
 // A Snapshot holds the newest values of all nodes, and the index of their pods.
@@ -47,6 +47,13 @@ type Agents interface {
 type Snapshot interface {
 	Current(ctx context.Context) *snapshot.View
 	Locate(ctx context.Context, namespace, pod string, to int64) *snapshot.View
+}
+
+// Placements records on which nodes the pods of each namespace have run. *pods.Store implements it.
+type Placements interface {
+	// RuleOut is given nodes, each with a time in Unix seconds. It deletes every node on which a
+	// pod of a matching namespace may have run at or after that time.
+	RuleOut(nodes map[string]int64, matches func(namespace string) bool)
 }
 
 // A Fleet holds the collaborators that all ports share. See [Fleet.Scoped].
@@ -58,6 +65,10 @@ type Fleet struct {
 	Fanout   Fanout
 	Agents   Agents
 	Snapshot Snapshot
+	// Placements may be nil. A failed node is then a target of the queries of all namespaces.
+	Placements Placements
+	// Resolution is the sampling interval.
+	Resolution time.Duration
 }
 
 // Scoped is the fleet as one port serves it. Each query is limited to the scope of its request.

@@ -55,22 +55,22 @@ func (f *fakeAgents) Select(_ context.Context, node string, _ model.Query, _ fun
 	return query.Reply{Node: node}, nil
 }
 
-func (f *fakeAgents) Aggregate(ctx context.Context, node string, all []aggregate.Request, _ func(int) bool, each func(int, []byte) error) error {
+func (f *fakeAgents) Aggregate(ctx context.Context, node string, all []aggregate.Request, _ func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	for i := range all {
 		if err := each(i, aggregated); err != nil {
-			return err
+			return query.Silence{}, err
 		}
 	}
-	return nil
+	return query.Silence{}, nil
 }
 
-func (f *fakeAgents) Usage(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) error {
+func (f *fakeAgents) Usage(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) (query.Silence, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
-	return each([]byte(node))
+	return query.Silence{}, each([]byte(node))
 }
 
-func (f *fakeAgents) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) error {
+func (f *fakeAgents) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
 	return f.Usage(ctx, node, q, take, each)
 }
 

@@ -26,8 +26,9 @@ type Target struct {
 type selection struct {
 	node           string          // if set, the only node
 	namespace, pod string          // if set, only nodes that may hold their samples
-	where          *model.Selector // only its conditions on the node label apply
+	where          *model.Selector // only its conditions on the node and the namespace apply
 	from, to       int64           // Unix seconds
+	anyDelay       bool            // see [query.Request.AnyDelay]
 	// older includes nodes whose samples of the pods all precede from. Their responses
 	// distinguish a pod that has ended from an unknown one.
 	older bool
@@ -40,8 +41,10 @@ type plan struct {
 	targets []Target
 	// view is the snapshot that the planner used, or nil.
 	view *snapshot.View
-	// absent is set if the index rules out the namespace or pod on every node.
+	// absent is set if the namespace or pod is ruled out on every node.
 	absent bool
+	// ruledOut counts the nodes that are no targets because of the placements.
+	ruledOut int
 	// timeout is the part of the query's timeout that remains after planning.
 	timeout time.Duration
 }
@@ -49,13 +52,15 @@ type plan struct {
 // plan returns the targets of a selection under a grant that is not empty.
 func (f *Fleet) plan(ctx context.Context, g query.Grant, s selection, timeout time.Duration) (plan, error) {
 	s.node, s.where = g.Routing(s.node, s.where)
+	s.where = g.Narrow(s.where)
 	nodes, err := f.expected(s.node)
 	if err != nil {
 		return plan{}, err
 	}
 	p := plan{timeout: timeout}
 	indexed := s.namespace != "" && s.node == ""
-	if indexed || s.latest {
+	placed := f.Placements != nil && s.node == "" && (indexed || s.where.Constrains(model.NamespaceLabel))
+	if indexed || placed || s.latest {
 		// A refresh may wait for nodes that the query does not need, so it gets only half
 		// of the timeout.
 		began := time.Now()
@@ -68,10 +73,31 @@ func (f *Fleet) plan(ctx context.Context, g query.Grant, s selection, timeout ti
 			since = 0
 		}
 		nodes = p.view.Candidates(s.namespace, s.pod, since)
-		p.absent = len(nodes) == 0
 	}
+	if placed {
+		candidates := len(nodes)
+		nodes = f.ruleOut(nodes, p.view, s)
+		p.ruledOut = candidates - len(nodes)
+	}
+	p.absent = indexed && len(nodes) == 0
 	p.targets, err = s.targets(ctx, nodes)
 	return p, err
+}
+
+// ruleOut returns nodes without those that ran no pod of the selected namespaces in the period.
+// That takes two sources: the index, up to a node's last report, and the placements since then.
+// A node remains if either has such a pod, or if they do not span the period together.
+func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []string {
+	matches := func(namespace string) bool {
+		return (s.namespace == "" || s.namespace == namespace) && s.where.Match(model.NamespaceLabel, namespace)
+	}
+	without := view.Without(matches, s.from)
+	ruledOut := func(node string) bool { _, ok := without[node]; return ok }
+	if !slices.ContainsFunc(nodes, ruledOut) {
+		return nodes // the usual case, which needs no pass over the pods
+	}
+	f.Placements.RuleOut(without, matches)
+	return slices.DeleteFunc(slices.Clone(nodes), ruledOut)
 }
 
 // Plan returns the targets that hold samples of the named pods between two slots, in Unix
@@ -140,9 +166,9 @@ func (f *Fleet) expected(node string) ([]string, error) {
 	return nil, query.Errorf(query.NotFound, "node %q is not expected; this aggregator expects %s", node, obs.Count(len(nodes), "node"))
 }
 
-// nodesOf returns the node of each target, or nil if there are no targets.
+// nodesOf returns the node of each target. The result is not nil.
 func nodesOf(targets []Target) []string {
-	nodes := slices.Grow([]string(nil), len(targets))
+	nodes := make([]string, 0, len(targets))
 	for _, t := range targets {
 		nodes = append(nodes, t.Node)
 	}

@@ -52,8 +52,8 @@ type task struct {
 }
 
 // A recordsFunc sends tasks of one node to their agent, and passes each record of the response to
-// each, with the index of its task.
-type recordsFunc func(ctx context.Context, tasks []task, take func(bytes int) bool, each func(int, []byte) error) error
+// each, with the index of its task. It returns the silence that the node reports.
+type recordsFunc func(ctx context.Context, tasks []task, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
 
 // merge runs operations in one fan-out, and returns the coverage of each. A node that fails is
 // missing from all of its operations. merge passes each record to add, and serializes these calls.
@@ -82,11 +82,12 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		}
 	}
 	var mu sync.Mutex
-	e, err := run(ctx, f.Fanout, targets, timeout, func(ctx context.Context, i int, take func(int) bool) error {
+	silences := make([]query.Silence, len(targets))
+	e, err := run(ctx, f.Fanout, targets, timeout, func(ctx context.Context, i int, take func(int) bool) (err error) {
 		held := 0
 		count := func(bytes int) bool { held += bytes; return take(bytes) }
 		defer func() { take(-held) }()
-		return request(ctx, tasks[i], count, func(j int, record []byte) error {
+		silences[i], err = request(ctx, tasks[i], count, func(j int, record []byte) error {
 			t := tasks[i][j]
 			if !ops[t.operation].where.Match(model.NodeLabel, t.Node) { // see [query.Grant.Routing]
 				return nil
@@ -95,6 +96,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 			defer mu.Unlock()
 			return add(t, record)
 		})
+		return err
 	})
 	if err != nil {
 		return nil, err
@@ -107,6 +109,12 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 			results[j] = e.results[index[t.route()]]
 		}
 		covered[i] = fanout.Coverage(nodesOf(p.targets), results)
+		period := query.Request{AnyDelay: ops[i].anyDelay}
+		for j, t := range p.targets {
+			if period.From, period.To = t.From, t.To; results[j].Outcome == coverage.OK {
+				silences[index[t.route()]].Record(&covered[i], t.Node, &period)
+			}
+		}
 		ops[i].grant.Redact(&covered[i])
 	}
 	return covered, nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -27,7 +28,7 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 	case err != nil:
 		return nil, err
 	case p.absent:
-		result = query.Collect(&q, nil, p.view.Coverage(nil))
+		result = query.Collect(&q, nil, absence(p.view))
 	case q.Latest:
 		result = latest(ctx, p, q)
 	default:
@@ -35,10 +36,20 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 			return nil, err
 		}
 	}
+	if p.ruledOut > 0 && q.Namespace != "" && p.view.Has(q.Namespace, q.Pod) {
+		result.Known = true // the older samples may be on a node that was not queried
+	}
 	if q.Node == "" && q.Namespace == "" {
 		f.addUnsupported(result)
 	}
 	return result, nil
+}
+
+// absence returns the coverage of a namespace or pod that is on no node: the nodes whose reports
+// show that. The failed nodes were ruled out by the placements.
+func absence(view *snapshot.View) coverage.Coverage {
+	n := view.Coverage(nil).Answered
+	return coverage.Coverage{Expected: n, Asked: n, Answered: n}
 }
 
 // history reads chunks from the targets. They count against the budget until the result is
@@ -73,12 +84,11 @@ func (f *Fleet) history(ctx context.Context, p plan, q query.Request) (*query.Re
 
 // latest reads the newest values of the targets from the snapshot.
 func latest(ctx context.Context, p plan, q query.Request) *query.Result {
-	var nodes []string // nil means all, and avoids thousands of lookups by name
-	if q.Namespace != "" || q.Node != "" || q.Where != nil {
-		nodes = nodesOf(p.targets)
-	}
 	view := p.view
-	result := &query.Result{Coverage: view.Coverage(nodes), Tag: view.Tag(), Slot: view.Slot(), Oldest: view.Oldest()}
+	result := &query.Result{Coverage: view.Coverage(nodesOf(p.targets)), Tag: view.Tag(), Slot: view.Slot(), Oldest: view.Oldest()}
+	if p.ruledOut > 0 && result.Tag != "" { // the coverage also depends on the placements
+		result.Tag = fmt.Sprintf("%s-%d", result.Tag, p.ruledOut)
+	}
 	if q.Pods {
 		result.Parts = view.Pods(q.Namespace, q.Pod, q.Node)
 		result.Known = q.Namespace != "" && view.Has(q.Namespace, q.Pod) // a pod that has ended

@@ -26,7 +26,7 @@ func (s *Scoped) Sum(ctx context.Context, q query.Request, add func([]byte) erro
 		q.Where = narrowed
 	}
 	covered, err := s.fleet.merge(ctx, []operation{{g, sel}}, q.Timeout,
-		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) error {
+		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 			sent := q.Query
 			sent.From, sent.To = tasks[0].From, tasks[0].To
 			return s.fleet.Agents.Sum(ctx, tasks[0].Agent, sent, take, func(record []byte) error { return each(0, record) })

@@ -126,7 +126,7 @@ func (p *part) prependCached() error {
 // writeCache stores the steps of a complete result that had settled when the nodes were queried.
 func (q *querier) writeCache(p *part, queried time.Time) {
 	req, step, settled := &p.request, p.request.Step.Milliseconds(), queried.Add(-settledAfter).UnixMilli()
-	if step == 0 || !p.coverage.Complete() || req.Start > settled {
+	if step == 0 || !p.coverage.Complete() || len(p.coverage.Lacking()) > 0 || req.Start > settled {
 		return
 	}
 	n := min(req.Steps(), int((settled-req.Start)/step)+1)

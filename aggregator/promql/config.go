@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // DefaultMaxSamples is the default of [Config.MaxSamples]. It is an hour of 20,000 containers,
@@ -21,7 +22,7 @@ type Config struct {
 	// default is [DefaultMaxSamples].
 	MaxSamples int
 	// Partial selects how missing nodes are reported: "allow" (the default) adds a warning to
-	// the result, and "deny" fails the query.
+	// the result, "deny" fails the query, and "min:0.99" fails it below that share of the nodes.
 	Partial string
 
 	// Resolution is the sampling interval.
@@ -38,13 +39,13 @@ type Config struct {
 // AddFlags adds the flags of c to fs.
 func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.IntVar(&c.MaxSamples, "promql-max-samples", DefaultMaxSamples, "samples that a PromQL query may hold, at 32 bytes each; --query-budget bounds all of its memory")
-	fs.StringVar(&c.Partial, "promql-partial", "allow", "how to handle PromQL results with missing nodes: allow (add a warning) or deny (return an error)")
+	fs.StringVar(&c.Partial, "promql-partial", "allow", "how to handle PromQL results with missing nodes: allow (add a warning), deny (return an error) or min:0.99 (return an error below that share of the nodes)")
 }
 
 // Validate checks the fields that have flags.
 func (c *Config) Validate() error {
-	if c.Partial != "" && c.Partial != "allow" && c.Partial != "deny" {
-		return errors.New("--promql-partial: it is neither allow nor deny")
+	if _, ok := coverage.ParseShare(c.Partial); !ok && c.Partial != "" {
+		return errors.New("--promql-partial: it is not one of allow, deny, min:SHARE with a share from 0 to 1")
 	}
 	if c.MaxSamples < 0 {
 		return errors.New("--promql-max-samples: it is negative")

@@ -94,9 +94,11 @@ type Options struct {
 	// Lookback is the engine's lookback delta. If it is not positive, it is one minute, or
 	// four sampling intervals if that is longer.
 	Lookback time.Duration
-	// Strict turns missing nodes into an error with the code [query.Incomplete]. Otherwise
-	// [Config.Partial] applies.
-	Strict bool
+	// MinShare is the share of the expected nodes that must have samples for the whole period.
+	// A lower share is an error with the code [query.Incomplete]. If MinShare is 0, it is 1 with
+	// Strict, and otherwise [Config.Partial] applies.
+	MinShare float64
+	Strict   bool
 	// Account is charged for all memory. By default, a temporary account is used.
 	Account *budget.Account
 }
@@ -106,6 +108,7 @@ type Options struct {
 type Session struct {
 	evaluator *Evaluator
 	opts      Options
+	covered   *sharedUnion // of all operations
 }
 
 // Do calls run with a new session, and returns its error.
@@ -114,7 +117,11 @@ type Session struct {
 // and calls run again. A run that fails must therefore have no lasting effects.
 func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Context, *Session) error) (err error) {
 	opts.Timeout = min(cmp.Or(opts.Timeout, e.cfg.Timeout), e.MaxTimeout())
-	opts.Strict = opts.Strict || e.cfg.Partial == "deny"
+	share, _ := coverage.ParseShare(e.cfg.Partial)
+	if opts.Strict {
+		share = 1
+	}
+	opts.MinShare = cmp.Or(opts.MinShare, share)
 	if opts.Lookback <= 0 {
 		opts.Lookback = e.defaultLookback()
 	}
@@ -126,7 +133,11 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 	}
 	ctx, cancel := context.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
-	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error { return run(ctx, &Session{e, opts}) })
+	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
+		s := &Session{evaluator: e, opts: opts}
+		s.covered = s.newUnion()
+		return run(ctx, s)
+	})
 }
 
 // Instant runs [Session.Instant] in a session of its own.

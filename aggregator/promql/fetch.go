@@ -6,20 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // A querier reads the series of one operation. It implements [storage.Querier].
@@ -32,12 +28,13 @@ type querier struct {
 	// points, because a later measurement may contradict them.
 	measured bool
 
-	mu       sync.Mutex
-	coverage coverage.Coverage // see [Result.Coverage]
+	covered *sharedUnion // see [Result.Coverage]
+	// warnsOnce is set if one warning for covered replaces those of the selectors.
+	warnsOnce bool
 }
 
 func (s *Session) querier() *querier {
-	return &querier{Evaluator: s.evaluator, session: s, memory: s.opts.Account}
+	return &querier{Evaluator: s.evaluator, session: s, memory: s.opts.Account, covered: s.newUnion()}
 }
 
 func (q *querier) newSet() *seriesSet { return &seriesSet{memory: q.memory} }
@@ -68,6 +65,7 @@ func (q *querier) selectFleet(ctx context.Context, req query.Request) (*query.Re
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	req.AnyDelay = true
 	a, err := q.fleet.Select(ctx, req)
 	if err == nil {
 		parts := a.Parts
@@ -178,36 +176,6 @@ type TooManySamplesError struct{ limit int }
 
 func (e *TooManySamplesError) Error() string {
 	return fmt.Sprintf("the query needs more than %d samples of individual pods: select a namespace or a shorter time, or aggregate them (sum by, avg by, …) so that the nodes compute the result", e.limit)
-}
-
-// reportMissing records the coverage, and reports missing nodes: as an error in a strict session,
-// and otherwise as a warning in the set. A node that is only slightly late does not count. Its last
-// values are in the result, as they would be in Prometheus.
-func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
-	q.mu.Lock()
-	if cmp.Or(len(c.Missing)-len(q.coverage.Missing), c.Expected-q.coverage.Expected) > 0 {
-		q.coverage = *c
-	}
-	q.mu.Unlock()
-	missing := slices.DeleteFunc(slices.Clone(c.Missing), func(m coverage.Missing) bool {
-		return m.Outcome == coverage.Stale && m.Age <= model.StaleSlots*q.cfg.Resolution
-	})
-	if len(missing) == 0 {
-		return nil
-	}
-	var some []string
-	for _, m := range missing[:min(3, len(missing))] {
-		some = append(some, strings.TrimPrefix(fmt.Sprintf("%s: %s", m.Node, m.Outcome), ": ")) // The name may be hidden.
-	}
-	if len(some) < len(missing) {
-		some = append(some, "…")
-	}
-	text := fmt.Sprintf("%d of %d nodes did not answer, and are not in the result (%s)", len(missing), c.Expected, strings.Join(some, ", "))
-	if q.session.opts.Strict {
-		return query.Errorf(query.Incomplete, "%s", text)
-	}
-	set.warnings.Add(fmt.Errorf("%w: %s", annotations.PromQLWarning, text))
-	return nil
 }
 
 // newest calls take for each current series of a selection. It reads the newest scrape, which has a

@@ -17,10 +17,10 @@ import (
 type Result struct {
 	// Value is a vector, matrix, scalar or string of Prometheus' package promql.
 	Value parser.Value
-	// Warnings holds the engine's annotations, and a warning for each selector with missing nodes.
+	// Warnings holds the engine's annotations, and a warning if nodes lack samples.
 	Warnings annotations.Annotations
-	// Coverage is that of the selector with the most missing nodes. It is zero, and thus
-	// complete, if no node was queried.
+	// Coverage is the union of the selectors' coverages. It is zero, and thus complete, if no
+	// node was queried.
 	Coverage coverage.Coverage
 
 	evaluation *evaluation
@@ -71,6 +71,7 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 		return nil, err
 	}
 	q := &evaluation{querier: s.querier(), plans: p.plans}
+	q.warnsOnce = true
 	options := promql.NewPrometheusQueryOpts(false, s.opts.Lookback)
 	if step == 0 {
 		q.query, err = e.engine.NewInstantQuery(ctx, q, options, rewritten.String(), start)
@@ -81,6 +82,10 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 		return nil, Invalidf(`invalid parameter "query": %w`, err)
 	}
 	result := q.run(ctx)
+	covered := q.covered.coverage()
+	if result.Err == nil {
+		result.Err = s.checkCoverage(covered, &result.Warnings)
+	}
 	if result.Err != nil {
 		q.query.Close()
 		return nil, result.Err
@@ -88,7 +93,7 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if matrix, ok := result.Value.(promql.Matrix); ok && step > 0 && q.isEstimate(rewritten) {
 		roundMatrix(matrix)
 	}
-	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: q.coverage, evaluation: q}, nil
+	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, evaluation: q}, nil
 }
 
 // checkSubqueries refuses subqueries with more steps than a query may have samples, in an

@@ -27,7 +27,7 @@ func (c cluster) Connect(app.Env) (app.Connection, error) {
 		return app.Services{Servers: []obs.Server{{Name: "tenants", Listener: listener, Handler: tenantsHandler(b)}}}, err
 	}}
 	if c.fleet.virtual == nil {
-		conn.Objects = objects{c.fleet}
+		conn.Objects, conn.Placements = objects{c.fleet}, objects{c.fleet}
 		conn.Allocatable = func(string) model.Resources { return model.Resources{CPU: nodeCores * 1e9, Memory: nodeMemory} }
 	}
 	return conn, nil

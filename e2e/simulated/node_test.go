@@ -74,7 +74,7 @@ func (n *node) start() {
 	a := &agent{began: time.Now(), listener: memnet.Listen(n.at)}
 	a.ring = ring.Open(ring.Config{Dir: "ring", FS: n.disk, Resolution: n.every, Retention: retention}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
-	peer := api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence}, a.ring, http.NotFoundHandler(), silent, reg)
+	peer := api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
 	a.sampler, a.peer, a.metrics = s, peer, reg
 	a.server = &http.Server{ErrorLog: nothing, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(time.Duration(n.delay.Load()))

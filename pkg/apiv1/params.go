@@ -13,6 +13,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 const (
@@ -247,16 +248,8 @@ func parseMetrics(s string) ([]model.Metric, error) {
 
 // parsePartial parses allow, deny or a minimum share such as min:0.99.
 func parsePartial(s string) (float64, error) {
-	switch s {
-	case "allow":
-		return 0, nil
-	case "deny":
-		return 1, nil
-	}
-	if share, ok := strings.CutPrefix(s, "min:"); ok {
-		if f, err := strconv.ParseFloat(share, 64); err == nil && f >= 0 && f <= 1 {
-			return f, nil
-		}
+	if share, ok := coverage.ParseShare(s); ok {
+		return share, nil
 	}
 	return 0, query.Errorf(query.Invalid, "%q is not one of allow, deny, min:SHARE with a share from 0 to 1", s)
 }

@@ -121,6 +121,11 @@ func (s *Selector) Pod(namespace, name string) bool {
 	return s == nil || s.Match(NamespaceLabel, namespace) && s.Match(PodLabel, name)
 }
 
+// Constrains reports whether s has a condition on label.
+func (s *Selector) Constrains(label Label) bool {
+	return s != nil && slices.ContainsFunc(s.matchers, func(m Matcher) bool { return m.Label == label })
+}
+
 // Without returns a copy of s without the conditions on label, or nil if no
 // condition remains.
 func (s *Selector) Without(label Label) *Selector {

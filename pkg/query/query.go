@@ -32,6 +32,9 @@ type Request struct {
 	// end. It needs ByNode or a single node. The newest scrape has no timeline, because it omits
 	// those that have ended.
 	Ends bool
+	// AnyDelay reports a silent node as behind from its first missing slot, instead of after
+	// [model.StaleSlots] slots. A rate is too low as soon as one sample is missing.
+	AnyDelay bool
 	// Timeout limits querying and reading. It excludes the time that the client takes to
 	// receive the response.
 	Timeout time.Duration

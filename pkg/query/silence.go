@@ -1,26 +1,56 @@
 package query
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// A Silence explains why a node lacks the newest requested slots. It is zero if the node lacks
-// none, or if its kubelet responds.
+// A Silence describes the requested slots of which a responding node has no samples. It is zero
+// if the node lacks none.
 type Silence struct {
-	// Why is a human-readable reason.
+	// Why is the human-readable reason why the newest requested slots have no samples. It is
+	// empty if they have, or if the kubelet responds.
 	Why string
-	// Newest is the slot of the node's newest sample, in Unix seconds, or 0 if it has none.
-	Newest int64
-	// Resolution is the node's sampling interval.
+	// Newest is the slot of the node's newest sample, in Unix seconds, or 0 if it has none. It
+	// is set with Why, as is Resolution, the node's sampling interval.
+	Newest     int64
 	Resolution time.Duration
+	// Gaps are the periods without samples after which sampling has resumed.
+	Gaps []Gap
 }
 
-// Explain records a node's silence in the coverage. A node without samples in the requested
-// range is missing. Any other node is behind once its newest values are stale.
-func (a *Result) Explain(q *Request, node string, s Silence) {
+// A Gap is a period without samples, from its first to its last slot in Unix seconds.
+type Gap struct{ From, To int64 }
+
+// Overlapping returns a copy of the gaps that overlap a period.
+func Overlapping(gaps []Gap, from, to int64) []Gap {
+	return slices.DeleteFunc(slices.Clone(gaps), func(g Gap) bool { return g.To < from || g.From > to })
+}
+
+// Add adds the silence of another response of the same node.
+func (s *Silence) Add(other Silence) {
+	if other.Why != "" {
+		s.Why, s.Newest, s.Resolution = other.Why, other.Newest, other.Resolution
+	}
+	s.Gaps = append(s.Gaps, other.Gaps...)
+}
+
+// Record adds the part of a node's silence that concerns q to the coverage. Every operation uses
+// this rule. A node whose newest sample precedes the requested range is missing. Any other silent
+// node is behind once its newest values are stale; see [Request.AnyDelay].
+func (s *Silence) Record(c *coverage.Coverage, node string, q *Request) {
+	if gaps := Overlapping(s.Gaps, q.From, q.To); len(gaps) > 0 {
+		text := func(slot int64) string { return time.Unix(slot, 0).UTC().Format(time.RFC3339) }
+		why := fmt.Sprintf("it has no samples from %s to %s", text(gaps[0].From), text(gaps[0].To))
+		if slices.ContainsFunc(gaps, func(g Gap) bool { return g != gaps[0] }) {
+			why += ", and in other periods"
+		}
+		c.Gaps = append(c.Gaps, coverage.Missing{Node: node, Outcome: coverage.NoSamples, Err: why})
+	}
 	if s.Why == "" {
 		return
 	}
@@ -30,30 +60,23 @@ func (a *Result) Explain(q *Request, node string, s Silence) {
 	}
 	switch {
 	case s.Newest < q.From:
-		a.Coverage.Answered--
-		a.Coverage.Missing = append(a.Coverage.Missing, m)
-	case m.Age > model.StaleSlots*s.Resolution:
+		c.Answered--
+		c.Missing = append(c.Missing, m)
+	case q.AnyDelay && m.Age >= s.Resolution, m.Age > model.StaleSlots*s.Resolution:
 		m.Outcome = coverage.Stale
-		a.Coverage.Behind = append(a.Coverage.Behind, m)
+		c.Behind = append(c.Behind, m)
 	}
 }
 
-// explain calls Explain for each reply, except for nodes that are already missing.
-func (a *Result) explain(q *Request, replies []Reply) {
-	var missing map[string]bool // before the first call of Explain
+// recordSilences records the silence of each reply, except for nodes that are already missing.
+func (a *Result) recordSilences(q *Request, replies []Reply) {
+	missing := make(map[string]bool, len(a.Coverage.Missing))
+	for _, m := range a.Coverage.Missing {
+		missing[m.Node] = true
+	}
 	for i := range replies {
-		r := &replies[i]
-		if r.Silence.Why == "" {
-			continue
-		}
-		if missing == nil {
-			missing = make(map[string]bool, len(a.Coverage.Missing))
-			for _, m := range a.Coverage.Missing {
-				missing[m.Node] = true
-			}
-		}
-		if !missing[r.Node] {
-			a.Explain(q, r.Node, r.Silence)
+		if r := &replies[i]; !missing[r.Node] {
+			r.Silence.Record(&a.Coverage, r.Node, q)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -86,6 +87,9 @@ func (r *Reader) Memory() []byte { return r.buf }
 // errors are those of [NewReader].
 func (r *Reader) Next() (Item, error) {
 	field, b, err := r.frame()
+	for err == nil && field == fieldProgress {
+		field, b, err = r.frame()
+	}
 	if err != nil {
 		return Item{}, err
 	}
@@ -116,7 +120,8 @@ func (r *Reader) Next() (Item, error) {
 
 // end parses an End. Unlike proto.Unmarshal, it accepts texts that are not valid UTF-8.
 func end(b []byte, e *End) error {
-	return fields(b, func(field protowire.Number, value []byte, number uint64) {
+	var invalid error
+	err := fields(b, func(field protowire.Number, value []byte, number uint64) {
 		switch field {
 		case 1:
 			e.Chunks = number
@@ -130,8 +135,15 @@ func end(b []byte, e *End) error {
 			e.Silent = strings.ToValidUTF8(string(value), "\uFFFD")
 		case 6:
 			e.Newest = number
+		case 7:
+			gap := new(Gap)
+			if err := proto.Unmarshal(value, gap); err != nil {
+				invalid = malformed("gap: %v", err)
+			}
+			e.Gaps = append(e.Gaps, gap)
 		}
 	})
+	return cmp.Or(err, invalid)
 }
 
 func binned(b []byte) (item Item, err error) {
@@ -169,7 +181,7 @@ func (r *Reader) frame() (field protowire.Number, value []byte, err error) {
 	frame := r.buf[r.pos : r.pos+size : r.pos+size]
 	r.pos += size
 	err = fields(frame, func(f protowire.Number, v []byte, _ uint64) {
-		if f <= fieldGroup && v != nil {
+		if f <= fieldProgress && v != nil {
 			field, value = f, v
 		}
 	})

@@ -34,6 +34,7 @@ type Frame struct {
 	//	*Frame_Binned
 	//	*Frame_Pod
 	//	*Frame_Group
+	//	*Frame_Progress
 	Kind          isFrame_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -130,6 +131,15 @@ func (x *Frame) GetGroup() []byte {
 	return nil
 }
 
+func (x *Frame) GetProgress() []byte {
+	if x != nil {
+		if x, ok := x.Kind.(*Frame_Progress); ok {
+			return x.Progress
+		}
+	}
+	return nil
+}
+
 type isFrame_Kind interface {
 	isFrame_Kind()
 }
@@ -164,6 +174,12 @@ type Frame_Group struct {
 	Group []byte `protobuf:"bytes,6,opt,name=group,proto3,oneof"`
 }
 
+type Frame_Progress struct {
+	// Padding that shows that the agent is still working. It is sent only if the request
+	// has the header Rollcall-Progress, because older readers reject it.
+	Progress []byte `protobuf:"bytes,7,opt,name=progress,proto3,oneof"`
+}
+
 func (*Frame_Header) isFrame_Kind() {}
 
 func (*Frame_Chunk) isFrame_Kind() {}
@@ -175,6 +191,8 @@ func (*Frame_Binned) isFrame_Kind() {}
 func (*Frame_Pod) isFrame_Kind() {}
 
 func (*Frame_Group) isFrame_Kind() {}
+
+func (*Frame_Progress) isFrame_Kind() {}
 
 type Header struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -254,9 +272,9 @@ type Binned struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A chunk that holds each step's value or, for a mean, its sum.
 	Values []byte `protobuf:"bytes,1,opt,name=values,proto3" json:"values,omitempty"`
-	// A chunk with the same rows. For a mean, it holds the number of values in each sum. For
-	// the last value, it holds the offset of the value's slot within the step, in seconds.
-	// For the maximum and the minimum, it is empty.
+	// A chunk with the same rows. For a mean, it holds the number of values in each sum.
+	// For the last value, it holds the offset of the value's slot within the step, in
+	// seconds. For the maximum and the minimum, it is empty.
 	Weights       []byte `protobuf:"bytes,2,opt,name=weights,proto3" json:"weights,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -373,9 +391,11 @@ type End struct {
 	// The kubelet failure that explains why the newest requested slots have no samples. It
 	// is empty if none are missing, or if the agent predates this field.
 	Silent string `protobuf:"bytes,5,opt,name=silent,proto3" json:"silent,omitempty"`
-	// If silent is set, the slot of the agent's newest sample in Unix seconds, or 0 if there
-	// is none.
-	Newest        uint64 `protobuf:"varint,6,opt,name=newest,proto3" json:"newest,omitempty"`
+	// If silent is set, the slot of the agent's newest sample in Unix seconds, or 0 if
+	// there is none.
+	Newest uint64 `protobuf:"varint,6,opt,name=newest,proto3" json:"newest,omitempty"`
+	// The gaps that overlap the requested ranges. Older agents report none.
+	Gaps          []*Gap `protobuf:"bytes,7,rep,name=gaps,proto3" json:"gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -452,19 +472,81 @@ func (x *End) GetNewest() uint64 {
 	return 0
 }
 
+func (x *End) GetGaps() []*Gap {
+	if x != nil {
+		return x.Gaps
+	}
+	return nil
+}
+
+// Gap is a period without samples, after which sampling has resumed.
+type Gap struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The first and the last slot, in Unix seconds.
+	From          uint64 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
+	To            uint64 `protobuf:"varint,2,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Gap) Reset() {
+	*x = Gap{}
+	mi := &file_wire_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Gap) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Gap) ProtoMessage() {}
+
+func (x *Gap) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Gap.ProtoReflect.Descriptor instead.
+func (*Gap) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Gap) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *Gap) GetTo() uint64 {
+	if x != nil {
+		return x.To
+	}
+	return 0
+}
+
 var File_wire_proto protoreflect.FileDescriptor
 
 const file_wire_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
-	"wire.proto\x12\x10rollcall.wire.v1\"\xfd\x01\n" +
+	"wire.proto\x12\x10rollcall.wire.v1\"\x9b\x02\n" +
 	"\x05Frame\x122\n" +
 	"\x06header\x18\x01 \x01(\v2\x18.rollcall.wire.v1.HeaderH\x00R\x06header\x12\x16\n" +
 	"\x05chunk\x18\x02 \x01(\fH\x00R\x05chunk\x12)\n" +
 	"\x03end\x18\x03 \x01(\v2\x15.rollcall.wire.v1.EndH\x00R\x03end\x122\n" +
 	"\x06binned\x18\x04 \x01(\v2\x18.rollcall.wire.v1.BinnedH\x00R\x06binned\x12)\n" +
 	"\x03pod\x18\x05 \x01(\v2\x15.rollcall.wire.v1.PodH\x00R\x03pod\x12\x16\n" +
-	"\x05group\x18\x06 \x01(\fH\x00R\x05groupB\x06\n" +
+	"\x05group\x18\x06 \x01(\fH\x00R\x05group\x12\x1c\n" +
+	"\bprogress\x18\a \x01(\fH\x00R\bprogressB\x06\n" +
 	"\x04kind\"n\n" +
 	"\x06Header\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1e\n" +
@@ -478,14 +560,18 @@ const file_wire_proto_rawDesc = "" +
 	"\aweights\x18\x02 \x01(\fR\aweights\"7\n" +
 	"\x03Pod\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x95\x01\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xc0\x01\n" +
 	"\x03End\x12\x16\n" +
 	"\x06chunks\x18\x01 \x01(\x04R\x06chunks\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\bR\x05known\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12\x1a\n" +
 	"\bunlisted\x18\x04 \x01(\tR\bunlisted\x12\x16\n" +
 	"\x06silent\x18\x05 \x01(\tR\x06silent\x12\x16\n" +
-	"\x06newest\x18\x06 \x01(\x04R\x06newestB/Z-github.com/rollcall-metrics/rollcall/pkg/wireb\x06proto3"
+	"\x06newest\x18\x06 \x01(\x04R\x06newest\x12)\n" +
+	"\x04gaps\x18\a \x03(\v2\x15.rollcall.wire.v1.GapR\x04gaps\")\n" +
+	"\x03Gap\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02toB/Z-github.com/rollcall-metrics/rollcall/pkg/wireb\x06proto3"
 
 var (
 	file_wire_proto_rawDescOnce sync.Once
@@ -499,24 +585,26 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_wire_proto_goTypes = []any{
 	(*Frame)(nil),  // 0: rollcall.wire.v1.Frame
 	(*Header)(nil), // 1: rollcall.wire.v1.Header
 	(*Binned)(nil), // 2: rollcall.wire.v1.Binned
 	(*Pod)(nil),    // 3: rollcall.wire.v1.Pod
 	(*End)(nil),    // 4: rollcall.wire.v1.End
+	(*Gap)(nil),    // 5: rollcall.wire.v1.Gap
 }
 var file_wire_proto_depIdxs = []int32{
 	1, // 0: rollcall.wire.v1.Frame.header:type_name -> rollcall.wire.v1.Header
 	4, // 1: rollcall.wire.v1.Frame.end:type_name -> rollcall.wire.v1.End
 	2, // 2: rollcall.wire.v1.Frame.binned:type_name -> rollcall.wire.v1.Binned
 	3, // 3: rollcall.wire.v1.Frame.pod:type_name -> rollcall.wire.v1.Pod
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	5, // 4: rollcall.wire.v1.End.gaps:type_name -> rollcall.wire.v1.Gap
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -531,6 +619,7 @@ func file_wire_proto_init() {
 		(*Frame_Binned)(nil),
 		(*Frame_Pod)(nil),
 		(*Frame_Group)(nil),
+		(*Frame_Progress)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -538,7 +627,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

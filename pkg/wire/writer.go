@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -23,14 +24,26 @@ const writeAt = 32 << 10
 // aggregator's thousands of connections keeps a buffer as large as its largest record.
 const maxRecord = 8 << 10
 
+const (
+	// ProgressHeader is the request header with which an aggregator accepts progress frames.
+	// Older agents ignore it.
+	ProgressHeader = "Rollcall-Progress"
+	// ProgressBytes is the least number of bytes that counts as progress. A response that
+	// arrives byte by byte would otherwise delay every query until its timeout.
+	ProgressBytes = 512
+	// progressEvery is the interval between progress frames, a sixth of the default node timeout.
+	progressEvery = 250 * time.Millisecond
+)
+
 // The field numbers of Frame and Binned.
 const (
-	fieldHeader protowire.Number = 1
-	fieldChunk  protowire.Number = 2
-	fieldEnd    protowire.Number = 3
-	fieldBinned protowire.Number = 4
-	fieldPod    protowire.Number = 5
-	fieldGroup  protowire.Number = 6
+	fieldHeader   protowire.Number = 1
+	fieldChunk    protowire.Number = 2
+	fieldEnd      protowire.Number = 3
+	fieldBinned   protowire.Number = 4
+	fieldPod      protowire.Number = 5
+	fieldGroup    protowire.Number = 6
+	fieldProgress protowire.Number = 7
 
 	fieldValues  protowire.Number = 1
 	fieldWeights protowire.Number = 2
@@ -41,15 +54,17 @@ var ErrBroken = errors.New("the response cannot be written")
 
 // A Writer writes one response. Its write errors wrap [ErrBroken]. It is not safe for concurrent use.
 type Writer struct {
-	w       io.Writer
-	buf     []byte
-	chunks  uint64
-	flushed bool
-	failed  error
+	w          io.Writer
+	buf        []byte
+	chunks     uint64
+	flushed    bool
+	failed     error
+	progressAt time.Time // when the next progress frame is due; zero: never
 
 	unlisted error
 	silent   error
 	newest   int64
+	gaps     []*Gap
 }
 
 // NewWriter starts a response with its header frame. If w is an http.ResponseWriter, a
@@ -98,11 +113,33 @@ func (w *Writer) Silent(newest int64, err error) {
 	}
 }
 
+// Gap records the first and the last slot of a gap in the requested range, in Unix seconds.
+func (w *Writer) Gap(from, to int64) {
+	w.gaps = append(w.gaps, &Gap{From: uint64(from), To: uint64(to)})
+}
+
+// EnableProgress allows progress frames. The request must have had the [ProgressHeader].
+func (w *Writer) EnableProgress() { w.progressAt = time.Now().Add(progressEvery) }
+
+// Progress sends a progress frame, if they are enabled and one is due. Call it after each step
+// of a long computation. The next write reports any error.
+func (w *Writer) Progress() {
+	if w.progressAt.IsZero() || time.Now().Before(w.progressAt) {
+		return
+	}
+	w.head(fieldProgress, protowire.SizeBytes(ProgressBytes))
+	w.buf = protowire.AppendBytes(w.buf, make([]byte, ProgressBytes))
+	if f, ok := w.w.(http.Flusher); w.flush(true) == nil && ok {
+		f.Flush()
+	}
+	w.EnableProgress()
+}
+
 // End writes the end frame and flushes the response. known reports whether the agent has
 // samples of the requested object. why is the reason that the response is incomplete, or
 // nil.
 func (w *Writer) End(known bool, why error) error {
-	end := &End{Chunks: w.chunks, Known: known}
+	end := &End{Chunks: w.chunks, Known: known, Gaps: w.gaps}
 	if why != nil {
 		end.Error = why.Error()
 	}

@@ -7,11 +7,13 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 const (
@@ -98,12 +100,8 @@ func (c *call) parse() error {
 	if err != nil {
 		return promql.Invalidf("error parsing form values: %w", err)
 	}
-	switch partial := r.FormValue("partial"); partial {
-	case "", "allow":
-	case "deny":
-		c.opts.Strict = true
-	default:
-		return promql.Invalidf(`invalid parameter "partial": %q is neither allow nor deny`, partial)
+	if err := c.parsePartial(); err != nil {
+		return err
 	}
 	if r.FormValue("lookback_delta") != "" {
 		c.opts.Lookback, c.lookbackErr = c.parseDuration("lookback_delta")
@@ -113,6 +111,22 @@ func (c *call) parse() error {
 		c.opts.Timeout = cmp.Or(c.opts.Timeout, -1) // 0 expires at once, and is not the default.
 	}
 	return err
+}
+
+// parsePartial reads the parameter partial of /api/v1, and Thanos' partial_response.
+func (c *call) parsePartial() error {
+	partial := cmp.Or(c.r.FormValue("partial"), "allow")
+	share, ok := coverage.ParseShare(partial)
+	if !ok {
+		return promql.Invalidf(`invalid parameter "partial": %q is not one of allow, deny, min:SHARE with a share from 0 to 1`, partial)
+	}
+	response := cmp.Or(c.r.FormValue("partial_response"), "true")
+	allowed, err := strconv.ParseBool(response)
+	if err != nil {
+		return promql.Invalidf(`invalid parameter "partial_response": %q is neither true nor false`, response)
+	}
+	c.opts.MinShare, c.opts.Strict = share, c.opts.Strict || !allowed
+	return nil
 }
 
 // A chargedBody takes memory as bytes arrive, so that a client cannot reserve it by announcing

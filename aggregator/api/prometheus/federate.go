@@ -34,6 +34,9 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 		}
 		return err
 	}
+	if text := s.Warning(); text != "" {
+		out.text("# " + text + "\n")
+	}
 	for _, text := range c.leftOut() {
 		out.text("# " + text + "\n")
 	}

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/prometheus/prometheus/prompb"
@@ -30,7 +31,8 @@ const (
 	pieceBytes = 96
 )
 
-// read serves /api/v1/read, Prometheus' remote read. The protocol has no warnings. Prometheus shows
+// read serves /api/v1/read, Prometheus' remote read. The protocol has no warnings, so they are
+// sent in a header that Prometheus ignores. It shows
 // an error, such as one from /strict, as a warning beside its own data.
 func (c *call) read(ctx context.Context, s *promql.Session) error {
 	c.count()
@@ -44,6 +46,9 @@ func (c *call) read(ctx context.Context, s *promql.Session) error {
 	}
 	if err != nil {
 		return err
+	}
+	if text := s.Warning(); text != "" {
+		c.w.Header().Set("Warning", "199 - "+strconv.QuoteToASCII(text))
 	}
 	if streamed {
 		c.observe("success")

@@ -56,6 +56,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 	}
 	if c.watchPods || c.resourceMetrics {
 		conn.pods = pods.New(pods.Config{Pods: kube.CoreV1().Pods(""), Namespaces: env.Config.Namespaces}, watches, env.Log, env.Registry)
+		result.Placements = conn.pods
 	}
 	if watchNodes {
 		conn.nodes = nodes.New(nodes.Config{

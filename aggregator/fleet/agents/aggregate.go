@@ -26,8 +26,9 @@ const maxBatch = 12 << 10
 //
 // The aggregations are sent in one request if the agent supports that, and otherwise one by one.
 // If the agent cannot evaluate one, Aggregate fetches the samples and aggregates them locally.
-// Cancellation, reserve and errors work as in [Client.Select].
-func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Request, reserve func(bytes int) bool, each func(int, []byte) error) error {
+// The silence is that of all aggregations. Cancellation, reserve and errors work as in
+// [Client.Select].
+func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Request, reserve func(bytes int) bool, each func(int, []byte) error) (query.Silence, error) {
 	size := 1
 	if m, _ := c.roster.Lookup(identity.Agent, node); m.Capabilities.Has(roster.CanBatch) &&
 		!slices.ContainsFunc(all, isLocal) && len(c.aggregates.of(aggregate.Values, all...)) <= maxBatch {
@@ -38,7 +39,7 @@ func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Req
 		one := call{request: request{
 			path: aggregate.Path, rawQuery: c.aggregates.of(aggregate.Values, batch...), reserve: reserve,
 			limit: c.budget * int64(size), hint: "; aggregate by fewer labels, or use a larger step or a shorter time range",
-		}, operations: size, local: func() ([][]byte, error) { return c.aggregateLocally(ctx, node, &batch[0], reserve) }}
+		}, operations: size, local: func() ([][]byte, query.Silence, error) { return c.aggregateLocally(ctx, node, &batch[0], reserve) }}
 		if !isLocal(batch[0]) { // An agent with CanBatch meets the needs of the others too.
 			one.need = roster.CanAggregate | required(batch[0].Query(c.resolution))
 			if batch[0].Ends() || batch[0].Lookback > 0 || batch[0].PerSeries {
@@ -61,7 +62,7 @@ type call struct {
 	request
 	operations int
 	need       roster.Capabilities
-	local      func() ([][]byte, error)
+	local      func() ([][]byte, query.Silence, error)
 }
 
 // A groupBuffer holds the groups of one node, and the memory of its first response. An empty group
@@ -73,7 +74,7 @@ type groupBuffer struct {
 
 // groups makes the calls in turn. Once all have succeeded, it calls each for every group, with the
 // index of its operation.
-func (c *Client) groups(ctx context.Context, node string, calls []call, each func(int, []byte) error) error {
+func (c *Client) groups(ctx context.Context, node string, calls []call, each func(int, []byte) error) (silent query.Silence, _ error) {
 	// Buffers are reused: a query of one hour reads thousands of responses of about 40 KB.
 	r, ok := c.buffers.Get().(*groupBuffer)
 	if !ok {
@@ -86,24 +87,28 @@ func (c *Client) groups(ctx context.Context, node string, calls []call, each fun
 		operations := 1
 		err := c.negotiate(node, q.need, func(have roster.Capabilities) error {
 			if q.need == 0 || !have.Has(q.need) {
-				groups, err := q.local()
+				groups, more, err := q.local()
+				silent.Add(more)
 				r.groups = append(r.groups, groups...)
 				return err
 			}
-			_, err := c.fetch(ctx, node, q.request, func(item wire.Item) {
+			in, err := c.fetch(ctx, node, q.request, func(item wire.Item) {
 				if item.Group != nil {
 					if r.groups = append(r.groups, item.Group); len(item.Group) == 0 {
 						operations++
 					}
 				}
 			})
+			if err == nil {
+				silent.Add(silence(in))
+			}
 			return err
 		})
 		if err != nil {
-			return err
+			return silent, err
 		}
 		if operations != q.operations {
-			return &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("received the results of %d operations, not %d", operations, q.operations)}
+			return silent, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("received the results of %d operations, not %d", operations, q.operations)}
 		}
 		r.groups = append(r.groups, nil)
 	}
@@ -112,22 +117,22 @@ func (c *Client) groups(ctx context.Context, node string, calls []call, each fun
 		if len(b) == 0 {
 			operation++
 		} else if err := each(operation, b); err != nil {
-			return &Error{Node: node, Outcome: coverage.Truncated, Err: err}
+			return silent, &Error{Node: node, Outcome: coverage.Truncated, Err: err}
 		}
 	}
-	return nil
+	return silent, nil
 }
 
 // aggregateLocally fetches a node's samples and aggregates them.
-func (c *Client) aggregateLocally(ctx context.Context, node string, q *aggregate.Request, reserve func(bytes int) bool) (all [][]byte, err error) {
+func (c *Client) aggregateLocally(ctx context.Context, node string, q *aggregate.Request, reserve func(bytes int) bool) (all [][]byte, _ query.Silence, err error) {
 	req := q.Select(c.resolution)
 	reply, err := req.Fetch(req.Query, reserve, func(q model.Query, reserve func(int) bool) (query.Reply, error) {
 		return c.Select(ctx, node, q, reserve)
 	})
 	if err != nil {
-		return nil, err
+		return nil, reply.Silence, err
 	}
-	result := query.Collect(&req, []query.Reply{reply}, coverage.Coverage{})
+	result := query.Collect(&req, []query.Reply{{Node: node, Chunks: reply.Chunks, Timeline: reply.Timeline}}, coverage.Coverage{})
 	failed := aggregate.Node(q, query.NewReader(req, result, aggregate.Columns(q.Metric)), c.resolution, func(b []byte) error {
 		if reserve != nil && !reserve(len(b)) {
 			return errOverBudget
@@ -136,13 +141,13 @@ func (c *Client) aggregateLocally(ctx context.Context, node string, q *aggregate
 		return nil
 	})
 	if errors.Is(failed, errOverBudget) {
-		return nil, &Error{Node: node, Outcome: coverage.OverBudget, Err: failed}
+		return nil, reply.Silence, &Error{Node: node, Outcome: coverage.OverBudget, Err: failed}
 	}
 	if missing := result.Coverage.Missing; failed == nil && len(missing) > 0 {
 		failed = errors.New(missing[0].Err)
 	}
 	if failed != nil {
-		return nil, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("aggregate its samples: %w", failed)}
+		return nil, reply.Silence, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("aggregate its samples: %w", failed)}
 	}
-	return all, nil
+	return all, reply.Silence, nil
 }

@@ -39,7 +39,7 @@ func TestAggregate(t *testing.T) {
 	for _, agent := range []string{"an older agent", "one of this version", "the same again"} {
 		m := aggregate.NewMerger(&q, false, 100)
 		var groups [][]byte
-		err := client.Aggregate(t.Context(), node, []aggregate.Request{q}, nil, func(_ int, b []byte) error {
+		_, err := client.Aggregate(t.Context(), node, []aggregate.Request{q}, nil, func(_ int, b []byte) error {
 			groups = append(groups, append([]byte(nil), b...))
 			return m.Add(node, b)
 		})
@@ -95,7 +95,7 @@ func BenchmarkAggregate(b *testing.B) {
 	f := newFleet(b)
 	client := f.client(Config{})
 	f.serve(f.agentTLS(node), frames(node, chunks...))
-	groups, err := client.aggregateLocally(b.Context(), node, &q, nil)
+	groups, _, err := client.aggregateLocally(b.Context(), node, &q, nil)
 	if err != nil || len(groups) != len(total) {
 		b.Fatal(len(groups), err)
 	}
@@ -109,7 +109,7 @@ func BenchmarkAggregate(b *testing.B) {
 	m := aggregate.NewMerger(&q, false, 1e6)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := client.Aggregate(b.Context(), node, []aggregate.Request{q}, nil, func(_ int, g []byte) error { return m.Add(node, g) }); err != nil {
+		if _, err := client.Aggregate(b.Context(), node, []aggregate.Request{q}, nil, func(_ int, g []byte) error { return m.Add(node, g) }); err != nil {
 			b.Fatal(err)
 		}
 	}

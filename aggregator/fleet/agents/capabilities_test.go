@@ -33,7 +33,8 @@ func TestCapabilities(t *testing.T) {
 	}
 	batch := func(all ...aggregate.Request) func(*Client) error {
 		return func(c *Client) error {
-			return c.Aggregate(t.Context(), node, all, nil, func(int, []byte) error { return nil })
+			_, err := c.Aggregate(t.Context(), node, all, nil, func(int, []byte) error { return nil })
+			return err
 		}
 	}
 	aggregates := func(m model.Metric, window, step time.Duration) func(*Client) error {
@@ -44,7 +45,10 @@ func TestCapabilities(t *testing.T) {
 	long.Namespace = strings.Repeat("n", maxBatch/2)
 	sums := func(period time.Duration) func(*Client) error {
 		q := usage.Query("", 0, int64(period/time.Second))
-		return func(c *Client) error { return c.Usage(t.Context(), node, q, nil, discard) }
+		return func(c *Client) error {
+			_, err := c.Usage(t.Context(), node, q, nil, discard)
+			return err
+		}
 	}
 	full := selects(model.Query{Pods: true, Where: where, Metrics: model.MetricsOf(model.CPU, model.NetworkRxErrors)})
 	volumes := selects(model.Query{Pods: true, Volumes: true})

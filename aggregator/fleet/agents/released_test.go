@@ -178,7 +178,7 @@ func TestReleasedAgentsWithoutLater(t *testing.T) {
 		}
 	}
 	volumes := aggregate.Request{Of: model.Volumes, Metric: model.FSUsed, Window: time.Minute, Operator: aggregate.Sum, End: released.Begin * 1000}
-	err := client.Aggregate(t.Context(), released.Node, []aggregate.Request{volumes}, nil, func(_ int, b []byte) error { return fmt.Errorf("group %x", b) })
+	_, err := client.Aggregate(t.Context(), released.Node, []aggregate.Request{volumes}, nil, func(_ int, b []byte) error { return fmt.Errorf("group %x", b) })
 	if err != nil {
 		t.Error(err)
 	}

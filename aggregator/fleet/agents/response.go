@@ -77,8 +77,11 @@ func checkHead(node string, resp *Response) error {
 // quote shortens a node's text to one line of valid UTF-8.
 func quote(s string) string { return oneLine(s, maxQuoted) }
 
-// silence returns the kubelet failure that the agent reported, if any.
+// silence returns the kubelet failure and the gaps that the agent reported, if any.
 func silence(in *wire.Reader) (s query.Silence) {
+	for _, g := range in.End.GetGaps() {
+		s.Gaps = append(s.Gaps, query.Gap{From: int64(min(g.GetFrom(), math.MaxUint32)), To: int64(min(g.GetTo(), math.MaxUint32))})
+	}
 	if s.Why = oneLine(in.End.GetSilent(), maxSilent); s.Why != "" {
 		s.Newest = int64(min(in.End.GetNewest(), math.MaxInt64))
 		s.Resolution = time.Duration(in.Header.GetResolution()) * time.Second

@@ -6,21 +6,22 @@ import (
 	"fmt"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // Sum adds up a node's pods by namespace and calls each for every record of [sum.Node]. If
-// the agent cannot add them up, Sum fetches the samples and does so locally. Cancellation,
-// reserve and errors work as in [Client.Select].
-func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) error {
+// the agent cannot add them up, Sum fetches the samples and does so locally. The silence,
+// cancellation, reserve and errors work as in [Client.Select].
+func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) (query.Silence, error) {
 	return c.groups(ctx, node, []call{{
 		request: request{
 			path: sum.Path, rawQuery: c.sums.of(wire.Values, q),
 			limit: c.budget, hint: "; select a namespace or a shorter window", reserve: reserve,
 		},
-		operations: 1, need: required(q), local: func() ([][]byte, error) { return c.sumLocally(ctx, node, q, reserve) },
+		operations: 1, need: required(q), local: func() ([][]byte, query.Silence, error) { return c.sumLocally(ctx, node, q, reserve) },
 	}}, func(_ int, b []byte) error { return each(b) })
 }
 
@@ -29,7 +30,7 @@ func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve fu
 const sumPages, sumPageBlocks = 12, 8
 
 // sumLocally fetches a node's samples page by page, and adds them up.
-func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (all [][]byte, failed error) {
+func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (all [][]byte, silent query.Silence, failed error) {
 	if reserve == nil {
 		reserve = func(int) bool { return true }
 	}
@@ -43,6 +44,7 @@ func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, res
 			held := 0
 			reply, err := c.Select(ctx, node, page, func(bytes int) bool { held += bytes; return reserve(bytes) })
 			failed = err
+			silent.Add(reply.Silence)
 			for _, b := range reply.Chunks {
 				if !yield(b, nil) {
 					return
@@ -55,11 +57,11 @@ func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, res
 	})
 	switch {
 	case failed != nil:
-		return nil, failed
+		return nil, silent, failed
 	case !fits:
-		return nil, &Error{Node: node, Outcome: coverage.OverBudget, Err: errOverBudget}
+		return nil, silent, &Error{Node: node, Outcome: coverage.OverBudget, Err: errOverBudget}
 	case err != nil:
-		return nil, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("add up its samples: %w", err)}
+		return nil, silent, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("add up its samples: %w", err)}
 	}
-	return all, nil
+	return all, silent, nil
 }

@@ -41,7 +41,7 @@ func TestSumOfReleasedAgent(t *testing.T) {
 	c := f.client(Config{NodeBudget: 4 << 10})
 	q := model.Query{Pods: true, Sum: true, From: 9030, To: 9029 + day, Metrics: model.MetricsOf(model.CPU), Step: 300, Agg: model.Max}
 	totals := sum.NewTotals(q)
-	if err := c.Sum(t.Context(), node, q, nil, func(b []byte) error { _, err := totals.Add(b); return err }); err != nil {
+	if _, err := c.Sum(t.Context(), node, q, nil, func(b []byte) error { _, err := totals.Add(b); return err }); err != nil {
 		t.Fatal(err)
 	}
 	got := &totals.Sorted()[0].Slots

@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // A Target is a node and the address of its agent.
@@ -118,5 +120,5 @@ func appendRequest(b []byte, to Target, path, rawQuery string) ([]byte, error) {
 			}
 		}
 	}
-	return append(b, "\r\n\r\n"...), nil
+	return append(b, "\r\n"+wire.ProgressHeader+": 1\r\n\r\n"...), nil
 }

@@ -42,7 +42,7 @@ func TestUsage(t *testing.T) {
 				_ = out.End(true, nil)
 			})
 			c, got := f.client(Config{}), 0
-			err := c.Usage(t.Context(), node, q, nil, func(b []byte) error {
+			_, err := c.Usage(t.Context(), node, q, nil, func(b []byte) error {
 				var u usage.Use
 				of, err := u.Read(b)
 				if of != (usage.Container{Namespace: "shop", Pod: "cart", Name: "app"}) || u.CPU.Quantile(0.95) != 19 || u.CPU.Highest != 20 {
@@ -54,7 +54,7 @@ func TestUsage(t *testing.T) {
 			if got != 1 || err != nil {
 				t.Errorf("%d containers, %v", got, err)
 			}
-			err = c.Usage(t.Context(), node, q, nil, func([]byte) error { return errors.New("unreadable") })
+			_, err = c.Usage(t.Context(), node, q, nil, func([]byte) error { return errors.New("unreadable") })
 			if Outcome(err) != coverage.Truncated {
 				t.Errorf("refused: %v", err)
 			}

@@ -1,8 +1,8 @@
 // Package fanout sends one query to many nodes, and reports an outcome for each.
 //
 // A slow, dead or faulty node loses its own data, but does not delay the query beyond its
-// timeout. A query contacts a limited number of nodes at a time, and each node has its
-// own, shorter timeout. After a failure, the node's circuit breaker opens and queries skip
+// timeout. A query contacts a limited number of nodes at a time, and gives up on a node
+// that makes no progress. After a failure, the node's circuit breaker opens and queries skip
 // the node. Later it is probed, separately from the queries. If the probe succeeds in
 // time, even the query that triggered it includes the node. Every node ends up either
 // answered or missing.

@@ -20,9 +20,9 @@ const (
 	// It is high enough that 100 unresponsive nodes do not block the others, and
 	// low enough that as many handshakes fit in one node timeout.
 	DefaultInFlight = 256
-	// DefaultNodeTimeout is the time limit for one node. A response takes milliseconds, or
-	// hundreds of them on a starved node. Three timeouts in a row fit in a query's usual 5
-	// s.
+	// DefaultNodeTimeout is how long a node may make no progress. A response begins within
+	// milliseconds, or hundreds of them on a starved node. Three timeouts in a row fit in a
+	// query's usual 5 s.
 	DefaultNodeTimeout = 1500 * time.Millisecond
 	// DefaultQueryBudget limits the bytes of all responses to one query. 15 min of a node
 	// with 30 pods take 44 KB, so it allows that range for 5000 such nodes. Longer ranges
@@ -55,9 +55,9 @@ type Config struct {
 	// DefaultInFlight. The limit is per query, so that nodes that delay one query do not
 	// delay others.
 	InFlight int
-	// NodeTimeout is the time limit for one node; 0 means DefaultNodeTimeout. It counts
-	// from the start of the query, so that nodes that are contacted late do not delay it.
-	// Every node still gets at least two thirds of it.
+	// NodeTimeout is how long a node may make no progress; 0 means DefaultNodeTimeout. Until
+	// the first progress it counts from the start of the query, so that unresponsive nodes that
+	// are contacted late do not delay it. Every node still gets at least two thirds of it.
 	NodeTimeout time.Duration
 	// QueryBudget limits the bytes of all responses to one query, and those of an
 	// [budget.Account]; 0 means DefaultQueryBudget. ProcessBudget limits the bytes of all queries
@@ -155,7 +155,8 @@ func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, most int64, 
 }
 
 // Do runs a background query, which is never refused. It starts with low concurrency, so
-// that other queries go first, and raises it over time.
+// that other queries go first, and raises it over time. Progress does not extend the node
+// timeout.
 func (f *Fanout) Do(ctx context.Context, nodes []string, timeout time.Duration, request RequestFunc) []Result {
 	q := f.newQuery(timeout)
 	q.gentle = true

@@ -24,7 +24,8 @@ const responseOverhead = 2
 // A RequestFunc queries node i. It is called concurrently for different nodes, and must
 // return when ctx ends.
 //
-// It must call reserve for the bytes it reads, and stop if reserve returns false.
+// It must call reserve for the bytes it reads, and stop if reserve returns false. These
+// bytes are its progress. Calls to reserve must not be concurrent.
 // [agents.Outcome] classifies its error. Unless the outcome is [coverage.OK] or
 // [coverage.Truncated], it must discard the response.
 type RequestFunc func(ctx context.Context, i int, reserve func(bytes int) bool) error
@@ -63,7 +64,7 @@ type Result struct {
 
 // Coverage summarizes results, which must be parallel to nodes.
 func Coverage(nodes []string, results []Result) coverage.Coverage {
-	c := coverage.Coverage{Expected: len(nodes)}
+	c := coverage.Coverage{Expected: len(nodes), Nodes: nodes}
 	for i := range results {
 		r := &results[i]
 		if r.Asked {

@@ -28,9 +28,10 @@ var (
 // visit queries node i, if time and budgets allow, and stores the result.
 func (a *execution) visit(ctx context.Context, i int) {
 	now := time.Now()
-	given := a.timeout(ctx, now)
+	deadline, _ := ctx.Deadline() // Do has set one
+	left := deadline.Sub(now) / 100 * leftPercent
 	r := Result{Elapsed: now.Sub(a.began)}
-	if ctx.Err() != nil || given < leastTimeout {
+	if ctx.Err() != nil || left < leastTimeout {
 		r.Outcome, r.Err = coverage.Timeout, errNoTime
 		if a.canceled() {
 			r.Outcome, r.Err = coverage.Canceled, errCanceled
@@ -38,32 +39,30 @@ func (a *execution) visit(ctx context.Context, i int) {
 	} else if err := a.query.room(); err != nil {
 		r.Outcome, r.Err = coverage.OverBudget, err
 	} else {
-		r = a.send(ctx, i, now, given)
+		r = a.send(ctx, i, now, left)
 	}
 	a.results[i] = r
 }
 
-// timeout returns the time limit of a request that starts now. That is the rest of the
-// node timeout, counted from the start of the query, but at least two thirds of it. It
-// never exceeds leftPercent of the query's remaining time.
-func (a *execution) timeout(ctx context.Context, now time.Time) time.Duration {
-	most := a.fanout.nodeTimeout
-	given := max(most-now.Sub(a.began), most*2/3)
-	if deadline, ok := ctx.Deadline(); ok {
-		given = min(given, deadline.Sub(now)*leftPercent/100)
-	}
-	return given
-}
-
-// send sends the request to node i.
-func (a *execution) send(ctx context.Context, i int, now time.Time, given time.Duration) Result {
+// send sends the request to node i. The node must make its first progress within the node
+// timeout, counted from the start of the query, but it gets at least two thirds of that. It may
+// then take up to left, as long as it makes progress once per node timeout.
+func (a *execution) send(ctx context.Context, i int, now time.Time, left time.Duration) Result {
 	f := a.fanout
-	ctx, cancel := context.WithTimeout(ctx, given)
+	given := min(left, max(f.nodeTimeout-now.Sub(a.began), f.nodeTimeout*2/3))
+	if a.query.gentle {
+		left = given // All clients of the snapshot wait for its slowest node.
+	}
+	ctx, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
+	dog := watch(ctx, given, f.nodeTimeout)
+	defer dog.stop()
+	progressed := false
 	var taken int64   // bytes
 	var refused error // set if a budget of the query or the process was exceeded
 	f.inFlight.Add(1)
-	err := a.request(ctx, i, func(bytes int) bool {
+	err := a.request(dog, i, func(bytes int) bool {
+		progressed = dog.received(bytes) || progressed
 		taken += int64(bytes)
 		err := a.query.reserve(int64(bytes))
 		refused = cmp.Or(err, refused)
@@ -92,8 +91,10 @@ func (a *execution) send(ctx context.Context, i int, now time.Time, given time.D
 		if a.canceled() {
 			r.Outcome = coverage.Canceled
 		}
-		// A timeout is attributed to the node if it had at least half of the usual time.
-		r.own = r.Outcome == coverage.Timeout && given >= f.nodeTimeout/2
+		// A timeout is attributed to the node if it had at least half of the usual time, unless
+		// it was still making progress when the query ran out of time.
+		working := progressed && !dog.stalled() && !a.query.gentle
+		r.own = r.Outcome == coverage.Timeout && given >= f.nodeTimeout/2 && !working
 	}
 	_ = a.query.reserve(-taken)
 	return r

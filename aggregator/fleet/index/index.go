@@ -19,6 +19,9 @@ type Node struct {
 	// Through is the last slot for which the node has reported its pods. It is 0 if the
 	// agent or its kubelet failed in the last round, so that unknown pods may run there.
 	Through int64
+	// Reported is the last slot up to which the index has all pods of a listed node, even if
+	// the node has failed since. It is 0 for other nodes.
+	Reported int64
 	// Expires is the slot in which a listed node is due to list all its pods again.
 	Expires int64
 }
@@ -88,14 +91,38 @@ func (x *Index) Holders(namespace string, pods []string, from int64) []string {
 	return x.match(namespace, pods, from, false)
 }
 
+// Without returns the nodes that have reported no samples of a matching namespace at or after
+// from. Each has the slot from which it may have run such pods without reporting them, which is
+// no earlier than from.
+func (x *Index) Without(matches func(namespace string) bool, from int64) map[string]int64 {
+	found := make([]bool, len(x.nodes))
+	for _, ns := range x.pods {
+		if matches(ns.Name) {
+			ns.mark(found, from)
+		}
+	}
+	nodes := map[string]int64{}
+	for number, n := range x.nodes {
+		if n.Name != "" && !found[number] {
+			nodes[n.Name] = max(from, n.Reported)
+		}
+	}
+	return nodes
+}
+
+// mark sets found for the number of each node that has samples at or after from.
+func (ns *Namespace) mark(found []bool, from int64) {
+	for _, l := range ns.Locations {
+		found[l.Node] = found[l.Node] || l.Gone == 0 || l.Gone > from
+	}
+}
+
 // match implements Holders. If failed is set, it also returns the failed nodes.
 func (x *Index) match(namespace string, pods []string, from int64, failed bool) []string {
 	found := make([]bool, len(x.nodes))
 	for _, pod := range pods {
 		for _, ns := range x.pods.Find(namespace, pod) {
-			for _, l := range ns.Locations {
-				found[l.Node] = found[l.Node] || l.Gone == 0 || l.Gone > from
-			}
+			ns.mark(found, from)
 		}
 	}
 	var names []string

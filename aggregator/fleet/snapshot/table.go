@@ -50,6 +50,9 @@ func (n *node) indexed(complete bool) index.Node {
 	x := index.Node{Name: n.name}
 	if a := n.scrape; a != nil {
 		x.Listed, x.Expires = a.listed != 0, a.expires(n.number)
+		if x.Listed {
+			x.Reported = min(a.slot, a.responded)
+		}
 		if complete {
 			x.Through = a.slot
 		}

@@ -169,20 +169,17 @@ func (v *View) Slot() int64 { return v.slot }
 // stale or has a longer sampling interval.
 func (v *View) Oldest() int64 { return v.oldest }
 
-// Coverage returns the coverage of nodes, or of all expected nodes if nodes is nil. nodes
-// must be in the order in which [index.Index.Candidates] returns them.
+// Coverage returns the coverage of nodes, or of all expected nodes if nodes is nil. It omits
+// nodes that are not in the view.
 func (v *View) Coverage(nodes []string) coverage.Coverage {
-	var c coverage.Coverage
-	all := nodes == nil
-	for _, x := range v.nodes {
-		if x == nil {
+	if nodes == nil {
+		nodes = v.expected
+	}
+	c := coverage.Coverage{Nodes: nodes}
+	for _, name := range nodes {
+		x, ok := v.On(name)
+		if !ok {
 			continue
-		}
-		if !all { // both lists are ordered by number
-			if len(nodes) == 0 || nodes[0] != x.name {
-				continue
-			}
-			nodes = nodes[1:]
 		}
 		c.Expected++
 		if x.queried {

@@ -40,6 +40,8 @@ type Store struct {
 	running atomic.Pointer[index] // nil: not listed yet; replaced by one goroutine at a time
 	// pending holds the pods that are not running yet. Only PromQL reports them.
 	pending atomic.Pointer[index]
+
+	departures departures
 }
 
 // New returns a Store, which is empty until [Store.Run]. It registers the store's metrics
@@ -125,6 +127,11 @@ func (s *Store) wants(p *corev1.Pod) bool {
 		(len(s.cfg.Namespaces) == 0 || slices.Contains(s.cfg.Namespaces, p.Namespace))
 }
 
+// stored returns the running or pending pod with that name, or nil.
+func (s *Store) stored(namespace, name string) *Pod {
+	return cmp.Or(s.index().get(namespace, name), indexIn(&s.pending).get(namespace, name))
+}
+
 // convert returns p as a Pod. It returns the stored Pod if no field of it has changed.
 func (s *Store) convert(p *corev1.Pod) *Pod {
 	s.interner.mu.Lock()
@@ -147,7 +154,7 @@ func (s *Store) convert(p *corev1.Pod) *Pod {
 	if kept.Containers == "" {
 		kept.Idle = s.interner.shared(idleIn(p))
 	}
-	known := cmp.Or(s.index().get(p.Namespace, p.Name), indexIn(&s.pending).get(p.Namespace, p.Name))
+	known := s.stored(p.Namespace, p.Name)
 	if known != nil && reflect.DeepEqual(known.state, kept.state) {
 		kept.state = known.state
 	}

@@ -55,6 +55,10 @@ func (s watchStore) Set(p *Pod) {
 	if p.state.phase != string(corev1.PodRunning) {
 		into, other = other, into
 	}
+	// A pod that changes its phase is in neither index for a moment.
+	if was := s.stored(p.Namespace, p.Name); was != nil && (was.Node != p.Node || was.state.phase != p.state.phase) {
+		s.departures.add(was)
+	}
 	other.Store(indexIn(other).without(p.Namespace, p.Name))
 	// Convert returns the stored pointer if no stored field has changed, which is usual.
 	if now := indexIn(into); p != now.get(p.Namespace, p.Name) {
@@ -65,6 +69,7 @@ func (s watchStore) Set(p *Pod) {
 // Delete removes the pod by name, whatever its UID: the event means that no pod has that
 // name any more.
 func (s watchStore) Delete(p *Pod) {
+	s.departures.add(s.stored(p.Namespace, p.Name))
 	s.running.Store(s.index().without(p.Namespace, p.Name))
 	s.pending.Store(indexIn(&s.pending).without(p.Namespace, p.Name))
 }
@@ -80,6 +85,7 @@ func (s watchStore) Replace(list []*Pod) {
 			pending = append(pending, p)
 		}
 	}
+	s.departures.restart()
 	s.pending.Store(indexOf(pending))
 	if first := s.running.Swap(indexOf(running)) == nil; first {
 		s.log.Info("pods listed by the API server", "pods", len(running), "labelSets", s.interner.count())

@@ -209,3 +209,12 @@ func (v values) filesystem(fs *stats.FsStats) values {
 	v.set("rootfsInodesFree", fs.InodesFree)
 	return v
 }
+
+// Namespaces returns the namespace of each pod. A pod is always replaced within its namespace.
+func (k *Kubelet) Namespaces() []string {
+	names := make([]string, len(k.stage.actors))
+	for i, a := range k.stage.actors {
+		names[i] = a.trace.namespace
+	}
+	return names
+}

@@ -24,7 +24,8 @@ const (
 	NoSamples Outcome = "no_samples"
 	// Truncated means that the response was incomplete or unreadable.
 	Truncated Outcome = "truncated"
-	// Timeout means that the node did not respond within the per-node timeout.
+	// Timeout means that the node made no progress within the per-node
+	// timeout, or did not finish within the query's.
 	Timeout Outcome = "timeout"
 	// Refused means that the connection failed, the node returned an error, or
 	// its clock is too far off to determine the age of its newest values.
@@ -79,13 +80,19 @@ type Coverage struct {
 	// Expected counts the nodes that should have responded, Asked those that
 	// were queried, and Answered those that responded in full.
 	Expected, Asked, Answered int
+	// Nodes names the expected nodes, for a [Union]. It may be nil, and must not be
+	// modified.
+	Nodes []string
 	// Missing lists the expected nodes that did not respond in full.
 	Missing []Missing
 	// Behind lists the nodes that responded but lack the last Age of the
 	// queried range, because their kubelets currently return nothing. They do
-	// not count as missing, just as a node with a gap in the middle of the
-	// range does not.
+	// not count as missing.
 	Behind []Missing
+	// Gaps lists the nodes that responded but lack samples within the queried
+	// range, because their kubelet or agent was down. They do not count as
+	// missing either.
+	Gaps []Missing
 	// Unsupported lists the nodes that cannot run the agent, sorted by name. It
 	// is set only for queries to all nodes. No count includes these nodes. The
 	// slice must not be modified.
@@ -94,8 +101,8 @@ type Coverage struct {
 	// because the caller is not authorized to see it.
 	LeftOut []string
 
-	// hidden is the set of missing nodes after HideNodes, and nil before.
-	hidden map[string]bool
+	// named is the coverage with its names after HideNodes, and nil before.
+	named *Coverage
 }
 
 // HideNodes removes node names and per-node details, for a caller who may not see
@@ -103,10 +110,10 @@ type Coverage struct {
 // to nodes that [Coverage.MarkMissing] adds later.
 func (c *Coverage) HideNodes() {
 	c.Unsupported = nil
-	if c.hidden != nil {
+	if c.named != nil {
 		return
 	}
-	c.hidden = map[string]bool{}
+	c.named = new(*c)
 	strip := func(all []Missing) []Missing {
 		stripped := make([]Missing, len(all))
 		for i, m := range all {
@@ -114,11 +121,12 @@ func (c *Coverage) HideNodes() {
 		}
 		return stripped
 	}
-	for _, m := range c.Missing {
-		c.hidden[m.Node] = true
-	}
-	c.Missing, c.Behind = strip(c.Missing), strip(c.Behind)
+	c.Nodes, c.Missing, c.Behind, c.Gaps = nil, strip(c.Missing), strip(c.Behind), strip(c.Gaps)
 }
+
+// Lacking returns the nodes that lack samples for some or all of the queried
+// range. A node may occur twice.
+func (c *Coverage) Lacking() []Missing { return slices.Concat(c.Missing, c.Behind, c.Gaps) }
 
 // Complete reports whether every expected node responded.
 func (c *Coverage) Complete() bool { return len(c.Missing) == 0 && c.Answered >= c.Expected }
@@ -134,14 +142,13 @@ func (c *Coverage) Share() float64 {
 // MarkMissing marks a node that responded as missing, because its response turned out
 // to be unreadable. It does nothing if the node is already missing.
 func (c *Coverage) MarkMissing(m Missing) {
-	if c.hidden != nil {
-		if c.hidden[m.Node] {
-			return
-		}
-		c.hidden[m.Node] = true
-		m = Missing{Outcome: m.Outcome, Age: m.Age}
-	} else if slices.ContainsFunc(c.Missing, func(o Missing) bool { return o.Node == m.Node }) {
+	named := cmp.Or(c.named, c)
+	if slices.ContainsFunc(named.Missing, func(o Missing) bool { return o.Node == m.Node }) {
 		return
+	}
+	if c.named != nil {
+		c.named.MarkMissing(m)
+		m = Missing{Outcome: m.Outcome, Age: m.Age}
 	}
 	c.Answered--
 	c.Missing = append(c.Missing, m)
@@ -151,11 +158,12 @@ func (c *Coverage) MarkMissing(m Missing) {
 // sorts the nodes by name.
 func (c *Coverage) AppendJSON(b []byte) []byte {
 	limit := MaxListed
-	if c.hidden != nil {
+	if c.named != nil {
 		limit = 0
 	}
 	missing, rest := listed(c.Missing, limit)
 	behind, more := listed(c.Behind, limit)
+	gaps, moreGaps := listed(c.Gaps, limit)
 	out := struct {
 		Expected             int             `json:"expected"`
 		Asked                int             `json:"asked"`
@@ -165,11 +173,13 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		NotListed            map[Outcome]int `json:"notListed,omitempty"`
 		Behind               []missingJSON   `json:"behind,omitempty"`
 		BehindNotListed      int             `json:"behindNotListed,omitempty"`
+		Gaps                 []missingJSON   `json:"gaps,omitempty"`
+		GapsNotListed        int             `json:"gapsNotListed,omitempty"`
 		Unsupported          []Unsupported   `json:"unsupported,omitempty"`
 		UnsupportedNotListed int             `json:"unsupportedNotListed,omitempty"`
 		LeftOut              []string        `json:"leftOut,omitempty"`
 	}{
-		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more),
+		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps),
 		c.Unsupported[:min(len(c.Unsupported), MaxListed)], max(0, len(c.Unsupported)-MaxListed), c.LeftOut,
 	}
 	if len(rest) > 0 {

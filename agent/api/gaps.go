@@ -1,0 +1,66 @@
+package api
+
+import (
+	"iter"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// Two samples have a gap between them if they are more than [model.StaleSlots] slots apart, and
+// more than leastGap. A restart of the agent takes seconds, whatever the sampling interval.
+const leastGap = 45 * time.Second
+
+// gaps lists the periods between two samples of the ring in which the kubelet or the agent was
+// down. The time before the oldest sample is no gap, because the node may be new. The list is
+// derived from the node's own samples, each of which is read once. It is safe for concurrent use.
+type gaps struct {
+	mu       sync.Mutex
+	newest   int64         // the last slot read, in Unix seconds
+	interval time.Duration // the sampling interval at newest
+	all      []query.Gap
+}
+
+// update reads the samples that are new, unless the list is complete up to the time to. It drops
+// the gaps that ended before the time expired. Times are Unix seconds.
+func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], expired, to int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.newest >= to {
+		return
+	}
+	newest, interval := g.newest, g.interval
+	var found []query.Gap
+	var rows chunk.Decoder
+	rows.Only(0, nil)
+	for b, err := range read(model.Query{From: newest + 1, To: math.MaxUint32}) {
+		c, unreadable := chunk.Parse(b)
+		if err != nil || unreadable != nil {
+			return // An unreadable block is no gap. A query that needs it reports the error.
+		}
+		for rows.Reset(c); rows.Next(); {
+			slot := rows.Row().Slot
+			if slot <= newest {
+				continue
+			}
+			if newest != 0 && time.Duration(slot-newest)*time.Second > max(leastGap, model.StaleSlots*max(interval, c.Resolution)) {
+				found = append(found, query.Gap{From: newest + int64(interval/time.Second), To: slot - int64(c.Resolution/time.Second)})
+			}
+			newest, interval = slot, c.Resolution
+		}
+	}
+	g.newest, g.interval = newest, interval
+	g.all = slices.DeleteFunc(append(g.all, found...), func(gap query.Gap) bool { return gap.To < expired })
+}
+
+// within returns the gaps that overlap a period.
+func (g *gaps) within(from, to int64) []query.Gap {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return query.Overlapping(g.all, from, to)
+}

@@ -1,0 +1,48 @@
+package pods
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+func TestRuleOut(t *testing.T) {
+	inCluster(t, nil, func(f *fixture) {
+		want := func(step string, from time.Time, want string) {
+			t.Helper()
+			f.wait(0)
+			nodes := map[string]int64{}
+			for _, node := range []string{"deleted", "empty", "finished", "other", "pending", "replaced", "running"} {
+				nodes[node] = from.Unix()
+			}
+			f.RuleOut(nodes, func(namespace string) bool { return namespace == "shop" })
+			if got := strings.Join(slices.Sorted(maps.Keys(nodes)), " "); got != want {
+				f.Errorf("%s: ruled out %q, want %q", step, got, want)
+			}
+		}
+		f.api.Set(pod("shop/a=1@running"), pod("shop/b=2@deleted"), pod("shop/c=3@finished"), pod("shop/d=4@replaced"),
+			inPhase(pod("shop/e=5@pending"), corev1.PodPending), pod("batch/a=6@other"))
+		began := time.Now()
+		want("before the list", began, "")
+		f.start()
+		want("since the list", began, "empty other")
+		want("from before the list", began.Add(-time.Second), "")
+
+		f.wait(time.Minute)
+		f.api.Remove(pod("shop/b"))
+		f.api.Remove(pod("batch/a"))
+		f.api.Set(inPhase(pod("shop/c=3@finished"), corev1.PodSucceeded), pod("shop/d=7@running"))
+		f.wait(time.Minute)
+		want("while the pods ran", began, "empty other")
+		want("after they left", time.Now(), "deleted empty finished other replaced")
+
+		f.api.SetDown(true)
+		f.api.Cut()
+		f.wait(longEnough)
+		want("while the API server is down", time.Now(), "")
+	})
+}

@@ -1,0 +1,98 @@
+package promql
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// measuredEvery is the longest interval at which kubelets measure. A sample can be that much
+// older than its slot.
+const measuredEvery = 20 * time.Second
+
+// A sharedUnion is the coverage of selectors that are read concurrently.
+type sharedUnion struct {
+	mu    sync.Mutex
+	union coverage.Union
+}
+
+// newUnion returns an empty union. A node whose newest values are late counts as covered while
+// they are certain to lie within the lookback, and so are still in the result.
+func (s *Session) newUnion() *sharedUnion {
+	interval := s.evaluator.cfg.Resolution
+	return &sharedUnion{union: coverage.Union{Tolerance: min(model.StaleSlots*interval, s.opts.Lookback-interval-measuredEvery)}}
+}
+
+func (u *sharedUnion) add(c *coverage.Coverage) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.union.Add(c)
+}
+
+func (u *sharedUnion) coverage() *coverage.Coverage {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return new(u.union.Coverage())
+}
+
+// reportMissing records the coverage of one selector, and applies [Session.checkCoverage] to it.
+// The share applies to each selector, because a selector of many nodes would otherwise hide that
+// one of few nodes lacks half of them.
+func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
+	q.covered.add(c)
+	q.session.covered.add(c)
+	if len(c.Lacking()) == 0 {
+		return nil
+	}
+	own := q.session.newUnion()
+	own.add(c)
+	if q.warnsOnce {
+		return q.session.checkCoverage(own.coverage(), new(annotations.Annotations))
+	}
+	return q.session.checkCoverage(own.coverage(), &set.warnings)
+}
+
+// checkCoverage returns an error if too few nodes have samples for the whole period. Otherwise
+// it adds a warning if any node lacks samples. c must be the result of a union.
+func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Annotations) error {
+	lacking := len(c.Lacking())
+	if lacking == 0 {
+		return nil
+	}
+	if float64(c.Expected-lacking)/float64(c.Expected) < s.opts.MinShare {
+		return query.Errorf(query.Incomplete, "%s", describeLacking(c))
+	}
+	warnings.Add(fmt.Errorf("%w: %s", annotations.PromQLWarning, describeLacking(c)))
+	return nil
+}
+
+// Warning describes the nodes that lacked samples in any operation of the session so far. It is
+// empty if there are none. It is for protocols that have no place for the warnings of a query.
+func (s *Session) Warning() string { return describeLacking(s.covered.coverage()) }
+
+// describeLacking counts the nodes that lack samples, and names the first three.
+func describeLacking(c *coverage.Coverage) string {
+	lacking := c.Lacking()
+	if len(lacking) == 0 {
+		return ""
+	}
+	var some []string
+	for _, m := range lacking[:min(3, len(lacking))] {
+		some = append(some, strings.TrimPrefix(fmt.Sprintf("%s: %s", m.Node, m.Outcome), ": ")) // The name may be hidden.
+	}
+	if len(some) < len(lacking) {
+		some = append(some, "…")
+	}
+	problem := "did not answer, and are not in the result"
+	if len(lacking) > len(c.Missing) {
+		problem = "lack samples of the queried period"
+	}
+	return fmt.Sprintf("%d of %d nodes %s (%s)", len(lacking), c.Expected, problem, strings.Join(some, ", "))
+}

@@ -1,0 +1,13 @@
+package main
+
+import "slices"
+
+// RuleOut implements [fleet.Placements]. A stand-in kubelet always has the same namespaces, so the
+// times do not matter.
+func (o objects) RuleOut(nodes map[string]int64, matches func(namespace string) bool) {
+	for _, n := range o.nodes {
+		if slices.ContainsFunc(n.kubelet.Namespaces(), matches) {
+			delete(nodes, n.name)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package coverage
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Union combines the coverages of several queries whose results make up one result. The zero
+// Union is complete. It is not safe for concurrent use.
+type Union struct {
+	// Tolerance is the age up to which a [Stale] node does not count as missing.
+	Tolerance time.Duration
+
+	nodes                 map[string]bool
+	expected              int // the largest count, for coverages without Nodes
+	missing, behind, gaps map[string]Missing
+	hidden                bool
+}
+
+// Add adds a coverage. If its nodes are hidden, so are those of the union.
+func (u *Union) Add(c *Coverage) {
+	if u.nodes == nil {
+		u.nodes = make(map[string]bool, c.Expected)
+		u.missing, u.behind, u.gaps = map[string]Missing{}, map[string]Missing{}, map[string]Missing{}
+	}
+	if c.named != nil {
+		c, u.hidden = c.named, true
+	}
+	u.expected = max(u.expected, c.Expected)
+	for _, node := range c.Nodes {
+		u.nodes[node] = true
+	}
+	for _, m := range c.Missing {
+		if m.Outcome != Stale || m.Age > u.Tolerance {
+			u.nodes[m.Node], u.missing[m.Node] = true, m
+		}
+	}
+	for _, m := range c.Behind {
+		u.nodes[m.Node], u.behind[m.Node] = true, m
+	}
+	for _, m := range c.Gaps {
+		u.nodes[m.Node], u.gaps[m.Node] = true, m
+	}
+}
+
+// Coverage returns the union, without Asked. The nodes that lack samples are sorted by name.
+// Each is in the first of Missing, Behind and Gaps that applies to it.
+func (u *Union) Coverage() Coverage {
+	listed := map[string]bool{}
+	list := func(nodes map[string]Missing) (all []Missing) {
+		for _, node := range slices.Sorted(maps.Keys(nodes)) {
+			if !listed[node] {
+				listed[node], all = true, append(all, nodes[node])
+			}
+		}
+		return all
+	}
+	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
+	c.Answered, c.Nodes = c.Expected-len(c.Missing), slices.Collect(maps.Keys(u.nodes))
+	if u.hidden {
+		c.HideNodes()
+	}
+	return c
+}
+
+// ParseShare parses the share of the expected nodes that a result must cover: "allow" is 0,
+// "deny" is 1, and "min:0.99" is 0.99.
+func ParseShare(s string) (share float64, ok bool) {
+	switch s {
+	case "allow":
+		return 0, true
+	case "deny":
+		return 1, true
+	}
+	number, ok := strings.CutPrefix(s, "min:")
+	share, err := strconv.ParseFloat(number, 64)
+	return share, ok && err == nil && share >= 0 && share <= 1
+}

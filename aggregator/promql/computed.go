@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"time"
+	"fmt"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
@@ -67,14 +68,21 @@ func eachSelector(expr parser.Expr, do func(*parser.VectorSelector)) {
 
 // fetchRule evaluates a rule, and adds its matching series to the set.
 func (q *querier) fetchRule(ctx context.Context, r *rule, ms []*labels.Matcher, hints *storage.SelectHints, set *seriesSet) error {
-	at := q.stepsOf(hints)
+	expr, at := q.definition(r, ms), q.stepsOf(hints)
+	if hints.Range > 0 {
+		start, err := q.firstInput(ctx, expr, at, set)
+		if err != nil {
+			return err
+		}
+		at.start = start / at.every * at.every
+	}
 	switch {
 	case at.end < at.start:
 		return nil
 	case at.every > 0 && (at.end-at.start)/at.every > int64(q.cfg.MaxSamples):
 		return &TooManySamplesError{q.cfg.MaxSamples}
 	}
-	result, err := q.session.evaluate(ctx, q.definition(r, ms).String(), time.UnixMilli(at.start), time.UnixMilli(at.end), time.Duration(at.every)*time.Millisecond)
+	result, err := q.evaluateAt(ctx, expr.String(), at)
 	if err != nil {
 		return err
 	}
@@ -95,6 +103,47 @@ func (q *querier) fetchRule(ctx context.Context, r *rule, ms []*labels.Matcher, 
 		}
 	}
 	return q.reportMissing(&result.Coverage, set)
+}
+
+// evaluateAt runs a query within the session. The caller must release its evaluation.
+func (q *querier) evaluateAt(ctx context.Context, text string, at steps) (*Result, error) {
+	return q.session.evaluate(ctx, text, time.UnixMilli(at.start), time.UnixMilli(at.end), time.Duration(at.every)*time.Millisecond)
+}
+
+// firstInput returns a time before which a rule's expression has no result, because one of its
+// selectors has no series. The time is at least at.start. It narrows only long ranges: remote read
+// may start in 1970, and the engine takes memory for every step.
+func (q *querier) firstInput(ctx context.Context, expr parser.Expr, at steps, set *seriesSet) (int64, error) {
+	const windows = 100 // per query
+	var inputs []*parser.VectorSelector
+	eachSelector(expr, func(v *parser.VectorSelector) {
+		if len(selections(ctx, v.LabelMatchers)) > 0 { // Samples begin later than objects.
+			inputs = slices.Insert(inputs, 0, v)
+		} else {
+			inputs = append(inputs, v)
+		}
+	})
+	for len(inputs) > 0 && (at.end-at.start)/at.every > aggregate.MaxSteps {
+		window := ((at.end-at.start)/windows/at.every + 1) * at.every
+		text := fmt.Sprintf("group(present_over_time(%s[%dms]))", inputs[0], window)
+		result, err := q.evaluateAt(ctx, text, steps{at.end - (windows-1)*window, at.end, window})
+		if err != nil {
+			return 0, err
+		}
+		first := at.end
+		if matrix, _ := result.Value.(promql.Matrix); len(matrix) > 0 {
+			first = matrix[0].Floats[0].T - window
+		}
+		result.evaluation.release()
+		if err := q.reportMissing(&result.Coverage, set); err != nil {
+			return 0, err
+		}
+		if first <= at.start+window {
+			inputs = inputs[1:]
+		}
+		at.start = max(at.start, first)
+	}
+	return at.start, nil
 }
 
 // stepsOf returns the times at which a rule is evaluated for a selector. A range selector gets a

@@ -269,9 +269,9 @@ func (c catalogueClient) checkExports(name string, want vector) {
 	if !strings.Contains(body, "# TYPE "+name+" "+promql.Metadata()[name].Type+"\n") || strings.Count(body, "\n"+name) != len(want) {
 		c.Errorf("/federate of %s, want a type and %d series:\n%s", name, len(want), body)
 	}
-	now := time.Now().UnixMilli()
+	// Prometheus reads from the beginning of time for a request without a start.
 	w := remoteRead(c.T, c.Handler, "/api/v1/read", &prompb.ReadRequest{Queries: []*prompb.Query{
-		{StartTimestampMs: now - 300_000, EndTimestampMs: now, Matchers: []*prompb.LabelMatcher{{Name: "__name__", Value: name}}},
+		{StartTimestampMs: math.MinInt64, EndTimestampMs: time.Now().UnixMilli(), Matchers: []*prompb.LabelMatcher{{Name: "__name__", Value: name}}},
 	}})
 	var response prompb.ReadResponse
 	plain, err := s2.Decode(nil, w.Body.Bytes())

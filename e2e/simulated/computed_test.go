@@ -97,3 +97,14 @@ func TestUp(t *testing.T) {
 		check("/strict", kubeletDown, 922, 922, "200, 0 warnings: =1")
 	}))
 }
+
+// A computed metric can be read over a range that begins long before its samples.
+func TestComputedSinceLongAgo(t *testing.T) {
+	inFleet(t, []string{"node-1"}, running(func(f *fleet) {
+		for _, window := range []string{"10m", "7d", "100y"} {
+			f.saying(window, func(a *aggregator) string {
+				return a.evaluated("", "max_over_time(kubelet_running_containers["+window+"])", 92, 92)
+			}, "200, 0 warnings: node-1=1")
+		}
+	}))
+}

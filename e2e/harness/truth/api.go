@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -29,19 +30,21 @@ func (t table) add(name string, s Sample) {
 	}
 }
 
-// table sums the samples of a period for a route: "node", "pod" or "namespace".
-func (h *History) table(route, namespace string, from, to int64) table {
+// table sums the samples of a period by "node", "container", "pod" or "namespace".
+func (h *History) table(by, namespace string, from, to int64) table {
 	t, all := table{}, h.Samples(from, to)
 	for i, s := range all {
-		// A pod's containers follow its own sample.
-		alone := s.Kind() == "pod" && (i+1 == len(all) || all[i+1].Container == "")
+		// A pod's own sample counts if it has no containers, which would follow it.
+		counts := s.Kind() == "container" || s.Kind() == "pod" && (i+1 == len(all) || all[i+1].Container == "")
 		switch {
 		case namespace != "" && s.Namespace != namespace:
-		case route == "node" && s.Kind() == "node":
+		case by == "node" && s.Kind() == by:
 			t.add(s.Node, s)
-		case route == "pod" && s.Kind() == "container":
+		case by == "container" && s.Kind() == by:
 			t.add(path.Join(s.Namespace, s.Pod, s.Container), s)
-		case route == "namespace" && (s.Kind() == "container" || alone):
+		case by == "pod" && counts:
+			t.add(path.Join(s.Namespace, s.Pod), s)
+		case by == "namespace" && counts:
 			t.add(s.Namespace, s)
 		}
 	}
@@ -78,15 +81,18 @@ func reduce(values []float64, agg string) (x float64) {
 	return x / float64(len(values))
 }
 
-// API checks the nodes, pods or namespaces of /api/v1, with or without a step.
+// API checks the nodes, containers, pods or namespaces of /api/v1, with or without a step.
 func (j *Judge) API(ctx context.Context) error {
-	route, namespace := pick(j.Rand, "node", "pod", "namespace"), ""
-	if route != "node" {
+	by, namespace := pick(j.Rand, "node", "container", "pod", "namespace"), ""
+	if by != "node" {
 		namespace = j.namespace()
 	}
 	from, to := j.period()
 	step, agg := pick(j.Rand, Slot, Slot*(2+j.Rand.Int64N(20))), pick(j.Rand, "mean", "mean", "max", "min", "last")
-	query := fmt.Sprintf("%s?start=%d&end=%d", path.Join("/api/v1", route, namespace), from, to)
+	query := fmt.Sprintf("%s?start=%d&end=%d", path.Join("/api/v1", strings.Replace(by, "container", "pod", 1), namespace), from, to)
+	if by == "pod" {
+		query += "&sum=true"
+	}
 	if step > Slot {
 		query += fmt.Sprintf("&step=%ds&agg=%s", step, agg)
 		from -= from % step // the first step is complete
@@ -96,7 +102,7 @@ func (j *Judge) API(ctx context.Context) error {
 		err = j.verdict(question{
 			namespace: namespace, times: steps(from, to, Slot), tolerance: rounding,
 			truth: func(h *History) (Values, error) {
-				return h.table(route, namespace, from, to).downsample(step, agg), nil
+				return h.table(by, namespace, from, to).downsample(step, agg), nil
 			},
 		}, got)
 	}
@@ -130,12 +136,10 @@ func (j *Judge) api(ctx context.Context, query string) (result, error) {
 			}
 		}
 	}
-	for _, e := range slices.Concat(resp.Nodes, resp.Namespaces) {
-		add(e.Name, e.Metrics)
-	}
-	for _, p := range resp.Pods {
-		for _, c := range p.Containers {
-			add(path.Join(p.Namespace, p.Name, c.Name), c.Metrics)
+	for _, e := range slices.Concat(resp.Nodes, resp.Pods, resp.Namespaces) {
+		add(path.Join(e.Namespace, e.Name), e.Metrics)
+		for _, c := range e.Containers {
+			add(path.Join(e.Namespace, e.Name, c.Name), c.Metrics)
 		}
 	}
 	return got, err

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/url"
+	"slices"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/common/expfmt"
@@ -21,6 +21,14 @@ import (
 // network is a metric that is sampled in every fourth slot. PromQL interpolates it, but other
 // systems must receive only measurements.
 const network = "container_network_receive_bytes_total"
+
+// earlier returns the seconds before a period on which a metric's samples may depend.
+func earlier(name string) int64 {
+	if name == network {
+		return 8 * Slot // two measurements
+	}
+	return 0
+}
 
 // exported returns a random metric, and a selector of some of its series.
 func (j *Judge) exported() (name, namespace string, matchers []*labels.Matcher, err error) {
@@ -46,10 +54,20 @@ func (j *Judge) RemoteRead(ctx context.Context) error {
 	got, err := j.read(ctx, query)
 	if err == nil {
 		err = j.verdict(question{
-			namespace: namespace, times: steps(from, to, 1), tolerance: exact,
+			namespace: namespace, times: steps(from, to, 1), window: earlier(name), tolerance: exact,
 			truth: func(h *History) (Values, error) {
-				all := h.series(name, j.Store).matching(matchers).values()
-				maps.DeleteFunc(all, func(k Key, _ float64) bool { return k.Time < from*1000 || k.Time > to*1000 })
+				all := Values{}
+				for _, s := range h.series(name, j.Store).matching(matchers) {
+					series := identify(s.Metric.Map())
+					for i, p := range s.Floats {
+						// A marker is optional if the sample that it ends precedes the period.
+						_, served := got.values[Key{series, p.T}]
+						optional := value.IsStaleNaN(p.F) && s.Floats[i-1].T < from*1000
+						if from*1000 <= p.T && p.T <= to*1000 && (served || !optional) {
+							all.add(series, p.T, p.F)
+						}
+					}
+				}
 				return all, nil
 			},
 		}, got)
@@ -98,27 +116,35 @@ func (j *Judge) Federate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	now := j.Now()
 	got, err := j.scrape(ctx, "/federate?match[]="+url.QueryEscape(selector(name, namespace)))
 	if err == nil {
 		err = j.verdict(question{
-			namespace: namespace, times: []int64{now.Unix()}, tolerance: exact,
+			namespace: namespace, times: []int64{j.Now().Unix()}, window: earlier(name), tolerance: exact,
 			truth: func(h *History) (Values, error) {
-				all := Values{}
-				for _, s := range h.series(name, false).matching(matchers) {
-					last := s.Floats[len(s.Floats)-1]
-					k := Key{identify(s.Metric.Map()), last.T}
-					// The last measurement of the network is often older than the lookback.
-					_, served := got.values[k]
-					if !value.IsStaleNaN(last.F) && (last.T > now.Add(-Lookback).UnixMilli() || name == network && served) {
-						all[k] = last.F
-					}
-				}
-				return all, nil
+				return j.newest(h, h.series(name, false).matching(matchers), got.values), nil
 			},
 		}, got)
 	}
 	return about("federation of "+selector(name, namespace), err)
+}
+
+// newest returns the last sample of each series that has not ended. That of a silent node is
+// optional, because its series end after about a minute. For a node that is down, an aggregator may
+// have only an earlier sample.
+func (j *Judge) newest(h *History, all Database, got Values) Values {
+	want := Values{}
+	for _, s := range all {
+		series, node := identify(s.Metric.Map()), s.Metric.Get("node")
+		down, silent := slices.Contains(j.Down, node), slices.Max(h.slots(node)) <= j.Now().Unix()-2*Slot
+		for i, p := range s.Floats {
+			_, served := got[Key{series, p.T}]
+			last := i == len(s.Floats)-1
+			if !value.IsStaleNaN(p.F) && (down && served || !down && last && (served || !silent)) {
+				want.add(series, p.T, p.F)
+			}
+		}
+	}
+	return want
 }
 
 func (j *Judge) scrape(ctx context.Context, path string) (result, error) {

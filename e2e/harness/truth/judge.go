@@ -19,6 +19,8 @@ const (
 	// nearby is how far from its period a result may still report a gap, in seconds. A query reads
 	// some slots on either side.
 	nearby = 120
+	// sampledAfter is the second of a slot by which agents have sampled it.
+	sampledAfter = 9
 )
 
 // A Judge sends random queries to a server, and compares the results with a history. Each of its
@@ -105,7 +107,7 @@ func (j *Judge) missing(q question) (must error, may bool) {
 		}
 		may = may || concerned && slices.Contains(j.Down, node)
 		for _, g := range j.History.gaps(node) {
-			may = may || concerned && g.From <= min(to, now-Slot) && g.To >= from
+			may = may || concerned && g.From <= min(to, now-sampledAfter) && g.To >= from
 			silent := Span{g.From + q.window + longSilence, g.To - Slot}
 			if slices.ContainsFunc(g.before, selected) && slices.ContainsFunc(q.times, silent.Contains) {
 				must = fmt.Errorf("the result does not report that %s has no samples from %d to %d", node, g.From, min(g.To, now))

@@ -12,7 +12,7 @@ import (
 )
 
 // Plugin checks the mean, the 95th percentile and the maximum of kubectl rollcall top. run runs the
-// plugin against the judge's server, and returns its standard output.
+// plugin against the judge's server, and returns its standard output, or an error with its message.
 func (j *Judge) Plugin(run func(args ...string) ([]byte, error)) error {
 	from, to := j.period()
 	// The bounds lie between slots, so it does not matter whether they are included.
@@ -27,6 +27,8 @@ func (j *Judge) Plugin(run func(args ...string) ([]byte, error)) error {
 	var got result
 	if err == nil {
 		got, err = parseTop(out)
+	} else if strings.Contains(err.Error(), "no node has samples of a pod in namespace") {
+		got, err = result{values: Values{}}, nil
 	}
 	if err == nil {
 		err = j.verdict(question{
@@ -39,18 +41,12 @@ func (j *Judge) Plugin(run func(args ...string) ([]byte, error)) error {
 
 // top summarizes the pods of a namespace or, without one, the nodes.
 func (h *History) top(namespace string, from, to int64) Values {
-	t := table{}
-	for _, s := range h.Samples(from, to) {
-		switch {
-		case s.Namespace != namespace:
-		case s.Kind() == "node":
-			t.add(s.Node, s)
-		case s.Kind() == "container":
-			t.add(path.Join(s.Namespace, s.Pod), s)
-		}
+	by := "pod"
+	if namespace == "" {
+		by = "node"
 	}
 	all := Values{}
-	for name, slots := range t {
+	for name, slots := range h.table(by, namespace, from, to) {
 		values := slices.Sorted(maps.Values(slots))
 		all.add(name+" mean", 0, reduce(values, "mean"))
 		all.add(name+" p95", 0, values[int(math.Ceil(0.95*float64(len(values))))-1])

@@ -1,0 +1,76 @@
+package simulated
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed of TestAnswersAreTrue")
+	seeds     = flag.Uint64("seeds", 3, "how many seeds TestAnswersAreTrue tries")
+)
+
+// In a fleet with rollouts, restarts, moved pods, short Jobs, a failed kubelet and at last a dead
+// node, every protocol returns what the kubelets served, or reports what is missing.
+func TestAnswersAreTrue(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			inFleet(t, nil, func(f *fleet) { judgeAnswers(f, rand.New(rand.NewPCG(seed, 0))) })
+			if t.Failed() {
+				t.Logf("to repeat: go test ./e2e/simulated -run TestAnswersAreTrue -seed %d -seeds 1", seed)
+			}
+		})
+	}
+}
+
+func judgeAnswers(f *fleet, random *rand.Rand) {
+	const length, death = 25 * 60, 22 * 60 // seconds; the history crosses a block
+	f.apis = f.apis[:1]                    // one aggregator
+	r := f.play(truth.Random(random, 4, truth.Span{From: f.epoch, To: f.epoch + length}))
+	j := r.judge(random)
+	checks := []struct {
+		name            string
+		run             func(context.Context) error
+		times           int // per round
+		compared, wrong int
+	}{
+		{name: "/api/v1", run: j.API, times: 3},
+		{name: "PromQL", run: j.PromQL, times: 6},
+		{name: "remote read", run: j.RemoteRead, times: 1},
+		{name: "federation", run: j.Federate, times: 2},
+		{name: "the plugin", run: func(context.Context) error { return j.Plugin(f.all[0].plugin) }, times: 1},
+	}
+	for slot := int64(60); slot < length; slot += slotSeconds * (1 + random.Int64N(5)) {
+		// Query between the time at which a slot is visible, and the sample of the next one.
+		r.advance(slot + 11 + random.Int64N(12))
+		if slot >= death && j.Down == nil {
+			j.Down = []string{"node-3"}
+			r.lose("node-3")
+		}
+		for i := range checks {
+			c, before := &checks[i], j.Compared
+			for range c.times {
+				if err := c.run(f.t.Context()); err != nil {
+					if c.wrong++; c.wrong <= 3 {
+						f.t.Errorf("at %d: %v", j.Now().Unix(), err)
+					}
+				}
+			}
+			c.compared += j.Compared - before
+		}
+	}
+	for _, c := range checks {
+		if c.wrong > 0 || c.compared == 0 {
+			f.t.Errorf("%s: %d wrong results, %d right numbers", c.name, c.wrong, c.compared)
+		}
+	}
+	if j.Incomplete == 0 {
+		f.t.Error("no result reported missing nodes")
+	}
+	f.t.Logf("compared %d numbers; %d results reported missing nodes", j.Compared, j.Incomplete)
+}

@@ -309,6 +309,12 @@ func requests(begin int64) []string {
 			prefix+"/api/v1/metadata", prefix+"/api/v1/rules", prefix+"/api/v1/alerts", prefix+"/api/v1/query_exemplars", prefix+"/api/v1/format_query?query=up",
 			prefix+"/api/v1/status/buildinfo", prefix+"/-/healthy")
 		for _, path := range []string{
+			"parse_query?query=up", "targets", "scrape_pools", "alertmanagers", "features", "status/config", "status/flags", "status/runtimeinfo", "status/tsdb?limit=1000",
+			"labels?" + span, "label/__name__/values?" + span, "query?stats=all&time=" + at + "&query=sum(container_memory_working_set_bytes)",
+		} {
+			all = append(all, prefix+"/api/v1/"+path)
+		}
+		for _, path := range []string{
 			"query?time=" + at + "&query=container_memory_working_set_bytes", "query_range?step=60&" + span + "&query=sum(container_memory_working_set_bytes)",
 			"series?match[]=kube_pod_info", "labels", "query_exemplars", "format_query?query=up",
 			"read?match=container_memory_working_set_bytes", "read?match=node_memory_working_set_bytes", "read?match=kube_pod_info",
@@ -410,8 +416,9 @@ func newAggregator(t *testing.T, c *cluster) *app.Aggregator {
 	return a
 }
 
-// backoff says how often a node has failed, and when it is asked again: that is left to chance.
-var backoff = regexp.MustCompile(`not queried, [^"]*`)
+// varying matches the texts that differ between runs: the backoff of a failed node, which is
+// random, and the start of the aggregator.
+var varying = regexp.MustCompile(`not queried, [^"]*|"(start|lastConfig)Time":"[^"]*"`)
 
 // answers are those to all requests, by user and request: while all nodes answer, of which
 // much is kept, and then without one.
@@ -450,7 +457,7 @@ func answers(t *testing.T, c *cluster) map[string]map[string]string {
 					w := httptest.NewRecorder()
 					a.CallerRoutes().ServeHTTP(w, r)
 					w.Header().Del("Content-Length") // of numbers that are compared without
-					all[name][path] += backoff.ReplaceAllString(fmt.Sprintln(w.Code, w.Header(), bodyOf(t, w)), "")
+					all[name][path] += varying.ReplaceAllString(fmt.Sprintln(w.Code, w.Header(), bodyOf(t, w)), "")
 				}
 			}
 		}

@@ -19,6 +19,7 @@
 //	cache.go       caches the aggregations that nodes have computed
 //	objects.go     builds the kube_* series from Pods and Nodes
 //	computed.go    evaluates rules, each as a query of its own
+//	listing.go     finds the series of a period without their samples, for labels.go
 //
 // The metric families are listed in family.go, derived.go and rules.go.
 package promql

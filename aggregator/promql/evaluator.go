@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/util/features"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
@@ -38,23 +39,24 @@ type Fleet interface {
 
 // An Evaluator evaluates PromQL over a fleet. It is safe for concurrent use.
 type Evaluator struct {
-	cfg    Config
-	fleet  Fleet
-	engine *promql.Engine
-	parser parser.Parser
-	cache  *resultCache
+	cfg      Config
+	fleet    Fleet
+	engine   *promql.Engine
+	parser   parser.Parser
+	cache    *resultCache
+	features features.Collector
 }
 
 // New returns an evaluator. cfg.Resolution, cfg.Timeout and cfg.Memory must be set.
 func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	cfg.MaxSamples = cmp.Or(cfg.MaxSamples, DefaultMaxSamples)
 	e := &Evaluator{
-		cfg: cfg, fleet: fleet,
-		parser: parser.NewParser(parser.Options{}), cache: newResultCache(cfg.Memory.CacheBytes()),
+		cfg: cfg, fleet: fleet, features: features.NewRegistry(),
+		parser: parser.NewParser(parser.Options{ExperimentalDurationExpr: true}), cache: newResultCache(cfg.Memory.CacheBytes()),
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{
 		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.MaxTimeout(), LookbackDelta: lookback,
-		EnableAtModifier: true, EnableNegativeOffset: true,
+		EnableAtModifier: true, EnableNegativeOffset: true, FeatureRegistry: e.features,
 		NoStepSubqueryIntervalFn: func(int64) int64 { return cfg.Resolution.Milliseconds() },
 	})
 	return e
@@ -76,6 +78,19 @@ func (e *Evaluator) objects(ctx context.Context) kubestate.Source {
 // defaultLookback returns the default of [Options.Lookback].
 func (e *Evaluator) defaultLookback() time.Duration {
 	return max(lookback, (model.StaleSlots+1)*e.cfg.Resolution)
+}
+
+// Settings are the properties of an [Evaluator] that any client may see.
+type Settings struct {
+	Resolution, Lookback, Timeout time.Duration
+	MaxSamples                    int
+	// Features reports, by category and name, which parts of PromQL are enabled.
+	Features map[string]map[string]bool
+}
+
+// Settings returns the defaults and limits of queries.
+func (e *Evaluator) Settings() Settings {
+	return Settings{e.cfg.Resolution, e.defaultLookback(), e.cfg.Timeout, e.cfg.MaxSamples, e.features.Get()}
 }
 
 // MaxTimeout returns the upper limit of [Options.Timeout].

@@ -17,7 +17,7 @@ import (
 )
 
 // twoNodes is a fleet of two nodes, of which the second is down. The first uses 1 GiB of memory.
-type twoNodes struct{ promql.Fleet }
+type twoNodes struct{}
 
 func (twoNodes) Policy() query.Policy { return query.Policy{Anonymous: true} }
 

@@ -23,6 +23,7 @@ type querier struct {
 	*Evaluator
 	session *Session
 	memory  *budget.Account
+	period  Period       // the default time range; see [Session.Querier]
 	points  atomic.Int64 // raw samples read so far
 	// measured is set if another system stores the samples. It gets no interpolated or extrapolated
 	// points, because a later measurement may contradict them.
@@ -178,21 +179,11 @@ func (e *TooManySamplesError) Error() string {
 	return fmt.Sprintf("the query needs more than %d samples of individual pods: select a namespace or a shorter time, or aggregate them (sum by, avg by, …) so that the nodes compute the result", e.limit)
 }
 
-// newest calls take for each current series of a selection. It reads the newest scrape, which has a
-// measurement time for every entity, even one that lacks the metric. Volumes are not in that
-// scrape, so the nodes are queried for them. A pod that has moved has one series, unless byNode is
-// set.
-func (q *querier) newest(ctx context.Context, s *selection, byNode bool, set *seriesSet, take func(*query.Series) error) error {
-	req := query.Request{Query: s.Query, ByNode: byNode, Timeout: q.session.opts.Timeout}
-	columns := []model.Metric{model.Measured}
-	if s.of == model.Volumes {
-		columns = volumeMetrics()
-		now := time.Now().UnixMilli()
-		req.From, req.To = aggregate.Span(columns[0], now, now, q.cfg.Resolution)
-		req.Metrics = model.MetricsOf(columns...)
-	} else {
-		req.Newest(q.cfg.Resolution)
-	}
+// newest calls take for each current node or pod of a selection. It reads the newest scrape, which
+// has a measurement time for every entity. A pod that has moved has one series.
+func (q *querier) newest(ctx context.Context, s *selection, set *seriesSet, take func(*query.Series) error) error {
+	req, columns := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}, []model.Metric{model.Measured}
+	req.Newest(q.cfg.Resolution)
 	a, err := q.selectFleet(ctx, req)
 	if isHidden(err) {
 		return nil
@@ -210,14 +201,4 @@ func (q *querier) newest(ctx context.Context, s *selection, byNode bool, set *se
 		}
 	}
 	return cmp.Or(ctx.Err(), q.reportMissing(&a.Coverage, set))
-}
-
-// volumeMetrics returns the metrics that volumes have.
-func volumeMetrics() (metrics []model.Metric) {
-	for m := range model.NumMetrics {
-		if m.Describe().Of&model.Volumes != 0 {
-			metrics = append(metrics, m)
-		}
-	}
-	return metrics
 }

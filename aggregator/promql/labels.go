@@ -4,21 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
-
-// entityLabels are the labels whose values come from the nodes.
-var entityLabels = []string{"node", "instance", "namespace", "pod", "container", claimLabel}
 
 // ErrTruncated is the warning that a limit has cut a result short.
 var ErrTruncated = errors.New("results truncated due to limit")
@@ -36,6 +30,11 @@ type Selector struct {
 
 func newSelector(ctx context.Context, ms []*labels.Matcher) Selector {
 	return Selector{matchers: ms, samples: selections(ctx, ms), objects: objectFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
+}
+
+// MatchesEmpty reports whether the selector matches a series without labels.
+func (m Selector) MatchesEmpty() bool {
+	return !slices.ContainsFunc(m.matchers, func(m *labels.Matcher) bool { return !m.Matches("") })
 }
 
 // selectionBytes is the memory of a selection without its matchers, and matcherBytes that of
@@ -74,149 +73,108 @@ func (s *Session) resolve(ctx context.Context, ms []*labels.Matcher) (Selector, 
 	return m, cmp.Or(ctx.Err(), s.opts.Account.Take(int64(len(m.samples)*(selectionBytes+len(ms)*matcherBytes))))
 }
 
-// currentOf calls take with the labels of each current series of a rule.
-func (q *querier) currentOf(ctx context.Context, r *rule, ms []*labels.Matcher, set *seriesSet, take func(labels.Labels) error) error {
-	found := q.newSet()
-	defer found.release()
-	now := time.Now().UnixMilli()
-	err := q.fetchRule(ctx, r, ms, &storage.SelectHints{Start: now, End: now}, found)
-	for _, s := range found.series {
-		err = cmp.Or(err, take(s.labels))
-	}
-	set.warnings.Merge(found.warnings)
-	return err
-}
+// A Period is the time from Start through End, in Unix milliseconds.
+type Period struct{ Start, End int64 }
 
-// Series returns the labels of the series that currently match any selector. It returns at most
-// limit series, and adds a warning if there are more. A limit of 0 is a tenth of [Config.MaxSamples].
-func (s *Session) Series(ctx context.Context, all []Selector, limit int) (found []labels.Labels, warnings annotations.Annotations, err error) {
-	if limit == 0 {
-		limit = s.evaluator.cfg.MaxSamples / 10 // A label set takes the memory of several samples.
-	}
-	seen := map[uint64]bool{} // Selectors may overlap.
-	add := func(l labels.Labels) error {
-		hash := l.Hash()
-		if len(found) > limit || seen[hash] {
+// Series returns the sorted labels of the series that match any selector and have a sample in the
+// period. It returns at most limit series, and adds a warning if there are more. A limit of 0
+// returns all. A result of more than a tenth of [Config.MaxSamples] series is an error.
+func (s *Session) Series(ctx context.Context, all []Selector, p Period, limit int) (found []labels.Labels, _ annotations.Annotations, err error) {
+	most := s.evaluator.cfg.MaxSamples / 10 // A label set takes the memory of several samples.
+	seen := map[uint64]bool{}               // Selectors may overlap.
+	l := s.listing(p, allEntityLabels)
+	err = l.list(ctx, all, func(series labels.Labels) error {
+		hash := series.Hash()
+		switch {
+		case seen[hash]:
 			return nil
+		case limit > 0 && len(found) == limit:
+			l.set.warnings.Add(ErrTruncated)
+			return errEnough
+		case len(found) == most:
+			return fmt.Errorf("more than %d series match: add matchers, shorten the time range or set a limit (the maximum is a tenth of --promql-max-samples)", most)
 		}
-		seen[hash] = true
-		found = append(found, l)
-		return s.opts.Account.Take(nameBytes + int64(l.ByteSize()))
-	}
-	q, set := s.querier(), &seriesSet{memory: s.opts.Account}
-	var b labels.ScratchBuilder
-	for _, m := range all {
-		for i := range m.samples {
-			err = cmp.Or(err, q.newest(ctx, &m.samples[i], true, set, func(x *query.Series) error { return add(m.samples[i].family.labelsOf(&b, x)) }))
-		}
-		for _, f := range m.objects {
-			err = cmp.Or(err, q.samplesOf(ctx, f, m.matchers, set, func(s *kubestate.Sample) error { return add(objectLabels(&b, f, s)) }))
-		}
-		for _, r := range m.rules {
-			err = cmp.Or(err, q.currentOf(ctx, r, m.matchers, set, add))
-		}
-	}
-	if err != nil {
+		seen[hash], found = true, append(found, series)
+		return l.set.take(nameBytes + int64(series.ByteSize()))
+	})
+	if err != nil && !errors.Is(err, errEnough) {
 		return nil, nil, err
 	}
-	if len(found) > limit {
-		found = found[:limit]
-		set.warnings.Add(ErrTruncated)
-	}
-	return found, set.warnings, nil
+	slices.SortFunc(found, labels.Compare)
+	return found, l.set.warnings, nil
 }
 
-// LabelNames returns the sorted label names of the metrics that match any selector, or of all
-// metrics if there is no selector.
-func (*Session) LabelNames(ctx context.Context, all []Selector) ([]string, error) {
+// LabelNames returns the sorted label names of the series that match any selector and have a sample
+// in the period. Without a selector, all series match.
+func (s *Session) LabelNames(ctx context.Context, all []Selector, p Period) ([]string, annotations.Annotations, error) {
 	if len(all) == 0 {
 		all = []Selector{newSelector(ctx, nil)}
 	}
-	names := map[string]bool{}
-	for _, m := range all {
-		for _, s := range m.samples {
-			names[nameLabel] = true
-			for kind, constant := range s.family.kinds {
-				if s.of&kind != 0 {
-					for _, name := range labelsWithout(kind, constant, nil) {
-						names[name] = true
-					}
-				}
-			}
-		}
-		for _, f := range m.objects {
-			names[nameLabel] = true
-			for _, name := range objectLabelNames(f) {
-				names[name] = true
-			}
-		}
-		for _, r := range m.rules {
-			for _, name := range append(r.labelNames(), nameLabel) {
+	names, l := map[string]bool{}, s.listing(p, grouping{})
+	err := l.list(ctx, all, func(series labels.Labels) error {
+		series.Range(func(l labels.Label) { names[l.Name] = true })
+		return nil
+	})
+	return sortedKeys(names), l.set.warnings, err
+}
+
+// KnownLabels returns the sorted label names that metrics can have, whether or not they have series.
+func KnownLabels() []string {
+	names := map[string]bool{nameLabel: true}
+	for i := range families {
+		for kind, constant := range families[i].kinds {
+			for _, name := range labelsWithout(kind, constant, nil) {
 				names[name] = true
 			}
 		}
 	}
-	return sortedKeys(names), ctx.Err()
+	for i := range rules {
+		for _, name := range rules[i].labelNames() {
+			names[name] = true
+		}
+	}
+	for _, f := range objectFamilies(context.Background(), nil) {
+		for _, name := range objectLabelNames(f) {
+			names[name] = true
+		}
+	}
+	return sortedKeys(names)
 }
 
-// LabelValues returns the sorted values of a label in the series that currently match any
-// selector, or in all series if there is no selector.
-func (s *Session) LabelValues(ctx context.Context, name string, all []Selector) (_ []string, _ annotations.Annotations, err error) {
-	if len(all) == 0 {
-		all = []Selector{newSelector(ctx, nil)}
+// LabelValues returns the sorted values of a label in the series that match any selector and have a
+// sample in the period. Without a selector, all series match.
+func (s *Session) LabelValues(ctx context.Context, name string, all []Selector, p Period) ([]string, annotations.Annotations, error) {
+	if all = slices.Clone(all); len(all) == 0 {
+		all = []Selector{{}}
 	}
-	values := map[string]bool{}
-	add := func(value string) error {
+	for i, m := range all {
+		// Series without the label have no value, and need not be listed.
+		ms := append(slices.Clone(m.matchers), labels.MustNewMatcher(labels.MatchNotEqual, name, ""))
+		if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return !slices.Contains(entityLabels, m.Name) }) {
+			ms = append(ms, ofEveryEntity)
+		}
+		all[i] = newSelector(ctx, ms)
+	}
+	values, l := map[string]bool{}, s.listing(p, groupingBy(name))
+	l.firstOnly = name == nameLabel
+	err := l.list(ctx, all, func(series labels.Labels) error {
+		value := series.Get(name)
 		if values[value] {
 			return nil
 		}
 		values[value] = true
-		return s.opts.Account.Take(nameBytes + 4*int64(len(value))) // with its JSON in a growing buffer
-	}
-	queried := map[string]bool{} // Families with the same entities share one query.
-	q, set := s.querier(), &seriesSet{memory: s.opts.Account}
-	for _, m := range all {
-		for i := range m.samples {
-			s := &m.samples[i]
-			for kind, constant := range s.family.kinds {
-				if s.of&kind != 0 && constant[name] != "" {
-					values[constant[name]] = true
-				}
-			}
-			if name == nameLabel {
-				values[s.family.name] = true
-			}
-			if key := s.key(); slices.Contains(entityLabels, name) && !queried[key] {
-				queried[key] = true
-				err = cmp.Or(err, q.newest(ctx, s, true, set, func(x *query.Series) error { return add(valueOf(x, name)) }))
-			}
-		}
-		for _, r := range m.rules {
-			switch {
-			case name == nameLabel:
-				values[r.name] = true
-			case !slices.Contains(r.entity, name):
-				values[r.constant[name]] = true
-			case len(m.samples) == 0:
-				err = cmp.Or(err, q.currentOf(ctx, r, m.matchers, set, func(l labels.Labels) error { return add(l.Get(name)) }))
-			}
-		}
-		for _, f := range m.objects {
-			switch {
-			case name == nameLabel:
-				values[f.Name] = true
-			case len(m.samples) > 0 && slices.Contains(entityLabels, name), !slices.Contains(objectLabelNames(f), name):
-				// The samples have provided the values, or the family lacks the label.
-			default:
-				err = cmp.Or(err, q.samplesOf(ctx, f, m.matchers, set, func(s *kubestate.Sample) error { return add(s.Get(name)) }))
-			}
-		}
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	return sortedKeys(values), set.warnings, ctx.Err()
+		return l.set.take(nameBytes + 4*int64(len(value))) // with its JSON in a growing buffer
+	})
+	return sortedKeys(values), l.set.warnings, err
 }
+
+// entityLabels identify a node, a pod, a container or a volume.
+var entityLabels = []string{"node", "instance", "namespace", "pod", "container", claimLabel}
+
+// ofEveryEntity matches a few metrics among which every entity has a series. Other metrics would
+// add no value of an entity label, and each would cost another read on every node.
+var ofEveryEntity = labels.MustNewMatcher(labels.MatchRegexp, nameLabel,
+	"up|container_memory_working_set_bytes|kubelet_volume_stats_used_bytes|node_uname_info|kube_(node|pod|pod_container)_info")
 
 // sortedKeys returns the non-empty keys of a set. The result is never nil.
 func sortedKeys(set map[string]bool) []string {
@@ -224,9 +182,4 @@ func sortedKeys(set map[string]bool) []string {
 	keys := slices.AppendSeq(make([]string, 0, len(set)), maps.Keys(set))
 	slices.Sort(keys)
 	return keys
-}
-
-// key identifies the entities of a selection.
-func (s *selection) key() string {
-	return strings.Join([]string{s.of.String(), s.Namespace, s.Pod, s.Container, s.Where.String()}, "\n")
 }

@@ -36,35 +36,54 @@ func objectFamilies(ctx context.Context, ms []*labels.Matcher) []*kubestate.Fami
 // samplesOf calls take for each matching series of a family about Kubernetes objects. If the
 // objects are unavailable, it infers them from samples, and reports missing nodes.
 func (q *querier) samplesOf(ctx context.Context, f *kubestate.Family, ms []*labels.Matcher, set *seriesSet, take func(*kubestate.Sample) error) error {
-	namespace := ""
+	inferred := q.newSet() // counts the pods or nodes that stand in for objects
+	defer inferred.release()
+	found, err := q.objectsOf(ctx, f, namespaceOf(ms), inferred)
+	if err != nil {
+		return err
+	}
+	set.warnings.Merge(inferred.warnings)
+	return found.samples(ctx, f, ms, take)
+}
+
+// namespaceOf returns the namespace that the matchers name, or "".
+func namespaceOf(ms []*labels.Matcher) (namespace string) {
 	for _, m := range ms {
 		if m.Name == "namespace" && m.Type == labels.MatchEqual {
 			namespace = m.Value
 		}
 	}
-	var pods iter.Seq[*kubestate.Pod]
-	var nodes iter.Seq[*kubestate.Node]
+	return namespace
+}
+
+// An objectList holds the pods or the nodes that a family describes.
+type objectList struct {
+	pods  iter.Seq[*kubestate.Pod]
+	nodes iter.Seq[*kubestate.Node]
+}
+
+// objectsOf returns the objects of a family. If they are inferred from samples, the set accounts
+// for them.
+func (q *querier) objectsOf(ctx context.Context, f *kubestate.Family, namespace string, set *seriesSet) (found objectList, err error) {
 	switch known := q.objects(ctx); {
 	case known == nil:
 	case f.OfPods():
-		pods = known.Pods(namespace)
+		found.pods = known.Pods(namespace)
 	default:
-		nodes = known.Nodes()
+		found.nodes = known.Nodes()
 	}
-	sampled := q.newSet() // counts the pods or nodes that stand in for objects
-	defer sampled.release()
-	var err error
 	switch {
-	case f.OfPods() && pods == nil:
-		pods, err = q.sampledPods(ctx, namespace, sampled)
-	case !f.OfPods() && nodes == nil:
-		nodes, err = q.sampledNodes(ctx, sampled)
+	case f.OfPods() && found.pods == nil:
+		found.pods, err = q.sampledPods(ctx, namespace, set)
+	case !f.OfPods() && found.nodes == nil:
+		found.nodes, err = q.sampledNodes(ctx, set)
 	}
-	if err != nil {
-		return err
-	}
-	set.warnings.Merge(sampled.warnings)
-	for s := range f.Samples(pods, nodes) {
+	return found, err
+}
+
+// samples calls take for each matching series of the family.
+func (o objectList) samples(ctx context.Context, f *kubestate.Family, ms []*labels.Matcher, take func(*kubestate.Sample) error) error {
+	for s := range f.Samples(o.pods, o.nodes) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -85,7 +104,7 @@ const objectBytes = 384
 func (q *querier) sampledPods(ctx context.Context, namespace string, set *seriesSet) (iter.Seq[*kubestate.Pod], error) {
 	var pods []*kubestate.Pod
 	of := selection{of: model.Pods, Query: model.Query{Pods: true, Namespace: namespace, Where: model.Select(containerless)}}
-	err := q.newest(ctx, &of, false, set, func(s *query.Series) error {
+	err := q.newest(ctx, &of, set, func(s *query.Series) error {
 		pods = append(pods, &kubestate.Pod{Namespace: s.Namespace, Name: s.Pod, Node: s.Node, Phase: "Running", Start: startOf(s)})
 		return set.take(objectBytes)
 	})
@@ -95,7 +114,7 @@ func (q *querier) sampledPods(ctx context.Context, namespace string, set *series
 // sampledNodes returns the nodes that currently have samples.
 func (q *querier) sampledNodes(ctx context.Context, set *seriesSet) (iter.Seq[*kubestate.Node], error) {
 	var nodes []*kubestate.Node
-	err := q.newest(ctx, &selection{of: model.Nodes}, false, set, func(s *query.Series) error {
+	err := q.newest(ctx, &selection{of: model.Nodes}, set, func(s *query.Series) error {
 		nodes = append(nodes, &kubestate.Node{Name: s.Node, Start: startOf(s)})
 		return set.take(objectBytes)
 	})

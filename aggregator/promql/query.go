@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/annotations"
+	"github.com/prometheus/prometheus/util/stats"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -28,6 +29,10 @@ type Result struct {
 
 // Close lets the engine reuse the memory of Value, which becomes invalid. Calling it is optional.
 func (r *Result) Close() { r.evaluation.query.Close() }
+
+// Stats returns the engine's timings and sample counts. The samples that nodes have aggregated
+// count as the values that they returned.
+func (r *Result) Stats() stats.QueryStats { return stats.NewQueryStats(r.evaluation.query.Stats()) }
 
 // Instant evaluates a query at one time.
 func (s *Session) Instant(ctx context.Context, text string, t time.Time) (*Result, error) {
@@ -62,6 +67,10 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if err != nil {
 		return nil, err
 	}
+	if err := resolveDurations(expr, start, end, step); err != nil {
+		return nil, err
+	}
+	infos := ratesOfGauges(expr) // before the planner modifies expr
 	if err := e.checkSubqueries(expr, end.Sub(start).Seconds()); err != nil {
 		return nil, err
 	}
@@ -93,6 +102,9 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if matrix, ok := result.Value.(promql.Matrix); ok && step > 0 && q.isEstimate(rewritten) {
 		roundMatrix(matrix)
 	}
+	if !isEmpty(result.Value) {
+		result.Warnings.Merge(infos)
+	}
 	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, evaluation: q}, nil
 }
 
@@ -113,14 +125,10 @@ func (e *Evaluator) checkSubqueries(n parser.Node, seconds float64) error {
 	return nil
 }
 
-// Format returns a query in Prometheus' canonical formatting.
-func (s *Session) Format(ctx context.Context, text string) (string, error) {
+// Parse returns the syntax tree of a query, for a client that displays it.
+func (s *Session) Parse(ctx context.Context, text string) (parser.Expr, error) {
 	if len(text) > maxFormatLength {
-		return "", Invalidf(`invalid parameter "query": longer than %d bytes`, maxFormatLength)
+		return nil, Invalidf(`invalid parameter "query": longer than %d bytes`, maxFormatLength)
 	}
-	expr, err := s.parse(ctx, text)
-	if err != nil {
-		return "", err
-	}
-	return parser.Prettify(expr), nil
+	return s.parse(ctx, text)
 }

@@ -16,26 +16,22 @@ import (
 
 // Querier implements [storage.Queryable].
 //
-// Select returns the series of all metrics. LabelNames and LabelValues
-// describe the current series, whatever the time range.
+// Select returns the series of all metrics.
 func (s *Session) Querier(mint, maxt int64) (storage.Querier, error) {
-	return rangeQuerier{s.querier(), mint, maxt}, nil
-}
-
-// A rangeQuerier is a querier with a default time range, in Unix milliseconds.
-type rangeQuerier struct {
-	*querier
-	mint, maxt int64
+	q := s.querier()
+	q.period = Period{mint, maxt}
+	return q, nil
 }
 
 // Select implements [storage.Querier]. It uses only the time range of the hints. The series may
 // start before that range.
-func (q rangeQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, ms ...*labels.Matcher) storage.SeriesSet {
+func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, ms ...*labels.Matcher) storage.SeriesSet {
+	p := q.period
 	if hints != nil {
-		q.mint, q.maxt = hints.Start, hints.End
+		p = Period{hints.Start, hints.End}
 	}
 	set := q.newSet()
-	if err := q.fetchAll(ctx, ms, rangeHints(q.mint, q.maxt), set); err != nil {
+	if err := q.fetchAll(ctx, ms, rangeHints(p.Start, p.End), set); err != nil {
 		return storage.ErrSeriesSet(err)
 	}
 	if sorted {
@@ -51,21 +47,13 @@ func rangeHints(start, end int64) *storage.SelectHints {
 
 // LabelNames implements [storage.LabelQuerier].
 func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	m, err := q.session.resolve(ctx, ms)
-	if err != nil {
-		return nil, nil, err
-	}
-	names, err := q.session.LabelNames(ctx, []Selector{m})
-	return truncate(names, hints), nil, err
+	names, warnings, err := q.session.LabelNames(ctx, []Selector{newSelector(ctx, ms)}, q.period)
+	return truncate(names, hints), warnings, err
 }
 
 // LabelValues implements [storage.LabelQuerier].
 func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	m, err := q.session.resolve(ctx, ms)
-	if err != nil {
-		return nil, nil, err
-	}
-	values, warnings, err := q.session.LabelValues(ctx, name, []Selector{m})
+	values, warnings, err := q.session.LabelValues(ctx, name, []Selector{newSelector(ctx, ms)}, q.period)
 	return truncate(values, hints), warnings, err
 }
 

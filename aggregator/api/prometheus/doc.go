@@ -4,8 +4,11 @@
 //
 //	handler.go   routes and metrics
 //	call.go      the body, the common parameters and the memory account of a request
-//	query.go     /api/v1/query, query_range and format_query
+//	query.go     /api/v1/query and query_range
+//	syntax.go    /api/v1/format_query and parse_query
 //	labels.go    /api/v1/series, labels, label values and metadata
+//	status.go    /api/v1/status
+//	targets.go   /api/v1/targets
 //	federate.go  /federate
 //	read.go      remote read
 //	write.go     JSON responses and error statuses

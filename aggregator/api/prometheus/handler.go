@@ -2,6 +2,9 @@ package prometheus
 
 import (
 	"net/http"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -17,6 +20,7 @@ const strictPath = "/strict"
 // A Handler serves Prometheus' HTTP API. It is safe for concurrent use.
 type Handler struct {
 	evaluator   *promql.Evaluator
+	started     time.Time
 	compressing apiv1.CompressionLimit
 	queries     *prometheus.CounterVec
 	seconds     prometheus.Histogram
@@ -25,7 +29,7 @@ type Handler struct {
 // New returns a handler, and registers its metrics with reg.
 func New(evaluator *promql.Evaluator, reg prometheus.Registerer) *Handler {
 	h := &Handler{
-		evaluator: evaluator,
+		evaluator: evaluator, started: time.Now().UTC(),
 		queries: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rollcall_promql_queries_total",
 			Help: "PromQL queries by result: success, or Prometheus' type of the error (bad_data, execution, timeout, canceled, unavailable).",
@@ -42,39 +46,45 @@ func New(evaluator *promql.Evaluator, reg prometheus.Registerer) *Handler {
 // WithFleet returns a handler for another port, which shares the metrics of h. See
 // [promql.Evaluator.WithFleet].
 func (h *Handler) WithFleet(fleet promql.Fleet) *Handler {
-	return &Handler{evaluator: h.evaluator.WithFleet(fleet), queries: h.queries, seconds: h.seconds}
+	return &Handler{evaluator: h.evaluator.WithFleet(fleet), started: h.started, queries: h.queries, seconds: h.seconds}
 }
 
 // AddTo adds the routes to mux. They are at the root, beside Rollcall's own /api/v1, and under
 // /prometheus for clients that need a path. Both also exist with the suffix /strict.
 func (h *Handler) AddTo(mux obs.Mux) {
-	empty := func(data any) http.HandlerFunc {
-		return func(w http.ResponseWriter, _ *http.Request) { succeed(w, data, nil) }
+	status := func(data func() any) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) { succeed(w, data(), nil) }
 	}
+	constant := func(data any) http.HandlerFunc { return status(func() any { return data }) }
 	for _, prefix := range []string{"", "/prometheus", strictPath, "/prometheus" + strictPath} {
 		strict := prefix == strictPath || prefix == "/prometheus"+strictPath
 		on := func(methods []string, path string, serve http.HandlerFunc) {
-			for _, method := range methods {
-				mux.Handle(method+" "+prefix+path, apiv1.Compressed(serve))
-			}
+			mux.Handle(prefix+path, allow(methods, apiv1.Compressed(serve)))
 		}
 		with := func(serve endpoint) http.HandlerFunc {
 			return func(w http.ResponseWriter, r *http.Request) { h.serve(w, r, promql.Options{Strict: strict}, serve) }
 		}
-		get, both := []string{http.MethodGet}, []string{http.MethodGet, http.MethodPost}
+		get, both := []string{http.MethodGet, http.MethodHead}, []string{http.MethodGet, http.MethodHead, http.MethodPost}
 		on(both, "/api/v1/query", with((*call).query))
 		on(both, "/api/v1/query_range", with((*call).queryRange))
-		on(both, "/api/v1/query_exemplars", empty([]any{}))
-		on(both, "/api/v1/format_query", with((*call).format))
+		on(both, "/api/v1/query_exemplars", constant([]any{}))
+		on(both, "/api/v1/format_query", with((*call).formatQuery))
+		on(both, "/api/v1/parse_query", with((*call).parseQuery))
 		on(both, "/api/v1/series", with((*call).series))
 		on(both, "/api/v1/labels", with((*call).labelNames))
 		on(get, "/api/v1/label/{name}/values", with((*call).labelValues))
 		on(get, "/api/v1/metadata", with((*call).metadata))
-		on(get, "/api/v1/rules", empty(map[string]any{"groups": []any{}}))
-		on(get, "/api/v1/alerts", empty(map[string]any{"alerts": []any{}}))
-		on(get, "/api/v1/status/buildinfo", empty(map[string]string{
-			"version": engineVersion, "revision": "", "branch": "", "buildUser": "", "buildDate": "", "goVersion": "",
-		}))
+		on(get, "/api/v1/rules", constant(object{"groups": []any{}}))
+		on(get, "/api/v1/alerts", constant(object{"alerts": []any{}}))
+		on(get, "/api/v1/alertmanagers", constant(object{"activeAlertmanagers": []any{}, "droppedAlertmanagers": []any{}}))
+		on(get, "/api/v1/targets", with((*call).targets))
+		on(get, "/api/v1/scrape_pools", constant(object{"scrapePools": []string{scrapePool}}))
+		on(get, "/api/v1/features", constant(h.evaluator.Settings().Features))
+		on(get, "/api/v1/status/buildinfo", status(buildInfo))
+		on(get, "/api/v1/status/runtimeinfo", status(h.runtimeInfo))
+		on(get, "/api/v1/status/config", status(h.config))
+		on(get, "/api/v1/status/flags", status(h.flags))
+		on(get, "/api/v1/status/tsdb", with((*call).cardinality))
 		// A scrape streams many families in turn, and the scraper has its own timeout.
 		on(get, "/federate", func(w http.ResponseWriter, r *http.Request) {
 			h.serve(w, r, promql.Options{Strict: strict, Timeout: h.evaluator.MaxTimeout()}, (*call).federate)
@@ -84,5 +94,23 @@ func (h *Handler) AddTo(mux obs.Mux) {
 	}
 }
 
-// engineVersion is the Prometheus version of the engine. Grafana selects features by it.
-const engineVersion = "3.14.0"
+// allow passes requests with one of the methods to h, and responds to all others. The mux cannot
+// do that, because it would pass them to a route that matches any path.
+//
+// OPTIONS gets no CORS headers. They would let any web page read the port without authentication,
+// for example while a user forwards it.
+func allow(methods []string, h http.Handler) http.Handler {
+	allowed := strings.Join(methods, ", ") + ", " + http.MethodOptions
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if slices.Contains(methods, r.Method) {
+			h.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Allow", allowed)
+		if r.Method == http.MethodOptions {
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
+		send(w, http.StatusMethodNotAllowed, envelope{Status: "error", ErrorType: "bad_data", Error: "the method is not one of " + allowed})
+	})
+}

@@ -3,24 +3,74 @@ package prometheus
 import (
 	"cmp"
 	"context"
+	"maps"
+	"math"
 	"slices"
+	"strconv"
+	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
+// A listRequest holds the parameters of /api/v1/series and of the label routes.
+type listRequest struct {
+	selectors []promql.Selector
+	period    promql.Period
+	limit     int
+}
+
+// wantsCatalogue reports whether the request has no selector and no period. The names of labels
+// and metrics then come from the catalogue, so that the request succeeds even without nodes.
+func (r listRequest) wantsCatalogue() bool {
+	return len(r.selectors) == 0 && r.period == promql.Period{Start: math.MinInt64, End: math.MaxInt64}
+}
+
+func (c *call) parseList(ctx context.Context, s *promql.Session) (r listRequest, err error) {
+	var startErr, endErr error
+	r.limit, err = c.limit()
+	r.period.Start, startErr = c.parseBound("start", math.MinInt64)
+	r.period.End, endErr = c.parseBound("end", math.MaxInt64)
+	if err := cmp.Or(err, startErr, endErr); err != nil {
+		return r, err
+	}
+	if r.selectors, err = s.ParseSelectors(ctx, c.r.Form["match[]"]); err == nil && slices.ContainsFunc(r.selectors, promql.Selector.MatchesEmpty) {
+		err = promql.Invalidf(`invalid parameter "match[]": match[] must contain at least one non-empty matcher`)
+	}
+	return r, err
+}
+
+// Prometheus' Go client sends these times for a period without a start or an end.
+const minTime, maxTime = "-292273086-05-16T16:47:06Z", "292277025-08-18T07:12:54.999999999Z"
+
+// parseBound returns the optional start or end of a period, in Unix milliseconds. Unlike the time
+// of a query, it may be arbitrarily far away.
+func (c *call) parseBound(name string, fallback int64) (int64, error) {
+	text := c.r.FormValue(name)
+	switch seconds, _ := strconv.ParseFloat(text, 64); {
+	case text == "":
+		return fallback, nil
+	case text == minTime, seconds <= -maxSeconds:
+		return math.MinInt64, nil
+	case text == maxTime, seconds >= maxSeconds:
+		return math.MaxInt64, nil
+	}
+	t, err := c.parseTime(name, time.Time{})
+	return t.UnixMilli(), err
+}
+
 // series serves /api/v1/series.
 func (c *call) series(ctx context.Context, s *promql.Session) error {
-	selectors, err := s.ParseSelectors(ctx, c.r.Form["match[]"])
-	if err == nil && len(selectors) == 0 {
-		err = promql.Invalidf("no match[] parameter provided")
-	}
-	limit, limitErr := c.limit()
-	if err := cmp.Or(err, limitErr); err != nil {
+	r, err := c.parseList(ctx, s)
+	if err != nil {
 		return err
 	}
-	found, warnings, err := s.Series(ctx, selectors, limit)
+	if len(r.selectors) == 0 {
+		return promql.Invalidf("no match[] parameter provided")
+	}
+	found, warnings, err := s.Series(ctx, r.selectors, r.period, r.limit)
 	if err == nil {
 		writeSeries(c.w, found, c.warnings(warnings))
 	}
@@ -29,42 +79,49 @@ func (c *call) series(ctx context.Context, s *promql.Session) error {
 
 // labelNames serves /api/v1/labels.
 func (c *call) labelNames(ctx context.Context, s *promql.Session) error {
-	selectors, err := s.ParseSelectors(ctx, c.r.Form["match[]"])
+	r, err := c.parseList(ctx, s)
 	if err != nil {
 		return err
 	}
-	names, err := s.LabelNames(ctx, selectors)
-	if err != nil {
-		return err
+	if r.wantsCatalogue() {
+		c.sendList(promql.KnownLabels(), nil, r.limit)
+		return nil
 	}
-	return c.sendList(names, nil)
+	names, warnings, err := s.LabelNames(ctx, r.selectors, r.period)
+	if err == nil {
+		c.sendList(names, warnings, r.limit)
+	}
+	return err
 }
 
 // labelValues serves /api/v1/label/{name}/values.
 func (c *call) labelValues(ctx context.Context, s *promql.Session) error {
-	selectors, err := s.ParseSelectors(ctx, c.r.Form["match[]"])
+	name := model.UnescapeName(c.r.PathValue("name"), model.ValueEncodingEscaping) // if it starts with U__
+	if !model.UTF8Validation.IsValidLabelName(name) {
+		return promql.Invalidf("invalid label name: %q", name)
+	}
+	r, err := c.parseList(ctx, s)
 	if err != nil {
 		return err
 	}
-	values, warnings, err := s.LabelValues(ctx, c.r.PathValue("name"), selectors)
-	if err != nil {
-		return err
+	if name == model.MetricNameLabel && r.wantsCatalogue() {
+		c.sendList(slices.Sorted(maps.Keys(promql.Metadata())), nil, r.limit)
+		return nil
 	}
-	return c.sendList(values, warnings)
+	values, warnings, err := s.LabelValues(ctx, name, r.selectors, r.period)
+	if err == nil {
+		c.sendList(values, warnings, r.limit)
+	}
+	return err
 }
 
-// sendList sends label names or values, up to the request's limit.
-func (c *call) sendList(list []string, warnings annotations.Annotations) error {
-	limit, err := c.limit()
-	if err != nil {
-		return err
-	}
+// sendList sends label names or values. A limit of 0 sends all.
+func (c *call) sendList(list []string, warnings annotations.Annotations, limit int) {
 	if limit > 0 && len(list) > limit {
 		list = list[:limit]
 		warnings.Add(promql.ErrTruncated)
 	}
 	succeed(c.w, list, c.warnings(warnings))
-	return nil
 }
 
 // warnings returns the sorted warnings of a response about series or labels. The one about
@@ -81,15 +138,16 @@ func (c *call) warnings(a annotations.Annotations) []string {
 
 // metadata serves /api/v1/metadata.
 func (c *call) metadata(context.Context, *promql.Session) error {
-	limit, err := c.limit()
-	if err != nil {
+	limit, err := c.integer("limit", 0)
+	_, perMetricErr := c.integer("limit_per_metric", 0) // Each metric has one description.
+	if err := cmp.Or(err, perMetricErr); err != nil {
 		return err
 	}
-	wanted := c.r.FormValue("metric")
+	wanted, known := c.r.FormValue("metric"), promql.Metadata()
 	all := map[string][]promql.Description{}
-	for name, d := range promql.Metadata() {
-		if (wanted == "" || wanted == name) && (limit == 0 || len(all) < limit) {
-			all[name] = []promql.Description{d}
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		if (wanted == "" || wanted == name) && (limit <= 0 || len(all) < limit) {
+			all[name] = []promql.Description{known[name]}
 		}
 	}
 	succeed(c.w, all, nil)

@@ -85,7 +85,7 @@ func TestObjects(t *testing.T) {
 		"/api/v1/series?match[]=kube_node_info{node=\"node-1\"}":                  `"data":[{"__name__":"kube_node_info","job":"kube-state-metrics","node":"node-1"}]`,
 		"/api/v1/metadata?metric=kube_pod_container_status_restarts_total":        `"type":"counter"`,
 		"/federate?match[]=machine_cpu_cores":                                     "# TYPE machine_cpu_cores gauge\nmachine_cpu_cores{instance=\"node-1\",",
-		"/api/v1/label/__name__/values?match[]={__name__=~\"node_memory_M.*\"}":   `"data":["node_memory_MemAvailable_bytes","node_memory_MemFree_bytes","node_memory_MemTotal_bytes"]`,
+		"/api/v1/label/__name__/values?match[]={__name__=~\"node_memory_M.*\"}":   `"data":["node_memory_MemAvailable_bytes","node_memory_MemTotal_bytes"]`,
 		"/api/v1/label/pod/values?match[]=kube_pod_info{namespace=\"batch\"}":     `"data":["pod-1-1","pod-1-3","pod-2-1","pod-2-3"]`,
 		"/api/v1/label/__name__/values?match[]={__name__=~\"kube_pod_i.*|nope\"}": `"data":["kube_pod_info"]`,
 	} {

@@ -46,18 +46,12 @@ func (c *call) evaluate(run func(text string) (*promql.Result, error)) error {
 	}
 	defer result.Close()
 	c.observe("success")
-	writeResult(c.w, result, text, limit, c.leftOut())
+	writeResult(c.w, result, text, limit, c.r.FormValue("stats") != "", c.leftOut())
 	return nil
 }
 
-// format serves /api/v1/format_query.
-func (c *call) format(ctx context.Context, s *promql.Session) error {
-	text, err := s.Format(ctx, c.r.FormValue("query"))
-	if err == nil {
-		succeed(c.w, text, nil)
-	}
-	return err
-}
+// maxSeconds bounds a time in Unix seconds. It refuses a current time in milliseconds.
+const maxSeconds = 1 << 40
 
 // parseTime parses a parameter as Prometheus does: as Unix seconds with a fraction, or RFC 3339. If
 // fallback is zero, the parameter is required.
@@ -69,7 +63,7 @@ func (c *call) parseTime(name string, fallback time.Time) (time.Time, error) {
 		}
 		return fallback, nil
 	}
-	if t, err := strconv.ParseFloat(s, 64); err == nil && math.Abs(t) < 1<<40 {
+	if t, err := strconv.ParseFloat(s, 64); err == nil && math.Abs(t) < maxSeconds {
 		return time.UnixMilli(int64(math.Round(t * 1000))).UTC(), nil
 	}
 	if t, err := time.Parse(time.RFC3339Nano, s); err == nil {
@@ -92,13 +86,22 @@ func (c *call) parseDuration(name string) (time.Duration, error) {
 
 // limit returns the maximum number of results. 0 means no limit.
 func (c *call) limit() (int, error) {
-	s := c.r.FormValue("limit")
+	n, err := c.integer("limit", 0)
+	if err != nil || n < 0 {
+		return 0, promql.Invalidf(`invalid parameter "limit": %q is not a non-negative integer`, c.r.FormValue("limit"))
+	}
+	return n, nil
+}
+
+// integer parses an optional parameter.
+func (c *call) integer(name string, fallback int) (int, error) {
+	s := c.r.FormValue(name)
 	if s == "" {
-		return 0, nil
+		return fallback, nil
 	}
 	n, err := strconv.Atoi(s)
-	if err != nil || n < 0 {
-		return 0, promql.Invalidf(`invalid parameter "limit": %q is not a non-negative integer`, s)
+	if err != nil {
+		return 0, promql.Invalidf("%s must be a number", name)
 	}
 	return n, nil
 }

@@ -85,7 +85,7 @@ func send(w http.ResponseWriter, status int, e envelope) {
 
 // writeResult streams the result of a query. It writes at most limit series, unless limit is 0.
 // more is appended to the infos.
-func writeResult(w http.ResponseWriter, r *promql.Result, query string, limit int, more []string) {
+func writeResult(w http.ResponseWriter, r *promql.Result, query string, limit int, withStats bool, more []string) {
 	warnings, infos := r.Warnings.AsStrings(query, maxNotes, maxNotes)
 	infos = append(infos, more...)
 	out := &writer{w: w}
@@ -117,6 +117,10 @@ func writeResult(w http.ResponseWriter, r *promql.Result, query string, limit in
 		out.text("[" + string(appendTime(nil, v.T)) + ",")
 		out.json(v.V)
 		out.text("]")
+	}
+	if withStats {
+		out.text(`,"stats":`)
+		out.json(r.Stats())
 	}
 	out.text("}")
 	out.end(warnings, infos)
@@ -155,7 +159,7 @@ func (w *writer) text(s string) {
 func (w *writer) json(v any) {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // Strings always encode.
+		panic(err) // Strings and finite numbers always encode.
 	}
 	w.buf = append(w.buf, b...)
 }

@@ -1,0 +1,281 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+const (
+	// longestPeriod is how far back a listing reaches. Agents aggregate over at most a year.
+	longestPeriod = 365 * 24 * time.Hour
+	// lastPart is the end of a period that is searched first if any one series suffices. It holds
+	// two samples of a rare metric, and saves the nodes from reading a whole day.
+	lastPart = 3 * time.Minute
+	// anyValue is the value of an entity label whose values a listing does not tell apart.
+	anyValue = "*"
+)
+
+// errEnough ends a listing early.
+var errEnough = errors.New("enough series are listed")
+
+// A grouping selects the entity labels whose values a listing tells apart.
+type grouping struct{ node, namespace, pod, container bool }
+
+var allEntityLabels = grouping{true, true, true, true}
+
+// groupingBy returns the grouping that preserves the values of one label.
+func groupingBy(name string) grouping {
+	return grouping{isNode(name), name == "namespace", name == "pod" || name == claimLabel, name == "container"}
+}
+
+// A listing finds the series that have a sample in a period, without transferring samples. Each
+// node evaluates group by (…) (present_over_time(…)), and so returns only names.
+type listing struct {
+	*querier
+	period Period
+	by     grouping
+	// firstOnly is set if one series of each metric suffices.
+	firstOnly bool
+	// set accounts for the memory, and collects the warnings.
+	set *seriesSet
+	// found holds the sorted result of each probe. Many families share a metric.
+	found map[string][]aggregate.Key
+	// lists holds the objects of each kind and namespace, which can be costly to infer.
+	lists map[objectKey]objectList
+}
+
+type objectKey struct {
+	pods      bool
+	namespace string
+}
+
+func (s *Session) listing(p Period, by grouping) *listing {
+	now, q := time.Now(), s.querier()
+	p = Period{max(p.Start, now.Add(-longestPeriod).UnixMilli()), min(p.End, now.UnixMilli())}
+	return &listing{querier: q, period: p, by: by, set: q.newSet(), found: map[string][]aggregate.Key{}, lists: map[objectKey]objectList{}}
+}
+
+// list calls each with the labels of the matching series, some of them repeatedly. Entity labels
+// outside the grouping may have [anyValue]. It returns the first error of each.
+func (l *listing) list(ctx context.Context, all []Selector, each func(labels.Labels) error) error {
+	if l.period.End < l.period.Start {
+		return nil
+	}
+	for _, m := range all {
+		for batch := range slices.Chunk(l.probesOf(m), maxFetches) {
+			if err := l.listStored(ctx, batch, m.matchers, each); err != nil {
+				return err
+			}
+		}
+		for _, f := range m.objects {
+			if err := l.listObjects(ctx, f, m.matchers, each); err != nil {
+				return err
+			}
+		}
+		for _, r := range m.rules {
+			if err := l.listComputed(ctx, r, m.matchers, each); err != nil {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+// A probe is the request for the entities of one kind that have series of a family.
+type probe struct {
+	family  *family
+	request aggregate.Request // without its times
+	byNode  bool
+	key     string // equal for probes with the same result
+}
+
+func (l *listing) probesOf(m Selector) (all []probe) {
+	for _, s := range m.samples {
+		for _, kind := range slices.Sorted(maps.Keys(s.family.kinds)) {
+			if s.of&kind == 0 {
+				continue
+			}
+			p := probe{family: s.family, byNode: l.by.node || s.family.isPerCore(), request: aggregate.Request{
+				Of: kind, Namespace: s.Namespace, Pod: s.Pod, Container: s.Container, Where: s.Where, Metric: s.family.metric,
+				Function: "present_over_time", Operator: aggregate.Group,
+				By: aggregate.Labels{
+					Namespace: l.by.namespace && kind != model.Nodes, Pod: l.by.pod && kind != model.Nodes, Container: l.by.container && kind == model.Containers,
+				},
+			}}
+			sum := sha256.Sum256(fmt.Append(nil, aggregate.Values(p.request).Encode(), p.byNode)) // Conditions can be long.
+			p.key = string(sum[:])
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+func (f *family) isPerCore() bool { return f.derived != nil && f.derived.perCore }
+
+// listStored lists the series of some probes.
+func (l *listing) listStored(ctx context.Context, probes []probe, ms []*labels.Matcher, each func(labels.Labels) error) error {
+	var open []probe
+	for _, p := range probes {
+		if _, known := l.found[p.key]; !known {
+			l.found[p.key], open = nil, append(open, p)
+		}
+	}
+	if recent := l.period.End - lastPart.Milliseconds(); l.by == (grouping{}) && recent > l.period.Start {
+		if err := l.send(ctx, open, recent); err != nil {
+			return err
+		}
+		open = slices.DeleteFunc(open, func(p probe) bool { return !p.byNode && len(l.found[p.key]) > 0 })
+	}
+	if err := l.send(ctx, open, l.period.Start); err != nil {
+		return err
+	}
+	for _, p := range probes {
+		if err := l.yield(ctx, p, ms, each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// send runs probes from start to the end of the period, with one request to each node.
+func (l *listing) send(ctx context.Context, probes []probe, start int64) error {
+	if len(probes) == 0 {
+		return nil
+	}
+	mergers := make([]*aggregate.Merger, len(probes))
+	for i, p := range probes {
+		// A window excludes its start.
+		p.request.Start, p.request.End, p.request.Window = l.period.End, l.period.End, time.Duration(l.period.End-start+1)*time.Millisecond
+		mergers[i] = aggregate.NewMerger(&p.request, p.byNode, l.cfg.MaxSamples)
+		if err := cmp.Or(ctx.Err(), mergers[i].Charge(l.set.take)); err != nil {
+			return err
+		}
+	}
+	covered, err := l.fleet.Aggregate(ctx, mergers, l.session.opts.Timeout)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	for i, p := range probes {
+		groups := mergers[i].Groups()
+		maps.DeleteFunc(groups, func(_ aggregate.Key, values []float64) bool { return !isValue(values[0]) })
+		l.found[p.key] = slices.SortedFunc(maps.Keys(groups), aggregate.Key.Compare)
+		if err := l.reportMissing(&covered[i], l.set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// yield calls each with the series of the entities that a probe has found.
+func (l *listing) yield(ctx context.Context, p probe, ms []*labels.Matcher, each func(labels.Labels) error) error {
+	var b labels.ScratchBuilder
+	var cores map[string]int
+	if p.family.isPerCore() {
+		cores = l.cores(ctx)
+	}
+	for _, key := range l.found[p.key] {
+		entity := query.Series{Kind: p.request.Of, Node: cmp.Or(key.Node, anyValue)}
+		if entity.Kind != model.Nodes {
+			entity.Namespace, entity.Pod = cmp.Or(key.Namespace, anyValue), cmp.Or(key.Pod, anyValue)
+		}
+		if entity.Kind == model.Containers {
+			entity.Container = cmp.Or(key.Container, anyValue)
+		}
+		all := []labels.Labels{p.family.labelsOf(&b, &entity)}
+		if p.family.isPerCore() {
+			all = coreLabels(all[0], ms, cores[key.Node])
+		}
+		for _, series := range all {
+			if err := cmp.Or(ctx.Err(), each(series)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// listObjects lists the series of a family about Kubernetes objects.
+func (l *listing) listObjects(ctx context.Context, f *kubestate.Family, ms []*labels.Matcher, each func(labels.Labels) error) error {
+	key := objectKey{f.OfPods(), namespaceOf(ms)}
+	if _, known := l.lists[key]; !known {
+		found, err := l.objectsOf(ctx, f, key.namespace, l.set)
+		if err != nil {
+			return err
+		}
+		l.lists[key] = found
+	}
+	var b labels.ScratchBuilder
+	hints, slot := rangeHints(l.period.Start, l.period.End), l.cfg.Resolution.Milliseconds()
+	err := l.lists[key].samples(ctx, f, ms, func(s *kubestate.Sample) error {
+		if flat(labels.EmptyLabels(), s, hints, slot).len == 0 {
+			return nil
+		}
+		if err := each(objectLabels(&b, f, s)); err != nil || !l.firstOnly {
+			return err
+		}
+		return errEnough
+	})
+	if l.firstOnly && errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+// listComputed lists the series of a rule. Rules only aggregate and join, so an entity has such a
+// series if it has one for every selector of the definition.
+func (l *listing) listComputed(ctx context.Context, r *rule, ms []*labels.Matcher, each func(labels.Labels) error) error {
+	var inputs []Selector
+	eachSelector(l.definition(r, ms), func(v *parser.VectorSelector) { inputs = append(inputs, newSelector(ctx, v.LabelMatchers)) })
+	inner, has := *l, func(name string) bool { return slices.Contains(r.entity, name) }
+	inner.by = grouping{l.by.node && has("node"), l.by.namespace && has("namespace"), l.by.pod && has("pod"), l.by.container && has("container")}
+	inner.firstOnly = inner.by == grouping{}
+	value := func(series labels.Labels, name string, kept bool) string {
+		if kept {
+			return series.Get(name)
+		}
+		return anyValue
+	}
+	matched, memory := map[aggregate.Key]int{}, l.newSet() // the number of selectors, by entity
+	defer memory.release()
+	for i, input := range inputs {
+		err := inner.list(ctx, []Selector{input}, func(s labels.Labels) error {
+			key := aggregate.Key{
+				Node: value(s, "node", inner.by.node), Namespace: value(s, "namespace", inner.by.namespace),
+				Pod: value(s, "pod", inner.by.pod), Container: value(s, "container", inner.by.container),
+			}
+			if matched[key] != i {
+				return nil
+			}
+			if matched[key]++; i == 0 {
+				return memory.take(entryBytes + int64(s.ByteSize()))
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(matched), aggregate.Key.Compare) {
+		if matched[key] < len(inputs) {
+			continue
+		}
+		if err := each(r.labelsOf(labels.FromStrings("container", key.Container, "namespace", key.Namespace, "node", key.Node, "pod", key.Pod))); err != nil {
+			return err
+		}
+	}
+	return nil
+}

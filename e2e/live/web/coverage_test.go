@@ -67,12 +67,17 @@ func testCoverage(b *tab, f *fleet) {
 		await(b, status, "incomplete")
 		await(b, `document.body.innerText.includes("`+want+`")`, true)
 	}
-	address, _, _ := past()
-	pod := "pod/shop/" + f.pod("shop")
+	address, _, to := past()
+	var pod string // one that has samples at that time
+	for _, e := range f.truth("node-1", to, to)[0].Entities {
+		if e.Namespace == "shop" && e.Container != "" {
+			pod = "pod/shop/" + e.Pod
+		}
+	}
 
 	open("sort=", "", "affects: top pods")
 	open("psiCpuSome", "", "affects: pressure")
-	open("step=", "ns/shop", "affects: history")
+	open("step=", "ns/shop", "affects: charts, history")
 	open("latest=", "ns/shop", "pods, not counting missing nodes")
 	open("node=", "node/node-1"+address, "affects: history of pods")
 	open("latest=", "node/node-1", "Pods are unknown while the node is missing")
@@ -103,6 +108,7 @@ func testCoverage(b *tab, f *fleet) {
 		open("/", view, "missing")
 		failing.Store(never)
 		await(b, status, "complete")
+		b.t.Logf("%s shows: %.400s", view, eval[string](b, `document.body.innerText`))
 		b.rows()
 	}
 }

@@ -151,7 +151,7 @@ func (f *fleet) takeOver(chart string) {
 	f.listsNodes("kubectl top nodes --no-headers")
 }
 
-// team has somebody who may view a namespace see it by kubectl rollcall, as docs/security.md says.
+// team has somebody who may view a namespace see it by kubectl rollcall, as docs/teams.md says.
 func (f *fleet) team() {
 	f.kubectl(nil, "create", "rolebinding", "team", "--namespace", "shop", "--clusterrole=view", "--serviceaccount=shop:default")
 	const as = " --as=system:serviceaccount:shop:default "

@@ -20,7 +20,7 @@ import (
 const signOnURL = "https://127.0.0.1:4443"
 
 // signOn looks at the page as browsers do behind oauth2-proxy, by the commands of
-// docs/security.md.
+// docs/teams.md.
 func (u *usage) signOn() {
 	program := os.Getenv("ROLLCALL_OAUTH2_PROXY")
 	if program == "" {
@@ -38,10 +38,10 @@ func (u *usage) signOn() {
 		r.SetXForwarded()
 	}})
 
-	d := u.document("docs/security.md", "oauth2-proxy ", "exec "+program+" ",
+	d := u.document("docs/teams.md", "oauth2-proxy ", "exec "+program+" ",
 		"https://login.example.com", issuerURL, "https://metrics.example.com", signOnURL,
 		"rollcall-metrics-api.rollcall.svc", "rollcall-metrics-api.rollcall.svc:8443", "--cookie-refresh=5m", "--cookie-refresh=1s")
-	const section = "Who sees which history"
+	const section = "Single sign-on"
 	u.kubectl(nil, "create", "rolebinding", "shop-team", "--namespace", usageNamespace, "--clusterrole=view", "--group=shop-team")
 	hosts := "127.0.0.1 localhost\n" + u.aggregator().Status.PodIP + " rollcall-metrics-api.rollcall.svc\n"
 	ours := u.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.ca\.crt}`)
@@ -60,7 +60,7 @@ func (u *usage) signOn() {
 	end := make(chan struct{})
 	go func() {
 		defer close(end)
-		_, ended = d.try(section, 1)
+		_, ended = d.try(section, 0)
 	}()
 	u.Cleanup(func() {
 		<-end

@@ -28,7 +28,7 @@ const (
 	aggregators    = "app.kubernetes.io/name=rollcall,app.kubernetes.io/component=aggregator"
 )
 
-// TestRollcall deploys Rollcall as its README says, and then breaks one part of
+// TestRollcall deploys Rollcall as docs/install.md says, and then breaks one part of
 // the cluster after the other.
 func TestRollcall(t *testing.T) {
 	inTurn(t, []string{oldTag}, []step{

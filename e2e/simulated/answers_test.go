@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 )
 
@@ -46,6 +47,12 @@ func judgeAnswers(f *fleet, random *rand.Rand) {
 		{name: "the plugin", run: func(context.Context) error { return j.Plugin(f.all[0].plugin) }, times: 1},
 	}
 	for slot := int64(60); slot < length; slot += slotSeconds * (1 + random.Int64N(5)) {
+		if r.advance(slot + 11); random.IntN(8) == 0 {
+			// The agent of node-1 restarts. Without capabilities, it is queried like a released one.
+			n := f.node()
+			n.lacks ^= api.Capabilities
+			n.restart(true)
+		}
 		// Query between the time at which a slot is visible, and the sample of the next one.
 		r.advance(slot + 11 + random.Int64N(12))
 		if slot >= death && j.Down == nil {

@@ -51,6 +51,8 @@ type node struct {
 	delay atomic.Int64
 	// every is the agent's resolution, from its next start on.
 	every time.Duration
+	// lacks are the capabilities that the agent does not announce, from its next start on.
+	lacks roster.Capabilities
 
 	*agent // nil: it does not run
 }
@@ -94,7 +96,7 @@ func (n *node) start() {
 	a.running.Go(func() { n.sample(ctx, s) })
 	a.running.Go(func() { _ = a.server.Serve(tls.NewListener(a.listener, id.ServerConfig(identity.Aggregator))) })
 	n.agent = a
-	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began, Capabilities: api.Capabilities}, a.listener)
+	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began, Capabilities: api.Capabilities &^ n.lacks}, a.listener)
 	synctest.Wait() // what it does at once is done
 }
 

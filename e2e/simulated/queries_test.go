@@ -59,7 +59,7 @@ func checkMeaning(t *testing.T, j *truth.Judge, facts truth.Database, q document
 	}
 	want, err := facts.Query(t.Context(), meaning, from, to, step)
 	if err != nil || len(want) == 0 {
-		return fmt.Errorf("%s has no result: %v", meaning, err)
+		return errors.Join(fmt.Errorf("%s has no result", meaning), err)
 	}
 	var got truth.Values
 	if text := variables.Replace(q.text); labelValues.MatchString(text) {

@@ -128,20 +128,16 @@ func (j *Judge) Federate(ctx context.Context) error {
 	return about("federation of "+selector(name, namespace), err)
 }
 
-// newest returns the last sample of each series that has not ended. That of a silent node is
-// optional, because its series end after about a minute. For a node that is down, an aggregator may
-// have only an earlier sample.
+// newest returns the last sample of each series that has not ended. An old one is optional, because
+// the series of a silent node end after about a minute.
 func (j *Judge) newest(h *History, all Database, got Values) Values {
-	want := Values{}
+	want, now := Values{}, j.Now().Unix()
 	for _, s := range all {
-		series, node := identify(s.Metric.Map()), s.Metric.Get("node")
-		down, silent := slices.Contains(j.Down, node), slices.Max(h.slots(node)) <= j.Now().Unix()-2*Slot
-		for i, p := range s.Floats {
-			_, served := got[Key{series, p.T}]
-			last := i == len(s.Floats)-1
-			if !value.IsStaleNaN(p.F) && (down && served || !down && last && (served || !silent)) {
-				want.add(series, p.T, p.F)
-			}
+		series, last := identify(s.Metric.Map()), s.Floats[len(s.Floats)-1]
+		_, served := got[Key{series, last.T}]
+		old := slices.Max(h.slots(s.Metric.Get("node"))) <= now-2*Slot || last.T/1000 <= now-8*Slot
+		if !value.IsStaleNaN(last.F) && (served || !old) {
+			want.add(series, last.T, last.F)
 		}
 	}
 	return want

@@ -38,8 +38,8 @@ func (s *Sample) Value(m model.Metric) float64 {
 	return float64(v)
 }
 
-// A History records the responses of kubelets. The zero value is ready to use. Add is safe for
-// concurrent use, but must not run while the history is read.
+// A History records the responses of kubelets. The zero value is ready to use. It is safe for
+// concurrent use; the unexported methods are for the copy that without returns.
 type History struct {
 	mu    sync.Mutex
 	nodes map[string]map[int64][]Sample // by node and slot
@@ -64,12 +64,14 @@ func (h *History) Add(node string, slot int64, groups []model.PodSamples) {
 	h.nodes[node][slot] = samples
 }
 
-// Nodes returns the sorted names of the nodes that have served a response.
-func (h *History) Nodes() []string { return slices.Sorted(maps.Keys(h.nodes)) }
+// names returns the sorted names of the nodes that have served a response.
+func (h *History) names() []string { return slices.Sorted(maps.Keys(h.nodes)) }
 
 // Samples returns the samples of the slots from from to to, by node and then by slot.
 func (h *History) Samples(from, to int64) (all []Sample) {
-	for _, node := range h.Nodes() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, node := range h.names() {
 		for _, slot := range h.slots(node) {
 			if from <= slot && slot <= to {
 				all = append(all, h.nodes[node][slot]...)
@@ -82,10 +84,20 @@ func (h *History) Samples(from, to int64) (all []Sample) {
 // slots returns the sorted slots in which a node has served a response.
 func (h *History) slots(node string) []int64 { return slices.Sorted(maps.Keys(h.nodes[node])) }
 
-// without returns the history of all other nodes.
-func (h *History) without(nodes []string) *History {
-	rest := maps.Clone(h.nodes)
-	maps.DeleteFunc(rest, func(node string, _ map[int64][]Sample) bool { return slices.Contains(nodes, node) })
+// without returns a copy in which these nodes lack their last n slots.
+func (h *History) without(nodes []string, n int) *History {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	rest := map[string]map[int64][]Sample{}
+	for node, slots := range h.nodes {
+		rest[node] = maps.Clone(slots)
+	}
+	for _, node := range nodes {
+		slots := h.slots(node)
+		for _, slot := range slots[max(0, len(slots)-n):] {
+			delete(rest[node], slot)
+		}
+	}
 	return &History{nodes: rest}
 }
 

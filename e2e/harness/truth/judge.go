@@ -61,6 +61,8 @@ type question struct {
 	// in seconds.
 	times  []int64
 	window int64
+	// end is the end of the requested period, if that is after the last time.
+	end int64
 
 	truth     func(*History) (Values, error)
 	tolerance Tolerance
@@ -68,19 +70,7 @@ type question struct {
 
 // verdict checks the numbers of a result, and whether it should report missing nodes.
 func (j *Judge) verdict(q question, got result) error {
-	histories := []*History{j.History}
-	if got.incomplete && len(j.Down) > 0 {
-		histories = append(histories, j.History.without(j.Down))
-	}
-	var truths []Values
-	for _, h := range histories {
-		want, err := q.truth(h)
-		if err != nil {
-			return fmt.Errorf("compute the truth: %w", err)
-		}
-		truths = append(truths, want)
-	}
-	if err := got.values.Compare(q.tolerance, truths...); err != nil {
+	if err := j.compare(q, got); err != nil {
 		return err
 	}
 	j.Compared += len(got.values)
@@ -96,17 +86,35 @@ func (j *Judge) verdict(q question, got result) error {
 	return nil
 }
 
+// compare checks the numbers of a result. An incomplete one may lack all samples of the nodes that
+// are down, or the last ones: an aggregator uses the newest values that it has for three slots.
+func (j *Judge) compare(q question, got result) (wrong error) {
+	var truths []Values
+	for _, lost := range []int{0, Forever, 1, 2, 3} {
+		want, err := q.truth(j.History.without(j.Down, lost))
+		if err != nil {
+			return fmt.Errorf("compute the truth: %w", err)
+		}
+		truths = append(truths, want)
+		if wrong = got.values.Compare(q.tolerance, truths...); wrong == nil || !got.incomplete {
+			break
+		}
+	}
+	return wrong
+}
+
 // missing returns the reason why a result must report missing nodes, or nil, and whether it may.
 func (j *Judge) missing(q question) (must error, may bool) {
 	selected := func(s Sample) bool { return q.namespace == "" || s.Namespace == q.namespace }
-	from, to, now := q.times[0]-q.window-nearby, q.times[len(q.times)-1]+nearby, j.Now().Unix()
-	for node, slots := range j.History.nodes {
+	from, to, now := q.times[0]-q.window-nearby, max(q.end, q.times[len(q.times)-1])+nearby, j.Now().Unix()
+	h := j.History.without(nil, 0)
+	for node, slots := range h.nodes {
 		concerned := false
 		for _, samples := range slots {
 			concerned = concerned || slices.ContainsFunc(samples, selected)
 		}
 		may = may || concerned && slices.Contains(j.Down, node)
-		for _, g := range j.History.gaps(node) {
+		for _, g := range h.gaps(node) {
 			may = may || concerned && g.From <= min(to, now-sampledAfter) && g.To >= from
 			silent := Span{g.From + q.window + longSilence, g.To - Slot}
 			if slices.ContainsFunc(g.before, selected) && slices.ContainsFunc(q.times, silent.Contains) {

@@ -92,7 +92,7 @@ func (j *Judge) PromQL(ctx context.Context) error {
 	var errs []error
 	for _, form := range e.forms {
 		err := j.checkQuery(ctx, queryPath(form, from, to, step), question{
-			namespace: e.namespace, times: steps(from-e.offset, to-e.offset, step), window: e.window, tolerance: exact,
+			namespace: e.namespace, times: steps(from-e.offset, to-e.offset, step), window: e.window, end: to, tolerance: exact,
 			truth: func(h *History) (Values, error) {
 				return h.series(e.name, j.Store).Query(ctx, e.reference, from, to, step)
 			},

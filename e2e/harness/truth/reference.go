@@ -50,7 +50,7 @@ func (e Entity) Labels(name string) labels.Labels {
 // series of a node also end a minute after its last slot.
 func (h *History) series(name string, silenceEnds bool) (all Database) {
 	f := families[name]
-	for _, node := range h.Nodes() {
+	for _, node := range h.names() {
 		points, live := map[Entity][]promql.FPoint{}, map[Entity]bool{}
 		end := func(slot int64, remaining map[Entity]bool) {
 			for e := range live {

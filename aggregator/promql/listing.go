@@ -187,7 +187,15 @@ func (l *listing) yield(ctx context.Context, p probe, ms []*labels.Matcher, each
 	if p.family.isPerCore() {
 		cores = l.cores(ctx)
 	}
-	for _, key := range l.found[p.key] {
+	keys := l.found[p.key]
+	if p.family.name == upName {
+		down, err := l.downNodes(ctx, p)
+		if err != nil {
+			return err
+		}
+		keys = slices.Concat(keys, down)
+	}
+	for _, key := range keys {
 		entity := query.Series{Kind: p.request.Of, Node: cmp.Or(key.Node, anyValue)}
 		if entity.Kind != model.Nodes {
 			entity.Namespace, entity.Pod = cmp.Or(key.Namespace, anyValue), cmp.Or(key.Pod, anyValue)

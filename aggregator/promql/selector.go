@@ -83,7 +83,7 @@ func (f *family) kindMatches(ms []*labels.Matcher, kind model.Kinds, constant ma
 		case kind&(model.Pods|model.Containers) != 0 && m.Name == "pod":
 		case kind == model.Containers && m.Name == "container":
 		case kind == model.Volumes && m.Name == claimLabel:
-		case f.derived != nil && f.derived.perCore && m.Name == coreLabel:
+		case f.isPerCore() && m.Name == coreLabel:
 		case !m.Matches(constant[m.Name]):
 			return false
 		}

@@ -88,7 +88,7 @@ func (q *querier) fetchUp(ctx context.Context, s selection, hints *storage.Selec
 	if hints.Range == 0 {
 		needed = q.firstStep(hints)
 	}
-	unknown := coverage.Coverage{Expected: covered.Expected, Asked: covered.Asked}
+	unknown := coverage.Coverage{Expected: covered.Expected, Asked: covered.Asked, Nodes: covered.Nodes}
 	for _, m := range covered.Missing {
 		if since, ok := down[m.Node]; !responded(m) && (!ok || since > needed) {
 			unknown.Missing = append(unknown.Missing, m)
@@ -96,6 +96,26 @@ func (q *querier) fetchUp(ctx context.Context, s selection, hints *storage.Selec
 	}
 	unknown.Answered = unknown.Expected - len(unknown.Missing)
 	return q.reportMissing(&unknown, set)
+}
+
+// downNodes returns the keys of the nodes that a probe of up does not find, because they have only
+// zeros: those that are down now, and were so before the period ended.
+func (l *listing) downNodes(ctx context.Context, p probe) ([]aggregate.Key, error) {
+	if !p.byNode && len(l.found[p.key]) > 0 {
+		return nil, nil
+	}
+	req := query.Request{Query: model.Query{Where: p.request.Where}, Timeout: l.session.opts.Timeout}
+	req.Newest(l.cfg.Resolution)
+	scratch := l.newSet()
+	defer scratch.release()
+	_, covered, err := l.measurements(ctx, req, scratch)
+	var keys []aggregate.Key
+	for _, m := range covered.Missing {
+		if m.DownSince != 0 && m.DownSince*1000 <= l.period.End && req.Where.Match(model.NodeLabel, m.Node) {
+			keys = append(keys, aggregate.Key{Node: m.Node})
+		}
+	}
+	return keys, err
 }
 
 // responded reports whether a node is missing only because it lacks samples.

@@ -88,6 +88,12 @@ func TestUp(t *testing.T) {
 		check("/strict", kubelets, 702, 702, "200, 0 warnings: node-1=1 node-2=0")
 		f.until(822)
 		check("/strict", kubelets, 792, 792, "200, 0 warnings: node-1=1 node-2=0")
+		f.saying("the nodes of up", func(a *aggregator) string {
+			w := httptest.NewRecorder()
+			path := fmt.Sprintf("/api/v1/label/node/values?match[]=up&start=%d", f.epoch+760)
+			a.prom.ServeHTTP(w, httptest.NewRequestWithContext(f.t.Context(), http.MethodGet, path, nil))
+			return fmt.Sprint(strings.Contains(w.Body.String(), `"data":["node-1","node-2"]`))
+		}, "true")
 		// The history of an unreachable node is unknown, not 0.
 		check("", kubelets, 580, 820, "200, 1 warnings: node-1=11111 node-2=000")
 		check("/strict", kubelets, 580, 820, "503, 0 warnings:")

@@ -208,6 +208,7 @@ func testEveryMetricInEveryForm(t *testing.T) {
 		c.equal(name+" by a pattern", c.instant(`{__name__=~"nothing|`+name+`"}`, now), want)
 		c.checkMatchers(name, want)
 		c.checkTimes(name)
+		c.checkLabelRoutes(name, want)
 		c.checkExports(name, want)
 	}
 }
@@ -255,6 +256,22 @@ func (c catalogueClient) checkTimes(name string) {
 		c.equal(fmt.Sprintf("%s every %d s", name, step), got, want)
 	}
 	c.equal(name+"[2m]", c.instant(name+"[2m]", then), c.instant(name, then-7))
+}
+
+func (c catalogueClient) checkLabelRoutes(name string, want vector) {
+	var series []labels.Labels
+	c.data(&series, "series", "match[]", name)
+	c.sameSeries("series of "+name, series, want)
+	values := want.labelValues()
+	var got []string
+	if c.data(&got, "labels", "match[]", name); !slices.Equal(got, slices.Sorted(maps.Keys(values))) {
+		c.Errorf("labels of %s: %v, want those of %v", name, got, values)
+	}
+	for label, all := range values {
+		if c.data(&got, "label/"+label+"/values", "match[]", name); !slices.Equal(got, all) {
+			c.Errorf("values of %s in %s: %v, want %v", label, name, got, all)
+		}
+	}
 }
 
 // checkExports reads a metric by federation and by remote read.

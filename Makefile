@@ -55,7 +55,7 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .PHONY: help compile build demo lint test test-race test-smoke test-fleet test-long test-release test-cluster \
-	soak test-outages test-scale test-random test-fuzz test-reproducible bench microbench cluster images release push generate clean
+	soak test-outages test-scale test-random test-fuzz test-reproducible bench microbench cluster images release push reference generate clean
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -180,6 +180,9 @@ push: ## push the images of make release to IMAGE_PREFIX; needs skopeo
 	@set -e; for name in agent aggregator; do \
 		skopeo copy --all oci-archive:dist/rollcall-$$name-$(VERSION).oci.tar docker://$(IMAGE_PREFIX)rollcall-$$name:$(VERSION); \
 	done
+
+reference: ## generate docs/reference from the code
+	$(GO) test -short -run '^TestReference' ./e2e/deps ./pkg/apiv1 ./aggregator/api/prometheus ./aggregator/kubectl-rollcall/kubectl -update
 
 # protoc comes from the system (apt-get install protobuf-compiler), its Go
 # plugin from go.mod, so that code and runtime are of the same version.

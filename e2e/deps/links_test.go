@@ -9,32 +9,29 @@ import (
 	"testing"
 )
 
-// documents are where pages are.
-var documents = []string{"README.md", "CONTRIBUTING.md", "docs", "manifests", "pkg/testing/released"}
-
-// A link leads to a page, a file or a folder of the repository that is there, and to a
-// heading that the page has.
+// Each link in each Markdown file leads to a file or folder of the repository, and to a
+// heading that the file has. Links to other sites are not checked.
 func TestLinksOfDocuments(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	// An inline link, the definition of a reference, or an attribute in HTML.
+	link := regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]^]+\]: +|<\w[^>\n]* (?:href|src)=")([^)"\s]+)`)
+	fenced := regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	found := 0
-	for _, root := range documents {
-		walk(t, root, ".md", func(path string) {
-			for _, m := range link.FindAllStringSubmatch(readText(t, path), -1) {
-				if strings.Contains(m[1], "://") {
-					continue
-				}
-				found++
-				file, heading, _ := strings.Cut(m[1], "#")
-				target := path
-				if file != "" {
-					target = filepath.Join(filepath.Dir(path), file)
-				}
-				if err := leads(t, target, heading); err != nil {
-					t.Errorf("%s: %s: %v", path, m[1], err)
-				}
+	walk(t, ".", ".md", func(path string) {
+		for _, m := range link.FindAllStringSubmatch(fenced.ReplaceAllString(readText(t, path), ""), -1) {
+			if strings.Contains(m[1], "://") || strings.HasPrefix(m[1], "mailto:") {
+				continue
 			}
-		})
-	}
+			found++
+			file, heading, _ := strings.Cut(m[1], "#")
+			target := path
+			if file != "" {
+				target = filepath.Join(filepath.Dir(path), file)
+			}
+			if err := leads(t, target, heading); err != nil {
+				t.Errorf("%s: %s: %v", path, m[1], err)
+			}
+		}
+	})
 	if found < 50 {
 		t.Errorf("only %d links found", found)
 	}

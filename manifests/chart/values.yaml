@@ -3,17 +3,19 @@
 # Objects have fixed names, because the programs look for them: a cluster has one
 # Rollcall.
 
+# Settings for both images.
 image: &image
-  # In front of both repositories, for example registry.example.com/rollcall
+  # The prefix of both repositories, such as registry.example.com/rollcall.
   registry: ""
-  # Of both images. Default: the chart's appVersion
+  # The tag of both images. The default is the chart's appVersion.
   tag: ""
+  # The pull policy of both images.
   pullPolicy: IfNotPresent
 
-# - name: my-registry-password
+# Secrets for pulling the images, such as [{name: my-registry-password}].
 imagePullSecrets: []
 
-# Labels for all objects; those for pods are podLabels.
+# Labels for all objects. For pods, use podLabels.
 commonLabels: {}
 
 # helm install --create-namespace creates the namespace. Set this for
@@ -24,20 +26,26 @@ createNamespace: false
 # Leave user and group IDs to OpenShift. See docs/platforms.md.
 openShift: false
 
-# On every node: reads the kubelet and keeps the history.
+# The DaemonSet of agents, which read the kubelet and store their node's history.
 agent: &agent
   image:
+    # The image, without the registry.
     repository: rollcall-agent
+    # Overrides image.tag for this image.
     tag: ""
-    # sha256:…, instead of the tag
+    # A digest (sha256:…) to use instead of the tag.
     digest: ""
 
-  # For example --metric-resolution=30s
+  # Additional flags, such as --metric-resolution=30s.
   extraArgs: []
+  # Additional environment variables.
   extraEnv: []
+  # Additional volumes of the pod.
   extraVolumes: []
+  # Additional mounts of the container.
   extraVolumeMounts: []
 
+  # Requests and limits of the container.
   resources:
     requests:
       cpu: 10m
@@ -45,11 +53,15 @@ agent: &agent
     limits:
       memory: 128Mi
 
+  # The priority class of the pods.
   priorityClassName: system-node-critical
+  # The node selector of the pods.
   nodeSelector:
     kubernetes.io/os: linux
+  # The tolerations of the pods.
   tolerations:
   - operator: Exists
+  # The affinity of the pods. The default excludes nodes without a real kubelet.
   affinity:
     nodeAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
@@ -63,6 +75,7 @@ agent: &agent
             operator: NotIn
             values: [fargate]
 
+  # The security context of the pods.
   podSecurityContext:
     runAsNonRoot: true
     runAsUser: 65532
@@ -71,6 +84,7 @@ agent: &agent
     fsGroup: 65532
     seccompProfile:
       type: RuntimeDefault
+  # The security context of the container.
   securityContext:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true
@@ -82,34 +96,40 @@ agent: &agent
   # With persistence.type=hostPath, 50 agents at a time are replaced.
   updateStrategy: {}
 
+  # Annotations of the DaemonSet.
   annotations: {}
+  # Annotations of the pods.
   podAnnotations: {}
+  # Additional labels of the pods.
   podLabels: {}
   serviceAccount:
+    # Annotations of the ServiceAccount.
     annotations: {}
 
-# The agents' history.
+# Where agents store their history.
 persistence: &persistence
   # emptyDir survives updates, but ends if the pod is deleted. hostPath is a directory of
   # the node, which Pod Security allows in privileged namespaces only.
   type: emptyDir
+  # The directory on the node, for the type hostPath.
   hostPath: /var/lib/rollcall
-  # Of the emptyDir: twice the agents' --max-disk
+  # The size limit of the emptyDir. It must be twice the agents' --max-disk.
   sizeLimit: 256Mi
 
-# How agents check the kubelet's certificate. By default, with the cluster's CA.
+# How agents verify the kubelet's certificate. By default, they use the cluster's CA.
 kubelet: &kubelet
-  # A ConfigMap in the release's namespace, whose ca.crt has signed it
+  # A ConfigMap in the release's namespace, with the kubelets' CA in ca.crt.
   caConfigMap: ""
   # Accept any certificate. kubeadm's kubelets need this, unless serverTLSBootstrap is on.
   insecureTLS: false
 
-# Ask all agents, and answer clients.
+# The Deployment of aggregators, which query the agents and serve clients.
 aggregator: &aggregator
+  # The number of aggregators.
   replicas: 2
 
-  # Port 8000 shows everything to whoever reaches it. With true, only kubectl port-forward does;
-  # with metricsApi, others see what Kubernetes lets them see, see docs/security.md.
+  # Bind port 8000, which has no authentication, to loopback, so that only kubectl port-forward
+  # reaches it. With metricsApi, other clients use port 8443; see docs/security.md.
   loopback: false
 
   # Run in the node's network, for an API server that cannot reach pods. This implies
@@ -117,16 +137,23 @@ aggregator: &aggregator
   hostNetwork: false
 
   image:
+    # The image, without the registry.
     repository: rollcall-aggregator
+    # Overrides image.tag for this image.
     tag: ""
-    # sha256:…, instead of the tag
+    # A digest (sha256:…) to use instead of the tag.
     digest: ""
 
+  # Additional flags, such as --metric-resolution=30s.
   extraArgs: []
+  # Additional environment variables.
   extraEnv: []
+  # Additional volumes of the pod.
   extraVolumes: []
+  # Additional mounts of the container.
   extraVolumeMounts: []
 
+  # Requests and limits of the container. An empty memory limit means 512Mi, or 1Gi with metricsApi.
   resources:
     requests:
       cpu: 100m
@@ -135,48 +162,62 @@ aggregator: &aggregator
       # Default: 512Mi, or 1Gi with metricsApi
       memory: ""
 
+  # The priority class of the pods.
   priorityClassName: system-cluster-critical
+  # The node selector of the pods.
   nodeSelector:
     kubernetes.io/os: linux
+  # The tolerations of the pods.
   tolerations: []
+  # The affinity of the pods.
   affinity: {}
-  # Default: different hosts, and different zones if possible
+  # By default, the pods spread over nodes, and over zones if possible.
   topologySpreadConstraints: []
 
+  # The security context of the pods.
   podSecurityContext:
     runAsNonRoot: true
     runAsUser: 65532
     runAsGroup: 65532
     seccompProfile:
       type: RuntimeDefault
+  # The security context of the container.
   securityContext:
     allowPrivilegeEscalation: false
     readOnlyRootFilesystem: true
     capabilities:
       drop: [ALL]
 
+  # Annotations of the Deployment.
   annotations: {}
+  # Annotations of the pods.
   podAnnotations: {}
+  # Additional labels of the pods.
   podLabels: {}
   serviceAccount:
+    # Annotations of the ServiceAccount.
     annotations: {}
 
   service:
+    # Annotations of the Service rollcall-aggregator.
     annotations: {}
 
 # metrics.k8s.io, for kubectl top and autoscalers, in place of metrics-server.
 metricsApi: &metricsApi
+  # Serve metrics.k8s.io.
   enabled: false
-  # The API server connects to it: open it in the firewall between control plane and pods.
+  # The port to which the API server connects. Open it in the firewall between control plane and pods.
   port: 8443
   apiService:
-    # false: answer, but leave the API server to metrics-server for now
+    # Register the APIService. With false, aggregators serve the API, but the API server keeps using
+    # metrics-server.
     create: true
     # Apply the APIServices without checking which Service they name now. helm template and
     # Argo CD cannot check, so they need true here, or create: false.
     takeOver: false
     # Register metrics.k8s.io/v1 beside v1beta1. All aggregators must serve it already.
     v1: false
+    # Annotations of the APIServices.
     annotations: {}
   # A ValidatingAdmissionPolicy that prints a warning when a command, such as helm uninstall,
   # removes metrics.k8s.io. It denies nothing.
@@ -184,26 +225,31 @@ metricsApi: &metricsApi
 
 # The Kubernetes Dashboard's graphs, in place of its metrics scraper.
 dashboard: &dashboard
+  # Serve the Dashboard's graphs.
   enabled: false
+  # The Dashboard's namespace.
   namespace: kubernetes-dashboard
+  # The number of pods that forward the Dashboard's requests to aggregators.
   replicas: 2
-  # The names that the Dashboard looks for
+  # The names of the Services that the Dashboard queries.
   services:
   - kubernetes-dashboard-metrics-scraper
   - dashboard-metrics-scraper
-  # The accounts that it uses
+  # The Dashboard's ServiceAccounts.
   serviceAccounts:
   - kubernetes-dashboard-api
   - kubernetes-dashboard
 
-# Let Prometheus in, from namespaces with the label rollcall-metrics/scraper=true.
+# Scraping by Prometheus.
 prometheus: &prometheus
+  # Allow scrapes from namespaces with the label rollcall-metrics/scraper=true.
   enabled: false
-  # Needs the CRDs of the Prometheus operator.
   podMonitor:
+    # Create PodMonitors. This needs the CRDs of the Prometheus operator.
     enabled: false
+    # The scrape interval.
     interval: 30s
-    # For example release: kube-prometheus-stack
+    # Labels of the PodMonitors, such as release: kube-prometheus-stack.
     additionalLabels: {}
 
 # Write every slot to a MariaDB or MySQL.
@@ -223,14 +269,16 @@ remoteWrite: &remoteWrite
 # A data source and dashboards for Grafana, see docs/prometheus.md, in ConfigMaps with the labels
 # grafana_datasource and grafana_dashboard.
 grafana: &grafana
+  # Create the ConfigMaps.
   enabled: false
 
 # Labels on the Service rollcall-aggregator by which Headlamp and Lens find it. They may then prefer it
 # to a Prometheus.
 discovery: false
 
-# Who may connect to whom. Port 8000 has no other protection.
+# NetworkPolicies, which are the only protection of port 8000.
 networkPolicy: &networkPolicy
+  # Create the NetworkPolicies.
   enabled: true
 
 # Do not set these. Helm deletes the defaults of a section that you leave empty, and the

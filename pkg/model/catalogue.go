@@ -4,7 +4,7 @@ import "strings"
 
 // A Description defines a metric and its name in each of Rollcall's protocols.
 // To add a metric, append its number in metric.go, describe it in the
-// catalogue, and copy the new table that the test prints into docs/api.md.
+// catalogue, and run `make reference`.
 type Description struct {
 	// Help describes the metric, without a full stop and without the unit.
 	Help string

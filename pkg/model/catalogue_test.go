@@ -1,8 +1,6 @@
 package model
 
 import (
-	"fmt"
-	"os"
 	"strings"
 	"testing"
 )
@@ -46,33 +44,5 @@ func TestCatalogue(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-// The table of columns in docs/api.md is that of the catalogue.
-func TestDocumentedColumns(t *testing.T) {
-	var table strings.Builder
-	table.WriteString("| column | unit | |\n|---|---|---|\n")
-	for m := range NumMetrics {
-		d := m.Describe()
-		if d.Of == Volumes { // /api/v1 has none
-			continue
-		}
-		unit := d.APIUnit.Name
-		if d.Counter && m != Measured {
-			unit += ", counter"
-		}
-		help := d.Help
-		if of := d.Of & AllKinds; of != AllKinds {
-			help += fmt.Sprintf(" (%s)", of)
-		}
-		fmt.Fprintf(&table, "| `%s` | %s | %s |\n", d.API, unit, help)
-	}
-	doc, err := os.ReadFile("../../docs/api.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !strings.Contains(string(doc), "\n\n"+table.String()+"\n") {
-		t.Errorf("docs/api.md has another table of columns. Put this one there:\n%s", &table)
 	}
 }

@@ -22,7 +22,7 @@ const maxScrapes = 4
 func NewRegistry(component, version string) *prometheus.Registry {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "rollcall_build_info",
-		Help: "Which build of Rollcall this is; always 1.",
+		Help: "Always 1. The labels identify the build.",
 		ConstLabels: prometheus.Labels{
 			"component": component,
 			"version":   version,

@@ -1,0 +1,58 @@
+package prometheus
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
+)
+
+const referenceIntro = `# PromQL's metrics
+
+Aggregators serve these metrics to [PromQL](../prometheus.md). An unknown value has no series; it is never 0.
+A series has only the labels that apply to it: a pod's series has no container, for example.
+`
+
+// The page takes the labels from the series of a fleet that has every metric.
+func TestReferenceMetrics(t *testing.T) {
+	var everything vector
+	still(t, func(t *testing.T) {
+		c, _ := newCatalogueClient(t)
+		everything = c.instant(`{__name__=~".+"}`, time.Now().Unix())
+	})
+	described := promql.Metadata()
+	var samples, objects, recorded string
+	for _, name := range slices.Sorted(maps.Keys(described)) {
+		labels := map[string]bool{}
+		for label := range everything.where("__name__", func(v string) bool { return v == name }).labelValues() {
+			if strings.HasPrefix(label, "label_") { // copied from the object
+				label = "label_*"
+			}
+			labels[label] = true
+		}
+		delete(labels, "__name__")
+		table := &samples
+		if strings.Contains(name, ":") {
+			table = &recorded
+		}
+		for _, f := range kubestate.Families() {
+			if f.Name == name {
+				table = &objects
+				for _, label := range f.Labels {
+					labels[label] = true
+				}
+			}
+		}
+		*table += golden.Row(golden.Code(name), described[name].Type, golden.Code(slices.Sorted(maps.Keys(labels))...), golden.Text(described[name].Help))
+	}
+	header := "\n\n" + golden.Header("metric", "type", "labels", "meaning")
+	golden.Reference(t, "promql.md", referenceIntro+
+		"\n## Usage\n\nThese are named as in cAdvisor, the kubelet and node_exporter."+header+samples+
+		"\n## Pods and Nodes\n\nThese come from the API server. Most are named as in kube-state-metrics."+header+objects+
+		"\n## Recording rules\n\nThese are named as in kube-prometheus, and are computed when you query them."+header+recorded)
+}

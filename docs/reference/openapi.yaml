@@ -1,0 +1,1107 @@
+components:
+  parameters:
+    agg:
+      description: How the slots of a step are combined. For counters, `mean` returns
+        the last value.
+      example: max
+      in: query
+      name: agg
+      schema:
+        default: mean
+        enum:
+        - mean
+        - max
+        - min
+        - last
+        type: string
+    end:
+      description: The end of the period, inclusive, in Unix seconds or RFC 3339.
+        The default is now.
+      example: "2026-11-21T03:14:45Z"
+      in: query
+      name: end
+      schema:
+        type: string
+    exact:
+      description: With `step`, exclude the slots before `start` from the first step,
+        and return the number of slots in each mean, such as `cpuCount`.
+      example: true
+      in: query
+      name: exact
+      schema:
+        default: false
+        type: boolean
+    format:
+      description: 'The format of the response. `Accept: text/csv` also selects CSV.'
+      example: csv
+      in: query
+      name: format
+      schema:
+        default: json
+        enum:
+        - json
+        - csv
+        type: string
+    latest:
+      description: Return only the newest point. It excludes `window`, `start`, `end`,
+        `step` and `agg`.
+      example: true
+      in: query
+      name: latest
+      schema:
+        default: false
+        type: boolean
+    limit:
+      description: Return at most this many items, up to 1000. With `sort` or `q`,
+        the default is 100. `total` counts all items.
+      example: 10
+      in: query
+      name: limit
+      schema:
+        maximum: 1000
+        minimum: 1
+        type: integer
+    metrics:
+      description: The [columns](columns.md), separated by commas. Counters cannot
+        be summed.
+      example: cpu,rss
+      in: query
+      name: metrics
+      schema:
+        default: cpu,memory
+        type: string
+    node:
+      description: Query only this node.
+      example: node-1
+      in: query
+      name: node
+      schema:
+        type: string
+    partial:
+      description: With `deny`, fail with 503 unless every node responded. With `min:0.99`,
+        fail unless that share did.
+      example: min:0.5
+      in: query
+      name: partial
+      schema:
+        default: allow
+        type: string
+    q:
+      description: Return only the items with this text in their name or, for pods
+        and workloads, in `namespace/name`.
+      example: cart
+      in: query
+      name: q
+      schema:
+        type: string
+    sort:
+      description: Sort by the newest value, the highest first. Workloads are sorted
+        by their containers' highest `p95`.
+      example: cpu
+      in: query
+      name: sort
+      schema:
+        enum:
+        - cpu
+        - memory
+        type: string
+    start:
+      description: The start of the period, inclusive, in Unix seconds or RFC 3339.
+      example: "1795230000"
+      in: query
+      name: start
+      schema:
+        type: string
+    step:
+      description: Return one point per step, with the timestamp of its start, instead
+        of one per slot. A step is a multiple of the resolution. A period has at most
+        50000 steps.
+      example: 5m
+      in: query
+      name: step
+      schema:
+        type: string
+    sum:
+      description: Return the sum of each pod's containers as its `metrics`, instead
+        of the containers.
+      example: true
+      in: query
+      name: sum
+      schema:
+        default: false
+        type: boolean
+    timeout:
+      description: The time limit of the request, at most 1m. An aggregator's default
+        is `--request-timeout`, but at least 30s for workloads.
+      example: 10s
+      in: query
+      name: timeout
+      schema:
+        type: string
+    window:
+      description: The length of the period, before now or `end`, or after `start`.
+        The default is 15m, or 24h for workloads.
+      example: 1h
+      in: query
+      name: window
+      schema:
+        type: string
+  responses:
+    Error:
+      content:
+        application/json:
+          schema:
+            $ref: '#/components/schemas/Error'
+      description: An error. http.md lists the codes and their statuses.
+  schemas:
+    Container:
+      properties:
+        lastTermination:
+          type: string
+        lastTerminationTime:
+          format: int64
+          type: integer
+        limits:
+          properties:
+            cpu:
+              format: int64
+              type: integer
+            memory:
+              format: int64
+              type: integer
+          type: object
+        metrics:
+          items:
+            $ref: '#/components/schemas/Point'
+          type: array
+        name:
+          type: string
+        requests:
+          properties:
+            cpu:
+              format: int64
+              type: integer
+            memory:
+              format: int64
+              type: integer
+          type: object
+        restarts:
+          format: int64
+          type: integer
+        starts:
+          description: The container's start times, in Unix seconds.
+          items:
+            format: int64
+            type: integer
+          type: array
+      required:
+      - name
+      - metrics
+      type: object
+    Coverage:
+      properties:
+        answered:
+          format: int64
+          type: integer
+        asked:
+          format: int64
+          type: integer
+        behind:
+          items:
+            $ref: '#/components/schemas/Missing'
+          type: array
+        behindNotListed:
+          format: int64
+          type: integer
+        complete:
+          type: boolean
+        expected:
+          format: int64
+          type: integer
+        gaps:
+          items:
+            $ref: '#/components/schemas/Missing'
+          type: array
+        gapsNotListed:
+          format: int64
+          type: integer
+        leftOut:
+          items:
+            type: string
+          type: array
+        missing:
+          items:
+            $ref: '#/components/schemas/Missing'
+          type: array
+        notListed:
+          additionalProperties:
+            format: int64
+            type: integer
+          type: object
+        unsupported:
+          items:
+            properties:
+              node:
+                type: string
+              reason:
+                type: string
+            required:
+            - node
+            - reason
+            type: object
+          type: array
+        unsupportedNotListed:
+          format: int64
+          type: integer
+      required:
+      - expected
+      - asked
+      - answered
+      - complete
+      - missing
+      type: object
+    Error:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        error:
+          properties:
+            code:
+              type: string
+            message:
+              type: string
+          required:
+          - code
+          - message
+          type: object
+      required:
+      - error
+      type: object
+    Missing:
+      properties:
+        ageSeconds:
+          format: int64
+          type: integer
+        elapsedMs:
+          format: int64
+          type: integer
+        error:
+          type: string
+        node:
+          type: string
+        outcome:
+          enum:
+          - ok
+          - stale
+          - no_samples
+          - truncated
+          - timeout
+          - refused
+          - unauthorized
+          - version_skew
+          - not_in_roster
+          - dead
+          - over_budget
+          - canceled
+          type: string
+      required:
+      - node
+      - outcome
+      - elapsedMs
+      type: object
+    Namespace:
+      properties:
+        metrics:
+          items:
+            $ref: '#/components/schemas/Point'
+          type: array
+        name:
+          type: string
+        pods:
+          format: int64
+          type: integer
+      required:
+      - name
+      - pods
+      - metrics
+      type: object
+    Namespaces:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        namespaces:
+          items:
+            $ref: '#/components/schemas/Namespace'
+          type: array
+        total:
+          format: int64
+          type: integer
+      required:
+      - namespaces
+      - coverage
+      type: object
+    Node:
+      properties:
+        allocatable:
+          properties:
+            cpu:
+              format: int64
+              type: integer
+            memory:
+              format: int64
+              type: integer
+          type: object
+        metrics:
+          items:
+            $ref: '#/components/schemas/Point'
+          type: array
+        name:
+          type: string
+      required:
+      - name
+      - metrics
+      type: object
+    Nodes:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        nodes:
+          items:
+            $ref: '#/components/schemas/Node'
+          type: array
+        total:
+          format: int64
+          type: integer
+      required:
+      - nodes
+      - coverage
+      type: object
+    Pod:
+      properties:
+        containers:
+          items:
+            $ref: '#/components/schemas/Container'
+          type: array
+        metrics:
+          items:
+            $ref: '#/components/schemas/Point'
+          type: array
+        name:
+          type: string
+        namespace:
+          type: string
+        node:
+          type: string
+      required:
+      - namespace
+      - name
+      - node
+      type: object
+    Pods:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        pods:
+          items:
+            $ref: '#/components/schemas/Pod'
+          type: array
+        total:
+          format: int64
+          type: integer
+      required:
+      - pods
+      - coverage
+      type: object
+    Point:
+      properties:
+        cpu:
+          description: 'CPU in use, over the kubelet''s last two samples. Unit: millicores.
+            Of: all.'
+          format: int64
+          type: integer
+        cpuCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        cpuMean:
+          description: 'Mean over that window by `cpuTotal`, where `cpu` is of another
+            time; as `cpuWindow`. Unit: nanocores. Of: all.'
+          format: int64
+          type: integer
+        cpuMeanCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        cpuTotal:
+          description: 'CPU time used since the start. Unit: nanoseconds, counter.
+            Of: all.'
+          format: int64
+          type: integer
+        cpuTotalCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        cpuWindow:
+          description: 'Over how long a time CPU was measured, up to `measured`; with
+            `latest=true` only. Unit: milliseconds. Of: all.'
+          format: int64
+          type: integer
+        cpuWindowCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        ephemeral:
+          description: 'Ephemeral storage used: writable layers, logs and emptyDir
+            volumes. Unit: bytes. Of: pod.'
+          format: int64
+          type: integer
+        ephemeralCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        imagefs:
+          description: 'Storage used by images. Unit: bytes. Of: node.'
+          format: int64
+          type: integer
+        imagefsAvailable:
+          description: 'Space available in the filesystem that has the images. Unit:
+            bytes. Of: node.'
+          format: int64
+          type: integer
+        imagefsAvailableCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        imagefsCapacity:
+          description: 'Size of the filesystem that has the images. Unit: bytes. Of:
+            node.'
+          format: int64
+          type: integer
+        imagefsCapacityCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        imagefsCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        logs:
+          description: 'Storage used by logs. Unit: bytes. Of: container.'
+          format: int64
+          type: integer
+        logsCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        measured:
+          description: 'When the kubelet took the measurement. Unit: Unix seconds.
+            Of: all.'
+          format: int64
+          type: integer
+        measuredCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        memory:
+          description: 'Memory that cannot be reclaimed under pressure, the working
+            set. Unit: bytes. Of: all.'
+          format: int64
+          type: integer
+        memoryCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        memoryUsage:
+          description: 'All memory in use, page cache included. Unit: bytes. Of: all.'
+          format: int64
+          type: integer
+        memoryUsageCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        networkRx:
+          description: 'Received over the network. Unit: bytes, counter. Of: node,
+            pod.'
+          format: int64
+          type: integer
+        networkRxCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        networkRxErrors:
+          description: 'Received over the network with errors. Unit: packets, counter.
+            Of: node, pod.'
+          format: int64
+          type: integer
+        networkRxErrorsCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        networkTx:
+          description: 'Sent over the network. Unit: bytes, counter. Of: node, pod.'
+          format: int64
+          type: integer
+        networkTxCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        networkTxErrors:
+          description: 'Not sent over the network, because of errors. Unit: packets,
+            counter. Of: node, pod.'
+          format: int64
+          type: integer
+        networkTxErrorsCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        psiCpuFull:
+          description: 'Time in which all tasks waited for a CPU. Unit: microseconds,
+            counter. Of: all.'
+          format: int64
+          type: integer
+        psiCpuFullCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        psiCpuSome:
+          description: 'Time in which some tasks waited for a CPU. Unit: microseconds,
+            counter. Of: all.'
+          format: int64
+          type: integer
+        psiCpuSomeCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        psiIoFull:
+          description: 'Time in which all tasks waited for input or output. Unit:
+            microseconds, counter. Of: all.'
+          format: int64
+          type: integer
+        psiIoFullCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        psiIoSome:
+          description: 'Time in which some tasks waited for input or output. Unit:
+            microseconds, counter. Of: all.'
+          format: int64
+          type: integer
+        psiIoSomeCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        psiMemoryFull:
+          description: 'Time in which all tasks waited for memory. Unit: microseconds,
+            counter. Of: all.'
+          format: int64
+          type: integer
+        psiMemoryFullCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        psiMemorySome:
+          description: 'Time in which some tasks waited for memory. Unit: microseconds,
+            counter. Of: all.'
+          format: int64
+          type: integer
+        psiMemorySomeCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        rootfs:
+          description: 'Storage used: a node''s root filesystem, a container''s writable
+            layer. Unit: bytes. Of: node, container.'
+          format: int64
+          type: integer
+        rootfsAvailable:
+          description: 'Space available in the filesystem. Unit: bytes. Of: node.'
+          format: int64
+          type: integer
+        rootfsAvailableCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        rootfsCapacity:
+          description: 'Size of the filesystem. Unit: bytes. Of: node.'
+          format: int64
+          type: integer
+        rootfsCapacityCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        rootfsCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        rootfsInodes:
+          description: 'Inodes of the filesystem. Unit: inodes. Of: node.'
+          format: int64
+          type: integer
+        rootfsInodesCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        rootfsInodesFree:
+          description: 'Free inodes of the filesystem. Unit: inodes. Of: node.'
+          format: int64
+          type: integer
+        rootfsInodesFreeCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        rss:
+          description: 'Anonymous memory and swap cache. Unit: bytes. Of: all.'
+          format: int64
+          type: integer
+        rssCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        swap:
+          description: 'Swap in use. Unit: bytes. Of: all.'
+          format: int64
+          type: integer
+        swapCount:
+          description: With exact=true, the number of slots in the mean.
+          format: int64
+          type: integer
+        timestamp:
+          description: The start of the slot or step, in Unix seconds.
+          format: int64
+          type: integer
+      required:
+      - timestamp
+      type: object
+    Workload:
+      properties:
+        containers:
+          items:
+            properties:
+              covered:
+                type: number
+              limits:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+              max:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+              name:
+                type: string
+              p95:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+              requests:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+            required:
+            - name
+            - covered
+            type: object
+          type: array
+        kind:
+          type: string
+        name:
+          type: string
+        namespace:
+          type: string
+        pods:
+          format: int64
+          type: integer
+        podsMissing:
+          format: int64
+          type: integer
+      required:
+      - namespace
+      - kind
+      - name
+      - pods
+      - containers
+      type: object
+    Workloads:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        total:
+          format: int64
+          type: integer
+        workloads:
+          items:
+            $ref: '#/components/schemas/Workload'
+          type: array
+      required:
+      - workloads
+      - coverage
+      type: object
+  securitySchemes:
+    token:
+      description: A Kubernetes token, on port 8443
+      scheme: bearer
+      type: http
+info:
+  description: Generated by `make reference`. docs/api.md is the guide to this API.
+  title: Rollcall
+  version: v1
+openapi: 3.0.3
+paths:
+  /api/v1/namespace:
+    get:
+      operationId: namespaces
+      parameters:
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Namespaces'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The number of pods and their total usage, for each namespace
+  /api/v1/namespace/{namespace}:
+    get:
+      operationId: namespaces-by-namespace
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Namespaces'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The number of pods and their total usage, for one namespace
+  /api/v1/node:
+    get:
+      operationId: nodes
+      parameters:
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Nodes'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: All nodes
+  /api/v1/node/{node}:
+    get:
+      operationId: nodes-by-node
+      parameters:
+      - in: path
+        name: node
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Nodes'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: One node
+  /api/v1/pod:
+    get:
+      operationId: pods
+      parameters:
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/sum'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Pods'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: All pods
+  /api/v1/pod/{namespace}:
+    get:
+      operationId: pods-by-namespace
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/sum'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Pods'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The pods of a namespace
+  /api/v1/pod/{namespace}/{pod}:
+    get:
+      operationId: pods-by-pod
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - in: path
+        name: pod
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/sum'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Pods'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: One pod
+  /api/v1/pod/{namespace}/{pod}/{container}:
+    get:
+      operationId: pods-by-container
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - in: path
+        name: pod
+        required: true
+        schema:
+          type: string
+      - in: path
+        name: container
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/agg'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/latest'
+      - $ref: '#/components/parameters/metrics'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Pods'
+          description: The result. `coverage` lists the nodes that it lacks.
+        "304":
+          description: The `ETag` in `If-None-Match` is current.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: One container
+  /api/v1/workload:
+    get:
+      operationId: workloads
+      parameters:
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/format'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Workloads'
+            text/csv:
+              schema:
+                type: string
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The requests, limits and usage of all workloads
+  /api/v1/workload/{namespace}:
+    get:
+      operationId: workloads-by-namespace
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/format'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Workloads'
+            text/csv:
+              schema:
+                type: string
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The requests, limits and usage of a namespace's workloads
+security:
+- {}
+- token: []
+servers:
+- description: The demo, or kubectl port-forward to an aggregator
+  url: http://127.0.0.1:8000

@@ -1,0 +1,254 @@
+package apiv1
+
+import (
+	"maps"
+	"os"
+	"reflect"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// An object is a part of the OpenAPI document.
+type object = map[string]any
+
+// A parameter is a query parameter. on lists the routes that use it, by their third segment.
+type parameter struct {
+	name, on string
+	schema   object
+	example  any
+	help     string
+}
+
+func parameters() []parameter {
+	const all, series = "node pod namespace workload", "node pod namespace"
+	text := func(value string) object { return object{"type": "string", "default": value} }
+	oneOf := func(values ...string) object { return object{"type": "string", "enum": values, "default": values[0]} }
+	flag := object{"type": "boolean", "default": false}
+	return []parameter{
+		{"window", all, typed("string"), "1h", "The length of the period, before now or `end`, or after `start`. The default is " +
+			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or " + strings.TrimSuffix(workloadWindow.String(), "0m0s") + " for workloads."},
+		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive, in Unix seconds or RFC 3339."},
+		{"end", all, typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in Unix seconds or RFC 3339. The default is now."},
+		{"step", series, typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
+			"A step is a multiple of the resolution. A period has at most " + strconv.Itoa(maxSteps) + " steps."},
+		{"agg", series, oneOf("mean", "max", "min", "last"), "max", "How the slots of a step are combined. For counters, `mean` returns the last value."},
+		{"exact", series, flag, true, "With `step`, exclude the slots before `start` from the first step, and return the number of slots in each mean, such as `cpuCount`."},
+		{"latest", series, flag, true, "Return only the newest point. It excludes `window`, `start`, `end`, `step` and `agg`."},
+		{"metrics", series, text("cpu,memory"), "cpu,rss", "The [columns](columns.md), separated by commas. Counters cannot be summed."},
+		{"sum", "pod", flag, true, "Return the sum of each pod's containers as its `metrics`, instead of the containers."},
+		{"node", "pod", typed("string"), "node-1", "Query only this node."},
+		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
+		{"limit", "node pod workload", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
+			". With `sort` or `q`, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
+		{"q", all, typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
+		{"partial", all, text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
+		{"timeout", all, typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
+			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads."},
+		{"format", "workload", oneOf("json", "csv"), "csv", "The format of the response. `Accept: text/csv` also selects CSV."},
+	}
+}
+
+func (p parameter) appliesTo(route string) bool {
+	return strings.Contains(" "+p.on+" ", " "+kindOf(route)+" ") && (p.name != "sum" || !strings.HasSuffix(route, ":container"))
+}
+
+func kindOf(route string) string { return strings.Split(route, "/")[3] }
+
+// summaries describes each of [Routes].
+var summaries = map[string]string{
+	"/api/v1/node":                           "All nodes",
+	"/api/v1/node/:node":                     "One node",
+	"/api/v1/namespace":                      "The number of pods and their total usage, for each namespace",
+	"/api/v1/namespace/:namespace":           "The number of pods and their total usage, for one namespace",
+	"/api/v1/pod":                            "All pods",
+	"/api/v1/pod/:namespace":                 "The pods of a namespace",
+	"/api/v1/pod/:namespace/:pod":            "One pod",
+	"/api/v1/pod/:namespace/:pod/:container": "One container",
+	"/api/v1/workload":                       "The requests, limits and usage of all workloads",
+	"/api/v1/workload/:namespace":            "The requests, limits and usage of a namespace's workloads",
+}
+
+// failures describes the error codes.
+var failures = map[query.Code]string{
+	query.Invalid:         "A parameter is invalid. The message names it.",
+	Unauthorized:          "On port 8443, the token is missing or invalid.",
+	query.Forbidden:       "The caller may not see this data.",
+	query.NotFound:        "There is no such path or expected node. Or every node responded, and none has the pod or container.",
+	notAllowed:            "The method is neither GET nor HEAD.",
+	query.TooManyRequests: "Too many large queries are running, or memory is short. See the header `Retry-After`.",
+	query.Incomplete:      "Fewer nodes responded than `partial` requires.",
+	query.Unavailable:     "The query cannot be served now.",
+}
+
+var segment = regexp.MustCompile(`:(\w+)`)
+
+func template(route string) string { return segment.ReplaceAllString(route, "{$1}") }
+
+// openAPI returns the OpenAPI document of /api/v1.
+func openAPI(t *testing.T) object {
+	content := func(schema string) object { return object{"application/json": object{"schema": ref(schema)}} }
+	shared, paths := object{}, object{}
+	for _, p := range parameters() {
+		shared[p.name] = object{"name": p.name, "in": "query", "description": p.help, "schema": p.schema, "example": p.example}
+	}
+	for _, route := range Routes() {
+		var list []object
+		id := kindOf(route) + "s"
+		body := content(strings.ToUpper(id[:1]) + id[1:])
+		for _, m := range segment.FindAllStringSubmatch(route, -1) {
+			list = append(list, object{"name": m[1], "in": "path", "required": true, "schema": typed("string")})
+			id = kindOf(route) + "s-by-" + m[1]
+		}
+		for _, p := range parameters() {
+			if p.appliesTo(route) {
+				list = append(list, object{"$ref": "#/components/parameters/" + p.name})
+			}
+		}
+		responses := object{
+			"200":     object{"description": "The result. `coverage` lists the nodes that it lacks.", "content": body},
+			"default": object{"$ref": "#/components/responses/Error"},
+		}
+		if kindOf(route) == "workload" {
+			body["text/csv"] = object{"schema": typed("string")}
+		} else {
+			responses["304"] = object{"description": "The `ETag` in `If-None-Match` is current."}
+		}
+		paths[template(route)] = object{"get": object{"operationId": id, "summary": summaries[route], "parameters": list, "responses": responses}}
+	}
+	return object{
+		"openapi":  "3.0.3",
+		"info":     object{"title": "Rollcall", "version": "v1", "description": "Generated by `make reference`. docs/api.md is the guide to this API."},
+		"servers":  []object{{"url": "http://127.0.0.1:8000", "description": "The demo, or kubectl port-forward to an aggregator"}},
+		"security": []object{{}, {"token": []string{}}},
+		"paths":    paths,
+		"components": object{
+			"parameters": shared, "schemas": schemas(t),
+			"responses":       object{"Error": object{"description": "An error. http.md lists the codes and their statuses.", "content": content("Error")}},
+			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer", "description": "A Kubernetes token, on port 8443"}},
+		},
+	}
+}
+
+// schemas returns the schemas by name. Those that the renderer writes without a Go type are
+// spelled out, and TestResponsesMatchOpenAPI checks them.
+func schemas(t *testing.T) object {
+	text, number := typed("string"), typed("integer")
+	points, missing := array(ref("Point")), array(ref("Missing"))
+	point := object{"timestamp": described(number, "The start of the slot or step, in Unix seconds.")}
+	for _, c := range columns() {
+		point[c[0]] = described(number, c[3]+" Unit: "+c[1]+". Of: "+c[2]+".")
+		point[c[0]+"Count"] = described(number, "With exact=true, the number of slots in the mean.")
+	}
+	container := schemaOf(reflect.TypeFor[Container]())["properties"].(object)
+	maps.Copy(container, object{"metrics": points, "starts": described(array(number), "The container's start times, in Unix seconds.")})
+	var names []string
+	for _, o := range outcomes(t) {
+		names = append(names, o[0])
+	}
+	list := func(field, item string) object {
+		return record(object{field: array(ref(item)), "total": number, "coverage": ref("Coverage")}, field, "coverage")
+	}
+	return object{
+		"Nodes": list("nodes", "Node"), "Pods": list("pods", "Pod"), "Namespaces": list("namespaces", "Namespace"), "Workloads": list("workloads", "Workload"),
+		"Node":      record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
+		"Pod":       record(object{"namespace": text, "name": text, "node": text, "metrics": points, "containers": array(ref("Container"))}, "namespace", "name", "node"),
+		"Container": record(container, "name", "metrics"),
+		"Namespace": record(object{"name": text, "pods": number, "metrics": points}, "name", "pods", "metrics"),
+		"Workload":  schemaOf(reflect.TypeFor[Workload]()),
+		"Point":     record(point, "timestamp"),
+		"Coverage": record(object{
+			"expected": number, "asked": number, "answered": number, "complete": typed("boolean"),
+			"missing": missing, "notListed": object{"type": "object", "additionalProperties": number},
+			"behind": missing, "behindNotListed": number, "gaps": missing, "gapsNotListed": number,
+			"unsupported": schemaOf(reflect.TypeFor[[]coverage.Unsupported]()), "unsupportedNotListed": number, "leftOut": array(text),
+		}, "expected", "asked", "answered", "complete", "missing"),
+		"Missing": record(object{
+			"node": text, "outcome": object{"type": "string", "enum": names}, "elapsedMs": number, "ageSeconds": number, "error": text,
+		}, "node", "outcome", "elapsedMs"),
+		"Error": record(object{"error": record(object{"code": text, "message": text}, "code", "message"), "coverage": ref("Coverage")}, "error"),
+	}
+}
+
+// columns returns the name, unit, kinds and meaning of each column.
+func columns() (all [][4]string) {
+	for m := range model.NumMetrics {
+		if d := m.Describe(); d.Of != model.Volumes { // /api/v1 has no volumes
+			unit := d.APIUnit.Name
+			if d.Counter && m != model.Measured {
+				unit += ", counter"
+			}
+			all = append(all, [4]string{d.API, unit, (d.Of & model.AllKinds).String(), strings.ToUpper(d.Help[:1]) + d.Help[1:] + "."})
+		}
+	}
+	return all
+}
+
+// outcomes returns each coverage.Outcome with its comment.
+func outcomes(t *testing.T) (all [][2]string) {
+	source, err := os.ReadFile("../query/coverage/coverage.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile(`// \w+ means that ((?:.*\n\t//)*.*)\n\t\w+ Outcome = "(\w+)"`).FindAllStringSubmatch(string(source), -1) {
+		all = append(all, [2]string{m[2], strings.ToUpper(m[1][:1]) + strings.ReplaceAll(m[1][1:], "\n\t//", "")})
+	}
+	if n := strings.Count(string(source), ` Outcome = "`); n != len(all) || n == 0 {
+		t.Fatalf("%d of %d outcomes have a comment of the form \"X means that\"", len(all), n)
+	}
+	return all
+}
+
+// schemaOf returns the schema of a type's JSON encoding.
+func schemaOf(t reflect.Type) object {
+	switch t.Kind() {
+	case reflect.Pointer:
+		return schemaOf(t.Elem())
+	case reflect.Slice:
+		return array(schemaOf(t.Elem()))
+	case reflect.Struct:
+		fields, required := object{}, []string(nil)
+		for f := range t.Fields() {
+			name, _, optional := strings.Cut(f.Tag.Get("json"), ",")
+			if fields[name] = schemaOf(f.Type); !optional {
+				required = append(required, name)
+			}
+		}
+		return record(fields, required...)
+	case reflect.String:
+		return typed("string")
+	case reflect.Bool:
+		return typed("boolean")
+	case reflect.Float64:
+		return typed("number")
+	}
+	return typed("integer")
+}
+
+func typed(name string) object {
+	if name == "integer" {
+		return object{"type": name, "format": "int64"}
+	}
+	return object{"type": name}
+}
+
+func ref(name string) object    { return object{"$ref": "#/components/schemas/" + name} }
+func array(items object) object { return object{"type": "array", "items": items} }
+
+func record(fields object, required ...string) object {
+	if len(required) == 0 {
+		return object{"type": "object", "properties": fields}
+	}
+	return object{"type": "object", "properties": fields, "required": required}
+}
+
+func described(schema object, help string) object {
+	schema = maps.Clone(schema)
+	schema["description"] = help
+	return schema
+}

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -104,7 +105,7 @@ func walk(t *testing.T, root, ext string, use func(path string)) {
 }
 
 // definitions returns the flags that a Go file defines, in calls of a flag set, which
-// is called fs everywhere, and calls text for each of its other strings.
+// is called fs or is the Flags() of a command, and calls text for each of its other strings.
 func definitions(t *testing.T, path string, text func(text string, line int)) (names []string) {
 	t.Helper()
 	files := token.NewFileSet()
@@ -135,7 +136,7 @@ func definition(call *ast.CallExpr) (name string, ok bool) {
 	if !ok || len(call.Args) < 3 {
 		return "", false
 	}
-	if set, ok := method.X.(*ast.Ident); !ok || set.Name != "fs" {
+	if set := types.ExprString(method.X); set != "fs" && !strings.HasSuffix(set, ".Flags()") {
 		return "", false
 	}
 	for _, arg := range call.Args[:2] {

@@ -91,7 +91,7 @@ agent: &agent
     capabilities:
       drop: [ALL]
 
-  # Default: 10% of the nodes at a time get the next agent beside the old one, which hands
+  # By default, the new agent starts beside the old one on 10% of the nodes at a time, and takes
   # over its history. With more than 500 nodes, set rollingUpdate: {maxSurge: 50, maxUnavailable: 0}.
   # With persistence.type=hostPath, 50 agents at a time are replaced.
   updateStrategy: {}
@@ -108,7 +108,7 @@ agent: &agent
 
 # Where agents store their history.
 persistence: &persistence
-  # emptyDir survives updates, but ends if the pod is deleted. hostPath is a directory of
+  # An emptyDir survives updates, but not the deletion of the pod. hostPath is a directory of
   # the node, which Pod Security allows in privileged namespaces only.
   type: emptyDir
   # The directory on the node, for the type hostPath.
@@ -120,7 +120,7 @@ persistence: &persistence
 kubelet: &kubelet
   # A ConfigMap in the release's namespace, with the kubelets' CA in ca.crt.
   caConfigMap: ""
-  # Accept any certificate. kubeadm's kubelets need this, unless serverTLSBootstrap is on.
+  # Do not verify the certificate. kubeadm's kubelets need this, unless serverTLSBootstrap is on.
   insecureTLS: false
 
 # The Deployment of aggregators, which query the agents and serve clients.

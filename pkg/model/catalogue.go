@@ -191,11 +191,11 @@ var catalogue = [NumMetrics]Description{
 		Cadvisor: "container_pressure_io_stalled_seconds_total",
 	},
 	CPUWindow: {
-		Help: "over how long a time CPU was measured, up to `measured`; with `latest=true` only", Unit: milliseconds, Of: AllKinds,
+		Help: "length of the interval over which CPU was measured, which ends at `measured`; only with `latest=true`", Unit: milliseconds, Of: AllKinds,
 		API: "cpuWindow", APIUnit: milliseconds, SQL: "cpu_window_milliseconds",
 	},
 	CPUMean: {
-		Help: "mean over that window by `cpuTotal`, where `cpu` is of another time; as `cpuWindow`", Unit: nanocores, Of: AllKinds,
+		Help: "rate of `cpuTotal` over `cpuWindow`, if it differs from `cpu`; only with `latest=true`", Unit: nanocores, Of: AllKinds,
 		API: "cpuMean", APIUnit: nanocores, SQL: "cpu_mean_nanocores",
 	},
 	NetworkRxErrors: {

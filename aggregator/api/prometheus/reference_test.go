@@ -14,7 +14,7 @@ import (
 
 const referenceIntro = `# PromQL's metrics
 
-Aggregators serve these metrics to [PromQL](../prometheus.md). An unknown value has no series; it is never 0.
+You can query these metrics with [PromQL](../prometheus.md). An unknown value has no series; it is never 0.
 A series has only the labels that apply to it: a pod's series has no container, for example.
 `
 

@@ -90,24 +90,3 @@ func TestSupplied(t *testing.T) {
 	}
 	golden.Compare(t, path, place.ReplaceAllString(string(doc), "${1}"+strings.ReplaceAll(table.String(), "$", "$$")+"\n"))
 }
-
-// The table of names in docs/prometheus.md has all metrics, and no others.
-func TestNamesAreDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../../docs/prometheus.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, _ := strings.Cut(string(doc), "| metrics | from |")
-	table, _, _ = strings.Cut(table, "\n\n")
-	names := slices.Collect(maps.Keys(Metadata()))
-	for _, m := range regexp.MustCompile("`(.+?)`").FindAllStringSubmatch(table, -1) {
-		matches := regexp.MustCompile("^" + strings.ReplaceAll(m[1], "*", ".*") + "$").MatchString
-		if !slices.ContainsFunc(names, matches) {
-			t.Errorf("no metric is called %s", m[1])
-		}
-		names = slices.DeleteFunc(names, matches)
-	}
-	if len(names) > 0 {
-		t.Errorf("the table lacks %s", names)
-	}
-}

@@ -424,8 +424,8 @@ components:
           format: int64
           type: integer
         cpuMean:
-          description: 'Mean over that window by `cpuTotal`, where `cpu` is of another
-            time; as `cpuWindow`. Unit: nanocores. Of: all.'
+          description: 'Rate of `cpuTotal` over `cpuWindow`, if it differs from `cpu`;
+            only with `latest=true`. Unit: nanocores. Of: all.'
           format: int64
           type: integer
         cpuMeanCount:
@@ -442,8 +442,8 @@ components:
           format: int64
           type: integer
         cpuWindow:
-          description: 'Over how long a time CPU was measured, up to `measured`; with
-            `latest=true` only. Unit: milliseconds. Of: all.'
+          description: 'Length of the interval over which CPU was measured, which
+            ends at `measured`; only with `latest=true`. Unit: milliseconds. Of: all.'
           format: int64
           type: integer
         cpuWindowCount:

@@ -13,7 +13,7 @@ var errStalled = errors.New("the request made no progress")
 // A watchdog is the context of one request. It ends like an expired deadline if the request
 // stops making progress.
 type watchdog struct {
-	context.Context //nolint:containedctx // it wraps a context
+	context.Context
 
 	cancel   context.CancelCauseFunc
 	timer    *time.Timer

@@ -5,9 +5,9 @@ metadata:
   namespace: rollcall
   labels:
     app.kubernetes.io/component: agent
-automountServiceAccountToken: false # the pod says what it mounts
+automountServiceAccountToken: false # each pod opts in
 ---
-# The kubelet's Summary API and nothing else. Not nodes/proxy, which may exec.
+# For the kubelet's Summary API. nodes/proxy would also allow exec into containers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

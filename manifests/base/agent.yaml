@@ -13,9 +13,8 @@ spec:
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:
-      # The next agent starts beside the old one, and is ready when it has taken over
-      # its history. With more than 500 nodes, set 50: gossip passes on some 7 changes
-      # a second, and each agent that is replaced is two.
+      # The new agent starts beside the old one, and is ready once it has copied the
+      # history. With more than 500 nodes, set maxSurge to 50: see docs/update.md.
       maxSurge: 10%
       maxUnavailable: 0
   template:
@@ -35,7 +34,7 @@ spec:
         nodeAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             nodeSelectorTerms:
-            # Not where there is no kubelet to ask.
+            # Skip virtual nodes, which have no kubelet to query.
             - matchExpressions:
               - key: type
                 operator: NotIn
@@ -44,13 +43,13 @@ spec:
                 operator: NotIn
                 values: [fargate]
       tolerations:
-      - operator: Exists # every node is measured, whatever is wrong with it
+      - operator: Exists # run on every node, regardless of its taints
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
-        # The files in /var/run/rollcall are root's and not everybody's: the group
-        # may read them.
+        # The files in /var/run/rollcall belong to root. This lets the agent read them
+        # through its group.
         fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
@@ -95,14 +94,13 @@ spec:
           requests:
             cpu: 10m
             memory: 32Mi
-          # See docs/performance.md. The agent sets GOMEMLIMIT to nine tenths of the
-          # limit itself; don't set it here, it would not follow a change. No CPU
-          # limit: members of gossip that starve suspect each other.
+          # See docs/performance.md. Do not set GOMEMLIMIT: the agent derives it from the
+          # memory limit. There is no CPU limit, because gossip suspects a throttled process
+          # of being dead.
           limits:
             memory: 128Mi
-        # Five minutes to open the history, should a damaged disk be slow. Then
-        # /livez asks nothing but whether the process answers, and it is ready once
-        # there is a sample and it is on disk.
+        # Allow five minutes to open the history on a slow disk. /livez only checks that the
+        # process responds. The agent is ready once it has stored a sample.
         startupProbe:
           httpGet:
             path: /livez
@@ -118,12 +116,12 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          # The same as /readyz, but that the pod's event says what is wrong.
+          # The same check as /readyz. With gRPC, the pod's event includes the cause of a failure.
           grpc:
             port: 9812
-          # The kubelet looks for new contents of the volume identity when this turns
-          # true, and otherwise each 60 to 90 s only: so not before the first
-          # aggregator of a new fleet has had the time to fill it in.
+          # The kubelet refreshes the volume "identity" when the pod becomes ready, and
+          # otherwise only every 60 to 90 s. The delay gives the first aggregator of a new
+          # installation time to write its contents.
           initialDelaySeconds: 15
           periodSeconds: 5
           timeoutSeconds: 2
@@ -140,14 +138,14 @@ spec:
           mountPath: /var/run/rollcall
           readOnly: true
       volumes:
-      # Survives the container's restart, not the pod's end; see the component
-      # persistent. What keeps the size is --max-disk (128Mi): kubelets don't evict
-      # pods of this priority, the limit is for whoever gives it another.
+      # Survives a container restart, but not the deletion of the pod: see the component
+      # persistent. --max-disk (128Mi) bounds the size. Kubelets do not evict pods of this
+      # priority, so sizeLimit only matters if you lower the priority.
       - name: data
         emptyDir:
           sizeLimit: 256Mi
-      # Optional: the agent starts, measures and keeps history before there is an
-      # aggregator that could have filled them in.
+      # Optional, so that the agent can start sampling before an aggregator has written
+      # them.
       - name: identity
         projected:
           defaultMode: 0440
@@ -164,8 +162,8 @@ spec:
               items:
               - key: gossip.keys
                 path: gossip.keys
-          # Says which pod on which node this is (Kubernetes 1.30 and later), to
-          # aggregators and nobody else: the API server refuses this audience.
+          # Proves the pod's node to aggregators (Kubernetes 1.30 and later). The API server
+          # does not accept tokens with this audience.
           - serviceAccountToken:
               audience: rollcall
               expirationSeconds: 3600

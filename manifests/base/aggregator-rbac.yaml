@@ -5,7 +5,7 @@ metadata:
   namespace: rollcall
   labels:
     app.kubernetes.io/component: aggregator
-automountServiceAccountToken: false # the pod says what it mounts
+automountServiceAccountToken: false # each pod opts in
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -14,11 +14,11 @@ metadata:
   labels:
     app.kubernetes.io/component: aggregator
 rules:
-# Which nodes should answer.
+# To list the nodes that should have samples.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [list, watch]
-# Who an agent is that asks for a certificate.
+# To verify the token of an agent that requests a certificate.
 - apiGroups: [authentication.k8s.io]
   resources: [tokenreviews]
   verbs: [create]
@@ -38,7 +38,7 @@ subjects:
   name: rollcall-aggregator
   namespace: rollcall
 ---
-# By name. No create: the objects are in the manifests.
+# Only these objects. The manifests create them, so aggregators do not need to.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -55,8 +55,8 @@ rules:
   resources: [configmaps]
   resourceNames: [rollcall-trust]
   verbs: [get, update]
-# On which nodes an agent should run. What is asked for is metadata.name=NAME, for
-# which a name is enough.
+# To find the nodes on which an agent should run. Aggregators select by metadata.name, so
+# resourceNames also covers list and watch.
 - apiGroups: [apps]
   resources: [daemonsets]
   resourceNames: [rollcall-agent]

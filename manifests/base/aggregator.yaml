@@ -26,14 +26,13 @@ spec:
       automountServiceAccountToken: true # for the API server
       enableServiceLinks: false
       priorityClassName: system-cluster-critical
-      # 5 s preStop, then up to 10 s to leave the roster and 5 s for answers in flight.
+      # 5 s of preStop, up to 10 s to leave the roster, and 5 s to finish requests.
       terminationGracePeriodSeconds: 30
       nodeSelector:
         kubernetes.io/os: linux
       topologySpreadConstraints:
-      # Never two on one host while another could take it. Honor: nodes whose taints
-      # keep aggregators away (control plane, cordoned, not ready) don't count, so
-      # that with a single usable node both run there.
+      # Spread the aggregators over hosts. Honor excludes nodes with taints that they do not
+      # tolerate, so both can run on one node if it is the only usable one.
       - topologyKey: kubernetes.io/hostname
         maxSkew: 1
         whenUnsatisfiable: DoNotSchedule
@@ -99,9 +98,9 @@ spec:
           requests:
             cpu: 100m
             memory: 128Mi
-          # Enough for the newest values of all pods on 5000 nodes: docs/performance.md.
-          # The aggregator sets GOMEMLIMIT to nine tenths of the limit itself, and a
-          # quarter of that is for answers in flight.
+          # Enough for the newest values of all pods on 5000 nodes: see docs/performance.md.
+          # The aggregator sets GOMEMLIMIT to 90% of the limit, and uses a quarter of that
+          # for responses.
           limits:
             memory: 512Mi
         startupProbe:
@@ -122,13 +121,13 @@ spec:
           httpGet:
             path: /readyz
             port: http
-          periodSeconds: 1 # the API server asks for metrics.k8s.io as soon as one is ready
+          periodSeconds: 1 # metrics.k8s.io is unavailable until an aggregator is ready
           timeoutSeconds: 2
           failureThreshold: 10
         lifecycle:
           preStop:
             sleep:
-              seconds: 5 # until nobody is sent here any more
+              seconds: 5 # keep serving until the pod is removed from the Services
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -144,7 +143,7 @@ metadata:
     app.kubernetes.io/component: aggregator
 spec:
   maxUnavailable: 1
-  # One that does not work need not hold up a drain.
+  # An unhealthy pod must not block a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

@@ -1,9 +1,8 @@
-# What members prove themselves with. Aggregators fill these in and renew them.
-# They have no data here on purpose: applying the manifests again leaves alone what
-# is in them. (kubectl replace would empty them.)
+# The credentials of agents and aggregators. Aggregators write and renew the data. It is
+# omitted here so that kubectl apply preserves it. kubectl replace would delete it.
 
-# The CA's certificates and keys. No pod mounts it, and of all service accounts
-# only the aggregators' may read it.
+# The CA's certificates and keys. No pod mounts this Secret, and these manifests grant only
+# the aggregators access to it.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -13,7 +12,7 @@ metadata:
     app.kubernetes.io/component: aggregator
 type: Opaque
 ---
-# gossip.keys: who has them is let into the roster, and sees no data for it.
+# gossip.keys: gives access to the roster, but not to samples.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -23,7 +22,7 @@ metadata:
     app.kubernetes.io/component: aggregator
 type: Opaque
 ---
-# ca.crt: the CA's certificates, which agents check aggregators with.
+# ca.crt: the CA's certificates, with which agents verify aggregators.
 apiVersion: v1
 kind: ConfigMap
 metadata:

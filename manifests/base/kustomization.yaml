@@ -1,8 +1,8 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 
-# All that is in a namespace. An overlay may name another one: nothing in the
-# manifests repeats it.
+# The namespace of all namespaced objects. An overlay can change it, because no other file
+# repeats it.
 namespace: rollcall
 
 resources:
@@ -15,15 +15,15 @@ resources:
 - agent-rbac.yaml
 - agent.yaml
 
-# Not in selectors, which can't be changed once they are applied: those say name
-# and component, each in its own file.
+# These labels are not added to selectors, which are immutable. Selectors use only name and
+# component, and are written out in each file.
 labels:
 - includeTemplates: true
   pairs:
     app.kubernetes.io/name: rollcall
     app.kubernetes.io/part-of: rollcall
 
-# An overlay says which registry and tag; none has them yet.
+# No images are published yet. Set the registry and tag in an overlay.
 images:
 - name: rollcall-agent
   newTag: v0.1.0

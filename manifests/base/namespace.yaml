@@ -7,8 +7,8 @@ metadata:
     pod-security.kubernetes.io/audit: restricted
     pod-security.kubernetes.io/warn: restricted
 ---
-# Some clusters (GKE) admit pods of the system's priority classes only where a
-# quota says how many. Elsewhere it does nothing: 1G is more than there can be.
+# Some clusters, such as GKE, admit pods of the system priority classes only in namespaces
+# with a quota for them. 1G pods is in effect unlimited.
 apiVersion: v1
 kind: ResourceQuota
 metadata:

@@ -1,10 +1,8 @@
-# Who may connect to whom. The network plugin has to enforce policies, or these
-# say nothing. What comes from a pod's own node is always let in: kubelets probe,
-# and kubectl port-forward works.
+# These policies have no effect unless the network plugin enforces them. Traffic from a
+# pod's own node is always allowed, so probes and kubectl port-forward work.
 #
-# Only connections inwards are limited. Outwards, agents need the kubelet of their
-# node, and aggregators the API server: addresses of nodes, which a policy can't
-# name in a way that holds in every cluster.
+# Only ingress is restricted. Agents connect to their kubelet and aggregators to the API
+# server, and no egress rule matches those addresses in every cluster.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -18,7 +16,7 @@ spec:
   policyTypes:
   - Ingress
 ---
-# Gossip, from each member to each.
+# Gossip between all agents and aggregators.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -41,8 +39,8 @@ spec:
     - port: 7946
       protocol: UDP
 ---
-# The peer API of agents, from aggregators, and from the next agent of the same node,
-# which takes over the history.
+# The agents' peer API. Its clients are aggregators and, during an update, the new agent of
+# the same node.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -71,8 +69,8 @@ spec:
     - port: 9810
       protocol: TCP
 ---
-# Agents ask aggregators for their certificates, and aggregators each other for the
-# state of their gossip keys.
+# Agents request certificates from aggregators. Aggregators query each other for the state
+# of their gossip keys.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -101,7 +99,8 @@ spec:
     - port: 9810
       protocol: TCP
 ---
-# /api/v1 asks nobody who he is, so this is what guards it. To let in a namespace:
+# Port 8000 has no authentication, so this policy is its only protection. To allow a
+# namespace:
 #   kubectl label namespace NAME rollcall-metrics/client=true
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

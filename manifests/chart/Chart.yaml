@@ -3,7 +3,7 @@ name: rollcall
 description: Node and pod metrics, with history, straight from every kubelet
 type: application
 version: 0.1.0
-# The images' tag, unless values say another one.
+# The default tag of the images.
 appVersion: v0.1.0
 kubeVersion: ">=1.30.0-0"
 home: https://github.com/rollcall-metrics/rollcall

@@ -40,8 +40,8 @@ app.kubernetes.io/component: {{ . }}
 
 {{/* At most one pod per host and, if possible, per zone: "aggregator". */}}
 {{- define "rollcall.spread" -}}
-# Never two on one host while another could take it. Taints that keep them away count,
-# so that with a single usable node all run there.
+# Spread the pods over hosts. Nodes with taints that they do not tolerate are excluded, so
+# all can run on one node if it is the only usable one.
 - topologyKey: kubernetes.io/hostname
   maxSkew: 1
   whenUnsatisfiable: DoNotSchedule

@@ -10,9 +10,9 @@ metadata:
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-automountServiceAccountToken: false # the pod says what it mounts
+automountServiceAccountToken: false # each pod opts in
 ---
-# The kubelet's Summary API and nothing else. Not nodes/proxy, which may exec.
+# For the kubelet's Summary API. nodes/proxy would also allow exec into containers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

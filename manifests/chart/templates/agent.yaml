@@ -2,7 +2,7 @@
 {{- if and .Values.openShift (eq .Values.persistence.type "hostPath") }}
 {{- fail "openShift and persistence.type=hostPath exclude each other: the node's directory belongs to a fixed user" }}
 {{- end }}
-# manifests/base/agent.yaml has the reasons for what is fixed here.
+# manifests/base/agent.yaml explains the fixed settings.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -67,8 +67,9 @@ spec:
         {{- include "rollcall.podSecurityContext" (list . .Values.agent.podSecurityContext) | nindent 8 }}
       {{- if eq .Values.persistence.type "hostPath" }}
       initContainers:
-      # Gives the directory to the agent's user, which only root can. Where it can't, it
-      # says so and ends well, and the agent keeps its samples in memory.
+      # Makes the agent's user the owner of the directory, which requires root. If that
+      # fails, it logs the cause and exits with status 0, and the agent keeps its samples in
+      # memory.
       - name: prepare
         image: {{ include "rollcall.image" (list . .Values.agent.image) }}
         imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -87,7 +88,7 @@ spec:
         volumeMounts:
         - name: data
           mountPath: /var/lib/rollcall
-        # Where the token would be mounted: this one has no use for it.
+        # Hides the service account's token, which this container does not need.
         - name: no-token
           mountPath: /var/run/secrets/kubernetes.io/serviceaccount
           readOnly: true
@@ -129,7 +130,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
         {{- with .Values.remoteWrite.secret }}
-        # Optional: nodes are measured without a store, too.
+        # Optional, so that agents also start without the Secret.
         envFrom:
         - secretRef:
             name: {{ . }}
@@ -200,7 +201,8 @@ spec:
         emptyDir:
           sizeLimit: {{ .Values.persistence.sizeLimit }}
         {{- end }}
-      # Optional: the agent keeps history before an aggregator has filled them in.
+      # Optional, so that the agent can start sampling before an aggregator has written
+      # them.
       - name: identity
         projected:
           defaultMode: 0440

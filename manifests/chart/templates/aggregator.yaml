@@ -1,5 +1,5 @@
 {{- include "rollcall.values" . -}}
-# manifests/base/aggregator.yaml has the reasons for what is fixed here.
+# manifests/base/aggregator.yaml explains the fixed settings.
 {{- $resources := .Values.aggregator.resources | default dict | deepCopy }}
 {{- if and $resources.limits (hasKey $resources.limits "memory") (not $resources.limits.memory) }}
 {{- $_ := set $resources.limits "memory" (not .Values.metricsApi.enabled | ternary "512Mi" "1Gi") }}
@@ -166,7 +166,7 @@ spec:
         lifecycle:
           preStop:
             sleep:
-              seconds: 5 # until nobody is sent here any more
+              seconds: 5 # keep serving until the pod is removed from the Services
         securityContext:
           {{- toYaml .Values.aggregator.securityContext | nindent 10 }}
         {{- with .Values.aggregator.extraVolumeMounts }}
@@ -187,7 +187,7 @@ metadata:
     {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # One that does not work need not hold up a drain.
+  # An unhealthy pod must not block a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

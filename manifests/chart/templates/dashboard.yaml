@@ -4,8 +4,8 @@
 {{- fail "dashboard.enabled and aggregator.loopback (or aggregator.hostNetwork) exclude each other: the Dashboard queries port 8000" }}
 {{- end }}
 {{- $_ := required "dashboard.namespace must not be empty" .Values.dashboard.namespace }}
-# In the Dashboard's namespace, as a Service selects no pods of another one. It has no
-# rights and no token: all that it does is to connect to the Service of aggregators.
+# Forwarders run in the Dashboard's namespace, because a Service selects only pods in its
+# own. They only connect to the aggregators' Service, and need no token.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -37,7 +37,7 @@ spec:
       imagePullSecrets:
         {{- toYaml . | nindent 6 }}
       {{- end }}
-      # 5 s preStop, then up to 5 s for answers in flight.
+      # 5 s of preStop, and up to 5 s to finish requests.
       terminationGracePeriodSeconds: 30
       nodeSelector:
         kubernetes.io/os: linux
@@ -69,7 +69,7 @@ spec:
           requests:
             cpu: 10m
             memory: 16Mi
-          # A path with the names of 32,000 pods is 1 MB, and held some times over.
+          # A request for 32,000 pods has a path of 1 MB, which is copied several times.
           limits:
             memory: 128Mi
         livenessProbe:
@@ -79,9 +79,9 @@ spec:
           periodSeconds: 10
           timeoutSeconds: 5
           failureThreshold: 6
-        # True while an aggregator answers. One that can't reach any is left out after
-        # 30 s; if that is all of them, the Dashboard shows no graphs until one can.
-        # Until then it is told that there are no metrics.
+        # A forwarder is ready while it can reach an aggregator, and for 30 s longer. In
+        # that time it reports that there are no metrics. If no forwarder is ready, the
+        # Dashboard shows no graphs.
         readinessProbe:
           httpGet:
             path: /readyz
@@ -92,7 +92,7 @@ spec:
         lifecycle:
           preStop:
             sleep:
-              seconds: 5 # until nobody is sent here any more
+              seconds: 5 # keep serving until the pod is removed from the Services
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -108,14 +108,14 @@ metadata:
     {{- include "rollcall.labels" (list . "dashboard-forwarder") | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # One that does not work need not hold up a drain.
+  # An unhealthy pod must not block a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
       app.kubernetes.io/name: rollcall
       app.kubernetes.io/component: dashboard-forwarder
-# The names that the Dashboard asks the API server's service proxy for. It gives no name of
-# a port, so the port must have none, either.
+# The Service names that the Dashboard requests through the API server's proxy. It does not
+# name a port, so the port must be unnamed.
 {{- range .Values.dashboard.services }}
 ---
 apiVersion: v1
@@ -135,9 +135,9 @@ spec:
     protocol: TCP
 {{- end }}
 ---
-# The Dashboard asks the API server to pass its questions on. Its own manifests allow it
-# that, too; this stays if they change with the scraper's removal. A subject that does
-# not exist does no harm.
+# The Dashboard sends its requests through the API server's service proxy. Its own manifests
+# grant that too, but may stop doing so when the scraper is removed. A subject that does not
+# exist is ignored.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -203,10 +203,9 @@ spec:
     - port: 8000
       protocol: TCP
 ---
-# Into forwarders, from everyone: it is the API server that asks, from the address of a
-# node or from outside of the cluster, which a policy can't name in a way that holds in
-# every cluster. docs/security.md says what that opens, and how to close it where the
-# addresses are known. This is for namespaces that let in nothing by default.
+# Allows all sources to reach forwarders, even in a namespace that denies ingress by
+# default. The client is the API server, and no rule matches its address in every cluster.
+# docs/security.md describes what this exposes and how to restrict it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,6 +1,6 @@
 {{- include "rollcall.values" . -}}
-# What members prove themselves with. Aggregators fill these in and renew them. They have
-# no data here, so that an upgrade leaves alone what is in them.
+# The credentials of agents and aggregators. Aggregators write and renew the data. It is
+# omitted here so that an upgrade preserves it.
 {{- range list (list "Secret" "rollcall-authority") (list "Secret" "rollcall-gossip") (list "ConfigMap" "rollcall-trust") }}
 ---
 apiVersion: v1

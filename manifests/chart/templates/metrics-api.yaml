@@ -1,6 +1,6 @@
 {{- include "rollcall.values" . -}}
 {{- if .Values.metricsApi.enabled }}
-# For the API server. The name is in the aggregators' certificates, too
+# The API server connects to this Service. Its name must match the aggregators' certificates
 # (--resource-service).
 apiVersion: v1
 kind: Service
@@ -10,10 +10,9 @@ metadata:
   labels:
     {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
 spec:
-  # Those that are ready: one that starts connects to its agents first, and one that
-  # ends is not asked any more, so that an update misses no answer. Without a single
-  # agent aggregators are ready after 5 s, and stay so: while an API is away, the API
-  # server cannot say which APIs there are, and no namespace can be deleted.
+  # Only ready aggregators receive requests, so none fails during an update. An aggregator
+  # connects to the agents before it becomes ready. Without any agent it is ready after 5 s,
+  # because an unavailable API breaks discovery and blocks the deletion of namespaces.
   selector:
     app.kubernetes.io/name: rollcall
     app.kubernetes.io/component: aggregator
@@ -24,7 +23,7 @@ spec:
     targetPort: metrics-api
     protocol: TCP
 ---
-# What answering metrics.k8s.io takes, beside the rights in the base.
+# The rights needed to serve metrics.k8s.io, in addition to those of the base.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -32,8 +31,8 @@ metadata:
   labels:
     {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
 rules:
-# Their labels, by which HorizontalPodAutoscalers ask, and where they are. For PromQL also
-# their owners, requests and states.
+# For the nodes of pods, and the labels by which HorizontalPodAutoscalers select them.
+# PromQL also uses their owners, requests and states.
 - apiGroups: [""]
   resources: [pods]
   verbs: [list, watch]
@@ -41,21 +40,22 @@ rules:
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [rolebindings]
   verbs: [list, watch]
-# Which certificates are the API server's own, and the clients'. There is a Role for it
-# in kube-system, but a namespace that an overlay sets would move the binding. The
-# name is that of one object in each cluster.
+# For the CAs that verify the API server and clients. kube-system has a Role for this, but
+# an overlay's namespace would move its RoleBinding. Only one ConfigMap in a cluster has
+# this name.
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [extension-apiserver-authentication]
   verbs: [get, list, watch]
-# The CA that aggregators' certificates are verified with goes there. What is asked for
-# is metadata.name=NAME, for which a name is enough. It is deleted with the aggregators'
-# namespace, which it would otherwise keep from going.
+# Aggregators write their CA to the APIServices. They select by metadata.name, so
+# resourceNames also covers list and watch. When their namespace is deleted, they delete the
+# APIServices, which would otherwise block that deletion.
 - apiGroups: [apiregistration.k8s.io]
   resources: [apiservices]
   resourceNames: [v1beta1.metrics.k8s.io, v1.metrics.k8s.io]
   verbs: [list, watch, update, delete]
-# Whether theirs is being deleted. Not by its name, as an overlay may set another one.
+# To detect the deletion of their own namespace. An overlay may change its name, so there is
+# no resourceNames.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [list, watch]
@@ -75,7 +75,7 @@ subjects:
   name: rollcall-aggregator
   namespace: {{ .Release.Namespace }}
 ---
-# To ask the API server who a caller is, and what he may.
+# To authenticate and authorize callers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -91,7 +91,7 @@ subjects:
   name: rollcall-aggregator
   namespace: {{ .Release.Namespace }}
 ---
-# Whoever may view a namespace may view what its pods use.
+# A user who may view a namespace may read the metrics of its pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -107,8 +107,8 @@ rules:
   verbs: [get, list]
 {{- if .Values.networkPolicy.enabled }}
 ---
-# Everyone, as the API server's address is not that of a pod: this port asks each
-# caller who he is, and the API server what he may.
+# Allows all sources, because no podSelector matches the API server. This port authenticates
+# and authorizes every request.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -16,8 +16,8 @@ metadata:
 {{- end }}
 {{- /* kube-system needs none, and its other critical pods would wait for this one's status. */}}
 {{- if ne .Release.Namespace "kube-system" }}
-# Some clusters (GKE) admit pods of the system's priority classes only where a quota
-# says how many. Elsewhere it does nothing.
+# Some clusters, such as GKE, admit pods of the system priority classes only in namespaces
+# with a quota for them.
 apiVersion: v1
 kind: ResourceQuota
 metadata:

@@ -1,6 +1,6 @@
 {{- include "rollcall.values" . -}}
 {{- if .Values.prometheus.enabled }}
-# What metrics-server-prom serves, in its place: docs/prometheus.md.
+# Replaces metrics-server-prom: see docs/prometheus.md.
 apiVersion: v1
 kind: Service
 metadata:
@@ -42,7 +42,7 @@ spec:
     - port: 9812
       protocol: TCP
 ---
-# The metrics of metrics-server-prom, of aggregators.
+# The aggregators' replacement for metrics-server-prom.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

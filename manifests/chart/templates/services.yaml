@@ -1,7 +1,7 @@
 {{- include "rollcall.values" . -}}
-# Where to find aggregators: seeds of gossip, and certificates for agents. Only
-# aggregators, as 5000 agents don't fit into a DNS answer; also those that are
-# not ready, for none is before it has joined others.
+# Agents resolve this name to join gossip and to request certificates. It lists only
+# aggregators, because 5000 agents do not fit into a DNS response. It includes those that
+# are not ready, because an aggregator becomes ready only after it has joined.
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,7 +29,7 @@ spec:
     targetPort: enrol
     protocol: TCP
 ---
-# /api/v1, for the namespaces that the NetworkPolicy rollcall-api lets in.
+# Port 8000, for the namespaces that the NetworkPolicy rollcall-api allows.
 apiVersion: v1
 kind: Service
 metadata:

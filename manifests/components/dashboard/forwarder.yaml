@@ -1,5 +1,5 @@
-# In the Dashboard's namespace, as a Service selects no pods of another one. It has no
-# rights and no token: all that it does is to connect to the Service of aggregators.
+# Forwarders run in the Dashboard's namespace, because a Service selects only pods in its
+# own. They only connect to the aggregators' Service, and need no token.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -29,12 +29,12 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # 5 s preStop, then up to 5 s for answers in flight.
+      # 5 s of preStop, and up to 5 s to finish requests.
       terminationGracePeriodSeconds: 30
       nodeSelector:
         kubernetes.io/os: linux
       topologySpreadConstraints:
-      # Never two on one host while another could take it.
+      # Spread the forwarders over hosts.
       - topologyKey: kubernetes.io/hostname
         maxSkew: 1
         whenUnsatisfiable: DoNotSchedule
@@ -60,7 +60,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: forwarder
-        image: rollcall-aggregator # the aggregators' own, see kustomization.yaml
+        image: rollcall-aggregator # the aggregators' image: see kustomization.yaml
         imagePullPolicy: IfNotPresent
         args:
         - forward-dashboard
@@ -76,7 +76,7 @@ spec:
           requests:
             cpu: 10m
             memory: 16Mi
-          # A path with the names of 32,000 pods is 1 MB, and held some times over.
+          # A request for 32,000 pods has a path of 1 MB, which is copied several times.
           limits:
             memory: 128Mi
         livenessProbe:
@@ -86,9 +86,9 @@ spec:
           periodSeconds: 10
           timeoutSeconds: 5
           failureThreshold: 6
-        # True while an aggregator answers. One that can't reach any is left out after
-        # 30 s; if that is all of them, the Dashboard shows no graphs until one can.
-        # Until then it is told that there are no metrics.
+        # A forwarder is ready while it can reach an aggregator, and for 30 s longer. In
+        # that time it reports that there are no metrics. If no forwarder is ready, the
+        # Dashboard shows no graphs.
         readinessProbe:
           httpGet:
             path: /readyz
@@ -99,7 +99,7 @@ spec:
         lifecycle:
           preStop:
             sleep:
-              seconds: 5 # until nobody is sent here any more
+              seconds: 5 # keep serving until the pod is removed from the Services
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -117,7 +117,7 @@ metadata:
     app.kubernetes.io/part-of: rollcall
 spec:
   maxUnavailable: 1
-  # One that does not work need not hold up a drain.
+  # An unhealthy pod must not block a drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

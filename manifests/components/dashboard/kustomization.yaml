@@ -1,10 +1,9 @@
-# The Kubernetes Dashboard shows its graphs from Rollcall: forwarders take the place of
-# its metrics scraper, in its namespace. Read docs/dashboard.md first: the scraper has
-# to go, and so that Helm does not put it back.
+# Replaces the Kubernetes Dashboard's metrics scraper with forwarders to Rollcall. Read
+# docs/dashboard.md first: you must remove the scraper in a way that Helm does not undo.
 #
-# The Dashboard's namespace has to be there, and is "kubernetes-dashboard" here. As these
-# objects are in two namespaces, the kustomization that names this component can't set
-# `namespace:`; docs/dashboard.md says how to have other ones.
+# The namespace "kubernetes-dashboard" must exist. These objects are in two namespaces, so
+# the kustomization that lists this component cannot set `namespace:`. For other namespaces,
+# see docs/dashboard.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
@@ -14,7 +13,7 @@ resources:
 - rbac.yaml
 - networkpolicies.yaml
 
-# The same image as aggregators, whichever an overlay chooses.
+# Copy the aggregators' image, which an overlay may have changed.
 replacements:
 - source:
     group: apps
@@ -28,7 +27,7 @@ replacements:
       name: rollcall-dashboard
     fieldPaths:
     - spec.template.spec.containers.[name=forwarder].image
-# Where aggregators are, whichever namespace that is.
+# Copy the aggregators' namespace, which an overlay may have changed.
 - source:
     version: v1
     kind: Service

@@ -1,8 +1,8 @@
-# Into aggregators, from forwarders: a namespace's name is a label that nobody can give
-# to another one. The Dashboard's other pods are not let in.
+# Allows forwarders, but not the Dashboard's other pods, to reach aggregators. Kubernetes
+# sets the label with the namespace's name, so it cannot be forged.
 #
-# It has the name of the one below on purpose: with a `namespace:` that would put both
-# into one namespace, kustomize fails, instead of making something that does not work.
+# Both policies have the same name on purpose. If a `namespace:` moves them into one
+# namespace, kustomize fails instead of producing a broken installation.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -32,10 +32,9 @@ spec:
     - port: 8000
       protocol: TCP
 ---
-# Into forwarders, from everyone: it is the API server that asks, from the address of a
-# node or from outside of the cluster, which a policy can't name in a way that holds in
-# every cluster. docs/security.md says what that opens, and how to close it where the
-# addresses are known. This is for namespaces that let in nothing by default.
+# Allows all sources to reach forwarders, even in a namespace that denies ingress by
+# default. The client is the API server, and no rule matches its address in every cluster.
+# docs/security.md describes what this exposes and how to restrict it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,6 +1,6 @@
-# The Dashboard asks the API server to pass its questions on. Its own manifests allow it
-# that, too; this stays if they change with the scraper's removal. A subject that does
-# not exist does no harm.
+# The Dashboard sends its requests through the API server's service proxy. Its own manifests
+# grant that too, but may stop doing so when the scraper is removed. A subject that does not
+# exist is ignored.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,5 +1,5 @@
-# The names that the Dashboard asks the API server's service proxy for. It gives no name
-# of a port, so the port must have none, either.
+# The Service names that the Dashboard requests through the API server's proxy. It does not
+# name a port, so the port must be unnamed.
 
 # Chart 7.x, with a release called kubernetes-dashboard; and 3.0.0-alpha0.
 apiVersion: v1
@@ -20,7 +20,7 @@ spec:
     targetPort: 8000
     protocol: TCP
 ---
-# 2.x, by its manifests.
+# 2.x, installed from its manifests.
 apiVersion: v1
 kind: Service
 metadata:

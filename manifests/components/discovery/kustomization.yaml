@@ -1,5 +1,5 @@
-# The labels by which Headlamp and Lens find a Prometheus: docs/prometheus.md. They are not in
-# the base, because both might then prefer Rollcall to a Prometheus that the cluster has.
+# Adds the labels by which Headlamp and Lens find a Prometheus: see docs/prometheus.md. They
+# are optional, because both might then prefer Rollcall to an existing Prometheus.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
@@ -12,7 +12,7 @@ patches:
       namespace: rollcall
       labels:
         headlamp-prometheus: "true"
-        # Lens, which takes it for the Service of Prometheus' chart
+        # Lens looks for the labels of the Prometheus chart's Service.
         app: prometheus
         component: server
         heritage: Helm

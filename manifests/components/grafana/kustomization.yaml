@@ -1,5 +1,5 @@
-# A data source and dashboards for Grafana: docs/prometheus.md. Its chart and
-# kube-prometheus-stack load them by their labels.
+# A data source and dashboards for Grafana: see docs/grafana.md. The sidecars of Grafana's
+# chart and of kube-prometheus-stack load them by their labels.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,7 +1,6 @@
-# For clusters whose kubelets have certificates that no CA signed (kubeadm's
-# default): whoever answers at a node's address and port 10250 is believed, and
-# gets the agent's token. Better: serverTLSBootstrap in the kubelet's configuration
-# and its CSRs approved, or --kubelet-certificate-authority. See docs/security.md.
+# Turns off the verification of kubelet certificates, which kubeadm self-signs by default.
+# An attacker on the network can then impersonate a kubelet and capture the agent's token.
+# Prefer serverTLSBootstrap or --kubelet-certificate-authority: see docs/install.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

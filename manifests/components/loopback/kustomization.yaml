@@ -1,5 +1,5 @@
-# Port 8000 shows everything to whoever reaches it: with this, only kubectl port-forward does.
-# For all others there is the port of metrics-api, where Kubernetes' rights decide who sees what.
+# Closes port 8000, which has no authentication, except for kubectl port-forward. Other
+# clients can use the authenticated port of the component metrics-api.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

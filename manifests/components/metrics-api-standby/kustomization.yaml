@@ -1,6 +1,5 @@
-# Aggregators answer metrics.k8s.io on port 8443, and nobody asks them yet: whoever
-# answers it now, metrics-server perhaps, goes on. To look at the answers before the
-# component metrics-api has the API server ask for them; see
+# Aggregators serve metrics.k8s.io on port 8443, but are not registered with the API server.
+# An existing metrics-server stays in use, so you can compare results before you switch. See
 # docs/replace-metrics-server.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
@@ -20,7 +19,7 @@ patches:
     - op: add
       path: /spec/template/spec/containers/0/args/-
       value: --resource-metrics
-    # A list of all of 150,000 pods, as kubectl top asks for, is 300 MB while it lasts.
+    # Listing 150,000 pods, as kubectl top does, temporarily needs 300 MB.
     - op: replace
       path: /spec/template/spec/containers/0/resources/limits/memory
       value: 1Gi

@@ -1,5 +1,5 @@
-# Everyone, as the API server's address is not that of a pod: this port asks each
-# caller who he is, and the API server what he may.
+# Allows all sources, because no podSelector matches the API server. This port authenticates
+# and authorizes every request.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

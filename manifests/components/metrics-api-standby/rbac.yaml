@@ -1,4 +1,4 @@
-# What answering metrics.k8s.io takes, beside the rights in the base.
+# The rights needed to serve metrics.k8s.io, in addition to those of the base.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -8,8 +8,8 @@ metadata:
     app.kubernetes.io/component: aggregator
     app.kubernetes.io/part-of: rollcall
 rules:
-# Their labels, by which HorizontalPodAutoscalers ask, and where they are. For PromQL also
-# their owners, requests and states.
+# For the nodes of pods, and the labels by which HorizontalPodAutoscalers select them.
+# PromQL also uses their owners, requests and states.
 - apiGroups: [""]
   resources: [pods]
   verbs: [list, watch]
@@ -17,21 +17,22 @@ rules:
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [rolebindings]
   verbs: [list, watch]
-# Which certificates are the API server's own, and the clients'. There is a Role for it
-# in kube-system, but a namespace that an overlay sets would move the binding. The
-# name is that of one object in each cluster.
+# For the CAs that verify the API server and clients. kube-system has a Role for this, but
+# an overlay's namespace would move its RoleBinding. Only one ConfigMap in a cluster has
+# this name.
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [extension-apiserver-authentication]
   verbs: [get, list, watch]
-# The CA that aggregators' certificates are verified with goes there. What is asked for
-# is metadata.name=NAME, for which a name is enough. It is deleted with the aggregators'
-# namespace, which it would otherwise keep from going.
+# Aggregators write their CA to the APIServices. They select by metadata.name, so
+# resourceNames also covers list and watch. When their namespace is deleted, they delete the
+# APIServices, which would otherwise block that deletion.
 - apiGroups: [apiregistration.k8s.io]
   resources: [apiservices]
   resourceNames: [v1beta1.metrics.k8s.io, v1.metrics.k8s.io]
   verbs: [list, watch, update, delete]
-# Whether theirs is being deleted. Not by its name, as an overlay may set another one.
+# To detect the deletion of their own namespace. An overlay may change its name, so there is
+# no resourceNames.
 - apiGroups: [""]
   resources: [namespaces]
   verbs: [list, watch]
@@ -53,7 +54,7 @@ subjects:
   name: rollcall-aggregator
   namespace: rollcall
 ---
-# To ask the API server who a caller is, and what he may.
+# To authenticate and authorize callers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -71,7 +72,7 @@ subjects:
   name: rollcall-aggregator
   namespace: rollcall
 ---
-# Whoever may view a namespace may view what its pods use.
+# A user who may view a namespace may read the metrics of its pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# For the API server. The name is in the aggregators' certificates, too
+# The API server connects to this Service. Its name must match the aggregators' certificates
 # (--resource-service).
 apiVersion: v1
 kind: Service
@@ -10,10 +10,9 @@ metadata:
     app.kubernetes.io/component: aggregator
     app.kubernetes.io/part-of: rollcall
 spec:
-  # Those that are ready: one that starts connects to its agents first, and one that
-  # ends is not asked any more, so that an update misses no answer. Without a single
-  # agent aggregators are ready after 5 s, and stay so: while an API is away, the API
-  # server cannot say which APIs there are, and no namespace can be deleted.
+  # Only ready aggregators receive requests, so none fails during an update. An aggregator
+  # connects to the agents before it becomes ready. Without any agent it is ready after 5 s,
+  # because an unavailable API breaks discovery and blocks the deletion of namespaces.
   selector:
     app.kubernetes.io/name: rollcall
     app.kubernetes.io/component: aggregator

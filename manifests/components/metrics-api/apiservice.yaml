@@ -1,7 +1,7 @@
-# Aggregators put their CA into spec.caBundle, and renew it, as long as this names
-# their Service; and they turn off spec.insecureSkipTLSVerify, which metrics-server's
-# manifest turns on. Neither is here: the API server leaves out false, and what then
-# differs for ever is a trouble for Argo CD.
+# While this names their Service, aggregators keep their CA in spec.caBundle and turn off
+# spec.insecureSkipTLSVerify, which metrics-server's manifest turns on. Both are omitted
+# here. The API server drops a false value, which Argo CD would report as a permanent
+# difference.
 apiVersion: apiregistration.k8s.io/v1
 kind: APIService
 metadata:

@@ -1,6 +1,6 @@
-# Rollcall answers metrics.k8s.io: kubectl top, HorizontalPodAutoscalers, the
-# VerticalPodAutoscaler. A cluster has one who does: if it is metrics-server, applying
-# this takes its place; read docs/replace-metrics-server.md first.
+# Rollcall serves metrics.k8s.io, for kubectl top, HorizontalPodAutoscalers and the
+# VerticalPodAutoscaler. This replaces an existing metrics-server, so read
+# docs/replace-metrics-server.md first.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

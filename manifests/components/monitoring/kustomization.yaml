@@ -1,4 +1,4 @@
-# For Prometheus with its operator: what to scrape, and who may. To let in the
+# PodMonitors for the Prometheus operator, and a NetworkPolicy for scraping. To allow the
 # namespace of Prometheus:
 #   kubectl label namespace NAME rollcall-metrics/scraper=true
 apiVersion: kustomize.config.k8s.io/v1alpha1

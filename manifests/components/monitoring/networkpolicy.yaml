@@ -21,7 +21,7 @@ spec:
     - port: 9812
       protocol: TCP
 ---
-# The metrics of metrics-server-prom, of aggregators.
+# The aggregators' replacement for metrics-server-prom.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -37,9 +37,8 @@ spec:
   - port: metrics
     interval: 30s
 ---
-# What the nodes, pods and containers use, as the kubelet's /metrics/resource and
-# /metrics/cadvisor have it: docs/prometheus.md. If Prometheus scrapes the kubelets
-# anyway, it does not need this one.
+# The usage of nodes, pods and containers, named as in the kubelet's /metrics/resource and
+# /metrics/cadvisor: see docs/prometheus.md. Omit this if Prometheus scrapes the kubelets.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -62,9 +61,9 @@ spec:
     # Samples have timestamps. Without this, a pod that has ended counts for five more minutes.
     trackTimestampsStaleness: true
     relabelings:
-    # Series are the node's, and go on when its agent is replaced.
+    # Use the node as the instance, so that series continue when its agent is replaced.
     - sourceLabels: [__meta_kubernetes_pod_node_name]
       targetLabel: instance
-    # What has no pod is not the agent's pod's.
+    # Do not label the node's own series with the agent's pod.
     - action: labeldrop
       regex: namespace|pod|container

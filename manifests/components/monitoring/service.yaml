@@ -1,4 +1,4 @@
-# What metrics-server-prom serves, in its place: docs/prometheus.md.
+# Replaces metrics-server-prom: see docs/prometheus.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -4,8 +4,8 @@ metadata:
   name: rollcall-agent
   namespace: rollcall
 spec:
-  # One agent at a time can have the directory. Gossip passes on some 7 changes a second,
-  # and each restart is two.
+  # Only one agent can use the directory, so the old one stops first. The number is limited
+  # by gossip, which spreads about 7 changes a second. Each restart causes two.
   updateStrategy:
     rollingUpdate:
       maxSurge: null
@@ -13,9 +13,9 @@ spec:
   template:
     spec:
       initContainers:
-      # Gives the directory to the agent's user: only root can, and for no more than
-      # that. Where it can't, it says so and ends well, and the agent keeps its
-      # samples in memory and says why on /readyz.
+      # Makes the agent's user the owner of the directory, which requires root. If that
+      # fails, it logs the cause and exits with status 0. The agent then keeps its samples
+      # in memory, and reports the cause at /readyz.
       - name: prepare
         image: rollcall-agent
         imagePullPolicy: IfNotPresent
@@ -38,14 +38,14 @@ spec:
         volumeMounts:
         - name: data
           mountPath: /var/lib/rollcall
-        # Where the token would be mounted: this one has no use for it.
+        # Hides the service account's token, which this container does not need.
         - name: no-token
           mountPath: /var/run/secrets/kubernetes.io/serviceaccount
           readOnly: true
       volumes:
-      # fsGroup does nothing to a hostPath. It still does for the files of the
-      # volume identity: without it, an init container of another user would make
-      # the kubelet leave the token readable for everybody.
+      # fsGroup has no effect on a hostPath, but the volume "identity" needs it. Without it,
+      # the kubelet makes the token world-readable, because the init container has another
+      # user.
       - name: data
         emptyDir: null
         hostPath:

@@ -1,10 +1,9 @@
-# The history in /var/lib/rollcall of the node, where it outlives the agent's pod:
-# an update, a drain, a reboot.
+# Stores the history in /var/lib/rollcall on the node, where it survives the deletion of the
+# agent's pod and a reboot.
 #
-# The price: Pod Security forbids hostPath in "restricted" and in "baseline", so this
-# namespace is no longer enforced at all ("privileged"), and whoever may create pods
-# in it may have any node. Warnings and audit stay at "restricted"; applying warns
-# about the agent, rightly.
+# The Pod Security levels "restricted" and "baseline" forbid hostPath, so the namespace
+# becomes "privileged". A user who may create pods in it can then become root on any node.
+# Warnings and audit stay at "restricted", so expect a warning about the agent.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
@@ -22,7 +21,7 @@ patches:
       path: /metadata/labels/pod-security.kubernetes.io~1enforce
       value: privileged
 
-# The same image for both, whichever an overlay chooses.
+# The init container uses the agent's image, which an overlay may have changed.
 replacements:
 - source:
     group: apps

@@ -1,9 +1,9 @@
-# Agents send their node's samples to a store, by Prometheus remote write: docs/sinks.md.
-# The Secret rollcall-remote-write has its URL and, optionally, credentials and limits for
+# Agents send their samples to a store by Prometheus remote write: see docs/sinks.md. The
+# Secret rollcall-remote-write has the URL and, optionally, credentials and limits for
 # backfill. Without the Secret, agents send nothing.
 #
-# Rollcall restricts no pod's connections to others. A NetworkPolicy that allows those to
-# the store would forbid all that it does not name, to the kubelet and gossip among them.
+# There is no egress policy for the store. It would block all other egress, including that
+# to the kubelet and gossip.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

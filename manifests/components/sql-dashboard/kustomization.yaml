@@ -1,5 +1,5 @@
-# A data source and a dashboard for Grafana of what aggregators write to a database:
-# docs/sinks.md. Its chart and kube-prometheus-stack load them by their labels.
+# A Grafana data source and dashboard for the SQL sink: see docs/sinks.md. The sidecars of
+# Grafana's chart and of kube-prometheus-stack load them by their labels.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,8 +1,8 @@
-# Aggregators write every slot to a MariaDB or MySQL: docs/sinks.md. The Secret
-# rollcall-database says where it is, and has to exist: no new aggregator starts without.
+# Aggregators write samples to MariaDB or MySQL: see docs/sinks.md. The Secret
+# rollcall-database has the address and credentials. Aggregators do not start without it.
 #
-# Rollcall restricts no pod's connections to others. A NetworkPolicy that allows those to
-# the database would forbid all that it does not name, the agents' among them.
+# There is no egress policy for the database. It would block all other egress, including
+# that to the agents.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -7,4 +7,4 @@ datasources:
   url: http://rollcall-aggregator.rollcall:8000
   jsonData:
     httpMethod: POST
-    timeInterval: 15s # of samples
+    timeInterval: 15s # the sampling interval

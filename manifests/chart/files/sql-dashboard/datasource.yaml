@@ -1,5 +1,5 @@
-# The values are in Grafana's environment. Those of $NAME stay as they are; those of ${NAME}
-# would be searched for further variables, and a password may have a $.
+# The values come from Grafana's environment. Use $NAME: with ${NAME}, Grafana would also
+# expand a $ within the value, such as in a password.
 apiVersion: 1
 datasources:
 - name: Rollcall SQL

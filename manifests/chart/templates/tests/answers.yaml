@@ -1,7 +1,7 @@
 {{- include "rollcall.values" . -}}
 {{- /* kubectl apply would create hooks like other objects, so helm template leaves them out. */}}
 {{- if and (not .Values.aggregator.loopback) (include "rollcall.connected" .) }}
-# helm test: does every node answer?
+# helm test checks that every node responds.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -11,7 +11,7 @@ metadata:
     {{- include "rollcall.labels" (list . "test") | nindent 4 }}
   annotations:
     helm.sh/hook: test
-    # Helm prints what it says. If it fails, it stays until the next test.
+    # Helm prints the pod's log. A failed pod stays until the next test.
     helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:

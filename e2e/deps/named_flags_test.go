@@ -17,7 +17,7 @@ import (
 // othersFlags are the flags of other programs that our messages and documents name.
 var othersFlags = map[string][]string{
 	"kubectl": {
-		"as", "as-group", "certificate-authority", "clusterrole", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "no-headers", "raw", "replicas", "server",
+		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "no-headers", "raw", "replicas", "server",
 		"show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "type",
 	},
 	"MariaDB and MySQL": {

@@ -86,17 +86,22 @@ func (j *Judge) verdict(q question, got result) error {
 	return nil
 }
 
-// compare checks the numbers of a result. An incomplete one may lack all samples of the nodes that
-// are down, or the last ones: an aggregator uses the newest values that it has for three slots.
+// compare checks the numbers of a result. An aggregator uses the newest values that it has of a
+// node that is down for three slots, and reports the node from the second. Otherwise an incomplete
+// result lacks all samples of that node.
 func (j *Judge) compare(q question, got result) (wrong error) {
+	losses := []int{0, 1} // slots
+	if got.incomplete {
+		losses = []int{0, Forever, 1, 2, 3}
+	}
 	var truths []Values
-	for _, lost := range []int{0, Forever, 1, 2, 3} {
+	for _, lost := range losses {
 		want, err := q.truth(j.History.without(j.Down, lost))
 		if err != nil {
 			return fmt.Errorf("compute the truth: %w", err)
 		}
 		truths = append(truths, want)
-		if wrong = got.values.Compare(q.tolerance, truths...); wrong == nil || !got.incomplete {
+		if wrong = got.values.Compare(q.tolerance, truths...); wrong == nil {
 			break
 		}
 	}

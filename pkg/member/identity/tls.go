@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // ServerConfig returns a TLS configuration that accepts peers with the role allow, and
@@ -138,6 +139,11 @@ func TrustConfig(roots *x509.CertPool, role Role) *tls.Config {
 
 // verify validates the remote side's certificate chain, leaf first, and returns its peer.
 func (m *material) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) (Peer, *Refusal) {
+	return m.verifyAt(chain, usage, time.Now())
+}
+
+// verifyAt is like verify, but the certificates must be valid at the given time.
+func (m *material) verifyAt(chain []*x509.Certificate, usage x509.ExtKeyUsage, at time.Time) (Peer, *Refusal) {
 	if len(chain) == 0 {
 		return Peer{}, &Refusal{NoCertificate, errors.New("no certificate")}
 	}
@@ -147,6 +153,7 @@ func (m *material) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) (Pe
 	}
 	_, err := chain[0].Verify(x509.VerifyOptions{
 		Roots:         m.roots,
+		CurrentTime:   at,
 		Intermediates: intermediates,
 		KeyUsages:     []x509.ExtKeyUsage{usage},
 	})

@@ -1,0 +1,99 @@
+// Package copies defines how aggregators manage the copies of a node's history.
+//
+// A holder is an agent that stores a copy of a node's history. Aggregators read each agent's
+// [Report] to learn which periods it can serve, and send [Orders] to change its copies. Holders
+// then fetch the data from each other, so no member can write to an agent.
+//
+// A copy belongs to a node name, not to one run of an agent. If an agent starts with an empty
+// disk, it is ordered to hold its own node, and serves that copy together with its new ring.
+package copies
+
+import (
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// Path is the route of the peer API for copies. Only aggregators may use it. GET returns a
+// [Report]. POST takes [Orders] and returns the Report after applying them. Both are JSON.
+const Path = "/peer/v1/copies"
+
+// NodeParam is the query parameter of the peer API that selects a copy instead of the agent's own
+// node. Requests for the newest values do not accept it.
+const NodeParam = "node"
+
+// KeepFor is how long [Orders.Keep] protects a copy.
+const KeepFor = time.Minute
+
+// A Report lists the history that an agent can serve.
+type Report struct {
+	// Resolution is the agent's sampling interval, and Retention how long it keeps its own
+	// samples. Both are in seconds.
+	Resolution int64 `json:"resolution"`
+	Retention  int64 `json:"retention"`
+	// Ring describes the agent's own ring. It excludes a restored copy of the agent's node,
+	// which is listed in Copies.
+	Ring History `json:"ring"`
+	// Copies is sorted by node.
+	Copies []Copy `json:"copies,omitempty"`
+	// Budget is the disk space for copies, in bytes. It is 0 if the agent cannot store any.
+	Budget int64 `json:"budget"`
+	// Stopping is set while the agent waits for its history and its copies to be stored elsewhere
+	// before it exits. See [Orders.Release].
+	Stopping bool `json:"stopping,omitempty"`
+}
+
+// A History describes the samples of one node that an agent stores.
+type History struct {
+	// Periods is the union of the blocks' periods. A block's period lasts from its first sample to
+	// the end of its last slot, so a copy of a block has the same period as the original.
+	Periods period.Set `json:"periods,omitempty"`
+	// Bytes is the size of the blocks as files.
+	Bytes int64 `json:"bytes"`
+}
+
+// A Copy is the history of a node as a holder stores it.
+type Copy struct {
+	Node string `json:"node"`
+	History
+	// Grant shows that an aggregator ordered the copy. A copy without a valid grant is not used.
+	Grant Grant `json:"grant"`
+	// Namespaces lists the namespaces that have samples in the copy, sorted.
+	Namespaces []string `json:"namespaces,omitempty"`
+	// Following is set while the holder receives each new slot from the node's agent.
+	Following bool `json:"following,omitempty"`
+	// Kept is set while [Orders.Keep] protects the copy.
+	Kept bool `json:"kept,omitempty"`
+	// EvictedBefore is set if the holder deleted blocks before this time to stay within its
+	// budget, in Unix seconds.
+	EvictedBefore int64 `json:"evictedBefore,omitempty"`
+	// Error is the reason why the last transfer failed, or empty.
+	Error string `json:"error,omitempty"`
+}
+
+// Orders change an agent's copies. They are idempotent, and any aggregator may send them.
+// Copies that they do not name are unchanged.
+type Orders struct {
+	Hold []Hold `json:"hold,omitempty"`
+	// Keep names copies for which Drop is ignored during the next [KeepFor]. An aggregator drops a
+	// copy only after another holder has reported its own as kept. So two aggregators with
+	// different views never drop the last copy.
+	Keep []string `json:"keep,omitempty"`
+	// Drop names copies to delete.
+	Drop []string `json:"drop,omitempty"`
+	// ExpireBefore deletes the blocks of all copies that end at or before this time, in Unix
+	// seconds. Copies expire by the aggregators' clock, because a departed node has none.
+	ExpireBefore int64 `json:"expireBefore,omitempty"`
+	// Release allows a stopping agent to exit.
+	Release bool `json:"release,omitempty"`
+}
+
+// A Hold orders an agent to store a node's history. The agent fetches the blocks that it lacks
+// from each source in turn, and then follows the node's own agent if that is among the sources.
+// A later Hold for the same node replaces the sources and the grant.
+type Hold struct {
+	Node string `json:"node"`
+	// From names the agents to fetch from. If it is empty, the Hold only renews the grant.
+	From  []string `json:"from,omitempty"`
+	Grant Grant    `json:"grant"`
+}

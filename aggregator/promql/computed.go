@@ -2,10 +2,10 @@ package promql
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"time"
-	"fmt"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"

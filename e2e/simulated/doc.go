@@ -1,6 +1,6 @@
-// Package simulated tests a fleet in simulated time: metrics.k8s.io, /api/v1 and the Kubernetes
-// Dashboard's routes, with faults of kubelets, agents, aggregators and clients. It has no code
-// but tests.
+// Package simulated tests a fleet in simulated time: metrics.k8s.io, /api/v1, Prometheus' routes,
+// the plugin and the Kubernetes Dashboard's routes, with faults of kubelets, agents, aggregators
+// and clients. It has no code but tests.
 //
 // The samplers, rings, peer APIs and aggregators are real and use mutual TLS. Kubelets, gossip
 // and the network are fakes that a test controls. Each test runs in a testing/synctest bubble,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
@@ -23,14 +24,20 @@ type gaps struct {
 	mu       sync.Mutex
 	newest   int64         // the last slot read, in Unix seconds
 	interval time.Duration // the sampling interval at newest
+	periods  period.Set    // of the history that was read
 	all      []query.Gap
 }
 
 // update reads the samples that are new, unless the list is complete up to the time to. It drops
-// the gaps that ended before the time expired. Times are Unix seconds.
-func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], expired, to int64) {
+// the gaps that ended before the time expired. Times are Unix seconds. periods are those of the
+// history. If it has gained older blocks, all samples are read again.
+func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], periods period.Set, expired, to int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if !g.periods.Contains(periods.Within(period.Period{To: g.newest})) {
+		g.newest, g.all = 0, nil
+	}
+	g.periods = periods
 	if g.newest >= to {
 		return
 	}

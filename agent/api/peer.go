@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -9,18 +8,15 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -30,14 +26,22 @@ import (
 // announces them in the roster.
 const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch
 
-// A Ring provides the node's stored samples. *ring.Ring implements it. It must be safe
-// for concurrent use.
-type Ring interface {
+// A History provides the stored samples of one node. It must be safe for concurrent use.
+type History interface {
 	// Chunks yields the chunks that match the query, in time order. They may hold additional
 	// slots, containers and metrics, and are not downsampled. They hold metrics of
 	// model.Extended only if the query names them. The bytes are valid until the next
 	// iteration. An error is yielded last.
 	Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error]
+	// HasSamples reports whether there is a sample of the pod, of any age. If pod is empty,
+	// it checks the namespace.
+	HasSamples(namespace, pod string) (bool, error)
+}
+
+// A Ring is the history of the agent's own node, including the newest sample. *ring.Ring
+// implements it.
+type Ring interface {
+	History
 	// Pods lists the pods for which Chunks yields data, with one entry per UID, sorted by
 	// namespace, name and UID. With an error, including that of ctx, it returns the pods
 	// that it could read.
@@ -51,16 +55,14 @@ type Ring interface {
 	// Late reports whether a slot that Scrape returns arrived too late to be served to
 	// aggregators. See [wire.Latest].
 	Late(slot int64) bool
-	// HasSamples reports whether the ring has a sample of the pod, of any age. If pod is empty,
-	// it checks the namespace.
-	HasSamples(namespace, pod string) (bool, error)
 }
 
 // A peer serves the peer API.
 type peer struct {
 	cfg       PeerConfig
 	ring      Ring
-	gaps      gaps
+	gaps      gaps // of the ring
+	copies    copyReaders
 	reading   *obs.TransitionLog
 	responses *prometheus.CounterVec
 	seconds   prometheus.Histogram
@@ -76,6 +78,11 @@ type PeerConfig struct {
 	// ReportGaps reports past periods without samples. The first query then reads the node's
 	// own samples of the whole ring.
 	ReportGaps bool
+	// Periods returns the periods that the ring covers. If it is nil, responses list none.
+	Periods func() period.Set
+	// Copy returns the agent's copy of another node's history, if it has one. If Copy is nil, the
+	// parameter [copies.NodeParam] is rejected.
+	Copy func(node string) (Copy, bool)
 }
 
 // Peer returns the handler of the peer API, which package wire defines. It does not
@@ -83,7 +90,8 @@ type PeerConfig struct {
 // debug pages, which aggregators may also read.
 func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
 	p := &peer{
-		cfg: cfg, ring: r, reading: obs.NewTransitionLog(log, "ring for aggregators"),
+		cfg: cfg, ring: r, copies: copyReaders{turns: make(chan struct{}, maxCopyReaders), gaps: map[string]*gaps{}},
+		reading: obs.NewTransitionLog(log, "ring for aggregators"),
 		responses: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rollcall_peer_answers_total",
 			Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read), broken (the aggregator disconnected).",
@@ -96,19 +104,21 @@ func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prom
 	reg.MustRegister(p.responses, p.seconds)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+wire.ChunksPath, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, wire.ParseQuery, p.chunks)
+		serve(p, w, r, values(wire.ParseQuery), (*source).chunks)
 	})
 	mux.HandleFunc("GET "+wire.LatestPath, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, wire.ParseLatest, p.latest)
+		serve(p, w, r, values(wire.ParseLatest), func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
+			return p.latest(ctx, out, q)
+		})
 	})
 	mux.HandleFunc("GET "+aggregate.Path, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, func(url.Values) ([]aggregate.Request, error) { return aggregate.ParseRequests(r.URL.RawQuery) }, p.aggregateAll)
+		serve(p, w, r, aggregate.ParseRequests, (*source).aggregateAll)
 	})
 	mux.HandleFunc("GET "+sum.Path, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, sum.ParseQuery, p.sums)
+		serve(p, w, r, values(sum.ParseQuery), (*source).sums)
 	})
 	mux.HandleFunc("GET "+usage.Path, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, usage.ParseQuery, p.usage)
+		serve(p, w, r, values(usage.ParseQuery), (*source).usage)
 	})
 	mux.HandleFunc("GET "+wire.DebugPath, func(w http.ResponseWriter, r *http.Request) {
 		page := r.Clone(r.Context())
@@ -119,36 +129,69 @@ func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prom
 	return mux
 }
 
+// values adapts a parser of URL parameters to an encoded query. Like net/http, it skips malformed
+// parameters.
+func values[Q any](parse func(url.Values) (Q, error)) func(string) (Q, error) {
+	return func(encoded string) (Q, error) {
+		v, _ := url.ParseQuery(encoded)
+		return parse(v)
+	}
+}
+
 // serve parses a request and writes the response. respond writes the frames between the
 // header and the end. It reports whether the requested object is known, and why the
 // response is incomplete.
-func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(url.Values) (Q, error),
-	respond func(context.Context, *wire.Writer, Q) (known bool, err error),
+func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(string) (Q, error),
+	respond func(*source, context.Context, *wire.Writer, Q) (known bool, err error),
 ) {
 	began := time.Now()
-	q, err := parse(r.URL.Query())
+	node, encoded, err := p.cutNode(r.URL)
+	var q Q
+	if err == nil {
+		q, err = parse(encoded)
+	}
 	if err != nil {
 		p.responses.WithLabelValues("invalid").Inc()
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
 	w.Header().Set("Content-Type", wire.ContentType)
+	s := p.source(node)
+	if s.readers != nil {
+		w = impatient{w}
+	}
 	result := "broken"
 	out, err := wire.NewWriter(w, &wire.Header{
-		Node:       p.cfg.Node,
-		Resolution: uint32(p.cfg.Resolution / time.Second),
+		Node:       node,
+		Resolution: uint32(s.resolution / time.Second),
 		Retention:  uint64(p.cfg.Retention / time.Second),
 		Time:       uint64(began.UnixMilli()),
+		Periods:    s.listed(),
 	})
 	if err == nil {
 		if r.Header.Get(wire.ProgressHeader) != "" {
 			out.EnableProgress()
 		}
-		known, failed := respond(r.Context(), out, q)
+		known, failed := s.run(r.Context(), out, func() (bool, error) { return respond(s, r.Context(), out, q) })
 		result = p.end(r.Context(), out, known, failed)
 	}
 	p.responses.WithLabelValues(result).Inc()
 	p.seconds.Observe(time.Since(began).Seconds())
+}
+
+// source returns the history of a node: the ring or a copy.
+func (p *peer) source(node string) *source {
+	if node != p.cfg.Node {
+		return p.copySource(node)
+	}
+	s := &source{node: node, history: p.ring, resolution: p.cfg.Resolution, silence: p.cfg.Silence}
+	if p.cfg.Periods != nil {
+		s.periods, s.hasPeriods = p.cfg.Periods(), true
+	}
+	if p.cfg.ReportGaps {
+		s.gaps, s.expired = &p.gaps, time.Now().Add(-p.cfg.Retention).Unix()-model.BlockSeconds
+	}
+	return s
 }
 
 // end writes the end frame and returns the value of the result label.
@@ -156,7 +199,9 @@ func (p *peer) end(ctx context.Context, out *wire.Writer, known bool, failed err
 	if ctx.Err() != nil || errors.Is(failed, wire.ErrBroken) {
 		return "broken"
 	}
-	p.reading.Set(failed)
+	if !errors.Is(failed, errNoCopy) {
+		p.reading.Set(failed)
+	}
 	switch err := out.End(known, failed); {
 	case err != nil:
 		return "broken"
@@ -164,141 +209,4 @@ func (p *peer) end(ctx context.Context, out *wire.Writer, known bool, failed err
 		return "failed"
 	}
 	return "ok"
-}
-
-// read yields the chunks that match q, and reports progress meanwhile.
-func (p *peer) read(ctx context.Context, out *wire.Writer, q model.Query) iter.Seq2[[]byte, error] {
-	return withProgress(out, p.ring.Chunks(ctx, q))
-}
-
-// withProgress reports progress before each element. A timer would also report it while the disk
-// hangs.
-func withProgress[T any](out *wire.Writer, all iter.Seq2[T, error]) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for v, err := range all {
-			if out.Progress(); !yield(v, err) {
-				return
-			}
-		}
-	}
-}
-
-// reportSilence records which slots of q have no samples.
-func (p *peer) reportSilence(ctx context.Context, out *wire.Writer, q model.Query) {
-	out.Silent(p.cfg.Silence.until(q.To))
-	if p.cfg.ReportGaps {
-		read := func(own model.Query) iter.Seq2[[]byte, error] { return p.read(ctx, out, own) }
-		p.gaps.update(read, time.Now().Add(-p.cfg.Retention).Unix()-model.BlockSeconds, q.To)
-		for _, gap := range p.gaps.within(q.From, q.To) {
-			out.Gap(gap.From, gap.To)
-		}
-	}
-}
-
-// chunks writes exactly the data that a query selects. A damaged chunk does not prevent
-// the others from being written.
-func (p *peer) chunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	n := series.NewPushdown(q, out)
-	for c, err := range p.read(ctx, out, q) {
-		if err == nil {
-			// The object is known even if the query selects nothing from this chunk.
-			known = true
-			err = n.Add(c)
-		}
-		if errors.Is(err, wire.ErrBroken) {
-			return known, err
-		}
-		failed = cmp.Or(failed, err)
-	}
-	if err := n.End(); failed == nil || errors.Is(err, wire.ErrBroken) {
-		failed = err
-	}
-	p.reportSilence(ctx, out, q)
-	if !known && q.Namespace != "" && failed == nil {
-		return p.ring.HasSamples(q.Namespace, q.Pod)
-	}
-	return known, failed
-}
-
-// An aggregateBuffer holds the memory for one aggregation. It is pooled because
-// dashboards send many at a time.
-type aggregateBuffer struct {
-	chunks [][]byte
-	reader query.Reader
-}
-
-// copy returns copies of the chunks, which are valid until the next call, and the final error.
-func (m *aggregateBuffer) copy(chunks iter.Seq2[[]byte, error]) (_ [][]byte, failed error) {
-	n := 0
-	for c, err := range chunks {
-		if failed = err; err != nil {
-			continue
-		}
-		if n == len(m.chunks) {
-			m.chunks = append(m.chunks, nil)
-		}
-		m.chunks[n] = append(m.chunks[n][:0], c...)
-		n++
-	}
-	return m.chunks[:n], failed
-}
-
-var aggregateBuffers = sync.Pool{New: func() any { return new(aggregateBuffer) }}
-
-// aggregateAll writes the groups of each request; see [wire.Separator]. It stops at the first
-// failure, because the aggregator discards an incomplete response.
-func (p *peer) aggregateAll(ctx context.Context, out *wire.Writer, all []aggregate.Request) (known bool, failed error) {
-	for i, q := range all {
-		if i > 0 {
-			failed = cmp.Or(failed, out.Group(nil))
-		}
-		if failed == nil {
-			var found bool
-			found, failed = p.aggregate(ctx, out, q)
-			known = known || found
-		}
-	}
-	return known, failed
-}
-
-// aggregate writes the aggregated groups of the node's series. It holds the selected
-// chunks in encoded form, and decodes one series at a time.
-func (p *peer) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Request) (known bool, failed error) {
-	m := aggregateBuffers.Get().(*aggregateBuffer)
-	defer aggregateBuffers.Put(m)
-	req := q.Select(p.cfg.Resolution)
-	reply, failed := req.Fetch(req.Query, nil, func(q model.Query, _ func(int) bool) (query.Reply, error) {
-		chunks, err := m.copy(p.read(ctx, out, q))
-		return query.Reply{Node: p.cfg.Node, Chunks: chunks}, err
-	})
-	result := query.Collect(&req, []query.Reply{reply}, coverage.Coverage{})
-	result.Parts = withProgress(out, result.Parts)
-	m.reader.Reset(req, result, aggregate.Columns(q.Metric))
-	if err := aggregate.Node(&q, &m.reader, p.cfg.Resolution, out.Group); err != nil {
-		return true, err
-	}
-	if missing := result.Coverage.Missing; failed == nil && len(missing) > 0 {
-		failed = errors.New(missing[0].Err)
-	}
-	p.reportSilence(ctx, out, req.Query)
-	return len(reply.Chunks) > 0, failed
-}
-
-// sums writes the sum of each namespace.
-func (p *peer) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	var gone error
-	known, failed = sum.Node(q, p.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
-	p.reportSilence(ctx, out, q)
-	return known, cmp.Or(gone, failed)
-}
-
-// usage writes a usage summary for each container.
-func (p *peer) usage(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	var gone error
-	known, failed = usage.Node(q, p.read(ctx, out, q), func(b []byte) bool {
-		gone = out.Group(b)
-		return gone == nil
-	})
-	p.reportSilence(ctx, out, q)
-	return known, cmp.Or(gone, failed)
 }

@@ -196,14 +196,16 @@ func (*Frame_Progress) isFrame_Kind() {}
 
 type Header struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The agent's node. It must be the node that was queried.
+	// The node that was queried: the agent's own, or that of a copy.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// The sampling interval, in seconds.
 	Resolution uint32 `protobuf:"varint,2,opt,name=resolution,proto3" json:"resolution,omitempty"`
 	// How long samples are kept, in seconds.
 	Retention uint64 `protobuf:"varint,3,opt,name=retention,proto3" json:"retention,omitempty"`
 	// The agent's clock, in Unix milliseconds.
-	Time          uint64 `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
+	Time uint64 `protobuf:"varint,4,opt,name=time,proto3" json:"time,omitempty"`
+	// The periods for which the agent stores the node's history. Older agents omit the field.
+	Periods       *Periods `protobuf:"bytes,5,opt,name=periods,proto3" json:"periods,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -266,6 +268,59 @@ func (x *Header) GetTime() uint64 {
 	return 0
 }
 
+func (x *Header) GetPeriods() *Periods {
+	if x != nil {
+		return x.Periods
+	}
+	return nil
+}
+
+// Periods is a set of periods; see pkg/period.
+type Periods struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The start and the end of each period, in Unix seconds. A period excludes its end.
+	Bounds        []int64 `protobuf:"varint,1,rep,packed,name=bounds,proto3" json:"bounds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Periods) Reset() {
+	*x = Periods{}
+	mi := &file_wire_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Periods) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Periods) ProtoMessage() {}
+
+func (x *Periods) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Periods.ProtoReflect.Descriptor instead.
+func (*Periods) Descriptor() ([]byte, []int) {
+	return file_wire_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Periods) GetBounds() []int64 {
+	if x != nil {
+		return x.Bounds
+	}
+	return nil
+}
+
 // Binned is a downsampled chunk. Each row is a step, stored at the step's first slot.
 // Parts of a step from several chunks or nodes can be merged.
 type Binned struct {
@@ -282,7 +337,7 @@ type Binned struct {
 
 func (x *Binned) Reset() {
 	*x = Binned{}
-	mi := &file_wire_proto_msgTypes[2]
+	mi := &file_wire_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -294,7 +349,7 @@ func (x *Binned) String() string {
 func (*Binned) ProtoMessage() {}
 
 func (x *Binned) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[2]
+	mi := &file_wire_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -307,7 +362,7 @@ func (x *Binned) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Binned.ProtoReflect.Descriptor instead.
 func (*Binned) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{2}
+	return file_wire_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Binned) GetValues() []byte {
@@ -334,7 +389,7 @@ type Pod struct {
 
 func (x *Pod) Reset() {
 	*x = Pod{}
-	mi := &file_wire_proto_msgTypes[3]
+	mi := &file_wire_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -346,7 +401,7 @@ func (x *Pod) String() string {
 func (*Pod) ProtoMessage() {}
 
 func (x *Pod) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[3]
+	mi := &file_wire_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -359,7 +414,7 @@ func (x *Pod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pod.ProtoReflect.Descriptor instead.
 func (*Pod) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{3}
+	return file_wire_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Pod) GetNamespace() string {
@@ -402,7 +457,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_wire_proto_msgTypes[4]
+	mi := &file_wire_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -414,7 +469,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[4]
+	mi := &file_wire_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -427,7 +482,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{4}
+	return file_wire_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *End) GetChunks() uint64 {
@@ -491,7 +546,7 @@ type Gap struct {
 
 func (x *Gap) Reset() {
 	*x = Gap{}
-	mi := &file_wire_proto_msgTypes[5]
+	mi := &file_wire_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -503,7 +558,7 @@ func (x *Gap) String() string {
 func (*Gap) ProtoMessage() {}
 
 func (x *Gap) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_proto_msgTypes[5]
+	mi := &file_wire_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -516,7 +571,7 @@ func (x *Gap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gap.ProtoReflect.Descriptor instead.
 func (*Gap) Descriptor() ([]byte, []int) {
-	return file_wire_proto_rawDescGZIP(), []int{5}
+	return file_wire_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Gap) GetFrom() uint64 {
@@ -547,14 +602,17 @@ const file_wire_proto_rawDesc = "" +
 	"\x03pod\x18\x05 \x01(\v2\x15.rollcall.wire.v1.PodH\x00R\x03pod\x12\x16\n" +
 	"\x05group\x18\x06 \x01(\fH\x00R\x05group\x12\x1c\n" +
 	"\bprogress\x18\a \x01(\fH\x00R\bprogressB\x06\n" +
-	"\x04kind\"n\n" +
+	"\x04kind\"\xa3\x01\n" +
 	"\x06Header\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1e\n" +
 	"\n" +
 	"resolution\x18\x02 \x01(\rR\n" +
 	"resolution\x12\x1c\n" +
 	"\tretention\x18\x03 \x01(\x04R\tretention\x12\x12\n" +
-	"\x04time\x18\x04 \x01(\x04R\x04time\":\n" +
+	"\x04time\x18\x04 \x01(\x04R\x04time\x123\n" +
+	"\aperiods\x18\x05 \x01(\v2\x19.rollcall.wire.v1.PeriodsR\aperiods\"!\n" +
+	"\aPeriods\x12\x16\n" +
+	"\x06bounds\x18\x01 \x03(\x03R\x06bounds\":\n" +
 	"\x06Binned\x12\x16\n" +
 	"\x06values\x18\x01 \x01(\fR\x06values\x12\x18\n" +
 	"\aweights\x18\x02 \x01(\fR\aweights\"7\n" +
@@ -585,26 +643,28 @@ func file_wire_proto_rawDescGZIP() []byte {
 	return file_wire_proto_rawDescData
 }
 
-var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_wire_proto_goTypes = []any{
-	(*Frame)(nil),  // 0: rollcall.wire.v1.Frame
-	(*Header)(nil), // 1: rollcall.wire.v1.Header
-	(*Binned)(nil), // 2: rollcall.wire.v1.Binned
-	(*Pod)(nil),    // 3: rollcall.wire.v1.Pod
-	(*End)(nil),    // 4: rollcall.wire.v1.End
-	(*Gap)(nil),    // 5: rollcall.wire.v1.Gap
+	(*Frame)(nil),   // 0: rollcall.wire.v1.Frame
+	(*Header)(nil),  // 1: rollcall.wire.v1.Header
+	(*Periods)(nil), // 2: rollcall.wire.v1.Periods
+	(*Binned)(nil),  // 3: rollcall.wire.v1.Binned
+	(*Pod)(nil),     // 4: rollcall.wire.v1.Pod
+	(*End)(nil),     // 5: rollcall.wire.v1.End
+	(*Gap)(nil),     // 6: rollcall.wire.v1.Gap
 }
 var file_wire_proto_depIdxs = []int32{
 	1, // 0: rollcall.wire.v1.Frame.header:type_name -> rollcall.wire.v1.Header
-	4, // 1: rollcall.wire.v1.Frame.end:type_name -> rollcall.wire.v1.End
-	2, // 2: rollcall.wire.v1.Frame.binned:type_name -> rollcall.wire.v1.Binned
-	3, // 3: rollcall.wire.v1.Frame.pod:type_name -> rollcall.wire.v1.Pod
-	5, // 4: rollcall.wire.v1.End.gaps:type_name -> rollcall.wire.v1.Gap
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	5, // 1: rollcall.wire.v1.Frame.end:type_name -> rollcall.wire.v1.End
+	3, // 2: rollcall.wire.v1.Frame.binned:type_name -> rollcall.wire.v1.Binned
+	4, // 3: rollcall.wire.v1.Frame.pod:type_name -> rollcall.wire.v1.Pod
+	2, // 4: rollcall.wire.v1.Header.periods:type_name -> rollcall.wire.v1.Periods
+	6, // 5: rollcall.wire.v1.End.gaps:type_name -> rollcall.wire.v1.Gap
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_wire_proto_init() }
@@ -627,7 +687,7 @@ func file_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_proto_rawDesc), len(file_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

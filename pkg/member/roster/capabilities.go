@@ -22,6 +22,9 @@ const (
 	// computes single series (aggregate.Request.PerSeries).
 	// It adds up containers (model.Query.Sum) and namespaces (package sum).
 	CanBatch
+	// CanHold means that the agent stores copies of other nodes' history (package copies). It serves
+	// queries from them, gives its history to holders, and lists its periods in each response.
+	CanHold
 )
 
 // Has reports whether c includes every capability in want.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -49,6 +50,9 @@ type Connection struct {
 	Expected debug.Expected
 	// Objects lists the cluster's Nodes and Pods.
 	Objects kubestate.Source
+	// Nodes has the zones, ages and states by which copies are placed. Without it, all agents of
+	// expected nodes are alike.
+	Nodes *placement.Nodes
 	// Placements records where the pods of each namespace have run.
 	Placements fleet.Placements
 	// Allocatable returns the resources that a node offers to pods.

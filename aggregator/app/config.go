@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -58,6 +59,8 @@ type Config struct {
 	Roster roster.Config
 	Agents agents.Config
 	Fanout fanout.Config
+	// Placement configures the copies of each node's history.
+	Placement placement.Config
 	// Cluster provides the Kubernetes components. It may be nil.
 	Cluster Cluster
 	PromQL  promql.Config
@@ -91,6 +94,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	if c.Cluster != nil {
 		c.Cluster.AddFlags(fs)
 	}
+	c.Placement.AddFlags(fs)
 	c.PromQL.AddFlags(fs)
 	c.Compat.AddFlags(fs)
 	c.SQL.AddFlags(fs)
@@ -106,7 +110,7 @@ func (c *Config) Validate() error {
 	if c.Cluster != nil {
 		errs = append(errs, c.Cluster.Validate(c))
 	}
-	errs = append(errs, c.PromQL.Validate(), c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen), c.validateDashboard())
+	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen), c.validateDashboard())
 	if c.Expected != fromRoster && c.Expected != FromKubernetes {
 		errs = append(errs, fmt.Errorf("--expected-nodes %q is neither %s nor %s", c.Expected, FromKubernetes, fromRoster))
 	}

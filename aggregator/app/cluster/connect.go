@@ -63,6 +63,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 			Nodes: kube.CoreV1().Nodes(), DaemonSets: kube.AppsV1().DaemonSets(c.namespace), Namespace: c.namespace, DaemonSet: c.daemonSet,
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
 		result.Expected, result.Objects, result.Allocatable = conn.nodes, objects{conn.nodes, conn.pods}, conn.nodes.Allocatable
+		result.Nodes = conn.nodes.Placement()
 	}
 	return result, nil
 }

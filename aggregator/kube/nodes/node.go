@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 	"unique"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,6 +20,10 @@ type node struct {
 	taints []corev1.Taint
 	reason string          // why the node is unsupported; empty if it is supported
 	state  *kubestate.Node // for PromQL; States fills in its labels
+
+	// For the placement of copies.
+	created time.Time
+	leaving string
 }
 
 // A label is an interned key and value, because most nodes have the same labels.
@@ -26,7 +31,7 @@ type label struct{ key, value unique.Handle[string] }
 
 // nodeOf converts a Node. It leaves the reason empty.
 func nodeOf(n *corev1.Node) node {
-	kept := node{state: stateOf(n)}
+	kept := node{state: stateOf(n), created: n.CreationTimestamp.Time, leaving: leaving(n)}
 	for key, value := range n.Labels {
 		kept.labels = append(kept.labels, label{unique.Make(key), unique.Make(value)})
 	}

@@ -16,6 +16,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -52,6 +53,8 @@ type Store struct {
 	log      *slog.Logger
 
 	nodeWatcher, daemonSetWatcher *watcher.Watcher
+
+	placement placement.Nodes
 
 	current atomic.Pointer[classification] // nil: must be rebuilt from the fields below
 

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
@@ -34,6 +35,7 @@ func (nodeStore) Convert(n *corev1.Node) (node, error) { return nodeOf(n), nil }
 
 func (s nodeStore) Set(n node) {
 	name := n.state.Name
+	s.placement.Set(n.forPlacement())
 	s.mu.Lock()
 	old, known := s.nodes[name]
 	same := known && old.same(n)
@@ -47,9 +49,17 @@ func (s nodeStore) Set(n node) {
 	}
 }
 
-func (s nodeStore) Delete(n node) { s.change(func() { delete(s.nodes, n.state.Name) }) }
+func (s nodeStore) Delete(n node) {
+	s.placement.Delete(n.state.Name)
+	s.change(func() { delete(s.nodes, n.state.Name) })
+}
 
 func (s nodeStore) Replace(list []node) {
+	facts := make([]placement.Node, len(list))
+	for i, n := range list {
+		facts[i] = n.forPlacement()
+	}
+	s.placement.Replace(facts)
 	s.change(func() {
 		s.nodes = make(map[string]node, len(list))
 		for _, n := range list {

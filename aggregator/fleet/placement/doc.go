@@ -1,0 +1,2 @@
+// Package placement decides which agents hold the copies of each node's history.
+package placement

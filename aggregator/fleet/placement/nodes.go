@@ -1,0 +1,91 @@
+package placement
+
+import (
+	"maps"
+	"reflect"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+// A Node holds the facts about a node that decide which copies its agent should hold.
+type Node struct {
+	Name string
+	// Zone is the node's failure domain, or empty if it is unknown.
+	Zone string
+	// Created is zero if the node's age is unknown.
+	Created time.Time
+	// Leaving is the reason why the node may go soon, such as "cordoned", or empty.
+	Leaving string
+	// Labels are matched against [Config.Holders]. They may be nil.
+	Labels labels.Labels
+}
+
+// Nodes is the list of a cluster's nodes. Its owner updates it, and a keeper reads it. The zero
+// value has not been listed yet, and no copies are placed until its first change. It is safe for
+// concurrent use.
+type Nodes struct {
+	mu      sync.Mutex
+	byName  map[string]Node // nil until the first change
+	changed chan struct{}   // nil if nobody waits
+}
+
+// Set adds or updates a node.
+func (l *Nodes) Set(n Node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if reflect.DeepEqual(l.byName[n.Name], n) {
+		return
+	}
+	if l.byName == nil {
+		l.byName = map[string]Node{}
+	}
+	l.byName[n.Name] = n
+	l.notify()
+}
+
+// Delete removes a node.
+func (l *Nodes) Delete(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.byName, name)
+	l.notify()
+}
+
+// Replace replaces all nodes.
+func (l *Nodes) Replace(nodes []Node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.byName = make(map[string]Node, len(nodes))
+	for _, n := range nodes {
+		l.byName[n.Name] = n
+	}
+	l.notify()
+}
+
+// All returns the nodes by name in a new map, or nil if they have not been listed yet.
+func (l *Nodes) All() map[string]Node {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.byName)
+}
+
+// Changed returns a channel that is closed at the next change. To miss no change, call it before
+// [Nodes.All].
+func (l *Nodes) Changed() <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.changed == nil {
+		l.changed = make(chan struct{})
+	}
+	return l.changed
+}
+
+// notify wakes the readers. The caller holds l.mu.
+func (l *Nodes) notify() {
+	if l.changed != nil {
+		close(l.changed)
+		l.changed = nil
+	}
+}

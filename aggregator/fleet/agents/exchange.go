@@ -16,6 +16,7 @@ type exchange struct {
 	transport *Transport
 	conn      *pooledConn
 	ctx       context.Context
+	body      []byte      // of the request; nil for GET
 	stop      func() bool // stops watching ctx
 	resp      Response
 	head      io.LimitedReader
@@ -56,7 +57,7 @@ func (e *exchange) begin(to Target, path, rawQuery string) (*Response, error) {
 
 func (e *exchange) roundTrip(to Target, path, rawQuery string) (head, error) {
 	var err error
-	if e.request, err = appendRequest(e.request[:0], to, path, rawQuery); err != nil {
+	if e.request, err = appendRequest(e.request[:0], to, path, rawQuery, e.body); err != nil {
 		return head{}, err
 	}
 	if _, err := e.conn.Write(e.request); err != nil {

@@ -88,12 +88,17 @@ func (t *Transport) Close() { t.pool.close() }
 // A connection is reused only for the same Target. If a reused connection turns
 // out to be closed, Get sends the request once more on another one.
 func (t *Transport) Get(ctx context.Context, to Target, path, rawQuery string) (*Response, error) {
+	return t.send(ctx, to, path, rawQuery, nil)
+}
+
+// send is like Get. If body is not nil, it posts it as JSON. The request must be idempotent.
+func (t *Transport) send(ctx context.Context, to Target, path, rawQuery string, body []byte) (*Response, error) {
 	for again := false; ; again = true {
 		l, err := t.pool.acquire(ctx, to)
 		if err != nil {
 			return nil, fmt.Errorf("connect: %w", cmp.Or(ctx.Err(), err))
 		}
-		e := &exchange{transport: t, conn: l, ctx: ctx}
+		e := &exchange{transport: t, conn: l, ctx: ctx, body: body}
 		resp, err := e.begin(to, path, rawQuery)
 		if err == nil {
 			return resp, nil
@@ -106,19 +111,26 @@ func (t *Transport) Get(ctx context.Context, to Target, path, rawQuery string) (
 }
 
 // appendRequest appends the encoded HTTP request to b.
-func appendRequest(b []byte, to Target, path, rawQuery string) ([]byte, error) {
-	b = append(append(b, "GET "...), path...)
+func appendRequest(b []byte, to Target, path, rawQuery string, body []byte) ([]byte, error) {
+	method := "GET "
+	if body != nil {
+		method = "POST "
+	}
+	b = append(append(b, method...), path...)
 	if rawQuery != "" {
 		b = append(append(b, '?'), rawQuery...)
 	}
 	line := len(b)
 	b = append(append(b, " HTTP/1.1\r\nHost: "...), to.Node...)
-	for _, part := range [][]byte{b[len("GET "):line], b[len(b)-len(to.Node):]} {
+	for _, part := range [][]byte{b[len(method):line], b[len(b)-len(to.Node):]} {
 		for _, c := range part {
 			if c <= ' ' || c >= 0x7f {
 				return nil, fmt.Errorf("%q of %q cannot be sent", path, to.Node)
 			}
 		}
+	}
+	if body != nil {
+		return append(fmt.Appendf(b, "\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n", len(body)), body...), nil
 	}
 	return append(b, "\r\n"+wire.ProgressHeader+": 1\r\n\r\n"...), nil
 }

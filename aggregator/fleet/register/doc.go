@@ -1,0 +1,21 @@
+// Package register records which nodes have sampled during the retention, and when. A query about
+// the past reads these nodes, and reports as lost whatever part of their periods no agent can serve.
+//
+// An entry holds three sets of periods, which only grow until they expire:
+//
+//	sampled   the node's agent has reported this time, or a copy has confirmed it
+//	presumed  the agent may have sampled: the time between its last report and its departure
+//	idle      presumed time in which the agent turned out to have taken no samples
+//
+// A node's periods are sampled ∪ (presumed − idle). Aggregators merge entries by union, so they
+// need no leader, and agree after a partition. A wrong guess is corrected by adding to another set.
+//
+// The last period of a running agent is open. It needs no updates, so a quiet cluster causes no
+// writes. Queries read an immutable [View], and never the [Store].
+//
+//	entry.go     one node, and how two versions of it merge
+//	register.go  how observations change the entries
+//	view.go      what queries read
+//	format.go    the stored form, and its size limit
+//	sync.go      when the store is read and written
+package register

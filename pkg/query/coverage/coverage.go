@@ -1,5 +1,5 @@
-// Package coverage records which nodes a result covers, and why the others are
-// missing.
+// Package coverage records which nodes a result covers, why the others are
+// missing, and which periods of their history are lost.
 package coverage
 
 import (
@@ -63,6 +63,9 @@ type Missing struct {
 	// the node, in Unix seconds. It is set only for queries of the newest
 	// values, and is 0 while older values are still served.
 	DownSince int64
+	// CopyUntil is the time up to which the result has the node's samples from
+	// a copy, in Unix seconds. It is 0 if no copy was used.
+	CopyUntil int64
 	// Err is a human-readable explanation. It may be empty.
 	Err string
 }
@@ -79,7 +82,12 @@ type Unsupported struct {
 type Coverage struct {
 	// Expected counts the nodes that should have responded, Asked those that
 	// were queried, and Answered those that responded in full.
+	// A node with a lost period is expected, and is answered unless it is in
+	// Missing. So is a node whose samples all came from copies.
 	Expected, Asked, Answered int
+	// FromCopies counts the nodes whose samples came, at least in part, from a
+	// copy on another node.
+	FromCopies int
 	// Nodes names the expected nodes, for a [Union]. It may be nil, and must not be
 	// modified.
 	Nodes []string
@@ -93,6 +101,14 @@ type Coverage struct {
 	// range, because their kubelet or agent was down. They do not count as
 	// missing either.
 	Gaps []Missing
+	// Lost lists the periods of the queried range that were sampled but are no
+	// longer stored anywhere. They make the coverage incomplete.
+	Lost []Lost
+	// KnownSince is the time since which the aggregator has a record of the
+	// cluster's nodes, in Unix seconds. A node that left earlier is not counted.
+	// It is set only if the queried range starts before it, and does not make the
+	// coverage incomplete.
+	KnownSince int64
 	// Unsupported lists the nodes that cannot run the agent, sorted by name. It
 	// is set only for queries to all nodes. No count includes these nodes. The
 	// slice must not be modified.
@@ -106,8 +122,8 @@ type Coverage struct {
 }
 
 // HideNodes removes node names and per-node details, for a caller who may not see
-// nodes. The number of missing nodes and their outcomes remain. It also applies
-// to nodes that [Coverage.MarkMissing] adds later.
+// nodes. The number of missing nodes, their outcomes and the lost periods remain.
+// It also applies to nodes that [Coverage.MarkMissing] adds later.
 func (c *Coverage) HideNodes() {
 	c.Unsupported = nil
 	if c.named != nil {
@@ -122,21 +138,28 @@ func (c *Coverage) HideNodes() {
 		return stripped
 	}
 	c.Nodes, c.Missing, c.Behind, c.Gaps = nil, strip(c.Missing), strip(c.Behind), strip(c.Gaps)
+	c.Lost = slices.Clone(c.Lost)
+	for i := range c.Lost {
+		c.Lost[i].Node = ""
+	}
 }
 
 // Lacking returns the nodes that lack samples for some or all of the queried
-// range. A node may occur twice.
+// range, except for those in Lost. A node may occur twice.
 func (c *Coverage) Lacking() []Missing { return slices.Concat(c.Missing, c.Behind, c.Gaps) }
 
-// Complete reports whether every expected node responded.
-func (c *Coverage) Complete() bool { return len(c.Missing) == 0 && c.Answered >= c.Expected }
+// Complete reports whether every expected node responded and nothing is lost.
+func (c *Coverage) Complete() bool {
+	return len(c.Missing) == 0 && len(c.Lost) == 0 && c.Answered >= c.Expected
+}
 
-// Share returns the share of the expected nodes that responded, from 0 to 1.
+// Share returns the share of the expected nodes that responded and have no lost
+// period, from 0 to 1.
 func (c *Coverage) Share() float64 {
 	if c.Expected == 0 {
 		return 1
 	}
-	return float64(c.Answered) / float64(c.Expected)
+	return float64(c.Covered()) / float64(c.Expected)
 }
 
 // MarkMissing marks a node that responded as missing, because its response turned out
@@ -164,6 +187,8 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 	missing, rest := listed(c.Missing, limit)
 	behind, more := listed(c.Behind, limit)
 	gaps, moreGaps := listed(c.Gaps, limit)
+	lost := MergeLost(cmp.Or(c.named, c).Lost)
+	lostListed := min(len(lost), limit)
 	out := struct {
 		Expected             int             `json:"expected"`
 		Asked                int             `json:"asked"`
@@ -178,9 +203,15 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		Unsupported          []Unsupported   `json:"unsupported,omitempty"`
 		UnsupportedNotListed int             `json:"unsupportedNotListed,omitempty"`
 		LeftOut              []string        `json:"leftOut,omitempty"`
+		FromCopies           int             `json:"fromCopies,omitempty"`
+		Lost                 []Lost          `json:"lost,omitempty"`
+		LostNotListed        int             `json:"lostNotListed,omitempty"`
+		LostNodes            int             `json:"lostNodes,omitempty"`
+		KnownSince           int64           `json:"knownSince,omitempty"`
 	}{
 		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps),
 		c.Unsupported[:min(len(c.Unsupported), MaxListed)], max(0, len(c.Unsupported)-MaxListed), c.LeftOut,
+		c.FromCopies, lost[:lostListed], len(lost) - lostListed, c.LostNodes(), c.KnownSince,
 	}
 	if len(rest) > 0 {
 		out.NotListed = map[Outcome]int{}
@@ -203,6 +234,7 @@ type missingJSON struct {
 	Outcome    Outcome `json:"outcome"`
 	ElapsedMs  int64   `json:"elapsedMs"`
 	AgeSeconds int64   `json:"ageSeconds,omitempty"`
+	CopyUntil  int64   `json:"copyUntil,omitempty"`
 	Err        string  `json:"error,omitempty"`
 }
 
@@ -213,7 +245,7 @@ func listed(all []Missing, limit int) (first []missingJSON, rest []Missing) {
 	n := min(len(all), limit)
 	first = make([]missingJSON, 0, n)
 	for _, m := range all[:n] {
-		first = append(first, missingJSON{m.Node, m.Outcome, m.Elapsed.Milliseconds(), int64(max(0, m.Age) / time.Second), m.Err})
+		first = append(first, missingJSON{m.Node, m.Outcome, m.Elapsed.Milliseconds(), int64(max(0, m.Age) / time.Second), m.CopyUntil, m.Err})
 	}
 	return first, all[n:]
 }

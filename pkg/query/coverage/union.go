@@ -17,6 +17,9 @@ type Union struct {
 	nodes                 map[string]bool
 	expected              int // the largest count, for coverages without Nodes
 	missing, behind, gaps map[string]Missing
+	lost                  []Lost
+	fromCopies            int // the largest count
+	knownSince            int64
 	hidden                bool
 }
 
@@ -30,6 +33,10 @@ func (u *Union) Add(c *Coverage) {
 		c, u.hidden = c.named, true
 	}
 	u.expected = max(u.expected, c.Expected)
+	u.fromCopies, u.knownSince = max(u.fromCopies, c.FromCopies), max(u.knownSince, c.KnownSince)
+	for _, l := range c.Lost {
+		u.nodes[l.Node], u.lost = true, append(u.lost, l)
+	}
 	for _, node := range c.Nodes {
 		u.nodes[node] = true
 	}
@@ -47,7 +54,7 @@ func (u *Union) Add(c *Coverage) {
 }
 
 // Coverage returns the union, without Asked. The nodes that lack samples are sorted by name.
-// Each is in the first of Missing, Behind and Gaps that applies to it.
+// Each is in the first of Missing, Behind and Gaps that applies to it. Lost periods are merged.
 func (u *Union) Coverage() Coverage {
 	listed := map[string]bool{}
 	list := func(nodes map[string]Missing) (all []Missing) {
@@ -60,6 +67,7 @@ func (u *Union) Coverage() Coverage {
 	}
 	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
 	c.Answered, c.Nodes = c.Expected-len(c.Missing), slices.Collect(maps.Keys(u.nodes))
+	c.Lost, c.FromCopies, c.KnownSince = MergeLost(u.lost), u.fromCopies, u.knownSince
 	if u.hidden {
 		c.HideNodes()
 	}

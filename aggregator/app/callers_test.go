@@ -298,7 +298,11 @@ func requests(begin int64) []string {
 		} {
 			all = append(all, prefix+"/api/v1/query?time="+at+"&query="+url.QueryEscape(text), prefix+"/api/v1/query_range?step=60&"+span+"&query="+url.QueryEscape(text))
 		}
-		for _, selector := range []string{`{__name__=~"container_memory_.*"}`, `{namespace="vault"}`, `kube_pod_info`, `up`, `kubelet_running_pods`, `{node="node-2"}`} {
+		selectors := []string{`container_memory_working_set_bytes`, `kube_pod_info`, `up`}
+		if prefix == "" { // These are slow, because they read many metrics.
+			selectors = append(selectors, `{__name__=~"container_memory_.*"}`, `{namespace="vault"}`, `kubelet_running_pods`, `{node="node-2"}`)
+		}
+		for _, selector := range selectors {
 			m := "?match[]=" + url.QueryEscape(selector)
 			all = append(all, prefix+"/api/v1/series"+m, prefix+"/api/v1/labels"+m, prefix+"/federate"+m)
 			for _, label := range []string{"namespace", "pod", "node", "instance", "container", "__name__"} {

@@ -239,6 +239,7 @@ func (r *Ring) detach(st *store, reason error) {
 
 // merge merges the store's contents with the blocks in memory. The caller holds r.mu.
 func (r *Ring) merge(loaded contents) {
+	r.merges++
 	open := loaded.open
 	if loaded.lost != nil {
 		r.metrics.errors.Inc()

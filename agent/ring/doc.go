@@ -32,6 +32,13 @@
 // pod: several pods can use it, it outlives them, and the kubelet's own volume
 // series name no pod either.
 //
+// # Copies
+//
+// Other agents store copies of the ring. A closed block leaves the ring as a
+// [Table], and the open block as the records of a [Follower], which a [Tail] turns
+// into a table again. A [Reader] runs the same queries on a ring, on tables, or
+// on both.
+//
 // # Disk failures
 //
 // One goroutine, the writer, owns the store, so a slow or hanging disk blocks no

@@ -57,11 +57,14 @@ func (b *block) slotsBeyond(e extent) (indexes []int) {
 func (b *block) unstored() int { return len(b.slotsBeyond(b.stored)) }
 
 // record returns a record of the data beyond an extent.
-func (b *block) record(since extent) []byte {
+func (b *block) record(since extent) []byte { return b.recordAs(b.seq, since) }
+
+// recordAs is like record, but with another sequence number.
+func (b *block) recordAs(seq uint64, since extent) []byte {
 	dst := []byte{recordVersion}
 	dst = binary.AppendUvarint(dst, uint64(b.resolution/time.Second))
 	dst = binary.AppendVarint(dst, b.start/model.BlockSeconds)
-	dst = binary.AppendUvarint(dst, b.seq)
+	dst = binary.AppendUvarint(dst, seq)
 	dst = binary.AppendUvarint(dst, uint64(since.slots))
 
 	slots := b.slotsBeyond(since)
@@ -138,42 +141,65 @@ func parseRecord(b []byte) (recordHead, error) {
 // apply adds a record to the block, which must hold all earlier records. After an error, the block
 // is unusable.
 func (b *block) apply(h recordHead) error {
-	r := h.rest
-	last := b.last
-	for range r.uvarint(model.BlockSeconds) {
-		i := int(r.uvarint(uint64(len(b.sampled) - 1)))
-		if r.failed || i <= last {
-			return fmt.Errorf("%w: slots", errRecord)
-		}
-		b.sampled[i], last = true, i
-	}
-	err := b.applyGrown(&r)
-	if err == nil && len(r.b) > 0 {
-		err = b.extensions.applyGrown(&r)
-	}
+	slots, err := h.read(&b.chunkSet, &b.extensions)
 	if err != nil {
 		return err
 	}
-	b.last = last
+	for _, i := range slots {
+		b.sampled[i], b.last = true, i
+	}
 	return nil
 }
 
-// applyGrown reads the output of appendGrown.
-func (s *chunkSet) applyGrown(r *reader) error {
+// A groupList receives the groups and tuples of records.
+type groupList interface {
+	count() int
+	add(model.PodRef) error
+	extend(group int, tuples []byte) error
+}
+
+func (s *chunkSet) count() int                            { return len(s.groups) }
+func (s *chunkSet) extend(group int, tuples []byte) error { return s.groups[group].Extend(tuples) }
+
+func (s *chunkSet) add(pod model.PodRef) error {
+	s.group(pod)
+	return nil
+}
+
+// read passes the record's data to the two lists, and returns the indexes of the slots that it adds.
+func (h recordHead) read(groups, extensions groupList) (slots []int, err error) {
+	r, last := h.rest, h.prev
+	for range r.uvarint(model.BlockSeconds) {
+		i := int(r.uvarint(uint64(model.BlockSeconds*time.Second/h.resolution - 1)))
+		if r.failed || i <= last {
+			return nil, fmt.Errorf("%w: slots", errRecord)
+		}
+		slots, last = append(slots, i), i
+	}
+	if err = readGrown(&r, groups); err == nil && len(r.b) > 0 {
+		err = readGrown(&r, extensions)
+	}
+	return slots, err
+}
+
+// readGrown reads the output of appendGrown.
+func readGrown(r *reader, into groupList) error {
 	for range r.uvarint(1 << 20) {
 		pod := model.PodRef{Namespace: r.name(), Name: r.name(), UID: r.name()}
 		if r.failed {
 			return fmt.Errorf("%w: new groups", errRecord)
 		}
-		s.group(pod)
+		if err := into.add(pod); err != nil {
+			return fmt.Errorf("%w: %w", errRecord, err)
+		}
 	}
-	for range r.uvarint(uint64(len(s.groups))) {
-		i := r.uvarint(uint64(len(s.groups) - 1))
+	for range r.uvarint(uint64(into.count())) {
+		i := r.uvarint(uint64(into.count() - 1))
 		tuples := r.bytes(r.uvarint(1 << 30))
 		if r.failed {
 			return fmt.Errorf("%w: tuples", errRecord)
 		}
-		if err := s.groups[i].Extend(tuples); err != nil {
+		if err := into.extend(int(i), tuples); err != nil {
 			return fmt.Errorf("%w: group %d: %w", errRecord, i, err)
 		}
 	}

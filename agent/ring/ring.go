@@ -89,6 +89,8 @@ type Ring struct {
 	waiting  []*block // closed, not on disk
 	open     *block   // nil before the first sample
 	nextSeq  uint64
+	begun    uint64 // counts the blocks that Append has begun
+	merges   uint64 // counts the times that a store was opened
 	// latest and before are the last two scrapes appended since Open. Aggregators request a slot
 	// until the next one is due, and this node may already have the next one.
 	latest, before appended
@@ -185,6 +187,7 @@ func (r *Ring) Append(slot int64, s *model.Scrape) error {
 	}
 	if r.open == nil {
 		r.open = newBlock(r.allocSeq(), model.BlockOf(slot), r.cfg.Resolution)
+		r.begun++
 		for slot, reason := range r.missed {
 			r.open.miss(slot, reason)
 		}
@@ -237,7 +240,7 @@ func (r *Ring) Miss(slot int64, reason string) {
 	r.missed[slot] = reason
 }
 
-// notifyNext wakes the callers of Await. The caller holds r.mu.
+// notifyNext wakes the callers of Await, and followers. The caller holds r.mu.
 func (r *Ring) notifyNext() {
 	close(r.next)
 	r.next = make(chan struct{})
@@ -304,6 +307,7 @@ func (r *Ring) end(abandon bool) error {
 			r.store.abandon()
 		}
 		close(r.stop)
+		r.notifyNext()
 	}
 	r.mu.Unlock()
 	wait := max(closeWait, r.cfg.DiskTimeout)

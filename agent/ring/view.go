@@ -1,0 +1,269 @@
+package ring
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+// A piece is a block that a query must read: a stored block, chunks from memory, or a block
+// of a copy.
+type piece struct {
+	start      int64
+	seq        uint64
+	id         BlockID
+	lost       int // see BlockInfo.Lost
+	copied     *CopiedBlock
+	chunks     []entry // nil unless the block is in memory
+	extensions []entry // only if the query needs them
+}
+
+// A view is a consistent snapshot of the ring for one query.
+type view struct {
+	query      model.Query
+	keysOnly   bool // the chunks' contents are not needed
+	pieces     []piece
+	store      *store           // nil if no stored block is among the pieces
+	it         *pebble.Iterator // of the store
+	incomplete error            // the reason why stored data is missing from the pieces
+	buffer     tableBuffer
+}
+
+// An entry is a chunk and its key.
+type entry struct{ key, value []byte }
+
+// entries yields the chunks of the node or pods in a piece, as scan does.
+func (v *view) entries(p piece) iter.Seq2[entry, error] {
+	return v.scan(p, p.chunks, prefix(&v.query, p.seq), func(name []byte) bool {
+		return !v.query.Pods || name[0] != 0 // otherwise it is the node's chunk or an extension chunk
+	})
+}
+
+// extensions yields the extension chunks of a piece, or an error for each unreadable one.
+func (v *view) extensions(p piece) iter.Seq2[chunk.Chunk, error] {
+	want := append(chunkPrefix(p.seq), 0)
+	if v.query.Namespace != "" {
+		want = append(append(want, v.query.Namespace...), 0)
+	}
+	return func(yield func(chunk.Chunk, error) bool) {
+		for e, err := range v.scan(p, p.extensions, want, func(name []byte) bool { return name[1] != 0 }) {
+			var c chunk.Chunk
+			if err == nil {
+				c, err = chunk.Parse(e.value)
+			}
+			if !yield(c, err) {
+				return
+			}
+		}
+	}
+}
+
+// scan yields inMemory if the piece is in memory. Otherwise it yields the stored entries whose keys
+// have the prefix want and whose names satisfy match. A read error ends the sequence and marks the
+// store as broken, so that the writer checks it and sets it aside if necessary.
+func (v *view) scan(p piece, inMemory []entry, want []byte, match func(name []byte) bool) iter.Seq2[entry, error] {
+	return func(yield func(entry, error) bool) {
+		if p.copied != nil {
+			v.scanCopy(p, want, match, yield)
+			return
+		}
+		if p.chunks != nil {
+			for _, c := range inMemory {
+				if !yield(c, nil) {
+					return
+				}
+			}
+			return
+		}
+		for v.it.SeekGE(want); v.it.Valid() && bytes.HasPrefix(v.it.Key(), want); v.it.Next() {
+			if v.store.closing.Load() {
+				yield(entry{}, fmt.Errorf("read the block of %d: %w", p.start, cmp.Or(v.store.broken(), errClosed)))
+				return
+			}
+			e := entry{key: v.it.Key()}
+			if !match(e.key[len(chunkPrefix(0)):]) {
+				continue
+			}
+			if !v.keysOnly {
+				e.value, _ = v.it.ValueAndErr() // the iterator keeps the error
+			}
+			if v.it.Error() != nil || !yield(e, nil) {
+				break
+			}
+		}
+		if err := v.it.Error(); err != nil {
+			err = fmt.Errorf("read the block of %d: %w", p.start, err)
+			v.store.fail(err)
+			yield(entry{}, err)
+		}
+	}
+}
+
+// scanCopy implements scan for a block of a copy.
+func (v *view) scanCopy(p piece, want []byte, match func(name []byte) bool, yield func(entry, error) bool) {
+	t, done, err := p.copied.Open()
+	if t != nil {
+		stopped := false
+		err = t.scan(&v.buffer, want[len(chunkPrefix(0)):], v.keysOnly, func(e entry) bool {
+			stopped = match(e.key[len(chunkPrefix(0)):]) && !yield(e, nil)
+			return !stopped
+		})
+		if done(err); stopped {
+			return
+		}
+	}
+	if err != nil {
+		yield(entry{}, fmt.Errorf("read the copied block of %d: %w", p.start, err))
+	}
+}
+
+// close releases the view.
+func (v *view) close() {
+	if v.store != nil {
+		_ = v.it.Close() // only repeats the read error
+		v.store.readers.Done()
+	}
+}
+
+// openView returns a consistent view: the matching blocks and an iterator over the
+// stored ones. If keysOnly is set, chunks are not read. The caller must close the view.
+func (r Reader) openView(q model.Query, keysOnly bool) (*view, error) {
+	v := &view{query: q, keysOnly: keysOnly}
+	if r.Ring != nil {
+		if err := r.Ring.selectPieces(v); err != nil {
+			return nil, err
+		}
+	}
+	if r.Copy != nil {
+		v.addCopied(r.Copy(q.From, q.To))
+	}
+	lost := 0
+	for i := range v.pieces {
+		lost += v.pieces[i].lost
+	}
+	if lost > 0 {
+		v.incomplete = fmt.Errorf("a damaged store has lost %s of this time; see /debug/ring", obs.Count(lost, "chunk"))
+	}
+	sortPieces(v.pieces)
+	return v, v.openStore()
+}
+
+// addCopied adds the blocks of a copy, except those that the ring has intact. They replace the
+// damaged blocks whose time they cover.
+func (v *view) addCopied(blocks []CopiedBlock) {
+	own := len(v.pieces)
+	for i := range blocks {
+		b := &blocks[i]
+		if !slices.ContainsFunc(v.pieces[:own], func(p piece) bool { return p.lost == 0 && p.id.Covers(b.BlockID) }) {
+			v.pieces = append(v.pieces, piece{start: model.BlockOf(b.From), seq: b.Seq, id: b.BlockID, copied: b})
+		}
+	}
+	v.pieces = slices.DeleteFunc(v.pieces, func(p piece) bool {
+		return p.lost > 0 && slices.ContainsFunc(blocks, func(b CopiedBlock) bool { return b.From <= p.id.From && b.To >= p.id.To })
+	})
+}
+
+// sortPieces sorts by time, and pieces that overlap by sequence number. The numbers alone do not
+// suffice within 15 minutes, because they begin anew when an agent starts with an empty disk.
+func sortPieces(pieces []piece) {
+	slices.SortStableFunc(pieces, func(a, b piece) int {
+		return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.seq, b.seq), cmp.Compare(a.id.From, b.id.From))
+	})
+	for i := range pieces {
+		for j := i; j > 0 && pieces[j].id.To <= pieces[j-1].id.From; j-- {
+			pieces[j], pieces[j-1] = pieces[j-1], pieces[j]
+		}
+	}
+}
+
+// openStore creates the iterator, if the view has a store. It must run without the ring's lock,
+// because Pebble may wait for the disk. After an error, the view must not be closed.
+func (v *view) openStore() (err error) {
+	if v.store == nil {
+		return nil
+	}
+	v.it, err = v.store.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyChunk}, UpperBound: []byte{keyChunk + 1}})
+	if err != nil {
+		v.store.readers.Done()
+		return fmt.Errorf("read the ring: %w", err)
+	}
+	return nil
+}
+
+// selectPieces adds the ring's pieces to v, and copies those in memory. Unless keysOnly is set, that
+// is 400 KB on a full node.
+func (r *Ring) selectPieces(v *view) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return errClosed
+	}
+	q, keysOnly := v.query, v.keysOnly
+	memory := r.inMemory()
+	if r.store == nil && (len(memory) == 0 || q.From < memory[0].first()) {
+		v.incomplete = fmt.Errorf("history on disk cannot be read: %w", cmp.Or(r.state(), errOpening))
+	}
+	if r.store != nil {
+		for i := range r.stored {
+			if b := &r.stored[i]; b.overlaps(q.From, q.To) {
+				v.pieces = append(v.pieces, piece{start: b.Start, seq: b.Seq, id: b.id(), lost: b.Lost})
+			}
+		}
+		if len(v.pieces) > 0 {
+			v.store = r.store
+			v.store.readers.Add(1)
+		}
+	}
+	for _, b := range memory {
+		info := b.info(b.last)
+		if !info.overlaps(q.From, q.To) {
+			continue
+		}
+		p := piece{start: b.start, seq: b.seq, id: b.id(), chunks: []entry{}}
+		if !q.Volumes {
+			p.chunks = b.entries(b.seq, keysOnly, func(pod model.PodRef) bool { return matches(&q, pod) })
+		}
+		if q.Volumes || q.Metrics&model.Extended != 0 {
+			p.extensions = b.extensions.entries(b.seq, keysOnly, func(ref model.PodRef) bool {
+				namespace, _ := parseExtensionRef(ref)
+				return q.Namespace == "" || q.Namespace == namespace
+			})
+		}
+		v.pieces = append(v.pieces, p)
+	}
+	return nil
+}
+
+// entries returns copies of the chunks that satisfy match, or only their keys, sorted by key.
+func (s *chunkSet) entries(seq uint64, keysOnly bool, match func(model.PodRef) bool) []entry {
+	all := []entry{}
+	for _, g := range s.groups {
+		if !match(g.Header().Pod) {
+			continue
+		}
+		e := entry{key: chunkKey(seq, g.Header().Pod)}
+		if !keysOnly {
+			e.value = g.AppendChunk(nil)
+		}
+		all = append(all, e)
+	}
+	slices.SortFunc(all, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
+	return all
+}
+
+// inMemory returns the blocks in memory, oldest first. The caller holds r.mu.
+func (r *Ring) inMemory() []*block {
+	blocks := slices.Clone(r.waiting)
+	if r.open != nil {
+		blocks = append(blocks, r.open)
+	}
+	return blocks
+}

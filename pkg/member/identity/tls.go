@@ -23,6 +23,22 @@ func (s *Source) ServerConfig(allow Role, also ...Peer) *tls.Config {
 	return s.serverConfig(allow, false, also)
 }
 
+// MemberConfig is like ServerConfig, but accepts both roles. Handlers must check [ClientOf].
+func (s *Source) MemberConfig() *tls.Config { return s.serverConfig(anyRole, false, nil) }
+
+// anyRole makes a server accept both roles.
+const anyRole Role = "*"
+
+// ClientOf returns the client of a connection that a server of this package has accepted. It
+// returns the zero Peer if state is nil or the client has no certificate.
+func ClientOf(state *tls.ConnectionState) Peer {
+	if state == nil || len(state.PeerCertificates) == 0 {
+		return Peer{}
+	}
+	peer, _ := PeerOf(state.PeerCertificates[0])
+	return peer
+}
+
 // EnrolmentConfig is like ServerConfig, but also accepts clients without a certificate,
 // so that they can request one. Handlers must check state.PeerCertificates.
 func (s *Source) EnrolmentConfig(allow Role) *tls.Config { return s.serverConfig(allow, true, nil) }
@@ -60,7 +76,7 @@ func (s *Source) connectionConfig(m *material, allow Role, anonymous bool, also 
 				return nil
 			}
 			peer, refusal := m.verify(state.PeerCertificates, x509.ExtKeyUsageClientAuth)
-			if refusal == nil && peer.Role != allow && !slices.Contains(also, peer) {
+			if refusal == nil && allow != anyRole && peer.Role != allow && !slices.Contains(also, peer) {
 				refusal = &Refusal{WrongRole, fmt.Errorf("%s is not an %s", peer, allow)}
 			}
 			if refusal == nil {

@@ -172,6 +172,13 @@ func (r *Roster) Joined() bool {
 // successor. If it leaves or dies, they list this process again.
 func (r *Roster) ExpectSuccessor() { r.delegate.succeeded.Store(true) }
 
+// AnnounceStop sets [Member.Stopping] for this process in all rosters. It remains a member until
+// Close. AnnounceStop does not wait for the announcement to spread.
+func (r *Roster) AnnounceStop() {
+	r.delegate.leaving.Store(true)
+	_ = r.list.UpdateNode(time.Millisecond) // after the timeout, the broadcast is still queued
+}
+
 // Close leaves gracefully and stops the Roster, so that other members see Left instead of
 // Dead. It takes Timing.LeaveSpread plus a few rounds of gossip, and stops early if ctx
 // ends. After Close or Kill, it does nothing.

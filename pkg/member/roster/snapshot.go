@@ -23,6 +23,8 @@ type Member struct {
 	Start time.Time `json:"start"`
 	// Capabilities is empty if the member announces none.
 	Capabilities Capabilities `json:"-"`
+	// Stopping is set for a live member that has announced its leave.
+	Stopping bool `json:"stopping,omitempty"`
 }
 
 // Peer returns the identity that the member's certificate must have.

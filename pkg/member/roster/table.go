@@ -64,7 +64,7 @@ func (t *table) put(n *memberlist.Node, event string, state State) {
 	if err != nil {
 		return // NotifyAlive has already rejected it
 	}
-	e.state = state
+	e.state, e.Stopping = state, e.leaving && state == Alive
 	if state != Alive {
 		e.at = time.Now()
 	}

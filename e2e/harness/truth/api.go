@@ -109,6 +109,30 @@ func (j *Judge) API(ctx context.Context) error {
 	return about(query, err)
 }
 
+// Pod checks the containers of a random pod, which the server has to find by its name.
+func (j *Judge) Pod(ctx context.Context) error {
+	from, to := j.period()
+	samples := slices.DeleteFunc(j.History.Samples(from, to), func(s Sample) bool { return s.Kind() != "container" })
+	if len(samples) == 0 {
+		return nil
+	}
+	s := pick(j.Rand, samples...)
+	name := path.Join(s.Namespace, s.Pod)
+	query := fmt.Sprintf("/api/v1/pod/%s?start=%d&end=%d", name, from, to)
+	got, err := j.api(ctx, query)
+	if err == nil {
+		err = j.verdict(question{
+			namespace: s.Namespace, times: steps(from, to, Slot), tolerance: rounding,
+			truth: func(h *History) (Values, error) {
+				t := h.table("container", s.Namespace, from, to)
+				maps.DeleteFunc(t, func(series string, _ map[int64]float64) bool { return !strings.HasPrefix(series, name+"/") })
+				return t.downsample(Slot, "mean"), nil
+			},
+		}, got)
+	}
+	return about(query, err)
+}
+
 func (j *Judge) api(ctx context.Context, query string) (result, error) {
 	body, err := j.send(ctx, query, nil)
 	if e, ok := errors.AsType[*statusError](err); ok && e.status == http.StatusNotFound {
@@ -123,10 +147,11 @@ func (j *Judge) api(ctx context.Context, query string) (result, error) {
 	}
 	var resp struct {
 		Nodes, Pods, Namespaces []entity
-		Coverage                struct{ Missing, Behind, Gaps []any }
+		Coverage                struct{ Missing, Behind, Gaps, Lost []any }
 	}
 	err = json.Unmarshal(body, &resp)
-	got := result{Values{}, len(resp.Coverage.Missing)+len(resp.Coverage.Behind)+len(resp.Coverage.Gaps) > 0}
+	lacking := slices.Concat(resp.Coverage.Missing, resp.Coverage.Behind, resp.Coverage.Gaps, resp.Coverage.Lost)
+	got := result{Values{}, len(lacking) > 0, fmt.Sprint(lacking)}
 	add := func(name string, points []map[string]float64) {
 		for _, p := range points {
 			for column, x := range p {

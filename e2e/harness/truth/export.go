@@ -89,7 +89,7 @@ func (j *Judge) read(ctx context.Context, query *prompb.Query) (got result, err 
 	}
 	var resp prompb.ReadResponse
 	err = resp.Unmarshal(body)
-	got = result{Values{}, incomplete}
+	got = result{values: Values{}, incomplete: incomplete}
 	for _, r := range resp.Results {
 		for _, s := range r.Timeseries {
 			name := identify(s.ToLabels(&labels.ScratchBuilder{}, nil).Map())
@@ -145,7 +145,7 @@ func (j *Judge) newest(h *History, all Database, got Values) Values {
 
 func (j *Judge) scrape(ctx context.Context, path string) (result, error) {
 	body, incomplete, err := j.sendTwice(ctx, path, nil)
-	got := result{Values{}, incomplete}
+	got := result{values: Values{}, incomplete: incomplete}
 	decoder := expfmt.SampleDecoder{Dec: expfmt.NewDecoder(bytes.NewReader(body), expfmt.NewFormat(expfmt.TypeTextPlain)), Opts: &expfmt.DecodeOptions{}}
 	for err == nil {
 		var samples prommodel.Vector

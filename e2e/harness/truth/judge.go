@@ -38,6 +38,9 @@ type Judge struct {
 	// Down lists the nodes whose history is unreachable. A result that reports missing nodes may
 	// lack their samples.
 	Down []string
+	// Lacks, if not nil, replaces Down and makes the judge exact. It must be a survey of the same
+	// server in its present state. Only API, Pod and PromQL support it.
+	Lacks *Survey
 	// Store is set if the server has received the samples by remote write. It cannot report
 	// missing nodes, and has no recorded names.
 	Store bool
@@ -50,7 +53,8 @@ type Judge struct {
 // A result is a response in any protocol.
 type result struct {
 	values     Values
-	incomplete bool // it reports missing nodes
+	incomplete bool   // it reports missing nodes
+	report     string // how it reports them, for messages
 }
 
 // A question is what a query has to return.
@@ -70,6 +74,13 @@ type question struct {
 
 // verdict checks the numbers of a result, and whether it should report missing nodes.
 func (j *Judge) verdict(q question, got result) error {
+	if j.Lacks != nil {
+		j.Compared += len(got.values)
+		if got.incomplete {
+			j.Incomplete++
+		}
+		return j.Lacks.verdict(j.History, q, got)
+	}
 	if err := j.compare(q, got); err != nil {
 		return err
 	}

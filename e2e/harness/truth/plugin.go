@@ -65,7 +65,7 @@ func parseTop(out []byte) (result, error) {
 		Missing, Behind, Gaps []any
 	}
 	err := json.Unmarshal(out, &report)
-	got := result{Values{}, len(report.Missing)+len(report.Behind)+len(report.Gaps) > 0}
+	got := result{values: Values{}, incomplete: len(report.Missing)+len(report.Behind)+len(report.Gaps) > 0}
 	for _, item := range report.Items {
 		for column, u := range map[string]usage{" cpu": item.CPU, " memory": item.Memory} {
 			for statistic, x := range map[string]*float64{" mean": u.Mean, " p95": u.P95, " highest": u.Highest} {

@@ -77,7 +77,7 @@ func (j *Judge) expression() (e expression) {
 }
 
 // PromQL checks an instant or a range query, both pushed down and pulled. Under /strict, it must
-// fail if and only if it otherwise has a warning.
+// fail if and only if it otherwise has a warning. An instant query need not fail for lost history.
 func (j *Judge) PromQL(ctx context.Context) error {
 	e := j.expression()
 	from, to := j.period()
@@ -111,7 +111,8 @@ func (j *Judge) checkQuery(ctx context.Context, path string, q question) error {
 		return err
 	}
 	refused, err := j.refused(ctx, "/strict"+path, nil)
-	if err == nil && refused != got.incomplete {
+	tolerated := !refused && len(q.times) == 1 && j.Lacks != nil && len(j.Lacks.Lost) > 0
+	if err == nil && refused != got.incomplete && !tolerated {
 		err = fmt.Errorf("has a warning: %t, but is refused under /strict: %t", got.incomplete, refused)
 	}
 	return err
@@ -147,7 +148,7 @@ func (j *Judge) query(ctx context.Context, path string) (result, error) {
 		}
 	}
 	err = json.Unmarshal(body, &resp)
-	got := result{Values{}, len(resp.Warnings) > 0}
+	got := result{Values{}, len(resp.Warnings) > 0, strings.Join(resp.Warnings, "; ")}
 	for _, s := range resp.Data.Result {
 		if s.Value != nil {
 			s.Values = append(s.Values, *s.Value)

@@ -107,6 +107,25 @@ func Random(r *rand.Rand, nodes int, s Span) *Scenario {
 	return &g.Scenario
 }
 
+// Life returns a cluster of one node that boots at the start of s. It has a pod of shop throughout,
+// and one pod of batch or jobs after the other. The names of the pods contain the node's name and
+// its boot time, so the lives of many nodes can form one cluster.
+func Life(r *rand.Rand, node string, s Span) *Scenario {
+	g := generator{r: r, span: s}
+	n := &Node{Name: node, Boot: s.From - 60, Interval: g.between(10, 20), Load: g.load()}
+	g.Nodes = []*Node{n}
+	g.add(shop, fmt.Sprintf("web-%s-%d", node, s.From), n, Span{s.From, Forever}, "app")
+	for t := s.From; t < s.To; {
+		end := t + g.between(60, 400)
+		g.add(pick(r, batch, batch, jobs), fmt.Sprintf("job-%s-%d", node, t), n, Span{t, end}, "job")
+		t = end + g.between(1, 30)
+	}
+	for _, p := range g.Pods {
+		p.UID = "uid-" + p.Name
+	}
+	return &g.Scenario
+}
+
 // A generator builds a random scenario.
 type generator struct {
 	Scenario

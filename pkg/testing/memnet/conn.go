@@ -21,6 +21,8 @@ type stream struct {
 	data   []byte
 	ended  bool // closed by the writer
 	broken bool // closed by the reader
+	// severed is set while writes are discarded, and neither end notices that the other is closed.
+	severed bool
 	// The zero time means no deadline.
 	readBy, writeBy time.Time
 }
@@ -61,7 +63,7 @@ func (s *stream) read(p []byte) (int, error) {
 			s.data = append(s.data[:0], s.data[n:]...)
 			s.moved.Broadcast()
 			return n, nil
-		case s.ended:
+		case s.ended && !s.severed:
 			return 0, io.EOF
 		}
 		s.moved.Wait()
@@ -75,6 +77,8 @@ func (s *stream) write(p []byte) (n int, err error) {
 		switch {
 		case s.ended:
 			return n, net.ErrClosed
+		case s.severed:
+			return len(p), nil
 		case s.broken:
 			return n, syscall.EPIPE
 		case passed(s.writeBy):
@@ -112,6 +116,22 @@ func (e *end) Close() error {
 	e.out.change(func() { e.out.ended = true })
 	e.in.change(func() { e.in.broken = true })
 	return nil
+}
+
+// Sever lets a connection of this package fail silently, as after a power cut: writes are
+// discarded, and neither end notices that the other is closed. The returned function closes the
+// connection so that both ends notice it.
+func Sever(c net.Conn) (reset func()) {
+	e := c.(*end) //nolint:forcetypeassert // other connections are a mistake in the test
+	set := func(severed bool) {
+		e.in.change(func() { e.in.severed = severed })
+		e.out.change(func() { e.out.severed = severed })
+	}
+	set(true)
+	return func() {
+		_ = e.Close()
+		set(false)
+	}
 }
 
 func (e *end) SetDeadline(t time.Time) error {

@@ -218,6 +218,9 @@ components:
         expected:
           format: int64
           type: integer
+        fromCopies:
+          format: int64
+          type: integer
         gaps:
           items:
             $ref: '#/components/schemas/Missing'
@@ -225,10 +228,23 @@ components:
         gapsNotListed:
           format: int64
           type: integer
+        knownSince:
+          format: int64
+          type: integer
         leftOut:
           items:
             type: string
           type: array
+        lost:
+          items:
+            $ref: '#/components/schemas/Lost'
+          type: array
+        lostNodes:
+          format: int64
+          type: integer
+        lostNotListed:
+          format: int64
+          type: integer
         missing:
           items:
             $ref: '#/components/schemas/Missing'
@@ -277,9 +293,34 @@ components:
       required:
       - error
       type: object
+    Lost:
+      properties:
+        from:
+          format: int64
+          type: integer
+        node:
+          type: string
+        to:
+          format: int64
+          type: integer
+        why:
+          enum:
+          - no_copy
+          - holders_gone
+          - no_room
+          type: string
+      required:
+      - node
+      - from
+      - to
+      - why
+      type: object
     Missing:
       properties:
         ageSeconds:
+          format: int64
+          type: integer
+        copyUntil:
           format: int64
           type: integer
         elapsedMs:

@@ -169,14 +169,18 @@ func (h *handler) run(c *gin.Context, a *response) bool {
 	return true
 }
 
-// checkCoverage returns an error if fewer nodes responded than the partial
+// checkCoverage returns an error if fewer nodes are covered than the partial
 // parameter requires.
 func (p *params) checkCoverage(c *coverage.Coverage) error {
 	if share := c.Share(); share >= p.partial && (p.partial < 1 || c.Complete()) {
 		return nil
 	}
-	return query.Errorf(query.Incomplete, "%d of %s answered, but the request requires a share of %s",
-		c.Answered, obs.Count(c.Expected, "node"), fmt.Sprint(p.partial))
+	lost := ""
+	if n := c.LostNodes(); n > 0 {
+		lost = " and history of " + obs.Count(n, "node") + " is lost"
+	}
+	return query.Errorf(query.Incomplete, "%d of %s answered%s, but the request requires a share of %s",
+		c.Answered, obs.Count(c.Expected, "node"), lost, fmt.Sprint(p.partial))
 }
 
 // respond sends a response, or 304 if the client's copy is current.

@@ -167,10 +167,15 @@ func schemas(t *testing.T) object {
 			"missing": missing, "notListed": object{"type": "object", "additionalProperties": number},
 			"behind": missing, "behindNotListed": number, "gaps": missing, "gapsNotListed": number,
 			"unsupported": schemaOf(reflect.TypeFor[[]coverage.Unsupported]()), "unsupportedNotListed": number, "leftOut": array(text),
+			"fromCopies": number, "lost": array(ref("Lost")), "lostNotListed": number, "lostNodes": number, "knownSince": number,
 		}, "expected", "asked", "answered", "complete", "missing"),
 		"Missing": record(object{
-			"node": text, "outcome": object{"type": "string", "enum": names}, "elapsedMs": number, "ageSeconds": number, "error": text,
+			"node": text, "outcome": object{"type": "string", "enum": names}, "elapsedMs": number, "ageSeconds": number, "copyUntil": number, "error": text,
 		}, "node", "outcome", "elapsedMs"),
+		"Lost": record(object{
+			"node": text, "from": number, "to": number,
+			"why": object{"type": "string", "enum": []string{string(coverage.NoCopy), string(coverage.HoldersGone), string(coverage.NoRoom)}},
+		}, "node", "from", "to", "why"),
 		"Error": record(object{"error": record(object{"code": text, "message": text}, "code", "message"), "coverage": ref("Coverage")}, "error"),
 	}
 }

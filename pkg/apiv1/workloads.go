@@ -179,14 +179,16 @@ func (c *choice) chooseWorkloads(a *WorkloadResult) (total int) {
 }
 
 // writeCSV writes a line for each container. CSV has no place for the coverage,
-// so each line includes the number of missing nodes.
+// so each line includes the numbers of missing nodes and of nodes with a lost
+// period.
 func (a *WorkloadResult) writeCSV(c *gin.Context) {
 	c.Header("Content-Type", "text/csv; charset=utf-8")
 	c.Header("Content-Disposition", `attachment; filename="workloads.csv"`)
 	rows := [][]string{{
 		"namespace", "kind", "name", "pods", "podsMissing", "container", "cpuRequest", "cpuLimit", "cpuP95", "cpuMax",
-		"memoryRequest", "memoryLimit", "memoryP95", "memoryMax", "covered", "nodesMissing",
+		"memoryRequest", "memoryLimit", "memoryP95", "memoryMax", "covered", "nodesMissing", "nodesLost",
 	}}
+	missing, lost := strconv.Itoa(len(a.Coverage.Missing)), strconv.Itoa(a.Coverage.LostNodes())
 	known := func(v uint64) *uint64 {
 		if v == 0 {
 			return nil
@@ -206,7 +208,7 @@ func (a *WorkloadResult) writeCSV(c *gin.Context) {
 				}
 				line = append(line, cell)
 			}
-			rows = append(rows, append(line, strconv.FormatFloat(container.Covered, 'f', 2, 64), strconv.Itoa(len(a.Coverage.Missing))))
+			rows = append(rows, append(line, strconv.FormatFloat(container.Covered, 'f', 2, 64), missing, lost))
 		}
 	}
 	_ = spreadsheet.WriteCSV(c.Writer, rows) // fails only if the client is gone

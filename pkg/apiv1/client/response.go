@@ -1,6 +1,10 @@
 package client
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
 
 // A Response has nodes, pods or workloads, as docs/api.md describes them.
 type Response struct {
@@ -90,7 +94,19 @@ type Coverage struct {
 	Unsupported []Unsupported
 	// LeftOut describes the data that the caller is not authorized to see.
 	LeftOut []string
+	// FromCopies counts the nodes whose samples came from copies on other nodes.
+	FromCopies int
+	// Lost lists up to 100 periods that were sampled but are no longer stored.
+	// LostNotListed counts the others, and LostNodes the nodes of all of them.
+	Lost                     []Lost
+	LostNotListed, LostNodes int
+	// KnownSince is set if the queried range starts before the aggregator's
+	// record of nodes does. It is the start of that record, in Unix seconds.
+	KnownSince int64
 }
+
+// A Lost is a period of a node's history that no agent has any longer.
+type Lost = coverage.Lost
 
 // A Missing is a node that did not respond.
 type Missing struct {
@@ -98,8 +114,11 @@ type Missing struct {
 	Outcome string `json:"outcome"`
 	// AgeSeconds is how far the node's newest values lag behind the queried
 	// time.
-	AgeSeconds int64  `json:"ageSeconds,omitempty"`
-	Error      string `json:"error,omitempty"`
+	AgeSeconds int64 `json:"ageSeconds,omitempty"`
+	// CopyUntil is the time up to which the result has the node's samples from
+	// a copy, in Unix seconds.
+	CopyUntil int64  `json:"copyUntil,omitempty"`
+	Error     string `json:"error,omitempty"`
 }
 
 func (m Missing) String() string {

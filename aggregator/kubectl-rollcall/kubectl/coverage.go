@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 )
@@ -12,8 +13,8 @@ import (
 // namedInRemark is the number of nodes that a remark names.
 const namedInRemark = 3
 
-// A coverage is the coverage of all requests that feed a report. Only this file turns it
-// into words.
+// A coverage is the coverage of all requests that feed a report. Only this file and
+// lost.go turn it into words.
 type coverage struct {
 	// current covers the newest values, and history all other data. The zero value of
 	// either lacks nothing.
@@ -38,7 +39,10 @@ func merge(a, b client.Coverage) client.Coverage {
 	a.Behind, a.BehindNotListed = union(a.Behind, b.Behind), max(a.BehindNotListed, b.BehindNotListed)
 	a.Gaps, a.GapsNotListed = union(a.Gaps, b.Gaps), max(a.GapsNotListed, b.GapsNotListed)
 	a.Expected = max(a.Expected, b.Expected, absent(a))
-	a.Answered, a.Complete = a.Expected-absent(a), absent(a) == 0
+	a.Lost, a.LostNotListed = mergeLost(a.Lost, b.Lost), max(a.LostNotListed, b.LostNotListed)
+	a.LostNodes = max(a.LostNodes, b.LostNodes, len(lostNodes(a.Lost)))
+	a.FromCopies, a.KnownSince = max(a.FromCopies, b.FromCopies), max(a.KnownSince, b.KnownSince)
+	a.Answered, a.Complete = a.Expected-absent(a), absent(a)+a.LostNodes == 0
 	if len(a.Unsupported) == 0 {
 		a.Unsupported = b.Unsupported
 	}
@@ -79,6 +83,10 @@ func (c coverage) ofNodes(names []string) coverage {
 			part.Gaps = slices.DeleteFunc(slices.Clone(part.Gaps), other)
 			part.Expected = min(part.Expected, len(names))
 		}
+		if part.LostNotListed == 0 {
+			part.Lost = slices.DeleteFunc(slices.Clone(part.Lost), func(l client.Lost) bool { return l.Node != "" && !slices.Contains(names, l.Node) })
+			part.LostNodes = len(lostNodes(part.Lost))
+		}
 	}
 	return c
 }
@@ -114,8 +122,9 @@ func (c coverage) empty(selection, period string) string {
 	return fmt.Sprintf("Nothing found in %s %s.", selection, period)
 }
 
-// remarks describes the missing data, and the data that the user may not see.
-func (c coverage) remarks() (lines []string) {
+// remarks describes the missing data, and the data that the user may not see. Times are
+// written in zone.
+func (c coverage) remarks(zone *time.Location) (lines []string) {
 	if n := absent(c.current); n > 0 {
 		line := fmt.Sprintf("%d of %d nodes did not answer, or have nothing new%s.", n, c.current.Expected, listNodes(c.current.Missing, n))
 		if len(c.current.Missing) > 0 {
@@ -125,8 +134,14 @@ func (c coverage) remarks() (lines []string) {
 	}
 	if n := absent(c.history); n > 0 {
 		lines = append(lines, fmt.Sprintf("The history of %d of %d nodes is missing or incomplete%s.", n, c.history.Expected, listNodes(c.history.Missing, n)))
+		for _, m := range c.history.Missing[:min(len(c.history.Missing), namedInRemark)] {
+			if m.CopyUntil != 0 {
+				lines = append(lines, fmt.Sprintf("The history of %s is from a copy, which ends at %s.", m.Node, moment(m.CopyUntil, zone)))
+			}
+		}
 	}
 	all := c.all()
+	lines = append(lines, lostRemarks(all, zone)...)
 	if n := len(all.Behind) + all.BehindNotListed; n > 0 {
 		lines = append(lines, fmt.Sprintf("The kubelets of %d of %d nodes returned no samples at the end of the period%s.", n, all.Expected, listNodes(all.Behind, n)))
 	}
@@ -175,9 +190,17 @@ type verdict struct {
 	BehindNotListed int              `json:"behindNotListed,omitempty"`
 	Gaps            []client.Missing `json:"gaps,omitempty"`
 	GapsNotListed   int              `json:"gapsNotListed,omitempty"`
+	FromCopies      int              `json:"fromCopies,omitempty"`
+	Lost            []client.Lost    `json:"lost,omitempty"`
+	LostNotListed   int              `json:"lostNotListed,omitempty"`
+	LostNodes       int              `json:"lostNodes,omitempty"`
+	KnownSince      int64            `json:"knownSince,omitempty"`
 }
 
 func (c coverage) verdict() verdict {
 	all := c.all()
-	return verdict{all.Complete, union(all.Missing, nil), all.NotListed, all.Behind, all.BehindNotListed, all.Gaps, all.GapsNotListed}
+	return verdict{
+		all.Complete, union(all.Missing, nil), all.NotListed, all.Behind, all.BehindNotListed, all.Gaps, all.GapsNotListed,
+		all.FromCopies, all.Lost, all.LostNotListed, all.LostNodes, all.KnownSince,
+	}
 }

@@ -100,7 +100,7 @@ func TestRemarksOnLackingSamples(t *testing.T) {
 		"The kubelets of 1 of 3 nodes returned no samples at the end of the period: node-1 (stale).",
 		"The history of 1 of 3 nodes has gaps: node-2 (no_samples).",
 	}
-	if got := c.remarks(); !slices.Equal(got, want) {
+	if got := c.remarks(now.Location()); !slices.Equal(got, want) {
 		t.Errorf("remarks() = %q, want %q", got, want)
 	}
 	if err := c.checkAbsent("pod", "cart"); err != nil {

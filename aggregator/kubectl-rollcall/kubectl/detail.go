@@ -34,7 +34,11 @@ func newNode(o *options) *cobra.Command {
 				return err
 			}
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				node, err := t.list(ctx, c, "node/"+url.PathEscape(args[0]), nil, t.now(), collect)
+				path := "node/" + url.PathEscape(args[0])
+				node, err := t.list(ctx, c, path, nil, t.now(), collect)
+				if err == nil {
+					err = node.markGone(ctx, c, path)
+				}
 				if err != nil {
 					return nil, err
 				}
@@ -62,7 +66,7 @@ func newNode(o *options) *cobra.Command {
 func newPod(o *options) *cobra.Command {
 	p := &period{}
 	c := &cobra.Command{Use: "pod NAME", Short: "Show each container of a pod", Args: one("pod"), ValidArgsFunction: o.completePods,
-		Long:    "Show each container of a pod. This also works for a deleted pod, as long as its node has the history.",
+		Long:    "Show each container of a pod. This also works for a deleted pod, as long as its node or a copy has the history.",
 		Example: "  kubectl rollcall pod cart-7d9f -n shop --since 4h",
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := p.parse(o.now()); err != nil {

@@ -85,6 +85,11 @@ func (t *top) run(ctx context.Context, c *client.Client, kind string, names []st
 	if err != nil {
 		return nil, err
 	}
+	if kind == "nodes" {
+		if err := list.markGone(ctx, c, path); err != nil {
+			return nil, err
+		}
+	}
 	if err := list.keep(strings.TrimSuffix(kind, "s"), names); err != nil {
 		return nil, err
 	}
@@ -165,13 +170,14 @@ func (u *usages) keep(kind string, names []string) error {
 	return nil
 }
 
-// order sorts the items in descending order. Items without a value come last.
+// order sorts the items in descending order. Items without a value come last, sorted by their
+// means, so that a node that is gone still lists its busiest pods.
 func (u *usages) order(by string) {
-	value := map[string]func(entity) *int64{
-		"cpu":    func(e entity) *int64 { return e.CPU.Now },
-		"memory": func(e entity) *int64 { return e.Memory.Now },
-		"max":    func(e entity) *int64 { return e.CPU.Highest },
-		"name":   func(entity) *int64 { return nil },
+	values := map[string]func(entity) (value, mean *int64){
+		"cpu":    func(e entity) (_, _ *int64) { return e.CPU.Now, e.CPU.Mean },
+		"memory": func(e entity) (_, _ *int64) { return e.Memory.Now, e.Memory.Mean },
+		"max":    func(e entity) (_, _ *int64) { return e.CPU.Highest, nil },
+		"name":   func(entity) (_, _ *int64) { return nil, nil },
 	}[by]
 	known := func(v *int64) int64 {
 		if v == nil {
@@ -180,7 +186,12 @@ func (u *usages) order(by string) {
 		return *v
 	}
 	slices.SortFunc(u.Items, func(a, b entity) int {
-		return cmp.Or(cmp.Compare(known(value(b)), known(value(a))), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+		x, meanX := values(a)
+		y, meanY := values(b)
+		if x == nil && y == nil {
+			x, y = meanX, meanY
+		}
+		return cmp.Or(cmp.Compare(known(y), known(x)), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
 	})
 }
 
@@ -195,7 +206,7 @@ func (u *usages) remarks() (lines []string) {
 	if u.approximate {
 		lines = append(lines, "MEAN, P95 and HIGHEST are approximate. Update the aggregators, or use --since 1h.")
 	}
-	return append(lines, u.coverage.remarks()...)
+	return append(lines, u.coverage.remarks(u.end.Location())...)
 }
 
 func (u *usages) table(wide bool) [][]string {
@@ -210,6 +221,9 @@ func (u *usages) table(wide bool) [][]string {
 	for _, e := range u.Items {
 		row := []string{e.Name, millicores(e.CPU.Now), millicores(e.CPU.Mean), millicores(e.CPU.P95), millicores(e.CPU.Highest), e.CPU.graph,
 			mebibytes(e.Memory.Now), mebibytes(e.Memory.Mean), mebibytes(e.Memory.P95), mebibytes(e.Memory.Highest)}
+		if e.Gone {
+			row[0] += " (gone)"
+		}
 		if wide {
 			row = append(row, e.Memory.graph)
 		}

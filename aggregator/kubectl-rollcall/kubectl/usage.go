@@ -28,8 +28,10 @@ type usage struct {
 type entity struct {
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name"`
-	CPU       usage  `json:"cpu"`
-	Memory    usage  `json:"memory"`
+	// Gone is set for a node that has left the cluster.
+	Gone   bool  `json:"gone,omitempty"`
+	CPU    usage `json:"cpu"`
+	Memory usage `json:"memory"`
 }
 
 // A series maps the start of each step, in Unix seconds, to its value.

@@ -87,7 +87,7 @@ func (r *workloads) order(by string) {
 	slices.SortStableFunc(r.Items, func(a, b client.Workload) int { return cmp.Compare(unused(b), unused(a)) })
 }
 
-func (r *workloads) remarks() []string { return r.coverage.remarks() }
+func (r *workloads) remarks() []string { return r.coverage.remarks(time.Local) }
 
 func (r *workloads) table(wide bool) [][]string {
 	rows := [][]string{{"WORKLOAD", "CONTAINER", "PODS", "CPU REQUEST", "P95", "HIGHEST", "LIMIT", "MEMORY REQUEST", "P95", "HIGHEST", "LIMIT"}}

@@ -1,0 +1,79 @@
+package kubectl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// mergeLost returns the lost periods of two responses, sorted by node and time.
+func mergeLost(a, b []client.Lost) []client.Lost { return covered.MergeLost(slices.Concat(a, b)) }
+
+// lostNodes returns the set of nodes that have a lost period.
+func lostNodes(lost []client.Lost) map[string]bool {
+	nodes := map[string]bool{}
+	for _, l := range lost {
+		nodes[l.Node] = true
+	}
+	return nodes
+}
+
+// lostRemarks describes the first few lost periods, and counts the others.
+func lostRemarks(c client.Coverage, zone *time.Location) (lines []string) {
+	for _, l := range c.Lost[:min(len(c.Lost), namedInRemark)] {
+		node := l.Node
+		if node == "" {
+			node = "a node"
+		}
+		lines = append(lines, fmt.Sprintf("The history of %s from %s to %s is lost: %s.", node, moment(l.From, zone), moment(l.To, zone), l.Why.Text()))
+	}
+	if len(c.Lost)+c.LostNotListed > len(lines) {
+		lines = append(lines, fmt.Sprintf("In total, %d of %d nodes have lost history in this period.", c.LostNodes, c.Expected))
+	}
+	return lines
+}
+
+// moment formats a time in Unix seconds.
+func moment(unix int64, zone *time.Location) string {
+	return time.Unix(unix, 0).In(zone).Format(time.DateTime)
+}
+
+// markGone marks the nodes of the report that have left the cluster, and adds those whose history
+// is all lost. path is that of the report's nodes. Only a node whose history is lost or comes from
+// a copy can be gone, so other reports need no request.
+func (u *usages) markGone(ctx context.Context, c *client.Client, path string) error {
+	if u.FromCopies+u.LostNodes == 0 {
+		return nil
+	}
+	current, err := c.Get(ctx, path, url.Values{"latest": {"true"}})
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "not_found" {
+		current = &client.Response{}
+	} else if err != nil {
+		return err
+	}
+	if len(current.Coverage.NotListed) > 0 {
+		return nil // any node may be among the missing ones
+	}
+	present := map[string]bool{}
+	for _, n := range current.Nodes {
+		present[n.Name] = true
+	}
+	for _, m := range current.Coverage.Missing {
+		present[m.Node] = true
+	}
+	for node := range lostNodes(u.Lost) {
+		if node != "" && !slices.ContainsFunc(u.Items, func(e entity) bool { return e.Name == node }) {
+			u.Items = append(u.Items, entity{Name: node})
+		}
+	}
+	for i := range u.Items {
+		u.Items[i].Gone = !present[u.Items[i].Name]
+	}
+	return nil
+}

@@ -26,7 +26,10 @@ type fleet struct {
 	first int64          // that nodes have in their history; 0: they have all
 	down  map[string]bool
 	late  map[string]bool // have no sample of the slot that is shown
-	asked []string        // about history
+	// copies has the end of the copy of a node that no longer samples. The slot after it is lost
+	// once the node is not down any more, but gone.
+	copies map[string]int64
+	asked  []string // about history
 }
 
 func newFleet(nodes ...string) *fleet {
@@ -66,6 +69,15 @@ func (f *fleet) Select(_ context.Context, q query.Request) (*query.Result, error
 	for _, node := range f.nodes {
 		switch {
 		case q.Node != "" && q.Node != node:
+		case f.copies[node] != 0 && !q.Latest:
+			until := f.copies[node]
+			replies = append(replies, f.answer(node, q, q.From, min(q.To, until-1)))
+			if q.To >= until && f.down[node] {
+				c.Missing = append(c.Missing, coverage.Missing{Node: node, Outcome: coverage.Dead, CopyUntil: until})
+			} else if q.To >= until {
+				c.Lost = append(c.Lost, coverage.Lost{Node: node, From: until, To: until + 15, Why: coverage.NoCopy})
+			}
+		case f.copies[node] != 0 && !f.down[node]:
 		case f.down[node]:
 			c.Missing = append(c.Missing, coverage.Missing{Node: node, Outcome: coverage.Timeout})
 		case q.Latest && f.late[node]:

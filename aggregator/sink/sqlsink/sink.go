@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -19,6 +20,8 @@ type Source struct {
 	Fleet query.Source
 	// Slots yields once for every slot, until the context ends.
 	Slots func(context.Context) iter.Seq[*snapshot.View]
+	// Register, if not nil, returns the current register, in which the sink finds departed nodes.
+	Register func() *register.View
 	// Resolution is the sampling interval. Timeout applies to each query of the fleet.
 	Resolution, Timeout time.Duration
 }
@@ -51,7 +54,7 @@ func New(cfg Config, from Source, log *slog.Logger, reg prometheus.Registerer) *
 	m := newMetrics(reg)
 	for _, t := range tables {
 		s.writers = append(s.writers, &writer{
-			table: t, server: server, fleet: from.Fleet, slots: from.Slots, timeout: from.Timeout,
+			table: t, server: server, fleet: from.Fleet, slots: from.Slots, register: from.Register, timeout: from.Timeout,
 			pace:   pace{slot: int64(from.Resolution / time.Second), interval: int64(cfg.Interval / time.Second)},
 			expiry: expiry{retention: cfg.Retention, keepOld: cfg.fs != nil && !cfg.fs.Changed("sql-retention")},
 			log:    obs.NewTransitionLog(log.With("database", server.name()), "table "+t.name), metrics: m,

@@ -13,6 +13,16 @@ type sinksPage struct {
 	Now          time.Time `json:"now"`
 	obs.Problems `json:"problems"`
 	Tables       []tableStatus `json:"tables"`
+	Lost         []lostPeriod  `json:"lost,omitempty"`
+}
+
+// A lostPeriod is a period of a node for which a table will never have rows.
+type lostPeriod struct {
+	Table string     `json:"table"`
+	Node  string     `json:"node"`
+	From  *time.Time `json:"from"`
+	To    *time.Time `json:"to"`
+	Why   string     `json:"why"`
 }
 
 // A tableStatus is the progress of one table.
@@ -27,6 +37,8 @@ type tableStatus struct {
 	// BehindSince is the oldest slot to check.
 	BehindNodes int        `json:"behindNodes"`
 	BehindSince *time.Time `json:"behindSince,omitempty"`
+	// LostSlots counts the slots of single nodes that have no rows, because their history is lost.
+	LostSlots int `json:"lostSlots"`
 	// Spared reports that old rows are kept, because --sql-retention is not set.
 	Spared bool `json:"spared"`
 	// Busy reports that an open transaction prevents adding and dropping partitions.
@@ -50,8 +62,11 @@ func (s *Sink) data() any {
 	}
 	for _, w := range s.writers {
 		w.mu.Lock()
-		t := w.status
+		t, lost := w.status, w.lost
 		w.mu.Unlock()
+		for _, l := range lost {
+			page.Lost = append(page.Lost, lostPeriod{w.table.name, l.Node, unix(l.From), unix(l.To), l.Why.Text()})
+		}
 		t.Database, t.Table = w.server.name(), w.table.name
 		if err := w.log.Err(); err != nil {
 			t.Error = err.Error()

@@ -6,11 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -29,15 +28,16 @@ const (
 
 // A writer writes to one table. Fields that mu does not guard are modified only by run.
 type writer struct {
-	table   *table
-	server  *Server
-	fleet   query.Source
-	slots   func(context.Context) iter.Seq[*snapshot.View]
-	timeout time.Duration // of a query to the fleet
-	pace    pace
-	expiry  expiry
-	log     *obs.TransitionLog
-	metrics *metrics
+	table    *table
+	server   *Server
+	fleet    query.Source
+	slots    func(context.Context) iter.Seq[*snapshot.View]
+	register func() *register.View // may be nil
+	timeout  time.Duration         // of a query to the fleet
+	pace     pace
+	expiry   expiry
+	log      *obs.TransitionLog
+	metrics  *metrics
 
 	progress progress
 	perSlot  int // rows of the newest slot
@@ -49,6 +49,7 @@ type writer struct {
 
 	mu     sync.Mutex
 	status tableStatus
+	lost   []coverage.Lost // the newest periods for which the table has no rows; replaced, not modified
 }
 
 // run writes until ctx ends.
@@ -133,6 +134,7 @@ func (w *writer) writeRows(ctx context.Context, s *session) error {
 	w.mu.Lock()
 	w.status.Spared = spared
 	w.mu.Unlock()
+	w.observeDeparted()
 	for n := 0; ; {
 		s.onResponse()
 		filled, err := w.backfill(ctx, s)
@@ -206,84 +208,6 @@ func (w *writer) oldest() int64 {
 		back = min(back, w.expiry.retention)
 	}
 	return w.pace.next(time.Now().Add(-back).Unix())
-}
-
-// backfill writes the oldest missing slots. It returns about the number of rows checked or
-// written, or 0 if no backfill is due.
-func (w *writer) backfill(ctx context.Context, s *session) (int, error) {
-	behind, _ := w.progress.behind()
-	if behind == 0 {
-		return 0, nil
-	}
-	rows := w.perSlot*behind/len(w.progress.nodes) + 1 // in a slot
-	length := int64(gapRows/rows+1) * max(w.pace.slot, w.pace.interval)
-	from, to, nodes := w.progress.oldest(w.oldest(), length, time.Now())
-	if len(nodes) == 0 {
-		return 0, nil
-	}
-	have, err := s.existing(ctx, from, to, nodes)
-	if err != nil {
-		return 0, err
-	}
-	lacking := map[string]bool{}
-	for _, node := range nodes {
-		g := w.progress.nodes[node]
-		for slot := w.pace.next(max(from, g.from) - 1); slot <= min(to, g.to); slot = w.pace.next(slot) {
-			if !have[nodeSlot{node, slot}] {
-				lacking[node] = true
-				break
-			}
-		}
-	}
-	n := 0
-	targets := []string{""} // all nodes
-	if len(lacking) <= fewNodes {
-		targets = slices.Collect(maps.Keys(lacking))
-	}
-	for _, node := range targets {
-		written, err := w.writeHistory(ctx, s, node, from, to, lacking, have)
-		if err != nil {
-			return 0, err
-		}
-		n += written
-	}
-	for _, node := range nodes {
-		if g := w.progress.nodes[node]; !time.Now().Before(g.retry) {
-			g.from = max(g.from, to+1)
-		}
-	}
-	w.recordWrite(n, 0)
-	return n + len(have) + 1, nil
-}
-
-// writeHistory writes the missing slots in from..to from a node's history, or from all
-// nodes' if node is "". Slots that a node does not have are not requested again.
-func (w *writer) writeHistory(ctx context.Context, s *session, node string, from, to int64, lacking map[string]bool, have map[nodeSlot]bool) (int, error) {
-	q := w.request(s)
-	q.Node, q.From, q.To = node, from, to
-	a, err := w.fleet.Select(ctx, q)
-	retry := time.Now().Add(time.Duration(retryAfter*w.pace.slot) * time.Second)
-	if err != nil {
-		for one := range lacking {
-			if node == "" || node == one {
-				w.progress.nodes[one].retry = retry
-			}
-		}
-		return 0, nil
-	}
-	defer a.Close()
-	points := query.NewReader(q, a, s.metrics)
-	points.Verify() // find nodes with corrupt chunks before writing any row
-	failed := map[string]bool{}
-	for _, m := range a.Coverage.Missing {
-		if g := w.progress.nodes[m.Node]; g != nil && m.Outcome != coverage.Stale && m.Outcome != coverage.NoSamples {
-			failed[m.Node] = true
-			g.retry = retry
-		}
-	}
-	return s.insert(ctx, points, func(p nodeSlot) bool {
-		return lacking[p.node] && !failed[p.node] && p.slot >= from && p.slot <= to && w.pace.has(p.slot) && !have[p]
-	})
 }
 
 // recordWrite updates the metrics and the status. slot is the newest slot, or 0 for a

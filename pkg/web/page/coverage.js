@@ -1,4 +1,4 @@
-// Coverage: which nodes the data on the screen lacks, and why. Only this file
+// Coverage: which nodes and periods the data on the screen lacks, and why. Only this file
 // turns a coverage into words.
 import { debug, now } from './api.js';
 import { h } from './dom.js';
@@ -9,6 +9,8 @@ const outcomes = {
   unauthorized: 'certificate not accepted', version_skew: 'incompatible version', not_in_roster: 'agent never reported',
   dead: 'agent is dead', over_budget: 'response too large', canceled: 'canceled',
 };
+
+const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', no_room: 'there was no room for its copies' };
 
 export const outcome = name => outcomes[name] ?? name;
 
@@ -24,6 +26,17 @@ const absent = coverage => lacking(coverage) - stale(coverage);
 const union = entries => [...Map.groupBy(entries, entry => entry.node).values()]
   .map(same => same.find(entry => entry.outcome !== 'stale') ?? same[0]).sort((a, b) => a.node < b.node ? -1 : 1);
 
+// joinLost sorts lost periods by node and time, and joins those that overlap.
+function joinLost(periods) {
+  const joined = [];
+  for (const period of periods.toSorted((a, b) => a.node === b.node ? a.from - b.from : a.node < b.node ? -1 : 1)) {
+    const last = joined.at(-1);
+    if (last?.node === period.node && last.why === period.why && period.from <= last.to) last.to = Math.max(last.to, period.to);
+    else joined.push({ ...period });
+  }
+  return joined;
+}
+
 // merge returns the coverage of the data of several responses: a node is
 // missing if any of them lacks it. Nodes without names cannot be matched, so
 // the coverage that lacks the most nodes then stands for all.
@@ -31,9 +44,11 @@ export function merge(all) {
   const every = list => all.flatMap(coverage => coverage[list] ?? []), most = number => all.reduce((top, coverage) => Math.max(top, coverage[number] ?? 0), 0);
   const { missing, notListed } = all.some(coverage => coverage.notListed)
     ? all.toSorted((a, b) => absent(b) - absent(a) || lacking(b) - lacking(a))[0] : { missing: union(every('missing')) };
-  const lost = lacking({ missing, notListed }), expected = Math.max(most('expected'), lost);
+  const failed = lacking({ missing, notListed }), expected = Math.max(most('expected'), failed);
+  const lost = joinLost(every('lost')), lostNodes = Math.max(most('lostNodes'), new Set(lost.map(({ node }) => node)).size);
   return {
-    expected, answered: expected - lost, complete: !lost, missing, notListed, leftOut: [...new Set(every('leftOut'))],
+    expected, answered: expected - failed, complete: !failed && !lostNodes, missing, notListed, leftOut: [...new Set(every('leftOut'))],
+    lost, lostNodes, lostNotListed: most('lostNotListed'), fromCopies: most('fromCopies'), knownSince: most('knownSince'),
     behind: union(every('behind')), behindNotListed: most('behindNotListed'),
     gaps: union(every('gaps')), gapsNotListed: most('gapsNotListed'),
     unsupported: union(every('unsupported')), unsupportedNotListed: most('unsupportedNotListed'),
@@ -43,28 +58,51 @@ export function merge(all) {
 // withGaps counts the nodes that responded, but lack samples within the range.
 export const withGaps = ({ gaps = [], gapsNotListed = 0 }) => gaps.length + gapsNotListed;
 
+// since returns the coverage without the lost periods that end before a time.
+export function since(coverage, time) {
+  if (!coverage.lost || coverage.lostNotListed) return coverage;
+  return { ...coverage, lost: coverage.lost.filter(({ to }) => to > time), lostNodes: 0 }; // merge counts the nodes again
+}
+
+// usesOthers reports whether some history is not on its own node: it comes from
+// a copy, or is lost. Only then can a node of the response be gone.
+export const usesOthers = ({ fromCopies, lostNodes }) => Boolean(fromCopies || lostNodes);
+
+// isLost reports whether a listed lost period overlaps the time from..to.
+export const isLost = ({ lost = [] }, from, to) => lost.some(period => period.from < to && period.to > from);
+
+// allAnswered reports whether no node is missing. History may still be lost.
+export const allAnswered = coverage => !lacking(coverage);
+
+// whyOld describes a missing node of which the response has values.
+export const whyOld = entry => entry.copyUntil ? `${outcome(entry.outcome)}, copy until ${moment(entry.copyUntil, true)}` : `${duration(entry.ageSeconds ?? 0)} old`;
+
 // returned reports whether a node that was missing before has responded since.
-export const returned = (before, since) => lacking(before) > lacking(since)
-  || before.missing.some(({ node }) => !since.notListed && !since.missing.some(entry => entry.node === node));
+export const returned = (before, after) => lacking(before) > lacking(after)
+  || before.missing.some(({ node }) => !after.notListed && !after.missing.some(entry => entry.node === node));
 
 // counted is like count, for things that only the nodes report. It never
 // claims that there are none while nodes are missing.
 export function counted(number, noun, coverage) {
-  if (number || coverage.complete) return count(number, noun) + (absent(coverage) ? ', not counting missing nodes' : '');
-  return `${noun[0].toUpperCase()}${noun.slice(1)}s are unknown while ${coverage.expected === 1 ? 'the node is' : 'nodes are'} missing`;
+  if (number || coverage.complete) return count(number, noun) + (absent(coverage) && !(coverage.expected === 1 && coverage.missing[0]?.copyUntil) ? ', not counting missing nodes' : '');
+  const why = allAnswered(coverage) ? 'because history is lost' : `while ${coverage.expected === 1 ? 'the node is' : 'nodes are'} missing`;
+  return `${noun[0].toUpperCase()}${noun.slice(1)}s are unknown ${why}`;
 }
 
 // noSamples explains an empty chart.
-export const noSamples = coverage => coverage.complete ? 'No samples in this time range' : 'Unknown while nodes are missing';
+export const noSamples = coverage => coverage.complete ? 'No samples in this time range' : allAnswered(coverage) ? 'History of this time range is lost' : 'Unknown while nodes are missing';
 
 // summed names the nodes in a sum over all nodes.
-export const summed = ({ complete, answered, expected }) => complete ? 'all nodes' : `the ${answered.toLocaleString('en')} of ${count(expected, 'node')} that answered`;
+export const summed = ({ answered, expected }) => answered === expected ? 'all nodes' : `the ${answered.toLocaleString('en')} of ${count(expected, 'node')} that answered`;
 
-// without names the nodes that a sum over pods lacks, or returns ''.
-export const without = coverage => coverage.complete ? '' : `without ${count(lacking(coverage), 'node')} that may run its pods`;
+// without names what a sum over pods lacks in the time from..to, or returns ''.
+export function without(coverage, from, to) {
+  if (lacking(coverage)) return `without ${count(lacking(coverage), 'node')} that may run its pods`;
+  return coverage.lostNotListed || isLost(coverage, from, to) ? 'without lost history' : '';
+}
 
 // noNode is the subject of a statement that holds for no node.
-export const noNode = coverage => coverage.complete ? 'No node' : 'No node that answered';
+export const noNode = coverage => allAnswered(coverage) ? 'No node' : 'No node that answered';
 
 // unsearched warns that a search did not reach all nodes, or returns ''.
 export const unsearched = coverage => coverage.complete ? '' : `Not searched: ${count(lacking(coverage), 'missing node')}`;
@@ -75,7 +113,7 @@ const named = 6; // number of node names that fit in the line
 // of data on the screen to its coverage. link(node) returns the URL of a node's
 // view.
 export function showCoverage(box, parts, time, link) {
-  const coverage = merge([...parts.values()]), { missing, behind, unsupported, notListed = {}, leftOut } = coverage;
+  const coverage = merge([...parts.values()]), { missing, behind, unsupported, notListed = {}, leftOut, lost, lostNodes, fromCopies, knownSince } = coverage;
   const open = box.querySelector('details')?.open; // keep it open across refreshes
   // If the user may not see node names, the coverage has only counts.
   const groups = [...Map.groupBy(missing, entry => entry.outcome)];
@@ -83,8 +121,9 @@ export function showCoverage(box, parts, time, link) {
   const silent = behind.length + coverage.behindNotListed;
   const size = (name, entries) => entries.length + (notListed[name] ?? 0);
   const gone = absent(coverage), old = stale(coverage);
-  box.className = gone ? 'incomplete' : old ? 'old' : 'complete';
-  const line = h('p', {}, h('b', {}, `${coverage.expected || !leftOut.length ? verdict(coverage.expected, gone, old) : 'Nothing to show'}, ${moment(time, true)}`), leftOut.length ? h('span', {}, leftOut.join('; ')) : '');
+  box.className = gone || lostNodes ? 'incomplete' : old ? 'old' : 'complete';
+  const line = h('p', {}, h('b', {}, `${coverage.expected || !leftOut.length ? verdict(coverage.expected, gone, old, lostNodes) : 'Nothing to show'}, ${moment(time, true)}`), leftOut.length ? h('span', {}, leftOut.join('; ')) : '');
+  if (fromCopies) line.append(h('span', {}, coverage.expected === 1 ? 'from a copy' : `${count(fromCopies, 'node')} from copies`));
   if (coverage.complete && !silent && !withGaps(coverage) && !unsupported.length) {
     box.replaceChildren(line);
     return;
@@ -96,16 +135,24 @@ export function showCoverage(box, parts, time, link) {
     const more = size(name, entries) - Math.min(room, entries.length);
     line.append(h('span', {}, `${outcome(name)}: `, entries.slice(0, room).map((entry, i) => [i ? ', ' : '', node(entry.node)]), more > 0 ? entries.length ? ` and ${count(more, 'other')}` : count(more, 'node') : ''));
   }
+  const period = ({ node: name, from, to }) => [name ? node(name) : 'a node', ` from ${moment(from, true)} to ${moment(to, true)}`];
+  const periods = lost.length + coverage.lostNotListed;
+  if (lost.length) line.append(h('span', {}, 'lost: ', period(lost[0]), periods > 1 ? ` and ${count(periods - 1, 'other period')}` : ''));
+  else if (lostNodes && (gone || old)) line.append(h('span', {}, `lost history of ${count(lostNodes, 'node')}`));
   // Current values may be complete while the history is not, or the reverse.
   const affected = [...parts].filter(([, part]) => absent(part)).map(([name]) => name);
   if (gone && affected.length < parts.size) line.append(h('span', {}, `affects: ${affected.join(', ')}`));
   if (silent) line.append(h('span', {}, `${count(silent, 'kubelet')} silent`));
   if (withGaps(coverage)) line.append(h('span', {}, `gaps in the history of ${count(withGaps(coverage), 'node')}`));
-  const entry = ({ node: name, error, ageSeconds }) => h('li', {}, node(name), ageSeconds ? `, ${duration(ageSeconds)} old` : '', error ? `: ${error}` : '');
+  const entry = ({ node: name, error, ageSeconds, copyUntil }) => h('li', {}, node(name), ageSeconds ? `, ${duration(ageSeconds)} old` : '',
+    copyUntil ? `, shown from a copy until ${moment(copyUntil, true)}` : '', error ? `: ${error}` : '');
   const section = (title, items, more) => items.length ? [h('h2', {}, title), h('ul', {}, items, more ? h('li', {}, `and ${more} more`) : '')] : '';
   box.replaceChildren(line, h('details', { open }, h('summary', {}, 'Why'),
     groups.map(([name, entries]) => section(outcome(name), entries.map(entry), notListed[name])),
-    gone ? h('p', {}, `Each node keeps its own history. It is available again when the node responds.${debug ? '' : ' The debug pages have details: use kubectl port-forward with port 9811 of an aggregator.'}`) : '',
+    gone ? h('p', {}, `Each node keeps its own history. What no copy has is available again when the node responds.${debug ? '' : ' The debug pages have details: use kubectl port-forward with port 9811 of an aggregator.'}`) : '',
+    section('Lost history', lost.map(one => h('li', {}, period(one), `: ${causes[one.why] ?? one.why}`)), coverage.lostNotListed),
+    lostNodes ? h('p', {}, 'Lost history was sampled, but no node stores it any longer.') : '',
+    knownSince ? h('p', {}, `Nodes that left the cluster before ${moment(knownSince)} are not counted.`) : '',
     section('Kubelets without new samples', behind.map(entry), coverage.behindNotListed),
     section('Nodes with gaps in their history', coverage.gaps.map(entry), coverage.gapsNotListed),
     section('Nodes that cannot run the agent', unsupported.map(({ node: name, reason }) => h('li', {}, `${name}: ${reason}`)), coverage.unsupportedNotListed)));
@@ -117,8 +164,9 @@ export function showVerdict(box, problems) {
   box.replaceChildren(h('p', {}, h('b', {}, `${problems.length ? count(problems.length, 'problem') : 'No problem'}, ${moment(now(), true)}`)));
 }
 
-function verdict(expected, gone, old) {
+function verdict(expected, gone, old, lost) {
   if (expected === 0) return 'No node is expected';
+  if (lost && !gone) return expected === 1 ? 'The node has lost history' : `${lost.toLocaleString('en')} of ${count(expected, 'node')} with lost history`;
   if (expected === 1) return gone ? 'The node is missing' : old ? 'The node has no new values yet' : 'The node answered';
   if (gone) return `${gone.toLocaleString('en')} of ${count(expected, 'node')} missing`;
   return old ? `${old.toLocaleString('en')} of ${count(expected, 'node')} without new values` : `All ${count(expected, 'node')} answered`;

@@ -1,6 +1,6 @@
 // Time series with common steps. Unknown values are NaN.
 import { now } from './api.js';
-import { merge, returned, withGaps } from './coverage.js';
+import { merge, returned, since, withGaps } from './coverage.js';
 
 // resolution is the server's sampling interval, in seconds.
 export const resolution = Number(document.querySelector('meta[name=resolution]').content);
@@ -50,7 +50,7 @@ export class History {
     this.size = Math.floor(time.seconds / this.step) + 1;
     this.first = 0; // the first step, in Unix seconds
     this.fetchedTo = 0; // the last step that was fetched
-    this.partial = []; // {from, to, coverage} of each fetch that lacked data, oldest first
+    this.partial = []; // {from, to, coverage} of each fetch that lacked data or used copies, oldest first
     this.retry = new Retry();
     this.series = new Map();
     this.starts = new Map();
@@ -70,8 +70,8 @@ export class History {
       // Fetch the unfinished step again, and the one before, because nodes may
       // have been late. If they have no such pod, earlier steps may.
       response = await this.fetch(get, this.fetchedTo - this.step).catch(error => error.status === 404 ? this.fetch(get, 0) : Promise.reject(error));
-      const lost = this.partial.find(({ coverage }) => returned(coverage, response.coverage));
-      if (lost) response = await this.fetch(get, lost.from);
+      const lacked = this.partial.find(({ coverage }) => returned(coverage, response.coverage));
+      if (lacked) response = await this.fetch(get, lacked.from);
     }
     this.retry.after(this.coverage);
     return response;
@@ -87,8 +87,8 @@ export class History {
     this.moveTo(Math.floor((end ?? newestSlot()) / step) * step);
     this.fetchedTo = this.last;
     this.partial = this.partial.filter(old => old.from < from && old.to >= this.first);
-    this.coverage = merge([coverage, ...this.partial.map(old => old.coverage)]);
-    if (!coverage.complete || withGaps(coverage)) this.partial.push({ from, to: this.last, coverage });
+    this.coverage = merge([coverage, ...this.partial.map(old => since(old.coverage, this.first))]);
+    if (!coverage.complete || withGaps(coverage) || coverage.fromCopies) this.partial.push({ from, to: this.last, coverage });
     for (const [key, points, starts = []] of this.read(response)) {
       this.put(key, points);
       if (starts.length) this.starts.set(key, new Set([...this.starts.get(key) ?? [], ...starts]));
@@ -124,6 +124,9 @@ export class History {
 
   // values returns a column of a series, or all NaN if there is none.
   values(key, name) { return this.series.get(key)?.[name] ?? new Float64Array(this.size).fill(NaN); }
+
+  // span returns the start and the end of step i.
+  span(i) { return [this.first + i * this.step, this.first + (i + 1) * this.step]; }
 
   // total returns the mean of the sum of all series in each step, and the
   // number of series with a value. It weights each mean by its number of slots,

@@ -1,7 +1,7 @@
 // All nodes: a heat map, totals over time, and the nodes with the highest
 // usage.
 import { Chart } from '../chart.js';
-import { counted, noNode, outcome, summed } from '../coverage.js';
+import { allAnswered, counted, isLost, noNode, outcome, summed, usesOthers, whyOld } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, highest, newest, newestSlot, resolution } from '../history.js';
 import { NodeMap } from '../nodemap.js';
@@ -32,6 +32,7 @@ export class FleetView {
   constructor(page) {
     this.page = page;
     this.nodes = new Map(); // by name, in the map's order
+    this.gone = new Set(); // the nodes of the time range that have left the cluster
     const { time, options } = page.state;
     this.measure = Object.hasOwn(measures, options.by ?? '') ? options.by : 'cpu';
     this.map = new NodeMap(page, name => { location.hash = page.link('node', name); });
@@ -98,6 +99,24 @@ export class FleetView {
     if (this.page.state.time.start) this.setNodes(response);
     this.report('history', this.history.coverage);
     this.show();
+    await this.updateGone();
+  }
+
+  // updateGone finds the nodes that have history in the time range, but are no
+  // longer in the cluster.
+  async updateGone() {
+    const { history, page } = this, { coverage } = history;
+    const sampled = [...history.series.keys()].filter(name => !Number.isNaN(newest(history.values(name, 'memory'))));
+    const names = usesOthers(coverage) ? [...sampled, ...coverage.lost.map(({ node }) => node).filter(Boolean)] : [];
+    const gone = new Set(page.state.time.start ? names : names.filter(name => !this.nodes.has(name)));
+    if ([...gone].some(name => !this.gone.has(name))) {
+      const current = await page.get('node', { latest: true });
+      for (const { name, node } of [...current.nodes, ...current.coverage.missing]) gone.delete(name ?? node);
+      if (current.coverage.notListed) gone.clear(); // any of them may be missing
+    }
+    if (!gone.size && !this.gone.size) return;
+    this.gone = gone;
+    this.show();
   }
 
   async updatePressure() {
@@ -153,10 +172,10 @@ export class FleetView {
       this.nodes.set(name, node);
       if (share(node, 'cpu') >= full || share(node, 'memory') >= full) node.state = 'hot';
     }
-    for (const { node: name, outcome: why, ageSeconds } of coverage.missing) {
-      const old = answered.has(name);
+    for (const entry of coverage.missing) {
+      const { node: name, outcome: why } = entry, old = answered.has(name);
       answered.add(name);
-      if (old) Object.assign(this.nodes.get(name), { state: 'old', why: `${duration(ageSeconds ?? 0)} old` });
+      if (old) Object.assign(this.nodes.get(name), { state: 'old', why: whyOld(entry) });
       else this.nodes.set(name, { name, cpu: NaN, memory: NaN, state: 'missing', why: outcome(why) });
     }
     for (const [name, node] of this.nodes) {
@@ -173,7 +192,9 @@ export class FleetView {
     for (const row of rows) Object.assign(row, { pressure: NaN }, this.pressures.get(row.name));
     this.showVerdict(rows);
     this.showMap(rows);
-    this.showTable(rows);
+    // The map has only the nodes with values to show. The table has all.
+    const others = [...this.gone].filter(name => !this.nodes.has(name)).map(name => ({ name, cpu: NaN, memory: NaN, pressure: NaN }));
+    this.showTable([...rows, ...others]);
     if (this.history?.coverage) this.showTotals();
   }
 
@@ -208,8 +229,9 @@ export class FleetView {
     const over = `over ${duration(this.page.state.time.seconds)}`;
     // The coverage may not name all missing nodes.
     const { expected } = this.coverage, named = rows.length < expected ? `${rows.length.toLocaleString('en')} of ` : '';
-    this.table.show(rows, { title: named + count(Math.max(rows.length, expected), 'node'), columns: [
-      { key: 'name', title: 'Node', value: row => row.name, cell: row => [h('a', { href: this.page.link('node', row.name) }, row.name), row.why ? h('span', { class: row.state === 'old' ? 'soft' : 'bad' }, ` ${row.why}`) : ''] },
+    this.table.show(rows, { title: named + count(Math.max(rows.length, expected), 'node') + (this.gone.size ? `, ${this.gone.size.toLocaleString('en')} gone` : ''), columns: [
+      { key: 'name', title: 'Node', value: row => row.name, cell: row => [h('a', { href: this.page.link('node', row.name) }, row.name), row.why ? h('span', { class: row.state === 'old' ? 'soft' : 'bad' }, ` ${row.why}`) : '',
+        this.gone.has(row.name) ? h('span', { class: 'soft' }, ' gone') : ''] },
       usage({ key: 'cpu', title: 'CPU', unit: cores, rows, share: row => share(row, 'cpu') }),
       trend({ key: 'cpuTrend', title: over, unit: cores, least: 50, values: column('cpu', 'cpu') }),
       usage({ key: 'memory', title: 'Memory', unit: bytes, rows, share: row => share(row, 'memory') }),
@@ -223,8 +245,12 @@ export class FleetView {
     for (const [chart, metric, title] of [[this.cpu, 'cpu', 'CPU'], [this.memory, 'memory', 'Memory']]) {
       const { sum, known } = history.total(metric);
       const all = Math.max(highest(known), 1);
-      chart.show({ title: `${title} of ${who}`, history, lines: [{ label: 'total', color: 'line1', values: sum, certain: i => known[i] >= 0.99 * all }],
-        note: i => known[i] < all ? h('span', { class: 'bad' }, `only ${count(known[i], 'node')}`) : '' });
+      // A node that is gone does not make the other steps incomplete.
+      const gone = allAnswered(history.coverage) && !history.coverage.lostNotListed ? [...this.gone].map(name => history.values(name, metric)) : [];
+      const covered = known.map((nodes, i) => nodes + gone.filter(values => Number.isNaN(values[i])).length);
+      const lost = i => isLost(history.coverage, ...history.span(i));
+      chart.show({ title: `${title} of ${who}`, history, lines: [{ label: 'total', color: 'line1', values: sum, certain: i => !lost(i) && covered[i] >= 0.99 * all }],
+        note: i => lost(i) ? h('span', { class: 'bad' }, 'without lost history') : covered[i] < all ? h('span', { class: 'bad' }, `only ${count(known[i], 'node')}`) : '' });
     }
   }
 }

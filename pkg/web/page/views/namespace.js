@@ -49,10 +49,10 @@ export class NamespaceView {
   }
 
   showTotals() {
-    const { totals: history } = this, lacks = without(history.coverage);
+    const { totals: history } = this, lacks = i => without(history.coverage, ...history.span(i));
     for (const [chart, metric] of [[this.cpu, 'cpu'], [this.memory, 'memory']]) {
-      chart.show({ history, lines: [{ label: 'total', color: 'line1', values: history.values(this.name, metric), certain: () => !lacks }],
-        note: () => lacks ? h('span', { class: 'bad' }, lacks) : '' });
+      chart.show({ history, lines: [{ label: 'total', color: 'line1', values: history.values(this.name, metric), certain: i => !lacks(i) }],
+        note: i => lacks(i) ? h('span', { class: 'bad' }, lacks(i)) : '' });
     }
   }
 }

@@ -1,7 +1,7 @@
 // One node: its usage over time, and its pods.
 import { debug, node as own } from '../api.js';
 import { Chart } from '../chart.js';
-import { counted } from '../coverage.js';
+import { counted, merge, usesOthers } from '../coverage.js';
 import { h } from '../dom.js';
 import { History } from '../history.js';
 import { Table } from '../table.js';
@@ -22,7 +22,9 @@ export class NodeView {
     this.network = new Chart(page, 'Network', bytesPerSecond);
     this.table = new Table({ title: 'Pods', sort: 'memory', some: 20 });
     this.problems = h('div');
-    this.element = h('div', {}, h('h1', {}, name, h('small', {}, 'node', debug ? [', ', h('a', { href: page.link('debug', ...this.pages) }, 'its debug pages')] : '')), this.problems,
+    this.kind = h('span', {}, 'node', debug ? [', ', h('a', { href: page.link('debug', ...this.pages) }, 'its debug pages')] : '');
+    this.goneMark = h('span', { hidden: true }, 'node, gone from the cluster');
+    this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.problems,
       h('div', { class: 'pair' }, this.cpu.element, this.memory.element, this.pressure.element, this.network.element), this.table.element);
   }
 
@@ -43,10 +45,22 @@ export class NodeView {
       this.showCharts(response.nodes[0]?.allocatable);
     }
     if (this.pods.due) await this.pods.update(parameters => getPods(page, 'pod', { ...parameters, node: name }));
-    const latest = page.state.time.start ? undefined : await page.get('pod', { latest: true, sum: true, node: name });
+    const live = !page.state.time.start, elsewhere = usesOthers(history.coverage);
+    // Only a node that is gone has history, but no current values to query.
+    const latest = live || elsewhere ? await page.get('pod', { latest: true, sum: true, node: name }).catch(error => error.status === 404 ? null : Promise.reject(error)) : undefined;
+    this.goneMark.hidden = latest !== null;
+    this.kind.hidden = latest === null;
     report('history of pods', this.pods.coverage);
-    if (latest) report('current values', latest.coverage);
-    this.showPods(podRows(this.pods, latest), (latest ?? this.pods).coverage);
+    if (live) report('current values', latest?.coverage ?? merge([]));
+    if (live && latest && (latest.pods.length || latest.coverage.complete || !elsewhere)) this.showPods(podRows(this.pods, latest), latest.coverage);
+    else this.showPastPods(live);
+  }
+
+  // showPastPods lists the pods that ran within the time range.
+  showPastPods(live) {
+    const rows = podRows(this.pods);
+    this.table.show(rows, { note: live && rows.length ? 'The node has no current values. These are the last ones of each pod.' : undefined,
+      title: counted(rows.length, 'pod', this.pods.coverage), columns: podColumns(this.page, rows) });
   }
 
   showCharts(allocatable) {

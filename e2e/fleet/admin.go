@@ -47,11 +47,31 @@ func (f *Fleet) admin(ctx context.Context) http.Handler {
 // adminNodes are the routes about nodes with real agents.
 func (f *Fleet) adminNodes(ctx context.Context, mux *http.ServeMux) {
 	mux.HandleFunc("GET /nodes", func(w http.ResponseWriter, _ *http.Request) {
-		nodes := make([]nodeStatus, len(f.nodes))
-		for i, n := range f.nodes {
-			nodes[i] = n.status()
+		nodes := []nodeStatus{}
+		for _, n := range f.present() {
+			nodes = append(nodes, n.status())
 		}
 		reply(w, nodes)
+	})
+	mux.HandleFunc("POST /nodes", func(w http.ResponseWriter, _ *http.Request) {
+		n, err := f.addNode(ctx)
+		if err != nil {
+			refuse(w, http.StatusBadRequest, err)
+			return
+		}
+		reply(w, n.status())
+	})
+	mux.HandleFunc("DELETE /nodes/{node}", func(w http.ResponseWriter, r *http.Request) {
+		n, err := f.node(r.PathValue("node"))
+		if err != nil {
+			refuse(w, http.StatusNotFound, err)
+			return
+		}
+		if err := f.removeNode(n); err != nil {
+			refuse(w, http.StatusBadRequest, err)
+			return
+		}
+		reply(w, n.status())
 	})
 	mux.HandleFunc("POST /nodes/{node}/kubelet", func(w http.ResponseWriter, r *http.Request) {
 		n, err := f.node(r.PathValue("node"))
@@ -117,7 +137,8 @@ func window(r *http.Request) (from, to int64, err error) {
 	return from, to, nil
 }
 
-const adminHelp = `the admin API is: GET /nodes; POST /nodes/{node}/kubelet?fault=none|blackhole|reset|slow:3s|status:500|status:401|truncate|garbage|endless; ` +
+const adminHelp = `the admin API is: GET /nodes; POST /nodes; DELETE /nodes/{node}; ` +
+	`POST /nodes/{node}/kubelet?fault=none|blackhole|reset|slow:3s|status:500|status:401|truncate|garbage|endless; ` +
 	`POST /nodes/{node}/agent?action=kill|stop|start|pause|resume; POST /aggregators/{aggregator}?action=kill|stop|start; ` +
 	`POST /partition?nodes=a,b; POST /heal; GET /truth?node=…&from=…&to=…`
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 )
@@ -42,7 +44,7 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 			Listen:      netip.AddrPortFrom(f.cfg.Listen.Addr(), f.cfg.Listen.Port()+uint16(i)).String(),
 			DebugListen: at(addr, 9811), MetricsListen: at(addr, 9812),
 			Cluster: cluster{f, at(addr, tenantsPort)}, Compat: promcompat.Config{Listen: at(addr, compatPort)}, SQL: f.cfg.Database,
-			Identity: files,
+			Identity: files, Placement: placement.Config{Copies: f.cfg.Copies},
 			Roster: roster.Config{
 				Bind: addr, Port: gossipPort, Join: f.seeds(), Label: f.label, KeyFile: f.keyFile,
 				Timing: f.timing(), Wrap: host.Gossip,
@@ -70,7 +72,7 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 // those that have the value that they have anyway.
 func (a *aggregator) arguments() []string {
 	c := &a.cfg
-	return []string{
+	args := []string{
 		"--name", c.Name, "--metric-resolution", c.Resolution.String(),
 		"--listen", c.Listen, "--debug-listen", c.DebugListen, "--metrics-listen", c.MetricsListen,
 		"--gossip-bind", c.Roster.Bind.String(), "--join", strings.Join(c.Roster.Join, ","),
@@ -78,6 +80,10 @@ func (a *aggregator) arguments() []string {
 		"--tls-cert-file", c.Identity.Cert, "--tls-key-file", c.Identity.Key, "--tls-ca-file", c.Identity.CA,
 		"--expected-nodes-file", c.ExpectedFile,
 	}
+	if n := c.Placement.Copies; n > 0 {
+		args = append(args, "--copies", strconv.Itoa(n))
+	}
+	return args
 }
 
 // url is where its API is.

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
@@ -31,6 +32,8 @@ const (
 // A Config says what fleet to run.
 type Config struct {
 	Nodes, Aggregators int
+	// Copies is the aggregators' --copies.
+	Copies int
 	// VirtualNodes, if not 0, take the place of Nodes: agents without a kubelet
 	// and without a disk, with VirtualHistory of made-up samples.
 	VirtualNodes   int
@@ -70,6 +73,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&c.VirtualHistory, "virtual-history", 24*time.Hour, "history that virtual nodes have at once, and keep")
 	fs.IntVar(&c.GossipPort, "virtual-gossip-port", 7950, "gossip port of virtual nodes, taken at all addresses of this machine")
 	fs.IntVar(&c.Aggregators, "aggregators", 1, "real aggregators; with virtual nodes it may be 0, and a command line for a process is printed")
+	fs.IntVar(&c.Copies, "copies", 2, "number of other agents that keep a copy of each node's history; 0 with virtual nodes if it is not set")
 	fs.IntVar(&c.Pods, "pods", podsOfNode, "pods on each node; virtual nodes have 30 if it is not set")
 	fs.DurationVar(&c.Resolution, "resolution", 15*time.Second, "distance of samples; below 15s the trace is replayed faster than it was recorded")
 	fs.DurationVar(&c.Backfill, "backfill", 0, "history to replay before going live")
@@ -122,7 +126,8 @@ func (c *Config) Validate() error {
 	if !c.Network.Addr().Is4() || !c.Network.Addr().IsLoopback() || c.Network.Bits() > 16 {
 		bad("--network %v is not a network within 127.0.0.0/8 with room for all hosts, such as 127.20.0.0/16", c.Network)
 	}
-	return errors.Join(append(errs, c.Store.Validate())...)
+	placed := placement.Config{Copies: c.Copies}
+	return errors.Join(append(errs, placed.Validate(), c.Store.Validate())...)
 }
 
 // host is the loopback address of the i-th host of a kind; kinds are 64 blocks

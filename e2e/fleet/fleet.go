@@ -9,11 +9,12 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
@@ -47,10 +48,15 @@ type Fleet struct {
 	network                   *network.Network
 
 	virtual     *virtual.Fleet // nil: nodes
-	nodes       []*node
 	aggregators []*aggregator
-	outside     []*aggregator  // which the fleet does not run itself
-	kubelets    []func() error // wait for the stand-ins' servers
+	outside     []*aggregator // which the fleet does not run itself
+
+	// facts are the zones and ages of the nodes in the cluster.
+	facts placement.Nodes
+	// resizing is held while a node is added or removed.
+	resizing sync.Mutex
+	mu       sync.Mutex
+	nodes    []*node // including removed ones; guarded by mu once the fleet runs
 
 	replayed atomic.Int64 // slots of history so far
 }
@@ -87,6 +93,7 @@ func (f *Fleet) prepare() (err error) {
 	if err := writeFile(f.tokenFile, f.token); err != nil {
 		return err
 	}
+	f.expectedFile = filepath.Join(f.dir, "expected-nodes")
 	if f.cfg.VirtualNodes > 0 {
 		err = f.prepareVirtual()
 	} else {
@@ -110,22 +117,23 @@ func (f *Fleet) prepareNodes() (err error) {
 	if f.trace, err = standin.LoadTrace(); err != nil {
 		return err
 	}
-	var expected strings.Builder
 	for i := range f.cfg.Nodes {
 		n, err := f.newNode(i)
 		if err != nil {
 			return err
 		}
 		f.nodes = append(f.nodes, n)
-		fmt.Fprintf(&expected, "%s %s\n", n.name, n.addr)
 	}
-	return f.writeExpected(expected.String())
+	return f.publishNodes()
 }
 
 // writeExpected writes the list of the nodes that should answer.
 func (f *Fleet) writeExpected(list string) error {
-	f.expectedFile = filepath.Join(f.dir, "expected-nodes")
-	return writeFile(f.expectedFile, list)
+	next := f.expectedFile + ".next" // aggregators must not read a part of it
+	if err := writeFile(next, list); err != nil {
+		return err
+	}
+	return os.Rename(next, f.expectedFile)
 }
 
 // seeds are the gossip addresses of the first aggregators, or of virtual nodes.
@@ -154,11 +162,9 @@ func (f *Fleet) Start(ctx context.Context) error {
 		}
 	}
 	for _, n := range f.nodes {
-		wait, err := n.serveKubelet(ctx, f)
-		if err != nil {
+		if err := n.serveKubelet(ctx, f); err != nil {
 			return err
 		}
-		f.kubelets = append(f.kubelets, wait)
 	}
 	var g errgroup.Group
 	g.SetLimit(startAtOnce)
@@ -172,6 +178,8 @@ func (f *Fleet) Start(ctx context.Context) error {
 // folder. The stand-ins end with the context that Start was given, which must
 // have ended or be about to.
 func (f *Fleet) Stop() error {
+	f.resizing.Lock()
+	defer f.resizing.Unlock()
 	var g errgroup.Group
 	for _, n := range f.nodes {
 		g.Go(func() error { return n.stop(false) })
@@ -180,8 +188,8 @@ func (f *Fleet) Stop() error {
 	for _, a := range f.aggregators {
 		errs = append(errs, a.stop(false))
 	}
-	for _, wait := range f.kubelets {
-		errs = append(errs, wait())
+	for _, n := range f.nodes {
+		errs = append(errs, n.stopKubelet())
 	}
 	if f.virtual != nil {
 		errs = append(errs, f.virtual.Stop())
@@ -198,12 +206,13 @@ func (f *Fleet) remove() error {
 
 // node finds a node by name.
 func (f *Fleet) node(name string) (*node, error) {
-	for _, n := range f.nodes {
+	nodes := f.all()
+	for _, n := range nodes {
 		if n.name == name {
 			return n, nil
 		}
 	}
-	return nil, fmt.Errorf("no node %q; there are %s to %s", name, f.nodes[0].name, f.nodes[len(f.nodes)-1].name)
+	return nil, fmt.Errorf("no node %q; there are %s to %s", name, nodes[0].name, nodes[len(nodes)-1].name)
 }
 
 // aggregator finds an aggregator by name.

@@ -27,6 +27,12 @@ The admin API orders faults, and tells what the kubelets really served:
   curl -X POST '127.0.0.1:8090/nodes/node-2/kubelet?fault=status:500'
   curl '127.0.0.1:8090/truth?node=node-1&from=…&to=…'
 
+It also removes a node with its disk, without warning, and adds a new one. The
+history of a removed node stays, because other agents have copies of it:
+
+  curl -X DELETE '127.0.0.1:8090/nodes/node-2'
+  curl -X POST '127.0.0.1:8090/nodes'
+
 Virtual nodes are for sizes at which real agents do not fit on a machine. They
 share a process, and skip kubelet and disk; but each has its own address,
 certificate, names and values, a day of history in stored chunks, and answers

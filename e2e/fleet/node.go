@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -33,6 +35,13 @@ type node struct {
 	network *network.Network
 	cfg     app.Config
 	log     *slog.Logger
+	facts   placement.Node
+	// history is how much the agent replays at its first start.
+	history time.Duration
+	// removed is set once the node has left the cluster.
+	removed atomic.Bool
+	// stopKubelet ends the stand-in's server and waits for it. It may be called again.
+	stopKubelet func() error
 	// begin makes an agent, which runs until a context ends.
 	begin func(context.Context) (run func(context.Context) error, err error)
 }
@@ -53,6 +62,10 @@ func (f *Fleet) newNode(i int) (*node, error) {
 		return nil, err
 	}
 	n := &node{process: process{name: name}, addr: addr, kubelet: k, host: f.network.Host(addr), network: f.network, log: f.log.With("node", name)}
+	n.facts, n.stopKubelet = f.factsOf(name, i), func() error { return nil }
+	if i < f.cfg.Nodes {
+		n.history = f.cfg.Backfill
+	}
 	n.cfg = app.Config{
 		Node: name, Resolution: f.cfg.Resolution, Duration: 24 * time.Hour,
 		DataDir: filepath.Join(f.dir, name),
@@ -77,19 +90,20 @@ func (f *Fleet) newNode(i int) (*node, error) {
 func at(addr netip.Addr, port uint16) string { return netip.AddrPortFrom(addr, port).String() }
 
 // serveKubelet serves the stand-in over TLS until ctx ends.
-func (n *node) serveKubelet(ctx context.Context, f *Fleet) (wait func() error, err error) {
+func (n *node) serveKubelet(ctx context.Context, f *Fleet) error {
 	files, err := f.authority.IssueServer(n.name, n.addr.AsSlice())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	cert, err := tls.LoadX509KeyPair(files.Cert, files.Key)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	l, err := obs.Listen(ctx, "--network", at(n.addr, 10250))
 	if err != nil {
-		return nil, err
+		return err
 	}
+	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() {
 		done <- obs.Serve(ctx, n.log, obs.Server{
@@ -98,14 +112,15 @@ func (n *node) serveKubelet(ctx context.Context, f *Fleet) (wait func() error, e
 		})
 	}()
 	context.AfterFunc(ctx, n.kubelet.Close)
-	return func() error { return <-done }, nil
+	n.stopKubelet = sync.OnceValue(func() error { cancel(); return <-done })
+	return nil
 }
 
 // backfill replays history into the agent's ring, through the agent's own
 // kubelet client and sampler, by a clock that runs ahead.
 func (n *node) backfill(ctx context.Context, a *app.Agent, f *Fleet) error {
 	res := int64(f.cfg.Resolution / time.Second)
-	slot := model.SlotOf(time.Now().Add(-f.cfg.Backfill), f.cfg.Resolution)
+	slot := model.SlotOf(time.Now().Add(-n.history), f.cfg.Resolution)
 	var clock atomic.Pointer[time.Time] // a request that timed out may still read it
 	clock.Store(new(time.Unix(slot, 0)))
 	n.kubelet.SetClock(func() time.Time { return *clock.Load() })
@@ -133,7 +148,7 @@ func (n *node) newAgent(ctx context.Context, f *Fleet) (run func(context.Context
 	if err != nil {
 		return nil, err
 	}
-	if n.is(stateNew) && f.cfg.Backfill > 0 {
+	if n.is(stateNew) && n.history > 0 {
 		if err := n.backfill(ctx, a, f); err != nil {
 			return nil, errors.Join(err, a.Close())
 		}
@@ -147,6 +162,9 @@ func (n *node) start(ctx context.Context) error {
 	defer n.orders.Unlock()
 	if n.is(stateRunning, statePaused) {
 		return fmt.Errorf("%s is %s", n.name, n.now())
+	}
+	if n.removed.Load() {
+		return fmt.Errorf("%s was removed", n.name)
 	}
 	run, err := n.begin(ctx)
 	if err != nil {
@@ -200,7 +218,7 @@ func (n *node) freeze(pause bool) error {
 // status is what the admin API shows.
 func (n *node) status() nodeStatus {
 	return nodeStatus{
-		Name: n.name, Address: n.addr.String(), Agent: n.now(), Fault: n.kubelet.Fault().String(),
+		Name: n.name, Address: n.addr.String(), Zone: n.facts.Zone, Agent: n.now(), Fault: n.kubelet.Fault().String(),
 		Local: "http://" + n.cfg.LocalListen, Metrics: "http://" + n.cfg.MetricsListen + "/metrics",
 	}
 }
@@ -208,6 +226,7 @@ func (n *node) status() nodeStatus {
 type nodeStatus struct {
 	Name    string `json:"name"`
 	Address string `json:"address"`
+	Zone    string `json:"zone"`
 	Agent   string `json:"agent"`
 	Fault   string `json:"fault"`
 	Local   string `json:"local"`

@@ -21,12 +21,12 @@ const nodeCores, nodeMemory = 1.93, 15 << 29
 // Nodes implements [kubestate.Source], as Pods does.
 func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	return func(yield func(*kubestate.Node) bool) {
-		for _, n := range o.nodes {
+		for _, n := range o.present() {
 			has := func(cores, memory float64) []kubestate.Amount {
 				return []kubestate.Amount{{Resource: "cpu", Value: cores}, {Resource: "memory", Value: memory}, {Resource: "pods", Value: 110}}
 			}
 			node := &kubestate.Node{
-				Name: n.name, Labels: maps.All(map[string]string{"kubernetes.io/hostname": n.name}),
+				Name: n.name, Labels: maps.All(map[string]string{"kubernetes.io/hostname": n.name, "topology.kubernetes.io/zone": n.facts.Zone}),
 				System: "Linux", Kernel: "6.12.0", OS: "Stand-in", Arch: "amd64", Runtime: "containerd://2.1.0", Kubelet: "v1.36.0",
 				Address: n.addr.String(), Capacity: has(2, 8<<30), Allocatable: has(nodeCores, nodeMemory),
 			}
@@ -48,7 +48,7 @@ func (objects) PodsUnknown() error { return nil }
 
 func (o objects) Pods(namespace string) iter.Seq[*kubestate.Pod] {
 	return func(yield func(*kubestate.Pod) bool) {
-		for _, n := range o.nodes {
+		for _, n := range o.present() {
 			now := time.Now()
 			slots := n.kubelet.Truth(now.Add(-2*o.cfg.Resolution).Unix(), now.Unix()).Slots
 			if len(slots) == 0 {

@@ -5,7 +5,7 @@ import "slices"
 // RuleOut implements [fleet.Placements]. A stand-in kubelet always has the same namespaces, so the
 // times do not matter.
 func (o objects) RuleOut(nodes map[string]int64, matches func(namespace string) bool) {
-	for _, n := range o.nodes {
+	for _, n := range o.all() {
 		if slices.ContainsFunc(n.kubelet.Namespaces(), matches) {
 			delete(nodes, n.name)
 		}

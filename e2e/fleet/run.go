@@ -74,9 +74,6 @@ func run(ctx context.Context, cfg Config, out io.Writer, log *slog.Logger) (err 
 	if err != nil {
 		return err
 	}
-	servers.Go(func() {
-		_ = obs.Serve(ctx, log, obs.Server{Name: "admin", Listener: admin, Handler: f.admin(ctx)})
-	})
 	fmt.Fprintf(out, "up after %v, %d slots of history replayed\n\n", time.Since(began).Round(100*time.Millisecond), f.replayed.Load())
 	if f.virtual != nil {
 		err = f.explainVirtual(out)
@@ -86,6 +83,9 @@ func run(ctx context.Context, cfg Config, out io.Writer, log *slog.Logger) (err 
 	if err != nil {
 		return err
 	}
+	servers.Go(func() {
+		_ = obs.Serve(ctx, log, obs.Server{Name: "admin", Listener: admin, Handler: f.admin(ctx)})
+	})
 	<-ctx.Done()
 	return nil
 }
@@ -186,6 +186,7 @@ Try:
   curl -s '%s/api/v1/pod/%s/%s?window=20m&step=5m'
   curl -s '%s/api/v1/pod/%s/%s/%s?metrics=cpu,memory,rss&window=1m'
   curl -s -X POST 'http://%v/nodes/%s/agent?action=pause' && curl -s '%s/api/v1/node?window=1m'
+  curl -s -X DELETE 'http://%[9]v/nodes/%[10]s' && curl -s '%[11]s/api/v1/node/%[10]s?window=5m&step=1m'
 
 Ctrl-C stops the fleet.
 `, url, url, pod.Namespace, pod.Name, url, pod.Namespace, pod.Name, container, f.cfg.Admin, f.nodes[len(f.nodes)-1].name, url)

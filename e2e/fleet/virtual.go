@@ -37,6 +37,9 @@ func (c *Config) validateVirtual() error {
 	if c.flags != nil && !c.flags.Changed("pods") {
 		c.Pods = podsOfVirtualNode
 	}
+	if c.flags != nil && !c.flags.Changed("copies") {
+		c.Copies = 0
+	}
 	v := c.virtual()
 	err := v.Validate()
 	if c.Backfill != 0 {

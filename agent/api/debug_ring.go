@@ -126,10 +126,7 @@ func (p *ringPage) resolution() time.Duration {
 
 // all returns all blocks, newest first.
 func (p *ringPage) all() []ring.BlockInfo {
-	all := slices.Concat(p.Blocks, p.Waiting)
-	if p.Open != nil {
-		all = append(all, *p.Open)
-	}
+	all := p.All()
 	slices.SortStableFunc(all, func(a, b ring.BlockInfo) int {
 		return cmp.Or(cmp.Compare(b.Start, a.Start), cmp.Compare(b.Seq, a.Seq))
 	})

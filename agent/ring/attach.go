@@ -269,7 +269,7 @@ func (r *Ring) merge(loaded contents) {
 	r.renumber()
 	if open != nil {
 		if r.open == nil && len(r.waiting) == 0 {
-			r.open = open
+			r.open, open.resumed = open, true
 		} else {
 			r.waiting = append([]*block{open}, r.waiting...)
 		}

@@ -22,6 +22,7 @@ type block struct {
 	missed     map[int]string // by slot index: the reason why the slot has none
 	last       int            // index of the last sampled slot; −1 before the first
 	stored     extent         // of the records on disk
+	resumed    bool           // the last slot is from the previous run
 }
 
 // A chunkSet is a set of chunks that grow together.
@@ -59,9 +60,13 @@ func (b *block) slot(index int) int64 {
 
 // accepts reports whether the slot can be appended: it lies in the block, has the block's resolution
 // and follows the last sampled slot.
+//
+// A block of the previous run accepts only the very next slot. That run may have passed later
+// samples to holders without storing them. The block's period must not include those, or they
+// would not be restored, and the block would replace them in the copies.
 func (b *block) accepts(slot int64, resolution time.Duration) bool {
 	i, ok := b.slotIndex(slot)
-	return ok && b.resolution == resolution && i > b.last
+	return ok && b.resolution == resolution && i > b.last && (!b.resumed || i == b.last+1)
 }
 
 // first returns the first sampled slot. One always exists, because a block begins with a sample.
@@ -83,7 +88,7 @@ func (b *block) append(slot int64, s *model.Scrape) (refused []error) {
 			refused = append(refused, fmt.Errorf("namespace %q, volume %q: %w", namespace, claim, err))
 		}
 	}
-	b.sampled[i], b.last = true, i
+	b.sampled[i], b.last, b.resumed = true, i, false
 	delete(b.missed, i)
 	return refused
 }

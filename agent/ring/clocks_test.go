@@ -234,7 +234,7 @@ func TestGapsAreTold(t *testing.T) {
 			c.do(clocked)
 			s := clocked.ring.Status()
 			var got []ring.Gap
-			for _, b := range infos(&s) {
+			for _, b := range s.All() {
 				for _, g := range b.Gaps {
 					if g.Why == "" {
 						t.Errorf("gap %+v: nothing is said", g)

@@ -28,8 +28,8 @@ type source interface {
 	Periods() period.Set
 }
 
-// conforms checks that got returns the same bytes as the ring, for every kind of query.
-func conforms(t *testing.T, name string, rng *rand.Rand, got source, want *ring.Ring) {
+// conforms checks that got returns the same bytes as want, for every kind of query.
+func conforms(t *testing.T, name string, rng *rand.Rand, got, want source) {
 	t.Helper()
 	if !slices.Equal(got.Periods(), want.Periods()) {
 		t.Fatalf("%s: periods %v, want %v", name, got.Periods(), want.Periods())
@@ -55,7 +55,7 @@ func conforms(t *testing.T, name string, rng *rand.Rand, got source, want *ring.
 			}
 		}
 		if a, b := results(got, q), results(want, q); !slices.Equal(a, b) {
-			t.Fatalf("%s: %+v returns %d results that differ from the ring's %d", name, q, len(a), len(b))
+			t.Fatalf("%s: %+v returns %d results that differ from the expected %d", name, q, len(a), len(b))
 		}
 	}
 }
@@ -195,5 +195,44 @@ func TestSlowFollowerIsCutOff(t *testing.T) {
 		if _, _, _, err := follower.Next(); !errors.Is(err, ring.ErrCutOff) {
 			t.Errorf("after a whole block: %v", err)
 		}
+	})
+}
+
+// The holder has slots that never reached the node's disk.
+func TestUnstoredSlotsAreRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		atBase()
+		node, holder, load := newAgent(t, "n"), newAgent(t, "holder"), newWorkload(rand.New(rand.NewPCG(1, 1)), 2)
+		mem := vfs.NewCrashableMem()
+		sample := func(slots ...int64) {
+			for _, i := range slots {
+				if err := node.ring.Append(base+60*i, load.next(base+60*i)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			synctest.Wait()
+		}
+		restartOn := func(fs vfs.FS) (stop func()) {
+			node.stop()
+			node.cfg.FS = fs
+			node.start()
+			return holder.fetch(t, node)
+		}
+		stop := restartOn(mem)
+		sample(0, 1)
+		earlier := mem.CrashClone(vfs.CrashCloneCfg{})
+		sample(2, 3)
+		stop()
+		stop = restartOn(earlier)
+		sample(5)
+		stop()
+		node.fetch(t, holder)()
+		want := period.Set{{From: base, To: base + 240}, {From: base + 300, To: base + 360}}
+		for _, a := range []*agent{holder, node} {
+			if got := a.history().Periods(); !slices.Equal(got, want) {
+				t.Errorf("%s has %v, want %v", a.cfg.Node, got, want)
+			}
+		}
+		conforms(t, "the restored node", load.rng, node.history(), holder.history())
 	})
 }

@@ -16,9 +16,9 @@
 //	n                                              the node's name
 //
 // A block is identified by its sequence number, not by its time. When the clock
-// jumps back or the resolution changes, a new block begins and no stored data is
-// overwritten. Readers sort by time. Of two samples for one slot, the one written
-// later wins.
+// jumps back, the resolution changes or a restart skips a slot, a new block begins
+// and no stored data is overwritten. Readers sort by time. Of two samples for one
+// slot, the one written later wins.
 //
 // # Extension chunks
 //

@@ -103,7 +103,7 @@ func (r *Ring) Export(id BlockID) ([]byte, BlockID, error) {
 				chunks = append(chunks, entry{chunkKey(0, g.Header().Pod), g.AppendChunk(nil)})
 			}
 			r.mu.Unlock()
-			return encodeTable(chunks), now, nil
+			return encodeTable(b.resolution, chunks), now, nil
 		}
 	}
 	i := slices.IndexFunc(r.stored, func(b BlockInfo) bool { return b.id().Covers(id) })
@@ -129,7 +129,7 @@ func (r *Ring) Export(id BlockID) ([]byte, BlockID, error) {
 	if len(chunks) != info.Groups {
 		return nil, id, fmt.Errorf("the block of %d has just expired", id.From)
 	}
-	return encodeTable(chunks), info.id(), nil
+	return encodeTable(time.Duration(info.Resolution)*time.Second, chunks), info.id(), nil
 }
 
 // ErrCutOff means that a [Follower] may have missed a block. Its caller must begin anew.

@@ -14,7 +14,7 @@ import (
 type Reader struct {
 	// Ring may be nil.
 	Ring *Ring
-	// Copy, if not nil, returns the copied blocks that have a slot in the range [from, to].
+	// Copy, if not nil, returns the copied blocks whose periods overlap the range [from, to].
 	Copy func(from, to int64) []CopiedBlock
 }
 

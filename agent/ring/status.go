@@ -3,6 +3,7 @@ package ring
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -152,4 +153,28 @@ func (s *Status) span(b *BlockInfo) {
 		s.Oldest = b.First
 	}
 	s.Newest = b.Last
+}
+
+// All returns all blocks in the order of writing. If a block continues the previous one within the
+// same 15 minutes, as after a restart, neither lists the other's samples as a gap.
+func (s *Status) All() []BlockInfo {
+	all := slices.Concat(s.Blocks, s.Waiting)
+	if s.Open != nil {
+		all = append(all, *s.Open)
+	}
+	for i := 1; i < len(all); i++ {
+		a, b := &all[i-1], &all[i]
+		if a.Slots == 0 || a.Start != b.Start || a.Last >= b.First {
+			continue
+		}
+		a.Gaps = slices.DeleteFunc(slices.Clone(a.Gaps), func(g Gap) bool { return g.From > a.Last })
+		var gaps []Gap
+		for _, g := range b.Gaps {
+			if g.From = max(g.From, a.Last+a.Resolution); g.From <= g.To {
+				gaps = append(gaps, g)
+			}
+		}
+		b.Gaps = gaps
+	}
+	return all
 }

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -17,7 +18,8 @@ import (
 // query reads only the index and the chunks that it selects.
 //
 //	table = uint32(length of index) uint32(CRC-32C of index) index chunk…
-//	index = for each chunk: uvarint(len) name uvarint(length of chunk) uint32(CRC-32C of chunk)
+//	index = uvarint(resolution in s), then for each chunk:
+//	        uvarint(len) name uvarint(length of chunk) uint32(CRC-32C of chunk)
 //	name  = <namespace>\0<pod>\0<UID>, as in the ring's keys
 //
 // A uint32 is big-endian.
@@ -40,9 +42,9 @@ const (
 var ErrDamaged = errors.New("damaged")
 
 // encodeTable sorts the chunks and returns their table.
-func encodeTable(chunks []entry) []byte {
+func encodeTable(resolution time.Duration, chunks []entry) []byte {
 	slices.SortStableFunc(chunks, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
-	b, size := make([]byte, tableHead), 0
+	b, size := binary.AppendUvarint(make([]byte, tableHead), uint64(resolution/time.Second)), 0
 	for _, e := range chunks {
 		name := e.key[len(chunkPrefix(0)):]
 		b = append(binary.AppendUvarint(b, uint64(len(name))), name...)
@@ -63,6 +65,7 @@ func encodeTable(chunks []entry) []byte {
 type tableBuffer struct {
 	index, window, key []byte
 	selected           []indexEntry
+	resolution         int64 // of the last table, in seconds
 }
 
 // An indexEntry locates a chunk in a table.
@@ -100,8 +103,9 @@ func (t *Table) selectChunks(buf *tableBuffer, prefix []byte) (err error) {
 	if crc32.Checksum(buf.index, castagnoli) != sum {
 		return fmt.Errorf("%w: the checksum of the index is wrong", ErrDamaged)
 	}
-	buf.selected = buf.selected[:0]
-	for r, n := (reader{b: buf.index}), 0; len(r.b) > 0; n++ {
+	r := reader{b: buf.index}
+	buf.selected, buf.resolution = buf.selected[:0], int64(r.uvarint(model.BlockSeconds))
+	for n := 0; len(r.b) > 0; n++ {
 		name, size, sum := r.bytes(r.uvarint(maxKey)), int64(r.uvarint(maxValue)), r.bytes(4)
 		if r.failed || len(name) < 2 || n == maxGroups {
 			return fmt.Errorf("%w: the index is invalid", ErrDamaged)

@@ -75,7 +75,7 @@ func TableOf(records [][]byte) ([]byte, error) {
 			return nil, fmt.Errorf("%w: records of two blocks", ErrDamaged)
 		}
 	}
-	return encodeTable(append(groups.chunks, extensions.chunks...)), nil
+	return encodeTable(t.resolution, append(groups.chunks, extensions.chunks...)), nil
 }
 
 // A rawGroups is a groupList that does not decode tuples. It only counts the groups, unless keep is

@@ -113,6 +113,9 @@ func (v *view) scanCopy(p piece, want []byte, match func(name []byte) bool, yiel
 	if t != nil {
 		stopped := false
 		err = t.scan(&v.buffer, want[len(chunkPrefix(0)):], v.keysOnly, func(e entry) bool {
+			if p.id.To-v.buffer.resolution < v.query.From {
+				return false // the query begins within the last slot
+			}
 			stopped = match(e.key[len(chunkPrefix(0)):]) && !yield(e, nil)
 			return !stopped
 		})
@@ -157,7 +160,7 @@ func (r Reader) openView(q model.Query, keysOnly bool) (*view, error) {
 }
 
 // addCopied adds the blocks of a copy, except those that the ring has intact. They replace the
-// damaged blocks whose time they cover.
+// ring's shorter versions, and the damaged blocks whose time they cover.
 func (v *view) addCopied(blocks []CopiedBlock) {
 	own := len(v.pieces)
 	for i := range blocks {
@@ -167,7 +170,9 @@ func (v *view) addCopied(blocks []CopiedBlock) {
 		}
 	}
 	v.pieces = slices.DeleteFunc(v.pieces, func(p piece) bool {
-		return p.lost > 0 && slices.ContainsFunc(blocks, func(b CopiedBlock) bool { return b.From <= p.id.From && b.To >= p.id.To })
+		return p.copied == nil && slices.ContainsFunc(blocks, func(b CopiedBlock) bool {
+			return p.lost > 0 && b.From <= p.id.From && b.To >= p.id.To || b.Covers(p.id) && b.To > p.id.To
+		})
 	})
 }
 

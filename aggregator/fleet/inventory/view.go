@@ -41,8 +41,8 @@ type Agent struct {
 type Copy struct {
 	Node, Holder string
 	// Periods is the part of the reported periods that the register has for the node. It may be
-	// empty. While the holder is alive and Following, it ends where the node's periods end, which
-	// may be at [register.Forever].
+	// empty. While the copy is Following and the node's last period is open, it ends at
+	// [register.Forever].
 	Periods period.Set
 	// Reported is the time that the holder has reported, without clipping or extension.
 	Reported period.Set

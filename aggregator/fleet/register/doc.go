@@ -14,7 +14,8 @@
 // writes. Queries read an immutable [View], and never the [Store].
 //
 //	entry.go     one node, and how two versions of it merge
-//	register.go  how observations change the entries
+//	observe.go   how observations change an entry
+//	register.go  all entries, and their expiry
 //	view.go      what queries read
 //	format.go    the stored form, and its size limit
 //	sync.go      when the store is read and written

@@ -81,6 +81,9 @@ type Node struct {
 	Name   string
 	Start  int64                     // creation time, in Unix seconds
 	Labels iter.Seq2[string, string] // nil if unknown
+	// End is 0 for a node that exists. Otherwise the node departed at this time, in Unix seconds.
+	// A name has one Node for each period in which it ran.
+	End int64
 
 	// System is the name of the kernel, such as Linux. OS is the distribution.
 	System, Kernel, OS, Arch, Runtime, Kubelet, Address string

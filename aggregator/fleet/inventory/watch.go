@@ -1,0 +1,269 @@
+package inventory
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+)
+
+const (
+	// pollEvery is the interval between the polls of an agent that does not change.
+	pollEvery = time.Minute
+	// pollSoon is the interval while an agent stops or has no sample yet, and the first after a
+	// failure.
+	pollSoon = 2 * time.Second
+	// passEvery is how often the expected nodes are read, because they announce no change.
+	passEvery = 5 * time.Second
+	// pausePerNode is the pause between two passes, for each node in the register. Building a view
+	// takes time in proportion, so this bounds its share of the CPU.
+	pausePerNode = 100 * time.Microsecond
+	// joinWithin is how long a new aggregator waits for the agent of an expected node to appear in its
+	// roster, before it closes the node's period.
+	joinWithin = 30 * time.Second
+	// linger is how long the samples of an agent still count after its node is no longer expected. A
+	// Node is deleted shortly before its machine stops.
+	linger = time.Minute
+)
+
+// An agent is the state of one node's agent. Inventory.mu guards all fields but name and turn.
+type agent struct {
+	name string
+	// turn is held during a request, so that reports arrive in the order in which they were made.
+	turn chan struct{}
+
+	member roster.Member // its last announcement
+	alive  bool
+	// expected is the last time at which its node was expected, or zero.
+	expected time.Time
+
+	due      time.Time // of the next poll
+	urgent   bool      // the next poll precedes the routine ones
+	polling  bool      // a poll is queued or running
+	failures int       // consecutive
+	err      error     // of the last poll
+	tried    bool
+	report   *report // nil if it has never reported
+}
+
+func (a *agent) canHold() bool { return a.member.Capabilities.Has(roster.CanHold) }
+
+// counts reports whether the agent's samples belong in the register.
+func (a *agent) counts(now time.Time) bool { return a.alive && now.Sub(a.expected) < linger }
+
+// pollNow schedules a poll, also if one is under way.
+func (a *agent) pollNow() { a.due, a.urgent = time.Time{}, true }
+
+// An absence is the time since which a node's agent is missed, and whether the node was expected.
+type absence struct {
+	since    time.Time
+	expected bool
+}
+
+// watch runs a pass whenever something may have changed, until ctx ends.
+func (inv *Inventory) watch(ctx context.Context) {
+	timer := time.NewTimer(readyWithin / 2)
+	defer timer.Stop()
+	// Which part of a copy is accepted depends on the register, so it is read first.
+	select {
+	case <-inv.register.Loaded():
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil {
+		members, changed := inv.cfg.Members()
+		delay := inv.pass(members, inv.cfg.Expected.Nodes())
+		if changed == nil {
+			delay = min(delay, time.Second)
+		}
+		// A small fleet needs no pause.
+		if pause := pausePerNode * time.Duration(len(inv.View().Register.Nodes())); pause >= 20*time.Millisecond {
+			timer.Reset(pause)
+			select {
+			case <-timer.C:
+			case <-ctx.Done():
+			}
+			delay -= pause
+		}
+		timer.Reset(delay)
+		select {
+		case <-changed:
+		case <-inv.wake:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// pass applies the roster and the expected nodes, starts the polls that are due, and publishes a
+// view. It returns the delay until the next pass.
+func (inv *Inventory) pass(members []roster.Member, expected []string) time.Duration {
+	settled := inv.cfg.Settled == nil || inv.cfg.Settled() == nil
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	now := time.Now()
+	if settled && inv.settled.IsZero() {
+		inv.settled = now
+	}
+	isExpected := func(node string) bool { _, ok := slices.BinarySearch(expected, node); return ok }
+	inv.applyRoster(members, isExpected, now)
+	if !inv.settled.IsZero() {
+		inv.closePeriods(isExpected, now)
+	}
+	delay, tried := inv.startPolls(now)
+	inv.describe(now)
+	if !inv.ready {
+		select {
+		case <-inv.register.Loaded():
+		default:
+			tried = false
+		}
+		inv.ready = !inv.settled.IsZero() && (tried || now.Sub(inv.settled) >= readyWithin)
+		inv.stale, delay = true, min(delay, 50*time.Millisecond) // Settled announces no change
+	}
+	inv.publish()
+	return delay
+}
+
+// applyRoster updates the agents, and schedules the polls that their changes call for.
+func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(string) bool, now time.Time) {
+	live := make(map[string]bool, len(members))
+	for _, m := range members {
+		live[m.Name] = true
+		a := inv.agents[m.Name]
+		if a == nil {
+			a = &agent{name: m.Name, turn: make(chan struct{}, 1)}
+			inv.agents[m.Name] = a
+		}
+		if !a.alive || a.member != m {
+			if !m.Capabilities.Has(roster.CanHold) {
+				a.report, a.err = nil, nil
+			}
+			a.member, a.alive, a.failures, inv.stale = m, true, 0, true
+			a.pollNow()
+		}
+	}
+	for name, a := range inv.agents {
+		expected := isExpected(name)
+		if expected {
+			if a.alive && !a.counts(now) {
+				a.pollNow()
+			}
+			a.expected = now
+		}
+		if a.alive && !live[name] {
+			a.alive, inv.stale = false, true
+		}
+		if !a.alive && !expected {
+			delete(inv.agents, name)
+			inv.stale = true
+		}
+	}
+}
+
+// closePeriods closes the period of each node whose agent is gone.
+func (inv *Inventory) closePeriods(isExpected func(string) bool, now time.Time) {
+	missed := map[string]absence{}
+	for _, n := range inv.register.View().Nodes() {
+		if !n.Open {
+			continue
+		}
+		a := inv.agents[n.Name]
+		expected := isExpected(n.Name)
+		if a != nil && a.counts(now) || a == nil && expected && now.Sub(inv.settled) < joinWithin {
+			continue
+		}
+		absent, ok := inv.missed[n.Name]
+		if !ok || absent.expected != expected {
+			absent = absence{now, expected}
+			inv.pollHolders(n.Name)
+		}
+		missed[n.Name] = absent
+		inv.register.Gone(n.Name, absent.since)
+	}
+	// A node stays listed while its period is closed, in case another aggregator opens it again.
+	for name, absent := range inv.missed {
+		if _, ok := missed[name]; !ok && now.Sub(absent.since) < time.Hour && (inv.agents[name] == nil || !inv.agents[name].counts(now)) {
+			missed[name] = absent
+		}
+	}
+	inv.missed = missed
+}
+
+// pollHolders schedules polls of the holders of a node, whose copies show where its period ends.
+func (inv *Inventory) pollHolders(node string) {
+	for _, c := range inv.View().Copies(node) {
+		if a := inv.agents[c.Holder]; a != nil {
+			a.pollNow()
+		}
+	}
+}
+
+// startPolls queues the polls that are due. It returns the delay until the next one, and whether
+// every live agent has been polled once.
+func (inv *Inventory) startPolls(now time.Time) (delay time.Duration, tried bool) {
+	delay, tried = passEvery, true
+	for _, a := range inv.agents {
+		if !a.alive {
+			continue
+		}
+		tried = tried && (a.tried || !a.canHold())
+		switch {
+		case a.polling:
+		case a.due.After(now):
+			delay = min(delay, a.due.Sub(now))
+		case !a.canHold():
+			if a.due = nextRound(now); a.counts(now) {
+				inv.register.Running(a.name, startOf(a.member, now))
+			}
+		default:
+			queue := inv.routine
+			if a.urgent {
+				queue = inv.urgent
+			}
+			select {
+			case queue <- a:
+				a.polling, a.urgent, a.due = true, false, nextRound(now)
+			default:
+			}
+		}
+	}
+	return delay, tried
+}
+
+// nextRound returns the time of the next routine polls. They coincide, so that a quiet fleet causes
+// few views.
+func nextRound(now time.Time) time.Time {
+	return now.Add(now.Truncate(pollEvery).Add(pollEvery).Sub(now)) // keeps the monotonic clock
+}
+
+// startOf returns when an agent started, in Unix seconds.
+func startOf(m roster.Member, now time.Time) int64 {
+	if m.Start.Unix() <= 0 {
+		return now.Unix()
+	}
+	return m.Start.Unix()
+}
+
+// work runs queued polls until ctx ends.
+func (inv *Inventory) work(ctx context.Context) {
+	for {
+		var a *agent
+		select {
+		case a = <-inv.urgent:
+		default:
+			select {
+			case a = <-inv.urgent:
+			case a = <-inv.routine:
+			case <-ctx.Done():
+				return
+			}
+		}
+		_ = inv.fetch(ctx, a.name, nil) // the agent keeps the error
+		inv.mu.Lock()
+		a.polling = false
+		inv.mu.Unlock()
+		inv.notify()
+	}
+}

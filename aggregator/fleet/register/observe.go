@@ -1,0 +1,143 @@
+package register
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+	"unique"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// All of these are in seconds.
+const (
+	// maxAhead is how far a reported period may end after the aggregator's present. It allows for
+	// the newest slot and for clock skew. Later times are accepted once they have come.
+	maxAhead = 5 * 60
+	// maxRetention limits the retention that an agent can claim. No query covers more.
+	maxRetention = 366 * 24 * 60 * 60
+	// firstSample is how long after its start an agent may take its first sample.
+	firstSample = 2 * 60
+	// aggregatorSkew is how far the clocks of two aggregators may differ.
+	aggregatorSkew = 30
+	// seenElsewhere is how long another aggregator's sight of an agent keeps its period open.
+	// It limits how often the two sides of a partition contradict each other in the store.
+	seenElsewhere = 30 * 60
+)
+
+// A Ring is what a running agent has reported about its own node.
+type Ring struct {
+	Periods period.Set
+	// Start is when the process started, in Unix seconds. Retention is in seconds.
+	Start, Retention int64
+}
+
+// Sampled records the report of a node's agent, and opens the node's last period.
+func (r *Register) Sampled(node string, ring Ring) {
+	r.update(node, func(e *entry, now int64) {
+		start := min(ring.Start, now)
+		have := ring.Periods.Within(period.Period{From: 1, To: now + maxAhead})
+		if len(have) == 0 {
+			if e.open() && e.seen <= start+aggregatorSkew { // the previous agent has taken its ring with it
+				e.close(start)
+			}
+			return
+		}
+		bounds := have.Bounds()
+		if e.open() {
+			e.presumed = e.presumed.Union(span(e.end(), bounds.To))
+		}
+		// The ring's gaps are idle. So is the time before the first sample of a process, unless the
+		// register has samples of that time, which the ring has evicted since.
+		idle := bounds
+		if e.sampled.Bounds().To <= start+firstSample {
+			idle.From = min(idle.From, start)
+		}
+		for _, p := range e.presumed {
+			if e.unreported && bounds.From < start && p.From < idle.From && idle.From <= p.From+firstSample {
+				idle.From = p.From // the ring was inherited from an agent that did not report
+			}
+		}
+		e.sampled, e.idle = e.sampled.Union(have), e.idle.Union(e.presumed.Within(idle))
+		e.unreported, e.retention = false, min(max(ring.Retention, 0), maxRetention)
+		e.see(now)
+	})
+}
+
+// Running records that a node has had an agent since start, in Unix seconds, that does not report
+// its ring.
+func (r *Register) Running(node string, start int64) {
+	r.update(node, func(e *entry, now int64) {
+		from := min(start, now-1)
+		if e.open() {
+			from = min(from, e.end())
+		}
+		e.presumed, e.unreported = e.presumed.Union(span(from, now)), true
+		e.see(now)
+	})
+}
+
+// Gone closes a node's last period, because this aggregator has missed its agent since the given
+// time. It does nothing if another aggregator has seen the agent since, as in a partition.
+func (r *Register) Gone(node string, since time.Time) {
+	r.update(node, func(e *entry, now int64) {
+		if elsewhere := e.seen > since.Unix()+aggregatorSkew && now-e.seen < seenElsewhere; e.open() && !elsewhere {
+			e.close(now)
+		}
+	})
+}
+
+// A Holding is a copy with a valid grant, as its holder has reported it.
+type Holding struct {
+	Periods period.Set
+	// Holder is the time in which the holder was running, so that it received the node's samples.
+	Holder period.Set
+	// At is when the report was requested, and EvictedBefore is that of the copy, in Unix seconds.
+	At, EvictedBefore int64
+	// Retention is the holder's, in seconds. It is used if the node's is unknown.
+	Retention int64
+}
+
+// Held records a copy of a node. A holder is trusted less than the node's own agent. Its copy only
+// settles presumed time, and adds time of which the register cannot have a record: before the
+// register began, or of a node that no aggregator has recorded.
+func (r *Register) Held(node string, h Holding) {
+	r.update(node, func(e *entry, now int64) {
+		unrecorded := period.Period{From: 1, To: r.since}
+		if e.seen == 0 {
+			unrecorded.To = now + maxAhead
+			e.retention = cmp.Or(e.retention, min(max(h.Retention, 0), maxRetention))
+		}
+		for _, p := range e.presumed {
+			// The holder may have the slot that ends at p.From and nothing after it.
+			have := h.Periods.Within(period.Period{From: p.From - 1, To: p.To})
+			if len(have) == 0 || e.unreported {
+				continue
+			}
+			e.sampled = e.sampled.Union(have)
+			// The copy's end is the node's if the holder outlived it, and has reported since.
+			end := have.Bounds().To
+			final := h.At >= p.To || e.idle.Contains(span(end, end+1))
+			if final && h.Holder.Contains(span(end, end+1)) {
+				e.idle = e.idle.Union(span(end, p.To))
+			}
+		}
+		if more := h.Periods.Within(unrecorded); !e.sampled.Contains(more) {
+			e.sampled = e.sampled.Union(more)
+		}
+		e.copied, e.evicted = e.copied || len(h.Periods) > 0, max(e.evicted, min(h.EvictedBefore, now))
+	})
+}
+
+// Describe records the facts of a node whose last period is open.
+func (r *Register) Describe(node, address string, m Machine) {
+	text, err := json.Marshal(m)
+	if err != nil { // an amount is infinite
+		return
+	}
+	r.update(node, func(e *entry, _ int64) {
+		if e.open() {
+			e.machine, e.address = unique.Make(string(text)).Value(), address
+		}
+	})
+}

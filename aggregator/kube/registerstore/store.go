@@ -1,0 +1,72 @@
+// Package registerstore keeps the register of nodes in a ConfigMap.
+package registerstore
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	core "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+)
+
+// ConfigMap is the name of the ConfigMap. The manifests create it empty, because the right to
+// create ConfigMaps cannot be limited to one name.
+const ConfigMap = "rollcall-register"
+
+// key is the key of the register in the ConfigMap's binaryData.
+const key = "register.json.gz"
+
+// ConfigMaps reads and updates the ConfigMaps of one namespace. Client-go's typed client
+// implements it.
+type ConfigMaps interface {
+	Get(ctx context.Context, name string, opts meta.GetOptions) (*core.ConfigMap, error)
+	Update(ctx context.Context, configMap *core.ConfigMap, opts meta.UpdateOptions) (*core.ConfigMap, error)
+}
+
+// A Store implements [register.Store].
+type Store struct {
+	configMaps ConfigMaps
+	// last is the ConfigMap as it was last read. An update must keep its labels and annotations.
+	last atomic.Pointer[core.ConfigMap]
+}
+
+// New returns a Store in the namespace of configMaps.
+func New(configMaps ConfigMaps) *Store { return &Store{configMaps: configMaps} }
+
+// Load implements [register.Store].
+func (s *Store) Load(ctx context.Context) (content []byte, version string, err error) {
+	c, err := s.configMaps.Get(ctx, ConfigMap, meta.GetOptions{})
+	if err != nil {
+		return nil, "", classify(err)
+	}
+	s.last.Store(c)
+	return c.BinaryData[key], c.ResourceVersion, nil
+}
+
+// Save implements [register.Store].
+func (s *Store) Save(ctx context.Context, content []byte, version string) error {
+	c := s.last.Load().DeepCopy()
+	if c == nil || c.ResourceVersion != version {
+		return register.ErrConflict
+	}
+	if c.BinaryData == nil {
+		c.BinaryData = map[string][]byte{}
+	}
+	c.BinaryData[key] = content
+	_, err := s.configMaps.Update(ctx, c, meta.UpdateOptions{})
+	return classify(err)
+}
+
+func classify(err error) error {
+	switch {
+	case apierrors.IsConflict(err):
+		return register.ErrConflict
+	case apierrors.IsNotFound(err), apierrors.IsForbidden(err):
+		return fmt.Errorf("%w: %w; apply the manifests of this version, which create the ConfigMap %s and the right to update it", register.ErrNoStore, err, ConfigMap)
+	}
+	return err
+}

@@ -18,7 +18,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/member"
-	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -75,12 +74,7 @@ func (a *Aggregator) Run(ctx context.Context) error {
 		if err != nil {
 			return nil, err
 		}
-		work.Go(func() {
-			a.agents.KeepConnected(working, func() ([]roster.Member, <-chan struct{}) {
-				changed := r.Changed() // before the snapshot, so that no change is missed
-				return r.Snapshot().ByRole(identity.Agent), changed
-			})
-		})
+		work.Go(func() { a.agents.KeepConnected(working, a.members.gossip.agents) })
 		return r, nil
 	}, a.log, a.servers...)
 	stop()

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -53,6 +54,8 @@ type Connection struct {
 	// Nodes has the zones, ages and states by which copies are placed. Without it, all agents of
 	// expected nodes are alike.
 	Nodes *placement.Nodes
+	// Register stores the register of nodes for all aggregators.
+	Register register.Store
 	// Placements records where the pods of each namespace have run.
 	Placements fleet.Placements
 	// Allocatable returns the resources that a node offers to pods.

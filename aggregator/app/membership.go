@@ -33,6 +33,17 @@ func (l *liveRoster) snapshot() *roster.Snapshot {
 	return &roster.Snapshot{}
 }
 
+// agents returns the live agents, and a channel that is closed when the roster changes. The
+// channel is nil until the roster has started.
+func (l *liveRoster) agents() ([]roster.Member, <-chan struct{}) {
+	r := l.Load()
+	if r == nil {
+		return nil, nil
+	}
+	changed := r.Changed() // before the snapshot, so that no change is missed
+	return r.Snapshot().ByRole(identity.Agent), changed
+}
+
 // joined reports whether this process has reached another member.
 func (l *liveRoster) joined() bool {
 	r := l.Load()

@@ -16,6 +16,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
@@ -83,6 +85,10 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	client := agents.New(cfg.Agents, agents.RosterFunc(gossip.lookup), id, log, reg)
 	fan := fanout.New(cfg.Fanout, client, reg)
 	newest := snapshot.New(cfg.Resolution, client, fan, members.expected, reg)
+	stock := inventory.New(inventory.Config{
+		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.settled,
+		Store: kube.Register, Objects: kube.Objects,
+	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: members.expected, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest,
 		Placements: kube.Placements, Resolution: cfg.Resolution,
@@ -117,6 +123,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	ready := new(obs.Probes)
 	ready.Add("roster", members.settled)
 	ready.Add("connections", client.Connected)
+	ready.Add("register", stock.Ready)
 
 	// The services in Kubernetes: enrolment, the authenticated port and metrics.k8s.io.
 	survey := newSurvey(members, id, client)
@@ -130,11 +137,12 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 			return err
 		}
 	}
-	a.servers, a.work = services.Servers, services.Work
-	pages := services.Pages
+	a.servers, a.work = services.Servers, append(services.Work, stock.Run)
+	pages := append(services.Pages, stock.Page())
 
 	// The sink.
 	from := sqlsink.Source{Fleet: all, Slots: newest.Slots, Resolution: cfg.Resolution, Timeout: cfg.Timeout}
+	from.Register = func() *register.View { return stock.View().Register }
 	if sink := sqlsink.New(cfg.SQL, from, log, reg); sink != nil {
 		a.work, pages = append(a.work, sink.Run), append(pages, sink.Page())
 	}

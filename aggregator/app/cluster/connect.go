@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/registerstore"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
 )
@@ -63,6 +64,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 			Nodes: kube.CoreV1().Nodes(), DaemonSets: kube.AppsV1().DaemonSets(c.namespace), Namespace: c.namespace, DaemonSet: c.daemonSet,
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
 		result.Expected, result.Objects, result.Allocatable = conn.nodes, objects{conn.nodes, conn.pods}, conn.nodes.Allocatable
+		result.Register = registerstore.New(kube.CoreV1().ConfigMaps(c.namespace))
 		result.Nodes = conn.nodes.Placement()
 	}
 	return result, nil

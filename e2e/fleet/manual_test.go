@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/harness/child"
+)
+
+// TestManual runs the manual's commands against a fleet like that of make demo. Each command must
+// succeed and, if the manual shows its output, print that output apart from measured values.
+func TestManual(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the plugin, and waits for slots of 15 s")
+	}
+	for _, program := range []string{"bash", "curl", "jq"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip(err)
+		}
+	}
+	t.Parallel()
+	bin := t.TempDir()
+	if err := child.Build(t.Context(), filepath.Join(bin, "kubectl-rollcall"), "../../aggregator/kubectl-rollcall"); err != nil {
+		t.Fatal(err)
+	}
+	r := startFleet(t, 61, Config{Nodes: 3, Pods: podsOfNode, Backfill: time.Hour, Resolution: defaultSlots}, func(f *Fleet) {
+		// The tutorial shows a dead node, so the aggregator detects failures as in the demo.
+		f.aggregators[0].cfg.Roster.Timing = f.timing()
+		f.aggregators[0].cfg.Fanout.NodeTimeout = 5 * time.Second
+	})
+	addresses := strings.NewReplacer("http://127.0.0.1:8000", r.url(), "http://127.0.0.1:8090", r.admin, "127.20.", "127.61.")
+	// These functions run curl without a proxy, and the plugin without kubectl and a cluster.
+	prelude := fmt.Sprintf(`set -eo pipefail
+curl() { command curl --noproxy '*' --silent --show-error --max-time 30 $FAIL "$@"; }
+kubectl() { shift; %q --server %s "$@"; }
+`, filepath.Join(bin, "kubectl-rollcall"), r.url())
+
+	// The pages that inject faults come last.
+	for _, page := range []string{"docs/api.md", "docs/kubectl.md", "docs/tutorial.md", "README.md"} {
+		text, err := os.ReadFile(filepath.Join("..", "..", page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		examples := demoExamples(addresses.Replace(string(text)))
+		if len(examples) < 4 {
+			t.Fatalf("%s has only %d commands", page, len(examples))
+		}
+		for _, e := range examples {
+			if page != "docs/tutorial.md" {
+				e.output = "" // It is not from the demo.
+			}
+			if strings.Contains(e.command, "/heal") {
+				r.awaitSlots(r.nodes[0], 1) // A shorter outage may not count as a gap.
+			}
+			// A fault takes effect after a while, so a command is repeated until it matches.
+			deadline := time.Now().Add(2 * time.Minute)
+			for err := e.run(t.Context(), prelude, bin); err != nil; err = e.run(t.Context(), prelude, bin) {
+				if time.Now().After(deadline) {
+					t.Fatalf("%s: %s: %v", page, e.command, err)
+				}
+				time.Sleep(500 * time.Millisecond)
+			}
+		}
+	}
+}
+
+// An example is a command of the manual, with its output if the manual shows any.
+type example struct{ command, output string }
+
+// demoExamples returns the commands in a page's code blocks that need no cluster. In a block
+// with prompts, the lines after a command are its output.
+func demoExamples(page string) []example {
+	var examples []example
+	for i, block := range strings.Split(page, "```") {
+		if i%2 == 0 {
+			continue
+		}
+		prompted := false
+		for line := range strings.Lines(block) {
+			command, prompt := strings.CutPrefix(line, "$ ")
+			switch {
+			case strings.HasPrefix(command, "curl "), strings.HasPrefix(command, "kubectl rollcall "):
+				examples = append(examples, example{command: strings.TrimSpace(command)})
+				prompted = prompt
+			case prompt:
+				prompted = false
+			case prompted:
+				examples[len(examples)-1].output += line
+			}
+		}
+	}
+	return examples
+}
+
+func (e example) run(ctx context.Context, prelude, home string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-c", prelude+e.command)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home} // without the user's kubeconfig
+	if e.output == "" {
+		cmd.Env = append(cmd.Env, "FAIL=--fail") // Only a shown output may be an HTTP error.
+	}
+	cmd.WaitDelay = time.Second
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%w\n%s", err, out)
+	}
+	if e.output != "" && !slices.Equal(stableLines(string(out)), stableLines(e.output)) {
+		return fmt.Errorf("got\n%swant\n%s", out, e.output)
+	}
+	return nil
+}
+
+// measured matches what differs between runs: amounts, durations, times and graphs.
+var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|Mi|Gi| ?ms| ?s| ?min)\b|[\d-]+T[\d:]+Z|[▁-█][▁-█ ]*`)
+
+// stableLines returns the lines of an output without measured values. It sorts them, because
+// tables are ordered by usage.
+func stableLines(output string) []string {
+	var lines []string
+	for line := range strings.Lines(measured.ReplaceAllString(output, " # ")) {
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+	}
+	slices.Sort(lines)
+	return lines
+}

@@ -38,7 +38,7 @@ type Copy interface {
 	// Periods returns the periods that the copy covers.
 	Periods() period.Set
 	// Resolution returns the sampling interval of the newest block, or 0 if there is none.
-	Resolution() time.Duration
+	Resolution(ctx context.Context) time.Duration
 }
 
 // cutNode returns the node that a request selects, and the request's other parameters. In a request
@@ -67,14 +67,14 @@ func (p *peer) cutNode(u *url.URL) (node, rest string, err error) {
 
 // copySource returns the source for another node. Without a copy, it has no periods and its
 // operations fail.
-func (p *peer) copySource(node string) *source {
+func (p *peer) copySource(ctx context.Context, node string) *source {
 	s := &source{node: node, resolution: p.cfg.Resolution, hasPeriods: true}
 	c, ok := p.cfg.Copy(node)
 	if !ok {
 		return s
 	}
 	s.history, s.periods, s.readers = c, c.Periods(), &p.copies
-	if resolution := c.Resolution(); resolution > 0 {
+	if resolution := c.Resolution(ctx); resolution > 0 {
 		s.resolution = resolution
 	}
 	if p.cfg.ReportGaps {

@@ -11,6 +11,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
+// Restored is a ring that also serves a restored copy of its node. The newest values never come from
+// a copy, so they are read from Sampled, which is the ring alone.
+type Restored struct {
+	Ring
+	Sampled Ring
+}
+
 // latest writes the newest scrape, and the names of pods that have samples but are not in
 // it.
 func (p *peer) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (known bool, _ error) {
@@ -100,6 +107,9 @@ func newest(ctx context.Context, ring Ring, from, to int64) (slot int64, groups 
 			slices.SortFunc(groups, compareGroups)
 		}
 		return slot, groups, nil
+	}
+	if r, ok := ring.(Restored); ok {
+		ring = r.Sampled
 	}
 	return sampler.Recall(ctx, ring, from, to)
 }

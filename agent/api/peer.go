@@ -156,7 +156,7 @@ func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(st
 		return
 	}
 	w.Header().Set("Content-Type", wire.ContentType)
-	s := p.source(node)
+	s := p.source(r.Context(), node)
 	if s.readers != nil {
 		w = impatient{w}
 	}
@@ -180,9 +180,9 @@ func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(st
 }
 
 // source returns the history of a node: the ring or a copy.
-func (p *peer) source(node string) *source {
+func (p *peer) source(ctx context.Context, node string) *source {
 	if node != p.cfg.Node {
-		return p.copySource(node)
+		return p.copySource(ctx, node)
 	}
 	s := &source{node: node, history: p.ring, resolution: p.cfg.Resolution, silence: p.cfg.Silence}
 	if p.cfg.Periods != nil {

@@ -8,13 +8,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/handover"
 	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
@@ -56,6 +56,7 @@ type Agent struct {
 	kubelet *kubelet.Client
 	ring    *ring.Ring
 	sampler *sampler.Sampler
+	holder  *holder.Holder
 	remote  *remotewrite.Sender           // nil if remote write is off
 	roster  atomic.Pointer[roster.Roster] // nil until Run
 
@@ -97,6 +98,13 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	a.sampler = sampler.New(sampler.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Namespaces: cfg.Namespaces,
 	}, a.kubelet, a.ring, log, a.reg)
+	a.holder = holder.New(holder.Config{
+		Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Budget: cfg.MaxCopiesDisk,
+		Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
+		Lookup: func(role identity.Role, name string) (roster.Departure, roster.State) {
+			return a.snapshot().Lookup(role, name)
+		},
+	}, log, a.reg)
 	if cfg.RemoteWrite.Enabled() {
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{
 			Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Version: version,
@@ -129,41 +137,7 @@ func (a *Agent) Sampler() *sampler.Sampler { return a.sampler }
 // Close releases the resources of an agent that was not run.
 func (a *Agent) Close() error {
 	a.kubelet.Close()
-	return errors.Join(member.Close(a.listeners), a.ring.Close())
-}
-
-// Run samples and serves until ctx is done. It then leaves the roster, completes the responses in
-// flight and closes the ring. It returns the error that stopped it early, and any error of the
-// shutdown.
-//
-// The agent joins the roster once it has a certificate and a gossip key. Until then, it samples and
-// serves local clients.
-//
-// If the cause of ctx is [member.ErrCrash], Run simulates a crash and writes nothing more.
-func (a *Agent) Run(ctx context.Context) error {
-	a.log.Info("agent started", "node", a.cfg.Node, "resolution", a.cfg.Resolution, "phase", sampler.Phase(a.cfg.Node, a.cfg.Resolution))
-	working, stop := context.WithCancel(ctx)
-	var done sync.WaitGroup
-	done.Go(func() { a.sampler.Run(working) })
-	if a.enrol != nil {
-		done.Go(func() { a.enrol.Run(working) })
-	}
-	if a.remote != nil {
-		done.Go(func() {
-			<-a.handoverDone // otherwise both agents would send
-			a.remote.Run(working)
-		})
-	}
-	err := member.Run(ctx, a.joinRoster, a.log, a.servers()...)
-	stop()
-	done.Wait()
-	a.kubelet.Close()
-	if member.Crashed(ctx) {
-		return errors.Join(err, a.ring.Abandon())
-	}
-	err = errors.Join(err, a.ring.Close())
-	a.log.Info("agent stopped", "node", a.cfg.Node)
-	return err
+	return errors.Join(member.Close(a.listeners), a.holder.Close(), a.ring.Close())
 }
 
 // joinRoster joins the roster once the certificate and the gossip keys are available.
@@ -212,12 +186,10 @@ func (a *Agent) servers() []obs.Server {
 	debug := a.debug()
 	return []obs.Server{
 		{
-			Name: "peer", Listener: a.listeners[0], TLS: a.id.ServerConfig(identity.Aggregator, a.id.Self()),
+			Name: "peer", Listener: a.listeners[0], TLS: a.id.MemberConfig(),
 			Handler: handover.Handler(
-				&handover.Server{Ring: a.ring, Mark: a.remote.Mark, OnRequest: a.expectSuccessor, Log: a.log},
-				api.Peer(api.PeerConfig{
-					Node: a.cfg.Node, Resolution: a.cfg.Resolution, Retention: a.cfg.Duration, Silence: a.sampler.Silence, ReportGaps: true,
-				}, a.ring, debug, a.log, a.reg)),
+				&handover.Server{Node: a.cfg.Node, Ring: a.ring, Mark: a.remote.Mark, OnRequest: a.expectSuccessor, Log: a.log},
+				a.holder.Handler(debug)),
 			IdleTimeout: peerIdleTimeout, ReadHeaderTimeout: peerHeaderTimeout, WriteTimeout: peerWriteTimeout,
 		},
 		{Name: "local", Listener: a.listeners[1], Handler: a.localHandler(debug)},
@@ -270,7 +242,7 @@ func (a *Agent) debug() http.Handler {
 		Waiting: a.joinErr,
 		Keys:    a.gossipKeys,
 		Config:  cli.Settings(a.cfg.flags),
-		More:    []obs.Page{a.remote.Page()},
+		More:    []obs.Page{a.holder.Page(), a.remote.Page()},
 	})
 }
 
@@ -279,7 +251,7 @@ func (a *Agent) localHandler(debug http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	v1 := apiv1.New(apiv1.Config{
 		Resolution: a.cfg.Resolution, Timeout: localTimeout,
-	}, query.Policy{Anonymous: true, Namespaces: a.cfg.Namespaces}.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.ring, a.sampler.Silence)))
+	}, query.Policy{Anonymous: true, Namespaces: a.cfg.Namespaces}.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.holder.History(), a.sampler.Silence)))
 	web.New(web.Config{Resolution: a.cfg.Resolution, Node: a.cfg.Node, Debug: true}).AddTo(mux, v1)
 	mux.Handle("/", v1)
 	mux.Handle("/debug/", web.Debug(debug))

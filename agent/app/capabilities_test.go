@@ -3,7 +3,7 @@ package app
 import (
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 )
 
 // Without the announcement, queries would still succeed through the aggregator's
@@ -11,7 +11,7 @@ import (
 func TestAnnouncesCapabilities(t *testing.T) {
 	var c Config
 	c.complete("v1")
-	if got := c.Roster.Capabilities; got != api.Capabilities {
-		t.Errorf("got %b, want %b", got, api.Capabilities)
+	if got := c.Roster.Capabilities; got != holder.Capabilities {
+		t.Errorf("got %b, want %b", got, holder.Capabilities)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
@@ -33,6 +33,9 @@ type Config struct {
 	// DataDir is the ring's directory. MaxDisk limits its size, in bytes.
 	DataDir string
 	MaxDisk int64
+	// MaxCopiesDisk limits the copies of other nodes' history in DataDir, in bytes. It is in addition
+	// to MaxDisk.
+	MaxCopiesDisk int64
 	// Kubelet configures the kubelet client. Its Node is set from Node.
 	Kubelet kubelet.Config
 	// RemoteWrite configures remote write, which is on if its URL is set. Validate ignores it,
@@ -66,6 +69,8 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.DataDir, "data-dir", "/var/lib/rollcall", "directory of the history")
 	c.MaxDisk = ring.DefaultMaxDisk
 	fs.Var((*cli.Bytes)(&c.MaxDisk), "max-disk", "size limit of the data directory; the oldest history is deleted to stay within it")
+	c.MaxCopiesDisk = holder.DefaultBudget
+	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
 
 	fs.StringVar(&c.Kubelet.Address, "kubelet-address", cli.Env("HOST_IP"), "IP address of the kubelet; from HOST_IP")
 	fs.IntVar(&c.Kubelet.Port, "kubelet-port", 10250, "port of the kubelet")
@@ -137,7 +142,7 @@ func (c *Config) complete(version string) {
 	c.Kubelet.Node = c.Node
 	c.Enrol.CAFile = c.Identity.CA
 	c.Roster.Name, c.Roster.Role, c.Roster.Version = c.Node, identity.Agent, version
-	c.Roster.Capabilities = api.Capabilities
+	c.Roster.Capabilities = holder.Capabilities
 	if _, port, err := net.SplitHostPort(c.PeerListen); err == nil {
 		n, _ := strconv.ParseUint(port, 10, 16)
 		c.Roster.PeerPort = uint16(n)

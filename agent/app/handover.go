@@ -38,7 +38,7 @@ func (a *Agent) mayInherit() bool {
 	return a.enrol != nil && err == nil && a.ring.Fresh()
 }
 
-// inherit takes over the predecessor's history, if there is one. It returns soon after inheritUntil
+// inherit takes over the predecessor's history and copies, if there is one. It returns soon after inheritUntil
 // at the latest.
 func (a *Agent) inherit(ctx context.Context) {
 	limited, cancel := context.WithDeadline(ctx, a.inheritUntil)
@@ -63,6 +63,9 @@ func (a *Agent) inherit(ctx context.Context) {
 		return
 	}
 	a.log.Info("history taken over from the previous agent", "from", from, "tookMs", time.Since(began).Milliseconds())
+	if err := a.holder.Inherit(limited, from.String()); err != nil { // a released agent has none, and refuses
+		a.log.Info("copies not taken over from the previous agent", "from", from, "err", err)
+	}
 }
 
 // address returns the address that this agent advertises.

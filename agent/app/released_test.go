@@ -1,12 +1,17 @@
 package app
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"log/slog"
+	"net/http"
+	"net/url"
 	"testing"
 
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/agent/handover"
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
@@ -24,7 +29,7 @@ func TestUsersGoOn(t *testing.T) {
 		"--peer-listen=127.98.1.1:9810", "--local-listen=127.98.1.1:9811", "--metrics-listen=127.98.1.1:9812",
 		"--enrol=127.98.1.2:9810", "--tls-ca-file=none", "--gossip-key-file=none", "--remote-write-url=http://127.98.1.3")
 	servers := a.servers()
-	all.Routes("--peer-listen", servers[0].Handler, wire.ChunksPath+"?from=0&to=0", wire.LatestPath+"?to=0&since=0", wire.DebugPath+"ring", handover.Path+"?after=0")
+	all.Routes("--peer-listen", asAggregator(servers[0].Handler), wire.ChunksPath+"?from=0&to=0", wire.LatestPath+"?to=0&since=0", wire.DebugPath+"ring", handover.Path+"?after=0")
 	all.Routes("--local-listen", servers[1].Handler,
 		"/api/v1/node", "/api/v1/node/node-1", "/api/v1/pod", "/api/v1/pod/shop", "/api/v1/pod/shop/cart", "/api/v1/pod/shop/cart/app",
 		"/debug/", "/debug/summary", "/debug/ring", "/debug/roster", "/debug/keys", "/debug/config", "/debug/remotewrite", "/debug/pprof/")
@@ -39,6 +44,15 @@ func TestUsersGoOn(t *testing.T) {
 	defer func() { _ = r.Kill() }()
 	all.Metrics(a.reg)
 	golden.Keep(t, "users.txt", all)
+}
+
+// asAggregator passes requests on as if they came over TLS from an aggregator.
+func asAggregator(next http.Handler) http.Handler {
+	cert := &x509.Certificate{URIs: []*url.URL{identity.Peer{Role: identity.Aggregator, Name: "aggregator"}.URI()}}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // newAgent makes an agent with these flags, which is not run.

@@ -8,4 +8,6 @@
 // The ring is transferred in two steps. The first copies all existing data. The second copies the
 // samples added since, while the new agent's sampler is paused. So each slot comes from exactly one
 // agent, and the next sample is compared with the previous one, as after any restart.
+//
+// The copies of other nodes follow after the ring; see package holder.
 package handover

@@ -155,7 +155,7 @@ func TestTake(t *testing.T) {
 				fill(t, r, before-own+1, before)
 
 				var asked atomic.Int64
-				giver := &Server{Ring: old, Mark: func() string { return fmt.Sprint(held(old)) }, OnRequest: func() {}, Log: quiet}
+				giver := &Server{Node: self.Name, Ring: old, Mark: func() string { return fmt.Sprint(held(old)) }, OnRequest: func() {}, Log: quiet}
 				who := tt.served
 				if who.Name == "" {
 					who = self
@@ -197,7 +197,7 @@ func TestTake(t *testing.T) {
 	}
 }
 
-// An agent may ask the one before it for its history, and for nothing else.
+// The agent of another node cannot take the history. Package holder tests the other routes.
 func TestOnly(t *testing.T) {
 	ca, err := identitytest.New(t.TempDir())
 	if err != nil {
@@ -205,23 +205,27 @@ func TestOnly(t *testing.T) {
 	}
 	r := newRing(t)
 	fill(t, r, 1, 5)
-	giver := &Server{Ring: r, Mark: func() string { return "" }, OnRequest: func() {}, Log: quiet}
+	giver := &Server{Node: self.Name, Ring: r, Mark: func() string { return "" }, OnRequest: func() {}, Log: quiet}
 	server := httptest.NewUnstartedServer(Handler(giver, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
-	server.TLS = load(t, ca, self).ServerConfig(identity.Aggregator, self)
+	server.TLS = load(t, ca, self).MemberConfig()
 	server.StartTLS()
 	defer server.Close()
-	for role, want := range map[identity.Role][3]int{identity.Agent: {200, 400, 403}, identity.Aggregator: {200, 400, 200}} {
+	for peer, want := range map[identity.Peer][2]int{
+		self:                                   {200, 400},
+		{Role: identity.Aggregator, Name: "a"}: {200, 400},
+		{Role: identity.Agent, Name: "node-2"}: {403, 403},
+	} {
 		client := http.Client{Transport: &http.Transport{
-			TLSClientConfig: load(t, ca, identity.Peer{Role: role, Name: self.Name}).ClientConfig(self), DisableKeepAlives: true,
+			TLSClientConfig: load(t, ca, peer).ClientConfig(self), DisableKeepAlives: true,
 		}}
-		for i, path := range []string{Path + "?after=0", Path, "/peer/v1/chunks"} {
+		for i, path := range []string{Path + "?after=0", Path} {
 			resp, err := client.Get(server.URL + path)
 			if err != nil {
 				t.Fatal(err)
 			}
 			_ = resp.Body.Close()
 			if resp.StatusCode != want[i] {
-				t.Errorf("%s asks for %s: status %d, want %d", role, path, resp.StatusCode, want[i])
+				t.Errorf("%s asks for %s: status %d, want %d", peer, path, resp.StatusCode, want[i])
 			}
 		}
 	}

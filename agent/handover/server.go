@@ -19,6 +19,8 @@ const (
 
 // A Server serves an agent's history to its successor.
 type Server struct {
+	// Node is the name of the agent's node.
+	Node string
 	Ring *ring.Ring
 	// Mark returns the position of remote write, or "" if remote write is off.
 	Mark func() string
@@ -46,19 +48,19 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.Log.Info("history sent to the next agent", "remote", r.RemoteAddr, "after", after)
 }
 
-// Handler serves [Path] with s, and all other routes with next. Only aggregators may use the other
-// routes.
+// Handler serves [Path] with s, and all other routes with next. Only aggregators and agents of the
+// same node may use Path. next must check its own clients.
 func Handler(s *Server, next http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET "+Path, s)
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-			if peer, err := identity.PeerOf(r.TLS.PeerCertificates[0]); err != nil || peer.Role != identity.Aggregator {
-				http.Error(w, "aggregators only", http.StatusForbidden)
-				return
-			}
+	mux.HandleFunc("GET "+Path, func(w http.ResponseWriter, r *http.Request) {
+		client := identity.ClientOf(r.TLS)
+		if client.Role != identity.Aggregator && client != (identity.Peer{Role: identity.Agent, Name: s.Node}) {
+			w.Header().Set("Connection", "close")
+			http.Error(w, "only for this node's next agent", http.StatusForbidden)
+			return
 		}
-		next.ServeHTTP(w, r)
+		s.ServeHTTP(w, r)
 	})
+	mux.Handle("/", next)
 	return mux
 }

@@ -182,7 +182,10 @@ func (f *Fleet) Stop() error {
 	defer f.resizing.Unlock()
 	var g errgroup.Group
 	for _, n := range f.nodes {
-		g.Go(func() error { return n.stop(false) })
+		g.Go(func() error {
+			n.stopWithFleet()
+			return n.stop(false)
+		})
 	}
 	errs := []error{g.Wait()}
 	for _, a := range f.aggregators {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/app"
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
@@ -69,7 +70,7 @@ func (f *Fleet) newNode(i int) (*node, error) {
 	n.cfg = app.Config{
 		Node: name, Resolution: f.cfg.Resolution, Duration: 24 * time.Hour,
 		DataDir: filepath.Join(f.dir, name),
-		MaxDisk: ring.DefaultMaxDisk,
+		MaxDisk: ring.DefaultMaxDisk, MaxCopiesDisk: holder.DefaultBudget,
 		Kubelet: kubelet.Config{
 			Address: addr.String(), Port: 10250, CAFile: f.authority.CA(),
 			TokenFile: f.tokenFile, Timeout: 10 * time.Second,

@@ -49,15 +49,26 @@ func (p *process) now() string {
 }
 
 // run runs the work until stop. The caller holds p.orders.
-func (p *process) run(ctx context.Context, work func(context.Context) error) {
-	ctx, stop := context.WithCancelCause(ctx)
+func (p *process) run(fleet context.Context, work func(context.Context) error) {
+	ctx, stop := context.WithCancelCause(context.WithoutCancel(fleet))
+	forget := context.AfterFunc(fleet, func() { stop(member.ErrStopAll) })
 	p.stopRun, p.done = stop, make(chan struct{})
 	p.state.Store(stateRunning)
 	go func() {
 		defer close(p.done)
+		defer forget()
 		p.ended = work(ctx)
 		p.state.CompareAndSwap(stateRunning, stateEnded)
 	}()
+}
+
+// stopWithFleet makes the work end gracefully, without waiting for other members.
+func (p *process) stopWithFleet() {
+	p.orders.Lock()
+	defer p.orders.Unlock()
+	if p.is(stateRunning, statePaused) {
+		p.stopRun(member.ErrStopAll)
+	}
 }
 
 // stop ends the work and waits for it: gracefully, or as a crash would. The

@@ -22,6 +22,10 @@ const leaveTimeout = 10 * time.Second
 // the roster. Tests use it to simulate a crash.
 var ErrCrash = errors.New("simulated crash")
 
+// ErrStopAll, as the cause of a context's cancellation, means that the whole fleet is stopping. An
+// agent then stops gracefully, but does not wait for its history to be copied.
+var ErrStopAll = errors.New("the whole fleet is stopping")
+
 // Crashed reports whether ctx was canceled with [ErrCrash].
 func Crashed(ctx context.Context) bool { return errors.Is(context.Cause(ctx), ErrCrash) }
 

@@ -37,6 +37,10 @@ type nodeCopy struct {
 	bytes      int64            // disk space of the files
 	namespaces map[string]int64 // the start of each namespace's newest block, in Unix seconds
 
+	// resolution caches the sampling interval of the block whose first slot is resolutionFrom.
+	resolution     time.Duration
+	resolutionFrom int64
+
 	heldAt, evictedAt time.Time
 	receivers         int  // running calls of Receive
 	losses            int  // counts the events after which there is more to fetch

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
@@ -57,6 +59,41 @@ func (h *History) Periods() period.Set {
 		blocks = append(blocks, h.Ring.Blocks()...)
 	}
 	return ring.PeriodsOf(blocks)
+}
+
+// Resolution returns the sampling interval of the copy's newest block, or 0 if that is unknown. It
+// reads each new block once.
+func (h *History) Resolution(ctx context.Context) time.Duration {
+	s := h.store
+	s.mu.Lock()
+	c := s.copies[h.node]
+	if c == nil {
+		s.mu.Unlock()
+		return 0
+	}
+	var newest ring.BlockID
+	for _, b := range c.blocks() {
+		if b.To > newest.To {
+			newest = b
+		}
+	}
+	resolution, known := c.resolution, c.resolutionFrom == newest.From
+	s.mu.Unlock()
+	for _, pods := range []bool{false, true} { // a sample may lack the node's own metrics
+		if known {
+			break
+		}
+		for b, err := range h.Chunks(ctx, model.Query{Pods: pods, From: newest.From, To: newest.To}) {
+			if first, damaged := chunk.Parse(b); err == nil && damaged == nil {
+				resolution, known = first.Resolution, true
+				s.mu.Lock()
+				c.resolution, c.resolutionFrom = resolution, newest.From
+				s.mu.Unlock()
+				break
+			}
+		}
+	}
+	return resolution
 }
 
 // Scrape calls [ring.Ring.Scrape]. For a copy, ok is always false.

@@ -127,8 +127,8 @@ func (o *sender) run(ctx context.Context) error {
 		}
 		select {
 		case <-o.wake:
-		case <-ctx.Done():
-			return ctx.Err()
+		case <-ctx.Done(): // a stopping agent still sends its last slot
+			return cmp.Or(o.records(), ctx.Err())
 		}
 	}
 }

@@ -1,0 +1,99 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/rollcall-metrics/rollcall/agent/sampler"
+	"github.com/rollcall-metrics/rollcall/pkg/member"
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+)
+
+// Run samples and serves until ctx is done. If aggregators place copies, it then continues until
+// its history is stored elsewhere; see package holder. Finally it leaves the roster, completes the
+// responses in flight and closes the ring. It returns the error that stopped it early, and any
+// error of the shutdown.
+//
+// The agent joins the roster once it has a certificate and a gossip key. Until then, it samples and
+// serves local clients.
+//
+// If the cause of ctx is [member.ErrCrash], Run simulates a crash and writes nothing more to the
+// ring. If it is [member.ErrStopAll], Run does not wait for copies.
+func (a *Agent) Run(ctx context.Context) error {
+	a.log.Info("agent started", "node", a.cfg.Node, "resolution", a.cfg.Resolution, "phase", sampler.Phase(a.cfg.Node, a.cfg.Resolution))
+	working, stop := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer stop(nil)
+	sampling, stopSampling := context.WithCancel(working)
+	defer stopSampling()
+	var done, sampled sync.WaitGroup
+	sampled.Go(func() { a.sampler.Run(sampling) })
+	done.Go(func() { a.holder.Run(working) })
+	if a.enrol != nil {
+		done.Go(func() { a.enrol.Run(working) })
+	}
+	if a.remote != nil {
+		done.Go(func() {
+			<-a.handoverDone // otherwise both agents would send
+			a.remote.Run(working)
+		})
+	}
+	var err error
+	done.Go(func() {
+		err = member.Run(working, a.joinRoster, a.log, a.servers()...)
+		stop(nil)
+	})
+	select {
+	case <-ctx.Done():
+	case <-working.Done(): // a server has failed
+	}
+	if !member.Crashed(ctx) && !errors.Is(context.Cause(ctx), member.ErrStopAll) {
+		a.awaitRelease(working)
+	}
+	stopSampling()
+	sampled.Wait()
+	a.holder.Finish(working) // also after a crash, because the server waits for open streams
+	stop(context.Cause(ctx))
+	done.Wait()
+	a.kubelet.Close()
+	err = errors.Join(err, a.holder.Close())
+	if member.Crashed(ctx) {
+		return errors.Join(err, a.ring.Abandon())
+	}
+	err = errors.Join(err, a.ring.Close())
+	a.log.Info("agent stopped", "node", a.cfg.Node)
+	return err
+}
+
+// awaitRelease waits until an aggregator releases the agent. It does not wait if a successor has
+// taken over, or if no aggregator is left.
+func (a *Agent) awaitRelease(ctx context.Context) {
+	r := a.roster.Load()
+	needless := func() bool {
+		staying := func(m roster.Member) bool { return !m.Stopping }
+		return a.isRelieved() || !slices.ContainsFunc(r.Snapshot().ByRole(identity.Aggregator), staying)
+	}
+	if r == nil || ctx.Err() != nil || !a.holder.Managed() || needless() {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		defer cancel()
+		a.holder.AwaitRelease(ctx)
+	})
+	r.AnnounceStop() // aggregators then fetch the report
+	for ctx.Err() == nil {
+		changed := r.Changed()
+		if needless() {
+			cancel()
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	waiting.Wait()
+}

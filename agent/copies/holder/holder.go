@@ -1,0 +1,171 @@
+package holder
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+)
+
+const (
+	// Capabilities are those of an agent that serves [Holder.Handler].
+	Capabilities = api.Capabilities | roster.CanHold
+	// DefaultBudget is the default disk space for copies, in bytes. After a scale-down from 100
+	// nodes to 5, each remaining node needs room for the history of 20 nodes.
+	DefaultBudget = 256 << 20
+)
+
+// A Config describes the agent and its collaborators.
+type Config struct {
+	Node string
+	// Resolution is the sampling interval. Retention is how long the ring keeps samples.
+	Resolution, Retention time.Duration
+	// Dir is the agent's data directory. FS is its file system; nil means that of the machine.
+	Dir string
+	FS  vfs.FS
+	// Budget is the disk space for copies, in bytes.
+	Budget int64
+	Ring   *ring.Ring
+	// Silence reports kubelet failures. It may be nil.
+	Silence api.Silence
+	ID      *identity.Source
+	// Lookup finds a member in the roster.
+	Lookup func(role identity.Role, name string) (roster.Departure, roster.State)
+	// Dial connects to another agent. nil means TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// A Holder stores, fetches and serves copies. It is safe for concurrent use.
+type Holder struct {
+	cfg     Config
+	log     *slog.Logger
+	reg     prometheus.Registerer
+	metrics metrics
+	store   *store.Store
+
+	// transfers and follows have an element for each running transfer and each followed node.
+	transfers, follows chan struct{}
+	// changed wakes Run after a change of the tasks.
+	changed chan struct{}
+	streams streams
+
+	// managed is set once there is a sign that aggregators place copies.
+	managed  atomic.Bool
+	stopping atomic.Bool
+	released chan struct{}
+	release  func() // closes released once
+
+	mu        sync.Mutex
+	tasks     map[string]*task     // by node
+	failures  map[string]string    // by node: why the last transfer failed
+	keptUntil map[string]time.Time // by node
+}
+
+// New opens the copies in the data directory. The caller must call [Holder.Close].
+func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
+	if cfg.FS == nil {
+		cfg.FS = vfs.Default
+	}
+	if cfg.Dial == nil {
+		// The read timeout detects a dead source, so keep-alive probes are not needed.
+		cfg.Dial = (&net.Dialer{KeepAlive: -1}).DialContext
+	}
+	h := &Holder{
+		cfg: cfg, log: log, reg: reg,
+		store: store.Open(store.Config{
+			Dir: cfg.FS.PathJoin(cfg.Dir, "copies"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Budget: cfg.Budget, Retention: cfg.Retention,
+		}, log),
+		transfers: make(chan struct{}, maxTransfers), follows: make(chan struct{}, maxFollowed),
+		changed: make(chan struct{}, 1), released: make(chan struct{}),
+		tasks: map[string]*task{}, failures: map[string]string{}, keptUntil: map[string]time.Time{},
+	}
+	h.release = sync.OnceFunc(func() { close(h.released) })
+	h.metrics = newMetrics(h, reg)
+	return h
+}
+
+// History returns the history of the agent's own node: its ring and a restored copy.
+func (h *Holder) History() api.Ring {
+	own, _ := h.store.History(h.cfg.Node)
+	return api.Restored{Ring: own, Sampled: h.cfg.Ring}
+}
+
+// Handler returns the peer API, which must be served with [identity.Source.MemberConfig]. debug
+// serves the debug pages. Handler registers metrics, so it can be called only once.
+func (h *Holder) Handler(debug http.Handler) http.Handler {
+	own, _ := h.store.History(h.cfg.Node)
+	forAggregators := http.NewServeMux()
+	forAggregators.HandleFunc("GET "+copies.Path, h.serveReport)
+	forAggregators.HandleFunc("POST "+copies.Path, h.serveOrders)
+	forAggregators.Handle("/", api.Peer(api.PeerConfig{
+		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, Silence: h.cfg.Silence, ReportGaps: true,
+		Periods: own.Periods,
+		Copy:    func(node string) (api.Copy, bool) { return h.store.History(node) },
+	}, h.History(), debug, h.log, h.reg))
+
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch client := identity.ClientOf(r.TLS); {
+		case client.Role == identity.Aggregator:
+			forAggregators.ServeHTTP(w, r)
+		case client.Role == identity.Agent && r.Method == http.MethodPost && r.URL.Path == blocksPath:
+			h.give(w, r, client.Name)
+		case client == h.cfg.ID.Self() && r.Method == http.MethodGet && r.URL.Path == heldPath:
+			h.serveHeld(w)
+		default:
+			w.Header().Set("Connection", "close")
+			http.Error(w, "aggregators only", http.StatusForbidden)
+		}
+	})
+}
+
+// Run carries out orders until ctx is done.
+func (h *Holder) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	save := make(chan struct{}, 1)
+	running.Go(func() { h.persist(ctx, save) })
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-h.changed:
+		}
+		h.mu.Lock()
+		for _, t := range h.tasks {
+			if t.cancel == nil {
+				working, cancel := context.WithCancel(ctx)
+				t.cancel = cancel
+				running.Go(func() {
+					defer cancel()
+					h.work(working, t)
+				})
+			}
+		}
+		h.mu.Unlock()
+		signal(save)
+	}
+}
+
+// Close closes the copies. Call it after Run has returned and the server has stopped.
+func (h *Holder) Close() error { return h.store.Close() }
+
+// signal puts a token into a channel of capacity 1, unless there is one.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,54 @@
+package holder
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// releaseTimeout limits the wait for a release. A pod's termination grace period is 30 s, and
+	// leaving the roster and stopping the servers need the rest.
+	releaseTimeout = 18 * time.Second
+	// finishTimeout limits the time to send the last slot.
+	finishTimeout = time.Second
+)
+
+// Managed reports whether aggregators place copies, as far as this agent can tell: it has received
+// an order, or a holder has fetched from it.
+func (h *Holder) Managed() bool { return h.managed.Load() }
+
+// AwaitRelease reports that the agent is stopping, and waits until an aggregator releases it. It
+// returns at once unless the agent is [Holder.Managed], and after 18 s or when ctx is done at the
+// latest. Meanwhile the agent must keep sampling and serving.
+func (h *Holder) AwaitRelease(ctx context.Context) {
+	if !h.Managed() {
+		return
+	}
+	began := time.Now()
+	h.stopping.Store(true)
+	h.log.Info("waiting until the history is stored on other agents")
+	select {
+	case <-h.released:
+		h.log.Info("released by an aggregator", "tookMs", time.Since(began).Milliseconds())
+	case <-time.After(releaseTimeout):
+		h.log.Warn("stopping without a release; the history may have fewer copies than wanted")
+	case <-ctx.Done():
+	}
+}
+
+// Finish sends the last slot to the followers and ends their streams. Call it after the sampler has
+// stopped. It returns after a second or when ctx is done at the latest.
+func (h *Holder) Finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	defer cancel()
+	followers := h.streams.finish()
+	for _, s := range followers {
+		s.cancel()
+	}
+	for _, s := range followers {
+		select {
+		case <-s.done:
+		case <-ctx.Done():
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ import (
 	allnodes "github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
@@ -56,7 +58,7 @@ type aggregator struct {
 }
 
 func newAggregator(f *fleet, api *watchertest.Server) *aggregator {
-	a := &aggregator{link: f.network.link(), fleet: f, api: api, every: resolution}
+	a := &aggregator{link: f.network.link(netip.Addr{}), fleet: f, api: api, every: resolution}
 	a.start()
 	f.t.Cleanup(func() { a.close() })
 	return a
@@ -71,7 +73,8 @@ func (a *aggregator) restart() {
 
 func (a *aggregator) start() {
 	f, reg := a.fleet, prometheus.NewRegistry()
-	client := agents.New(agents.Config{Dial: a.dial}, agents.RosterFunc(a.lookup), f.identity(identity.Aggregator, "aggregator"), silent, reg)
+	id := f.identity(identity.Aggregator, "aggregator")
+	client := agents.New(agents.Config{Dial: a.dial}, agents.RosterFunc(a.lookup), id, silent, reg)
 	questions := fanout.New(fanout.Config{InFlight: f.inFlight}, client, reg)
 	a.fanout = questions
 	newest := snapshot.New(a.every, client, questions, &f.expected, reg)
@@ -80,6 +83,9 @@ func (a *aggregator) start() {
 		f.t.Fatal(err)
 	}
 	running := pods.New(pods.Config{Pods: server.Pods("")}, watcher.NewMetrics(reg), silent, reg)
+	stock := inventory.New(inventory.Config{
+		Agents: client, Identity: id, Members: a.watch, Expected: &f.expected, Store: &f.register, Objects: objects{f, running},
+	}, silent, reg)
 	a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: newest, Nodes: &f.expected, Pods: running, Joined: func() error { return nil }}, reg)
 	all := (&allnodes.Fleet{
 		Expected: &f.expected, Joined: func() bool { return true }, Fanout: questions, Agents: client, Snapshot: newest,
@@ -94,6 +100,7 @@ func (a *aggregator) start() {
 	ctx, stop := context.WithCancel(f.t.Context())
 	var following sync.WaitGroup
 	following.Go(func() { running.Run(ctx) })
+	following.Go(func() { stock.Run(ctx) })
 	a.close = func() {
 		stop()
 		following.Wait()

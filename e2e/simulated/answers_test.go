@@ -7,13 +7,13 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 )
 
 var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed of TestAnswersAreTrue")
-	seeds     = flag.Uint64("seeds", 3, "how many seeds TestAnswersAreTrue tries")
+	firstSeed = flag.Uint64("seed", 1, "the first seed of the random tests")
+	seeds     = flag.Uint64("seeds", 3, "how many seeds the random tests try")
 )
 
 // In a fleet with rollouts, restarts, moved pods, short Jobs, a failed kubelet and at last a dead
@@ -50,7 +50,7 @@ func judgeAnswers(f *fleet, random *rand.Rand) {
 		if r.advance(slot + 11); random.IntN(8) == 0 {
 			// The agent of node-1 restarts. Without capabilities, it is queried like a released one.
 			n := f.node()
-			n.lacks ^= api.Capabilities
+			n.lacks ^= holder.Capabilities
 			n.restart(true)
 		}
 		// Query between the time at which a slot is visible, and the sample of the next one.

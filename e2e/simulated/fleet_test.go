@@ -16,7 +16,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
@@ -33,10 +36,14 @@ type fleet struct {
 	pods      map[string]*core.Pod  // at the API server, by "namespace/name"
 	nodes     map[string]*node
 	expected  expected
-	addresses byte // of agents so far
-	inFlight  int  // fanout.Config.InFlight of the aggregators
+	addresses uint16 // of agents so far
+	inFlight  int    // fanout.Config.InFlight of the aggregators
 	network   network
 	all       []*aggregator
+	placement placement.Config // of the aggregators, from their next start on
+	listed    placement.Nodes  // the Node objects, as far as placement reads them
+	register  register.Memory  // the ConfigMap
+	released  []string         // the nodes that join with an agent that has no capabilities
 }
 
 // inFleet runs a test with a fleet of these nodes, of which nothing runs yet.
@@ -63,6 +70,9 @@ func (f *fleet) join(name string) *node {
 	n := &node{standIn: &standIn{}, fleet: f, name: name, disk: vfs.NewMem(), every: resolution}
 	n.asks = n.standIn
 	n.at = f.newAddress()
+	if slices.Contains(f.released, name) {
+		n.lacks = holder.Capabilities
+	}
 	n.add("", "", schedule{10, 0}).usage = usage{1500 * milli, 4096 * mebi}
 	f.nodes[name] = n
 	f.expected.set(name, true)
@@ -73,7 +83,7 @@ func (f *fleet) join(name string) *node {
 // newAddress returns an address that no agent has had.
 func (f *fleet) newAddress() netip.AddrPort {
 	f.addresses++
-	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, f.addresses}), 9810)
+	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(f.addresses >> 8), byte(f.addresses)}), 9810)
 }
 
 // begin starts all agents and two aggregators.

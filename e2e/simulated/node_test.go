@@ -21,8 +21,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/sampler"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -45,6 +47,8 @@ type node struct {
 	// asks is whom the agent asks; the stand-in, if a test does not say otherwise.
 	asks sampler.Kubelet
 	disk vfs.FS
+	// full is set while the disk has no space.
+	full atomic.Bool
 	// answers, if not nil, answers aggregators instead of the agent.
 	answers atomic.Pointer[http.Handler]
 	// delay is how long an answer to an aggregator takes, in nanoseconds.
@@ -66,17 +70,35 @@ type agent struct {
 	metrics  *prometheus.Registry
 	listener *memnet.Listener
 	server   *http.Server
+	holder   *holder.Holder // nil if the agent lacks roster.CanHold
+	link     *link
 	stop     context.CancelFunc
-	running  sync.WaitGroup
+	// stopSampling returns when the sampler has stopped.
+	stopSampling func()
+	running      sync.WaitGroup
 }
 
 // start starts the node's agent. A slot without a sample is sampled at once.
 func (n *node) start() {
 	reg := prometheus.NewRegistry()
-	a := &agent{began: time.Now(), listener: memnet.Listen(n.at)}
-	a.ring = ring.Open(ring.Config{Dir: "ring", FS: n.disk, Resolution: n.every, Retention: retention}, silent, reg)
+	a := &agent{began: time.Now(), listener: memnet.Listen(n.at), link: n.fleet.network.link(n.at.Addr())}
+	id, disk := n.fleet.identity(identity.Agent, n.name), newFillable(n.disk, &n.full)
+	ctx, stop := context.WithCancel(n.fleet.t.Context())
+	a.ring = ring.Open(ring.Config{Dir: "ring", FS: disk, Resolution: n.every, Retention: retention}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
-	peer := api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
+	var peer http.Handler
+	secure := id.MemberConfig()
+	if n.lacks.Has(roster.CanHold) {
+		secure = id.ServerConfig(identity.Aggregator)
+		peer = api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
+	} else {
+		a.holder = holder.New(holder.Config{
+			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: holder.DefaultBudget,
+			Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
+		}, silent, reg)
+		peer = a.holder.Handler(http.NotFoundHandler())
+		a.running.Go(func() { a.holder.Run(ctx) })
+	}
 	a.sampler, a.peer, a.metrics = s, peer, reg
 	a.server = &http.Server{ErrorLog: nothing, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(time.Duration(n.delay.Load()))
@@ -84,19 +106,25 @@ func (n *node) start() {
 			(*h).ServeHTTP(w, r)
 			return
 		}
-		if n.ahead() != 0 {
+		if n.ahead() != 0 && r.URL.Path != copies.Path {
 			n.shifted(peer, w, r)
 			return
 		}
 		peer.ServeHTTP(w, r)
 	})}
-	id := n.fleet.identity(identity.Agent, n.name)
-	ctx, stop := context.WithCancel(n.fleet.t.Context())
-	a.stop = stop
-	a.running.Go(func() { n.sample(ctx, s) })
-	a.running.Go(func() { _ = a.server.Serve(tls.NewListener(a.listener, id.ServerConfig(identity.Aggregator))) })
+	sampling, cancel := context.WithCancel(ctx)
+	sampled := make(chan struct{})
+	a.stop, a.stopSampling = stop, func() {
+		cancel()
+		<-sampled
+	}
+	a.running.Go(func() {
+		defer close(sampled)
+		n.sample(sampling, s)
+	})
+	a.running.Go(func() { _ = a.server.Serve(tls.NewListener(a.listener, secure)) })
 	n.agent = a
-	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began, Capabilities: api.Capabilities &^ n.lacks}, a.listener)
+	n.fleet.network.enter(roster.Member{Name: n.name, Role: identity.Agent, Addr: n.at.Addr(), PeerPort: n.at.Port(), Start: a.began, Capabilities: holder.Capabilities &^ n.lacks}, a.listener)
 	synctest.Wait() // what it does at once is done
 }
 
@@ -159,7 +187,23 @@ func (n *node) kill() {
 	a.stop()
 	_ = a.server.Close()
 	a.running.Wait()
+	if a.holder != nil {
+		_ = a.holder.Close()
+	}
 	_ = a.ring.Abandon()
+}
+
+// terminate ends the node's agent as SIGTERM does. Several nodes may do so at the same time.
+func (n *node) terminate() {
+	ctx := n.fleet.t.Context()
+	if n.holder != nil && n.holder.Managed() {
+		n.fleet.network.announceStop(n.name)
+		n.holder.AwaitRelease(ctx)
+		n.stopSampling()
+		n.holder.Finish(ctx)
+	}
+	n.kill()
+	n.fleet.network.depart(n.name, n.at.Addr(), roster.Left)
 }
 
 // restart kills the agent and starts it anew, with its ring as it was or without.

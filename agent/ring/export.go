@@ -82,6 +82,10 @@ func (r *Ring) Bytes() (size int64) {
 	return size
 }
 
+// Full reports whether the ring may have deleted blocks to stay within its size limit. It deletes
+// up to an eighth of them at a time, so it counts as full from three quarters on.
+func (r *Ring) Full() bool { return r.Bytes() > r.cfg.budget()/4*3 }
+
 // MaxDisk returns the limit of the ring's size, in bytes.
 func (r *Ring) MaxDisk() int64 { return r.cfg.MaxDisk }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -139,6 +140,13 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 	a.servers, a.work = services.Servers, append(services.Work, stock.Run)
 	pages := append(services.Pages, stock.Page())
+
+	// The placement of copies.
+	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: stock, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
+	if err != nil {
+		return err
+	}
+	a.work, pages = append(a.work, keeper.Run), append(pages, keeper.Page())
 
 	// The sink.
 	from := sqlsink.Source{Fleet: all, Slots: newest.Slots, Resolution: cfg.Resolution, Timeout: cfg.Timeout}

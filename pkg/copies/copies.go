@@ -34,6 +34,9 @@ type Report struct {
 	// Ring describes the agent's own ring. It excludes a restored copy of the agent's node,
 	// which is listed in Copies.
 	Ring History `json:"ring"`
+	// RingFull is set if the ring is near its size limit, and so may have evicted its oldest
+	// blocks. Earlier periods are then not restored.
+	RingFull bool `json:"ringFull,omitempty"`
 	// Copies is sorted by node.
 	Copies []Copy `json:"copies,omitempty"`
 	// Budget is the disk space for copies, in bytes. It is 0 if the agent cannot store any.

@@ -44,6 +44,7 @@ func (a *agent) public(nodes *register.View) *Agent {
 	same := sameProcess(r.from, a.member)
 	p.At, p.Stale, p.Stopping = r.at, a.err != nil || !same, p.Stopping || a.alive && same && r.stopping
 	p.Ring, p.RingBytes, p.Budget, p.Used, p.Rejected = r.ring, r.ringBytes, r.budget, r.used, r.rejected
+	p.Newest, p.RingFull = r.ring.Bounds().To, r.ringFull
 	switch {
 	case !a.alive:
 	case len(r.ring) == 0:

@@ -40,7 +40,7 @@ type report struct {
 	ring                    period.Set
 	ringBytes, budget, used int64
 	resolution, retention   int64
-	stopping                bool
+	stopping, ringFull      bool
 	copies                  []*Copy // Periods equals Reported
 	// grants holds a digest of the grant of each copy. A grant is verified only once, so it stays
 	// valid after its CA is withdrawn, which gives placement the time to replace it.
@@ -95,7 +95,7 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 func (inv *Inventory) validate(holder string, raw *copies.Report, previous *report) *report {
 	r := &report{
 		ring: periodsOf(raw.Ring), ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget),
-		resolution: min(max(raw.Resolution, 1), 3600), retention: raw.Retention, stopping: raw.Stopping,
+		resolution: min(max(raw.Resolution, 1), 3600), retention: raw.Retention, stopping: raw.Stopping, ringFull: raw.RingFull,
 	}
 	all := slices.SortedStableFunc(slices.Values(raw.Copies), func(a, b copies.Copy) int { return strings.Compare(a.Node, b.Node) })
 	all = slices.CompactFunc(all, func(a, b copies.Copy) bool { return a.Node == b.Node })

@@ -25,6 +25,10 @@ type Agent struct {
 	// Ring is the time that the agent's own ring covers, without a restored copy. While the agent
 	// is alive, its last period ends at [register.Forever].
 	Ring period.Set
+	// Newest is the end of the ring as reported, in Unix seconds, or 0 if it is empty.
+	Newest int64
+	// RingFull is [copies.Report.RingFull].
+	RingFull bool
 	// RingBytes is the size of the ring, Budget the disk space for copies, and Used the size of all
 	// copies, trusted or not. All are in bytes.
 	RingBytes, Budget, Used int64

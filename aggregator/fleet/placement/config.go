@@ -11,6 +11,8 @@ import (
 // maxCopies limits --copies. Each copy of a living node is a connection to its agent.
 const maxCopies = 5
 
+var errNoLabels = errors.New("--holders selects nodes by their labels, so it needs --expected-nodes=kubernetes")
+
 // A Config holds the settings of placement. The zero value keeps no copies.
 type Config struct {
 	// Copies is the number of other agents that store each node's history.

@@ -23,7 +23,7 @@ type Node struct {
 }
 
 // Nodes is the list of a cluster's nodes. Its owner updates it, and a keeper reads it. The zero
-// value has not been listed yet, and no copies are placed until its first change. It is safe for
+// value has not been listed yet, and counts as listed from its first Set or Replace. It is safe for
 // concurrent use.
 type Nodes struct {
 	mu      sync.Mutex

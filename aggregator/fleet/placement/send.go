@@ -1,0 +1,89 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+)
+
+const (
+	// inFlight limits the concurrent requests with orders.
+	inFlight = 32
+	// A round starts requests for sendFor, and each may take orderTimeout. So agents that hang
+	// delay the next round by at most 4 s. That round plans the unsent orders again.
+	sendFor, orderTimeout = time.Second, 3 * time.Second
+)
+
+// send delivers the orders of a round, and corrects its memory for those that were not delivered.
+func (k *Keeper) send(ctx context.Context, res *result) {
+	if len(res.orders) == 0 {
+		return
+	}
+	agents := slices.Sorted(maps.Keys(res.orders))
+	slices.SortStableFunc(agents, func(a, b string) int { return cmp.Compare(urgency(res.orders[b]), urgency(res.orders[a])) })
+	errs := make([]error, len(agents))
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	start := time.Now()
+	for range min(inFlight, len(agents)) {
+		workers.Go(func() {
+			for time.Since(start) < sendFor && ctx.Err() == nil {
+				i := int(next.Add(1)) - 1
+				if i >= len(agents) {
+					return
+				}
+				errs[i] = k.deliver(ctx, agents[i], res.orders[agents[i]])
+			}
+		})
+	}
+	workers.Wait()
+	if ctx.Err() != nil {
+		return
+	}
+	for i, agent := range agents {
+		if errs[i] != nil {
+			res.memory.failed[agent] = time.Now()
+			k.failures.Inc()
+			if skipped, ok := k.failLog.Allow(""); ok {
+				k.log.Warn("orders for copies not delivered", "node", agent, "error", errs[i], "not_logged_before", skipped)
+			}
+		}
+		if errs[i] != nil || i >= int(next.Load()) {
+			res.undelivered(agent)
+			res.pending = true
+		}
+	}
+	k.from.Inventory.Refresh(ctx)
+}
+
+// urgency ranks the orders that protect history above the others.
+func urgency(o *copies.Orders) uint64 {
+	fetches := slices.ContainsFunc(o.Hold, func(h copies.Hold) bool { return len(h.From) > 0 })
+	return bit(fetches || o.Release)<<1 | bit(len(o.Hold)+len(o.Keep)+len(o.Drop) > 0)
+}
+
+// deliver signs the grants of one agent's orders, and sends them.
+func (k *Keeper) deliver(ctx context.Context, agent string, o *copies.Orders) (err error) {
+	renewals := 0
+	for i, h := range o.Hold {
+		if o.Hold[i].Grant, err = copies.NewGrant(k.from.Identity, h.Node, agent); err != nil {
+			return err
+		}
+		renewals += int(bit(len(h.From) == 0))
+	}
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+	if err := k.from.Inventory.Order(ctx, agent, *o); err != nil {
+		return err
+	}
+	for kind, n := range map[string]int{"hold": len(o.Hold) - renewals, "renew": renewals, "keep": len(o.Keep), "drop": len(o.Drop), "release": int(bit(o.Release))} {
+		k.delivered.WithLabelValues(kind).Add(float64(n))
+	}
+	return nil
+}

@@ -112,6 +112,8 @@ func (t *Table) selectChunks(buf *tableBuffer, prefix []byte) (err error) {
 		}
 		if bytes.HasPrefix(name, prefix) {
 			buf.selected = append(buf.selected, indexEntry{name, at, at + size, binary.BigEndian.Uint32(sum)})
+		} else if bytes.Compare(name, prefix) > 0 {
+			return nil // the names are sorted
 		}
 		at += size
 	}

@@ -142,6 +142,25 @@ func TestUnreadableFileIsKeptAtFirst(t *testing.T) {
 	})
 }
 
+func TestUnreadableFileAtStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		holder := newAgent(t, "holder", ample)
+		holder.mustFetch("n", newAgent(t, "n", ample).sample(3, 9))
+		holder.disk.inject(func(op errorfs.Op) error {
+			if strings.HasSuffix(op.Path, "-1") && op.Kind == errorfs.OpFileReadAt {
+				return syscall.EIO
+			}
+			return nil
+		})
+		holder.restart(func() {})
+		if err := holder.Err(); !errors.Is(err, syscall.EIO) {
+			t.Errorf("at first: %v", err)
+		}
+		time.Sleep(unreadableFor + retryEvery)
+		holder.has("n", 6, 9)
+	})
+}
+
 func TestHangingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, holder := newAgent(t, "n", ample).sample(0, 4), newAgent(t, "holder", ample).sample(0, 2)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
@@ -94,7 +95,7 @@ func (s *Store) readCopy(node string) (*nodeCopy, error) {
 			err = fmt.Errorf("%w: unknown name", ring.ErrDamaged)
 		}
 		switch {
-		case isDamage(err):
+		case isDamage(err), errors.Is(err, syscall.EIO) && time.Since(s.opened) >= unreadableFor:
 			s.log.Warn("a damaged file of a copy is deleted", "file", f.path, "err", err)
 			s.discard(f.path)
 		case err != nil:

@@ -57,10 +57,11 @@ type Config struct {
 // A Store holds copies. Its own goroutine reads the directory, and then deletes files and saves
 // grants, so that orders never wait for the disk.
 type Store struct {
-	cfg  Config
-	fs   vfs.FS
-	log  *slog.Logger
-	lock io.Closer // of the directory; used by the store's goroutine
+	cfg    Config
+	fs     vfs.FS
+	log    *slog.Logger
+	lock   io.Closer // of the directory; used by the store's goroutine
+	opened time.Time
 
 	// disk is a semaphore for changes to the copies' directories; see change.
 	disk   chan struct{}
@@ -88,7 +89,7 @@ func Open(cfg Config, log *slog.Logger) *Store {
 		cfg.FS = vfs.Default
 	}
 	s := &Store{
-		cfg: cfg, fs: cfg.FS, log: log, err: errOpening, copies: map[string]*nodeCopy{},
+		cfg: cfg, fs: cfg.FS, log: log, opened: time.Now(), err: errOpening, copies: map[string]*nodeCopy{},
 		expireBefore: time.Now().Add(-cfg.Retention).Unix(), expireAt: time.Now(),
 		disk: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 		stop: make(chan struct{}), stopped: make(chan struct{}), ready: make(chan struct{}),

@@ -32,6 +32,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
@@ -54,6 +55,7 @@ type aggregator struct {
 	prom    *http.ServeMux // Prometheus' routes
 	board   *dashboard.Handler
 	fanout  *fanout.Fanout
+	stock   *inventory.Inventory
 	close   func()
 }
 
@@ -86,6 +88,11 @@ func (a *aggregator) start() {
 	stock := inventory.New(inventory.Config{
 		Agents: client, Identity: id, Members: a.watch, Expected: &f.expected, Store: &f.register, Objects: objects{f, running},
 	}, silent, reg)
+	a.stock = stock
+	keeper, err := placement.New(f.placement, placement.Sources{Inventory: stock, Identity: id, Expected: f.expected.Nodes, Nodes: &f.listed}, silent, reg)
+	if err != nil {
+		f.t.Fatal(err)
+	}
 	a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: newest, Nodes: &f.expected, Pods: running, Joined: func() error { return nil }}, reg)
 	all := (&allnodes.Fleet{
 		Expected: &f.expected, Joined: func() bool { return true }, Fanout: questions, Agents: client, Snapshot: newest,
@@ -101,6 +108,7 @@ func (a *aggregator) start() {
 	var following sync.WaitGroup
 	following.Go(func() { running.Run(ctx) })
 	following.Go(func() { stock.Run(ctx) })
+	following.Go(func() { keeper.Run(ctx) })
 	a.close = func() {
 		stop()
 		following.Wait()

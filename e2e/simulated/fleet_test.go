@@ -43,6 +43,7 @@ type fleet struct {
 	placement placement.Config // of the aggregators, from their next start on
 	listed    placement.Nodes  // the Node objects, as far as placement reads them
 	register  register.Memory  // the ConfigMap
+	budget    int64            // of the agents for copies, in bytes; 0 means the default
 	released  []string         // the nodes that join with an agent that has no capabilities
 }
 

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -93,7 +94,7 @@ func (n *node) start() {
 		peer = api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
 	} else {
 		a.holder = holder.New(holder.Config{
-			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: holder.DefaultBudget,
+			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
 			Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
 		}, silent, reg)
 		peer = a.holder.Handler(http.NotFoundHandler())

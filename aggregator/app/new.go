@@ -113,7 +113,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))
-	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, kube.Objects, fan.Memory()
+	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, stock.Objects(kube.Objects), fan.Memory()
 	prom := prometheus.New(promql.New(cfg.PromQL, all, log), reg)
 	prom.AddTo(open)
 	prom.WithFleet(restricted).AddTo(callers)

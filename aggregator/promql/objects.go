@@ -3,15 +3,18 @@ package promql
 import (
 	"context"
 	"iter"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -168,11 +171,46 @@ func flat(l labels.Labels, s *kubestate.Sample, hints *storage.SelectHints, slot
 	}
 	first := (max(since, hints.Start) + slot - 1) / slot * slot
 	end := min(hints.End, time.Now().UnixMilli())
-	value, before, changed := s.Value, s.Before, s.Since*1000
+	if s.Periods != nil {
+		return intermittent(l, s, first, end, slot)
+	}
+	after, before, changed := s.Value, s.Before, s.Since*1000
 	return &series{labels: l, flat: true, len: int(max(0, (end-first+slot)/slot)), at: func(i int) aggregate.Point {
-		p := aggregate.Point{T: first + int64(i)*slot, V: value}
+		p := aggregate.Point{T: first + int64(i)*slot, V: after}
 		if p.T < changed {
 			p.V = before
+		}
+		return p
+	}}
+}
+
+// intermittent is like flat for a sample with periods, from the slot first until end. A stale marker
+// follows each period, so that the lookback does not find a node that has departed.
+func intermittent(l labels.Labels, s *kubestate.Sample, first, end, slot int64) *series {
+	type run struct {
+		first  int64
+		values int // a stale marker follows them, if the series is that long
+	}
+	var runs []run
+	points, v := 0, s.Value
+	for _, p := range s.Periods.Within(period.Period{From: first / 1000, To: end/1000 + 1}) {
+		from, last := (max(first, p.From*1000)+slot-1)/slot*slot, min(end, p.To*1000-1)
+		if from > last {
+			continue
+		}
+		r := run{from, int((last-from)/slot) + 1}
+		if runs, points = append(runs, r), points+r.values; from+int64(r.values)*slot <= end {
+			points++
+		}
+	}
+	return &series{labels: l, flat: true, len: points, at: func(i int) aggregate.Point {
+		r := runs
+		for ; i > r[0].values; r = r[1:] {
+			i -= r[0].values + 1
+		}
+		p := aggregate.Point{T: r[0].first + int64(i)*slot, V: v}
+		if i == r[0].values {
+			p.V = math.Float64frombits(value.StaleNaN)
 		}
 		return p
 	}}

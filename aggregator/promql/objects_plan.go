@@ -109,7 +109,7 @@ func (p *objectPlan) valueAt(s *kubestate.Sample, t, now, slot int64) float64 {
 		since = s.BeforeSince * 1000
 	}
 	switch {
-	case point < since, t-point >= p.lookback:
+	case point < since, t-point >= p.lookback, !s.ExistsAt(point / 1000):
 		return math.NaN()
 	case p.operator == aggregate.Count, p.operator == aggregate.Group:
 		return 1

@@ -16,6 +16,10 @@ const zoneLabel = "topology.kubernetes.io/zone"
 // describeEvery is how often the facts of nodes that already have some are recorded again.
 const describeEvery = 5 * time.Minute
 
+// shortGap is the longest time without samples during which a node is taken to have existed, in
+// seconds. It covers a restart of the agent or of the machine.
+const shortGap = 5 * 60
+
 // describe records the facts of the running nodes in the register. inv.mu must be held.
 func (inv *Inventory) describe(now time.Time) {
 	if inv.cfg.Objects == nil {
@@ -53,9 +57,10 @@ func (inv *Inventory) describe(now time.Time) {
 	}
 }
 
-// Objects returns a source that adds the nodes of the register to those of current, for the periods
-// before their Node existed or after it was deleted. Such a node has [kubestate.Node.End] set, and
-// no labels or conditions. Objects returns nil if current is nil.
+// Objects returns a source that adds the nodes of the register to those of current, with their
+// [kubestate.Node.Periods]. A node whose Node was deleted has no labels or conditions. A name that
+// has come back has its current facts in its earlier periods too.
+// Objects returns nil if current is nil.
 func (inv *Inventory) Objects(current kubestate.Source) kubestate.Source {
 	if current == nil {
 		return nil
@@ -76,33 +81,42 @@ func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	}
 	known := o.inv.View().Register
 	return func(yield func(*kubestate.Node) bool) {
-		created := map[string]int64{}
+		exists := map[string]bool{}
 		for n := range current {
-			if created[n.Name] = n.Start; !yield(n) {
+			exists[n.Name] = true
+			if r := known.Node(n.Name); r != nil && r.Periods.Bounds().From < n.Start-shortGap {
+				again := *n
+				again.Periods = joined(r.Periods.Union(period.Set{{From: n.Start, To: register.Forever}}))
+				again.Start, n = again.Periods[0].From, &again
+			}
+			if !yield(n) {
 				return
 			}
 		}
 		now := time.Now().Unix()
 		for _, n := range known.Nodes() {
-			if n.Machine == nil {
+			m := n.Machine
+			if m == nil || exists[n.Name] {
 				continue
 			}
-			before := period.Period{To: now}
-			if start, ok := created[n.Name]; ok {
-				before.To = start
-			}
-			if n.Periods.Bounds().From >= before.To {
-				continue
-			}
-			for _, p := range n.Within(before) {
-				m := n.Machine
-				if !yield(&kubestate.Node{
-					Name: n.Name, Start: p.From, End: p.To, Address: n.Address, Capacity: m.Capacity, Allocatable: m.Allocatable,
-					System: m.System, Kernel: m.Kernel, OS: m.OS, Arch: m.Arch, Runtime: m.Runtime, Kubelet: m.Kubelet,
-				}) {
-					return
-				}
+			periods := joined(n.Within(period.Period{To: now}))
+			if len(periods) > 0 && !yield(&kubestate.Node{
+				Name: n.Name, Start: periods[0].From, Periods: periods, Address: n.Address, Capacity: m.Capacity, Allocatable: m.Allocatable,
+				System: m.System, Kernel: m.Kernel, OS: m.OS, Arch: m.Arch, Runtime: m.Runtime, Kubelet: m.Kubelet,
+			}) {
+				return
 			}
 		}
 	}
+}
+
+// joined returns s without its short gaps.
+func joined(s period.Set) period.Set {
+	all := s
+	for i := 1; i < len(s); i++ {
+		if s[i].From-s[i-1].To <= shortGap {
+			all = all.Union(period.Set{{From: s[i-1].To, To: s[i].From}})
+		}
+	}
+	return all
 }

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // A Family describes all series with one metric name.
@@ -38,6 +40,8 @@ type Sample struct {
 	// 0.
 	Before      float64
 	BeforeSince int64
+	// Periods, if not nil, is the only time in which the series exists. See [Node.Periods].
+	Periods period.Set
 }
 
 // Get returns the value of a label, or "" if it is absent.
@@ -48,6 +52,11 @@ func (s *Sample) Get(label string) string {
 		}
 	}
 	return ""
+}
+
+// ExistsAt reports whether a time in Unix seconds is in the sample's Periods, if it has any.
+func (s *Sample) ExistsAt(t int64) bool {
+	return s.Periods == nil || slices.ContainsFunc(s.Periods, func(p period.Period) bool { return p.From <= t && t < p.To })
 }
 
 // Families returns all families, sorted by name. They must not be modified.
@@ -74,10 +83,10 @@ func (f *Family) Samples(pods iter.Seq[*Pod], nodes iter.Seq[*Node]) iter.Seq[*S
 	return func(yield func(*Sample) bool) {
 		var of []*Sample
 		seen := map[string]bool{}
-		begin := func(since int64) add {
+		begin := func(since int64, periods period.Set) add {
 			of = of[:0]
 			return func(value float64, labels ...string) *Sample {
-				s := &Sample{Labels: append(labels, "job", f.Job), Value: value, Since: since}
+				s := &Sample{Labels: append(labels, "job", f.Job), Value: value, Since: since, Periods: periods}
 				of = append(of, s)
 				return s
 			}
@@ -99,14 +108,14 @@ func (f *Family) Samples(pods iter.Seq[*Pod], nodes iter.Seq[*Node]) iter.Seq[*S
 		}
 		if f.ofPod != nil && pods != nil {
 			for p := range pods {
-				if f.ofPod(p, begin(p.Start)); !end() {
+				if f.ofPod(p, begin(p.Start, nil)); !end() {
 					return
 				}
 			}
 		}
 		if f.ofNode != nil && nodes != nil {
 			for n := range nodes {
-				if f.ofNode(n, begin(n.Start)); !end() {
+				if f.ofNode(n, begin(n.Start, n.Periods)); !end() {
 					return
 				}
 			}

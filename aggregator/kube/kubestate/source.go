@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // A Source provides the current pods and nodes. It must be safe for concurrent use. The
@@ -81,9 +83,9 @@ type Node struct {
 	Name   string
 	Start  int64                     // creation time, in Unix seconds
 	Labels iter.Seq2[string, string] // nil if unknown
-	// End is 0 for a node that exists. Otherwise the node departed at this time, in Unix seconds.
-	// A name has one Node for each period in which it ran.
-	End int64
+	// Periods is nil if the node has existed from Start until now. Otherwise it has departed, or
+	// its name was used before, and Periods is the time in which a node of this name existed.
+	Periods period.Set
 
 	// System is the name of the kernel, such as Linux. OS is the distribution.
 	System, Kernel, OS, Arch, Runtime, Kubelet, Address string

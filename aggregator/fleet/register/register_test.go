@@ -1,0 +1,190 @@
+package register
+
+import (
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// epoch is the time at which a synctest bubble starts, in Unix seconds.
+const epoch = 946684800
+
+const day = DefaultRetention
+
+// set returns periods from pairs of seconds since the epoch.
+func set(bounds ...int64) (s period.Set) {
+	for pair := range slices.Chunk(bounds, 2) {
+		s = s.Union(span(epoch+pair[0], min(epoch+pair[1], Forever)))
+	}
+	return s
+}
+
+// at sleeps until a number of seconds after the epoch.
+func at(seconds int64) { time.Sleep(time.Until(time.Unix(epoch+seconds, 0))) }
+
+func newRegister(store Store) *Register {
+	return New(store, func() {}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+}
+
+// sample reports, at a time, the ring of the node "n" whose agent started at start.
+func sample(r *Register, now, start int64, bounds ...int64) {
+	at(now)
+	r.Sampled("n", Ring{Periods: set(bounds...), Start: epoch + start, Retention: day})
+}
+
+func gone(r *Register, now int64) { at(now); r.Gone("n", time.Now()) }
+
+// hold reports a copy of "n" by a holder that has always run.
+func hold(r *Register, bounds ...int64) {
+	r.Held("n", Holding{Periods: set(bounds...), Holder: set(-day, Forever), At: time.Now().Unix()})
+}
+
+func expect(t *testing.T, r *Register, bounds ...int64) {
+	t.Helper()
+	var got period.Set
+	if n := r.View().Node("n"); n != nil {
+		got = n.Periods
+	}
+	if want := set(bounds...); !slices.Equal(got, want) {
+		t.Errorf("got the periods %v, want %v; the epoch is %d", got, want, epoch)
+	}
+}
+
+func TestPeriods(t *testing.T) {
+	for name, c := range map[string]struct {
+		events func(r *Register)
+		want   []int64
+	}{
+		"running":       {func(*Register) {}, []int64{0, Forever}},
+		"gone, no copy": {func(r *Register) { gone(r, 700) }, []int64{0, 700}},
+		"a holder has the end": {func(r *Register) {
+			gone(r, 700)
+			hold(r, 0, 645)
+		}, []int64{0, 645}},
+		"the later of two holders has the end": {func(r *Register) {
+			gone(r, 700)
+			hold(r, 0, 600)
+			hold(r, 300, 660)
+		}, []int64{0, 660}},
+		"a holder cannot go past the departure or before the start": {func(r *Register) {
+			gone(r, 700)
+			at(2000)
+			hold(r, -day, 2000)
+		}, []int64{-day, -3000, 0, 700}}, // but the register began at -3000
+		"a holder that lags does not end the period": {func(r *Register) {
+			gone(r, 700)
+			hold(r, 0, 300)
+		}, []int64{0, 700}},
+		"nor one that was down": {func(r *Register) {
+			gone(r, 700)
+			r.Held("n", Holding{Periods: set(0, 615), Holder: set(0, 615, 690, Forever), At: epoch + 700})
+		}, []int64{0, 700}},
+		"nor a report from before the departure": {func(r *Register) {
+			gone(r, 700)
+			r.Held("n", Holding{Periods: set(0, 615), Holder: set(0, Forever), At: epoch + 610})
+		}, []int64{0, 700}},
+		"back with its disk": {func(r *Register) {
+			gone(r, 700)
+			sample(r, 1000, 900, 0, 630, 915, 1005)
+		}, []int64{0, 630, 915, Forever}},
+		"the name comes back": {func(r *Register) {
+			gone(r, 700)
+			sample(r, 5000, 4900, 4905, 5010)
+		}, []int64{0, 700, 4905, Forever}},
+		"an empty disk between two polls": {func(r *Register) { sample(r, 660, 640, 645, 675) }, []int64{0, 640, 645, Forever}},
+		"an empty disk, and a holder": {func(r *Register) {
+			sample(r, 641, 640)
+			sample(r, 660, 640, 645, 675)
+			hold(r, 0, 615, 645, 675)
+		}, []int64{0, 615, 645, Forever}},
+		"evicted blocks stay":    {func(r *Register) { sample(r, 4000, 0, 3000, 4005) }, []int64{0, Forever}},
+		"a partition has healed": {func(r *Register) { gone(r, 700); hold(r, 0, 645); sample(r, 900, 0, 0, 900) }, []int64{0, Forever}},
+		"absurd times": {func(r *Register) {
+			r.Sampled("n", Ring{Periods: period.Set{{From: math.MinInt64, To: -5}, {From: epoch + day, To: math.MaxInt64}}, Start: 0, Retention: math.MaxInt64})
+			gone(r, 700)
+		}, []int64{0, 700}},
+		"a clock that is ahead": {func(r *Register) { sample(r, 660, 0, 0, 5000); gone(r, 700) }, []int64{0, 660 + maxAhead}},
+		"a clock that is behind": {func(r *Register) {
+			gone(r, 700)
+			sample(r, 701, 0, 0, 615)
+		}, []int64{0, Forever}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRegister(nil)
+				r.since = epoch - 3000
+				sample(r, 600, 0, 0, 600)
+				c.events(r)
+				expect(t, r, c.want...)
+			})
+		})
+	}
+}
+
+func TestAgentThatDoesNotReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lost, inherited := newRegister(nil), newRegister(nil)
+		at(600)
+		for _, r := range []*Register{lost, inherited} {
+			r.Running("n", epoch+100)
+			expect(t, r, 100, Forever)
+		}
+		sample(lost, 660, 650, 660, 675)
+		expect(t, lost, 100, 650, 660, Forever)
+		sample(inherited, 660, 650, 105, 300, 400, 675)
+		expect(t, inherited, 105, 300, 400, Forever)
+	})
+}
+
+func TestCopiesProveUnrecordedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(nil)
+		at(1000)
+		hold(r, 300, 600)
+		hold(r, 100, 500, 5000, 6000)
+		expect(t, r, 100, 600)
+	})
+}
+
+func TestRetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(nil)
+		at(7200)
+		r.Sampled("n", Ring{Periods: set(0, 7200), Start: epoch, Retention: 3600})
+		gone(r, 7200)
+		if got := r.View().Node("n").Within(period.Period{To: Forever}); !slices.Equal(got, set(3600, 7200)) {
+			t.Errorf("got %v within the retention", got)
+		}
+		at(7200 + day + margin + block)
+		r.expire()
+		expect(t, r)
+	})
+}
+
+func TestMergeIsAUnion(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	some := func() entry {
+		n := func() int64 { return random.Int64N(12) }
+		e := entry{sampled: set(n(), n(), 0, 1), presumed: set(n(), n()), idle: set(n(), n()), seen: n(), gone: n(), retention: n(), unreported: n() < 4}
+		return e.trimmed(0)
+	}
+	for range 2000 {
+		a, b := some(), some()
+		ab, ba := merge(a, b).trimmed(0), merge(b, a).trimmed(0)
+		if a.seen != b.seen && !reflect.DeepEqual(ab, ba) || !ab.periods().Contains(a.sampled.Union(b.sampled)) {
+			t.Fatalf("%+v and %+v merge to %+v or %+v", a, b, ab, ba)
+		}
+		if again := merge(merge(ab, b), a).trimmed(0); !equivalent(&ab, &again, 0) {
+			t.Fatalf("%+v and %+v merge to %+v, and then to %+v", a, b, ab, again)
+		}
+	}
+}

@@ -23,6 +23,8 @@ const (
 	grantMargin = time.Hour
 	// firstSampleWithin is how long an agent without samples is polled more often.
 	firstSampleWithin = 2 * time.Minute
+	// lastSlotWithin is how long after a node's departure its last slot may still reach a holder.
+	lastSlotWithin = 5 * time.Second
 
 	// These limit the memory and the CPU time that one report takes.
 	maxCopies   = 4096
@@ -191,6 +193,9 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 		running = extended(running) // its next slot is not due yet
 	}
 	for _, c := range r.copies {
+		if absent, ok := inv.missed[c.Node]; ok && c.Following && now.Sub(absent.since) < lastSlotWithin {
+			again(pollSoon)
+		}
 		inv.register.Held(c.Node, register.Holding{
 			Periods: c.Reported, Holder: running, At: r.at.Unix(), EvictedBefore: c.EvictedBefore, Retention: r.retention,
 		})

@@ -18,8 +18,8 @@ const (
 	maxRetention = 366 * 24 * 60 * 60
 	// firstSample is how long after its start an agent may take its first sample.
 	firstSample = 2 * 60
-	// aggregatorSkew is how far the clocks of two aggregators may differ.
-	aggregatorSkew = 30
+	// clockSkew is how far the clocks of two healthy members may differ.
+	clockSkew = 30
 	// seenElsewhere is how long another aggregator's sight of an agent keeps its period open.
 	// It limits how often the two sides of a partition contradict each other in the store.
 	seenElsewhere = 30 * 60
@@ -38,7 +38,7 @@ func (r *Register) Sampled(node string, ring Ring) {
 		start := min(ring.Start, now)
 		have := ring.Periods.Within(period.Period{From: 1, To: now + maxAhead})
 		if len(have) == 0 {
-			if e.open() && e.seen <= start+aggregatorSkew { // the previous agent has taken its ring with it
+			if e.open() && e.seen <= start+clockSkew { // the previous agent has taken its ring with it
 				e.close(start)
 			}
 			return
@@ -81,8 +81,8 @@ func (r *Register) Running(node string, start int64) {
 // time. It does nothing if another aggregator has seen the agent since, as in a partition.
 func (r *Register) Gone(node string, since time.Time) {
 	r.update(node, func(e *entry, now int64) {
-		if elsewhere := e.seen > since.Unix()+aggregatorSkew && now-e.seen < seenElsewhere; e.open() && !elsewhere {
-			e.close(now)
+		if elsewhere := e.seen > since.Unix()+clockSkew && now-e.seen < seenElsewhere; e.open() && !elsewhere {
+			e.close(now + 1) // includes a slot that begins in this second
 		}
 	})
 }
@@ -114,10 +114,11 @@ func (r *Register) Held(node string, h Holding) {
 			if len(have) == 0 || e.unreported {
 				continue
 			}
-			e.sampled = e.sampled.Union(have)
+			// The last slot may end after the departure was noticed.
+			e.sampled = e.sampled.Union(h.Periods.Within(period.Period{From: p.From, To: p.To + clockSkew}))
 			// The copy's end is the node's if the holder outlived it, and has reported since.
 			end := have.Bounds().To
-			final := h.At >= p.To || e.idle.Contains(span(end, end+1))
+			final := h.At+1 >= p.To || e.idle.Contains(span(end, end+1))
 			if final && h.Holder.Contains(span(end, end+1)) {
 				e.idle = e.idle.Union(span(end, p.To))
 			}

@@ -41,7 +41,8 @@ func sample(r *Register, now, start int64, bounds ...int64) {
 	r.Sampled("n", Ring{Periods: set(bounds...), Start: epoch + start, Retention: day})
 }
 
-func gone(r *Register, now int64) { at(now); r.Gone("n", time.Now()) }
+// gone closes the period of "n" so that it ends at end.
+func gone(r *Register, end int64) { at(end - 1); r.Gone("n", time.Now()) }
 
 // hold reports a copy of "n" by a holder that has always run.
 func hold(r *Register, bounds ...int64) {
@@ -79,7 +80,7 @@ func TestPeriods(t *testing.T) {
 			gone(r, 700)
 			at(2000)
 			hold(r, -day, 2000)
-		}, []int64{-day, -3000, 0, 700}}, // but the register began at -3000
+		}, []int64{-day, -3000, 0, 700 + clockSkew}}, // but the register began at -3000
 		"a holder that lags does not end the period": {func(r *Register) {
 			gone(r, 700)
 			hold(r, 0, 300)
@@ -161,6 +162,7 @@ func TestRetention(t *testing.T) {
 		at(7200)
 		r.Sampled("n", Ring{Periods: set(0, 7200), Start: epoch, Retention: 3600})
 		gone(r, 7200)
+		hold(r, 0, 7200)
 		if got := r.View().Node("n").Within(period.Period{To: Forever}); !slices.Equal(got, set(3600, 7200)) {
 			t.Errorf("got %v within the retention", got)
 		}

@@ -70,11 +70,11 @@ func TestFlagsOfKubernetesComponents(t *testing.T) {
 		t.Fatal(err)
 	}
 	for flags, want := range map[string]string{
-		"--expected-nodes=kubernetes":                                  "roster, connections",
-		"--expected-nodes=kubernetes --watch-pods":                     "roster, connections, pods",
-		"--authenticated-api":                                          "roster, connections, authenticated API",
-		"--expected-nodes=kubernetes --watch-pods --authenticated-api": "roster, connections, authenticated API, pods",
-		"--expected-nodes=kubernetes --resource-metrics":               "roster, connections, metrics.k8s.io, pods",
+		"--expected-nodes=kubernetes":                                  "roster, connections, register",
+		"--expected-nodes=kubernetes --watch-pods":                     "roster, connections, register, pods",
+		"--authenticated-api":                                          "roster, connections, register, authenticated API",
+		"--expected-nodes=kubernetes --watch-pods --authenticated-api": "roster, connections, register, authenticated API, pods",
+		"--expected-nodes=kubernetes --resource-metrics":               "roster, connections, register, metrics.k8s.io, pods",
 	} {
 		t.Run(flags, func(t *testing.T) {
 			a := withFlags(t, strings.Fields(flags+" --name=aggregator-1 --own-namespace=rollcall --gossip-advertise=127.0.0.1 --authority --kubeconfig="+kubeconfig+

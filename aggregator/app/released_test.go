@@ -49,7 +49,7 @@ func TestUsersGoOn(t *testing.T) {
 		"/api/v1/dashboard/nodes/node-1/metrics/cpu/usage_rate", "/api/v1/dashboard/namespaces/shop/pod-list/cart/metrics/memory/usage")
 	all.Routes("--debug-listen", served["debug"],
 		"/debug/", "/debug/roster", "/debug/roster/all", "/debug/fanout", "/debug/snapshot", "/debug/config", "/debug/resource", "/debug/sinks",
-		"/debug/keys", "/debug/keys/fleet", "/debug/pprof/", "/debug/nodes/node-1/ring")
+		"/debug/register", "/debug/keys", "/debug/keys/fleet", "/debug/pprof/", "/debug/nodes/node-1/ring")
 	all.Routes("--metrics-listen", served["metrics"], "/metrics")
 	all.Routes("--prometheus-compat-listen", served["prometheus-compat"], "/metrics", "/healthz")
 	all.Routes("--enrol-listen", served["enrolment"], "/v1/enrol")

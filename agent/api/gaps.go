@@ -13,10 +13,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// Two samples have a gap between them if they are more than [model.StaleSlots] slots apart, and
-// more than leastGap. A restart of the agent takes seconds, whatever the sampling interval.
-const leastGap = 45 * time.Second
-
 // gaps lists the periods between two samples of the ring in which the kubelet or the agent was
 // down. The time before the oldest sample is no gap, because the node may be new. The list is
 // derived from the node's own samples, each of which is read once. It is safe for concurrent use.
@@ -55,7 +51,7 @@ func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], periods p
 			if slot <= newest {
 				continue
 			}
-			if newest != 0 && time.Duration(slot-newest)*time.Second > max(leastGap, model.StaleSlots*max(interval, c.Resolution)) {
+			if newest != 0 && query.IsGap(newest, slot, max(interval, c.Resolution)) {
 				found = append(found, query.Gap{From: newest + int64(interval/time.Second), To: slot - int64(c.Resolution/time.Second)})
 			}
 			newest, interval = slot, c.Resolution

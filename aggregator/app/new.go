@@ -93,6 +93,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.fleet = &fleet.Fleet{
 		Expected: members.expected, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest,
 		Placements: kube.Placements, Resolution: cfg.Resolution,
+		Inventory: stock, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
 	}
 	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}
 	all, restricted := a.fleet.Scoped(anyone), a.fleet.Scoped(callersOnly)

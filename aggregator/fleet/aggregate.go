@@ -36,21 +36,21 @@ func (s *Scoped) Aggregate(ctx context.Context, mergers []*aggregate.Merger, tim
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	covered, err := s.fleet.merge(ctx, ops, timeout,
-		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
+		func(ctx context.Context, via Agents, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 			var parts []aggregate.Request
 			var taskOf []int
 			for i, t := range tasks {
-				if part, ok := requests[t.operation].Within(t.From, t.To); ok {
+				if part, ok := t.part(&requests[t.operation]); ok {
 					parts, taskOf = append(parts, part), append(taskOf, i)
 				}
 			}
 			if len(parts) == 0 {
 				return query.Silence{}, nil
 			}
-			return s.fleet.Agents.Aggregate(ctx, tasks[0].Agent, parts, take, func(i int, group []byte) error { return each(taskOf[i], group) })
+			return via.Aggregate(ctx, tasks[0].Node, parts, take, func(i int, group []byte) error { return each(taskOf[i], group) })
 		},
 		func(t task, group []byte) error {
-			part, _ := requests[t.operation].Within(t.From, t.To)
+			part, _ := t.part(&requests[t.operation])
 			err := mergers[t.operation].AddPart(t.Node, &part, group)
 			if _, ok := errors.AsType[*aggregate.TooMuchError](err); ok && tooMuch == nil {
 				tooMuch = err
@@ -59,6 +59,15 @@ func (s *Scoped) Aggregate(ctx context.Context, mergers []*aggregate.Merger, tim
 			return err
 		})
 	return covered, cmp.Or(err, tooMuch)
+}
+
+// part returns the steps of a request that the task evaluates, and false if there are none. The series
+// of a node that is gone for good end with its last slot, as if they had a stale marker.
+func (t *task) part(q *aggregate.Request) (aggregate.Request, bool) {
+	if t.end != 0 && (q.Function == "" || q.Lookback > 0) {
+		return q.Within(t.From, min(t.To, t.end-1))
+	}
+	return q.Within(t.From, t.To)
 }
 
 // shorten moves conditions from the request to its merger until the selector fits in maxWhere.

@@ -5,13 +5,20 @@
 // The fan-out then runs an operation (select, aggregate, sum or usage) on each target, and reports
 // the coverage. Several aggregations share one request to each node. A query for the newest
 // values skips the fan-out and reads the snapshot.
+//
+// The targets of a query about the past include the nodes that have departed since. Package sources
+// chooses the agents that serve each target: its own, the holder of a copy, or several. If one fails,
+// the fan-out runs again with the next choice. The newest values never come from a copy.
 package fleet
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -56,6 +63,14 @@ type Placements interface {
 	RuleOut(nodes map[string]int64, matches func(namespace string) bool)
 }
 
+// An Inventory lists the nodes of the retention period, and the agents that have their history.
+// *inventory.Inventory implements it.
+type Inventory interface {
+	View() *inventory.View
+	// Wait returns once the view is ready, or with the error of ctx.
+	Wait(ctx context.Context) error
+}
+
 // A Fleet holds the collaborators that all ports share. See [Fleet.Scoped].
 type Fleet struct {
 	Expected Expected
@@ -69,6 +84,13 @@ type Fleet struct {
 	Placements Placements
 	// Resolution is the sampling interval.
 	Resolution time.Duration
+	// Inventory and Via must be set together. Via returns the agents of a route; see
+	// [agents.Client.Via]. Without them, only the expected nodes are queried, each at its own agent.
+	Inventory Inventory
+	Via       func(agents.Route) Agents
+
+	lastUnindexed atomic.Pointer[unindexedCache]
+	revision      revision
 }
 
 // Scoped is the fleet as one port serves it. Each query is limited to the scope of its request.

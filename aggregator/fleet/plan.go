@@ -1,25 +1,37 @@
 package fleet
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// A Target is the part of a query that one agent serves.
+// A Target is the part of a query that concerns one node.
 type Target struct {
 	// Node is the node whose samples are read. The coverage reports this name.
 	Node string
-	// Agent is the node whose agent receives the request. Each agent serves its own node.
-	Agent string
 	// From and To are the first and the last slot of the period, in Unix seconds.
 	From, To int64
+	// Copied is the last slot that a copy of the node is known to have, or 0. Only [Reserved.Plan]
+	// sets it.
+	Copied int64
+
+	named bool // the query names the node, which then counts even if it did not exist in the period
+	// probe is a namespace. If it is set, the node has no samples in the period, and a copy with that
+	// namespace is queried only for [query.Reply.Known].
+	probe string
+}
+
+// period returns the time from the first slot to the start of the last, inclusive.
+func (t *Target) period() period.Period {
+	return period.Period{From: max(t.From, -register.Forever), To: min(t.To, register.Forever-1) + 1}
 }
 
 // A selection holds the parts of a query that determine its targets.
@@ -36,6 +48,18 @@ type selection struct {
 	latest bool
 }
 
+func (s *selection) period() period.Period { return (&Target{From: s.from, To: s.to}).period() }
+
+// byNamespace reports whether the selection excludes any namespace.
+func (s *selection) byNamespace() bool {
+	return s.namespace != "" || s.where.Constrains(model.NamespaceLabel)
+}
+
+// matches reports whether the selection includes a namespace.
+func (s *selection) matches(namespace string) bool {
+	return (s.namespace == "" || s.namespace == namespace) && s.where.Match(model.NamespaceLabel, namespace)
+}
+
 // A plan lists the targets of a query.
 type plan struct {
 	targets []Target
@@ -47,19 +71,22 @@ type plan struct {
 	ruledOut int
 	// timeout is the part of the query's timeout that remains after planning.
 	timeout time.Duration
+	// knownSince is that of the coverage. unnamed are the lost nodes that the register only counts.
+	knownSince int64
+	unnamed    []register.Count
 }
 
 // plan returns the targets of a selection under a grant that is not empty.
-func (f *Fleet) plan(ctx context.Context, g query.Grant, s selection, timeout time.Duration) (plan, error) {
+func (f *Fleet) plan(ctx context.Context, known past, g query.Grant, s selection, timeout time.Duration) (plan, error) {
 	s.node, s.where = g.Routing(s.node, s.where)
 	s.where = g.Narrow(s.where)
-	nodes, err := f.expected(s.node)
+	nodes, err := f.nodes(known, s.node)
 	if err != nil {
 		return plan{}, err
 	}
 	p := plan{timeout: timeout}
 	indexed := s.namespace != "" && s.node == ""
-	placed := f.Placements != nil && s.node == "" && (indexed || s.where.Constrains(model.NamespaceLabel))
+	placed := f.Placements != nil && s.node == "" && s.byNamespace()
 	if indexed || placed || s.latest {
 		// A refresh may wait for nodes that the query does not need, so it gets only half
 		// of the timeout.
@@ -79,47 +106,48 @@ func (f *Fleet) plan(ctx context.Context, g query.Grant, s selection, timeout ti
 		nodes = f.ruleOut(nodes, p.view, s)
 		p.ruledOut = candidates - len(nodes)
 	}
-	p.absent = indexed && len(nodes) == 0
+	var probes []Target
+	if known.stock != nil && s.node == "" {
+		var others []unindexed
+		if p.view != nil {
+			others = f.unindexed(p.view, known.stock.Register)
+		} else {
+			others = known.departed(s.period())
+		}
+		nodes = f.beyondIndex(known, nodes, others, &s)
+		if indexed && s.older && !s.anyDelay && !p.view.Has(s.namespace, s.pod) {
+			probes = known.probes(others, &s)
+		}
+		p.describe(known.stock.Register, s.period())
+	}
+	p.absent = indexed && len(nodes)+len(probes)+len(p.unnamed) == 0
 	p.targets, err = s.targets(ctx, nodes)
+	p.targets = append(p.targets, probes...)
 	return p, err
+}
+
+// describe records what the register lacks of a period.
+func (p *plan) describe(r *register.View, during period.Period) {
+	if during.From < r.Since() {
+		p.knownSince = r.Since()
+	}
+	for _, u := range r.Unnamed(during) {
+		u.Period = period.Set{u.Period}.Within(during).Bounds()
+		p.unnamed = append(p.unnamed, u)
+	}
 }
 
 // ruleOut returns nodes without those that ran no pod of the selected namespaces in the period.
 // That takes two sources: the index, up to a node's last report, and the placements since then.
 // A node remains if either has such a pod, or if they do not span the period together.
 func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []string {
-	matches := func(namespace string) bool {
-		return (s.namespace == "" || s.namespace == namespace) && s.where.Match(model.NamespaceLabel, namespace)
-	}
-	without := view.Without(matches, s.from)
+	without := view.Without(s.matches, s.from)
 	ruledOut := func(node string) bool { _, ok := without[node]; return ok }
 	if !slices.ContainsFunc(nodes, ruledOut) {
 		return nodes // the usual case, which needs no pass over the pods
 	}
-	f.Placements.RuleOut(without, matches)
+	f.Placements.RuleOut(without, s.matches)
 	return slices.DeleteFunc(slices.Clone(nodes), ruledOut)
-}
-
-// Plan returns the targets that hold samples of the named pods between two slots, in Unix
-// seconds. If namespace is empty, the names are those of nodes. Plan returns only nodes of the
-// given view, and never waits for a refresh. The caller may change the period of each target.
-// A namespace outside the scope is an error.
-func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace string, names []string, from, to int64) ([]Target, error) {
-	g, err := r.policy.Scope(ctx).Samples(ctx, query.Subject{Pods: namespace != "", Namespace: namespace})
-	if err != nil || g.Empty() {
-		return nil, cmp.Or(err, g.Refusal)
-	}
-	s := selection{from: from, to: to}
-	if namespace != "" {
-		return s.targets(ctx, view.Holders(namespace, names, from))
-	}
-	var nodes []string
-	for _, name := range names {
-		if n, ok := view.On(name); ok {
-			nodes = append(nodes, n.Name()) // name may be part of a long URL, which it would retain
-		}
-	}
-	return s.targets(ctx, nodes)
 }
 
 // view returns a snapshot that is recent enough for the selection, or the best available one
@@ -133,7 +161,7 @@ func (f *Fleet) view(ctx context.Context, s selection, timeout time.Duration) *s
 	return f.Snapshot.Locate(ctx, s.namespace, s.pod, s.to)
 }
 
-// targets assigns an agent and a period to each node that matches the selector.
+// targets assigns the period to each node that matches the selector.
 func (s selection) targets(ctx context.Context, nodes []string) ([]Target, error) {
 	targets := make([]Target, 0, len(nodes))
 	for _, node := range nodes {
@@ -141,21 +169,21 @@ func (s selection) targets(ctx context.Context, nodes []string) ([]Target, error
 			return nil, ctx.Err()
 		}
 		if s.where.Match(model.NodeLabel, node) {
-			targets = append(targets, Target{Node: node, Agent: node, From: s.from, To: s.to})
+			targets = append(targets, Target{Node: node, From: s.from, To: s.to, named: s.node != ""})
 		}
 	}
 	return targets, nil
 }
 
-// expected returns the nodes that should respond: all of them, or only node if it is set.
-func (f *Fleet) expected(node string) ([]string, error) {
-	nodes := f.Expected.Nodes()
+// nodes returns all expected nodes, or only node if it is set. That node may also have departed.
+func (f *Fleet) nodes(known past, node string) ([]string, error) {
+	nodes := known.expected
 	switch {
 	case len(nodes) == 0 && !f.Joined():
 		return nil, query.Errorf(query.Unavailable, "no other member of the fleet was reached yet; see --join and /debug/roster")
 	case node == "":
 		return nodes, nil
-	case slices.Contains(nodes, node):
+	case slices.Contains(nodes, node), known.stock != nil && known.stock.Register.Node(node) != nil:
 		return []string{node}, nil
 	}
 	for _, u := range f.Expected.Unsupported() {

@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // Reserved runs queries in a share of the fan-out that other queries cannot use. It serves
@@ -23,6 +26,52 @@ type Reserved struct {
 
 // Reserve returns a new share of the fan-out.
 func (s *Scoped) Reserve() *Reserved { return &Reserved{s.fleet, s.policy, s.fleet.Fanout.Reserve()} }
+
+// Plan returns the targets that hold samples of the named pods between two slots, in Unix seconds. If
+// namespace is empty, the names are those of nodes. Plan returns nodes of the given view, and departed
+// nodes that have a copy. It never waits. The caller may change the period of each target. A namespace
+// outside the scope is an error.
+func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace string, names []string, from, to int64) ([]Target, error) {
+	g, err := r.policy.Scope(ctx).Samples(ctx, query.Subject{Pods: namespace != "", Namespace: namespace})
+	if err != nil || g.Empty() {
+		return nil, cmp.Or(err, g.Refusal)
+	}
+	s, known := selection{namespace: namespace, from: from, to: to}, r.past()
+	var nodes []string
+	if namespace != "" {
+		nodes = view.Holders(namespace, names, from)
+		if known.stock != nil {
+			nodes = r.fleet.beyondIndex(known, nodes, r.fleet.unindexed(view, known.stock.Register), &s)
+		}
+	} else {
+		for _, name := range names { // name may be part of a long URL, which a target would retain
+			if n, ok := view.On(name); ok {
+				nodes = append(nodes, n.Name())
+			} else if known.stock != nil && known.stock.Register.Node(name) != nil {
+				nodes = append(nodes, known.stock.Register.Node(name).Name)
+			}
+		}
+	}
+	targets, err := s.targets(ctx, nodes)
+	for i := range targets {
+		if on, ok := view.On(targets[i].Node); !ok || on.Missing() != nil {
+			n := known.sources(targets[i].Node)
+			targets[i].Copied = max(0, min(to, model.SlotOf(time.Unix(n.CopiedUntil()-1, 0), max(r.fleet.Resolution, time.Second))))
+		}
+	}
+	return slices.DeleteFunc(targets, func(t Target) bool {
+		_, ok := view.On(t.Node)
+		return !ok && t.Copied < from
+	}), err
+}
+
+// past returns the current knowledge. Unlike [Fleet.past], it does not wait for the inventory.
+func (r *Reserved) past() past {
+	if f := r.fleet; f.Inventory != nil && f.Inventory.View().Ready {
+		return past{f.Expected.Nodes(), f.Inventory.View()}
+	}
+	return past{}
+}
 
 // A Stream is a select whose replies are delivered as they arrive.
 type Stream struct {
@@ -43,43 +92,68 @@ type Page struct {
 	From, To int64 // first and last slot, in Unix seconds
 	// Err reports why the reply is missing or incomplete. Its text does not name the node.
 	Err error
-	// Partial is set if Err is not nil but the reply is valid: the agent could read only a
-	// part of the period.
+	// Partial is set if Err is not nil but the reply is valid: a part of the period is lost,
+	// unreadable, or on an agent that is down.
 	Partial bool
 }
 
 // Select runs a stream and returns when all targets are done. The targets must come from
-// [Reserved.Plan], which authorizes them, for the namespace of the query. A target that the
-// fan-out skips is delivered once, with its whole period and an error. If the query is not
-// admitted, Select returns the error and delivers nothing.
+// [Reserved.Plan], which authorizes them, for the namespace of the query. If an agent fails, a copy
+// provides the remaining pages. If no agent provides them, they are delivered as one page with an
+// error. If the query is not admitted, Select returns the error and delivers nothing.
 func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error {
 	page, slot := int64(s.Page/time.Second), int64(s.Resolution/time.Second)
-	started := make([]bool, len(targets))
-	e, err := run(ctx, r.share, targets, s.Timeout, func(ctx context.Context, i int, take func(int) bool) (first error) {
-		started[i] = true
-		t, q := targets[i], s.Query
-		for q.From = t.From; q.From <= t.To; q.From = q.To + slot {
-			q.To = min(t.To, q.From+page-slot)
-			reply, err := r.fleet.Agents.Select(ctx, t.Agent, q, take)
+	known, all, left := r.past(), make([]reading, len(targets)), slices.Clone(targets)
+	for i, t := range targets {
+		all[i] = known.reading(t)
+	}
+	release, err := r.fleet.run(ctx, r.share, all, s.Timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) (first error) {
+		t, q, state := &left[i], s.Query, &all[i]
+		for t.From <= t.To {
+			q.From, q.To = t.From, min(t.To, t.From+page-slot)
+			reply, err := via.Select(ctx, t.Node, q, take)
+			if state.corrected || err != nil && state.sources.HasCopies() {
+				return err // the next attempt resumes here
+			}
 			first = cmp.Or(first, err)
 			p := Page{Reply: reply, From: q.From, To: q.To, Err: err}
-			if known, ok := errors.AsType[*agents.Error](err); ok {
-				p.Err, p.Partial = fmt.Errorf("%s: %w", known.Outcome, known.Err), known.Part
+			if failed, ok := errors.AsType[*agents.Error](err); ok {
+				p.Err, p.Partial = fmt.Errorf("%s: %w", failed.Outcome, failed.Err), failed.Part
+			} else if err == nil {
+				_, p.Err = state.lack(Target{From: q.From, To: q.To})
+				p.Partial = p.Err != nil
 			}
-			if !s.Deliver(i, p) {
-				break
+			if t.From = q.To + slot; !s.Deliver(i, p) {
+				t.From = t.To + 1
 			}
 		}
+		state.merged = true
 		return first
 	})
 	if err != nil {
 		return err
 	}
-	defer e.release()
-	for i, t := range targets {
-		if result := &e.results[i]; !started[i] {
-			s.Deliver(i, Page{From: t.From, To: t.To, Err: fmt.Errorf("%s: %s", result.Outcome, result.Reason())})
+	defer release()
+	for i, t := range left {
+		if t.From <= t.To {
+			p := Page{Reply: query.Reply{Node: t.Node}, From: t.From, To: t.To}
+			p.Partial, p.Err = all[i].lack(t)
+			s.Deliver(i, p)
 		}
 	}
 	return nil
+}
+
+// lack returns why the current pieces do not serve all of a target's period, or nil. final is set if
+// the samples are lost, so that a retry is useless.
+func (r *reading) lack(t Target) (final bool, _ error) {
+	var c coverage.Coverage
+	t.named = true
+	switch r.report(&c, t); {
+	case len(c.Missing) > 0:
+		return false, fmt.Errorf("%s: %s", c.Missing[0].Outcome, c.Missing[0].Err)
+	case len(c.Lost) > 0:
+		return true, fmt.Errorf("a part of its history is lost: %s", c.Lost[0].Why.Text())
+	}
+	return false, nil
 }

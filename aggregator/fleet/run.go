@@ -2,123 +2,175 @@ package fleet
 
 import (
 	"context"
-	"sync"
+	"errors"
+	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/sources"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
+
+// maxCorrections limits how often the responses for one node may overturn the choice of its sources.
+// An honest agent does so once, and a node has about three.
+const maxCorrections = 8
+
+var errCorrected = errors.New("the periods that its agents store kept changing during the query")
 
 // An admission starts a query in one share of the fan-out.
 type admission interface {
 	Begin(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
 }
 
-// An execution is the outcome of running an operation on all targets.
-type execution struct {
-	results  []fanout.Result // in the order of the targets
-	coverage coverage.Coverage
-	// release returns the bytes of the responses to the budget. It must be called.
-	release func()
+// A reading is the state of one node within a query.
+type reading struct {
+	node    string
+	period  period.Period
+	sources sources.Node
+	probe   string // see [Target]
+
+	// pieces are the sources of the current attempt. After the run, they are those that delivered,
+	// or none.
+	pieces []agents.Piece
+	asked  bool
+	// merged is set by an operation once it has passed on data that it cannot take back. No other
+	// source is tried then, because that data would count twice.
+	merged      bool
+	corrected   bool // a response has overturned the current attempt
+	corrections int
+	failures    map[string]fanout.Result // by agent
+	abandoned   *fanout.Result           // a failure that no other source can make up for
 }
 
-// run calls op concurrently, at most once for each target. It fails only if the query is not
-// admitted. A target that fails is reported in the coverage.
-func run(ctx context.Context, share admission, targets []Target, timeout time.Duration, op fanout.RequestFunc) (execution, error) {
-	q, err := share.Begin(ctx, len(targets), timeout)
-	if err != nil {
-		return execution{}, err
-	}
-	agents := make([]string, len(targets))
-	for i, t := range targets {
-		agents[i] = t.Agent
-	}
-	results := q.Do(ctx, agents, op)
-	return execution{results, fanout.Coverage(nodesOf(targets), results), q.End}, nil
+// reading returns the initial state of a target.
+func (p past) reading(t Target) reading {
+	return reading{node: t.Node, period: t.period(), sources: p.sources(t.Node), probe: t.probe}
 }
 
-// An operation is a query whose responses are streams of records.
-type operation struct {
-	grant query.Grant
-	selection
-}
+// An attemptFunc runs an operation for reading i on the given agents. If it fails, it may be called
+// again with other agents.
+type attemptFunc func(ctx context.Context, i int, via Agents, take func(bytes int) bool) error
 
-// A task is the part of an operation that one target serves.
-type task struct {
-	Target
-	operation int // an index
-}
-
-// A recordsFunc sends tasks of one node to their agent, and passes each record of the response to
-// each, with the index of its task. It returns the silence that the node reports.
-type recordsFunc func(ctx context.Context, tasks []task, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
-
-// merge runs operations in one fan-out, and returns the coverage of each. A node that fails is
-// missing from all of its operations. merge passes each record to add, and serializes these calls.
-// Only responses in transit count against the budget.
-func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duration, request recordsFunc, add func(task, []byte) error) ([]coverage.Coverage, error) {
-	var targets []Target // of all operations, without periods
-	var tasks [][]task   // of each target
-	index := map[Target]int{}
-	plans := make([]plan, len(ops))
-	for i, op := range ops {
-		if op.grant.Empty() {
-			continue
-		}
-		var err error
-		if plans[i], err = f.plan(ctx, op.grant, op.selection, timeout); err != nil {
-			return nil, err
-		}
-		timeout = plans[i].timeout
-		for _, t := range plans[i].targets {
-			at, ok := index[t.route()]
-			if !ok {
-				at, index[t.route()] = len(targets), len(targets)
-				targets, tasks = append(targets, t.route()), append(tasks, nil)
-			}
-			tasks[at] = append(tasks[at], task{t, i})
-		}
-	}
-	var mu sync.Mutex
-	silences := make([]query.Silence, len(targets))
-	e, err := run(ctx, f.Fanout, targets, timeout, func(ctx context.Context, i int, take func(int) bool) (err error) {
-		held := 0
-		count := func(bytes int) bool { held += bytes; return take(bytes) }
-		defer func() { take(-held) }()
-		silences[i], err = request(ctx, tasks[i], count, func(j int, record []byte) error {
-			t := tasks[i][j]
-			if !ops[t.operation].where.Match(model.NodeLabel, t.Node) { // see [query.Grant.Routing]
-				return nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			return add(t, record)
-		})
-		return err
-	})
+// run calls attempt for all readings concurrently. It then chooses other sources for those that failed,
+// and repeats until each is delivered or has no source left. It fails only if the query is not admitted.
+// release returns the bytes of the responses to the budget, and must be called.
+func (f *Fleet) run(ctx context.Context, share admission, all []reading, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
+	q, err := share.Begin(ctx, len(all), timeout)
 	if err != nil {
 		return nil, err
 	}
-	e.release()
-	covered := make([]coverage.Coverage, len(ops))
-	for i, p := range plans {
-		results := make([]fanout.Result, len(p.targets))
-		for j, t := range p.targets {
-			results[j] = e.results[index[t.route()]]
+	pending := make([]int, len(all))
+	for i := range pending {
+		pending[i] = i
+	}
+	for {
+		order, own := chooseAll(all, pending)
+		if len(order) == 0 {
+			break
 		}
-		covered[i] = fanout.Coverage(nodesOf(p.targets), results)
-		period := query.Request{AnyDelay: ops[i].anyDelay}
-		for j, t := range p.targets {
-			if period.From, period.To = t.From, t.To; results[j].Outcome == coverage.OK {
-				silences[index[t.route()]].Record(&covered[i], t.Node, &period)
+		to := make([]string, len(order))
+		for j, i := range order {
+			to[j] = all[i].addressee()
+		}
+		results := q.DoWithCopies(ctx, to, own, func(ctx context.Context, j int, take func(int) bool) error {
+			return f.try(ctx, order[j], &all[order[j]], attempt, take)
+		})
+		pending = nil
+		for j, i := range order {
+			if all[i].settle(&results[j]) {
+				pending = append(pending, i)
 			}
 		}
-		ops[i].grant.Redact(&covered[i])
 	}
-	return covered, nil
+	return q.End, nil
 }
 
-// route returns the target without its period.
-func (t Target) route() Target { return Target{Node: t.Node, Agent: t.Agent} }
+// chooseAll chooses the sources of the pending readings, and returns those that have any. The first
+// own of them need only the node's own agent. It overwrites pending.
+func chooseAll(all []reading, pending []int) (order []int, own int) {
+	order = pending[:0]
+	var copies []int
+	for _, i := range pending {
+		r := &all[i]
+		r.pieces = r.sources.Choose(r.period)
+		if r.probe != "" {
+			if holder := r.sources.Holder(r.probe); holder != "" {
+				r.pieces = []agents.Piece{{Agent: holder, Period: r.period}}
+			}
+		}
+		switch {
+		case r.fromCopy():
+			copies = append(copies, i)
+		case len(r.pieces) > 0:
+			order = append(order, i)
+		}
+	}
+	return append(order, copies...), len(order)
+}
+
+// addressee returns the agent against whose limits the attempt counts: the first holder, or else the
+// node's own agent.
+func (r *reading) addressee() string {
+	for _, p := range r.pieces {
+		if p.Agent != r.node {
+			return p.Agent
+		}
+	}
+	return r.node
+}
+
+// fromCopy reports whether any piece is on another node.
+func (r *reading) fromCopy() bool { return r.addressee() != r.node }
+
+// try makes one attempt. A response that overturns the choice of sources is no failure of its agent.
+func (f *Fleet) try(ctx context.Context, i int, r *reading, attempt attemptFunc, take func(int) bool) error {
+	if f.Via == nil {
+		return attempt(ctx, i, f.Agents, take)
+	}
+	held := 0
+	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Check: r.check}), func(bytes int) bool { held += bytes; return take(bytes) })
+	if r.corrected {
+		take(-held)
+		return nil
+	}
+	return err
+}
+
+// check implements [agents.Route.Check].
+func (r *reading) check(agent string, stored period.Set) error {
+	if r.sources.Observe(agent, stored); !r.sources.Suffice(r.period, r.pieces) {
+		r.corrected = true
+		return errCorrected
+	}
+	return nil
+}
+
+// settle records the result of an attempt, and reports whether to make another.
+func (r *reading) settle(result *fanout.Result) (again bool) {
+	r.asked = r.asked || result.Asked
+	switch {
+	case r.corrected:
+		r.corrected = false
+		if r.corrections++; r.corrections > maxCorrections {
+			r.abandoned = &fanout.Result{Outcome: coverage.Truncated, Err: errCorrected}
+		}
+	case result.Outcome == coverage.OK:
+		return false
+	case r.merged, result.Outcome == coverage.OverBudget, result.Outcome == coverage.Canceled:
+		r.abandoned = result
+	default:
+		agent := r.addressee()
+		if e, ok := errors.AsType[*agents.Error](result.Err); ok && slices.ContainsFunc(r.pieces, func(p agents.Piece) bool { return p.Agent == e.Node }) {
+			agent = e.Node
+		}
+		if r.failures == nil {
+			r.failures = map[string]fanout.Result{}
+		}
+		r.failures[agent] = *result
+		r.sources.Fail(agent)
+	}
+	r.pieces = nil
+	return r.abandoned == nil
+}

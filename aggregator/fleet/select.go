@@ -20,19 +20,28 @@ func (s *Scoped) Select(ctx context.Context, q query.Request) (*query.Result, er
 
 // read runs a select that has been authorized.
 func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*query.Result, error) {
-	p, err := f.plan(ctx, g, selection{
+	known, timeout := f.present(), q.Timeout
+	if !q.Latest {
+		var err error
+		if known, timeout, err = f.past(ctx, timeout); err != nil {
+			return nil, err
+		}
+	}
+	p, err := f.plan(ctx, known, g, selection{
 		node: q.Node, namespace: q.Namespace, pod: q.Pod, where: q.Where, from: q.From, to: q.To, older: true, latest: q.Latest,
-	}, q.Timeout)
+		anyDelay: q.AnyDelay,
+	}, timeout)
 	var result *query.Result
 	switch {
 	case err != nil:
 		return nil, err
 	case p.absent:
 		result = query.Collect(&q, nil, absence(p.view))
+		result.Coverage.KnownSince = p.knownSince
 	case q.Latest:
 		result = latest(ctx, p, q)
 	default:
-		if result, err = f.history(ctx, p, q); err != nil {
+		if result, err = f.history(ctx, known, p, q); err != nil {
 			return nil, err
 		}
 	}
@@ -54,33 +63,54 @@ func absence(view *snapshot.View) coverage.Coverage {
 
 // history reads chunks from the targets. They count against the budget until the result is
 // closed.
-func (f *Fleet) history(ctx context.Context, p plan, q query.Request) (*query.Result, error) {
+func (f *Fleet) history(ctx context.Context, known past, p plan, q query.Request) (*query.Result, error) {
 	where := q.Where.Without(model.NodeLabel)
 	if len(where.String()) > maxWhere {
 		where = nil
 	}
-	replies := make([]query.Reply, len(p.targets))
-	e, err := run(ctx, f.Fanout, p.targets, p.timeout, func(ctx context.Context, i int, take func(int) bool) (err error) {
+	all, replies := make([]reading, len(p.targets)), make([]query.Reply, len(p.targets))
+	for i, t := range p.targets {
+		all[i], replies[i].Node = known.reading(t), t.Node
+	}
+	release, err := f.run(ctx, f.Fanout, all, p.timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) error {
 		t, sent := p.targets[i], q.Query
 		sent.Where, sent.From, sent.To = where, t.From, t.To
-		replies[i], err = q.Fetch(sent, take, func(sent model.Query, take func(int) bool) (query.Reply, error) {
-			return f.Agents.Select(ctx, t.Agent, sent, take)
+		reply, err := q.Fetch(sent, take, func(sent model.Query, take func(int) bool) (query.Reply, error) {
+			return via.Select(ctx, t.Node, sent, take)
 		})
+		if err == nil || !all[i].corrected && hasSamples(&reply) { // A partial reply stays unless another source delivers.
+			replies[i] = reply
+		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	usable := replies[:0]
-	for i, r := range replies {
-		if e.results[i].Outcome == coverage.OK || len(r.Chunks) > 0 || len(r.Steps) > 0 {
-			usable = append(usable, r) // including partial replies
+	covered, usable, older := p.coverage(), replies[:0], false
+	var ended map[string]int64
+	for i, reply := range replies {
+		r, t := &all[i], p.targets[i]
+		counted, whole := r.report(&covered, t)
+		older = older || reply.Known
+		if whole {
+			reply.Silence.Gaps = r.sources.Gaps(t.period(), f.Resolution, reply.Silence.Gaps)
+		}
+		if whole || counted && hasSamples(&reply) {
+			usable = append(usable, reply)
+		}
+		if end := r.sources.End(); end != 0 {
+			if ended == nil {
+				ended = map[string]int64{}
+			}
+			ended[t.Node] = end
 		}
 	}
-	result := query.Collect(&q, usable, e.coverage)
-	result.Done = e.release
+	result := query.Collect(&q, usable, covered)
+	result.Known, result.Ended, result.Done = result.Known || older, ended, release
 	return result, nil
 }
+
+func hasSamples(r *query.Reply) bool { return len(r.Chunks) > 0 || len(r.Steps) > 0 }
 
 // latest reads the newest values of the targets from the snapshot.
 func latest(ctx context.Context, p plan, q query.Request) *query.Result {

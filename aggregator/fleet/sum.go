@@ -26,10 +26,10 @@ func (s *Scoped) Sum(ctx context.Context, q query.Request, add func([]byte) erro
 		q.Where = narrowed
 	}
 	covered, err := s.fleet.merge(ctx, []operation{{g, sel}}, q.Timeout,
-		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
+		func(ctx context.Context, via Agents, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 			sent := q.Query
 			sent.From, sent.To = tasks[0].From, tasks[0].To
-			return s.fleet.Agents.Sum(ctx, tasks[0].Agent, sent, take, func(record []byte) error { return each(0, record) })
+			return via.Sum(ctx, tasks[0].Node, sent, take, func(record []byte) error { return each(0, record) })
 		},
 		func(_ task, record []byte) error {
 			// add rejects a record without a namespace as corrupt.

@@ -28,10 +28,10 @@ func (s *Scoped) Usage(ctx context.Context, q model.Query, timeout time.Duration
 	}
 	var use usage.Use
 	covered, err := s.fleet.merge(ctx, []operation{{g, sel}}, timeout,
-		func(ctx context.Context, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
+		func(ctx context.Context, via Agents, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 			sent := q
 			sent.From, sent.To = tasks[0].From, tasks[0].To
-			return s.fleet.Agents.Usage(ctx, tasks[0].Agent, sent, take, func(record []byte) error { return each(0, record) })
+			return via.Usage(ctx, tasks[0].Node, sent, take, func(record []byte) error { return each(0, record) })
 		},
 		func(_ task, record []byte) error {
 			if filterHere {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -87,7 +88,7 @@ func (q *querier) readCache(ctx context.Context, p *part) error {
 	aligned := req
 	aligned.Start, aligned.End = req.Start%step, req.Start%step // Only the alignment is part of the key.
 	// The key is a hash, because conditions can be long.
-	p.key = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, grant.Key(), aggregate.Values(aligned).Encode(), p.byNode())))
+	p.key = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, grant.Key(), q.fleet.Revision(), aggregate.Values(aligned).Encode(), p.byNode())))
 	if p.cached = q.cache.get(p.key, req.Start); p.cached == nil {
 		return nil
 	}
@@ -125,7 +126,7 @@ func (p *part) prependCached() error {
 
 // writeCache stores the steps of a complete result that had settled when the nodes were queried.
 func (q *querier) writeCache(p *part, queried time.Time) {
-	req, step, settled := &p.request, p.request.Step.Milliseconds(), queried.Add(-settledAfter).UnixMilli()
+	req, step, settled := &p.request, p.request.Step.Milliseconds(), queried.Add(-fleet.SettledAfter).UnixMilli()
 	if step == 0 || !p.coverage.Complete() || len(p.coverage.Lacking()) > 0 || req.Start > settled {
 		return
 	}

@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// settledAfter is the age at which the values of a step are final. A kubelet's response may
-	// arrive several slots late, and the points of rare metrics are extrapolated until then.
-	settledAfter = 2 * time.Minute
 	// maxCacheBytes bounds the cache if memory is plentiful. One entry may have 1/entryPart.
 	maxCacheBytes, entryPart = 32 << 20, 4
 	// valueBytes is the size of a value, and entryBytes that of a map's entry for a group.

@@ -48,7 +48,7 @@ func (u *sharedUnion) coverage() *coverage.Coverage {
 func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
 	q.covered.add(c)
 	q.session.covered.add(c)
-	if len(c.Lacking()) == 0 {
+	if len(c.Lacking()) == 0 && len(c.Lost) == 0 {
 		return nil
 	}
 	own := q.session.newUnion()
@@ -62,20 +62,45 @@ func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
 // checkCoverage returns an error if too few nodes have samples for the whole period. Otherwise
 // it adds a warning if any node lacks samples. c must be the result of a union.
 func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Annotations) error {
-	lacking := len(c.Lacking())
-	if lacking == 0 {
+	text := describe(c)
+	if text == "" {
 		return nil
 	}
-	if float64(c.Expected-lacking)/float64(c.Expected) < s.opts.MinShare {
-		return query.Errorf(query.Incomplete, "%s", describeLacking(c))
+	lacking := len(c.Lacking())
+	if !s.instant {
+		lacking = c.Incomplete()
 	}
-	warnings.Add(fmt.Errorf("%w: %s", annotations.PromQLWarning, describeLacking(c)))
+	if float64(c.Expected-lacking)/float64(c.Expected) < s.opts.MinShare {
+		return query.Errorf(query.Incomplete, "%s", text)
+	}
+	warnings.Add(fmt.Errorf("%w: %s", annotations.PromQLWarning, text))
 	return nil
 }
 
 // Warning describes the nodes that lacked samples in any operation of the session so far. It is
 // empty if there are none. It is for protocols that have no place for the warnings of a query.
-func (s *Session) Warning() string { return describeLacking(s.covered.coverage()) }
+func (s *Session) Warning() string { return describe(s.covered.coverage()) }
+
+// describe returns the text for all that a coverage lacks, or "" if it lacks nothing.
+func describe(c *coverage.Coverage) string {
+	return strings.Trim(describeLacking(c)+"; "+describeLost(c), "; ")
+}
+
+// describeLost counts the nodes with lost samples, and names the first three periods.
+func describeLost(c *coverage.Coverage) string {
+	if len(c.Lost) == 0 {
+		return ""
+	}
+	format := func(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) }
+	var some []string
+	for _, l := range c.Lost[:min(3, len(c.Lost))] {
+		some = append(some, strings.TrimSpace(fmt.Sprintf("%s from %s to %s: %s", l.Node, format(l.From), format(l.To), l.Why))) // The name may be hidden.
+	}
+	if len(some) < len(c.Lost) {
+		some = append(some, "…")
+	}
+	return fmt.Sprintf("samples of %d of %d nodes are lost, and are not in the result (%s)", c.LostNodes(), c.Expected, strings.Join(some, ", "))
+}
 
 // describeLacking counts the nodes that lack samples, and names the first three.
 func describeLacking(c *coverage.Coverage) string {
@@ -91,7 +116,7 @@ func describeLacking(c *coverage.Coverage) string {
 		some = append(some, "…")
 	}
 	problem := "did not answer, and are not in the result"
-	if len(lacking) > len(c.Missing) {
+	if len(lacking) > len(c.Missing) || c.FromCopies > 0 { // The result may have a part of a missing node.
 		problem = "lack samples of the queried period"
 	}
 	return fmt.Sprintf("%d of %d nodes %s (%s)", len(lacking), c.Expected, problem, strings.Join(some, ", "))

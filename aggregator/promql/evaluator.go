@@ -35,6 +35,8 @@ type Fleet interface {
 	// Kubernetes objects and cached results.
 	Policy() query.Policy
 	Aggregate(ctx context.Context, mergers []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error)
+	// Revision changes when cached results about the past may no longer be valid.
+	Revision() uint64
 }
 
 // An Evaluator evaluates PromQL over a fleet. It is safe for concurrent use.
@@ -124,6 +126,9 @@ type Session struct {
 	evaluator *Evaluator
 	opts      Options
 	covered   *sharedUnion // of all operations
+	// instant is set while an instant query runs. Lost samples then cause only a warning. Otherwise
+	// each node that leaves without a copy would stop autoscalers for the length of their window.
+	instant bool
 }
 
 // Do calls run with a new session, and returns its error.

@@ -19,6 +19,8 @@ import (
 // twoNodes is a fleet of two nodes, of which the second is down. The first uses 1 GiB of memory.
 type twoNodes struct{}
 
+func (twoNodes) Revision() uint64 { return 0 }
+
 func (twoNodes) Policy() query.Policy { return query.Policy{Anonymous: true} }
 
 func (twoNodes) Select(_ context.Context, q query.Request) (*query.Result, error) {

@@ -97,19 +97,22 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 	if hints.Step == 0 && hints.Range == 0 && !needsHistory && time.Since(time.UnixMilli(hints.End)) < q.cfg.Resolution {
 		newest, before := req, *set
 		newest.Newest(q.cfg.Resolution) // The aggregator's snapshot has these values.
-		if err := q.read(ctx, s, newest, hints.End, set); !errors.Is(err, errTooNew) {
+		if err := q.read(ctx, s, newest, hints, set); !errors.Is(err, errTooNew) {
 			return err
 		}
 		set.restore(before)
 	}
 	req.From, req.To = aggregate.Span(s.family.metric, hints.Start, hints.End, q.cfg.Resolution)
 	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || rare) // see [aggregate.Request.Ends]
-	return q.read(ctx, s, req, hints.End, set)
+	return q.read(ctx, s, req, hints, set)
 }
 
 // read runs a request for a selection, and adds its series to the set. They have no points after
-// end, in Unix milliseconds. If that would omit any of the newest values, read returns errTooNew.
-func (q *querier) read(ctx context.Context, s selection, req query.Request, end int64, set *seriesSet) error {
+// hints.End. If that would omit any of the newest values, read returns errTooNew.
+func (q *querier) read(ctx context.Context, s selection, req query.Request, hints *storage.SelectHints, set *seriesSet) error {
+	end := hints.End
+	// Functions ignore stale markers, and a counter that is resampled must have none.
+	marksEnds := (hints.Range == 0 || hints.Func == "") && !s.family.isPerCore()
 	a, err := q.selectFleet(ctx, req)
 	if isHidden(err) {
 		return nil
@@ -136,6 +139,9 @@ func (q *querier) read(ctx context.Context, s selection, req query.Request, end 
 			points = aggregate.Measurements(points[:0], found, s.family.metric)
 		} else {
 			points = aggregate.Points(points[:0], found, s.family.metric, q.cfg.Resolution)
+		}
+		if ended := a.Ended[found.Node]; ended != 0 && marksEnds {
+			points = aggregate.EndAt(points, ended*1000)
 		}
 		for len(points) > 0 && points[len(points)-1].T > end {
 			if req.Latest {

@@ -36,6 +36,8 @@ func (r *Result) Stats() stats.QueryStats { return stats.NewQueryStats(r.evaluat
 
 // Instant evaluates a query at one time.
 func (s *Session) Instant(ctx context.Context, text string, t time.Time) (*Result, error) {
+	s.instant = true
+	defer func() { s.instant = false }()
 	return s.evaluate(ctx, text, t, t, 0)
 }
 

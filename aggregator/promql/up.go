@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -19,7 +20,8 @@ import (
 
 // upName is the metric that is 1 at each measurement of a node, and 0 in each slot in which the
 // node is known to have none. It has no samples before the node's history begins. The history of
-// an unreachable node is unknown, so its zeros begin when this aggregator found it down.
+// an unreachable node is unknown, so its zeros begin when this aggregator found it down, or where its
+// copy ends. The series of a node that is gone for good ends with its last slot. Lost time has no samples.
 const upName = "up"
 
 // longestOutage is how far before a query's range fetchUp looks for a node's last sample, in
@@ -35,6 +37,10 @@ type nodeHistory struct {
 	points []aggregate.Point
 	// silentFrom is when the zeros before the first point begin, in Unix milliseconds, or never.
 	silentFrom int64
+	// ended is the end of the last slot of a node that is gone for good, in Unix milliseconds, or 0.
+	ended int64
+	// lost holds the periods of which nothing is known, in Unix milliseconds.
+	lost period.Set
 }
 
 // fetchUp adds the series of up to the set. It reports a missing node only if its values are
@@ -60,7 +66,7 @@ func (q *querier) fetchUp(ctx context.Context, s selection, hints *storage.Selec
 		}
 	}
 	if hints.Step > 0 || hints.Range > 0 || last > hints.End || time.Since(time.UnixMilli(hints.End)) >= q.cfg.Resolution {
-		if nodes, covered, err = q.upHistory(ctx, req, hints, set); err != nil {
+		if nodes, covered, err = q.upHistory(ctx, req, hints, down, set); err != nil {
 			return err
 		}
 	}
@@ -88,9 +94,9 @@ func (q *querier) fetchUp(ctx context.Context, s selection, hints *storage.Selec
 	if hints.Range == 0 {
 		needed = q.firstStep(hints)
 	}
-	unknown := coverage.Coverage{Expected: covered.Expected, Asked: covered.Asked, Nodes: covered.Nodes}
+	unknown := coverage.Coverage{Expected: covered.Expected, Asked: covered.Asked, Nodes: covered.Nodes, Lost: covered.Lost, FromCopies: covered.FromCopies}
 	for _, m := range covered.Missing {
-		if since, ok := down[m.Node]; !responded(m) && (!ok || since > needed) {
+		if since, ok := down[m.Node]; !responded(m) && (!ok || since > needed && m.CopyUntil == 0) {
 			unknown.Missing = append(unknown.Missing, m)
 		}
 	}
@@ -129,16 +135,27 @@ func (q *querier) silence() int64 {
 	return q.defaultLookback().Milliseconds()
 }
 
-// upHistory reads the measurements of the nodes that respond in full.
-func (q *querier) upHistory(ctx context.Context, req query.Request, hints *storage.SelectHints, set *seriesSet) (map[string]*nodeHistory, coverage.Coverage, error) {
+// upHistory reads the measurements of the nodes that respond in full, or whose copy does. down holds
+// the nodes that are known to be down.
+func (q *querier) upHistory(ctx context.Context, req query.Request, hints *storage.SelectHints, down map[string]int64, set *seriesSet) (map[string]*nodeHistory, coverage.Coverage, error) {
 	req.From, req.To = aggregate.Span(model.Measured, max(0, hints.Start)-q.silence(), hints.End, q.cfg.Resolution)
 	nodes, covered, err := q.measurements(ctx, req, set)
 	if err != nil {
 		return nil, covered, err
 	}
 	for _, m := range covered.Missing {
-		if !responded(m) {
+		switch n := nodes[m.Node]; {
+		case responded(m):
+		case n != nil && m.CopyUntil != 0 && down[m.Node] != 0: // The copy ends where the outage begins.
+		case n != nil && m.CopyUntil != 0:
+			n.lost = period.Set{{From: m.CopyUntil * 1000, To: never}}
+		default:
 			delete(nodes, m.Node) // The gaps of a partial response are no outages.
+		}
+	}
+	for _, l := range covered.Lost {
+		if n := nodes[l.Node]; n != nil {
+			n.lost = n.lost.Union(period.Set{{From: l.From * 1000, To: l.To * 1000}})
 		}
 	}
 	// Samples that begin late follow an outage if the node has older ones.
@@ -179,7 +196,7 @@ func (q *querier) measurements(ctx context.Context, req query.Request, set *seri
 		if err := set.take(entryBytes + int64(cap(points))*pointBytes); err != nil {
 			return nil, coverage.Coverage{}, err
 		}
-		nodes[found.Node] = &nodeHistory{points, never}
+		nodes[found.Node] = &nodeHistory{points: points, silentFrom: never, ended: a.Ended[found.Node] * 1000}
 	}
 	return nodes, a.Coverage, ctx.Err()
 }
@@ -191,7 +208,9 @@ func (n *nodeHistory) up(start, end, slot, silence int64) []aggregate.Point {
 	next := n.silentFrom / slot * slot // the time of the next zero
 	zerosUntil := func(last int64) {
 		for t := max(next, start/slot*slot); t <= last; t += slot {
-			points = append(points, aggregate.Point{T: t})
+			if !n.lost.Contains(period.Set{{From: t, To: t + 1}}) {
+				points = append(points, aggregate.Point{T: t})
+			}
 		}
 	}
 	for _, p := range n.points {
@@ -200,6 +219,10 @@ func (n *nodeHistory) up(start, end, slot, silence int64) []aggregate.Point {
 		}
 		zerosUntil(p.T - 1)
 		points, next = append(points, aggregate.Point{T: p.T, V: 1}), (p.T+silence)/slot*slot
+	}
+	if n.ended != 0 && n.ended <= end {
+		zerosUntil(n.ended - 1)
+		return aggregate.EndAt(points, n.ended)
 	}
 	zerosUntil(end)
 	return points

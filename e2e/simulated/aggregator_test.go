@@ -96,7 +96,7 @@ func (a *aggregator) start() {
 	a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: newest, Nodes: &f.expected, Pods: running, Joined: func() error { return nil }}, reg)
 	all := (&allnodes.Fleet{
 		Expected: &f.expected, Joined: func() bool { return true }, Fanout: questions, Agents: client, Snapshot: newest,
-		Placements: running, Resolution: a.every,
+		Placements: running, Resolution: a.every, Inventory: stock, Via: func(r agents.Route) allnodes.Agents { return client.Via(r) },
 	}).Scoped(query.Policy{Anonymous: true})
 	a.board = dashboard.New(dashboard.Config{Resolution: a.every}, newest, all.Reserve(), reg)
 	a.prom = http.NewServeMux()

@@ -78,6 +78,9 @@ type Result struct {
 	// Slot and Oldest are the last and the first slot of the newest values, in Unix seconds.
 	// Slot is 0 in other results. It may be later than the To of the request.
 	Slot, Oldest int64
+	// Ended holds the end of the last slot of each node that is gone for good, in Unix seconds. All
+	// series of the node end there.
+	Ended map[string]int64
 	// Done, if not nil, is called by Close.
 	Done func()
 

@@ -26,6 +26,16 @@ type Silence struct {
 // A Gap is a period without samples, from its first to its last slot in Unix seconds.
 type Gap struct{ From, To int64 }
 
+// leastGap is the longest time between two samples that is never a gap. A restart of the agent takes
+// seconds, whatever the sampling interval.
+const leastGap = 45 * time.Second
+
+// IsGap reports whether there is a gap between the slots of two consecutive samples, in Unix seconds.
+// That is so if they are more than [model.StaleSlots] slots apart, and more than 45 s.
+func IsGap(before, after int64, resolution time.Duration) bool {
+	return after-before > int64(max(leastGap, model.StaleSlots*resolution)/time.Second)
+}
+
 // Overlapping returns a copy of the gaps that overlap a period.
 func Overlapping(gaps []Gap, from, to int64) []Gap {
 	return slices.DeleteFunc(slices.Clone(gaps), func(g Gap) bool { return g.To < from || g.From > to })

@@ -139,16 +139,22 @@ func (w *window) update(view *snapshot.View, targets []fleet.Target) (nodes []pa
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, t := range targets {
-		n, _ := view.On(t.Node)
 		s := w.source(t.Node)
-		nodes = append(nodes, participant{n, s})
-		switch newest, answered := n.Newest(); {
-		case !answered || s.last >= newest: // it has failed, or has nothing new
+		n, expected := view.On(t.Node)
+		newest, answered := t.Copied, false // a node that has failed or departed is read from a copy
+		if expected {
+			nodes = append(nodes, participant{n, s})
+			if slot, ok := n.Newest(); ok || n.Pending() {
+				newest, answered = slot, ok
+			}
+		}
+		switch {
+		case s.last >= newest, !answered && (newest < oldest || expected && n.Pending()): // it has nothing new
 		case s.fetch != nil:
 			if !slices.Contains(fetches, s.fetch) {
 				fetches = append(fetches, s.fetch)
 			}
-		case s.last != 0 && s.last == newest-resolution && w.store(s, w.newest(n), newest, newest, nil) == nil:
+		case answered && s.last != 0 && s.last == newest-resolution && w.store(s, w.newest(n), newest, newest, nil) == nil:
 		case now.Sub(s.failed) < retryAfter:
 		default:
 			s.fetch = next

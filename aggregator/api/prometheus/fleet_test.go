@@ -39,6 +39,8 @@ type fakeFleet struct {
 	pulled  atomic.Int32 // questions for samples
 }
 
+func (*fakeFleet) Revision() uint64 { return 0 }
+
 func (*fakeFleet) Policy() query.Policy { return query.Policy{Anonymous: true} }
 
 func (f *fakeFleet) covered() coverage.Coverage {

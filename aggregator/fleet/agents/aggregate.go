@@ -30,7 +30,7 @@ const maxBatch = 12 << 10
 // [Client.Select].
 func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Request, reserve func(bytes int) bool, each func(int, []byte) error) (query.Silence, error) {
 	size := 1
-	if m, _ := c.roster.Lookup(identity.Agent, node); m.Capabilities.Has(roster.CanBatch) &&
+	if m, _ := c.roster.Lookup(identity.Agent, c.agentFor(node)); m.Capabilities.Has(roster.CanBatch) && !c.joined() &&
 		!slices.ContainsFunc(all, isLocal) && len(c.aggregates.of(aggregate.Values, all...)) <= maxBatch {
 		size = len(all)
 	}
@@ -57,7 +57,7 @@ func isLocal(q aggregate.Request) bool {
 }
 
 // A call is a request for the groups of some operations. If the agent lacks a capability in need,
-// or if need is empty, local computes the groups instead.
+// if need is empty or if the route is joined, local computes the groups instead.
 type call struct {
 	request
 	operations int
@@ -86,7 +86,7 @@ func (c *Client) groups(ctx context.Context, node string, calls []call, each fun
 	for _, q := range calls {
 		operations := 1
 		err := c.negotiate(node, q.need, func(have roster.Capabilities) error {
-			if q.need == 0 || !have.Has(q.need) {
+			if c.joined() || q.need == 0 || !have.Has(q.need) {
 				groups, more, err := q.local()
 				silent.Add(more)
 				r.groups = append(r.groups, groups...)

@@ -23,7 +23,7 @@ func (c *Client) negotiate(node string, want roster.Capabilities, send func(rost
 	if want == 0 {
 		return send(0)
 	}
-	if m, _ := c.roster.Lookup(identity.Agent, node); m.Capabilities != 0 {
+	if m, _ := c.roster.Lookup(identity.Agent, c.agentFor(node)); m.Capabilities != 0 {
 		return send(want & m.Capabilities)
 	}
 	if err := send(want); Outcome(err) != coverage.VersionSkew {

@@ -68,6 +68,12 @@ type Config struct {
 // A Client queries agents and keeps a connection pool for each. It is safe for concurrent
 // use.
 type Client struct {
+	*shared
+	route Route // zero unless the client is from Via
+}
+
+// shared is the state that a client shares with the results of [Client.Via].
+type shared struct {
 	budget     int64
 	roster     Roster
 	dialer     *Dialer
@@ -85,12 +91,12 @@ type Client struct {
 // New returns a Client that authenticates with the certificate of id. It registers
 // metrics with reg, so it can be called only once per registry.
 func New(cfg Config, r Roster, id *identity.Source, log *slog.Logger, reg prometheus.Registerer) *Client {
-	c := &Client{
+	c := &Client{shared: &shared{
 		budget:     cmp.Or(cfg.NodeBudget, DefaultNodeBudget),
 		roster:     r,
 		resolution: cmp.Or(cfg.Resolution, 15*time.Second),
 		dialer:     NewDialer(cfg.Dial, id, log, reg),
-	}
+	}}
 	c.transport = NewTransport(TransportConfig{Connect: c.dialer.Connect, IdleTimeout: cmp.Or(cfg.IdleTimeout, DefaultIdleTimeout)})
 	return c
 }
@@ -106,10 +112,18 @@ func New(cfg Config, r Roster, id *identity.Source, log *slog.Logger, reg promet
 // An older agent may ignore q.Where, so the caller must filter the reply. It may also
 // lack volumes and extended metrics, which is not an error.
 func (c *Client) Select(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (query.Reply, error) {
+	if c.joined() {
+		return c.selectJoined(ctx, node, q, reserve)
+	}
+	return c.selectFrom(ctx, node, q, c.budget, reserve)
+}
+
+// selectFrom implements Select for one agent, whose response may have limit bytes.
+func (c *Client) selectFrom(ctx context.Context, node string, q model.Query, limit int64, reserve func(bytes int) bool) (query.Reply, error) {
 	reply := query.Reply{Node: node}
 	err := c.negotiate(node, required(q), func(have roster.Capabilities) (err error) {
 		if q, ok := restrict(q, have); ok {
-			reply, err = c.selectChunks(ctx, node, q, reserve)
+			reply, err = c.selectChunks(ctx, node, q, limit, reserve)
 		}
 		return err
 	})
@@ -117,11 +131,11 @@ func (c *Client) Select(ctx context.Context, node string, q model.Query, reserve
 }
 
 // selectChunks sends q unchanged.
-func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (query.Reply, error) {
+func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, limit int64, reserve func(bytes int) bool) (query.Reply, error) {
 	reply := query.Reply{Node: node}
 	in, err := c.fetch(ctx, node, request{
 		path: wire.ChunksPath, rawQuery: c.chunks.of(wire.Values, q),
-		limit: c.budget, hint: "; use a larger step=, a shorter window, a namespace or fewer metrics=", reserve: reserve,
+		limit: limit, hint: "; use a larger step=, a shorter window, a namespace or fewer metrics=", reserve: reserve,
 	}, func(item wire.Item) {
 		switch {
 		case item.Chunk != nil:
@@ -178,9 +192,12 @@ type request struct {
 // fetch sends a request to a node and reads the response. Its results are those of
 // [read].
 func (c *Client) fetch(ctx context.Context, node string, q request, each func(wire.Item)) (*wire.Reader, error) {
-	to, err := c.locate(node)
+	to, err := c.locate(c.agentFor(node))
 	if err != nil {
 		return nil, err
+	}
+	if to.Node != node {
+		q.rawQuery = withNode(q.rawQuery, node)
 	}
 	resp, err := c.transport.Get(ctx, to.Target, q.path, q.rawQuery)
 	if err != nil {
@@ -190,6 +207,13 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	body := &limitedBody{r: resp.Body, request: q, left: q.limit}
 	in, err := read(node, resp, body, each)
 	c.dialer.metrics.received.Add(float64(q.limit - body.left))
+	if in != nil && c.route.Check != nil {
+		if stored, ok := in.Header.PeriodSet(); ok {
+			if err := c.route.Check(to.Node, stored); err != nil {
+				return nil, nodeError(ctx, to, err)
+			}
+		}
+	}
 	if err != nil {
 		return in, nodeError(ctx, to, fmt.Errorf("read the response: %w", err))
 	}

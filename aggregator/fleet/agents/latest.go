@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -26,6 +27,9 @@ type Latest struct {
 	Chunks [][]byte
 	// Pods lists other pods that the node has samples of, sorted by namespace and name.
 	Pods []PodName
+	// Periods is the time that the node's history covers. HasPeriods is false for released agents.
+	Periods    period.Set
+	HasPeriods bool
 	// Unlisted is the reason why Pods may be incomplete. It is empty if Pods is complete.
 	Unlisted string
 	// Silent is the kubelet failure that explains an outdated or missing scrape. It is empty
@@ -60,6 +64,7 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	if t := in.Header.GetTime(); t != 0 {
 		reply.Ahead = time.Until(time.UnixMilli(int64(t)))
 	}
+	reply.Periods, reply.HasPeriods = in.Header.PeriodSet()
 	reply.Unlisted = in.End.GetUnlisted()
 	reply.Silent = silence(in).Why
 	return reply, err

@@ -154,7 +154,7 @@ func ask(ctx context.Context, f *Fanout, a *nodes, all []string, timeout time.Du
 		answers[i], err = a.Select(ctx, all[i], take)
 		return err
 	})
-	return slices.DeleteFunc(answers, func(a query.Reply) bool { return a.Chunks == nil }), Coverage(all, results)
+	return slices.DeleteFunc(answers, func(a query.Reply) bool { return a.Chunks == nil }), coverageOf(all, results)
 }
 
 // newFanout is one that is closed when the test ends.
@@ -192,4 +192,21 @@ func check(t *testing.T, nodes []string, answers []query.Reply, c coverage.Cover
 		}
 	}
 	return missing
+}
+
+// coverageOf summarizes results, which must be parallel to nodes.
+func coverageOf(nodes []string, results []Result) coverage.Coverage {
+	c := coverage.Coverage{Expected: len(nodes), Nodes: nodes}
+	for i := range results {
+		r := &results[i]
+		if r.Asked {
+			c.Asked++
+		}
+		if r.Outcome == coverage.OK {
+			c.Answered++
+			continue
+		}
+		c.Missing = append(c.Missing, coverage.Missing{Node: nodes[i], Outcome: r.Outcome, Elapsed: r.Elapsed, Err: r.Reason()})
+	}
+	return c
 }

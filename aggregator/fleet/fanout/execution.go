@@ -27,14 +27,17 @@ type execution struct {
 	request RequestFunc
 	began   time.Time
 	nodes   []string
+	own     int      // the requests for nodes[own:] read copies
 	results []Result // parallel to nodes; each is written once
+	holders map[string]*holder
 	plan    plan
 }
 
 // run queries the nodes with bounded concurrency, until all are done or ctx ends.
 func (a *execution) run(ctx context.Context) {
 	f := a.fanout
-	a.plan = f.history.plan(a.nodes, a.results, a.began)
+	a.plan = f.history.plan(a.nodes[:a.own], a.results, a.began)
+	a.planCopies()
 	probes := make(chan probe, len(a.plan.due))
 	for _, i := range a.plan.due {
 		f.prober.add(a.nodes[i], func(healthy bool) { probes <- probe{i, healthy} })
@@ -48,7 +51,11 @@ func (a *execution) run(ctx context.Context) {
 	work := func() {
 		defer none()
 		for n := next.Add(1); n <= int64(len(a.plan.ready)); n = next.Add(1) {
-			a.visit(ctx, a.plan.ready[n-1])
+			if i := a.plan.ready[n-1]; i < a.own {
+				a.visit(ctx, i)
+			} else {
+				a.visitCopy(ctx, i)
+			}
 		}
 	}
 	places := min(f.places, len(a.plan.ready))
@@ -78,7 +85,7 @@ func (a *execution) run(ctx context.Context) {
 	}
 	workers.Wait()
 	now := time.Now()
-	f.metrics.add(a.results, f.history.add(a.plan, a.nodes, a.results, now), now.Sub(a.began))
+	f.metrics.add(a.results[:a.own], f.history.add(a.plan, a.nodes, a.results, now), now.Sub(a.began))
 }
 
 // probe is the result of probing node i.

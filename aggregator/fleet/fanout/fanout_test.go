@@ -207,7 +207,7 @@ func BenchmarkDo(b *testing.B) {
 			take(600)
 			return nil
 		})
-		if c := Coverage(all, results); !c.Complete() {
+		if c := coverageOf(all, results); !c.Complete() {
 			b.Fatal("incomplete")
 		}
 	}

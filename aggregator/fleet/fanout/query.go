@@ -62,23 +62,6 @@ type Result struct {
 	own bool
 }
 
-// Coverage summarizes results, which must be parallel to nodes.
-func Coverage(nodes []string, results []Result) coverage.Coverage {
-	c := coverage.Coverage{Expected: len(nodes), Nodes: nodes}
-	for i := range results {
-		r := &results[i]
-		if r.Asked {
-			c.Asked++
-		}
-		if r.Outcome == coverage.OK {
-			c.Answered++
-			continue
-		}
-		c.Missing = append(c.Missing, coverage.Missing{Node: nodes[i], Outcome: r.Outcome, Elapsed: r.Elapsed, Err: r.Reason()})
-	}
-	return c
-}
-
 // Reason returns the text of Err without the node's name, shortened to 250 bytes. It is
 // empty if Err is nil.
 func (r *Result) Reason() string {
@@ -101,11 +84,19 @@ func (r *Result) Reason() string {
 // nodes. It skips nodes whose breaker is open, unless there is only one node. It returns
 // within the query's timeout, or as soon as ctx ends. No call of request is running then.
 func (q *Query) Do(ctx context.Context, nodes []string, request RequestFunc) []Result {
+	return q.DoWithCopies(ctx, nodes, len(nodes), request)
+}
+
+// DoWithCopies is like [Query.Do], but the requests to nodes[own:] read copies that these nodes
+// hold. A holder may occur several times, and gets a limited number of requests at a time. Their
+// results do not affect its breaker. DoWithCopies may be called again, for other sources of the
+// nodes that failed.
+func (q *Query) DoWithCopies(ctx context.Context, nodes []string, own int, request RequestFunc) []Result {
 	limited, cancel := context.WithDeadline(ctx, q.deadline)
 	defer cancel()
 	a := &execution{
 		query: q, fanout: q.fanout, caller: ctx, request: request, began: time.Now(),
-		nodes: nodes, results: make([]Result, len(nodes)),
+		nodes: nodes, own: own, results: make([]Result, len(nodes)),
 	}
 	a.run(limited)
 	q.leave()

@@ -29,6 +29,10 @@ func (s *Snapshot) fetch(ctx context.Context, node string, q *request, reserve f
 		to = due(q.to, s.resolution, latest.Resolution)
 		latest, err = s.client.Latest(ctx, node, wire.Latest{To: to, Since: q.since()}, reserve)
 	}
+	if err == nil && q.gained(&latest) {
+		q.list = true
+		latest, err = s.client.Latest(ctx, node, wire.Latest{To: to, Since: q.since()}, reserve)
+	}
 	whole, has := err == nil, q.before.shown(to) && q.before.whole()
 	if !whole && (has || len(latest.Chunks) == 0) {
 		return x, err // prefer the previous complete scrape to a partial one

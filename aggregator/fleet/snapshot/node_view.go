@@ -1,6 +1,11 @@
 package snapshot
 
-import "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+import (
+	"math"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
 
 // A NodeView is one node's part of a [View]. It is immutable.
 type NodeView struct{ *nodeState }
@@ -33,6 +38,20 @@ func (n NodeView) Newest() (slot int64, ok bool) {
 
 // Pending reports whether the node's response for the view's slot is outstanding.
 func (n NodeView) Pending() bool { return n.pending }
+
+// Indexed returns the time of the node's history that the index accounts for: it has the node's pods
+// of that time, or treats the node as one that may have any. The rest is lost, or only in a copy.
+func (n NodeView) Indexed() period.Set {
+	a := n.last
+	if a == nil || a.listed == 0 || !a.hasIndexed {
+		return period.Set{{To: math.MaxInt64}}
+	}
+	since := a.responded
+	if len(a.indexed) > 0 && a.silent != "" { // The kubelet has failed, so nothing was sampled since.
+		since = min(since, a.indexed.Bounds().To)
+	}
+	return a.indexed.Union(period.Set{{From: since, To: math.MaxInt64}})
+}
 
 // Own returns the single-slot chunk of the node itself, or nil.
 func (n NodeView) Own() []byte {

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/index"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // relistAfter is the maximum age of a node's pod list, in seconds. Incremental updates are
@@ -29,6 +30,8 @@ const (
 	// maxLocations limits the pods that the index holds for one node. It allows a new pod
 	// every 5 s for a day, and takes 1.5 MB. A node with more pods counts as not listed.
 	maxLocations = 20_000
+	// maxIndexed limits the periods that are recorded for one node. A month has fewer blocks.
+	maxIndexed = 4096
 )
 
 // A scrape is a node's newest scrape. It is immutable.
@@ -49,6 +52,10 @@ type scrape struct {
 	responded, listed int64
 	// tried is the slot of the last round that requested the pod list.
 	tried int64
+	// indexed is the time of which the node has listed its pods, if hasIndexed is set. It includes
+	// history that the agent has lost since. Released agents do not report their periods.
+	indexed    period.Set
+	hasIndexed bool
 }
 
 // wantsList reports whether the round for slot should request the node's full pod list.
@@ -97,6 +104,22 @@ func (q *request) since() int64 {
 	return due(q.before.responded, q.resolution, q.before.resolution)
 }
 
+// gained reports whether the node's history has gained time that an incremental list omits. That
+// happens when its agent restores a copy.
+func (q *request) gained(resp *agents.Latest) bool {
+	if q.list || !resp.HasPeriods || q.before.listed == 0 {
+		return false
+	}
+	return !q.before.indexed.Contains(resp.Periods.Within(period.Period{From: q.to - int64(resp.Retention/time.Second), To: q.since()}))
+}
+
+// index adds the time that a whole response has listed to a.indexed.
+func (q *request) index(a *scrape, resp *agents.Latest) {
+	kept := period.Period{From: q.to - int64(resp.Retention/time.Second), To: q.to + int64(resp.Resolution/time.Second)}
+	a.indexed, a.hasIndexed = a.indexed.Union(resp.Periods).Within(kept), resp.HasPeriods
+	a.indexed = a.indexed[max(0, len(a.indexed)-maxIndexed):]
+}
+
 // parse validates a node's response for slots up to to. It returns the scrape and the
 // changes to the index. If the response is not whole, absent pods do not count as ended.
 func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []index.Change, error) {
@@ -104,6 +127,7 @@ func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []i
 	var before [][]byte
 	if q.before != nil {
 		before, a.responded, a.listed, a.tried = q.before.pods, q.before.responded, q.before.listed, q.before.tried
+		a.indexed, a.hasIndexed = q.before.indexed, q.before.hasIndexed
 	}
 	if q.list {
 		a.tried = q.to
@@ -116,6 +140,9 @@ func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []i
 	}
 	if resp.Unlisted != "" {
 		a.listed = 0
+	}
+	if whole && a.listed != 0 {
+		q.index(a, resp)
 	}
 	if len(resp.Chunks) > maxPods || len(resp.Pods) > maxLocations {
 		return nil, nil, fmt.Errorf("%d pods and %d more pod names exceed the limits of one node", len(resp.Chunks), len(resp.Pods))

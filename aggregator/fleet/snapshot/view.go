@@ -40,6 +40,7 @@ type nodeState struct {
 	scrape  *scrape           // nil if the node has no values to serve
 	missing *coverage.Missing // nil if the node is complete
 	queried bool
+	last    *scrape // the last usable scrape, even if it is too old to serve; may be nil
 	// pending reports whether the node's response for the view's slot is outstanding.
 	pending bool
 	// current reports whether the node sent a complete response for the view's slot.
@@ -110,7 +111,7 @@ var errNotYet = errors.New("it has not responded yet")
 
 // stateOf returns a node's values and outcome for the view's slot.
 func (v *View) stateOf(n *node) nodeState {
-	x := nodeState{name: n.name, queried: n.tried == v.slot && n.result.Asked}
+	x := nodeState{name: n.name, last: n.scrape, queried: n.tried == v.slot && n.result.Asked}
 	a := n.scrape
 	slot := v.slot // the node's own slot that is due
 	if a != nil {

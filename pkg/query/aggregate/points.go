@@ -22,6 +22,18 @@ const staleNaN = 0x7ff0000000000002
 // next point.
 func (p Point) IsStale() bool { return math.Float64bits(p.V) == staleNaN }
 
+// EndAt ends a series with a stale marker at t, in Unix milliseconds, unless it has ended earlier. It
+// removes the points from t on.
+func EndAt(points []Point, t int64) []Point {
+	for len(points) > 0 && points[len(points)-1].T >= t {
+		points = points[:len(points)-1]
+	}
+	if n := len(points); n > 0 && !points[n-1].IsStale() {
+		points = append(points, Point{t, math.Float64frombits(staleNaN)})
+	}
+	return points
+}
+
 // Rare is the set of metrics that agents sample only in every fourth slot.
 const Rare = 1<<model.NetworkRx | 1<<model.NetworkTx | 1<<model.RootFS | 1<<model.Logs | 1<<model.Ephemeral | model.Extended
 

@@ -72,6 +72,16 @@ func (c *Coverage) lostNodes() map[string]bool {
 	return nodes
 }
 
+// Incomplete returns the number of nodes that lack samples or have a lost period, also after
+// [Coverage.HideNodes].
+func (c *Coverage) Incomplete() int {
+	nodes := c.lostNodes()
+	for _, m := range cmp.Or(c.named, c).Lacking() {
+		nodes[m.Node] = true
+	}
+	return len(nodes)
+}
+
 // Covered returns the number of expected nodes that responded in full and have no lost period.
 func (c *Coverage) Covered() int {
 	if len(c.Lost) == 0 {

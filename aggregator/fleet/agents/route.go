@@ -1,0 +1,75 @@
+package agents
+
+import (
+	"context"
+	"net/url"
+
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// joinedBudgets is the factor by which the response for one piece of a joined route may exceed the
+// node budget. Such a response has raw samples, even if the operation's result is small. A day of a
+// full node takes twice the default budget.
+const joinedBudgets = 4
+
+// A Piece is a period of a node's history, and the agent that serves it.
+type Piece struct {
+	Agent string
+	period.Period
+}
+
+// A Route names the agents that serve the history of a node.
+type Route struct {
+	// Pieces is not empty, and its periods are sorted and disjoint. If there is one piece, its agent
+	// runs the whole operation. Otherwise the client selects the samples of each piece, and runs the
+	// operation itself. Windows that span two pieces are then exact.
+	Pieces []Piece
+	// Check is called with the periods that an agent's response lists for the node, before any of
+	// its data is used. If Check returns an error, the operation fails with it. Released agents
+	// list no periods.
+	Check func(agent string, stored period.Set) error
+}
+
+// Via returns a client whose Select, Aggregate, Sum and Usage read a node's history along r. The
+// Node of an [*Error] is the agent that failed. The result shares the connections of c.
+func (c *Client) Via(r Route) *Client { return &Client{c.shared, r} }
+
+// joined reports whether the client must put the history together from several pieces.
+func (c *Client) joined() bool { return len(c.route.Pieces) > 1 }
+
+// agentFor returns the agent that receives the requests for a node. The route must not be joined.
+func (c *Client) agentFor(node string) string {
+	if len(c.route.Pieces) == 0 {
+		return node
+	}
+	return c.route.Pieces[0].Agent
+}
+
+// withNode adds the parameter that selects a copy to an encoded query.
+func withNode(rawQuery, node string) string {
+	return copies.NodeParam + "=" + url.QueryEscape(node) + "&" + rawQuery
+}
+
+// selectJoined selects the part of q in each piece, and concatenates the replies. Steps that span two
+// pieces are merged by their weights, like those that span two blocks. It returns no partial reply.
+func (c *Client) selectJoined(ctx context.Context, node string, q model.Query, reserve func(int) bool) (query.Reply, error) {
+	all := query.Reply{Node: node}
+	for i, piece := range c.route.Pieces {
+		part := q
+		if part.From, part.To = max(q.From, piece.From), min(q.To, piece.To-1); part.From > part.To {
+			continue
+		}
+		one := c.Via(Route{c.route.Pieces[i : i+1], c.route.Check})
+		reply, err := one.selectFrom(ctx, node, part, joinedBudgets*c.budget, reserve)
+		if err != nil {
+			return query.Reply{Node: node}, err
+		}
+		all.Chunks, all.Steps = append(all.Chunks, reply.Chunks...), append(all.Steps, reply.Steps...)
+		all.Known = all.Known || reply.Known
+		all.Silence.Add(reply.Silence)
+	}
+	return all, nil
+}

@@ -1,0 +1,107 @@
+package fleet
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// An operation is a query whose responses are streams of records.
+type operation struct {
+	grant query.Grant
+	selection
+}
+
+// A task is the part of an operation that concerns one node.
+type task struct {
+	Target
+	operation int   // an index
+	end       int64 // see [query.Result.Ended]; 0 unless the node is gone for good
+}
+
+// A recordsFunc sends the tasks of one node to via, and passes each record of the response to each,
+// with the index of its task. It returns the silence that the node reports. It must call each only
+// once the response is whole.
+type recordsFunc func(ctx context.Context, via Agents, tasks []task, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
+
+// merge runs operations in one fan-out, and returns the coverage of each. All operations of a node
+// have the same sources. merge passes each record to add, and serializes these calls. Only responses
+// in transit count against the budget.
+func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duration, request recordsFunc, add func(task, []byte) error) ([]coverage.Coverage, error) {
+	known, timeout, err := f.past(ctx, timeout)
+	if err != nil {
+		return nil, err
+	}
+	var all []reading
+	var tasks [][]task // of each reading
+	index := map[string]int{}
+	plans := make([]plan, len(ops))
+	for i, op := range ops {
+		if op.grant.Empty() {
+			continue
+		}
+		if plans[i], err = f.plan(ctx, known, op.grant, op.selection, timeout); err != nil {
+			return nil, err
+		}
+		timeout = plans[i].timeout
+		if all == nil {
+			all = make([]reading, 0, len(plans[i].targets))
+		}
+		for _, t := range plans[i].targets {
+			at, ok := index[t.Node]
+			if !ok {
+				at, index[t.Node] = len(all), len(all)
+				all, tasks = append(all, known.reading(t)), append(tasks, nil)
+			}
+			r, p := &all[at], t.period()
+			r.period = period.Period{From: min(r.period.From, p.From), To: max(r.period.To, p.To)}
+			tasks[at] = append(tasks[at], task{t, i, r.sources.End()})
+		}
+	}
+	var mu sync.Mutex
+	silences := make([]query.Silence, len(all))
+	release, err := f.run(ctx, f.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) error {
+		held := 0
+		count := func(bytes int) bool { held += bytes; return take(bytes) }
+		defer func() { take(-held) }()
+		silence, err := request(ctx, via, tasks[i], count, func(j int, record []byte) error {
+			t := tasks[i][j]
+			if !ops[t.operation].where.Match(model.NodeLabel, t.Node) { // see [query.Grant.Routing]
+				return nil
+			}
+			all[i].merged = true
+			mu.Lock()
+			defer mu.Unlock()
+			return add(t, record)
+		})
+		if err == nil {
+			silences[i] = silence
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	release()
+	covered := make([]coverage.Coverage, len(ops))
+	for i, p := range plans {
+		covered[i] = p.coverage()
+		asked := query.Request{AnyDelay: ops[i].anyDelay}
+		for _, t := range p.targets {
+			at := index[t.Node]
+			if _, whole := all[at].report(&covered[i], t); whole {
+				asked.From, asked.To = t.From, t.To
+				silence := silences[at]
+				silence.Gaps = all[at].sources.Gaps(t.period(), f.Resolution, silence.Gaps)
+				silence.Record(&covered[i], t.Node, &asked)
+			}
+		}
+		ops[i].grant.Redact(&covered[i])
+	}
+	return covered, nil
+}

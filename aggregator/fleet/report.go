@@ -1,0 +1,67 @@
+package fleet
+
+import (
+	"fmt"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// coverage returns the part of a plan's coverage that does not depend on its targets.
+func (p *plan) coverage() coverage.Coverage {
+	c := coverage.Coverage{Nodes: make([]string, 0, len(p.targets)), KnownSince: p.knownSince}
+	for _, u := range p.unnamed {
+		c.Expected, c.Answered = c.Expected+1, c.Answered+1
+		c.Lost = append(c.Lost, coverage.Lost{Node: obs.Count(u.Nodes, "unnamed node"), From: u.From, To: u.To, Why: coverage.NoRoom})
+	}
+	return c
+}
+
+// report adds a target of the reading to a coverage, after the run. The node is not counted if it did
+// not exist in the target's period. whole reports whether it is counted, and not missing.
+func (r *reading) report(c *coverage.Coverage, t Target) (counted, whole bool) {
+	p := t.period()
+	if !t.named && !r.sources.Existed(p) {
+		return false, false
+	}
+	c.Expected++
+	c.Nodes = append(c.Nodes, r.node)
+	if r.asked {
+		c.Asked++
+	}
+	served := r.sources.Served(r.pieces)
+	copied := r.fromCopy() && len(served.Intersect(r.sources.Needed(p))) > 0
+	if copied {
+		c.FromCopies++
+	}
+	rest := r.sources.Rest(p, served)
+	c.Lost = append(c.Lost, rest.Lost...)
+	if len(rest.Missing) == 0 {
+		c.Answered++
+		return true, true
+	}
+	m := r.missing(rest.Agent)
+	if until := rest.Missing[0].From; copied && len(served.Within(p)) > 0 && served.Within(p)[0].From < until {
+		m.CopyUntil = until
+	}
+	c.Missing = append(c.Missing, m)
+	return true, false
+}
+
+// missing explains why the node lacks time that agent may have. agent is empty if it is unknown.
+func (r *reading) missing(agent string) coverage.Missing {
+	result, failed := r.failures[agent]
+	if r.abandoned != nil {
+		result, failed, agent = *r.abandoned, true, r.node
+	}
+	m := coverage.Missing{Node: r.node, Outcome: result.Outcome, Elapsed: result.Elapsed, Err: result.Reason()}
+	switch {
+	case agent == "":
+		m.Outcome, m.Err = coverage.Timeout, "no known copy has its samples, but some agents have not listed their copies yet"
+	case !failed:
+		m.Outcome, m.Err = coverage.Dead, fmt.Sprintf("its samples are on %s, whose agent is down", agent)
+	case agent != r.node:
+		m.Err = fmt.Sprintf("its copy on %s: %s", agent, m.Err)
+	}
+	return m
+}

@@ -24,7 +24,7 @@ type Config struct {
 
 // AddFlags adds --copies and --holders.
 func (c *Config) AddFlags(fs *pflag.FlagSet) {
-	fs.IntVar(&c.Copies, "copies", 0, "number of other agents that keep a copy of each node's history, at most 5; with 0, existing copies are deleted")
+	fs.IntVar(&c.Copies, "copies", 0, "number of other agents that keep a copy of each node's history, at most 5; with 0, existing copies are deleted after up to 40 minutes")
 	fs.StringVar(&c.Holders, "holders", "", "label selector for the nodes whose agents may keep copies; all if empty; needs --expected-nodes=kubernetes")
 }
 

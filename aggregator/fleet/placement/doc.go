@@ -30,5 +30,5 @@
 //	transfer.go  sources, progress, restoring, and the release of stopping agents
 //	drop.go      renewing grants and dropping copies
 //	keeper.go    when rounds run; send.go delivers their orders
-//	status.go    /debug/copies and the metrics
+//	status.go    /debug/copies; metrics.go exports its counts
 package placement

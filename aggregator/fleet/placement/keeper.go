@@ -58,10 +58,9 @@ type Keeper struct {
 	from    Sources
 	log     *slog.Logger
 
-	status    atomic.Pointer[Status]
-	delivered *prometheus.CounterVec
-	failures  prometheus.Counter
-	failLog   *obs.LogLimiter
+	status  atomic.Pointer[Status]
+	metrics *metrics
+	failLog *obs.LogLimiter
 
 	// Only Run uses these.
 	memory      memory
@@ -80,14 +79,18 @@ func New(cfg Config, from Sources, log *slog.Logger, reg prometheus.Registerer) 
 	if !holders.Empty() && from.Nodes == nil {
 		return nil, errNoLabels
 	}
-	k := &Keeper{copies: cfg.Copies, holders: holders, from: from, log: log, failLog: obs.NewLogLimiter(1, time.Minute)}
-	k.status.Store(&Status{Problems: obs.Problems{}, Wanted: cfg.Copies, Nodes: []NodeStatus{}})
-	k.registerMetrics(reg)
+	k := &Keeper{copies: cfg.Copies, holders: holders, from: from, log: log, metrics: newMetrics(reg), failLog: obs.NewLogLimiter(1, time.Minute)}
+	k.setStatus(Status{Problems: obs.Problems{}, Wanted: cfg.Copies, Nodes: []NodeStatus{}})
 	return k, nil
 }
 
 // Status returns the state of the copies at the last round. The caller must not modify it.
 func (k *Keeper) Status() *Status { return k.status.Load() }
+
+func (k *Keeper) setStatus(s Status) {
+	k.status.Store(&s)
+	k.metrics.setStatus(&s)
+}
 
 // Page returns the page /debug/copies.
 func (k *Keeper) Page() obs.Page {
@@ -116,7 +119,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		in := k.input()
 		res := plan(in, k.memory)
 		pause := min(max(pauseFactor*time.Since(in.now), minPause), maxPause)
-		k.status.Store(&res.status)
+		k.setStatus(res.status)
 		k.send(ctx, &res)
 		k.memory = res.memory
 		if !sleep(ctx, pause-time.Since(in.now)) || !res.pending && !k.await(ctx, nodesChanged, seed, fingerprint(seed, in.view)) {
@@ -147,14 +150,14 @@ func (k *Keeper) await(ctx context.Context, nodesChanged <-chan struct{}, seed m
 }
 
 // fingerprint hashes the parts of a view that call for a round when they change. Every report
-// differs from the one before, because its periods and sizes grow.
+// differs from the one before, because its periods move and its sizes grow.
 func fingerprint(seed maphash.Seed, v *inventory.View) uint64 {
 	var h maphash.Hash
 	h.SetSeed(seed)
 	for _, a := range v.Agents() {
 		h.WriteString(a.Name)
-		maphash.WriteComparable(&h, [...]bool{a.Alive, a.Stale, a.Stopping, a.Budget == 0, a.Used > a.Budget/100*fullPercent})
-		maphash.WriteComparable(&h, [...]int64{int64(len(a.Ring)), a.Ring.Bounds().From, int64(len(a.Rejected))})
+		maphash.WriteComparable(&h, [...]bool{a.Alive, a.Stale, a.Stopping, a.Newest == 0, a.Budget == 0, a.Used > a.Budget/100*fullPercent})
+		maphash.WriteComparable(&h, [...]int64{int64(len(a.Ring)), int64(len(a.Rejected))})
 		for _, c := range a.Copies {
 			h.WriteString(c.Node)
 			maphash.WriteComparable(&h, [...]int64{int64(len(c.Periods)), int64(bit(c.Following))})

@@ -49,7 +49,7 @@ func (k *Keeper) send(ctx context.Context, res *result) {
 	for i, agent := range agents {
 		if errs[i] != nil {
 			res.memory.failed[agent] = time.Now()
-			k.failures.Inc()
+			k.metrics.failures.Inc()
 			if skipped, ok := k.failLog.Allow(""); ok {
 				k.log.Warn("orders for copies not delivered", "node", agent, "error", errs[i], "not_logged_before", skipped)
 			}
@@ -70,20 +70,16 @@ func urgency(o *copies.Orders) uint64 {
 
 // deliver signs the grants of one agent's orders, and sends them.
 func (k *Keeper) deliver(ctx context.Context, agent string, o *copies.Orders) (err error) {
-	renewals := 0
 	for i, h := range o.Hold {
 		if o.Hold[i].Grant, err = copies.NewGrant(k.from.Identity, h.Node, agent); err != nil {
 			return err
 		}
-		renewals += int(bit(len(h.From) == 0))
 	}
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	if err := k.from.Inventory.Order(ctx, agent, *o); err != nil {
 		return err
 	}
-	for kind, n := range map[string]int{"hold": len(o.Hold) - renewals, "renew": renewals, "keep": len(o.Keep), "drop": len(o.Drop), "release": int(bit(o.Release))} {
-		k.delivered.WithLabelValues(kind).Add(float64(n))
-	}
+	k.metrics.countOrders(o)
 	return nil
 }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -192,28 +190,4 @@ func (r *round) problems(why *causes) obs.Problems {
 	add(why.rejected, "agent", "There are copies without a valid grant on %s (%s). They are not used, and will be deleted. This is normal after the CA was replaced.")
 	add(why.noBudget, "agent", "No copies can be stored on %s (%s). Check --max-copies-disk and the disk there.")
 	return problems
-}
-
-// registerMetrics registers the keeper's metrics.
-func (k *Keeper) registerMetrics(reg prometheus.Registerer) {
-	gauge := func(name, help string, labels prometheus.Labels, value func(*Status) int64) {
-		opts := prometheus.GaugeOpts{Name: "rollcall_placement_" + name, Help: help, ConstLabels: labels}
-		reg.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 { return float64(value(k.Status())) }))
-	}
-	gauge("short_nodes", "Nodes, living or departed, with fewer complete copies on staying agents than --copies.", nil, func(s *Status) int64 { return int64(s.Short) })
-	gauge("uncopied_nodes", "Nodes, living or departed, without a complete copy on a staying agent. It is 0 with --copies=0.", nil, func(s *Status) int64 { return int64(s.Uncopied) })
-	gauge("needed_bytes", "Size of the copies for which no holder has room.", nil, func(s *Status) int64 { return s.NeededBytes })
-	for state, count := range map[string]func(*Status) int{
-		"complete": func(s *Status) int { return s.Complete }, "making": func(s *Status) int { return s.Making },
-		"stalled": func(s *Status) int { return s.Stalled }, "trimmed": func(s *Status) int { return s.Trimmed },
-		"surplus": func(s *Status) int { return s.Surplus }, "rejected": func(s *Status) int { return s.Rejected },
-	} {
-		gauge("copies", "Copies on live agents, by state.", prometheus.Labels{"state": state}, func(s *Status) int64 { return int64(count(s)) })
-	}
-	k.delivered = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "rollcall_placement_orders_total", Help: "Orders that agents have accepted, by kind."}, []string{"kind"})
-	for _, kind := range []string{"hold", "renew", "keep", "drop", "release"} {
-		k.delivered.WithLabelValues(kind)
-	}
-	k.failures = prometheus.NewCounter(prometheus.CounterOpts{Name: "rollcall_placement_failures_total", Help: "Requests with orders that failed."})
-	reg.MustRegister(k.delivered, k.failures)
 }

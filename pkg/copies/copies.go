@@ -65,6 +65,9 @@ type Copy struct {
 	Namespaces []string `json:"namespaces,omitempty"`
 	// Following is set while the holder receives each new slot from the node's agent.
 	Following bool `json:"following,omitempty"`
+	// Followed is set if the copy has every slot up to the holder's last contact with the node's
+	// agent. If that agent is gone, the end of the copy then shows when it stopped sampling.
+	Followed bool `json:"followed,omitempty"`
 	// Kept is set while [Orders.Keep] protects the copy.
 	Kept bool `json:"kept,omitempty"`
 	// EvictedBefore is set if the holder deleted blocks before this time to stay within its

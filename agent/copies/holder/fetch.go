@@ -83,9 +83,12 @@ func (h *Holder) fetch(ctx context.Context, from remote, node string, grant copi
 // goroutines for each followed node.
 func (h *Holder) exchange(req *http.Request, to remote, read func(*http.Response, *connection) error) (err error) {
 	ctx := req.Context()
+	c := &connection{timeout: stallTimeout, bytes: h.metrics.received}
 	defer func() {
 		if err != nil && ctx.Err() != nil {
 			err = ctx.Err()
+		} else if err != nil && (c.conn == nil || c.failed) {
+			err = contactError{err}
 		}
 	}()
 	connecting, cancel := context.WithTimeout(ctx, connectTimeout)
@@ -105,7 +108,7 @@ func (h *Holder) exchange(req *http.Request, to remote, read func(*http.Response
 	if err := req.Write(secure); err != nil {
 		return err
 	}
-	c := &connection{conn: secure, timeout: stallTimeout, bytes: h.metrics.received}
+	c.conn = secure
 	limited := &io.LimitedReader{R: c, N: maxHeaderBytes}
 	resp, err := http.ReadResponse(bufio.NewReader(limited), req) //nolint:bodyclose // Close would read to the end; the connection is closed instead.
 	if err != nil {
@@ -119,16 +122,23 @@ func (h *Holder) exchange(req *http.Request, to remote, read func(*http.Response
 	return read(resp, c)
 }
 
+// A contactError is a failure of the connection, as opposed to a refusal or a local failure.
+type contactError struct{ error }
+
+func (e contactError) Unwrap() error { return e.error }
+
 // A connection reads a response. A read fails if no data arrives within the timeout.
 type connection struct {
 	conn    net.Conn
 	timeout time.Duration
 	bytes   prometheus.Counter
+	failed  bool // a read has failed
 }
 
 func (c *connection) Read(b []byte) (int, error) {
 	_ = c.conn.SetReadDeadline(time.Now().Add(c.timeout)) // fails only if the read does
 	n, err := c.conn.Read(b)
 	c.bytes.Add(float64(n))
+	c.failed = c.failed || err != nil && n == 0
 	return n, err
 }

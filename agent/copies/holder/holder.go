@@ -71,6 +71,7 @@ type Holder struct {
 	mu        sync.Mutex
 	tasks     map[string]*task     // by node
 	failures  map[string]string    // by node: why the last transfer failed
+	followed  map[string]bool      // see [copies.Copy.Followed]
 	keptUntil map[string]time.Time // by node
 }
 
@@ -90,7 +91,7 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 		}, log),
 		transfers: make(chan struct{}, maxTransfers), follows: make(chan struct{}, maxFollowed),
 		changed: make(chan struct{}, 1), released: make(chan struct{}),
-		tasks: map[string]*task{}, failures: map[string]string{}, keptUntil: map[string]time.Time{},
+		tasks: map[string]*task{}, failures: map[string]string{}, followed: map[string]bool{}, keptUntil: map[string]time.Time{},
 	}
 	h.release = sync.OnceFunc(func() { close(h.released) })
 	h.metrics = newMetrics(h, reg)

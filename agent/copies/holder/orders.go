@@ -75,6 +75,7 @@ func (h *Holder) Report() copies.Report {
 	for i := range r.Copies {
 		c := &r.Copies[i]
 		c.Kept, c.Error = time.Now().Before(h.keptUntil[c.Node]), h.failures[c.Node]
+		c.Followed = h.followed[c.Node]
 		c.Following = h.tasks[c.Node] != nil && h.tasks[c.Node].following
 	}
 	return r
@@ -92,6 +93,7 @@ func (h *Holder) apply(orders copies.Orders) {
 	}
 	maps.DeleteFunc(h.keptUntil, func(_ string, until time.Time) bool { return !now.Before(until) })
 	maps.DeleteFunc(h.failures, func(node, _ string) bool { return !held[node] })
+	maps.DeleteFunc(h.followed, func(node string, _ bool) bool { return !held[node] })
 	for _, node := range orders.Keep {
 		if held[node] {
 			h.keptUntil[node] = now.Add(copies.KeepFor)

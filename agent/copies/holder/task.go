@@ -110,6 +110,7 @@ func (h *Holder) round(ctx context.Context, t *task, from []string) (followed ti
 	}
 	h.mu.Lock()
 	t.following = false
+	delete(h.followed, t.node)
 	h.mu.Unlock()
 	err := h.fetchFrom(ctx, t, t.node, nil)
 	if h.record(t, t.node, err); err != nil {
@@ -131,6 +132,7 @@ func (h *Holder) follow(ctx context.Context, t *task) (time.Duration, error) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(h.failures, t.node)
+		h.followed[t.node] = true
 		t.following, t.interrupt = true, func() { cancel(errReordered) }
 		if len(t.reordered) > 0 {
 			t.interrupt()
@@ -145,6 +147,9 @@ func (h *Holder) follow(ctx context.Context, t *task) (time.Duration, error) {
 	// After a new order, the copy counts as following until the next attempt fails. Otherwise the
 	// report in the response to that order would show an interruption.
 	t.following, t.interrupt = errors.Is(err, errReordered) && slices.Contains(t.from, t.node), nil
+	if _, cut := errors.AsType[contactError](err); !cut && !errors.Is(err, errAbsent) && !errors.Is(err, errStreamEnded) && !errors.Is(err, errReordered) {
+		delete(h.followed, t.node) // the agent may go on sampling
+	}
 	h.mu.Unlock()
 	if !errors.Is(err, errReordered) && !errors.Is(err, errStreamEnded) {
 		h.record(t, t.node, err)

@@ -39,7 +39,7 @@ func TestFollowingEndsWithTheGrant(t *testing.T) {
 		renewed.mustHold("a")
 		a.live(3 * time.Minute)
 		renewed.expect("a", a.periods(), true)
-		if c := former.copyOf("a"); c.Following || c.Periods.Contains(a.periods()) || !strings.Contains(c.Error, "expired") {
+		if c := former.copyOf("a"); c.Following || c.Followed || c.Periods.Contains(a.periods()) || !strings.Contains(c.Error, "expired") {
 			t.Errorf("following %t, periods %v, error %q", c.Following, c.Periods, c.Error)
 		}
 	})

@@ -149,7 +149,7 @@ func (f *fleet) Order(ctx context.Context, node string, o copies.Orders) (copies
 	r := copies.Report{Resolution: slot, Retention: register.DefaultRetention, Ring: copies.History{Periods: a.ring()}}
 	for _, c := range a.copies {
 		if source := f.agents[c.Node]; c.Periods == nil {
-			c.Periods, c.Following = source.ring(), source.died.IsZero()
+			c.Periods, c.Following, c.Followed = source.ring(), source.died.IsZero(), true
 		}
 		r.Copies = append(r.Copies, c)
 	}

@@ -129,7 +129,7 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 		periods := periodsOf(c.History)
 		r.grants, r.copies = append(r.grants, digest), append(r.copies, &Copy{
 			Node: c.Node, Holder: holder, Periods: periods, Reported: periods, Issued: issued, Bytes: size(c.Bytes), Namespaces: slices.Compact(c.Namespaces),
-			Following: c.Following, Kept: c.Kept, EvictedBefore: c.EvictedBefore, Error: strings.Clone(strings.ToValidUTF8(c.Error[:min(len(c.Error), maxError)], "")),
+			Following: c.Following, Followed: c.Followed, Kept: c.Kept, EvictedBefore: c.EvictedBefore, Error: strings.Clone(strings.ToValidUTF8(c.Error[:min(len(c.Error), maxError)], "")),
 		})
 	}
 	return r
@@ -197,7 +197,7 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 			again(pollSoon)
 		}
 		inv.register.Held(c.Node, register.Holding{
-			Periods: c.Reported, Holder: running, At: r.at.Unix(), EvictedBefore: c.EvictedBefore, Retention: r.retention,
+			Periods: c.Reported, Followed: c.Followed, Holder: running, At: r.at.Unix(), EvictedBefore: c.EvictedBefore, Retention: r.retention,
 		})
 	}
 }

@@ -53,11 +53,11 @@ type Copy struct {
 	// Issued is when the grant was issued.
 	Issued time.Time
 	// The remaining fields are those of [copies.Copy].
-	Bytes           int64
-	Namespaces      []string
-	Following, Kept bool
-	EvictedBefore   int64
-	Error           string
+	Bytes                     int64
+	Namespaces                []string
+	Following, Followed, Kept bool
+	EvictedBefore             int64
+	Error                     string
 }
 
 // A View is the inventory and the register at one time. It is immutable, and so is everything that

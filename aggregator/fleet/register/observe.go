@@ -90,7 +90,9 @@ func (r *Register) Gone(node string, since time.Time) {
 // A Holding is a copy with a valid grant, as its holder has reported it.
 type Holding struct {
 	Periods period.Set
-	// Holder is the time in which the holder was running, so that it received the node's samples.
+	// Followed is set if the holder received every slot up to its last contact with the node.
+	Followed bool
+	// Holder is the time in which the holder was running.
 	Holder period.Set
 	// At is when the report was requested, and EvictedBefore is that of the copy, in Unix seconds.
 	At, EvictedBefore int64
@@ -116,10 +118,10 @@ func (r *Register) Held(node string, h Holding) {
 			}
 			// The last slot may end after the departure was noticed.
 			e.sampled = e.sampled.Union(h.Periods.Within(period.Period{From: p.From, To: p.To + clockSkew}))
-			// The copy's end is the node's if the holder outlived it, and has reported since.
+			// The copy's end is the node's if the holder followed and outlived it, and has reported since.
 			end := have.Bounds().To
 			final := h.At+1 >= p.To || e.idle.Contains(span(end, end+1))
-			if final && h.Holder.Contains(span(end, end+1)) {
+			if final && h.Followed && h.Holder.Contains(span(end, end+1)) {
 				e.idle = e.idle.Union(span(end, p.To))
 			}
 		}

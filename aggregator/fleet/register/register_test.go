@@ -46,7 +46,7 @@ func gone(r *Register, end int64) { at(end - 1); r.Gone("n", time.Now()) }
 
 // hold reports a copy of "n" by a holder that has always run.
 func hold(r *Register, bounds ...int64) {
-	r.Held("n", Holding{Periods: set(bounds...), Holder: set(-day, Forever), At: time.Now().Unix()})
+	r.Held("n", Holding{Periods: set(bounds...), Followed: true, Holder: set(-day, Forever), At: time.Now().Unix()})
 }
 
 func expect(t *testing.T, r *Register, bounds ...int64) {
@@ -87,11 +87,15 @@ func TestPeriods(t *testing.T) {
 		}, []int64{0, 700}},
 		"nor one that was down": {func(r *Register) {
 			gone(r, 700)
-			r.Held("n", Holding{Periods: set(0, 615), Holder: set(0, 615, 690, Forever), At: epoch + 700})
+			r.Held("n", Holding{Periods: set(0, 615), Followed: true, Holder: set(0, 615, 690, Forever), At: epoch + 700})
+		}, []int64{0, 700}},
+		"nor one whose disk was full": {func(r *Register) {
+			gone(r, 700)
+			r.Held("n", Holding{Periods: set(0, 615), Holder: set(0, Forever), At: epoch + 700})
 		}, []int64{0, 700}},
 		"nor a report from before the departure": {func(r *Register) {
 			gone(r, 700)
-			r.Held("n", Holding{Periods: set(0, 615), Holder: set(0, Forever), At: epoch + 610})
+			r.Held("n", Holding{Periods: set(0, 615), Followed: true, Holder: set(0, Forever), At: epoch + 610})
 		}, []int64{0, 700}},
 		"back with its disk": {func(r *Register) {
 			gone(r, 700)

@@ -87,6 +87,7 @@ func kustomize(t *testing.T, components string, lines ...string) string {
 var switches = map[string]string{
 	"":                     "",
 	"persistent":           "persistence: {type: hostPath}",
+	"hand-over":            "agent: {updateStrategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 10%, maxUnavailable: 0}}}",
 	"kubelet-insecure-tls": "kubelet: {insecureTLS: true}",
 	"monitoring":           "prometheus: {enabled: true, podMonitor: {enabled: true}}",
 	"metrics-api-standby":  "metricsApi: {enabled: true, apiService: {create: false}}",
@@ -168,6 +169,7 @@ agent:
   podLabels: {e: f}
   serviceAccount: {annotations: {g: h}}
 persistence: {type: hostPath, hostPath: /data/rollcall}
+copies: {count: 3, holders: "pool in (system, infra),!spot", maxDisk: 1Gi}
 kubelet: {caConfigMap: kubelet-ca}
 aggregator:
   replicas: 3
@@ -273,6 +275,8 @@ func TestSchema(t *testing.T) {
 	for values, want := range map[string]string{
 		"agent: {resource: {}}":                                         "additional properties 'resource' not allowed",
 		"persistence: {type: pvc}":                                      "value must be one of 'emptyDir', 'hostPath'",
+		"copies: {count: 6}":                                            "at '/copies/count'",
+		"copies: {maxDisk: 1GB}":                                        "does not match pattern",
 		"image: {tag: 1.10}":                                            "at '/image/tag': got number, want string",
 		"agent: {extraArgs: --log-level=debug}":                         "got string, want array",
 		"kubelet: {insecureTLS: true, caConfigMap: ca}":                 "at '/kubelet': 'not' failed",

@@ -151,22 +151,28 @@ func (r release) images(t *testing.T) {
 	}
 }
 
-// chart compares what the chart and install.yaml install.
+// chart compares what the chart and the install files install.
 func (r release) chart(t *testing.T) {
-	out, err := tool(t, []byte("createNamespace: true"), "helm", "template", "rollcall", r.file("rollcall-[0-9]*.tgz"), "--namespace", "rollcall", "--values", "-")
+	r.installs(t, "install.yaml", "")
+	r.installs(t, "install-hand-over.yaml", switches["hand-over"])
+}
+
+// installs checks that a file has the objects of the chart with the given values.
+func (r release) installs(t *testing.T, file, values string) {
+	out, err := tool(t, []byte("createNamespace: true\n"+values), "helm", "template", "rollcall", r.file("rollcall-[0-9]*.tgz"), "--namespace", "rollcall", "--values", "-")
 	if err != nil {
 		t.Fatal(err)
 	}
-	chart, installed := parse(t, out), parse(t, r.read("install.yaml"))
+	chart, installed := parse(t, out), parse(t, r.read(file))
 	if !slices.Equal(slices.Sorted(maps.Keys(chart)), slices.Sorted(maps.Keys(installed))) {
-		t.Errorf("the chart has %v, install.yaml %v", slices.Sorted(maps.Keys(chart)), slices.Sorted(maps.Keys(installed)))
+		t.Errorf("the chart has %v, %s %v", slices.Sorted(maps.Keys(chart)), file, slices.Sorted(maps.Keys(installed)))
 	}
 	for key := range installed {
 		if !reflect.DeepEqual(chart[key], installed[key]) {
-			t.Errorf("%s is in the chart\n%s\nand in install.yaml\n%s", key, text(t, chart[key]), text(t, installed[key]))
+			t.Errorf("%s is in the chart\n%s\nand in %s\n%s", key, text(t, chart[key]), file, text(t, installed[key]))
 		}
 	}
-	if err := conform(t, r.file("install.yaml")); err != nil {
+	if err := conform(t, r.file(file)); err != nil {
 		t.Error(err)
 	}
 	if !strings.Contains(out, "rollcall-agent:"+r.version+"\n") {

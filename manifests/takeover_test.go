@@ -3,6 +3,7 @@ package manifests
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,7 +14,7 @@ import (
 
 // discovery returns what an API server says that it has: the kinds of the chart's objects.
 func discovery(t *testing.T) map[string]any {
-	resources := map[string][]any{}
+	resources := map[string][]any{"v1": {map[string]any{"name": "nodes", "kind": "Node", "verbs": []string{"list"}}}}
 	for _, o := range rendered(t, switches["metrics-api"]) {
 		version, kind := o["apiVersion"].(string), o["kind"].(string)
 		_, namespaced := o["metadata"].(map[string]any)["namespace"]
@@ -40,9 +41,13 @@ func discovery(t *testing.T) map[string]any {
 }
 
 // apiServer has what the chart looks up: the APIServices, from version to the NAMESPACE/NAME of
-// their Service, and the ClusterRole by which it detects a cluster. It returns a kubeconfig.
-func apiServer(t *testing.T, registered map[string]string) string {
+// their Service, and the ClusterRole by which it detects a cluster. More objects are given by
+// their paths. It returns a kubeconfig.
+func apiServer(t *testing.T, registered map[string]string, more ...map[string]any) string {
 	answers := discovery(t)
+	for _, byPath := range more {
+		maps.Copy(answers, byPath)
+	}
 	answers["/apis/rbac.authorization.k8s.io/v1/clusterroles/system:discovery"] = map[string]any{
 		"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": map[string]any{"name": "system:discovery"},
 	}
@@ -72,8 +77,8 @@ func apiServer(t *testing.T, registered map[string]string) string {
 }
 
 // connected returns the arguments with which helm template reads such a cluster.
-func connected(t *testing.T, registered map[string]string) []string {
-	return []string{"--dry-run=server", "--take-ownership", "--disable-openapi-validation", "--kubeconfig", apiServer(t, registered)}
+func connected(t *testing.T, registered map[string]string, more ...map[string]any) []string {
+	return []string{"--dry-run=server", "--take-ownership", "--disable-openapi-validation", "--kubeconfig", apiServer(t, registered, more...)}
 }
 
 // The chart replaces another Service's APIService only with takeOver, and never renders the

@@ -13,10 +13,12 @@ spec:
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:
-      # The new agent starts beside the old one, and is ready once it has copied the
-      # history. With more than 500 nodes, set maxSurge to 50: see docs/update.md.
-      maxSurge: 10%
-      maxUnavailable: 0
+      # The old agent stops first, so the new one needs no additional room on the node. It
+      # restores the history from a copy. WITHOUT COPIES, THE HISTORY IS LOST: add the component
+      # hand-over to update from a version without them, with --copies=0, or on a single node.
+      # With more than 500 nodes, set maxUnavailable to 50. See docs/update.md.
+      maxSurge: 0
+      maxUnavailable: 10%
   template:
     metadata:
       labels:
@@ -27,6 +29,7 @@ spec:
       automountServiceAccountToken: true # for the kubelet
       enableServiceLinks: false
       priorityClassName: system-node-critical
+      # A stopping agent waits up to 18 s until other agents have its history and its copies.
       terminationGracePeriodSeconds: 30
       nodeSelector:
         kubernetes.io/os: linux
@@ -139,11 +142,11 @@ spec:
           readOnly: true
       volumes:
       # Survives a container restart, but not the deletion of the pod: see the component
-      # persistent. --max-disk (128Mi) bounds the size. Kubelets do not evict pods of this
-      # priority, so sizeLimit only matters if you lower the priority.
+      # persistent. The limit is twice --max-disk (128Mi) plus --max-copies-disk (256Mi).
+      # Kubelets do not evict pods of this priority, so it only matters if you lower that.
       - name: data
         emptyDir:
-          sizeLimit: 256Mi
+          sizeLimit: 512Mi
       # Optional, so that the agent can start sampling before an aggregator has written
       # them.
       - name: identity

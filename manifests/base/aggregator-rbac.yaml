@@ -14,7 +14,7 @@ metadata:
   labels:
     app.kubernetes.io/component: aggregator
 rules:
-# To list the nodes that should have samples.
+# To list the nodes that should have samples, and to place copies by their zones and states.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [list, watch]
@@ -53,7 +53,7 @@ rules:
   verbs: [get, update]
 - apiGroups: [""]
   resources: [configmaps]
-  resourceNames: [rollcall-trust]
+  resourceNames: [rollcall-trust, rollcall-register]
   verbs: [get, update]
 # To find the nodes on which an agent should run. Aggregators select by metadata.name, so
 # resourceNames also covers list and watch.

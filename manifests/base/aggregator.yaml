@@ -65,6 +65,7 @@ spec:
         - --enrol-listen=:9810
         - --join=rollcall-members
         - --expected-nodes=kubernetes
+        - --copies=2
         env:
         - name: POD_NAME
           valueFrom:

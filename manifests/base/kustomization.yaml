@@ -8,6 +8,7 @@ namespace: rollcall
 resources:
 - namespace.yaml
 - identity.yaml
+- register.yaml
 - networkpolicies.yaml
 - services.yaml
 - aggregator-rbac.yaml

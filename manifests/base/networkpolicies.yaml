@@ -39,8 +39,8 @@ spec:
     - port: 7946
       protocol: UDP
 ---
-# The agents' peer API. Its clients are aggregators and, during an update, the new agent of
-# the same node.
+# The agents' peer API. Its clients are aggregators, the agents that hold copies of a node's
+# history and, during a handover, the new agent of the same node.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

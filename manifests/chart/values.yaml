@@ -91,9 +91,9 @@ agent: &agent
     capabilities:
       drop: [ALL]
 
-  # By default, the new agent starts beside the old one on 10% of the nodes at a time, and takes
-  # over its history. With more than 500 nodes, set rollingUpdate: {maxSurge: 50, maxUnavailable: 0}.
-  # With persistence.type=hostPath, 50 agents at a time are replaced.
+  # By default, 10% of the agents at a time are replaced in place, and restore their history from
+  # copies. Where there are no copies, the new agent starts beside the old one and takes over its
+  # history. helm template and Argo CD cannot detect all such cases: see docs/update.md.
   updateStrategy: {}
 
   # Annotations of the DaemonSet.
@@ -108,13 +108,24 @@ agent: &agent
 
 # Where agents store their history.
 persistence: &persistence
-  # An emptyDir survives updates, but not the deletion of the pod. hostPath is a directory of
-  # the node, which Pod Security allows in privileged namespaces only.
+  # An emptyDir is deleted with its pod, and the next agent restores the history from a copy.
+  # hostPath is a directory of the node, which Pod Security allows in privileged namespaces only.
   type: emptyDir
   # The directory on the node, for the type hostPath.
   hostPath: /var/lib/rollcall
-  # The size limit of the emptyDir. It must be twice the agents' --max-disk.
+  # The size limit of the emptyDir, for the node's own history. It must be twice the agents'
+  # --max-disk. With copies, the chart adds copies.maxDisk.
   sizeLimit: 256Mi
+
+# Copies of each node's history on other nodes, so that it outlives the node.
+copies: &copies
+  # The number of other agents that keep a copy, at most 5. 0 turns copies off.
+  count: 2
+  # A label selector for the nodes that may keep copies, such as pool=system. The default is all
+  # nodes. See docs/security.md.
+  holders: ""
+  # The disk space for copies on each node, in Mi or Gi.
+  maxDisk: 256Mi
 
 # How agents verify the kubelet's certificate. By default, they use the cluster's CA.
 kubelet: &kubelet
@@ -287,6 +298,7 @@ defaults:
   image: *image
   agent: *agent
   persistence: *persistence
+  copies: *copies
   kubelet: *kubelet
   aggregator: *aggregator
   metricsApi: *metricsApi

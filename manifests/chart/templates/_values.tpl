@@ -18,6 +18,13 @@ lacked are missing too, so templates must accept nil for every key.
     {{- end }}
   {{- end }}
 {{- end }}
+{{- /* --reuse-values from a chart without copies has neither their values nor their defaults. */}}
+{{- $_ := set .Values "copies" (.Values.copies | default dict) }}
+{{- range $key, $default := dict "count" 2 "maxDisk" "256Mi" }}
+  {{- if kindIs "invalid" (index $.Values.copies $key) }}
+    {{- $_ := set $.Values.copies $key $default }}
+  {{- end }}
+{{- end }}
 {{- /* No NetworkPolicy protects port 8000 in the node's network. */}}
 {{- $_ := set .Values.aggregator "loopback" (or .Values.aggregator.loopback .Values.aggregator.hostNetwork false) }}
 {{- end }}

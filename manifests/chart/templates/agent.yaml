@@ -24,12 +24,7 @@ spec:
     {{- else }}
     type: RollingUpdate
     rollingUpdate:
-      {{- if eq .Values.persistence.type "hostPath" }}
-      maxUnavailable: 50
-      {{- else }}
-      maxSurge: 10%
-      maxUnavailable: 0
-      {{- end }}
+      {{- include "rollcall.rollingUpdate" . | nindent 6 }}
     {{- end }}
   template:
     metadata:
@@ -104,6 +99,9 @@ spec:
         - --enrol=rollcall-members:9810
         - --enrol-token-file=/var/run/rollcall/token
         - --tls-ca-file=/var/run/rollcall/ca.crt
+        {{- if and .Values.copies.count (ne .Values.copies.maxDisk "256Mi") }}
+        - --max-copies-disk={{ .Values.copies.maxDisk }}
+        {{- end }}
         {{- if .Values.kubelet.caConfigMap }}
         - --kubelet-certificate-authority=/var/run/kubelet-ca/ca.crt
         {{- end }}
@@ -199,7 +197,7 @@ spec:
           sizeLimit: 1Mi
         {{- else }}
         emptyDir:
-          sizeLimit: {{ .Values.persistence.sizeLimit }}
+          sizeLimit: {{ include "rollcall.sizeLimit" . }}
         {{- end }}
       # Optional, so that the agent can start sampling before an aggregator has written
       # them.

@@ -19,7 +19,7 @@ metadata:
   labels:
     {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
 rules:
-# To list the nodes that should have samples.
+# To list the nodes that should have samples, and to place copies by their zones and states.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [list, watch]
@@ -58,7 +58,7 @@ rules:
   verbs: [get, update]
 - apiGroups: [""]
   resources: [configmaps]
-  resourceNames: [rollcall-trust]
+  resourceNames: [rollcall-trust, rollcall-register]
   verbs: [get, update]
 # To find the nodes on which an agent should run. Aggregators select by metadata.name, so
 # resourceNames also covers list and watch.

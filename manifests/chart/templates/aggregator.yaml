@@ -83,6 +83,12 @@ spec:
         - --enrol-listen=:9810
         - --join=rollcall-members
         - --expected-nodes=kubernetes
+        {{- if .Values.copies.count }}
+        - --copies={{ .Values.copies.count }}
+        {{- with .Values.copies.holders }}
+        - {{ print "--holders=" . | quote }}
+        {{- end }}
+        {{- end }}
         {{- if .Values.metricsApi.enabled }}
         - --resource-metrics
         {{- if ne (int .Values.metricsApi.port) 8443 }}

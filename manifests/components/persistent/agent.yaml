@@ -4,12 +4,6 @@ metadata:
   name: rollcall-agent
   namespace: rollcall
 spec:
-  # Only one agent can use the directory, so the old one stops first. The number is limited
-  # by gossip, which spreads about 7 changes a second. Each restart causes two.
-  updateStrategy:
-    rollingUpdate:
-      maxSurge: null
-      maxUnavailable: 50
   template:
     spec:
       initContainers:

@@ -1,5 +1,6 @@
 # Stores the history in /var/lib/rollcall on the node, where it survives the deletion of the
-# agent's pod and a reboot.
+# agent's pod and a reboot. Only one agent can use the directory, so do not combine this with
+# the component hand-over.
 #
 # The Pod Security levels "restricted" and "baseline" forbid hostPath, so the namespace
 # becomes "privileged". A user who may create pods in it can then become root on any node.

@@ -120,7 +120,7 @@ test-release: release ## build a release and test it, as root
 # Clusters mostly wait, so three groups of tests run at a time.
 CLUSTER_GROUPS := test-cluster-faults test-cluster-upgrade test-cluster-others
 FAULTS  := TestRollcall|TestCluster|TestClusterAgain
-UPGRADE := TestUpgrade|TestHelm|TestChart
+UPGRADE := TestPastStays|TestUpgrade|TestHelm|TestChart
 test-cluster: ## run all other tests on real clusters, as root
 	@$(MAKE) --no-print-directory --keep-going -j 3 $(CLUSTER_GROUPS)
 test-cluster-faults:  TESTS = -run '^($(FAULTS))$$' .

@@ -47,10 +47,10 @@ func images() (all build.Choice) {
 	selected := func(test string) bool { return matches(run, test) && (skip == "" || !matches(skip, test)) }
 	all.MetricsServer = selected("TestMetricsAPI")
 	all.Clients = selected("TestHelm") || selected("TestChart") || selected("TestThroughAPIServer")
-	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") {
+	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") {
 		all.Tags = append(all.Tags, oldTag)
 	}
-	if selected("TestHelm") || selected("TestUpgrade") {
+	if selected("TestHelm") || selected("TestUpgrade") || selected("TestPastStays") {
 		all.Tags = append(all.Tags, newTag)
 	}
 	return all

@@ -153,8 +153,16 @@ func (i *installer) lifecycle() {
 	i.must(i.upgrade(i.chart, values+",aggregator.replicas=2"))
 	i.expectCA("after the upgrade from the released chart", "first")
 	i.writeCA("first", apiV1beta1, apiV1)
+	// The released agents have no copies. Only a chart that can read the cluster detects that.
+	const daemonSet, maxSurge = "daemonset/rollcall-agent", ".spec.updateStrategy.rollingUpdate.maxSurge"
+	if i.apply == "" {
+		i.expect("after the upgrade from the released chart", daemonSet, maxSurge, "10%")
+	}
+	i.kubectl(nil, "patch", "--namespace", rollcall, "--field-manager=rollcall-aggregator", "--type=merge",
+		"--patch", `{"binaryData": {"nodes": "`+encoded("nodes")+`"}}`, "configmap/rollcall-register")
 
 	i.must(i.upgrade(i.chart, values+",aggregator.replicas=3"))
+	i.expect("after the upgrade", daemonSet, maxSurge, "0")
 	i.expect("after the upgrade", "deployment/rollcall-aggregator", ".spec.replicas", "3")
 	i.expectCA("after the upgrade", "first", apiV1beta1, apiV1)
 
@@ -162,6 +170,7 @@ func (i *installer) lifecycle() {
 	i.must(i.rollback())
 	i.expect("after the rollback", "deployment/rollcall-aggregator", ".spec.replicas", "2")
 	i.expectCA("after the rollback", "second", apiV1beta1, apiV1)
+	i.expect("after the upgrade and the rollback", "configmap/rollcall-register", ".binaryData.nodes", encoded("nodes"))
 
 	const warning = "kubectl top and autoscalers stop now"
 	i.eventually("the API server has loaded the policy", func(context.Context) error {

@@ -124,29 +124,35 @@ func (f *fleet) agentKilled() {
 	f.Logf("%d points before, %d after, slots without one: %v", len(before), len(after), gaps(after))
 }
 
-// agentDeleted deletes the pod, and with it its emptyDir: the history is gone, unless the
-// next agent took it over while the old one was ending. Then it is there as it was.
+// agentDeleted deletes the pod, and with it its emptyDir. The history stays as it was.
 func (f *fleet) agentDeleted() {
 	n, began := f.c.Nodes[0], time.Now().Add(-5*time.Minute)
 	before := f.served(n, began, 3)
-	deleted := time.Now()
 	f.delete(f.agent(n))
 	f.complete("the new agent answers", time.Now())
-	after := f.served(n, began, 1)
-	if after[0].Timestamp < deleted.Add(-slot).Unix() {
-		f.kept(before, after)
-	}
-	f.Logf("the pod was deleted at %d, the first point is at %d", deleted.Unix(), after[0].Timestamp)
+	after := f.served(n, began, len(before)+1)
+	f.kept(before, after)
+	f.Logf("%d points before, %d after, slots without one: %v", len(before), len(after), gaps(after))
 }
 
 // persistent keeps the history on the node's disk, through the death of the agent's
 // container and of its pod; and where the directory cannot be written, the agent
-// goes on from memory.
+// goes on from memory. The change of the volume is an update in place, and loses nothing.
 func (f *fleet) persistent() {
-	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}}) // all at once
 	n := f.spare()
+	since, old := time.Now().Add(-5*time.Minute), map[*cluster.Node][]point{}
+	for _, node := range f.c.Nodes {
+		old[node] = f.served(node, since, 3)
+	}
+	w := f.begin(&watch{replaced: true}, n)
+	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})
 	began := time.Now()
 	f.complete("all answer from disk", began)
+	w.report(f, "replaced in place")
+	w.failures(f, 0)
+	for node, points := range old {
+		f.kept(points, f.served(node, since, len(points)+1))
+	}
 	p := f.agent(n)
 	killed := f.served(n, began.Add(-slot), 1)
 	f.kill(p)
@@ -388,8 +394,8 @@ func (f *fleet) gossipKey() {
 	}
 }
 
-// upgrade rolls out the second images under load: each agent's history outlives its pod
-// and its emptyDir.
+// upgrade rolls out the second images under load, with the component hand-over: each agent's
+// history outlives its pod and its emptyDir, and no node is ever missing.
 func (f *fleet) upgrade() {
 	f.believed(f.c.Nodes...)
 	since, before := time.Now().Add(-5*time.Minute), map[*cluster.Node][]point{}
@@ -397,7 +403,7 @@ func (f *fleet) upgrade() {
 		before[n] = f.served(n, since, 3)
 	}
 	w := f.begin(&watch{replaced: true}, f.spare())
-	f.apply(cluster.Manifests{Tag: newTag})
+	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"hand-over"}})
 	f.complete("all nodes answer after the upgrade", time.Now())
 	w.report(f, "upgraded")
 	w.failures(f, 0)

@@ -54,7 +54,7 @@ func TestUpgrade(t *testing.T) {
 	inTurn(t, []string{oldTag, newTag}, []step{
 		{"deploy", (*fleet).deployed},
 		{"gossip key", (*fleet).gossipKey},
-		{"upgrade", (*fleet).upgrade},
+		{"upgrade with handover", (*fleet).upgrade},
 		{"persistent", (*fleet).persistent},
 	})
 }
@@ -157,6 +157,10 @@ type answer struct {
 		Complete                  bool
 		Missing                   []struct{ Node, Outcome, Error string }
 		Unsupported               []struct{ Node, Reason string }
+		Lost                      []struct {
+			Node, Why string
+			From, To  int64
+		}
 	}
 }
 
@@ -229,7 +233,7 @@ func (f *fleet) metric(p corev1.Pod, line string) float64 {
 func (f *fleet) schema() {
 	f.kubectl(nil, "create", "namespace", rollcall)
 	f.kubectl(nil, "create", "namespace", board)
-	for _, components := range [][]string{nil, {"persistent"}, {"kubelet-insecure-tls"}, {"persistent", "kubelet-insecure-tls"}, {"metrics-api-standby"}, {"metrics-api"}, {"dashboard"}} {
+	for _, components := range [][]string{nil, {"persistent"}, {"hand-over"}, {"kubelet-insecure-tls"}, {"persistent", "kubelet-insecure-tls"}, {"metrics-api-standby"}, {"metrics-api"}, {"dashboard"}} {
 		err := f.c.Apply(f.Context(), cluster.Manifests{Dir: f.manifests(), Tag: oldTag, Components: components, DryRun: true})
 		if err != nil {
 			f.Errorf("with components %v: %v", components, err)

@@ -101,7 +101,7 @@ func (a *aggregator) start() {
 	a.board = dashboard.New(dashboard.Config{Resolution: a.every}, newest, all.Reserve(), reg)
 	a.prom = http.NewServeMux()
 	promapi.New(promql.New(promql.Config{
-		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: objects{f, running},
+		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: stock.Objects(objects{f, running}),
 	}, all, silent), reg).AddTo(a.prom)
 	a.v1 = apiv1.New(apiv1.Config{Resolution: a.every, Timeout: 5 * time.Second, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()}}, all)
 	ctx, stop := context.WithCancel(f.t.Context())

@@ -43,6 +43,21 @@ func (s *Sample) Value(m model.Metric) float64 {
 type History struct {
 	mu    sync.Mutex
 	nodes map[string]map[int64][]Sample // by node and slot
+	// left holds the last slot of each life of a node that has left the cluster.
+	left map[string][]int64
+}
+
+// Leave records that a node has left the cluster after its last response. Its series end with that
+// slot, until a node of that name returns.
+func (h *History) Leave(node string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.left == nil {
+		h.left = map[string][]int64{}
+	}
+	if slots := h.slots(node); len(slots) > 0 {
+		h.left[node] = append(h.left[node], slots[len(slots)-1])
+	}
 }
 
 // Add records a response. It replaces an earlier one for the same slot.

@@ -46,8 +46,8 @@ func (e Entity) Labels(name string) labels.Labels {
 }
 
 // series returns what a Prometheus would store of a metric: each measurement once, at its own time,
-// and a stale marker at the first slot whose response lacks the entity. If silenceEnds is set, all
-// series of a node also end a minute after its last slot.
+// and a stale marker at the first slot whose response lacks the entity or after its node has left. If
+// silenceEnds is set, all series of a node also end a minute after its last slot.
 func (h *History) series(name string, silenceEnds bool) (all Database) {
 	f := families[name]
 	for _, node := range h.names() {
@@ -71,6 +71,11 @@ func (h *History) series(name string, silenceEnds bool) (all Database) {
 				}
 			}
 			end(slot, listed)
+			for _, last := range h.left[node] {
+				if slot <= last && (i+1 == len(slots) || last < slots[i+1]) {
+					end(last+Slot, nil)
+				}
+			}
 			if silenceEnds && i+1 < len(slots) && slots[i+1] > slot+60 {
 				end(slot+60, nil)
 			}

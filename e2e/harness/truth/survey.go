@@ -98,21 +98,25 @@ func (s *Survey) missing(node string) bool {
 // verdict checks a result of the surveyed server. A result without a warning must equal the whole
 // truth. One with a warning needs a reason in its period, and may lack only the absent slots.
 func (s *Survey) verdict(h *History, q question, got result) error {
-	histories := []*History{h.except(nil)}
-	if got.incomplete && len(s.Absent) > 0 {
-		// The server may have cached steps from before the loss.
-		histories = slices.Insert(histories, 0, h.except(s.Absent))
+	// The server may have cached steps from before a loss, or from before a node returned.
+	variants := []variant{{}, {beforeReturn: true}}
+	if got.incomplete {
+		variants = slices.Insert(variants, 0, variant{absent: s.Absent}, variant{absent: s.Absent, beforeReturn: true})
 	}
 	var truths []Values
-	for _, h := range histories {
-		want, err := q.truth(h)
+	var wrong error
+	for _, v := range variants {
+		want, err := q.truth(h.as(v))
 		if err != nil {
 			return fmt.Errorf("compute the truth: %w", err)
 		}
 		truths = append(truths, want)
+		if wrong = got.values.Compare(q.tolerance, truths...); wrong == nil {
+			break
+		}
 	}
-	if err := got.values.Compare(q.tolerance, truths...); err != nil {
-		return fmt.Errorf("the result reports %q, and %w", got.report, err)
+	if wrong != nil {
+		return fmt.Errorf("the result reports %q, and %w", got.report, wrong)
 	}
 	if got.incomplete && !s.explains(h, Span{q.times[0] - q.window - nearby, max(q.end, q.times[len(q.times)-1]) + ahead}) {
 		return fmt.Errorf("the result reports %q, but its period lacks nothing", got.report)
@@ -124,7 +128,7 @@ func (s *Survey) verdict(h *History, q question, got result) error {
 // counts only if the node is missing. Otherwise the node has left the cluster.
 func (s *Survey) explains(h *History, p Span) bool {
 	overlaps := func(o Span) bool { return o.From <= p.To && p.From <= o.To }
-	h = h.except(nil)
+	h = h.without(nil, 0)
 	for node := range h.nodes {
 		if slices.ContainsFunc(s.Absent[node], p.Contains) || slices.ContainsFunc(h.gaps(node), func(g gap) bool {
 			return overlaps(g.Span) && (g.To != Forever || s.missing(node))
@@ -135,10 +139,24 @@ func (s *Survey) explains(h *History, p Span) bool {
 	return slices.ContainsFunc(s.Lost, func(l Loss) bool { return overlaps(l.Span) })
 }
 
-// except returns a copy of the history without these slots of each node.
-func (h *History) except(slots map[string][]int64) *History {
+// A variant is a view of a history that a result may be based on.
+type variant struct {
+	absent map[string][]int64 // slots, by node
+	// beforeReturn lets the series of a node end when it left, even if its name has returned.
+	beforeReturn bool
+}
+
+// as returns a copy of the history.
+func (h *History) as(v variant) *History {
 	rest := h.without(nil, 0)
-	for node, absent := range slots {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	rest.left = map[string][]int64{}
+	for node, ends := range h.left {
+		last := slices.Max(h.slots(node))
+		rest.left[node] = slices.DeleteFunc(slices.Clone(ends), func(end int64) bool { return end < last && !v.beforeReturn })
+	}
+	for node, absent := range v.absent {
 		maps.DeleteFunc(rest.nodes[node], func(slot int64, _ []Sample) bool { return slices.Contains(absent, slot) })
 	}
 	return rest

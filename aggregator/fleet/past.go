@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"time"
+	"weak"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
@@ -72,7 +73,7 @@ type unindexed struct {
 
 // An unindexedCache holds the result of [Fleet.unindexed] for two views.
 type unindexedCache struct {
-	view     *snapshot.View
+	view     weak.Pointer[snapshot.View] // A view keeps the newest values of all nodes in memory.
 	register *register.View
 	nodes    []unindexed
 }
@@ -81,8 +82,8 @@ type unindexedCache struct {
 // the cost of a query for one pod does not grow with the fleet.
 func (f *Fleet) unindexed(view *snapshot.View, r *register.View) []unindexed {
 	c := f.lastUnindexed.Load()
-	if c == nil || c.view != view || c.register != r {
-		c = &unindexedCache{view: view, register: r}
+	if c == nil || c.view.Value() != view || c.register != r {
+		c = &unindexedCache{view: weak.Make(view), register: r}
 		for _, n := range r.Nodes() {
 			var indexed period.Set
 			if on, ok := view.On(n.Name); ok {

@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -41,6 +42,7 @@ type fleet struct {
 	unlisted  map[string]string                  // by node: why not all pods are named
 	every     map[string]time.Duration           // by node: another resolution
 	silent    map[string]string                  // by node: why there is nothing, or nothing newer
+	periods   period.Set                         // of every node, if not nil
 	asked     []string                           // "node since", since 0 or the last slot
 	rounds    int
 }
@@ -101,6 +103,7 @@ func (f *fleet) Latest(ctx context.Context, node string, q wire.Latest, _ func(i
 	}
 	f.takesLate = f.takesLate || q.Late
 	latest := agents.Latest{Resolution: cmp.Or(f.every[node], resolution), Retention: time.Hour, Unlisted: f.unlisted[node], Silent: f.silent[node]}
+	latest.Periods, latest.HasPeriods = f.periods, f.periods != nil
 	if latest.Silent != "" && f.late[node] == 0 {
 		return latest, nil
 	}

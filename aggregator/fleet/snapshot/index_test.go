@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // TestDirectory follows pods that start, end and move.
@@ -317,4 +319,30 @@ func TestLocatePast(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestoredHistoryIsListed(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		f, now := newFleet("a"), time.Now().Unix()
+		s := f.open(t)
+		ring, restored := period.Period{From: now - 60, To: now + 600}, period.Period{From: now - 1800, To: now - 120}
+		for _, c := range []struct {
+			name           string
+			periods        period.Set
+			lists, indexed bool
+		}{
+			{"a new ring", period.Set{ring}, true, false},
+			{"the next slot", period.Set{ring}, false, false},
+			{"restored", period.Set{restored, ring}, true, true},
+			{"lost again", period.Set{ring}, false, true},
+			{"restored again", period.Set{restored, ring}, false, true},
+		} {
+			f.change(func() { f.periods, f.asked = c.periods, nil })
+			nextSlot()
+			n, _ := s.Current(t.Context()).On("a")
+			if slices.Contains(f.asked, "a 0") != c.lists || n.Indexed().Contains(period.Set{restored}) != c.indexed {
+				t.Errorf("%s: requests %q, indexed %v", c.name, f.asked, n.Indexed())
+			}
+		}
+	})
 }

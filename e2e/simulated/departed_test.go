@@ -1,0 +1,89 @@
+package simulated
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	viewer "github.com/rollcall-metrics/rollcall/e2e/harness/dashboard"
+)
+
+// at formats the time so many seconds after the fleet began.
+func (c *churn) at(second int64) string { return fmt.Sprint(c.epoch + second) }
+
+// wantValue checks the result of an instant query below /strict. want is empty for no series.
+func (c *churn) wantValue(query string, second int64, want string) {
+	c.t.Helper()
+	part := `"result":[]`
+	if want != "" {
+		part = fmt.Sprintf(`,"%s"]`, want)
+	}
+	c.wantResponse(http.StatusOK, part, strictInstantPath, "query", query, "time", c.at(second))
+}
+
+// wantGraphs checks that the Dashboard shows a node and its pod in a slot.
+func (c *churn) wantGraphs(node string, second int64) {
+	c.t.Helper()
+	client, err := viewer.Within(c.all[0].board)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	pod := fmt.Sprintf("web-%s-%d", node, c.epoch+1)
+	pods, err := client.Pods(c.t.Context(), "shop", []string{pod}, viewer.Memory)
+	if _, ok := pods[pod].At(c.epoch + second); err != nil || !ok {
+		c.t.Errorf("at %d s, the graph of %s is %v: %v", c.second(), pod, pods, err)
+	}
+	graph, _, err := client.Node(c.t.Context(), node, viewer.Memory)
+	if _, ok := graph.At(c.epoch + second); err != nil || !ok {
+		c.t.Errorf("at %d s, the graph of %s is %v: %v", c.second(), node, graph, err)
+	}
+}
+
+func TestSeriesOfADepartedNode(t *testing.T) {
+	const (
+		up     = `up{node="node-2",metrics_path="/metrics"}`
+		pods   = `container_memory_working_set_bytes{node="node-2",namespace="shop",container="app"}`
+		pushed = `count(` + pods + `)`
+		pulled = `count(` + pods + ` * 1)`
+	)
+	withChurn(t, 4, 1, func(c *churn) {
+		c.advance(297) // The last slot of node-2 ends at 300.
+		c.powerOff("node-2")
+		c.advance(400)
+		c.wantValue(up, 290, "1")
+		c.wantValue(up, 390, "0")
+		c.wantValue(pushed, 240, "1")
+		c.wantResponse(http.StatusServiceUnavailable, "node-2: dead", strictInstantPath, "query", pushed, "time", c.at(310))
+		c.wantGraphs("node-2", 285)
+
+		c.remove("node-2")
+		c.advance(450)
+		c.restartAggregators()
+		for _, query := range []string{up, pushed, pulled} {
+			c.wantValue(query, 299, "1")
+			c.wantValue(query, 300, "")
+			c.wantValue(query, 390, "")
+		}
+		c.wantValue(`count(count_over_time(`+pods+`[2m]))`, 310, "1")
+		c.wantResponse(http.StatusOK, `"node-2"`, "/strict/api/v1/label/node/values", "start", c.at(0), "end", c.at(450))
+		c.wantResponse(http.StatusOK, `["node-1","node-3","node-4"]`, "/strict/api/v1/label/node/values", "match[]", "up", "start", c.at(400), "end", c.at(450))
+		c.wantGraphs("node-2", 285)
+	})
+}
+
+func TestPromQLReportsLostHistory(t *testing.T) {
+	const sum = `sum(container_memory_working_set_bytes)`
+	withChurn(t, 3, 1, func(c *churn) {
+		c.advance(400)
+		past := []string{"query", sum, "start", c.at(120), "end", c.at(240), "step", "60"}
+		c.wantResponse(http.StatusOK, "values", strictRangePath, past...) // It is cached now.
+		c.destroy("node-1")
+		c.wait(time.Minute)
+		const warning = "samples of 1 of 3 nodes are lost, and are not in the result (node-1 from "
+		c.wantResponse(http.StatusOK, warning, "/api/v1/query_range", past...)
+		c.wantResponse(http.StatusServiceUnavailable, warning, strictRangePath, past...)
+		c.wantResponse(http.StatusOK, warning, strictInstantPath, "query", sum, "time", c.at(240))
+		c.wantValue(`up{node="node-1"}`, 240, "")
+	}, func(c *churn) { c.placement.Copies = 0 })
+}

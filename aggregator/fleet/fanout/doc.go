@@ -7,6 +7,9 @@
 // time, even the query that triggered it includes the node. Every node ends up either
 // answered or missing.
 //
+// A request for a copy goes to its holder. It does not affect the holder's breaker, and a query
+// sends each holder only a few at a time; see [Query.DoWithCopies].
+//
 // Resources are bounded. Queries to many nodes wait for each other, and are refused if the
 // wait is too long. Responses count against the budgets of their [Query] and of the
 // process until the query ends.

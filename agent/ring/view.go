@@ -183,10 +183,17 @@ func sortPieces(pieces []piece) {
 		return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.seq, b.seq), cmp.Compare(a.id.From, b.id.From))
 	})
 	for i := range pieces {
-		for j := i; j > 0 && pieces[j].id.To <= pieces[j-1].id.From; j-- {
+		for j := i; j > 0 && pieces[j].precedes(&pieces[j-1]); j-- {
 			pieces[j], pieces[j-1] = pieces[j-1], pieces[j]
 		}
 	}
+}
+
+// precedes reports whether p is older than o, whatever their sequence numbers. A ring's first block
+// may overlap the last block of the ring before it, because a new agent samples the current slot
+// again.
+func (p *piece) precedes(o *piece) bool {
+	return p.id.To <= o.id.From || p.copied != nil && o.id.Seq <= 1 && p.id.From < o.id.From && p.id.To <= o.id.To
 }
 
 // openStore creates the iterator, if the view has a store. It must run without the ring's lock,

@@ -93,6 +93,19 @@ func TestHistorySurvivesUpdatesInPlace(t *testing.T) {
 	}
 }
 
+// The new agent samples the current slot again, so its first block overlaps the restored one.
+func TestHistoryAfterACrashWithoutTheDisk(t *testing.T) {
+	withChurn(t, 3, 16, func(c *churn) {
+		c.wait(17 * time.Minute)
+		c.nodes["node-1"].restart(false)
+		c.wait(repairWithin)
+		c.checkWhole()
+		c.destroy("node-1")
+		c.wait(repairWithin)
+		c.checkWhole()
+	})
+}
+
 func TestHistorySurvivesScalingDown(t *testing.T) {
 	withChurn(t, 100, 4, func(c *churn) {
 		nodes := slices.Clone(c.expected.Nodes())

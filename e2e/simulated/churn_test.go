@@ -113,7 +113,7 @@ func (c *churn) boot(name, zone string) {
 		c.scenario.Pods = append(c.scenario.Pods, new(*p)) // remove changes them
 	}
 	n := c.join(name)
-	n.asks = &truth.Kubelet{Scenario: life, Node: life.Nodes[0], History: c.history, Now: time.Now}
+	n.asks = &truth.Kubelet{Scenario: life, Node: life.Nodes[0], History: c.history, Now: time.Now, Repeats: true}
 	c.listed.Set(placement.Node{Name: name, Zone: zone, Created: time.Now()})
 	n.start()
 }
@@ -228,6 +228,7 @@ func (c *churn) check() (surveys []*truth.Survey) {
 		j := &truth.Judge{History: c.history, Client: &http.Client{Transport: a}, URL: "http://aggregator", Begin: c.epoch}
 		var err error
 		if j.Lacks, err = j.Survey(c.t.Context(), model.NewestVisibleSlot(now.now, resolution)); err == nil {
+			j.Lacks.Faulty = slices.DeleteFunc(slices.Clone(c.expected.Nodes()), func(name string) bool { return !c.nodes[name].full.Load() })
 			err = errors.Join(c.ask(j, now), c.ask(j, earlier))
 		}
 		if err != nil {

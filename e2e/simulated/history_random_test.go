@@ -16,8 +16,12 @@ func TestHistoryIsTrueOrReported(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			withChurn(t, 5, seed, func(c *churn) {
 				c.queries = 1
-				for range 16 {
-					c.disturb()
+				c.wait(time.Duration(c.random.IntN(15)) * time.Minute) // so that blocks end at any event
+				for range 12 {
+					c.wait(time.Duration(c.random.IntN(15)) * time.Second) // at any time within a slot
+					for range 1 + c.random.IntN(4)/3 {
+						c.disturb()
+					}
 					c.wait(time.Duration(1+c.random.IntN(90)) * time.Second)
 					c.check()
 				}

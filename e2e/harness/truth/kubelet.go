@@ -20,6 +20,11 @@ type Kubelet struct {
 	Node     *Node
 	History  *History
 	Now      func() time.Time
+	// Repeats makes it repeat the first response of each slot. An agent that has lost its disk
+	// samples the current slot again, and would otherwise leave two true samples of it.
+	Repeats bool
+
+	first int64 // the time of the first response in the latest slot, in Unix seconds
 }
 
 // Reuse implements the sampler's interface. There is no body to reuse.
@@ -31,6 +36,12 @@ func (k *Kubelet) Fetch(_ context.Context, form kubelet.Form) (kubelet.Response,
 	now := resp.At.Unix()
 	if slices.ContainsFunc(k.Node.Outages, func(s Span) bool { return s.Contains(now) }) {
 		return resp, &kubelet.Error{Kind: kubelet.Unreachable, Err: errors.New("connection refused")}
+	}
+	if k.Repeats {
+		if k.first/Slot != now/Slot {
+			k.first = now
+		}
+		now = k.first
 	}
 	node := measure("", Span{k.Node.Boot, now - now%k.Node.Interval}, k.Node.Interval, form, k.Node.Load)
 	groups := []model.PodSamples{{Samples: []model.Sample{node}}}

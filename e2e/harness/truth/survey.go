@@ -25,6 +25,9 @@ type Survey struct {
 	FromCopies int
 	// Absent holds the slots that the server does not return, by node and sorted.
 	Absent map[string][]int64
+	// Faulty may be set to the nodes whose agents cannot open their disks. They fail some requests,
+	// and a query of the present then reports them, because their copies may be a slot behind.
+	Faulty []string
 }
 
 // A Loss is a period of a node's history that a server reports as lost.
@@ -103,6 +106,9 @@ func (s *Survey) verdict(h *History, q question, got result) error {
 	if got.incomplete {
 		variants = slices.Insert(variants, 0, variant{absent: s.Absent}, variant{absent: s.Absent, beforeReturn: true})
 	}
+	if got.incomplete && len(q.times) == 1 {
+		variants = append(variants, variant{absent: s.withoutNewest(h, q.times[0])})
+	}
 	var truths []Values
 	var wrong error
 	for _, v := range variants {
@@ -124,6 +130,20 @@ func (s *Survey) verdict(h *History, q question, got result) error {
 	return nil
 }
 
+// withoutNewest returns the absent slots of an instant query that reads the newest values at t.
+// These never come from a copy, so it lacks all slots of a missing node that has none after t.
+func (s *Survey) withoutNewest(h *History, t int64) map[string][]int64 {
+	h = h.without(nil, 0)
+	absent := map[string][]int64{}
+	for node := range h.nodes {
+		absent[node] = s.Absent[node]
+		if slots := h.slots(node); s.missing(node) && slices.Max(slots) <= t {
+			absent[node] = slots
+		}
+	}
+	return absent
+}
+
 // explains reports whether a node lacks samples during p. The time after a node's last sample
 // counts only if the node is missing. Otherwise the node has left the cluster.
 func (s *Survey) explains(h *History, p Span) bool {
@@ -131,7 +151,7 @@ func (s *Survey) explains(h *History, p Span) bool {
 	h = h.without(nil, 0)
 	for node := range h.nodes {
 		if slices.ContainsFunc(s.Absent[node], p.Contains) || slices.ContainsFunc(h.gaps(node), func(g gap) bool {
-			return overlaps(g.Span) && (g.To != Forever || s.missing(node))
+			return overlaps(g.Span) && (g.To != Forever || s.missing(node) || slices.Contains(s.Faulty, node))
 		}) {
 			return true
 		}

@@ -15,14 +15,11 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	gauge := func(name, help string) prometheus.GaugeOpts {
-		return prometheus.GaugeOpts{Name: "rollcall_placement_" + name, Help: help}
-	}
 	m := &metrics{
-		short:    prometheus.NewGauge(gauge("short_nodes", "Nodes, living or departed, with fewer complete copies on staying agents than --copies.")),
-		uncopied: prometheus.NewGauge(gauge("uncopied_nodes", "Nodes, living or departed, without a complete copy on a staying agent. It is 0 with --copies=0.")),
-		needed:   prometheus.NewGauge(gauge("needed_bytes", "Size of the copies for which no holder has room.")),
-		copies:   prometheus.NewGaugeVec(gauge("copies", "Copies on live agents, by state: complete, making, stalled, trimmed, surplus or rejected."), []string{"state"}),
+		short:    prometheus.NewGauge(prometheus.GaugeOpts{Name: "rollcall_placement_short_nodes", Help: "Nodes, living or departed, with fewer complete copies on staying agents than --copies."}),
+		uncopied: prometheus.NewGauge(prometheus.GaugeOpts{Name: "rollcall_placement_uncopied_nodes", Help: "Nodes, living or departed, without a complete copy on a staying agent. It is 0 with --copies=0."}),
+		needed:   prometheus.NewGauge(prometheus.GaugeOpts{Name: "rollcall_placement_needed_bytes", Help: "Size of the copies for which no holder has room."}),
+		copies:   prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "rollcall_placement_copies", Help: "Copies on live agents, by state: complete, making, stalled, trimmed, surplus or rejected."}, []string{"state"}),
 		orders:   prometheus.NewCounterVec(prometheus.CounterOpts{Name: "rollcall_placement_orders_total", Help: "Orders that agents have accepted, by kind: hold, renew, keep, drop or release."}, []string{"kind"}),
 		failures: prometheus.NewCounter(prometheus.CounterOpts{Name: "rollcall_placement_failures_total", Help: "Requests with orders that failed."}),
 	}

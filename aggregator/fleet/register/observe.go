@@ -48,9 +48,10 @@ func (r *Register) Sampled(node string, ring Ring) {
 			e.presumed = e.presumed.Union(span(e.end(), bounds.To))
 		}
 		// The ring's gaps are idle. So is the time before the first sample of a process, unless the
-		// register has samples of that time, which the ring has evicted since.
+		// ring may have lost blocks of that time: the register has samples of it, or the period was
+		// open. The stored entry of a running node lacks the samples since it was written.
 		idle := bounds
-		if e.sampled.Bounds().To <= start+firstSample {
+		if e.sampled.Bounds().To <= start+firstSample && (!e.open() || bounds.From <= start+firstSample) {
 			idle.From = min(idle.From, start)
 		}
 		for _, p := range e.presumed {

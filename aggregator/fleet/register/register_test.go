@@ -101,6 +101,15 @@ func TestPeriods(t *testing.T) {
 			gone(r, 700)
 			sample(r, 1000, 900, 0, 630, 915, 1005)
 		}, []int64{0, 630, 915, Forever}},
+		// The stored entry of a running node is old, so this is what a new aggregator sees.
+		"the ring has lost the first blocks of its process": {func(r *Register) {
+			sample(r, 1000, 900, 0, 630, 915, 1005)
+			sample(r, 9000, 900, 5400, 9000)
+		}, []int64{0, 630, 915, Forever}},
+		"the first sample comes late": {func(r *Register) {
+			sample(r, 641, 640)
+			sample(r, 2000, 640, 1995, 2010)
+		}, []int64{0, 640, 1995, Forever}},
 		"the name comes back": {func(r *Register) {
 			gone(r, 700)
 			sample(r, 5000, 4900, 4905, 5010)

@@ -25,6 +25,10 @@ const NodeParam = "node"
 // KeepFor is how long [Orders.Keep] protects a copy.
 const KeepFor = time.Minute
 
+// MaxCopies limits the copies on one agent. A [Report] or [Orders] may take 4 MiB, which leaves 4 KiB
+// for the grant, periods and namespaces of each copy.
+const MaxCopies = 1024
+
 // A Report lists the history that an agent can serve.
 type Report struct {
 	// Resolution is the agent's sampling interval, and Retention how long it keeps its own

@@ -2,7 +2,6 @@ package holder
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -70,7 +69,7 @@ func (h *Holder) give(w http.ResponseWriter, r *http.Request, holder string) {
 	var want store.Want
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, store.MaxWant))
 	if err == nil {
-		err = json.Unmarshal(body, &want)
+		want, err = store.ParseWant(body)
 	}
 	if err != nil {
 		http.Error(w, "invalid list of blocks: "+err.Error(), http.StatusBadRequest)

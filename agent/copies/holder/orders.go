@@ -21,7 +21,7 @@ const (
 	// maxSources limits the sources of one order. Further ones are ignored.
 	maxSources = 16
 	// maxTasks limits the unfinished orders, each of which has a goroutine.
-	maxTasks = 1024
+	maxTasks = copies.MaxCopies
 )
 
 var errTooManyOrders = fmt.Errorf("%d orders are unfinished already", maxTasks)

@@ -1,8 +1,10 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +27,17 @@ type Want struct {
 	// After excludes the blocks that end at or before this time, in Unix seconds. The holder has
 	// expired or evicted them.
 	After int64 `json:"after,omitempty"`
+}
+
+// ParseWant decodes a holder's [Want] from JSON. It first limits the number of values, because three
+// bytes of JSON can become one [ID].
+func ParseWant(text []byte) (w Want, err error) {
+	const fields = 4 // of an ID
+	if bytes.Count(text, []byte(",")) > maxHave*fields {
+		return w, fmt.Errorf("it has more than %d files", maxHave)
+	}
+	err = json.Unmarshal(text, &w)
+	return w, err
 }
 
 // Want returns the argument for a source's [Store.Send]. For the agent's own node, it also excludes

@@ -21,8 +21,6 @@ import (
 const (
 	// diskWait limits how long Open and Close wait for the disk.
 	diskWait = 5 * time.Second
-	// maxCopies limits the size of a report. It allows for every node of the largest cluster.
-	maxCopies = 5000
 	// maxGrant is several times the length of a grant with an RSA certificate, in bytes.
 	maxGrant = 16 << 10
 	// maxNode is the length of the longest name of a node in Kubernetes.
@@ -158,7 +156,7 @@ func (s *Store) Hold(node string, grant copies.Grant) error {
 	switch {
 	case s.err != nil:
 		return s.err
-	case c == nil && (s.cfg.Budget == 0 || len(s.copies) >= maxCopies):
+	case c == nil && (s.cfg.Budget == 0 || len(s.copies) >= copies.MaxCopies):
 		return ErrNoRoom
 	case c == nil:
 		c = s.newCopy(node)

@@ -1,8 +1,10 @@
 package agents
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -44,16 +46,46 @@ func (c *Client) report(ctx context.Context, node string, orders []byte) (copies
 		return copies.Report{}, nodeError(ctx, to, checkHead(node, resp))
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxReport+1))
-	var r copies.Report
+	var r struct {
+		copies.Report
+		Copies copyList `json:"copies"`
+	}
 	switch {
 	case err != nil:
 	case len(body) > maxReport:
 		err = &Error{Node: node, Outcome: coverage.OverBudget, Err: fmt.Errorf("its report is larger than %d bytes", maxReport)}
 	default:
-		err = json.Unmarshal(body, &r)
+		if err = json.Unmarshal(body, &r); errors.Is(err, errTooManyCopies) {
+			err = &Error{Node: node, Outcome: coverage.OverBudget, Err: err}
+		}
 	}
 	if err != nil {
 		return copies.Report{}, nodeError(ctx, to, fmt.Errorf("read the report: %w", err))
 	}
-	return r, nil
+	r.Report.Copies = r.Copies
+	return r.Report, nil
+}
+
+var errTooManyCopies = fmt.Errorf("its report has more than %d copies", copies.MaxCopies)
+
+// A copyList limits its length while it is decoded. Three bytes of JSON can become one copy, so the
+// limit on a report's size is not enough.
+type copyList []copies.Copy
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (l *copyList) UnmarshalJSON(text []byte) error {
+	in := json.NewDecoder(bytes.NewReader(text))
+	if first, err := in.Token(); err != nil || first != nil && first != json.Delim('[') {
+		return errors.New("the copies are not a list")
+	}
+	for in.More() {
+		if len(*l) == copies.MaxCopies {
+			return errTooManyCopies
+		}
+		*l = append(*l, copies.Copy{})
+		if err := in.Decode(&(*l)[len(*l)-1]); err != nil {
+			return err
+		}
+	}
+	return nil
 }

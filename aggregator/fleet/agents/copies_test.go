@@ -43,3 +43,17 @@ func TestInvalidReport(t *testing.T) {
 		}
 	}
 }
+
+// Each element of a list becomes a struct, so a short report can need much memory.
+func TestReportWithTooManyCopies(t *testing.T) {
+	for _, n := range []int{copies.MaxCopies, copies.MaxCopies + 1, maxReport / 4} {
+		f := newFleet(t)
+		f.put(node, f.serve(f.agentTLS(node), func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = w.Write([]byte(`{"budget":1,"copies":[{"node":"a"}` + strings.Repeat(",{}", n-1) + "]}"))
+		}).Listener.Addr(), roster.Alive)
+		r, err := f.client(Config{}).Report(t.Context(), node)
+		if n > copies.MaxCopies && Outcome(err) != coverage.OverBudget || n == copies.MaxCopies && (len(r.Copies) != n || r.Copies[0].Node != "a" || r.Budget != 1) {
+			t.Errorf("a report with %d copies yields %d, and the error %v", n, len(r.Copies), err)
+		}
+	}
+}

@@ -27,7 +27,6 @@ const (
 	lastSlotWithin = 5 * time.Second
 
 	// These limit the memory and the CPU time that one report takes.
-	maxCopies   = 4096
 	maxRejected = 64  // grants that fail verification; the remaining new ones wait for the next poll
 	maxPeriods  = 512 // of a ring or a copy; the newest are kept
 	maxName     = 253 // bytes, as in Kubernetes
@@ -102,7 +101,7 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 	all := slices.SortedStableFunc(slices.Values(raw.Copies), func(a, b copies.Copy) int { return strings.Compare(a.Node, b.Node) })
 	all = slices.CompactFunc(all, func(a, b copies.Copy) bool { return a.Node == b.Node })
 	oldest := time.Now().Add(-time.Duration(inv.View().Register.Retention())*time.Second - grantMargin)
-	for _, c := range all[:min(len(all), maxCopies)] {
+	for _, c := range all {
 		r.used += size(c.Bytes)
 		if len(c.Node) > maxName {
 			continue
@@ -128,7 +127,7 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 		slices.Sort(c.Namespaces)
 		periods := periodsOf(c.History)
 		r.grants, r.copies = append(r.grants, digest), append(r.copies, &Copy{
-			Node: c.Node, Holder: holder, Periods: periods, Reported: periods, Issued: issued, Bytes: size(c.Bytes), Namespaces: slices.Compact(c.Namespaces),
+			Node: c.Node, Holder: holder, Periods: periods, Reported: periods, Issued: issued, Bytes: size(c.Bytes), Namespaces: slices.Clone(slices.Compact(c.Namespaces)),
 			Following: c.Following, Followed: c.Followed, Kept: c.Kept, EvictedBefore: c.EvictedBefore, Error: strings.Clone(strings.ToValidUTF8(c.Error[:min(len(c.Error), maxError)], "")),
 		})
 	}

@@ -86,8 +86,9 @@ func (n *Node) copyClaim(c *inventory.Copy) period.Set {
 	case n.own.failed && seen.responded: // The node may have sampled since.
 		followed.To = within.Bounds().To
 	}
-	followed.From = within[0].From
-	assumed := period.Set{followed}
+	// The response is exact for the time before the report. A hole there is a lost block.
+	followed.From = max(within[0].From, c.Reported.Bounds().To)
+	assumed := period.Of(followed)
 	if n.hasAgent() && !n.own.failed {
 		assumed = assumed.Subtract(n.ownClaim())
 	}

@@ -122,6 +122,14 @@ func TestChoose(t *testing.T) {
 			world{entry: running, agents: []agent{down, follower, {name: "b", listed: minutes(0, 89), stored: minutes(0, 91), following: true}}}, 10, 100,
 			"b 10-100, missing 91-100 on n",
 		},
+		"a follower has lost a block since its report": {
+			world{entry: running, agents: []agent{down, {name: "a", listed: minutes(0, 89), stored: minutes(0, 30, 45, 90), following: true}}}, 10, 90,
+			"a 10-90, missing 30-45 on n",
+		},
+		"a follower has lost a block that the agent lacks": {
+			world{entry: running, agents: []agent{{name: "n", listed: minutes(80, open)}, {name: "a", listed: minutes(0, 89), stored: minutes(0, 30, 45, 90), following: true}}}, 10, 60,
+			"a 10-60, no_copy 30-45",
+		},
 		"departed":                  {world{entry: ended, departed: true, agents: []agent{{name: "a", listed: minutes(0, 50)}}}, 10, 100, "a 10-100"},
 		"departed, not noticed yet": {world{entry: running, departed: true, agents: []agent{follower}}, 10, 100, "a 10-100"},
 		"departed before":           {world{entry: ended, departed: true, agents: []agent{{name: "a", listed: minutes(0, 50)}}}, 50, 100, ""},

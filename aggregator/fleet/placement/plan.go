@@ -134,8 +134,8 @@ func plan(in input, last memory) result {
 			r.continueTransfers(h)
 		}
 		r.addCopies(want)
-		r.release()
 	}
+	r.release() // also without copies, because an agent that has had orders waits for it
 	if mayDrop {
 		r.drop()
 	}

@@ -171,6 +171,10 @@ func TestRules(t *testing.T) {
 
 		{name: "no copies: none ordered", node: "a", adjust: want(0), setup: func(*world) {}},
 		{name: "no copies: another aggregator's stay", node: "a", adjust: want(0), setup: func(w *world) { w.give("a", "b", "c") }},
+		{name: "no copies: a stopping agent does not wait", node: "a", rounds: 1, adjust: want(0), orders: "a exits", setup: func(w *world) {
+			w.give("a", "b", "c")
+			w.machines["a"].stopping = true
+		}},
 		{name: "no copies: lapsed ones go", node: "a", adjust: want(0), orders: "b drops, c drops", setup: func(w *world) { w.give("a", "b", "c"); w.lapse() }},
 		{name: "a new aggregator drops nothing", node: "a", setup: func(w *world) { w.give("a", "b", "c"); w.lapse() },
 			adjust: func(in *input) { in.copies, in.started = 0, in.now.Add(-time.Minute) }},

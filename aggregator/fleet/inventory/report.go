@@ -197,6 +197,7 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 		}
 		inv.register.Held(c.Node, register.Holding{
 			Periods: c.Reported, Followed: c.Followed, Holder: running, At: r.at.Unix(), EvictedBefore: c.EvictedBefore, Retention: r.retention,
+			GrantAge: now.Unix() - c.Issued.Unix(),
 		})
 	}
 }

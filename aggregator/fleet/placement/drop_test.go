@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // TestTwoViewsKeepTheLastCopy runs two aggregators that disagree about which nodes are leaving, poll
@@ -126,5 +127,21 @@ func TestFullFleetComesToRest(t *testing.T) {
 	}
 	if transfers, drops := w.run(100, 5*time.Second, 2, 2); transfers+drops > 0 {
 		t.Errorf("still %d transfers and %d drops", transfers, drops)
+	}
+}
+
+// A holder that reports new periods for an expired node must not keep its grant. The register would
+// accept those periods once it has forgotten the node.
+func TestGrantOfExpiredNodeIsNotRenewed(t *testing.T) {
+	for _, recorded := range []period.Set{nil, {{From: 1, To: 2}}} {
+		w := newWorld("a")
+		w.give("gone", "a")
+		if w.sampled["gone"] = recorded; recorded == nil {
+			delete(w.sampled, "gone")
+		}
+		w.lapse()
+		if o := plan(w.input(2, w.reports()), memory{}).orders["a"]; o != nil && len(o.Hold) > 0 {
+			t.Errorf("with the periods %v in the register, the orders are %+v", recorded, o)
+		}
 	}
 }

@@ -173,8 +173,8 @@ func (r *round) markWanted(h *history) {
 	counts := func(c *holding) bool { return c.state == complete && c.lasts() && !c.wanted }
 	if h.empty() || h.count(counts) < r.copies {
 		for _, c := range h.holdings {
-			// If nothing is available, the register may merely lack the node.
-			c.wanted = !c.agent.excluded && (!h.empty() || len(c.stored()) > 0)
+			// Periods that only the holder claims must not keep its grant valid.
+			c.wanted = !c.agent.excluded && !h.empty()
 		}
 		return
 	}

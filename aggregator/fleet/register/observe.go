@@ -97,18 +97,22 @@ type Holding struct {
 	Holder period.Set
 	// At is when the report was requested, and EvictedBefore is that of the copy, in Unix seconds.
 	At, EvictedBefore int64
+	// GrantAge is the age of the copy's grant, in seconds.
+	GrantAge int64
 	// Retention is the holder's, in seconds. It is used if the node's is unknown.
 	Retention int64
 }
 
 // Held records a copy of a node. A holder is trusted less than the node's own agent. Its copy only
 // settles presumed time, and adds time of which the register cannot have a record: before the
-// register began, or of a node that no aggregator has recorded.
+// register began, or of a node that has a recent grant and that no aggregator has recorded.
 func (r *Register) Held(node string, h Holding) {
 	r.update(node, func(e *entry, now int64) {
 		unrecorded := period.Period{From: 1, To: r.since}
 		if e.seen == 0 {
-			unrecorded.To = now + maxAhead
+			if h.GrantAge < margin { // an older grant may be for a node whose entry has expired
+				unrecorded.To = now + maxAhead
+			}
 			e.retention = cmp.Or(e.retention, min(max(h.Retention, 0), maxRetention))
 		}
 		for _, p := range e.presumed {

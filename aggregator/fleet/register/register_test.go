@@ -169,6 +169,20 @@ func TestCopiesProveUnrecordedNode(t *testing.T) {
 	})
 }
 
+func TestHolderCannotReviveExpiredNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(nil)
+		sample(r, 600, 0, 0, 600)
+		gone(r, 600)
+		const now = day + margin + block
+		at(now)
+		r.expire()
+		// The grant was last renewed just before the node's history expired.
+		r.Held("n", Holding{Periods: set(now-day, now), At: epoch + now, GrantAge: now - (600 + day)})
+		expect(t, r)
+	})
+}
+
 func TestRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRegister(nil)

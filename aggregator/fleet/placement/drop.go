@@ -20,6 +20,9 @@ const (
 	// rejectedFor is how long a copy without a valid grant is spared if it may be the only one.
 	// This aggregator may merely lack the newest CA.
 	rejectedFor = time.Hour
+	// maxSkew is how far the aggregator's time may differ from an agent's newest sample and still
+	// count as correct. Grants are rejected from a difference of an hour on.
+	maxSkew = 30 * time.Minute
 	// fullPercent is the share of a budget from which copies are dropped, down to fillPercent.
 	fullPercent = 95
 )
@@ -139,10 +142,11 @@ func (c *holding) markDropping() {
 }
 
 // dropRejected drops the copies without a valid grant: at once if staying agents have the node's
-// whole history, and otherwise after rejectedFor.
+// whole history, and otherwise after rejectedFor. An aggregator with a wrong clock rejects all grants
+// for their age, so the holder's newest sample must confirm the time.
 func (r *round) dropRejected() {
 	for _, a := range r.agents {
-		if !a.reachable {
+		if !a.reachable || r.since(time.Unix(a.Newest, 0)).Abs() > maxSkew {
 			continue
 		}
 		for _, node := range a.Rejected {

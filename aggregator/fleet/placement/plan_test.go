@@ -143,7 +143,11 @@ func TestRules(t *testing.T) {
 		{name: "a copy without a grant may be the only one", node: "gone", problem: "without a valid grant", setup: func(w *world) {
 			w.sampled["gone"], w.machines["c"].rejected = w.ago(2*hour, hour), []string{"gone"}
 		}},
-		{name: "but not for long", node: "gone", rounds: 730, orders: "c drops", setup: func(w *world) { w.machines["c"].rejected = []string{"gone"} }},
+		{name: "a clock that is ahead rejects good grants", node: "gone", rounds: 730, problem: "without a valid grant",
+			adjust: func(in *input) { in.now = in.now.Add(48 * time.Hour) }, setup: func(w *world) { w.machines["c"].rejected = []string{"gone"} }},
+		{name: "so does one that is behind", node: "gone", rounds: 730, problem: "without a valid grant",
+			adjust: func(in *input) { in.now, in.started = in.now.Add(-2*time.Hour), time.Time{} }, setup: func(w *world) { w.machines["c"].rejected = []string{"gone"} }},
+		{name: "a copy without a grant is not spared for long", node: "gone", rounds: 730, orders: "c drops", setup: func(w *world) { w.machines["c"].rejected = []string{"gone"} }},
 
 		{name: "an only copy even without room", node: "a", orders: "b holds from a", problem: "too few", setup: func(w *world) {
 			without(w, "c", "d", "e")

@@ -37,7 +37,8 @@ type tab struct {
 	ctx context.Context
 }
 
-func openTab(t *testing.T) *tab {
+// openTab opens a tab. Console messages that contain one of expected do not fail the test.
+func openTab(t *testing.T, expected ...string) *tab {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
@@ -56,6 +57,9 @@ func openTab(t *testing.T) *tab {
 			}
 			if strings.Contains(m.Text, "status of 401") || strings.Contains(m.Text, "status of 403") {
 				continue // the page says that it needs a token, or what may not be seen
+			}
+			if slices.ContainsFunc(expected, func(text string) bool { return strings.Contains(m.Text, text) }) {
+				continue
 			}
 			t.Errorf("the browser says: %v %s", m, m.URL)
 		}

@@ -30,7 +30,8 @@ type fleet struct {
 	tenants      string // where a namespace's name is a token, by which to see its pods
 }
 
-func startFleet(t *testing.T) *fleet {
+// startFleet runs the demo with additional flags.
+func startFleet(t *testing.T, flags ...string) *fleet {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "fleet")
 	if err := child.Build(t.Context(), program, "../../fleet"); err != nil {
@@ -39,6 +40,7 @@ func startFleet(t *testing.T) *fleet {
 	f := &fleet{t: t, page: "http://127.50.255.1:8000", admin: "http://127.50.255.1:8090"}
 	cmd := exec.CommandContext(t.Context(), program, "--nodes=3", "--aggregators=1", "--pods=20", "--backfill=20m", "--network=127.50.0.0/16",
 		"--listen="+strings.TrimPrefix(f.page, "http://"), "--admin="+strings.TrimPrefix(f.admin, "http://"), "--data="+t.TempDir())
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -76,6 +78,20 @@ func startFleet(t *testing.T) *fleet {
 func (f *fleet) order(path string) {
 	f.t.Helper()
 	f.do(http.MethodPost, f.admin+path, nil)
+}
+
+// awaitCopies waits until the fleet has this number of complete copies.
+func (f *fleet) awaitCopies(want int) {
+	f.t.Helper()
+	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) {
+		var copies struct{ Complete int }
+		if f.do(http.MethodGet, f.debug+"/debug/copies?format=json", &copies); copies.Complete == want {
+			return
+		}
+		if time.Since(began) > patience {
+			f.t.Fatalf("%d complete copies after %v, want %d", copies.Complete, patience, want)
+		}
+	}
 }
 
 func (f *fleet) do(method, url string, answer any) {

@@ -410,19 +410,22 @@ func testPictures(b *tab, f *fleet) {
 	}
 }
 
-// testMissing pauses a node's agent.
+// testMissing pauses a node's agent. Its copies cover the past, but not the present.
 func testMissing(b *tab, f *fleet) {
+	f.awaitCopies(6)
 	f.order("/nodes/node-3/agent?action=pause")
 	address, _, _ := past()
-	b.open(f.page + "/#/" + address)
+	b.complete(f.page + "/#/" + address)
+	await(b, coverage+`.includes("1 node from copies")`, true)
+
+	b.open(f.page + "/#/")
 	await(b, coverage+`.split(",")[0]`, "1 of 3 nodes missing")
 	eval[any](b, `document.querySelector("#coverage summary").click()`)
 	await(b, coverage+`.includes("Each node keeps its own history")`, true)
-	// On a busy machine gossip has noticed before the page asks.
-	if row := b.rows("node-3")["node-3"]; row[0] != "node-3 no answer in time" && row[0] != "node-3 agent is dead" {
-		b.t.Errorf("node-3: %q", row)
-	}
+	await(b, `/^node-3 (no answer in time|agent is dead)$/.test([...document.querySelectorAll("main tbody td")].find(cell => cell.innerText.startsWith("node-3")).innerText)`, true)
 	b.picture("missing")
-	b.open(f.page + "/#/node/node-3" + address)
-	await(b, `[...document.querySelectorAll("main h2")].at(-1).textContent`, "Pods are unknown while the node is missing")
+	b.open(f.page + "/#/node/node-3")
+	await(b, `document.body.innerText.includes("The node has no current values.")`, true)
+	b.rows()
+	b.picture("missing-node")
 }

@@ -37,7 +37,7 @@ export class NodeView {
 
   async update(report) {
     const { page, name, history } = this;
-    if (debug) this.updateProblems();
+    if (debug && this.goneMark.hidden) this.updateProblems();
     const metrics = ['measured', 'cpu', 'memory', ...Object.keys(pressures), 'networkRx', 'networkTx'];
     if (history.due) {
       const response = await history.update(parameters => page.get(`node/${encodeURIComponent(name)}`, { ...parameters, metrics }));

@@ -28,7 +28,7 @@ func (c cluster) Connect(app.Env) (app.Connection, error) {
 	}}
 	if c.fleet.virtual == nil {
 		conn.Objects, conn.Placements = objects{c.fleet}, objects{c.fleet}
-		conn.Nodes = &c.fleet.facts
+		conn.Nodes, conn.Register = &c.fleet.facts, &c.fleet.register
 		conn.Allocatable = func(string) model.Resources { return model.Resources{CPU: nodeCores * 1e9, Memory: nodeMemory} }
 	}
 	return conn, nil

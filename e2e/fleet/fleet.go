@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
@@ -53,6 +54,8 @@ type Fleet struct {
 
 	// facts are the zones and ages of the nodes in the cluster.
 	facts placement.Nodes
+	// register stands in for the ConfigMap that the aggregators share.
+	register register.Memory
 	// resizing is held while a node is added or removed.
 	resizing sync.Mutex
 	mu       sync.Mutex

@@ -84,7 +84,7 @@ func (c coverage) ofNodes(names []string) coverage {
 			part.Expected = min(part.Expected, len(names))
 		}
 		if part.LostNotListed == 0 {
-			part.Lost = slices.DeleteFunc(slices.Clone(part.Lost), func(l client.Lost) bool { return l.Node != "" && !slices.Contains(names, l.Node) })
+			part.Lost = slices.DeleteFunc(slices.Clone(part.Lost), func(l client.Lost) bool { return isNode(l.Node) && !slices.Contains(names, l.Node) })
 			part.LostNodes = len(lostNodes(part.Lost))
 		}
 	}

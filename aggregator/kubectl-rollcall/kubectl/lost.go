@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
@@ -24,14 +25,13 @@ func lostNodes(lost []client.Lost) map[string]bool {
 	return nodes
 }
 
+// isNode reports whether a lost period has a node's name, and not a count such as "3 unnamed nodes".
+func isNode(name string) bool { return !strings.Contains(name, " ") }
+
 // lostRemarks describes the first few lost periods, and counts the others.
 func lostRemarks(c client.Coverage, zone *time.Location) (lines []string) {
 	for _, l := range c.Lost[:min(len(c.Lost), namedInRemark)] {
-		node := l.Node
-		if node == "" {
-			node = "a node"
-		}
-		lines = append(lines, fmt.Sprintf("The history of %s from %s to %s is lost: %s.", node, moment(l.From, zone), moment(l.To, zone), l.Why.Text()))
+		lines = append(lines, fmt.Sprintf("The history of %s from %s to %s is lost: %s.", l.Node, moment(l.From, zone), moment(l.To, zone), l.Why.Text()))
 	}
 	if len(c.Lost)+c.LostNotListed > len(lines) {
 		lines = append(lines, fmt.Sprintf("In total, %d of %d nodes have lost history in this period.", c.LostNodes, c.Expected))
@@ -68,7 +68,7 @@ func (u *usages) markGone(ctx context.Context, c *client.Client, path string) er
 		present[m.Node] = true
 	}
 	for node := range lostNodes(u.Lost) {
-		if node != "" && !slices.ContainsFunc(u.Items, func(e entity) bool { return e.Name == node }) {
+		if isNode(node) && !slices.ContainsFunc(u.Items, func(e entity) bool { return e.Name == node }) {
 			u.Items = append(u.Items, entity{Name: node})
 		}
 	}

@@ -71,6 +71,10 @@ export const usesOthers = ({ fromCopies, lostNodes }) => Boolean(fromCopies || l
 // isLost reports whether a listed lost period overlaps the time from..to.
 export const isLost = ({ lost = [] }, from, to) => lost.some(period => period.from < to && period.to > from);
 
+// isNode reports whether a lost period has a node's name, and not a count such
+// as "3 unnamed nodes".
+export const isNode = name => !name.includes(' ');
+
 // allAnswered reports whether no node is missing. History may still be lost.
 export const allAnswered = coverage => !lacking(coverage);
 
@@ -135,7 +139,7 @@ export function showCoverage(box, parts, time, link) {
     const more = size(name, entries) - Math.min(room, entries.length);
     line.append(h('span', {}, `${outcome(name)}: `, entries.slice(0, room).map((entry, i) => [i ? ', ' : '', node(entry.node)]), more > 0 ? entries.length ? ` and ${count(more, 'other')}` : count(more, 'node') : ''));
   }
-  const period = ({ node: name, from, to }) => [name ? node(name) : 'a node', ` from ${moment(from, true)} to ${moment(to, true)}`];
+  const period = ({ node: name, from, to }) => [isNode(name) ? node(name) : name, ` from ${moment(from, true)} to ${moment(to, true)}`];
   const periods = lost.length + coverage.lostNotListed;
   if (lost.length) line.append(h('span', {}, 'lost: ', period(lost[0]), periods > 1 ? ` and ${count(periods - 1, 'other period')}` : ''));
   else if (lostNodes && (gone || old)) line.append(h('span', {}, `lost history of ${count(lostNodes, 'node')}`));

@@ -1,7 +1,7 @@
 // All nodes: a heat map, totals over time, and the nodes with the highest
 // usage.
 import { Chart } from '../chart.js';
-import { allAnswered, counted, isLost, noNode, outcome, summed, usesOthers, whyOld } from '../coverage.js';
+import { allAnswered, counted, isLost, isNode, noNode, outcome, summed, usesOthers, whyOld } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, highest, newest, newestSlot, resolution } from '../history.js';
 import { NodeMap } from '../nodemap.js';
@@ -107,7 +107,7 @@ export class FleetView {
   async updateGone() {
     const { history, page } = this, { coverage } = history;
     const sampled = [...history.series.keys()].filter(name => !Number.isNaN(newest(history.values(name, 'memory'))));
-    const names = usesOthers(coverage) ? [...sampled, ...coverage.lost.map(({ node }) => node).filter(Boolean)] : [];
+    const names = usesOthers(coverage) ? [...sampled, ...coverage.lost.map(({ node }) => node).filter(isNode)] : [];
     const gone = new Set(page.state.time.start ? names : names.filter(name => !this.nodes.has(name)));
     if ([...gone].some(name => !this.gone.has(name))) {
       const current = await page.get('node', { latest: true });

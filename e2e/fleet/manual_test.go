@@ -31,11 +31,12 @@ func TestManual(t *testing.T) {
 	if err := child.Build(t.Context(), filepath.Join(bin, "kubectl-rollcall"), "../../aggregator/kubectl-rollcall"); err != nil {
 		t.Fatal(err)
 	}
-	r := startFleet(t, 61, Config{Nodes: 3, Pods: podsOfNode, Backfill: time.Hour, Resolution: defaultSlots}, func(f *Fleet) {
+	r := startFleet(t, 61, Config{Nodes: 3, Copies: 2, Pods: podsOfNode, Backfill: time.Hour, Resolution: defaultSlots}, func(f *Fleet) {
 		// The tutorial shows a dead node, so the aggregator detects failures as in the demo.
 		f.aggregators[0].cfg.Roster.Timing = f.timing()
 		f.aggregators[0].cfg.Fanout.NodeTimeout = 5 * time.Second
 	})
+	r.awaitCopies(6)
 	addresses := strings.NewReplacer("http://127.0.0.1:8000", r.url(), "http://127.0.0.1:8090", r.admin, "127.20.", "127.61.")
 	// These functions run curl without a proxy, and the plugin without kubectl and a cluster.
 	prelude := fmt.Sprintf(`set -eo pipefail
@@ -120,13 +121,16 @@ func (e example) run(ctx context.Context, prelude, home string) error {
 }
 
 // measured matches what differs between runs: amounts, durations, times and graphs.
-var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|Mi|Gi| ?ms| ?s| ?min)\b|[\d-]+T[\d:]+Z|[▁-█][▁-█ ]*`)
+var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|Mi|Gi| ?ms| ?s| ?min)\b|[\d-]+T[\d:]+Z|\b\d{10}\b|[▁-█][▁-█ ]*`)
+
+// knownSince matches a field that only the first minutes of a fleet have.
+var knownSince = regexp.MustCompile(`,\s*"knownSince": ?\d+`)
 
 // stableLines returns the lines of an output without measured values. It sorts them, because
 // tables are ordered by usage.
 func stableLines(output string) []string {
 	var lines []string
-	for line := range strings.Lines(measured.ReplaceAllString(output, " # ")) {
+	for line := range strings.Lines(measured.ReplaceAllString(knownSince.ReplaceAllString(output, ""), " # ")) {
 		lines = append(lines, strings.Join(strings.Fields(line), " "))
 	}
 	slices.Sort(lines)

@@ -41,16 +41,19 @@ func (r *running) remove(n *node) {
 	}
 }
 
+// awaitCopies waits until the fleet has this number of complete copies.
+func (r *running) awaitCopies(want int) {
+	r.t.Helper()
+	r.eventually(fmt.Sprint(want, " complete copies"), func() bool {
+		var copies struct{ Complete int }
+		_ = json.Unmarshal([]byte(body(r.t, "http://"+r.aggregators[0].cfg.DebugListen+"/debug/copies?format=json")), &copies)
+		return copies.Complete >= want
+	})
+}
+
 func TestReplaceNode(t *testing.T) {
 	r, from, to := startResizable(t, 63, 2)
-	awaitCopies := func(want int) {
-		r.eventually(fmt.Sprint(want, " complete copies"), func() bool {
-			var copies struct{ Complete int }
-			_ = json.Unmarshal([]byte(body(t, "http://"+r.aggregators[0].cfg.DebugListen+"/debug/copies?format=json")), &copies)
-			return copies.Complete >= want
-		})
-	}
-	awaitCopies(6)
+	r.awaitCopies(6)
 	gone := r.nodes[1]
 	r.remove(gone)
 	r.order("/nodes")

@@ -102,7 +102,7 @@ export const summed = ({ answered, expected }) => answered === expected ? 'all n
 // without names what a sum over pods lacks in the time from..to, or returns ''.
 export function without(coverage, from, to) {
   if (lacking(coverage)) return `without ${count(lacking(coverage), 'node')} that may run its pods`;
-  return coverage.lostNotListed || isLost(coverage, from, to) ? 'without lost history' : '';
+  return coverage.lostNotListed || isLost(coverage, from, to) ? 'some history is lost' : '';
 }
 
 // noNode is the subject of a statement that holds for no node.
@@ -126,7 +126,7 @@ export function showCoverage(box, parts, time, link) {
   const size = (name, entries) => entries.length + (notListed[name] ?? 0);
   const gone = absent(coverage), old = stale(coverage);
   box.className = gone || lostNodes ? 'incomplete' : old ? 'old' : 'complete';
-  const line = h('p', {}, h('b', {}, `${coverage.expected || !leftOut.length ? verdict(coverage.expected, gone, old, lostNodes) : 'Nothing to show'}, ${moment(time, true)}`), leftOut.length ? h('span', {}, leftOut.join('; ')) : '');
+  const line = h('p', {}, h('b', {}, `${coverage.expected || !leftOut.length ? verdict(coverage.expected, gone, old, lostNodes, fromCopies) : 'Nothing to show'}, ${moment(time, true)}`), leftOut.length ? h('span', {}, leftOut.join('; ')) : '');
   if (fromCopies) line.append(h('span', {}, coverage.expected === 1 ? 'from a copy' : `${count(fromCopies, 'node')} from copies`));
   if (coverage.complete && !silent && !withGaps(coverage) && !unsupported.length) {
     box.replaceChildren(line);
@@ -168,9 +168,10 @@ export function showVerdict(box, problems) {
   box.replaceChildren(h('p', {}, h('b', {}, `${problems.length ? count(problems.length, 'problem') : 'No problem'}, ${moment(now(), true)}`)));
 }
 
-function verdict(expected, gone, old, lost) {
+function verdict(expected, gone, old, lost, copied) {
   if (expected === 0) return 'No node is expected';
   if (lost && !gone) return expected === 1 ? 'The node has lost history' : `${lost.toLocaleString('en')} of ${count(expected, 'node')} with lost history`;
+  if (copied && !gone && !old) return expected === 1 ? 'The history is complete' : `All ${count(expected, 'node')} covered`;
   if (expected === 1) return gone ? 'The node is missing' : old ? 'The node has no new values yet' : 'The node answered';
   if (gone) return `${gone.toLocaleString('en')} of ${count(expected, 'node')} missing`;
   return old ? `${old.toLocaleString('en')} of ${count(expected, 'node')} without new values` : `All ${count(expected, 'node')} answered`;

@@ -250,7 +250,7 @@ export class FleetView {
       const covered = known.map((nodes, i) => nodes + gone.filter(values => Number.isNaN(values[i])).length);
       const lost = i => isLost(history.coverage, ...history.span(i));
       chart.show({ title: `${title} of ${who}`, history, lines: [{ label: 'total', color: 'line1', values: sum, certain: i => !lost(i) && covered[i] >= 0.99 * all }],
-        note: i => lost(i) ? h('span', { class: 'bad' }, 'without lost history') : covered[i] < all ? h('span', { class: 'bad' }, `only ${count(known[i], 'node')}`) : '' });
+        note: i => lost(i) ? h('span', { class: 'bad' }, 'some history is lost') : covered[i] < all ? h('span', { class: 'bad' }, `only ${count(known[i], 'node')}`) : '' });
     }
   }
 }

@@ -42,7 +42,7 @@ export class NodeView {
     if (history.due) {
       const response = await history.update(parameters => page.get(`node/${encodeURIComponent(name)}`, { ...parameters, metrics }));
       report('charts', history.coverage);
-      this.showCharts(response.nodes[0]?.allocatable);
+      this.showCharts(history.series.get(name)?.cpu && response.nodes[0]?.allocatable); // an empty chart has no scale for it
     }
     if (this.pods.due) await this.pods.update(parameters => getPods(page, 'pod', { ...parameters, node: name }));
     const live = !page.state.time.start, elsewhere = usesOthers(history.coverage);

@@ -129,8 +129,9 @@ func (p *past) record() {
 	p.start = time.Now().Add(-slot).Truncate(slot)
 	p.points = map[string][]point{}
 	p.eventually("a rate of the pod on each node", func(ctx context.Context) error {
-		// The period ends before the newest slots, whose samples may still arrive.
-		p.end = time.Now().Add(-slot).Truncate(slot)
+		// PromQL reads two slots beyond the period, because a kubelet's measurements arrive late.
+		// Those slots must be over.
+		p.end = time.Now().Add(-3 * slot).Truncate(slot)
 		if !p.end.After(p.start) {
 			return errors.New("the period is empty")
 		}
@@ -152,7 +153,7 @@ func (p *past) record() {
 // error or an incomplete result is retried. A different result that claims to be complete fails.
 func (p *past) same(when string) {
 	p.Helper()
-	began := time.Now()
+	began, logged := time.Now(), ""
 	p.eventually(when, func(ctx context.Context) error {
 		err := p.onBoth(ctx, func(get getter) error {
 			p.queries++
@@ -167,8 +168,9 @@ func (p *past) same(when string) {
 			}
 			return p.samePoints(when, get)
 		})
-		if err != nil {
-			p.Logf("%s: %v", when, err)
+		if err != nil && err.Error() != logged {
+			logged = err.Error()
+			p.Logf("%s: %s", when, logged)
 		}
 		return err
 	})

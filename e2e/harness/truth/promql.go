@@ -111,8 +111,13 @@ func (j *Judge) checkQuery(ctx context.Context, path string, q question) error {
 		return err
 	}
 	refused, err := j.refused(ctx, "/strict"+path, nil)
-	tolerated := !refused && len(q.times) == 1 && j.Lacks != nil && len(j.Lacks.Lost) > 0
-	if err == nil && refused != got.incomplete && !tolerated {
+	if err == nil && !refused && got.incomplete && len(q.times) == 1 {
+		// A missing node may have become a lost one since the first request.
+		if got, err = j.query(ctx, path); strings.HasPrefix(got.report, "PromQL warning: samples of ") {
+			return err
+		}
+	}
+	if err == nil && refused != got.incomplete {
 		err = fmt.Errorf("has a warning: %t, but is refused under /strict: %t", got.incomplete, refused)
 	}
 	return err

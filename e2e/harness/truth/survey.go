@@ -105,9 +105,7 @@ func (s *Survey) verdict(h *History, q question, got result) error {
 	variants := []variant{{}, {beforeReturn: true}}
 	if got.incomplete {
 		variants = slices.Insert(variants, 0, variant{absent: s.Absent}, variant{absent: s.Absent, beforeReturn: true})
-	}
-	if got.incomplete && len(q.times) == 1 {
-		variants = append(variants, variant{absent: s.withoutNewest(h, q.times[0])})
+		variants = append(variants, variant{absent: s.withoutFailed(h, q)})
 	}
 	var truths []Values
 	var wrong error
@@ -130,14 +128,17 @@ func (s *Survey) verdict(h *History, q question, got result) error {
 	return nil
 }
 
-// withoutNewest returns the absent slots of an instant query that reads the newest values at t.
-// These never come from a copy, so it lacks all slots of a missing node that has none after t.
-func (s *Survey) withoutNewest(h *History, t int64) map[string][]int64 {
+// withoutFailed returns the absent slots, and all slots of the missing nodes that q may lack
+// entirely. One is a faulty node, whose agent returns a part of its history to some requests only.
+// The other is a node without later slots in an instant query, because the newest values never
+// come from a copy.
+func (s *Survey) withoutFailed(h *History, q question) map[string][]int64 {
 	h = h.without(nil, 0)
 	absent := map[string][]int64{}
 	for node := range h.nodes {
 		absent[node] = s.Absent[node]
-		if slots := h.slots(node); s.missing(node) && slices.Max(slots) <= t {
+		slots := h.slots(node)
+		if newest := len(q.times) == 1 && slices.Max(slots) <= q.times[0]; s.missing(node) && (newest || slices.Contains(s.Faulty, node)) {
 			absent[node] = slots
 		}
 	}

@@ -45,6 +45,12 @@ type size struct {
 	// realAgents is the number of nodes, counted from the last, that run the real agent.
 	// The other agents are virtual.
 	realAgents int
+	// copies is the aggregator's --copies.
+	copies int
+	// If lifetime is set, each node has replaced another after that time, throughout the day
+	// before historyEnd. All agents must then be real.
+	lifetime   time.Duration
+	historyEnd time.Time
 }
 
 // A cluster is the surroundings of the measured programs: an API server, kubelets and virtual
@@ -62,6 +68,7 @@ type cluster struct {
 	gossipKey   string
 	seeds       []string
 	deployments []virtual.Deployment
+	residents   []virtual.Resident // the pods at the start, by node
 	// replayed is the slot that kubelets report while history is generated, or zero.
 	replayed atomic.Int64
 
@@ -101,7 +108,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if err := identitytest.WriteGossipKey(c.gossipKey); err != nil {
 		return err
 	}
-	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments}
+	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.size.copies > 0}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {
 		return err
@@ -178,9 +185,9 @@ func (c *cluster) startKubelets(census *virtual.Census) error {
 		}
 		return model.SlotOf(time.Now(), resolution)
 	}
-	pods := slices.Collect(census.At(slot()))
+	c.residents = slices.Collect(census.At(slot()))
 	for i := range c.nodes {
-		kubelet := kubelets.New(i, pods[i*c.pods:(i+1)*c.pods], c.recording, slot)
+		kubelet := kubelets.New(i, c.residents[i*c.pods:(i+1)*c.pods], c.recording, slot)
 		if err := c.serve(c.nodeAddress(i), kubeletPort, kubelet); err != nil {
 			return err
 		}

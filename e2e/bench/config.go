@@ -18,6 +18,7 @@ type config struct {
 	only           []string
 	duration       time.Duration
 	dashboardNodes int
+	clusterCopies  int
 }
 
 // AddFlags implements [cli.Config].
@@ -25,6 +26,7 @@ func (c *config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.bin, "bin", "bin", "directory with rollcall-agent and rollcall-aggregator, of this or another release")
 	fs.StringSliceVar(&c.only, "only", partNames(), "parts to run")
 	fs.DurationVar(&c.duration, "duration", time.Minute, "how long metrics.k8s.io is measured in each cluster")
+	fs.IntVar(&c.clusterCopies, "copies", manifestCopies, "copies of each node's history in the sizing and the comparisons, at most 2; use 0 for a release without copies")
 	fs.IntVar(&c.dashboardNodes, "dashboard-nodes", 100, "nodes in the cluster for dashboards; copying their history to the peers takes most of the time")
 }
 
@@ -41,6 +43,9 @@ func (c *config) Validate() error {
 	}
 	if c.dashboardNodes < 1 || c.dashboardNodes > virtual.MaxNodes {
 		errs = append(errs, fmt.Errorf("--dashboard-nodes %d is not between 1 and %d", c.dashboardNodes, virtual.MaxNodes))
+	}
+	if c.clusterCopies < 0 || c.clusterCopies > manifestCopies {
+		errs = append(errs, fmt.Errorf("--copies %d is not between 0 and %d", c.clusterCopies, manifestCopies))
 	}
 	return errors.Join(errs...)
 }

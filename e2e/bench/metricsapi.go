@@ -27,6 +27,7 @@ const (
 // measureMetricsAPI measures Rollcall, and optionally metrics-server, while a client lists all
 // nodes and all pods once per slot.
 func (b *bench) measureMetricsAPI(ctx context.Context, s size, withPeer bool) error {
+	s.copies = b.clusterCopies
 	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
 		aggregator, err := c.startAggregator(ctx, "aggregator")
 		if err != nil {
@@ -34,6 +35,9 @@ func (b *bench) measureMetricsAPI(ctx context.Context, s size, withPeer bool) er
 		}
 		agents, err := c.startAgents(ctx)
 		if err != nil {
+			return err
+		}
+		if err := c.awaitCopies(ctx, aggregator); err != nil {
 			return err
 		}
 		servers := []*pod{aggregator}

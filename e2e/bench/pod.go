@@ -49,7 +49,7 @@ func (c *cluster) startPod(ctx context.Context, spec podSpec) (*pod, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.name, err)
 	}
-	c.closers = append(c.closers, started.Stop)
+	c.closers = append(c.closers, started.Kill) // A stopping agent would wait for new copies.
 	for _, p := range []probe{spec.readiness, spec.liveness} {
 		c.background.Go(func() {
 			for sleep(ctx, p.period) == nil && started.Err() == nil {

@@ -46,6 +46,7 @@ type report struct {
 	mu          sync.Mutex
 	comparisons []comparison
 	sizings     []sizing
+	tables      string
 }
 
 func (r *report) addComparison(c comparison) {
@@ -60,11 +61,22 @@ func (r *report) addSizing(s sizing) {
 	r.sizings = append(r.sizings, s)
 }
 
+func (r *report) addTable(header []string, rows [][]string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tables += table(header, rows)
+}
+
+// ratioRow returns a row with two values and the ratio of the second to the first.
+func ratioRow(name string, base, other float64) []string {
+	return []string{name, number(base), number(other), fmt.Sprintf("%.2f", other/base)}
+}
+
 // write writes the results as Markdown.
 func (r *report) write(w io.Writer) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, err := io.WriteString(w, r.comparisonTable()+r.sizingTable())
+	_, err := io.WriteString(w, r.comparisonTable()+r.sizingTable()+r.tables)
 	return err
 }
 

@@ -40,6 +40,12 @@ func (c *cluster) startAggregator(ctx context.Context, name string, more ...stri
 	args = append(args, "--name", name, "--listen", hostPort(addr, apiPort), "--debug-listen", hostPort(addr, debugPort),
 		"--expected-nodes", "kubernetes", "--own-namespace", ownNamespace, "--kubeconfig", c.kubeconfig,
 		"--resource-metrics", "--resource-listen", hostPort(addr, securePort), "--prometheus-compat-listen", "")
+	if c.size.copies > 0 {
+		args = append(args, "--copies", fmt.Sprint(c.size.copies))
+	}
+	if c.size.copies > 0 && c.realAgents == 1 { // It could not fetch from virtual agents.
+		args = append(args, "--holders", fmt.Sprint("kubernetes.io/hostname!=node-", c.nodes))
+	}
 	url := "http://" + hostPort(addr, apiPort)
 	return c.startPod(ctx, podSpec{
 		name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-aggregator"), args: slices.Concat(args, more), memoryLimit: aggregatorMemoryLimit,
@@ -63,7 +69,12 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 		args = append(args, "--node-name", name, "--data-dir", c.dataDir(name),
 			"--peer-listen", hostPort(addr, peerPort), "--local-listen", hostPort(addr, debugPort),
 			"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", token)
-		if err := c.generateHistory(ctx, args); err != nil {
+		if c.lifetime > 0 {
+			err = c.writeGenerations(ctx, i, name)
+		} else {
+			err = c.generateHistory(ctx, args)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("generate the history of %s: %w", name, err)
 		}
 		url := "http://" + hostPort(addr, metricsPort)

@@ -40,6 +40,8 @@ var parts = []part{
 	{"5000", nil, func(ctx context.Context, b *bench) error {
 		return b.measureMetricsAPI(ctx, size{nodes: 5000, pods: 30, realAgents: 1}, false)
 	}},
+	{"copies", nil, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
+	{"departed", nil, func(ctx context.Context, b *bench) error { return b.measureDeparted(ctx) }},
 	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {
 		return b.measureDashboards(ctx, size{nodes: b.dashboardNodes, pods: 30, realAgents: 1})
 	}},

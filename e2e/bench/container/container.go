@@ -34,7 +34,7 @@ type Container struct {
 	exited chan struct{}
 }
 
-// Start starts a container. The caller must call [Container.Stop].
+// Start starts a container. The caller must call [Container.Stop] or [Container.Kill].
 //
 // The kernel charges a cached page to the first cgroup that reads it. Start therefore copies
 // the program and evicts cfg.Dir from the page cache, as if the container had a node to itself.
@@ -85,8 +85,13 @@ func (c *Container) Err() error {
 }
 
 // Stop sends SIGTERM and waits for the program to exit. It may be called more than once.
-func (c *Container) Stop() error {
-	if err := c.cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
+func (c *Container) Stop() error { return c.end(syscall.SIGTERM) }
+
+// Kill is like [Container.Stop], but sends SIGKILL.
+func (c *Container) Kill() error { return c.end(syscall.SIGKILL) }
+
+func (c *Container) end(signal syscall.Signal) error {
+	if err := c.cmd.Process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("stop %s: %w", c.name, err)
 	}
 	<-c.exited

@@ -1,11 +1,13 @@
 package kubelets
 
 import (
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 
+	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -33,6 +35,25 @@ func newSummary(r *track.Recording, seed uint64, pods []virtual.Resident, slot i
 func (s *summary) advance(slot int64) {
 	for i, t := range s.tracks {
 		s.samples[i] = t.Next(slot)
+	}
+}
+
+// Scrapes returns a function that yields the samples of the i-th node for each slot from first on,
+// with the node before its pods. That is much faster than sampling a [Kubelet].
+func Scrapes(i int, pods []virtual.Resident, recording *track.Recording, first int64) func(slot int64) *model.Scrape {
+	s, window := newSummary(recording, uint64(i), pods, first), sampler.RateWindow{}
+	return func(slot int64) *model.Scrape {
+		s.advance(slot)
+		groups := []model.PodSamples{{Samples: slices.Clone(s.samples[0])}}
+		for j, p := range pods {
+			groups = append(groups, model.PodSamples{Pod: p.PodRef, Samples: slices.Clone(s.samples[1+j])})
+		}
+		for _, g := range groups {
+			for j := range g.Samples {
+				window.See(g.Pod, &g.Samples[j])
+			}
+		}
+		return &model.Scrape{Groups: groups}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -60,7 +61,17 @@ func newAgent(c *Config, cast *cast, node int, log *slog.Logger) (*agent, error)
 	if a.id, err = c.Identity.With(cert); err != nil {
 		return nil, fmt.Errorf("%s: %w", a.name, err)
 	}
-	a.peer = api.Peer(api.PeerConfig{Node: a.name, Resolution: c.Resolution, Retention: c.History}, a.ring, http.NotFoundHandler(), log, nowhere{})
+	cfg := api.PeerConfig{Node: a.name, Resolution: c.Resolution, Retention: c.History}
+	if c.Copies {
+		cfg.Periods = a.ring.periods
+	}
+	a.peer = api.Peer(cfg, a.ring, http.NotFoundHandler(), log, nowhere{})
+	if c.Copies {
+		mux := http.NewServeMux()
+		mux.Handle("/", a.peer)
+		mux.Handle(copies.Path, &ledger{ring: a.ring, grants: map[string]copies.Grant{}})
+		a.peer = mux
+	}
 	return a, nil
 }
 

@@ -22,6 +22,7 @@
 //	ring.go      a node's history, as agent/api asks for it
 //	truth.go     what it should say, from the samples and not from the chunks
 //	agent.go     one agent: its listener, its server, its faults
+//	ledger.go    its reports and the copies that it was ordered to hold
 //	socket.go    connections that can fall silent or be reset
 //	fault.go     the ways of answering badly, and their names
 //	lie.go       answers that are not true

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/crowd"
@@ -70,12 +71,15 @@ func (f *Fleet) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	now := time.Now()
+	now, capabilities := time.Now(), api.Capabilities
+	if f.cfg.Copies {
+		capabilities = holder.Capabilities
+	}
 	who := make([]crowd.Member, len(f.agents))
 	for i, a := range f.agents {
 		who[i] = crowd.Member{
 			Peer: identity.Peer{Role: identity.Agent, Name: a.name},
-			Addr: a.addr, PeerPort: PeerPort, Start: now, Capabilities: api.Capabilities,
+			Addr: a.addr, PeerPort: PeerPort, Start: now, Capabilities: capabilities,
 		}
 	}
 	var err error

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
+)
+
+const (
+	// dayRange is a day, less the time for which the oldest samples must outlast the measurement.
+	dayRange = retention - 15*time.Minute
+	// repeats is how often each query is sent.
+	repeats = 20
+)
+
+// dayQueries are graphs of the fleet dashboard. $unique is a value that no label has. It differs
+// in each request, so that no result comes from the cache.
+var dayQueries = []struct{ name, expr string }{
+	{"CPU by namespace", `sum by (namespace) (rate(container_cpu_usage_seconds_total{container!="",container!="$unique"}[$__rate_interval]))`},
+	{"memory by namespace", `sum by (namespace) (container_memory_working_set_bytes{container!="",container!="$unique"})`},
+	{"top 10 nodes by CPU", `topk(10, sum by (node) (rate(node_cpu_usage_seconds_total{node!="$unique"}[$__rate_interval])))`},
+}
+
+// measureDeparted compares the aggregator's CPU time for the same samples, on nodes that lived all
+// day and on nodes that lived four hours each.
+func (b *bench) measureDeparted(ctx context.Context) error {
+	steady := size{nodes: 10, pods: 30, realAgents: 10, copies: manifestCopies, lifetime: retention, historyEnd: time.Now().Truncate(2 * time.Minute)}
+	brief := steady
+	brief.lifetime = 4 * time.Hour
+	end := steady.historyEnd.Add(-2 * time.Minute)
+	return b.withSides(ctx, [2]size{steady, brief}, func(ctx context.Context, sides [2]*side) error {
+		client := &http.Client{Transport: &http.Transport{DisableCompression: true}}
+		defer client.CloseIdleConnections()
+		for _, s := range sides {
+			if err := s.checkSamples(ctx, client, end); err != nil {
+				return err
+			}
+		}
+		var rows [][]string
+		for _, q := range dayQueries {
+			b.log.Info("measuring", "query", q.name)
+			var cpu [2]float64 // ms per request
+			var last [2][]byte
+			for n := range repeats {
+				route, params := timeRange{dayRange, 2 * time.Minute}.request(query{Expr: strings.ReplaceAll(q.expr, "$unique", fmt.Sprint("none-", n))}, end)
+				for i, s := range sides {
+					usage, err := container.Measure(func() (err error) {
+						last[i], err = postForm(ctx, client, strictURL(s.aggregator)+"/api/v1/"+route, params)
+						return err
+					}, s.aggregator.Container)
+					if err != nil {
+						return fmt.Errorf("%s: %w", q.name, err)
+					}
+					cpu[i] += usage[s.aggregator.Container].Milliseconds() / repeats
+				}
+			}
+			if err := checkAgreement(last[0], last[1]); err != nil {
+				return fmt.Errorf("%s: departed nodes: %w", q.name, err)
+			}
+			rows = append(rows, ratioRow(q.name, cpu[0], cpu[1]))
+		}
+		b.report.addTable([]string{"aggregator's CPU for a day, ms", "10 nodes of 24 h", "60 nodes of 4 h", "ratio"}, rows)
+		return nil
+	})
+}
+
+// checkSamples returns an error unless the aggregator finds a sample of each pod in each slot of
+// the day before end.
+func (s *side) checkSamples(ctx context.Context, client *http.Client, end time.Time) error {
+	expr := fmt.Sprintf(`sum(count_over_time(container_memory_working_set_bytes{pod!="",container=""}[%v]))`, model.Duration(dayRange))
+	body, err := postForm(ctx, client, strictURL(s.aggregator)+"/api/v1/query", url.Values{"query": {expr}, "time": {fmt.Sprint(end.Unix())}})
+	if err != nil {
+		return err
+	}
+	var parsed struct{ Data struct{ Result model.Vector } }
+	if err := json.Unmarshal(body, &parsed); err != nil {
+		return err
+	}
+	want := s.nodes * s.pods * int(dayRange/resolution)
+	if got := parsed.Data.Result; len(got) != 1 || int(got[0].Value) != want {
+		return fmt.Errorf("nodes that lived %v should have %d samples of pods: %.500s", s.lifetime, want, body)
+	}
+	return nil
+}

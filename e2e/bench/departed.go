@@ -39,11 +39,6 @@ func (b *bench) measureDeparted(ctx context.Context) error {
 	return b.withSides(ctx, [2]size{steady, brief}, func(ctx context.Context, sides [2]*side) error {
 		client := &http.Client{Transport: &http.Transport{DisableCompression: true}}
 		defer client.CloseIdleConnections()
-		for _, s := range sides {
-			if err := s.checkSamples(ctx, client, end); err != nil {
-				return err
-			}
-		}
 		var rows [][]string
 		for _, q := range dayQueries {
 			b.log.Info("measuring", "query", q.name)
@@ -68,25 +63,31 @@ func (b *bench) measureDeparted(ctx context.Context) error {
 			rows = append(rows, ratioRow(q.name, cpu[0], cpu[1]))
 		}
 		b.report.addTable([]string{"aggregator's CPU for a day, ms", "10 nodes of 24 h", "60 nodes of 4 h", "ratio"}, rows)
-		return nil
+		return checkSamples(ctx, client, sides, end)
 	})
 }
 
-// checkSamples returns an error unless the aggregator finds a sample of each pod in each slot of
-// the day before end.
-func (s *side) checkSamples(ctx context.Context, client *http.Client, end time.Time) error {
+// checkSamples returns an error unless both aggregators count the same samples of pods in the day
+// before end. A kubelet's repeated measurement counts once, unless a new pod begins with it. So
+// each departed pod may add one sample.
+func checkSamples(ctx context.Context, client *http.Client, sides [2]*side, end time.Time) error {
 	expr := fmt.Sprintf(`sum(count_over_time(container_memory_working_set_bytes{pod!="",container=""}[%v]))`, model.Duration(dayRange))
-	body, err := postForm(ctx, client, strictURL(s.aggregator)+"/api/v1/query", url.Values{"query": {expr}, "time": {fmt.Sprint(end.Unix())}})
-	if err != nil {
-		return err
+	var counts [2]int
+	for i, s := range sides {
+		body, err := postForm(ctx, client, strictURL(s.aggregator)+"/api/v1/query", url.Values{"query": {expr}, "time": {fmt.Sprint(end.Unix())}})
+		if err != nil {
+			return err
+		}
+		var parsed struct{ Data struct{ Result model.Vector } }
+		if err := json.Unmarshal(body, &parsed); err != nil || len(parsed.Data.Result) != 1 {
+			return fmt.Errorf("no count of samples in %.500s", body)
+		}
+		counts[i] = int(parsed.Data.Result[0].Value)
 	}
-	var parsed struct{ Data struct{ Result model.Vector } }
-	if err := json.Unmarshal(body, &parsed); err != nil {
-		return err
-	}
-	want := s.nodes * s.pods * int(dayRange/resolution)
-	if got := parsed.Data.Result; len(got) != 1 || int(got[0].Value) != want {
-		return fmt.Errorf("nodes that lived %v should have %d samples of pods: %.500s", s.lifetime, want, body)
+	brief := sides[1]
+	brief.log.Info("counted the samples of pods", "steady", counts[0], "brief", counts[1])
+	if more := counts[1] - counts[0]; more < 0 || more > brief.nodes*brief.pods*(brief.generations()-1) {
+		return fmt.Errorf("steady nodes have %d samples of pods, but short-lived nodes have %d", counts[0], counts[1])
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (c *cluster) withDisk(node string, use func(disk) error) error {
 // pods, and the values do not depend on how many there were. The node gets one copy of each
 // predecessor, and the aggregator later orders the others.
 func (c *cluster) writeGenerations(ctx context.Context, i int, node string) error {
-	files, err := c.ca.Issue(identity.Peer{Role: identity.Aggregator, Name: "former"})
+	files, err := c.ca.Issue(identity.Peer{Role: identity.Aggregator, Name: "former-" + node})
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/agent/app"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -60,6 +61,8 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 		return nil, err
 	}
 	var specs []podSpec
+	var writers errgroup.Group
+	defer func() { _ = writers.Wait() }() // on an early return
 	for i := c.nodes - c.realAgents; i < c.nodes; i++ {
 		name, addr := fmt.Sprint("node-", i+1), c.nodeAddress(i)
 		args, err := c.memberFlags(identity.Peer{Role: identity.Agent, Name: name}, addr)
@@ -70,11 +73,8 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 			"--peer-listen", hostPort(addr, peerPort), "--local-listen", hostPort(addr, debugPort),
 			"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", token)
 		if c.lifetime > 0 {
-			err = c.writeGenerations(ctx, i, name)
-		} else {
-			err = c.generateHistory(ctx, args)
-		}
-		if err != nil {
+			writers.Go(func() error { return c.writeGenerations(ctx, i, name) })
+		} else if err := c.generateHistory(ctx, args); err != nil {
 			return nil, fmt.Errorf("generate the history of %s: %w", name, err)
 		}
 		url := "http://" + hostPort(addr, metricsPort)
@@ -82,6 +82,9 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 			name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-agent"), args: args, memoryLimit: agentMemoryLimit,
 			readiness: probe{url + "/readyz", 5 * time.Second}, liveness: probe{url + "/livez", 10 * time.Second},
 		})
+	}
+	if err := writers.Wait(); err != nil {
+		return nil, fmt.Errorf("write the history: %w", err)
 	}
 	var agents []*pod
 	for _, spec := range specs {

@@ -422,7 +422,7 @@ func testMissing(b *tab, f *fleet) {
 	await(b, coverage+`.split(",")[0]`, "1 of 3 nodes missing")
 	eval[any](b, `document.querySelector("#coverage summary").click()`)
 	await(b, coverage+`.includes("Each node keeps its own history")`, true)
-	await(b, `/^node-3 (no answer in time|agent is dead)$/.test([...document.querySelectorAll("main tbody td")].find(cell => cell.innerText.startsWith("node-3")).innerText)`, true)
+	await(b, `/^node-3 (no answer in time|agent is dead)$/.test([...document.querySelectorAll("main tbody td")].find(cell => cell.innerText.startsWith("node-3"))?.innerText)`, true)
 	b.picture("missing")
 	b.open(f.page + "/#/node/node-3")
 	await(b, `document.body.innerText.includes("The node has no current values.")`, true)

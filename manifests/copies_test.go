@@ -84,7 +84,7 @@ func TestUpdateStrategy(t *testing.T) {
 
 func TestSizeLimit(t *testing.T) {
 	for values, want := range map[string]string{
-		"copies: {count: 0}":                   "256Mi",
+		"copies: {count: 0}":                   "512Mi",
 		"copies: {maxDisk: 1Gi}":               "1280Mi",
 		"persistence: {sizeLimit: 1.5Gi}":      "1792Mi",
 		"persistence: {sizeLimit: 500M}":       "733Mi",

@@ -114,7 +114,7 @@ persistence: &persistence
   # The directory on the node, for the type hostPath.
   hostPath: /var/lib/rollcall
   # The size limit of the emptyDir, for the node's own history. It must be twice the agents'
-  # --max-disk. With copies, the chart adds copies.maxDisk.
+  # --max-disk. The chart adds copies.maxDisk.
   sizeLimit: 256Mi
 
 # Copies of each node's history on other nodes, so that it outlives the node.

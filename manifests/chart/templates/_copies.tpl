@@ -57,9 +57,9 @@ its lookup. Without a cluster, this only detects that copies are off.
 {{- if ne $count "0" }}true{{ end }}
 {{- end }}
 
-{{/* The size limit of the agents' emptyDir. */}}
+{{/* The size limit of the agents' emptyDir. Agents keep their copies for a while after copies are turned off. */}}
 {{- define "rollcall.sizeLimit" -}}
-{{- if and .Values.persistence.sizeLimit .Values.copies.count -}}
+{{- if .Values.persistence.sizeLimit -}}
 {{ add (include "rollcall.mebibytes" .Values.persistence.sizeLimit) (include "rollcall.mebibytes" .Values.copies.maxDisk) }}Mi
 {{- else -}}
 {{ .Values.persistence.sizeLimit }}

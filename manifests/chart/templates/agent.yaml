@@ -99,7 +99,7 @@ spec:
         - --enrol=rollcall-members:9810
         - --enrol-token-file=/var/run/rollcall/token
         - --tls-ca-file=/var/run/rollcall/ca.crt
-        {{- if and .Values.copies.count (ne .Values.copies.maxDisk "256Mi") }}
+        {{- if ne .Values.copies.maxDisk "256Mi" }}
         - --max-copies-disk={{ .Values.copies.maxDisk }}
         {{- end }}
         {{- if .Values.kubelet.caConfigMap }}

@@ -108,7 +108,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if err := identitytest.WriteGossipKey(c.gossipKey); err != nil {
 		return err
 	}
-	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.size.copies > 0}
+	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {
 		return err

@@ -59,12 +59,13 @@ func (s *side) prepare(ctx context.Context) (err error) {
 
 // awaitCopies waits until each node, living or departed, has all of its copies.
 func (c *cluster) awaitCopies(ctx context.Context, aggregator *pod) error {
-	if c.size.copies == 0 {
+	if c.copies == 0 {
 		return nil
 	}
 	c.log.Info("waiting for copies", "nodes", c.nodes)
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	return aggregator.await(ctx, func(ctx context.Context) error {
-		body, err := send(ctx, http.DefaultClient, http.MethodGet, "http://"+hostPort(aggregator.addr, debugPort)+"/debug/copies?format=json", nil, nil)
+		body, err := send(ctx, client, http.MethodGet, "http://"+hostPort(aggregator.addr, debugPort)+"/debug/copies?format=json", nil, nil)
 		if err != nil {
 			return err
 		}

@@ -41,10 +41,10 @@ func (c *cluster) startAggregator(ctx context.Context, name string, more ...stri
 	args = append(args, "--name", name, "--listen", hostPort(addr, apiPort), "--debug-listen", hostPort(addr, debugPort),
 		"--expected-nodes", "kubernetes", "--own-namespace", ownNamespace, "--kubeconfig", c.kubeconfig,
 		"--resource-metrics", "--resource-listen", hostPort(addr, securePort), "--prometheus-compat-listen", "")
-	if c.size.copies > 0 {
-		args = append(args, "--copies", fmt.Sprint(c.size.copies))
+	if c.copies > 0 {
+		args = append(args, "--copies", fmt.Sprint(c.copies))
 	}
-	if c.size.copies > 0 && c.realAgents == 1 { // It could not fetch from virtual agents.
+	if c.copies > 0 && c.realAgents == 1 { // It could not fetch from virtual agents.
 		args = append(args, "--holders", fmt.Sprint("kubernetes.io/hostname!=node-", c.nodes))
 	}
 	url := "http://" + hostPort(addr, apiPort)

@@ -422,7 +422,10 @@ func testMissing(b *tab, f *fleet) {
 	await(b, coverage+`.split(",")[0]`, "1 of 3 nodes missing")
 	eval[any](b, `document.querySelector("#coverage summary").click()`)
 	await(b, coverage+`.includes("Each node keeps its own history")`, true)
-	await(b, `/^node-3 (no answer in time|agent is dead)$/.test([...document.querySelectorAll("main tbody td")].find(cell => cell.innerText.startsWith("node-3"))?.innerText)`, true)
+	// The node's old values are shown for three slots, which takes about as long as one await may.
+	const cell = `[...document.querySelectorAll("main tbody tr > *")].find(cell => cell.innerText.startsWith("node-3"))?.innerText`
+	await(b, `/^node-3 ((30|45) s old|no answer in time|agent is dead)$/.test(`+cell+`)`, true)
+	await(b, `/^node-3 (no answer in time|agent is dead)$/.test(`+cell+`)`, true)
 	b.picture("missing")
 	b.open(f.page + "/#/node/node-3")
 	await(b, `document.body.innerText.includes("The node has no current values.")`, true)

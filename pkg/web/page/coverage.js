@@ -97,7 +97,8 @@ export function counted(number, noun, coverage) {
 export const noSamples = coverage => coverage.complete ? 'No samples in this time range' : allAnswered(coverage) ? 'History of this time range is lost' : 'Unknown while nodes are missing';
 
 // summed names the nodes in a sum over all nodes.
-export const summed = ({ answered, expected }) => answered === expected ? 'all nodes' : `the ${answered.toLocaleString('en')} of ${count(expected, 'node')} that answered`;
+export const summed = ({ answered, expected, missing }) => answered === expected ? 'all nodes'
+  : `the ${answered.toLocaleString('en')} of ${count(expected, 'node')} that answered${missing.some(entry => entry.copyUntil) ? ', and of copies' : ''}`;
 
 // without names what a sum over pods lacks in the time from..to, or returns ''.
 export function without(coverage, from, to) {

@@ -68,7 +68,8 @@ func TestPeerAPIRefusesStrangers(t *testing.T) {
 			if c.reason == "" {
 				return
 			}
-			if !identity.Unauthorized(err) {
+			// Agents pass the handshake, because holders fetch history.
+			if !identity.Unauthorized(err) && (c.reason != "wrong_role" || !errors.Is(err, errForbidden)) {
 				t.Errorf("%v does not count as unauthorized", err)
 			}
 			if count := refused(t, n.cfg.MetricsListen, c.reason); count != tries {
@@ -92,7 +93,9 @@ func refused(t *testing.T, listen, reason string) int {
 	return count
 }
 
-// askPeer asks an agent as whoever the files say.
+var errForbidden = errors.New("status 403")
+
+// askPeer sends a request to an agent with the certificate in files.
 func askPeer(t *testing.T, f *Fleet, url string, files identity.Files) error {
 	t.Helper()
 	ca, err := os.ReadFile(f.authority.CA())
@@ -118,6 +121,9 @@ func askPeer(t *testing.T, f *Fleet, url string, files identity.Files) error {
 	defer resp.Body.Close()
 	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
 		return err
+	}
+	if resp.StatusCode == http.StatusForbidden {
+		return errForbidden
 	}
 	if resp.StatusCode != http.StatusOK {
 		t.Errorf("status %d", resp.StatusCode)

@@ -2,6 +2,7 @@ package holder
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -126,6 +127,7 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 		case client == h.cfg.ID.Self() && r.Method == http.MethodGet && r.URL.Path == heldPath:
 			h.serveHeld(w)
 		default:
+			h.cfg.ID.Report(&identity.Refusal{Reason: identity.WrongRole, Err: fmt.Errorf("%s is not an aggregator", client)}, r.RemoteAddr)
 			w.Header().Set("Connection", "close")
 			http.Error(w, "aggregators only", http.StatusForbidden)
 		}

@@ -22,7 +22,7 @@ func newMetrics(reg prometheus.Registerer, expiry func() float64) *metrics {
 	}, []string{"result"})
 	refused := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "rollcall_identity_refused_total",
-		Help: "Handshakes in which this process refused the other side, by reason.",
+		Help: "Handshakes and requests in which this process refused the other side's certificate, by reason.",
 	}, []string{"reason"})
 	reg.MustRegister(notAfter, reloads, refused)
 	m := &metrics{

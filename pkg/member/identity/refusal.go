@@ -32,7 +32,7 @@ func reasons() []Reason {
 	return []Reason{NoCertificate, Untrusted, Expired, Malformed, WrongRole, WrongName}
 }
 
-// A Refusal is the error of a handshake in which this process rejected the remote side.
+// A Refusal is the reason why this process rejected the certificate of the remote side.
 type Refusal struct {
 	Reason Reason
 	Err    error

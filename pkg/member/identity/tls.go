@@ -82,12 +82,18 @@ func (s *Source) connectionConfig(m *material, allow Role, anonymous bool, also 
 			if refusal == nil {
 				return nil
 			}
-			s.metrics.refused[refusal.Reason].Inc()
-			if skipped, ok := s.refused.Allow(string(refusal.Reason)); ok {
-				s.log.Warn("client refused", "reason", refusal.Reason, "remote", remote, "error", refusal.Err, "not_logged_before", skipped)
-			}
+			s.Report(refusal, remote)
 			return refusal
 		},
+	}
+}
+
+// Report counts and logs that the client at remote was refused. A handler behind
+// [Source.MemberConfig] calls it for the clients that it refuses itself.
+func (s *Source) Report(refusal *Refusal, remote string) {
+	s.metrics.refused[refusal.Reason].Inc()
+	if skipped, ok := s.refused.Allow(string(refusal.Reason)); ok {
+		s.log.Warn("client refused", "reason", refusal.Reason, "remote", remote, "error", refusal.Err, "not_logged_before", skipped)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/url"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -36,14 +37,16 @@ func judgeQueries(t *testing.T, r *running, p *promServer) {
 	// window is in it.
 	span := url.Values{"start": {fmt.Sprintf("%d.5", end-5)}, "end": {fmt.Sprint(end)}, "step": {"1"}}
 	span.Set("lookback_delta", promLookback.String())
-	// Before version 3, Prometheus extrapolated counters that have just begun by another
-	// rule, and looked back a moment longer: the queries are about pods that were there all
-	// the time.
+	// The queries select only pods that ran the whole time. Prometheus writes no stale markers for
+	// scraped samples with timestamps, and before version 3 it extrapolated new counters differently.
 	const samples = `(container_cpu_usage_seconds_total{container!=""}[%ds] @ %d.5)`
 	var pods []string
+	interrupted := interruptedPods(r, end-windows-5, end+1)
 	for _, s := range p.ask(fmt.Sprintf(`min by (pod) (count_over_time`+samples+`) >= %d unless max by (pod) (resets`+samples+`) > 0`,
 		windows+5, end, windows, windows+5, end)) {
-		pods = append(pods, s.Metric["pod"])
+		if !interrupted[s.Metric["pod"]] {
+			pods = append(pods, s.Metric["pod"])
+		}
 	}
 	if len(pods) < 3 {
 		t.Fatalf("only %d pods were there all the time", len(pods))
@@ -74,6 +77,27 @@ func judgeQueries(t *testing.T, r *running, p *promServer) {
 			}
 		}
 	}
+}
+
+// interruptedPods returns the pods with a container that its kubelet reported in only some of the
+// slots between two times, in Unix seconds.
+func interruptedPods(r *running, from, to int64) map[string]bool {
+	pods := map[string]bool{}
+	for _, n := range r.nodes {
+		type container struct{ pod, name string }
+		slots, reported := n.kubelet.Truth(from, to).Slots, map[container]int{}
+		for _, slot := range slots {
+			for _, e := range slot.Entities {
+				if _, ok := e.Values["memory"]; ok && e.Container != "" {
+					reported[container{e.Pod, e.Container}]++
+				}
+			}
+		}
+		for c, count := range reported {
+			pods[c.pod] = pods[c.pod] || count < len(slots)
+		}
+	}
+	return pods
 }
 
 // aggregations are 210 queries of the forms that dashboards have.
@@ -164,18 +188,36 @@ func judgeClient(t *testing.T, r *running) {
 	}
 }
 
-// judgeRemoteRead has a Prometheus that scrapes nothing read all that an aggregator knows.
+// judgeRemoteRead compares an aggregator with a Prometheus that only reads from it. Remote read
+// lacks the samples that PromQL interpolates, and must have all others.
 func judgeRemoteRead(t *testing.T, r *running) {
 	p := runPrometheus(t, r, "19091", "remote_read:\n- url: "+rollcall(r).url+"/api/v1/read\n  read_recent: true\n")
 	samples := fmt.Sprintf(`{__name__=~"(container|pod|node|kube)_.+"}[8s] @ %d.5`, time.Now().Unix()-10) // none come later
-	r.eventually("both have the same samples", func() bool {
-		got, want := p.ask(samples), rollcall(r).ask(samples)
-		for _, all := range [][]promSeries{got, want} {
-			slices.SortFunc(all, func(a, b promSeries) int { return strings.Compare(fmt.Sprint(a.Metric), fmt.Sprint(b.Metric)) })
+	read := map[string][]promValue{}
+	for _, s := range p.ask(samples) {
+		read[fmt.Sprint(s.Metric)] = s.Values
+	}
+	all := rollcall(r).ask(samples)
+	for _, want := range all {
+		key := fmt.Sprint(want.Metric)
+		got := read[key]
+		delete(read, key)
+		if interpolated.MatchString(want.Metric["__name__"]) {
+			want.Values = slices.DeleteFunc(want.Values, func(v promValue) bool {
+				return !slices.ContainsFunc(got, func(g promValue) bool { return g.at == v.at })
+			})
 		}
-		return len(want) > 100 && reflect.DeepEqual(got, want)
-	})
+		if !slices.Equal(got, want.Values) {
+			t.Errorf("%s: remote read has %v, PromQL %v", key, got, want.Values)
+		}
+	}
+	if len(all) < 100 || len(read) > 0 {
+		t.Errorf("PromQL has %d series, and lacks %v", len(all), read)
+	}
 }
+
+// interpolated matches the metrics to which PromQL adds samples between the measurements.
+var interpolated = regexp.MustCompile(`_(network|fs|filesystem|ephemeral)_|^node_cpu_seconds_total$`)
 
 // times are when the samples of all containers were measured that are so young at the end,
 // in seconds.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
@@ -21,6 +23,8 @@ type derivation struct {
 	// perCore creates a series for each core of a node. Each core gets an equal share of the node's
 	// values.
 	perCore bool
+	// idle marks the idle time, which is a counter although its estimate can fall; see [storable].
+	idle bool
 }
 
 // derivedFamilies returns the families that have a derivation.
@@ -37,11 +41,11 @@ func derivedFamilies() []family {
 	return []family{
 		{
 			name: coreSeconds, help: coreHelp, metric: model.CPUTotal, kinds: exporter("mode", "idle"),
-			derived: &derivation{func(p aggregate.Point, start float64) float64 { return max(0, float64(p.T/1000)-start-p.V) }, true},
+			derived: &derivation{value: func(p aggregate.Point, start float64) float64 { return max(0, float64(p.T/1000)-start-p.V) }, perCore: true, idle: true},
 		},
 		{
 			name: coreSeconds, help: coreHelp, metric: model.CPUTotal, kinds: exporter("mode", "user"),
-			derived: &derivation{func(p aggregate.Point, _ float64) float64 { return p.V }, true},
+			derived: &derivation{value: func(p aggregate.Point, _ float64) float64 { return p.V }, perCore: true},
 		},
 		{
 			name: exposition.StartTime, help: "When the container was started, in Unix seconds.", metric: model.Measured,
@@ -72,9 +76,8 @@ func (q *querier) cores(ctx context.Context) map[string]int {
 }
 
 // derive adds the matching series that are derived from the points of one series. cores is the
-// number of cores by node. slot is the result of resampleEvery, and end is the end of the query, in
-// milliseconds.
-func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.Series, points []aggregate.Point, cores map[string]int, slot, end int64, set *seriesSet) error {
+// number of cores by node. slot is the result of resampleEvery, and hints has the period of the query.
+func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.Series, points []aggregate.Point, cores map[string]int, slot int64, hints *storage.SelectHints, set *seriesSet) error {
 	n := 1
 	if d.perCore {
 		n = cores[found.Node]
@@ -107,8 +110,13 @@ func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.
 	if !d.perCore {
 		return set.add(sampled(l, points))
 	}
+	if d.idle && slot == 0 {
+		if points = storable(points, hints.Start); len(points) == 0 {
+			return nil
+		}
+	}
 	measurements := len(points)
-	points = resample(points, slot, end)
+	points = resample(points, slot, hints.End)
 	if err := set.take(int64(cap(points)-measurements) * pointBytes); err != nil {
 		return err
 	}
@@ -118,6 +126,23 @@ func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.
 		}
 	}
 	return nil
+}
+
+// idleHistory is how far before its period a query reads the idle time that another system stores.
+const idleHistory = 15 * time.Minute
+
+// storable returns those points of an idle time from start on that are not below any earlier result.
+// The points must begin idleHistory before start, and fall only at a reboot.
+//
+// Times of measurement are whole seconds, so the estimate is up to a second low. A point that exceeds the
+// first by a second therefore exceeds all estimates before the first, too. The other points belong to a
+// node that was saturated all the while. They are omitted, because a store takes any fall for a reset.
+func storable(points []aggregate.Point, start int64) []aggregate.Point {
+	first := points[0]
+	hasEarlier := first.T < start-(idleHistory-time.Minute).Milliseconds()
+	return slices.DeleteFunc(points, func(p aggregate.Point) bool {
+		return p.T < start || hasEarlier && first.V <= p.V && p.V < first.V+1
+	})
 }
 
 // coreLabel holds the number of a core.

@@ -1,9 +1,11 @@
 package promql
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
@@ -34,7 +36,7 @@ func TestBusyCores(t *testing.T) {
 		points = append(points, aggregate.Point{T: measured * 1000, V: float64(i * 15 * 2)})
 	}
 	set := &seriesSet{memory: account}
-	if err := idle.derived.derive(labels.EmptyLabels(), nil, &query.Series{Node: "node-1", Series: s}, points, map[string]int{"node-1": 2}, 15_000, 1600_000, set); err != nil {
+	if err := idle.derived.derive(labels.EmptyLabels(), nil, &query.Series{Node: "node-1", Series: s}, points, map[string]int{"node-1": 2}, 15_000, &storage.SelectHints{End: 1600_000}, set); err != nil {
 		t.Fatal(err)
 	}
 	if len(set.series) != 2 {
@@ -44,5 +46,33 @@ func TestBusyCores(t *testing.T) {
 		if _, v := it.At(); v < 900 || v > 901 {
 			t.Errorf("idle for %v s", v)
 		}
+	}
+}
+
+// A store scrapes the idle time of a node that is saturated for an hour, and idle before and after.
+func TestStoredIdleTimeNeverFalls(t *testing.T) {
+	const slot, hour = 15_000, 3_600_000
+	var estimates []aggregate.Point
+	for at := int64(0); at < 3*hour; at += slot {
+		idle := float64(min(at, hour)+max(0, at-2*hour)) / 1000
+		estimates = append(estimates, aggregate.Point{T: at, V: idle - float64(at/slot%97)/100}) // up to a second low
+	}
+	var stored aggregate.Point
+	for i, now := range estimates {
+		start := now.T - 4*slot
+		points := slices.DeleteFunc(slices.Clone(estimates[:i+1]), func(p aggregate.Point) bool { return p.T < start-idleHistory.Milliseconds() })
+		for j := 1; j < len(points); j++ {
+			points[j].V = max(points[j].V, points[j-1].V) // as derive does
+		}
+		if points = storable(points, start); len(points) == 0 {
+			if now.T < hour+idleHistory.Milliseconds() || now.T > 2*hour {
+				t.Fatalf("no sample at %d s, although the node was idle shortly before", now.T/1000)
+			}
+			continue
+		}
+		if newest := points[len(points)-1]; i > 0 && newest.V < stored.V {
+			t.Fatalf("the idle time fell from %v to %v", stored, newest)
+		}
+		stored = points[len(points)-1]
 	}
 }

@@ -92,9 +92,11 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
 	req.Metrics = model.MetricsOf(aggregate.Columns(s.family.metric)...)
 	rare := aggregate.Rare&req.Metrics != 0
-	// Only earlier samples keep the idle time of a busy core from falling; see derive.
-	needsHistory := rare || q.measured && s.family.derived != nil && s.family.derived.perCore
-	if hints.Step == 0 && hints.Range == 0 && !needsHistory && time.Since(time.UnixMilli(hints.End)) < q.cfg.Resolution {
+	var earlier time.Duration
+	if q.measured && s.family.derived != nil && s.family.derived.idle {
+		earlier = idleHistory
+	}
+	if hints.Step == 0 && hints.Range == 0 && !rare && earlier == 0 && time.Since(time.UnixMilli(hints.End)) < q.cfg.Resolution {
 		newest, before := req, *set
 		newest.Newest(q.cfg.Resolution) // The aggregator's snapshot has these values.
 		if err := q.read(ctx, s, newest, hints, set); !errors.Is(err, errTooNew) {
@@ -102,7 +104,7 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 		}
 		set.restore(before)
 	}
-	req.From, req.To = aggregate.Span(s.family.metric, hints.Start, hints.End, q.cfg.Resolution)
+	req.From, req.To = aggregate.Span(s.family.metric, hints.Start-earlier.Milliseconds(), hints.End, q.cfg.Resolution)
 	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || rare) // see [aggregate.Request.Ends]
 	return q.read(ctx, s, req, hints, set)
 }
@@ -160,7 +162,7 @@ func (q *querier) read(ctx context.Context, s selection, req query.Request, hint
 		}
 		l := s.family.labelsOf(&b, found)
 		if d := s.family.derived; d != nil {
-			err = d.derive(l, s.matchers, found, points, cores, q.resampleEvery(), end, set)
+			err = d.derive(l, s.matchers, found, points, cores, q.resampleEvery(), hints, set)
 		} else {
 			err = set.add(sampled(l, slices.Clone(points)))
 		}

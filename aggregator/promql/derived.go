@@ -139,7 +139,7 @@ const idleHistory = 15 * time.Minute
 // node that was saturated all the while. They are omitted, because a store takes any fall for a reset.
 func storable(points []aggregate.Point, start int64) []aggregate.Point {
 	first := points[0]
-	hasEarlier := first.T < start-(idleHistory-time.Minute).Milliseconds()
+	hasEarlier := first.T+(idleHistory-time.Minute).Milliseconds() < start
 	return slices.DeleteFunc(points, func(p aggregate.Point) bool {
 		return p.T < start || hasEarlier && first.V <= p.V && p.V < first.V+1
 	})

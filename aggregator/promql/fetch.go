@@ -104,7 +104,8 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 		}
 		set.restore(before)
 	}
-	req.From, req.To = aggregate.Span(s.family.metric, hints.Start-earlier.Milliseconds(), hints.End, q.cfg.Resolution)
+	req.From, req.To = aggregate.Span(s.family.metric, hints.Start, hints.End, q.cfg.Resolution)
+	req.From -= int64(earlier / time.Second)
 	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || rare) // see [aggregate.Request.Ends]
 	return q.read(ctx, s, req, hints, set)
 }

@@ -54,7 +54,8 @@ type timeRange struct {
 
 // request returns the route and the parameters with which Grafana sends q.
 func (r timeRange) request(q query, now time.Time) (route string, params url.Values) {
-	rateInterval := model.Duration(max(r.step+resolution, 4*resolution))
+	// Grafana's minimum is four slots. The stores need two samples of the network, which is read once a minute.
+	rateInterval := model.Duration(max(r.step, 2*time.Minute) + resolution)
 	params = url.Values{"query": {strings.ReplaceAll(q.Expr, "$__rate_interval", rateInterval.String())}}
 	if q.Instant {
 		params.Set("time", fmt.Sprint(now.Unix()))

@@ -193,11 +193,21 @@ func judgeClient(t *testing.T, r *running) {
 func judgeRemoteRead(t *testing.T, r *running) {
 	p := runPrometheus(t, r, "19091", "remote_read:\n- url: "+rollcall(r).url+"/api/v1/read\n  read_recent: true\n")
 	samples := fmt.Sprintf(`{__name__=~"(container|pod|node|kube)_.+"}[8s] @ %d.5`, time.Now().Unix()-10) // none come later
-	read := map[string][]promValue{}
-	for _, s := range p.ask(samples) {
-		read[fmt.Sprint(s.Metric)] = s.Values
+	byLabels := func(all []promSeries) map[string][]promValue {
+		values := map[string][]promValue{}
+		for _, s := range all {
+			values[fmt.Sprint(s.Metric)] = s.Values
+		}
+		return values
 	}
-	all := rollcall(r).ask(samples)
+	var read map[string][]promValue
+	var all []promSeries
+	// The series of a Pod object change with it, also for the past.
+	r.eventually("no Pod changed during the remote read", func() bool {
+		before := byLabels(rollcall(r).ask(samples))
+		read, all = byLabels(p.ask(samples)), rollcall(r).ask(samples)
+		return reflect.DeepEqual(before, byLabels(all))
+	})
 	for _, want := range all {
 		key := fmt.Sprint(want.Metric)
 		got := read[key]

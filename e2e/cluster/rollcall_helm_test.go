@@ -151,7 +151,7 @@ func (f *fleet) takeOver(chart string) {
 	f.listsNodes("kubectl top nodes --no-headers")
 }
 
-// team has somebody who may view a namespace see it by kubectl rollcall, as docs/teams.md says.
+// team checks that a viewer of a namespace sees it with kubectl rollcall, as in docs/teams.md.
 func (f *fleet) team() {
 	f.kubectl(nil, "create", "rolebinding", "team", "--namespace", "shop", "--clusterrole=view", "--serviceaccount=shop:default")
 	const as = " --as=system:serviceaccount:shop:default "

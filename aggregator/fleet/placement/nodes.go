@@ -28,7 +28,7 @@ type Node struct {
 type Nodes struct {
 	mu      sync.Mutex
 	byName  map[string]Node // nil until the first change
-	changed chan struct{}   // nil if nobody waits
+	changed chan struct{}   // nil if no goroutine waits
 }
 
 // Set adds or updates a node.

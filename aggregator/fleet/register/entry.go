@@ -61,7 +61,7 @@ func merge(a, b entry) entry {
 	m := a
 	m.sampled, m.presumed, m.idle = a.sampled.Union(b.sampled), a.presumed.Union(b.presumed), a.idle.Union(b.idle)
 	if b.open() {
-		// If the later entry was made without the earlier one, nobody has closed the open period.
+		// If the later entry was made without the earlier one, no aggregator has closed the open period.
 		end := b.end()
 		if later := a.sampled.Union(a.presumed).Within(period.Period{From: end - 1, To: Forever}); len(later) > 0 {
 			m.presumed = m.presumed.Union(span(end, later[0].From))

@@ -98,7 +98,9 @@ func TestObjects(t *testing.T) {
 }
 
 // All that a node's cores do adds up to their number, whenever it was measured.
-func TestCoresAddUp(t *testing.T) {
+func TestCoresAddUp(t *testing.T) { still(t, testCoresAddUp) }
+
+func testCoresAddUp(t *testing.T) {
 	f := newFleet(t, 2)
 	h := handlerOf(f, func(c *promql.Config) { c.Objects = cluster{} })
 	end := time.Now().Unix()

@@ -200,3 +200,15 @@ func ParseSelector(text string) (*Selector, error) {
 	}
 	return Select(matchers...), nil
 }
+
+// MarshalText implements [encoding.TextMarshaler].
+func (s *Selector) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (s *Selector) UnmarshalText(text []byte) error {
+	parsed, err := ParseSelector(string(text))
+	if parsed != nil {
+		*s = *parsed
+	}
+	return err
+}

@@ -25,6 +25,9 @@ const (
 	// CanHold means that the agent stores copies of other nodes' history (package copies). It serves
 	// queries from them, gives its history to holders, and lists its periods in each response.
 	CanHold
+	// CanRecord means that the agent stores its node's change log, and serves queries of logs (package
+	// states).
+	CanRecord
 )
 
 // Has reports whether c includes every capability in want.

@@ -1,0 +1,60 @@
+// Package states defines the queries of change logs, and the routes of the peer API for them.
+//
+// A [Query] selects a part of each log and runs one operation on it. The operation turns its
+// [state.Source] into records, which its package also decodes. An agent and an aggregator run the same
+// code, so a result does not depend on where the log was read.
+package states
+
+import (
+	"encoding/json"
+	"errors"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// The routes of the peer API. Both take JSON in a POST, and respond with 409 for [state.ErrGap].
+const (
+	// UpdatePath takes a [state.Update] for the agent's own node, and responds with 204 once it is stored.
+	UpdatePath = "/peer/v1/changes"
+	// QueryPath takes a [Request], and responds with frames. The first group is the watched periods of
+	// the selected log as JSON, and the others are the records. It accepts the parameter node.
+	QueryPath = "/peer/v1/states"
+)
+
+// MaxBody limits an update or a request, in bytes. The whole log of a node with 110 pods takes about
+// a hundredth of it.
+const MaxBody = 16 << 20
+
+// A Request is a query for one node.
+type Request struct {
+	Query Query `json:"query"`
+	// Tail has the changes that the agent may lack. The agent applies it to the stored log for this query
+	// only, and then applies the filter. A partial tail must not be filtered by time, which would drop
+	// deletions.
+	Tail state.Update `json:"tail"`
+}
+
+// A Query is a filter and exactly one operation.
+type Query struct {
+	state.Filter
+	// Whole returns the selected log as one record of JSON.
+	Whole bool `json:"whole,omitempty"`
+}
+
+// NeedsSamples reports whether the operation calls [state.Source.Chunks].
+func (q *Query) NeedsSamples() bool { return false }
+
+// Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
+// yield returns.
+func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
+	switch {
+	case q.Whole:
+		record, err := json.Marshal(s.Log)
+		if err != nil {
+			return err
+		}
+		return yield(record)
+	default:
+		return errors.New("the query has no known operation")
+	}
+}

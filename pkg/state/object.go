@@ -1,0 +1,153 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// A Kind is the kind of a Kubernetes object.
+type Kind string
+
+// The kinds that are recorded. An [Owner] or an [Event] may name any other.
+const (
+	KindPod         Kind = "Pod"
+	KindNode        Kind = "Node"
+	KindDeployment  Kind = "Deployment"
+	KindReplicaSet  Kind = "ReplicaSet"
+	KindStatefulSet Kind = "StatefulSet"
+	KindDaemonSet   Kind = "DaemonSet"
+	KindJob         Kind = "Job"
+	KindCronJob     Kind = "CronJob"
+	KindAutoscaler  Kind = "HorizontalPodAutoscaler"
+	KindBudget      Kind = "PodDisruptionBudget"
+	KindQuota       Kind = "ResourceQuota"
+	KindVolume      Kind = "PersistentVolume"
+	KindClaim       Kind = "PersistentVolumeClaim"
+	KindNamespace   Kind = "Namespace"
+	// KindEvent has no histories. It selects [Log.Events].
+	KindEvent Kind = "Event"
+)
+
+// KindStaticPod is the kind of the workload that static pods from one manifest form.
+const KindStaticPod Kind = "StaticPod"
+
+// A Ref identifies an object.
+type Ref struct {
+	Kind      Kind   `json:"kind"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name"`
+	UID       string `json:"uid,omitempty"`
+}
+
+// Compare orders by kind, namespace, name and UID.
+func (r Ref) Compare(o Ref) int {
+	return cmp.Or(cmp.Compare(r.Kind, o.Kind), cmp.Compare(r.Namespace, o.Namespace), cmp.Compare(r.Name, o.Name), cmp.Compare(r.UID, o.UID))
+}
+
+// An Object is the state of an object between two changes. One of Pod, Node and Resource is set.
+type Object struct {
+	Created int64 `json:"created,omitempty"`
+	// Deleting is the deletion timestamp, or 0.
+	Deleting int64  `json:"deleting,omitempty"`
+	Labels   Labels `json:"labels,omitempty"`
+	// Owners is the object's controller, then that one's controller, and so on.
+	Owners []Owner `json:"owners,omitempty"`
+
+	Pod      *Pod      `json:"pod,omitempty"`
+	Node     *Node     `json:"node,omitempty"`
+	Resource *Resource `json:"resource,omitempty"`
+}
+
+// An Owner is a controller in the namespace of its object.
+type Owner struct {
+	Kind Kind   `json:"kind"`
+	Name string `json:"name"`
+}
+
+// Workload returns the workload of a pod with that name: a Deployment instead of its ReplicaSet, and
+// a CronJob instead of its Job. A pod without a controller is its own workload.
+func (o *Object) Workload(pod string) Owner {
+	if len(o.Owners) == 0 {
+		return Owner{KindPod, pod}
+	}
+	switch first := o.Owners[0]; {
+	case first.Kind == KindNode:
+		return Owner{KindStaticPod, strings.TrimSuffix(pod, "-"+first.Name)}
+	case len(o.Owners) > 1 && (first.Kind == KindReplicaSet || first.Kind == KindJob):
+		return o.Owners[1]
+	default:
+		return first
+	}
+}
+
+// Labels are pairs of a name and a value, sorted by name.
+type Labels [][2]string
+
+// LabelsOf converts a map.
+func LabelsOf(m map[string]string) Labels {
+	if len(m) == 0 {
+		return nil
+	}
+	l := make(Labels, 0, len(m))
+	for name, value := range m {
+		l = append(l, [2]string{name, value})
+	}
+	slices.SortFunc(l, func(a, b [2]string) int { return cmp.Compare(a[0], b[0]) })
+	return l
+}
+
+// Get returns the value of a label, and whether it is present.
+func (l Labels) Get(name string) (value string, ok bool) {
+	for _, pair := range l {
+		if pair[0] == name {
+			return pair[1], true
+		}
+	}
+	return "", false
+}
+
+// An Amount is a quantity of a resource, in cores, bytes or units.
+type Amount struct {
+	Resource string  `json:"resource"`
+	Value    float64 `json:"value"`
+}
+
+// Amounts are sorted by resource.
+type Amounts []Amount
+
+// Of returns the amount of a resource, or 0 if it is not listed.
+func (all Amounts) Of(resource string) float64 {
+	for _, a := range all {
+		if a.Resource == resource {
+			return a.Value
+		}
+	}
+	return 0
+}
+
+// A Condition is a condition of a pod or a node, such as Ready.
+type Condition struct {
+	Type   string `json:"type"`
+	Status string `json:"status"` // True, False or Unknown
+	Reason string `json:"reason,omitempty"`
+	Since  int64  `json:"since,omitempty"`
+}
+
+// A Resource is the state of an object other than a pod or a node.
+type Resource struct {
+	// Revision identifies the pod template of a Deployment, StatefulSet or DaemonSet. Images are
+	// those of the template's containers.
+	Revision string   `json:"revision,omitempty"`
+	Images   []string `json:"images,omitempty"`
+	// Samples are the object's series in kube-state-metrics, except those that follow from the
+	// fields of [Object].
+	Samples []Sample `json:"samples,omitempty"`
+}
+
+// A Sample is the value of one series of a [Resource]. Its labels omit those that name the object.
+type Sample struct {
+	Metric string  `json:"metric"`
+	Labels Labels  `json:"labels,omitempty"`
+	Value  float64 `json:"value"`
+}

@@ -180,6 +180,7 @@ func (e *queryCache[Q]) of(values func(Q) url.Values, queries ...Q) string {
 // A request is a call of one node's peer API.
 type request struct {
 	path, rawQuery string
+	body           []byte // JSON; nil for GET
 	// limit is the maximum size of the response in bytes. hint is appended to the error if
 	// the response is larger.
 	limit   int64
@@ -199,7 +200,7 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	if to.Node != node {
 		q.rawQuery = withNode(q.rawQuery, node)
 	}
-	resp, err := c.transport.Get(ctx, to.Target, q.path, q.rawQuery)
+	resp, err := c.transport.send(ctx, to.Target, q.path, q.rawQuery, q.body)
 	if err != nil {
 		return nil, nodeError(ctx, to, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -70,7 +71,15 @@ func checkHead(node string, resp *Response) error {
 		}
 		return nil
 	}
+	return statusError(node, resp)
+}
+
+// statusError returns the error for a response with an unexpected status.
+func statusError(node string, resp *Response) error {
 	why, _ := io.ReadAll(io.LimitReader(resp.Body, maxQuoted))
+	if resp.Status == http.StatusConflict {
+		return &Error{Node: node, Outcome: coverage.Refused, Err: state.ErrGap}
+	}
 	return &Error{Node: node, Outcome: statusOutcome(resp.Status), Err: fmt.Errorf("status %d: %s", resp.Status, quote(string(why)))}
 }
 

@@ -33,7 +33,7 @@ type Route struct {
 	Check func(agent string, stored period.Set) error
 }
 
-// Via returns a client whose Select, Aggregate, Sum and Usage read a node's history along r. The
+// Via returns a client whose Select, Aggregate, Sum, Usage and States read a node's history along r. The
 // Node of an [*Error] is the agent that failed. The result shares the connections of c.
 func (c *Client) Via(r Route) *Client { return &Client{c.shared, r} }
 
@@ -50,7 +50,10 @@ func (c *Client) agentFor(node string) string {
 
 // withNode adds the parameter that selects a copy to an encoded query.
 func withNode(rawQuery, node string) string {
-	return copies.NodeParam + "=" + url.QueryEscape(node) + "&" + rawQuery
+	if rawQuery != "" {
+		rawQuery = "&" + rawQuery
+	}
+	return copies.NodeParam + "=" + url.QueryEscape(node) + rawQuery
 }
 
 // selectJoined selects the part of q in each piece, and concatenates the replies. Steps that span two

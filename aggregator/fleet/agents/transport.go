@@ -130,7 +130,7 @@ func appendRequest(b []byte, to Target, path, rawQuery string, body []byte) ([]b
 		}
 	}
 	if body != nil {
-		return append(fmt.Appendf(b, "\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n", len(body)), body...), nil
+		b = fmt.Appendf(b, "\r\nContent-Type: application/json\r\nContent-Length: %d", len(body))
 	}
-	return append(b, "\r\n"+wire.ProgressHeader+": 1\r\n\r\n"...), nil
+	return append(append(b, "\r\n"+wire.ProgressHeader+": 1\r\n\r\n"...), body...), nil
 }

@@ -104,6 +104,10 @@ type Coverage struct {
 	// Lost lists the periods of the queried range that were sampled but are no
 	// longer stored anywhere. They make the coverage incomplete.
 	Lost []Lost
+	// Unwatched lists the periods of the queried range for which the states of
+	// objects are unknown. It is set only for queries that read states, and makes
+	// the coverage incomplete.
+	Unwatched []Unwatched
 	// KnownSince is the time since which the aggregator has a record of the
 	// cluster's nodes, in Unix seconds. A node that left earlier is not counted.
 	// It is set only if the queried range starts before it, and does not make the
@@ -122,8 +126,8 @@ type Coverage struct {
 }
 
 // HideNodes removes node names and per-node details, for a caller who may not see
-// nodes. The number of missing nodes, their outcomes and the lost periods remain.
-// It also applies to nodes that [Coverage.MarkMissing] adds later.
+// nodes. The number of missing nodes, their outcomes, and the lost and unwatched periods
+// remain. It also applies to nodes that [Coverage.MarkMissing] adds later.
 func (c *Coverage) HideNodes() {
 	c.Unsupported = nil
 	if c.named != nil {
@@ -142,19 +146,24 @@ func (c *Coverage) HideNodes() {
 	for i := range c.Lost {
 		c.Lost[i].Node = ""
 	}
+	c.Unwatched = slices.Clone(c.Unwatched)
+	for i := range c.Unwatched {
+		c.Unwatched[i].Node = ""
+	}
+	c.Unwatched = MergeUnwatched(c.Unwatched)
 }
 
 // Lacking returns the nodes that lack samples for some or all of the queried
 // range, except for those in Lost. A node may occur twice.
 func (c *Coverage) Lacking() []Missing { return slices.Concat(c.Missing, c.Behind, c.Gaps) }
 
-// Complete reports whether every expected node responded and nothing is lost.
+// Complete reports whether every expected node responded and nothing is lost or unwatched.
 func (c *Coverage) Complete() bool {
-	return len(c.Missing) == 0 && len(c.Lost) == 0 && c.Answered >= c.Expected
+	return len(c.Missing) == 0 && len(c.Lost) == 0 && len(c.Unwatched) == 0 && c.Answered >= c.Expected
 }
 
 // Share returns the share of the expected nodes that responded and have no lost
-// period, from 0 to 1.
+// or unwatched period, from 0 to 1.
 func (c *Coverage) Share() float64 {
 	if c.Expected == 0 {
 		return 1
@@ -189,6 +198,8 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 	gaps, moreGaps := listed(c.Gaps, limit)
 	lost := MergeLost(cmp.Or(c.named, c).Lost)
 	lostListed := min(len(lost), limit)
+	unwatched := MergeUnwatched(c.Unwatched)
+	unwatchedListed := min(len(unwatched), MaxListed)
 	out := struct {
 		Expected             int             `json:"expected"`
 		Asked                int             `json:"asked"`
@@ -208,10 +219,13 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		LostNotListed        int             `json:"lostNotListed,omitempty"`
 		LostNodes            int             `json:"lostNodes,omitempty"`
 		KnownSince           int64           `json:"knownSince,omitempty"`
+		Unwatched            []Unwatched     `json:"unwatched,omitempty"`
+		UnwatchedNotListed   int             `json:"unwatchedNotListed,omitempty"`
 	}{
 		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps),
 		c.Unsupported[:min(len(c.Unsupported), MaxListed)], max(0, len(c.Unsupported)-MaxListed), c.LeftOut,
 		c.FromCopies, lost[:lostListed], len(lost) - lostListed, c.LostNodes(), c.KnownSince,
+		unwatched[:unwatchedListed], len(unwatched) - unwatchedListed,
 	}
 	if len(rest) > 0 {
 		out.NotListed = map[Outcome]int{}

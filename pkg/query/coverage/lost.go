@@ -82,12 +82,18 @@ func (c *Coverage) Incomplete() int {
 	return len(nodes)
 }
 
-// Covered returns the number of expected nodes that responded in full and have no lost period.
+// Covered returns the number of expected nodes that responded in full and have no lost or
+// unwatched period.
 func (c *Coverage) Covered() int {
-	if len(c.Lost) == 0 {
+	if len(c.Lost)+len(c.Unwatched) == 0 {
 		return c.Answered
 	}
 	lost := c.lostNodes()
+	for _, u := range cmp.Or(c.named, c).Unwatched {
+		if u.Node != "" {
+			lost[u.Node] = true
+		}
+	}
 	for _, m := range cmp.Or(c.named, c).Missing {
 		delete(lost, m.Node)
 	}

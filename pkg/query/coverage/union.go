@@ -18,6 +18,7 @@ type Union struct {
 	expected              int // the largest count, for coverages without Nodes
 	missing, behind, gaps map[string]Missing
 	lost                  []Lost
+	unwatched             []Unwatched
 	fromCopies            int // the largest count
 	knownSince            int64
 	hidden                bool
@@ -37,6 +38,7 @@ func (u *Union) Add(c *Coverage) {
 	for _, l := range c.Lost {
 		u.nodes[l.Node], u.lost = true, append(u.lost, l)
 	}
+	u.unwatched = append(u.unwatched, c.Unwatched...)
 	for _, node := range c.Nodes {
 		u.nodes[node] = true
 	}
@@ -54,7 +56,8 @@ func (u *Union) Add(c *Coverage) {
 }
 
 // Coverage returns the union, without Asked. The nodes that lack samples are sorted by name.
-// Each is in the first of Missing, Behind and Gaps that applies to it. Lost periods are merged.
+// Each is in the first of Missing, Behind and Gaps that applies to it. Lost and unwatched periods
+// are merged.
 func (u *Union) Coverage() Coverage {
 	listed := map[string]bool{}
 	list := func(nodes map[string]Missing) (all []Missing) {
@@ -68,6 +71,7 @@ func (u *Union) Coverage() Coverage {
 	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
 	c.Answered, c.Nodes = c.Expected-len(c.Missing), slices.Collect(maps.Keys(u.nodes))
 	c.Lost, c.FromCopies, c.KnownSince = MergeLost(u.lost), u.fromCopies, u.knownSince
+	c.Unwatched = MergeUnwatched(u.unwatched)
 	if u.hidden {
 		c.HideNodes()
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -83,6 +84,9 @@ type PeerConfig struct {
 	// Copy returns the agent's copy of another node's history, if it has one. If Copy is nil, the
 	// parameter [copies.NodeParam] is rejected.
 	Copy func(node string) (Copy, bool)
+	// Changes enables the routes of package states. The agent then announces [roster.CanRecord]. It
+	// may be nil.
+	Changes Changes
 }
 
 // Peer returns the handler of the peer API, which package wire defines. It does not
@@ -120,6 +124,10 @@ func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prom
 	mux.HandleFunc("GET "+usage.Path, func(w http.ResponseWriter, r *http.Request) {
 		serve(p, w, r, values(usage.ParseQuery), (*source).usage)
 	})
+	if cfg.Changes != nil {
+		mux.HandleFunc("POST "+states.UpdatePath, p.update)
+		mux.HandleFunc("POST "+states.QueryPath, p.states)
+	}
 	mux.HandleFunc("GET "+wire.DebugPath, func(w http.ResponseWriter, r *http.Request) {
 		page := r.Clone(r.Context())
 		page.URL.Path = "/debug/" + strings.TrimPrefix(r.URL.Path, wire.DebugPath)
@@ -138,31 +146,40 @@ func values[Q any](parse func(url.Values) (Q, error)) func(string) (Q, error) {
 	}
 }
 
-// serve parses a request and writes the response. respond writes the frames between the
-// header and the end. It reports whether the requested object is known, and why the
-// response is incomplete.
+// serve parses a request and writes the response. See [peer.respond] for operation.
 func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(string) (Q, error),
-	respond func(*source, context.Context, *wire.Writer, Q) (known bool, err error),
+	operation func(*source, context.Context, *wire.Writer, Q) (known bool, err error),
 ) {
-	began := time.Now()
 	node, encoded, err := p.cutNode(r.URL)
 	var q Q
 	if err == nil {
 		q, err = parse(encoded)
 	}
 	if err != nil {
-		p.responses.WithLabelValues("invalid").Inc()
-		http.Error(w, err.Error(), http.StatusBadRequest)
+		p.reject(w, err)
 		return
 	}
-	w.Header().Set("Content-Type", wire.ContentType)
 	s := p.source(r.Context(), node)
+	p.respond(w, r, s, func(out *wire.Writer) (bool, error) { return operation(s, r.Context(), out, q) })
+}
+
+// reject responds to an invalid query.
+func (p *peer) reject(w http.ResponseWriter, err error) {
+	p.responses.WithLabelValues("invalid").Inc()
+	http.Error(w, err.Error(), http.StatusBadRequest)
+}
+
+// respond writes a response of frames. operation writes those between the header and the end. It
+// reports whether the requested object is known, and why the response is incomplete.
+func (p *peer) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(*wire.Writer) (known bool, err error)) {
+	began := time.Now()
+	w.Header().Set("Content-Type", wire.ContentType)
 	if s.readers != nil {
 		w = impatient{w}
 	}
 	result := "broken"
 	out, err := wire.NewWriter(w, &wire.Header{
-		Node:       node,
+		Node:       s.node,
 		Resolution: uint32(s.resolution / time.Second),
 		Retention:  uint64(p.cfg.Retention / time.Second),
 		Time:       uint64(began.UnixMilli()),
@@ -172,7 +189,7 @@ func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(st
 		if r.Header.Get(wire.ProgressHeader) != "" {
 			out.EnableProgress()
 		}
-		known, failed := s.run(r.Context(), out, func() (bool, error) { return respond(s, r.Context(), out, q) })
+		known, failed := s.run(r.Context(), out, func() (bool, error) { return operation(out) })
 		result = p.end(r.Context(), out, known, failed)
 	}
 	p.responses.WithLabelValues(result).Inc()

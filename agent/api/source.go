@@ -29,7 +29,7 @@ type source struct {
 	silence    Silence
 	gaps       *gaps        // nil if gaps are not reported
 	expired    int64        // gaps that ended before this time are dropped; Unix seconds
-	readers    *copyReaders // nil for the ring
+	readers    *copyReaders // nil if the operation need not wait for its turn
 }
 
 // listed returns the periods for the response's header.
@@ -40,7 +40,7 @@ func (s *source) listed() *wire.Periods {
 	return wire.NewPeriods(s.periods)
 }
 
-// run calls operation. An operation on a copy waits for its turn.
+// run calls operation. An operation on a copy or a change log waits for its turn.
 func (s *source) run(ctx context.Context, out *wire.Writer, operation func() (bool, error)) (known bool, failed error) {
 	if s.history == nil {
 		return false, errNoCopy
@@ -64,14 +64,19 @@ func (s *source) read(ctx context.Context, out *wire.Writer, q model.Query) iter
 func withProgress[T any](s *source, out *wire.Writer, all iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		for v, err := range all {
-			if s.readers != nil {
-				s.readers.steps.Add(1)
-			}
-			if out.Progress(); !yield(v, err) {
+			if s.progress(out); !yield(v, err) {
 				return
 			}
 		}
 	}
+}
+
+// progress reports one step of an operation.
+func (s *source) progress(out *wire.Writer) {
+	if s.readers != nil {
+		s.readers.steps.Add(1)
+	}
+	out.Progress()
 }
 
 // reportSilence records which slots of q have no samples.

@@ -1,0 +1,128 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
+)
+
+// Changes stores the change log of the agent's own node, and reads that of any node in
+// [PeerConfig.Copy]. Its arguments are validated. It must be safe for concurrent use.
+type Changes interface {
+	// Apply stores an update of the own node's log. The error may wrap [state.ErrGap].
+	Apply(ctx context.Context, u state.Update) error
+	// Watched reports whether the log of a node has the second at, in Unix seconds.
+	Watched(node string, at int64) bool
+	// Read applies tail to the log of a node without storing it, and returns the part that f selects.
+	// If tail is partial, Watched has reported its first second. Read calls progress after each step.
+	Read(ctx context.Context, node string, f *state.Filter, tail state.Update, progress func()) (state.Log, error)
+}
+
+// update serves [states.UpdatePath].
+func (p *peer) update(w http.ResponseWriter, r *http.Request) {
+	var u state.Update
+	err := readJSON(w, r, &u)
+	if err == nil {
+		err = validateLog(&u.Log, p.cfg.Node)
+	}
+	if err == nil && !u.Partial && len(u.Watched) == 0 {
+		err = errors.New("it has no watched period")
+	}
+	if err != nil {
+		http.Error(w, "invalid update: "+err.Error(), http.StatusBadRequest)
+		return
+	}
+	switch err := p.cfg.Changes.Apply(r.Context(), u); {
+	case err == nil:
+		w.WriteHeader(http.StatusNoContent)
+	case errors.Is(err, state.ErrGap):
+		http.Error(w, err.Error(), http.StatusConflict)
+	default:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	}
+}
+
+// states serves [states.QueryPath].
+func (p *peer) states(w http.ResponseWriter, r *http.Request) {
+	var req states.Request
+	node, _, err := p.cutNode(r.URL)
+	if err == nil {
+		err = readJSON(w, r, &req)
+	}
+	if err == nil {
+		err = validateLog(&req.Tail.Log, node)
+	}
+	if err != nil {
+		p.reject(w, fmt.Errorf("invalid query: %w", err))
+		return
+	}
+	s := p.source(r.Context(), node)
+	if s.history != nil && req.Tail.Partial && !p.cfg.Changes.Watched(node, req.Tail.Watched.Bounds().From) {
+		http.Error(w, state.ErrGap.Error(), http.StatusConflict)
+		return
+	}
+	s.readers = &p.copies // a decoded log is large, so queries of the own node also take turns
+	p.respond(w, r, s, func(out *wire.Writer) (bool, error) {
+		return true, s.states(r.Context(), out, p.cfg.Changes, &req)
+	})
+}
+
+// states writes the watched periods of the selected log, and the records of the operation.
+func (s *source) states(ctx context.Context, out *wire.Writer, changes Changes, req *states.Request) error {
+	q := &req.Query
+	log, err := changes.Read(ctx, s.node, &q.Filter, req.Tail, func() { s.progress(out) })
+	if err != nil {
+		return err
+	}
+	watched, _ := json.Marshal(log.Watched) // cannot fail for numbers
+	if err := out.Group(watched); err != nil {
+		return err
+	}
+	err = q.Run(&state.Source{
+		Node: s.node, Log: log, Resolution: s.resolution,
+		Chunks: func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
+	}, func(record []byte) error {
+		s.progress(out)
+		return out.Group(record)
+	})
+	if q.NeedsSamples() {
+		s.reportSilence(ctx, out, model.Query{From: q.From, To: q.To - 1})
+	}
+	return err
+}
+
+// readJSON decodes a body of at most [states.MaxBody] bytes.
+func readJSON[T state.Update | states.Request](w http.ResponseWriter, r *http.Request, into *T) error {
+	return json.NewDecoder(http.MaxBytesReader(w, r.Body, states.MaxBody)).Decode(into)
+}
+
+// validateLog checks a log from the network, which may hold only a node, its pods and their events.
+func validateLog(l *state.Log, node string) error {
+	if err := l.Validate(); err != nil {
+		return err
+	}
+	isNode := func(r state.Ref) bool { return r.Kind == state.KindNode && r.Name == node }
+	for _, h := range l.Histories {
+		belongs := isNode(h.Ref) || h.Kind == state.KindPod
+		for _, v := range h.Versions {
+			belongs = belongs && (h.Kind != state.KindPod || v.Object == nil || v.Object.Pod.Node == node)
+		}
+		if !belongs {
+			return fmt.Errorf("%.64s %.253q does not belong to node %s", h.Kind, h.Name, node)
+		}
+	}
+	for _, e := range l.Events {
+		if e.Node != node && !isNode(e.Object) {
+			return fmt.Errorf("the event about %.64s %.253q does not belong to node %s", e.Object.Kind, e.Object.Name, node)
+		}
+	}
+	return nil
+}

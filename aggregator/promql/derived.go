@@ -90,7 +90,9 @@ func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.
 		return samples[at].Slot * 1000
 	}
 	points = slices.Clone(points)
-	var booted float64
+	// lost is the CPU time before the counter's resets since the boot. Without it, the idle time
+	// would jump by that much.
+	var booted, previous, lost float64
 	for i := range points {
 		p := &points[i]
 		if p.IsStale() {
@@ -100,8 +102,15 @@ func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.
 			at++
 		}
 		start := float64(samples[at].Start())
-		p.V = d.value(aggregate.Point{T: p.T, V: p.V / float64(n)}, start)
-		if d.perCore && i > 0 && start-booted < sameBoot {
+		continues := d.perCore && i > 0 && start-booted < sameBoot
+		if !continues {
+			lost = 0
+		} else if p.V < previous {
+			lost += previous
+		}
+		previous = p.V
+		p.V = d.value(aggregate.Point{T: p.T, V: (p.V + lost) / float64(n)}, start)
+		if continues {
 			p.V = max(p.V, points[i-1].V) // With times in whole seconds, a busy core's idle time could decrease.
 			start = booted
 		}

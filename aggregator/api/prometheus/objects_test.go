@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
@@ -97,14 +98,22 @@ func TestObjects(t *testing.T) {
 	}
 }
 
-// All that a node's cores do adds up to their number, whenever it was measured.
-func TestCoresAddUp(t *testing.T) { still(t, testCoresAddUp) }
+// The modes of a node's cores add up to their number. The offset into the block decides where the
+// counter of the test data is reset, which happens without a reboot.
+func TestCoresAddUp(t *testing.T) {
+	for _, offset := range []time.Duration{181 * time.Second, 300 * time.Second, 437 * time.Second, 899 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(offset)
+			testCoresAddUp(t)
+		})
+	}
+}
 
 func testCoresAddUp(t *testing.T) {
 	f := newFleet(t, 2)
 	h := handlerOf(f, func(c *promql.Config) { c.Objects = cluster{} })
 	end := time.Now().Unix()
-	all := values(t, get(h, "/api/v1/query_range", "query", `sum by (instance) (rate(node_cpu_seconds_total{instance="node-1"}[2m])) and on (instance) resets(node_cpu_usage_seconds_total[4m]) == 0`,
+	all := values(t, get(h, "/api/v1/query_range", "query", `sum by (instance) (rate(node_cpu_seconds_total{instance="node-1"}[2m]))`,
 		"start", fmt.Sprint(end-1800), "end", fmt.Sprint(end), "step", "7"))
 	if len(all) < 100 {
 		t.Fatalf("%d values", len(all))

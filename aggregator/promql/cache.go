@@ -15,7 +15,7 @@ const (
 	// maxCacheBytes bounds the cache if memory is plentiful. One entry may have 1/entryPart.
 	maxCacheBytes, entryPart = 32 << 20, 4
 	// valueBytes is the size of a value, and entryBytes that of a map's entry for a group.
-	valueBytes, entryBytes = 8, 192
+	valueBytes, entryBytes = 8, 224
 	// spanRetention is how long an entry keeps its longest range while only shorter ones are
 	// queried. Dashboards refresh at least every 15 minutes.
 	spanRetention = 20 * time.Minute
@@ -94,7 +94,7 @@ func absent(steps int) []float64 { return slices.Repeat([]float64{math.NaN()}, s
 func (k *cacheEntry) size() int64 {
 	n := 4 * entryBytes // the entry, its key and its empty map
 	for key, values := range k.groups {
-		n += entryBytes + len(key.Namespace) + len(key.Pod) + len(key.Container) + cap(values)*valueBytes
+		n += entryBytes + len(key.Namespace) + len(key.Pod) + len(key.Container) + len(key.Workload) + cap(values)*valueBytes
 	}
 	return int64(n)
 }

@@ -184,7 +184,7 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if c, ok := e.(*parser.Call); ok && len(c.Args) == 1 {
 		m, ok := unwrap(c.Args[0]).(*parser.MatrixSelector)
 		var err error
-		if function, err = aggregate.ParseFunction(c.Func.Name); !ok || err != nil || m.RangeExpr != nil {
+		if function, err = aggregate.ParseFunction(c.Func.Name); !ok || err != nil || !function.OfSamples() || m.RangeExpr != nil {
 			return nil
 		}
 		e, window = m.VectorSelector, m.Range

@@ -34,6 +34,8 @@ var functions = map[Function]func(*window) (float64, bool){
 	"max_over_time":     maximum,
 	"count_over_time":   count,
 	"present_over_time": present,
+	"changes":           changes,
+	"resets":            resets,
 }
 
 // ParseFunction returns the function of that name, or an error if nodes cannot compute it.
@@ -49,6 +51,10 @@ func ParseFunction(name string) (Function, error) {
 func (f Function) Estimates() bool {
 	return f == "rate" || f == "irate" || f == "increase" || f == "delta"
 }
+
+// OfSamples reports whether the agents of all releases compute the function over samples. The others
+// are for series of Kubernetes objects.
+func (f Function) OfSamples() bool { return f != "changes" && f != "resets" }
 
 // Steps sets the value of each step, or NaN if there is none. Step i is at t = start + i*step, and
 // its window is (t-length, t]. All times are in milliseconds. The points must be sorted by time.
@@ -109,6 +115,24 @@ func minimum(w *window) (float64, bool) { return slices.MinFunc(w.points, byValu
 func maximum(w *window) (float64, bool) { return slices.MaxFunc(w.points, byValue).V, true }
 
 func byValue(a, b Point) int { return cmp.Compare(a.V, b.V) }
+
+func changes(w *window) (float64, bool) {
+	return w.countPairs(func(before, after float64) bool { return after != before }), true
+}
+
+func resets(w *window) (float64, bool) {
+	return w.countPairs(func(before, after float64) bool { return after < before }), true
+}
+
+// countPairs counts the consecutive values that meet a condition.
+func (w *window) countPairs(meets func(before, after float64) bool) (n float64) {
+	for i, p := range w.points[1:] {
+		if meets(w.points[i].V, p.V) {
+			n++
+		}
+	}
+	return n
+}
 
 // sum adds with Neumaier's compensation, as Prometheus does.
 func sum(w *window) (float64, bool) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -15,17 +16,23 @@ import (
 )
 
 // A Key identifies a group. Labels that the request does not group by are empty.
-type Key struct{ Node, Namespace, Pod, Container string }
+type Key struct{ Node, Namespace, Pod, Container, Workload, WorkloadType string }
 
-// Compare orders keys by node, namespace, pod and container.
+// Compare orders keys by their fields in turn.
 func (k Key) Compare(o Key) int {
-	return cmp.Or(strings.Compare(k.Node, o.Node), strings.Compare(k.Namespace, o.Namespace), strings.Compare(k.Pod, o.Pod), strings.Compare(k.Container, o.Container))
+	return cmp.Or(
+		strings.Compare(k.Node, o.Node), strings.Compare(k.Namespace, o.Namespace), strings.Compare(k.Pod, o.Pod),
+		strings.Compare(k.Container, o.Container), strings.Compare(k.Workload, o.Workload), strings.Compare(k.WorkloadType, o.WorkloadType),
+	)
 }
 
 // append encodes the labels of a group on one node.
-func (k Key) append(b []byte) []byte {
+func (k Key) append(b []byte, by Labels) []byte {
 	for _, label := range []string{k.Namespace, k.Pod, k.Container} {
 		b = protowire.AppendString(b, label)
+	}
+	if by.joined() {
+		b = protowire.AppendString(protowire.AppendString(b, k.Workload), k.WorkloadType)
 	}
 	return b
 }
@@ -90,27 +97,48 @@ func (o Operator) Join(into, values []float64) {
 // Node evaluates a request on one node. r must read the result of [Request.Select]. Node calls yield
 // with each group, encoded for [Merger.Add]. The bytes are valid until yield returns.
 func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]byte) error) error {
+	return q.group(func(add func(Key, []float64) bool) {
+		for s, values := range q.series(r, resolution) {
+			if !add(q.By.keyOf(s), values) {
+				return
+			}
+		}
+	}, yield)
+}
+
+// series yields each series and its values at all steps. The caller may modify the
+// values, which are valid until the next iteration.
+func (q *Request) series(r *query.Reader, resolution time.Duration) iter.Seq2[*query.Series, []float64] {
+	return func(yield func(*query.Series, []float64) bool) {
+		var points []Point
+		one := make([]float64, q.Steps())
+		current := make([]float64, q.Steps()) // the values of the plain selector
+		for s := range r.Series() {
+			if s.Kind&q.Of == 0 {
+				continue
+			}
+			if points = Points(points[:0], s, q.Metric, resolution); len(points) == 0 {
+				continue
+			}
+			if q.evaluate(one, current, points); !yield(s, one) {
+				return
+			}
+		}
+	}
+}
+
+// group aggregates the values of series by their keys, and yields the encoded groups.
+func (q *Request) group(series iter.Seq2[Key, []float64], yield func([]byte) error) error {
 	steps := q.Steps()
 	groups := map[Key]*group{}
 	var order []Key
 	var b []byte
-	var points []Point
-	one := make([]float64, steps)     // the values of one series
-	current := make([]float64, steps) // those of its plain selector
-	for s := range r.Series() {
-		if s.Kind&q.Of == 0 {
-			continue
-		}
-		if points = Points(points[:0], s, q.Metric, resolution); len(points) == 0 {
-			continue
-		}
-		key := q.By.keyOf(s)
-		q.evaluate(one, current, points)
+	for key, one := range series {
 		if q.PerSeries { // Holding all series would take memory for each step of each ended pod.
 			if !slices.ContainsFunc(one, func(v float64) bool { return v == v }) {
 				continue
 			}
-			b = appendSeries(key.append(b[:0]), one)
+			b = appendSeries(key.append(b[:0], q.By), one)
 			if err := yield(b); err != nil {
 				return err
 			}
@@ -131,7 +159,7 @@ func Node(q *Request, r *query.Reader, resolution time.Duration, yield func([]by
 		order = slices.DeleteFunc(order, func(key Key) bool { return !top.ranks(groups[key]) })
 	}
 	for _, key := range order {
-		b = groups[key].append(b[:0], key, !q.Function.Estimates())
+		b = groups[key].append(key.append(b[:0], q.By), !q.Function.Estimates())
 		if err := yield(b); err != nil {
 			return err
 		}
@@ -186,9 +214,9 @@ func (g *group) add(o Operator, values []float64) {
 	o.Join(g.values, values)
 }
 
-// append encodes the group: its labels, its values, and the counts of an average.
-func (g *group) append(b []byte, key Key, exact bool) []byte {
-	b = appendValues(key.append(b), g.values, exact)
+// append encodes the group after its labels: its values, and the counts of an average.
+func (g *group) append(b []byte, exact bool) []byte {
+	b = appendValues(b, g.values, exact)
 	return appendValues(b, g.counts, true)
 }
 

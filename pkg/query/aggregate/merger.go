@@ -32,7 +32,7 @@ const (
 	valueBytes = 8
 	// groupBytes is the memory of a group without its values and labels: its key, and its
 	// entries in the merger's map and in that of [Merger.Groups].
-	groupBytes = 400
+	groupBytes = 464
 )
 
 type merged struct {
@@ -91,6 +91,10 @@ func (m *Merger) AddPart(node string, part *Request, b []byte) error {
 		return value
 	}
 	namespace, pod, container := label(model.NamespaceLabel, by.Namespace), label(model.PodLabel, by.Pod), label(model.ContainerLabel, by.Container)
+	var workload, workloadType []byte
+	if by.joined() {
+		workload, workloadType = label("workload", by.Workload), label("workload_type", by.WorkloadType)
+	}
 	if err != nil || !wanted {
 		return err
 	}
@@ -106,7 +110,7 @@ func (m *Merger) AddPart(node string, part *Request, b []byte) error {
 		node = ""
 	}
 	m.name = protowire.AppendString(m.name[:0], node)
-	for _, value := range [][]byte{namespace, pod, container} {
+	for _, value := range [][]byte{namespace, pod, container, workload, workloadType} {
 		m.name = protowire.AppendBytes(m.name, value)
 	}
 	g := m.groups[string(m.name)]
@@ -115,7 +119,7 @@ func (m *Merger) AddPart(node string, part *Request, b []byte) error {
 			return err
 		}
 		m.groups[string(m.name)] = &merged{
-			Key{node, string(namespace), string(pod), string(container)},
+			Key{node, string(namespace), string(pod), string(container), string(workload), string(workloadType)},
 			group{slices.Clone(m.read.values), slices.Clone(m.read.counts)},
 		}
 		return nil

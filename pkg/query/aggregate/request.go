@@ -68,7 +68,14 @@ type Request struct {
 
 // Labels selects the labels to group by. There is no field for the node, because each node returns
 // its own groups.
-type Labels struct{ Namespace, Pod, Container bool }
+type Labels struct {
+	Namespace, Pod, Container bool
+	// Workload and WorkloadType have values only in the groups of [Joined].
+	Workload, WorkloadType bool
+}
+
+// joined reports whether the encoded groups have the labels of a workload.
+func (l Labels) joined() bool { return l.Workload || l.WorkloadType }
 
 // Steps returns the number of steps.
 func (q *Request) Steps() int {
@@ -142,9 +149,9 @@ func Values(q Request) url.Values {
 // String returns the label names, separated by commas.
 func (l Labels) String() string {
 	var names []string
-	for i, kept := range []bool{l.Namespace, l.Pod, l.Container} {
+	for i, kept := range []bool{l.Namespace, l.Pod, l.Container, l.Workload, l.WorkloadType} {
 		if kept {
-			names = append(names, []string{"namespace", "pod", "container"}[i])
+			names = append(names, []string{"namespace", "pod", "container", "workload", "workload_type"}[i])
 		}
 	}
 	return strings.Join(names, ",")
@@ -252,6 +259,10 @@ func parseLabels(s string) (by Labels, err error) {
 			by.Pod = true
 		case "container":
 			by.Container = true
+		case "workload":
+			by.Workload = true
+		case "workload_type":
+			by.WorkloadType = true
 		case "":
 		default:
 			return by, fmt.Errorf("unknown label %q", label)

@@ -10,6 +10,7 @@ import (
 	"errors"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
 // The routes of the peer API. Both take JSON in a POST, and respond with 409 for [state.ErrGap].
@@ -39,10 +40,13 @@ type Query struct {
 	state.Filter
 	// Whole returns the selected log as one record of JSON.
 	Whole bool `json:"whole,omitempty"`
+	// Workloads summarizes pods by workload, and Pods selects them by label or workload.
+	Workloads *workload.Usage     `json:"workloads,omitempty"`
+	Pods      *workload.Selection `json:"pods,omitempty"`
 }
 
 // NeedsSamples reports whether the operation calls [state.Source.Chunks].
-func (q *Query) NeedsSamples() bool { return false }
+func (q *Query) NeedsSamples() bool { return q.Workloads != nil }
 
 // Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
 // yield returns.
@@ -54,6 +58,10 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 			return err
 		}
 		return yield(record)
+	case q.Workloads != nil:
+		return q.Workloads.Run(s, &q.Filter, yield)
+	case q.Pods != nil:
+		return q.Pods.Run(s, yield)
 	default:
 		return errors.New("the query has no known operation")
 	}

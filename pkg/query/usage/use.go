@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"encoding/base64"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -44,15 +45,36 @@ func (u *Use) Covered(q *model.Query) float64 {
 // buckets.
 const nanocores = 1_000_000
 
-// add adds the present columns of a slot.
-func (u *Use) add(q *model.Query, slot int64, has uint32, values []uint64) {
+// Add adds a point of a series that [Read] visits. It returns the millicores and the bytes that it
+// added, or 0 for an absent value.
+func (u *Use) Add(q *model.Query, slot int64, has uint32, values []uint64) (cpu, memory uint64) {
 	u.seen |= 1 << ((slot - q.From) * parts(q) / (q.To - q.From + 1))
 	if has&1 != 0 {
-		u.CPU.Add((values[0] + nanocores/2) / nanocores)
+		cpu = (values[0] + nanocores/2) / nanocores
+		u.CPU.Add(cpu)
 	}
 	if has&2 != 0 {
-		u.Memory.Add(values[1])
+		memory = values[1]
+		u.Memory.Add(memory)
 	}
+	return cpu, memory
+}
+
+// Size returns the memory that the distributions hold, in bytes.
+func (u *Use) Size() int { return 4 * (cap(u.CPU.counts) + cap(u.Memory.counts)) }
+
+// MarshalText implements [encoding.TextMarshaler], as [Use.Append] in base64.
+func (u *Use) MarshalText() ([]byte, error) {
+	return base64.StdEncoding.AppendEncode(nil, u.Append(nil, Container{})), nil
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler].
+func (u *Use) UnmarshalText(text []byte) error {
+	b, err := base64.StdEncoding.AppendDecode(nil, text)
+	if err == nil {
+		_, err = u.Read(b)
+	}
+	return err
 }
 
 // Append appends the encoded summary: the container's length-prefixed names,

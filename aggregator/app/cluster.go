@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
@@ -43,6 +44,8 @@ type Env struct {
 	Identity *identity.Source
 	// Roster returns the current roster, which is empty until the aggregator has joined.
 	Roster func() *roster.Snapshot
+	// Recorder takes the changes of the watched objects.
+	Recorder *changelog.Recorder
 }
 
 // A Connection holds the data sources of a [Cluster]. Each field may be nil.

@@ -61,6 +61,8 @@ type Config struct {
 	Fanout fanout.Config
 	// Placement configures the copies of each node's history.
 	Placement placement.Config
+	// StatesOff turns off the recording of the history of objects. [Cluster.Validate] may set it.
+	StatesOff bool
 	// Cluster provides the Kubernetes components. It may be nil.
 	Cluster Cluster
 	PromQL  promql.Config

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/workloads"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
@@ -71,9 +72,10 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// Kubernetes and membership: the nodes that should respond, and where their agents are.
 	gossip := new(liveRoster)
+	recorder := changelog.New(changelog.Config{Off: cfg.StatesOff, Namespaces: cfg.Namespaces})
 	var kube Connection
 	if cfg.Cluster != nil {
-		if kube, err = cfg.Cluster.Connect(Env{Config: cfg, Version: version, Log: log, Registry: reg, Identity: id, Roster: gossip.snapshot}); err != nil {
+		if kube, err = cfg.Cluster.Connect(Env{Config: cfg, Version: version, Log: log, Registry: reg, Identity: id, Roster: gossip.snapshot, Recorder: recorder}); err != nil {
 			return err
 		}
 	}

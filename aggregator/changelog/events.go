@@ -1,0 +1,164 @@
+package changelog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const (
+	// MaxEvents is the number of distinct events that are recorded about one object in one
+	// [state.EventInterval]. A pod that fails in several ways has about five.
+	MaxEvents = 10
+	// MaxMessage limits a message, in bytes. The API events.k8s.io has the same limit.
+	MaxMessage = 1024
+	// maxSeen is the number of events per quota whose repetitions are recognized. Each repetition of
+	// a further one counts as an omitted event.
+	maxSeen = 5 * MaxEvents
+	// maxQuotas limits the quotas, which take about 300 bytes each. Beyond it, those of the oldest
+	// interval are forgotten.
+	maxQuotas = 20_000
+	// quotaAge is the time for which the API server keeps events by default, and so lists them again,
+	// in seconds.
+	quotaAge = 3600
+)
+
+// quotas holds a quota for each interval and object.
+type quotas map[int64]map[state.Ref]*quota
+
+// A quota tracks the events about one object in one interval.
+type quota struct {
+	seen []occurrence // the first MaxEvents are recorded
+	// last is the event that used up the quota. It carries the count of the omitted ones.
+	last *state.Event
+}
+
+type occurrence struct {
+	uid   string
+	last  int64
+	count int32
+}
+
+// AddEvent records an event, or a repetition of one. It sets Node and Workload from the object, if
+// that exists or was deleted in the last two minutes. It ignores what it has already recorded.
+func (r *Recorder) AddEvent(e state.Event) {
+	if !r.serves(e.Object) {
+		return
+	}
+	e.Last = cmp.Or(e.Last, time.Now().Unix())
+	e.First = max(min(cmp.Or(e.First, e.Last), e.Last), e.Last-e.Last%state.EventInterval)
+	e.Message = cut(e.Message)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.attribute(&e)
+	e, ok := r.quotas.of(e).admit(e)
+	if !ok {
+		return
+	}
+	l := r.nodes[e.Node]
+	if l == nil {
+		l = r.watchOf(state.KindEvent).log
+	}
+	r.insert(l, e)
+	r.enforceBudget()
+}
+
+// attribute sets the node and the workload of an event.
+func (r *Recorder) attribute(e *state.Event) {
+	found := r.lookup(e.Object.Kind, nameOf(e.Object))
+	switch kind := e.Object.Kind; kind {
+	case state.KindNode:
+		e.Node = e.Object.Name
+	case state.KindPod:
+		if found == nil {
+			return
+		}
+		pod := found.Last()
+		e.Workload = pod.Workload(found.Name)
+		// Another UID is that of a predecessor, which may have run on another node.
+		if uid := e.Object.UID; uid == "" || uid == found.UID || uid == pod.Pod.KubeletUID {
+			e.Node = found.log.node
+		}
+	case state.KindReplicaSet, state.KindJob, state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet, state.KindCronJob:
+		e.Workload = state.Owner{Kind: kind, Name: e.Object.Name}
+		if found != nil && (kind == state.KindReplicaSet || kind == state.KindJob) && len(found.Last().Owners) > 0 {
+			e.Workload = found.Last().Owners[0]
+		}
+	}
+}
+
+// insert adds an event to a log, or merges it with another state of its entry.
+func (r *Recorder) insert(l *log, e state.Event) {
+	i, found := slices.BinarySearchFunc(l.events, &e, func(a event, b *state.Event) int { return a.Compare(b) })
+	if found {
+		old := l.events[i].Event
+		e = state.Merge(state.Log{Events: []state.Event{old, e}}).Events[0]
+		r.charge(l, -eventSize(&old))
+	} else {
+		l.events = slices.Insert(l.events, i, event{})
+	}
+	l.events[i] = event{e, l.delivery.changed(e.Last)}
+	l.expires(e.Last)
+	r.charge(l, eventSize(&e))
+}
+
+// of returns the quota for an event, which it creates if necessary.
+func (all quotas) of(e state.Event) *quota {
+	interval := e.Last / state.EventInterval
+	if q := all[interval][e.Object]; q != nil {
+		return q
+	}
+	total := 0
+	for _, objects := range all {
+		total += len(objects)
+	}
+	if total >= maxQuotas {
+		delete(all, slices.Min(slices.Collect(maps.Keys(all))))
+	}
+	if all[interval] == nil {
+		all[interval] = map[state.Ref]*quota{}
+	}
+	q := new(quota)
+	all[interval][e.Object] = q
+	return q
+}
+
+func (all quotas) expire(now int64) {
+	maps.DeleteFunc(all, func(interval int64, _ map[state.Ref]*quota) bool {
+		return (interval+1)*state.EventInterval < now-quotaAge
+	})
+}
+
+// admit returns the event to record for e, if there is one.
+func (q *quota) admit(e state.Event) (state.Event, bool) {
+	this := occurrence{e.UID, e.Last, e.Count}
+	if i := slices.IndexFunc(q.seen, func(o occurrence) bool { return o.uid == e.UID }); i >= 0 {
+		repeated := q.seen[i] != this
+		q.seen[i] = this
+		return e, repeated && i < MaxEvents
+	}
+	if len(q.seen) < maxSeen {
+		q.seen = append(q.seen, this)
+	}
+	if len(q.seen) == MaxEvents {
+		q.last = &e
+	}
+	if len(q.seen) <= MaxEvents {
+		return e, true
+	}
+	q.last.Omitted++
+	return *q.last, true
+}
+
+// cut shortens a message to [MaxMessage] bytes.
+func cut(message string) string {
+	const more = "…"
+	if len(message) <= MaxMessage {
+		return message
+	}
+	return strings.ToValidUTF8(message[:MaxMessage-len(more)], "") + more
+}

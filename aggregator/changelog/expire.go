@@ -1,0 +1,207 @@
+package changelog
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const (
+	// Budget is the default limit of the history in memory, in bytes. Current objects do not count.
+	Budget = 64 << 20
+	// nodeBudget limits the history of one node, in bytes, so that a whole update fits into a request.
+	nodeBudget = 6 << 20
+	// linger is how long history stays in memory after an agent has confirmed it, in seconds. In this
+	// time it reaches the holders of the node's copies.
+	linger = 120
+	// offAge is how long history is kept if recording is off. It covers a range of five minutes
+	// and PromQL's lookback.
+	offAge = 10 * time.Minute
+	// sweepInterval is the time between two searches for expired history.
+	sweepInterval = 10 * time.Second
+)
+
+// Run drops expired history until ctx ends. The function retention returns the age limit.
+func (r *Recorder) Run(ctx context.Context, retention func() time.Duration) {
+	tick := time.NewTicker(sweepInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		age := offAge
+		if !r.cfg.Off {
+			age = retention()
+		}
+		r.sweep(time.Now().Unix(), int64(age.Seconds()))
+	}
+}
+
+func (r *Recorder) sweep(now, age int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.quotas.expire(now)
+	for _, w := range r.kinds {
+		if r.trim(w.log, now-age) {
+			w.log.tight = false
+		}
+	}
+	r.names = slices.DeleteFunc(r.names, func(node string) bool {
+		l := r.nodes[node]
+		r.trim(l, l.delivery.release(now-linger))
+		r.evict(l, now-age)
+		// An empty log still records the time for which memory is incomplete.
+		gone := len(l.entries) == 0 && len(l.events) == 0 && l.floor < now-max(age, int64(DefaultRetention.Seconds()))
+		if gone {
+			r.forgotten = max(r.forgotten, l.floor)
+			delete(r.nodes, node)
+		}
+		return gone
+	})
+}
+
+// DefaultRetention is the agents' default retention.
+const DefaultRetention = 24 * time.Hour
+
+// trim drops the history that ended before a time, and reports whether there was any.
+func (r *Recorder) trim(l *log, before int64) bool {
+	if l.oldest == 0 || l.oldest >= before {
+		return false
+	}
+	size := l.bytes
+	l.oldest = 0
+	l.entries = compact(slices.DeleteFunc(l.entries, func(e *entry) bool {
+		first := 0
+		for first+1 < len(e.Versions) && e.Versions[first+1].At < before {
+			first++
+		}
+		if first+1 < len(e.Versions) {
+			l.expires(e.Versions[first+1].At)
+		}
+		if first == 0 {
+			return false
+		}
+		// A reader of the second of a change also needs the version before it.
+		l.floor = max(l.floor, e.Versions[first].At+1)
+		r.charge(l, -historySize(&state.History{Ref: e.Ref, Versions: e.Versions[:first+1]}))
+		e.Versions = slices.Clone(e.Versions[first:])
+		if e.Versions[0].Object != nil {
+			return false
+		}
+		r.forget(e)
+		return true
+	}))
+	l.events = compact(slices.DeleteFunc(l.events, func(e event) bool {
+		if e.Last >= before {
+			l.expires(e.Last)
+			return false
+		}
+		l.floor = max(l.floor, e.Last+1)
+		r.charge(l, -eventSize(&e.Event))
+		return true
+	}))
+	return l.bytes < size
+}
+
+// compact releases the memory of a slice that has shrunk.
+func compact[T any](s []T) []T {
+	if cap(s) > 2*len(s) {
+		return append([]T(nil), s...)
+	}
+	return s
+}
+
+// evict is like trim, for history that the agent may lack.
+func (r *Recorder) evict(l *log, before int64) bool {
+	dropped := r.trim(l, before)
+	if dropped && l.floor >= l.delivery.confirmed.until { // A partial update would hide the loss.
+		l.delivery.reset()
+	}
+	return dropped
+}
+
+// charge adds to the size of a log's history.
+func (r *Recorder) charge(l *log, bytes int) {
+	l.bytes += bytes
+	r.bytes += bytes
+	if l.node != "" && l.bytes > nodeBudget {
+		r.oversized = l
+	}
+}
+
+// enforceBudget drops the oldest history of the largest logs while there is too much. Each kind has an
+// equal claim, and so have all nodes together. What one does not use goes to the others. It frees a
+// tenth more than necessary, so that it rarely has work.
+func (r *Recorder) enforceBudget() {
+	if l := r.oversized; l != nil {
+		r.shrink(l, nodeBudget/10*9)
+		r.oversized = nil
+	}
+	if r.bytes <= r.cfg.Budget {
+		return
+	}
+	var kinds, nodes []int
+	ofNodes := r.bytes
+	for _, w := range r.kinds {
+		kinds, ofNodes = append(kinds, w.log.bytes), ofNodes-w.log.bytes
+	}
+	for _, l := range r.nodes {
+		nodes = append(nodes, l.bytes)
+	}
+	share := fairShare(append(kinds, ofNodes), r.cfg.Budget/10*9)
+	for _, w := range r.kinds {
+		r.shrink(w.log, share)
+	}
+	share = fairShare(nodes, share)
+	for _, l := range r.nodes {
+		r.shrink(l, share)
+	}
+}
+
+// fairShare returns the limit for each of the sizes at which their sum is at most total.
+func fairShare(sizes []int, total int) int {
+	slices.Sort(sizes)
+	rest := total
+	for i, size := range sizes {
+		if share := rest / (len(sizes) - i); size > share {
+			return share
+		}
+		rest -= size
+	}
+	return total
+}
+
+// shrink drops the oldest history of a log until it has at most limit bytes.
+func (r *Recorder) shrink(l *log, limit int) {
+	if l.bytes <= limit {
+		return
+	}
+	type piece struct {
+		ended int64
+		size  int
+	}
+	var pieces []piece
+	for _, e := range l.entries {
+		for i := 1; i < len(e.Versions); i++ {
+			pieces = append(pieces, piece{e.Versions[i].At, historySize(&state.History{Ref: e.Ref, Versions: e.Versions[i-1 : i+1]})})
+		}
+	}
+	for i := range l.events {
+		pieces = append(pieces, piece{l.events[i].Last, eventSize(&l.events[i].Event)})
+	}
+	slices.SortFunc(pieces, func(a, b piece) int { return cmp.Compare(a.ended, b.ended) })
+	size, rest := l.bytes, l.bytes
+	for _, p := range pieces {
+		if rest -= p.size; rest <= limit {
+			r.evict(l, p.ended+1)
+			break
+		}
+	}
+	l.tight = true
+	r.evicted += size - l.bytes
+}

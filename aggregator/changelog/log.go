@@ -1,0 +1,101 @@
+package changelog
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A log holds the objects of one node, or those of one kind that have no node.
+type log struct {
+	node    string   // empty for the log of a kind
+	entries []*entry // sorted by Ref
+	events  []event  // sorted by [state.Event.Compare]
+	// floor is the time from which nothing was dropped. If tight is set, the last drop was for lack
+	// of room.
+	floor int64
+	tight bool
+	// bytes is the size of the history: all but the current versions. No part of it ended before
+	// oldest, which is 0 without history.
+	bytes    int
+	oldest   int64
+	delivery delivery
+}
+
+// An entry is the history of an object in one log.
+type entry struct {
+	state.History
+	log    *log
+	change uint64 // the number of its last change; see [delivery]
+	list   uint32 // the last list during or after which the object was seen; see [watch]
+}
+
+type event struct {
+	state.Event
+	change uint64
+}
+
+// A name identifies the successive objects of a kind that have the same name.
+type name struct{ namespace, name string }
+
+func nameOf(ref state.Ref) name { return name{ref.Namespace, ref.Name} }
+
+func (l *log) search(ref state.Ref) (int, bool) {
+	return slices.BinarySearchFunc(l.entries, ref, func(e *entry, ref state.Ref) int { return e.Compare(ref) })
+}
+
+// entry returns the entry of an object. If it is new, the caller must add a version.
+func (l *log) entry(ref state.Ref) *entry {
+	i, found := l.search(ref)
+	if !found {
+		l.entries = slices.Insert(l.entries, i, &entry{History: state.History{Ref: ref}, log: l})
+	}
+	return l.entries[i]
+}
+
+// expires notes that a part of the history ended at a time.
+func (l *log) expires(at int64) {
+	if l.oldest == 0 || at < l.oldest {
+		l.oldest = at
+	}
+}
+
+// candidates returns a range of the entries that includes those that a filter selects.
+func (l *log) candidates(f *state.Filter) []*entry {
+	if len(f.Kinds) != 1 {
+		return l.entries
+	}
+	first := state.Ref{Kind: f.Kinds[0], Namespace: f.Namespace}
+	after := state.Ref{Kind: first.Kind + "\x00"}
+	if f.Namespace != "" {
+		after = state.Ref{Kind: first.Kind, Namespace: f.Namespace + "\x00"}
+	}
+	from, _ := l.search(first)
+	to, _ := l.search(after)
+	return l.entries[from:to]
+}
+
+// read returns the histories and events that a filter selects, and that changed after the change
+// with the number after.
+func (l *log) read(f *state.Filter, after uint64) (part state.Log) {
+	entries := l.candidates(f)
+	for i, e := range entries {
+		if e.change <= after || !slices.Contains(f.Kinds, e.Kind) || !f.Matches(e.Ref) {
+			continue
+		}
+		if h, ok := e.Within(f.Period); ok {
+			if part.Histories == nil && after == 0 && f.Name == "" && f.Where == nil {
+				part.Histories = make([]state.History, 0, len(entries)-i)
+			}
+			part.Histories = append(part.Histories, h)
+		}
+	}
+	if slices.Contains(f.Kinds, state.KindEvent) {
+		for i := range l.events {
+			if e := &l.events[i]; e.change > after && e.First < f.To && e.Last >= f.From && f.Matches(e.Object) {
+				part.Events = append(part.Events, e.Event)
+			}
+		}
+	}
+	return part
+}

@@ -1,0 +1,159 @@
+package changelog
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// Current returns the current version of an object, and whether it exists.
+func (r *Recorder) Current(kind state.Kind, namespace, object string) (state.Ref, *state.Object, bool) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if e := r.lookup(kind, name{namespace, object}); e != nil && e.Ended() == 0 {
+		return e.Ref, e.Last(), true
+	}
+	return state.Ref{}, nil, false
+}
+
+func (r *Recorder) lookup(kind state.Kind, n name) *entry {
+	if w := r.kinds[kind]; w != nil {
+		return w.objects[n]
+	}
+	return nil
+}
+
+// Nodes returns the sorted names of the nodes that have a log. A deleted node is listed until its
+// history has expired.
+func (r *Recorder) Nodes() []string {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return slices.Clone(r.names)
+}
+
+// NodeLog returns the part of a node's log that is in memory and that a filter selects. A nil filter
+// selects everything.
+func (r *Recorder) NodeLog(node string, f *state.Filter) state.Log {
+	if f == nil {
+		f = timeless(nil)
+	}
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	l := r.nodes[node]
+	if l == nil {
+		l = &log{floor: r.forgotten}
+	}
+	part := l.read(f, 0)
+	part.Watched = r.nodesWatched(f.Kinds).Within(untilNow(period.Period{From: max(f.From, l.floor), To: f.To}))
+	return part
+}
+
+// Tail returns the changes that a node's agent has not confirmed. The update is whole if the caller
+// requests that, or if a partial one would not continue the agent's log. The filter's period is
+// ignored, and a nil filter selects everything.
+func (r *Recorder) Tail(node string, f *state.Filter, whole bool) state.Update {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	l := r.nodes[node]
+	if l == nil {
+		l = &log{floor: r.forgotten}
+	}
+	return r.tail(l, timeless(f), whole)
+}
+
+func (r *Recorder) tail(l *log, f *state.Filter, whole bool) state.Update {
+	watched, confirmed := r.nodesWatched(f.Kinds), l.delivery.confirmed
+	rest := watched.Within(untilNow(period.Period{From: confirmed.until - 1, To: math.MaxInt64}))
+	if !whole && len(rest) > 0 && rest[0].From == confirmed.until-1 {
+		u := state.Update{Log: l.read(f, confirmed.change), Partial: true}
+		u.Watched = rest
+		return u
+	}
+	u := state.Update{Log: l.read(f, 0)}
+	u.Watched = watched.Within(untilNow(period.Period{From: l.floor, To: math.MaxInt64}))
+	return u
+}
+
+// nodesWatched returns the time in which the objects of some kinds on the nodes were watched.
+func (r *Recorder) nodesWatched(kinds []state.Kind) period.Set {
+	pods, nodes := r.kinds[state.KindPod], r.kinds[state.KindNode]
+	switch withNodes := slices.Contains(kinds, state.KindNode); {
+	case !slices.Contains(kinds, state.KindPod) && (withNodes || pods.watched == nil):
+		return nodes.watched
+	case withNodes && nodes.since != 0:
+		return pods.watched.Intersect(nodes.watched)
+	default:
+		return pods.watched
+	}
+}
+
+// KindLog returns the part that a filter selects of the log of a kind's objects without a node. A nil
+// filter selects everything. The gaps are those of [Recorder.Gaps], and the time whose history was dropped.
+func (r *Recorder) KindLog(kind state.Kind, f *state.Filter) (state.Log, []Gap) {
+	if f == nil {
+		f = &state.Filter{Period: period.Period{To: math.MaxInt64}, Kinds: []state.Kind{kind}}
+	}
+	p := untilNow(f.Period)
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	w := r.peek(kind)
+	part := w.log.read(f, 0)
+	part.Watched = w.watched.Within(period.Period{From: max(p.From, w.log.floor), To: p.To})
+	dropped := w.watched.Within(period.Period{From: p.From, To: min(p.To, w.log.floor)})
+	return part, appendGaps(w.gaps(p), dropped, r.whyDropped(w))
+}
+
+func (r *Recorder) whyDropped(w *watch) string {
+	switch {
+	case w.log.tight:
+		return fmt.Sprintf("the changes of kind %s exceeded their share of the %d MiB that an aggregator has for history", w.kind, r.cfg.Budget>>20)
+	case r.cfg.Off:
+		return "the history of states is not recorded; turn on --record-states"
+	default:
+		return fmt.Sprintf("the changes of kind %s are older than the agents' retention", w.kind)
+	}
+}
+
+// Gaps returns the parts of a period in which the watch of a kind failed or did not run. They apply to
+// the logs of nodes too. If the kind is watched now, the time before it was first watched is not a gap.
+func (r *Recorder) Gaps(kind state.Kind, p period.Period) []Gap {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.peek(kind).gaps(untilNow(p))
+}
+
+// Unrecorded returns the reason why a kind is not watched, or has not been listed yet. It returns nil
+// for a watch that has started, even while it fails.
+func (r *Recorder) Unrecorded(kind state.Kind) error {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.peek(kind).err()
+}
+
+// peek is like watchOf, but does not modify the recorder.
+func (r *Recorder) peek(kind state.Kind) *watch {
+	if w := r.kinds[kind]; w != nil {
+		return w
+	}
+	return &watch{kind: kind, log: new(log)}
+}
+
+// timeless returns a filter for the logs of nodes that is like f, but selects all times.
+func timeless(f *state.Filter) *state.Filter {
+	all := state.Filter{Kinds: []state.Kind{state.KindNode, state.KindPod, state.KindEvent}}
+	if f != nil {
+		all = *f
+	}
+	all.Period = period.Period{To: math.MaxInt64}
+	return &all
+}
+
+// untilNow returns the part of p up to and including the current second.
+func untilNow(p period.Period) period.Period {
+	p.To = min(p.To, time.Now().Unix()+1)
+	return p
+}

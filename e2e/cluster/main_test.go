@@ -47,7 +47,7 @@ func images() (all build.Choice) {
 	selected := func(test string) bool { return matches(run, test) && (skip == "" || !matches(skip, test)) }
 	all.MetricsServer = selected("TestMetricsAPI")
 	all.Clients = selected("TestHelm") || selected("TestChart") || selected("TestThroughAPIServer")
-	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") {
+	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") || selected("TestStates") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if selected("TestHelm") || selected("TestUpgrade") || selected("TestPastStays") {

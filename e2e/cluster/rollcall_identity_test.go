@@ -71,7 +71,9 @@ func (f *fleet) rights() {
 		{"aggregator", ofAggregator, api + "/api/v1/namespaces/rollcall/configmaps", 403},
 		{"aggregator", ofAggregator, api + "/api/v1/namespaces/rollcall/secrets", 403},
 		{"aggregator", ofAggregator, api + "/api/v1/namespaces/kube-system/secrets", 403},
-		{"aggregator", ofAggregator, api + "/api/v1/pods", 403},
+		{"aggregator", ofAggregator, api + "/api/v1/pods", 200},
+		{"aggregator", ofAggregator, api + "/api/v1/events", 200},
+		{"aggregator", ofAggregator, api + "/apis/apps/v1/deployments", 200},
 		{"aggregator", ofAggregator, kubelet + "/stats/summary", 403},
 		{"aggregator", ofAggregator, kubelet + "/metrics", 403},
 	} {

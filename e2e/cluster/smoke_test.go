@@ -16,6 +16,7 @@ func TestSmoke(t *testing.T) {
 	inTurn(t, []string{oldTag}, []step{
 		{"deploy", func(f *fleet) { f.apply(cluster.Manifests{Tag: oldTag}) }},
 		{"query", (*fleet).query},
+		{"states", (*fleet).states},
 		{"rights of tokens", (*fleet).rights},
 		{"kubectl top", (*fleet).kubectlTop},
 	})
@@ -39,6 +40,22 @@ func (f *fleet) query() {
 				}
 			}
 			return fmt.Errorf("no memory usage in %+v", a)
+		})
+	}
+}
+
+// states checks that pods and their owners are recorded without any component.
+func (f *fleet) states() {
+	for query, want := range map[string]int{
+		`kube_pod_owner{namespace="rollcall",owner_kind="DaemonSet"}`: len(f.c.Nodes),
+		`kube_deployment_spec_replicas{namespace="rollcall"} == 2`:    1,
+	} {
+		f.eventually(query, func(ctx context.Context) error {
+			r, err := queryAt(ctx, "http://"+f.aggregator().Status.PodIP+":8000", query, time.Now())
+			if err == nil && len(r.Data.Result) != want {
+				err = fmt.Errorf("%+v, want %d series", r, want)
+			}
+			return err
 		})
 	}
 }

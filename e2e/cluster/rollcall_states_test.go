@@ -1,0 +1,214 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
+)
+
+// TestStates changes objects of each kind, and compares what Rollcall has recorded with
+// kube-state-metrics, scraped by Prometheus. It repeats that after the pods' node and both
+// aggregators are gone.
+func TestStates(t *testing.T) {
+	program := os.Getenv("ROLLCALL_KUBE_STATE_METRICS")
+	if program == "" {
+		testenv.Missing(t, "set ROLLCALL_KUBE_STATE_METRICS to the path of a kube-state-metrics")
+	}
+	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
+	s := &story{fleet: &fleet{env: &env{T: t, c: c}}}
+	// The component opens the tenants' port, but does not register metrics.k8s.io.
+	s.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api-standby"}})
+	s.service = s.address()
+	s.complete("all nodes respond", time.Time{})
+	s.doomed = s.spare()
+	s.startReference(program)
+
+	s.play()
+	s.checkNames()
+	s.check("at first")
+
+	s.loseNode()
+	s.kubectl(nil, "rollout", "restart", "--namespace", rollcall, "deployment/rollcall-aggregator")
+	s.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=5m")
+	s.eventually("the pods of "+s.doomed.Name+" are deleted", func(ctx context.Context) error {
+		return s.noPods(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + s.doomed.Name})
+	})
+	s.sleepUntil(time.Now().Add(2 * slot))
+	s.check("after the node and both aggregators are gone")
+}
+
+// A story is a series of changes to the objects in testdata/states.yaml.
+type story struct {
+	*fleet
+	// doomed runs the pods, and no aggregator.
+	doomed *cluster.Node
+	// prometheus is the URL of the Prometheus that scrapes kube-state-metrics.
+	prometheus string
+	// start and end bound the changes to the pods. Both are the start of a slot.
+	start, end time.Time
+	// killed is the pod whose container was killed at each start.
+	killed string
+	// lost is set once the doomed node is gone.
+	lost bool
+}
+
+const (
+	// referenceAddress is that of kube-state-metrics, in the cluster's sandbox.
+	referenceAddress = "127.0.0.1:18080"
+	// scrapeInterval is much shorter than a slot, so that Prometheus sees most short-lived states.
+	scrapeInterval = 2 * time.Second
+	// crashes is the number of restarts after which the killed container is fixed. The next one
+	// would follow 40 s later.
+	crashes = 3
+)
+
+// startReference starts kube-state-metrics and Prometheus.
+func (s *story) startReference(program string) {
+	log, err := os.Create(filepath.Join(s.c.Logs, "kube-state-metrics.log"))
+	if err != nil {
+		s.Fatal(err)
+	}
+	defer log.Close()
+	host, port, _ := net.SplitHostPort(referenceAddress)
+	cmd := exec.CommandContext(s.Context(), program, "--kubeconfig="+s.c.Kubeconfig, "--host="+host, "--port="+port,
+		"--telemetry-host="+host, "--telemetry-port=18081", "--metric-labels-allowlist=*=[*]")
+	cmd.Stderr = log
+	if err := cmd.Start(); err != nil {
+		s.Fatal(err)
+	}
+	s.Cleanup(func() { _ = cmd.Wait() }) // The end of the context has killed it.
+
+	s.prometheus = promtest.Run(s.T, "127.0.0.1:19090", fmt.Sprintf(
+		"scrape_configs: [{job_name: kube-state-metrics, scrape_interval: %v, static_configs: [{targets: [%q]}]}]",
+		scrapeInterval, referenceAddress)).URL
+	s.eventually("Prometheus has scraped kube-state-metrics", func(ctx context.Context) error {
+		r, err := queryAt(ctx, s.prometheus, "kube_pod_info and on () kube_node_info and on () kube_daemonset_created", time.Now())
+		if err == nil && len(r.Data.Result) == 0 {
+			err = errors.New("no series")
+		}
+		return err
+	})
+	s.start = time.Now().Add(slot).Truncate(slot)
+}
+
+// play creates the objects, and changes them.
+func (s *story) play() {
+	s.kubectl(nil, "label", "node", s.doomed.Name, "doomed=true")
+	s.sleepUntil(s.start)
+	s.kubectl([]byte(s.readFile("testdata/states.yaml")), "apply", "-f", "-")
+	shop := func(args ...string) string { return s.kubectl(nil, append(args, "--namespace=shop")...) }
+
+	s.eventually("the restarts of leak", func(ctx context.Context) error {
+		pods, err := s.c.Client.CoreV1().Pods("shop").List(ctx, metav1.ListOptions{LabelSelector: "app=leak"})
+		if err != nil {
+			return err
+		}
+		for _, p := range pods.Items {
+			if len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].RestartCount >= crashes {
+				s.killed = p.Name
+				return nil
+			}
+		}
+		return errors.New("too few")
+	})
+	seen := time.Now().Add(slot + scrapeInterval)
+
+	shop("set", "env", "deployment/web", "VERSION=2")
+	shop("wait", "--for=condition=Ready", "pod/db-0", "--timeout=2m")
+	shop("patch", "pod/db-0", "--subresource=resize", "--patch",
+		`{"spec": {"containers": [{"name": "db", "resources": {"requests": {"cpu": "30m"}, "limits": {"memory": "96Mi"}}}]}}`)
+	s.sleepUntil(seen)
+	shop("set", "resources", "deployment/leak", "--containers=hold", "--limits=memory=128Mi")
+	shop("wait", "--for=jsonpath={.status.containerStatuses[0].resources.limits.memory}=96Mi", "pod/db-0", "--timeout=2m")
+	shop("rollout", "status", "deployment/web", "--timeout=2m")
+	shop("rollout", "status", "deployment/leak", "--timeout=2m")
+
+	s.eventually("two runs of the CronJob", func(ctx context.Context) error {
+		r, err := queryAt(ctx, s.prometheus, `last_over_time(kube_job_owner{owner_name="report"}[1h])`, time.Now())
+		if err == nil && len(r.Data.Result) < 2 {
+			err = fmt.Errorf("%d runs", len(r.Data.Result))
+		}
+		return err
+	})
+	shop("patch", "cronjob/report", "--patch", `{"spec": {"suspend": true}}`)
+	s.eventually("the CronJob has no pod", func(ctx context.Context) error {
+		return s.noPods(ctx, metav1.ListOptions{LabelSelector: "job-name,job-name notin (succeeds,fails)"})
+	})
+	s.end = time.Now().Truncate(slot)
+	// PromQL reads two slots beyond a period, because a kubelet's measurements arrive late.
+	s.sleepUntil(s.end.Add(3 * slot))
+}
+
+// loseNode powers the doomed node off, and deletes it once Kubernetes has noticed.
+func (s *story) loseNode() {
+	s.kubectl(nil, "cordon", s.doomed.Name)
+	if err := s.doomed.PowerOff(); err != nil {
+		s.Fatal(err)
+	}
+	s.kubectl(nil, "wait", "--for=condition=Ready=Unknown", "node/"+s.doomed.Name, "--timeout=3m")
+	s.sleepUntil(time.Now().Add(slot))
+	s.kubectl(nil, "delete", "node", s.doomed.Name)
+	s.lost = true
+}
+
+// noPods returns an error if any pod matches.
+func (s *story) noPods(ctx context.Context, selectors metav1.ListOptions) error {
+	pods, err := s.c.Client.CoreV1().Pods(corev1.NamespaceAll).List(ctx, selectors)
+	if err == nil && len(pods.Items) > 0 {
+		err = fmt.Errorf("%s is left", pods.Items[0].Name)
+	}
+	return err
+}
+
+// sleepUntil lets a state last, so that it has samples.
+func (s *story) sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
+
+// check runs all checks against each aggregator. A failure ends only its own subtest.
+func (s *story) check(when string) {
+	pods, err := s.pods(s.Context(), aggregators)
+	if err != nil || len(pods) != 2 {
+		s.Fatalf("%d aggregators, %v", len(pods), err)
+	}
+	for i, pod := range pods {
+		for _, c := range []struct {
+			name string
+			run  func(*witness)
+		}{
+			{"coverage", (*witness).awaitCoverage},
+			{"series", (*witness).compareSeries},
+			{"mean CPU", (*witness).meanCPU},
+			{"restarts", (*witness).restarts},
+			{"killed at start-up", (*witness).killedAtStart},
+			{"pods of workloads", (*witness).podsOfWorkloads},
+			{"CronJob", (*witness).cronJob},
+			{"events", (*witness).events},
+			{"tenants", (*witness).tenants},
+		} {
+			s.Run(fmt.Sprintf("%s/aggregator %d/%s", when, i+1, c.name), func(t *testing.T) {
+				own := *s
+				own.fleet = &fleet{&env{T: t, c: s.c}, s.service}
+				c.run(&witness{story: &own, ip: pod.Status.PodIP, url: "http://" + pod.Status.PodIP + ":8000"})
+			})
+		}
+	}
+}
+
+// A witness is an aggregator that is queried about a story.
+type witness struct {
+	*story
+	ip, url string
+}

@@ -24,6 +24,8 @@ type Node struct {
 	Reported int64
 	// Expires is the slot in which a listed node is due to list all its pods again.
 	Expires int64
+	// Overflow has the node's further pods.
+	Overflow Overflow
 }
 
 // An Index maps pods to the nodes that have samples of them. Its methods return nodes
@@ -45,9 +47,12 @@ func (x *Index) Namespaces() []string {
 	return names
 }
 
-// Has reports whether any node has reported samples of the pod, or of the namespace if
+// Has reports whether any node may have reported samples of the pod, or of the namespace if
 // pod is empty.
-func (x *Index) Has(namespace, pod string) bool { return len(x.pods.Find(namespace, pod)) > 0 }
+func (x *Index) Has(namespace, pod string) bool {
+	k := keyOf(namespace, pod)
+	return len(x.pods.Find(namespace, pod)) > 0 || slices.ContainsFunc(x.nodes, func(n Node) bool { return n.Overflow.has(k, 0) })
+}
 
 // Running reports whether the pod is in a node's newest scrape. An empty pod matches
 // any pod of the namespace.
@@ -103,7 +108,7 @@ func (x *Index) Without(matches func(namespace string) bool, from int64) map[str
 	}
 	nodes := map[string]int64{}
 	for number, n := range x.nodes {
-		if n.Name != "" && !found[number] {
+		if n.Name != "" && !found[number] && n.Overflow.last <= from { // An overflow may hold any namespace.
 			nodes[n.Name] = max(from, n.Reported)
 		}
 	}
@@ -123,6 +128,10 @@ func (x *Index) match(namespace string, pods []string, from int64, failed bool) 
 	for _, pod := range pods {
 		for _, ns := range x.pods.Find(namespace, pod) {
 			ns.mark(found, from)
+		}
+		k := keyOf(namespace, pod)
+		for number := range x.nodes {
+			found[number] = found[number] || x.nodes[number].Overflow.has(k, from)
 		}
 	}
 	var names []string

@@ -184,26 +184,25 @@ func TestUnlisted(t *testing.T) {
 	})
 }
 
-// TestManyNames: of a node that has had more pods than can be, no more are
-// remembered; it may then have any.
+// The index stays bounded however many pods end, and still finds them.
 func TestManyNames(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f := newFleet("a", "b")
 		s := f.open(t)
-		for round := range 3 {
+		for round := range 6 {
 			var names []string
 			for i := range maxLocations * 2 / 3 {
 				names = append(names, fmt.Sprintf("jobs/job-%d-%d", round, i))
 			}
 			f.change(func() { f.past["b"] = names })
 			v := s.Current(t.Context())
-			if places, _ := v.pods.Count(); places > maxLocations+2 {
+			if places, _ := v.pods.Count(); places > maxEnded/2+2 {
 				t.Errorf("%d places", places)
 			}
 			expect(t, "missing", missing(v), "")
 			nextSlot()
 		}
-		expect(t, "who may have it", candidates(s.Current(t.Context()), "jobs", "another"), "b")
+		expect(t, "who may have it", candidates(s.Current(t.Context()), "jobs", "job-5-7"), "b")
 		f.change(func() { f.past["b"] = make([]string, maxLocations+1) })
 		nextSlot()
 		expect(t, "missing", missing(s.Current(t.Context())), "b stale 15")

@@ -43,7 +43,7 @@ func (s *Snapshot) start(slot int64, expected []string) {
 		f.nodes = append(f.nodes, name)
 		f.requests = append(f.requests, request{
 			node: n.number, before: n.scrape, to: slot,
-			list: n.scrape.wantsList(slot, n.number), resolution: s.resolution,
+			list: n.scrape.wantsList(slot, n.number), resolution: s.resolution, room: maxEnded/len(expected) - n.past,
 		})
 	}
 	f.replies = make([]reply, 0, 2*len(f.nodes)) // a scrape and a result per node
@@ -91,7 +91,12 @@ func (s *Snapshot) apply(f *round) {
 		n := s.nodes.all[replies[i].node]
 		if a := replies[i].scrape; a != nil {
 			n.scrape = a
-			changes = n.bound(changes, replies[i].changes)
+			changes = append(changes, replies[i].changes...)
+			for _, c := range replies[i].changes {
+				if c.Gone > 0 {
+					n.past++
+				}
+			}
 		}
 		if r := replies[i].result; r != nil {
 			n.tried, n.result, n.failed = f.slot, *r, now

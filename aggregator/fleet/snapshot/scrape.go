@@ -27,9 +27,11 @@ const (
 	// maxPods limits the pods in one scrape. Kubernetes is tested with 110 per node, and
 	// large nodes run 500.
 	maxPods = 4096
-	// maxLocations limits the pods that the index holds for one node. It allows a new pod
-	// every 5 s for a day, and takes 1.5 MB. A node with more pods counts as not listed.
+	// maxLocations limits the pods in one node's list. It allows a new pod every 5 s for a day.
 	maxLocations = 20_000
+	// maxEnded limits the ended pods that the index holds by name, which take 7 MB. Each node has an
+	// equal share, and its further pods go into its [index.Overflow].
+	maxEnded = 100_000
 	// maxIndexed limits the periods that are recorded for one node. A month has fewer blocks.
 	maxIndexed = 4096
 )
@@ -56,6 +58,7 @@ type scrape struct {
 	// history that the agent has lost since. Released agents do not report their periods.
 	indexed    period.Set
 	hasIndexed bool
+	overflow   index.Overflow
 }
 
 // wantsList reports whether the round for slot should request the node's full pod list.
@@ -93,6 +96,7 @@ type request struct {
 	list   bool    // request the full pod list
 	// resolution is the snapshot's sampling interval.
 	resolution time.Duration
+	room       int // for ended pods in the index
 }
 
 // since returns the slot after which the node must list its pods. That is the slot that
@@ -127,7 +131,7 @@ func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []i
 	var before [][]byte
 	if q.before != nil {
 		before, a.responded, a.listed, a.tried = q.before.pods, q.before.responded, q.before.listed, q.before.tried
-		a.indexed, a.hasIndexed = q.before.indexed, q.before.hasIndexed
+		a.indexed, a.hasIndexed, a.overflow = q.before.indexed, q.before.hasIndexed, q.before.overflow
 	}
 	if q.list {
 		a.tried = q.to
@@ -206,11 +210,20 @@ func tidy(pods [][]byte) [][]byte {
 }
 
 // changes returns the index changes for pods that have started, pods that have ended, and
-// pods that are only in the node's list.
+// pods that are only in the node's list. It adds the ended pods that exceed q.room to a.overflow.
 func (q *request) changes(a *scrape, before [][]byte, named []agents.PodName, whole bool) []index.Change {
-	var all []index.Change
-	add := func(namespace, pod string, gone int64) {
-		all = append(all, index.Change{Namespace: namespace, Location: index.Location{Pod: pod, Node: q.node, Gone: gone}})
+	var all, overflow []index.Change
+	change := func(namespace, pod string, gone int64) index.Change {
+		return index.Change{Namespace: namespace, Location: index.Location{Pod: pod, Node: q.node, Gone: gone}}
+	}
+	room := q.room
+	addEnded := func(namespace, pod string) (fits bool) {
+		into := &all
+		if room--; room < 0 {
+			into = &overflow
+		}
+		*into = append(*into, change(namespace, pod, q.to))
+		return room >= 0
 	}
 	// A pod whose UID has changed occurs twice, once in each list.
 	for now := a.pods; len(before) > 0 || len(now) > 0; {
@@ -219,21 +232,22 @@ func (q *request) changes(a *scrape, before [][]byte, named []agents.PodName, wh
 			before, now = before[1:], now[1:]
 		case len(before) == 0 || len(now) > 0 && compareChunks(before[0], now[0]) > 0:
 			is := namesOf(now[0])
-			add(string(is.Namespace), string(is.Name), 0)
+			all = append(all, change(string(is.Namespace), string(is.Name), 0))
 			now = now[1:]
 		default:
 			was := namesOf(before[0])
-			if namespace, pod := string(was.Namespace), string(was.Name); whole && len(a.find(namespace, pod)) == 0 {
-				add(namespace, pod, q.to)
+			if namespace, pod := string(was.Namespace), string(was.Name); whole && len(a.find(namespace, pod)) == 0 && !addEnded(namespace, pod) {
+				all = append(all, change(namespace, pod, index.Removed))
 			}
 			before = before[1:]
 		}
 	}
 	for _, n := range named {
 		if len(a.find(n.Namespace, n.Name)) == 0 {
-			add(n.Namespace, n.Name, q.to)
+			addEnded(n.Namespace, n.Name)
 		}
 	}
+	a.overflow = a.overflow.With(overflow, q.to, int64(a.keep/time.Second)+model.BlockSeconds)
 	return all
 }
 

@@ -26,30 +26,12 @@ type node struct {
 	past     int    // upper bound of the node's ended pods in the index
 }
 
-// bound appends more to changes. Once the node has maxLocations ended pods, further ones
-// are removed from the index, and the node is marked as not listed.
-func (n *node) bound(changes, more []index.Change) []index.Change {
-	for _, c := range more {
-		switch {
-		case c.Gone == 0:
-		case n.past < maxLocations:
-			n.past++
-		default:
-			a := *n.scrape
-			a.listed, n.scrape = 0, &a
-			c.Gone = index.Removed
-		}
-		changes = append(changes, c)
-	}
-	return changes
-}
-
 // indexed returns the node's entry in the index. complete reports whether its agent and
 // its kubelet both responded in the last round.
 func (n *node) indexed(complete bool) index.Node {
 	x := index.Node{Name: n.name}
 	if a := n.scrape; a != nil {
-		x.Listed, x.Expires = a.listed != 0, a.expires(n.number)
+		x.Listed, x.Expires, x.Overflow = a.listed != 0, a.expires(n.number), a.overflow
 		if x.Listed {
 			x.Reported = min(a.slot, a.responded)
 		}

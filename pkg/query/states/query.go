@@ -10,6 +10,7 @@ import (
 	"errors"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/events"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
@@ -43,6 +44,8 @@ type Query struct {
 	// Workloads summarizes pods by workload, and Pods selects them by label or workload.
 	Workloads *workload.Usage     `json:"workloads,omitempty"`
 	Pods      *workload.Selection `json:"pods,omitempty"`
+	// Events lists what happened.
+	Events *events.Request `json:"events,omitempty"`
 }
 
 // NeedsSamples reports whether the operation calls [state.Source.Chunks].
@@ -62,6 +65,8 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 		return q.Workloads.Run(s, &q.Filter, yield)
 	case q.Pods != nil:
 		return q.Pods.Run(s, yield)
+	case q.Events != nil:
+		return q.Events.Run(s, yield)
 	default:
 		return errors.New("the query has no known operation")
 	}

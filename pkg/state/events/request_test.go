@@ -1,0 +1,146 @@
+package events
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// history returns an object that changes every 100 s from the time 1000 on.
+func history(kind state.Kind, objects ...*state.Object) state.History {
+	h := state.History{Ref: state.Ref{Kind: kind, Namespace: "shop", Name: "cart"}}
+	for i, o := range objects {
+		h.Versions = append(h.Versions, state.Version{Serial: uint64(i), At: 1000 + 100*int64(i), Object: o})
+	}
+	return h
+}
+
+func pod(policy string, c state.ContainerStatus, change ...func(*state.Object)) *state.Object {
+	c.Name = "app"
+	limits := state.Resources{Limits: state.Amounts{{Resource: "memory", Value: 64 << 20}}}
+	o := &state.Object{Pod: &state.Pod{
+		Spec:       &state.PodSpec{RestartPolicy: policy, Containers: []state.Container{{Name: "app", Resources: limits}}},
+		Containers: []state.ContainerStatus{c},
+	}}
+	for _, f := range change {
+		f(o)
+	}
+	return o
+}
+
+func node(status string, since int64) *state.Object {
+	return &state.Object{Created: 990, Node: &state.Node{Conditions: []state.Condition{{Type: "Ready", Status: status, Since: since}}}}
+}
+
+func deployment(revision string, images ...string) *state.Object {
+	return &state.Object{Resource: &state.Resource{Revision: revision, Images: images}}
+}
+
+func run(t *testing.T, r Request, logs ...state.Log) (list List) {
+	t.Helper()
+	for _, log := range logs {
+		if err := r.Run(&state.Source{Log: log}, func(record []byte) error { return list.Add(record, r.Limit) }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return list
+}
+
+var always = period.Period{From: 1, To: 1 << 40}
+
+func TestDerivedEvents(t *testing.T) {
+	type status = state.ContainerStatus
+	oom := &state.Termination{Reason: state.OOMKilled, ExitCode: 137, Finished: 1099}
+	crash := &state.Termination{Reason: "Error", ExitCode: 2, Finished: 1299}
+	done := &state.Termination{Reason: "Completed", Finished: 1099}
+	deleting := func(o *state.Object) { o.Deleting = 1 }
+	evicted := func(o *state.Object) {
+		o.Pod.Reason, o.Pod.Conditions = "Evicted", []state.Condition{{Type: "DisruptionTarget", Status: "True", Since: 1090}}
+	}
+	tests := map[string]struct {
+		history state.History
+		want    []string
+	}{
+		"each termination once": {
+			history(state.KindPod, pod("Always", status{}), pod("Always", status{Terminated: oom}), pod("Always", status{Last: oom}),
+				pod("Always", status{Last: oom, Terminated: crash}), pod("Always", status{Last: crash})),
+			[]string{"1299 restart Error exit code 2", "1099 oom_kill OOMKilled memory limit 64Mi"},
+		},
+		"restart after success": {
+			history(state.KindPod, pod("Always", status{Terminated: done}), pod("Always", status{Last: done})),
+			[]string{"1099 restart Completed exit code 0"},
+		},
+		"Job that succeeds": {history(state.KindPod, pod("Never", status{Terminated: done})), nil},
+		"Job that fails":    {history(state.KindPod, pod("Never", status{Terminated: crash})), []string{"1299 failure Error exit code 2"}},
+		"deleted pod":       {history(state.KindPod, pod("Always", status{Terminated: crash}, deleting), nil), nil},
+		"evicted pod": {
+			history(state.KindPod, pod("Always", status{}), pod("Always", status{}, evicted), pod("Always", status{Terminated: crash}, evicted)),
+			[]string{"1090 eviction Evicted "},
+		},
+		"life of a node": {
+			history(state.KindNode, node("False", 990), node("True", 1100), node("Unknown", 1195), node("True", 1300), nil),
+			[]string{"1400 node_deleted  ", "1300 node_ready  ", "1195 node_lost  ", "990 node_added  "},
+		},
+		"rollouts": {
+			history(state.KindDeployment, deployment(""), deployment("1", "a:1", "b:1"), deployment("1", "a:2", "b:1"),
+				deployment("2", "a:2", "b:1"), deployment("3", "a:2", "b:1")),
+			[]string{"1400 rollout  revision 3", "1300 rollout  revision 2, image a:2"},
+		},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			var got []string
+			for _, e := range run(t, Request{Period: always, Limit: 10}, state.Log{Histories: []state.History{tt.history}}).Events {
+				got = append(got, fmt.Sprintf("%d %s %s %s", e.Time, e.Type, e.Reason, e.Detail))
+			}
+			if !slices.Equal(got, tt.want) {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestRateLimit(t *testing.T) {
+	var objects []*state.Object
+	for i := range int64(50) {
+		objects = append(objects, pod("Always", state.ContainerStatus{Last: &state.Termination{Finished: 1200 + i}}))
+	}
+	got := run(t, Request{Period: always, Limit: 100}, state.Log{Histories: []state.History{history(state.KindPod, objects...)}}).Events
+	if len(got) != maxPerInterval || got[0].Time != 1249 || got[len(got)-1].Omitted != 50-maxPerInterval {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestSelection(t *testing.T) {
+	cart := state.Owner{Kind: state.KindDeployment, Name: "cart"}
+	logs := []state.Log{
+		{Events: []state.Event{{First: 10, Last: 10, Workload: cart}, {First: 25, Last: 40}}},
+		{Events: []state.Event{{First: 20, Last: 20, Object: state.Ref{Kind: state.KindPod}}, {First: 30, Last: 30, Workload: cart}}},
+	}
+	tests := map[string]struct {
+		request Request
+		want    []int64
+		total   int
+	}{
+		"newest":   {Request{Period: always, Limit: 2}, []int64{40, 30}, 4},
+		"period":   {Request{Period: period.Period{From: 20, To: 30}, Limit: 9}, []int64{25, 20}, 2},
+		"workload": {Request{Period: always, Workload: cart, Limit: 9}, []int64{30, 10}, 2},
+		"kind":     {Request{Period: always, Kind: state.KindPod, Limit: 9}, []int64{20}, 1},
+		"type":     {Request{Period: always, Types: []Type{Rollout}, Limit: 9}, nil, 0},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			list := run(t, tt.request, logs...)
+			var got []int64
+			for _, e := range list.Events {
+				got = append(got, e.Time)
+			}
+			if !slices.Equal(got, tt.want) || list.Total != tt.total {
+				t.Errorf("got %v of %d, want %v of %d", got, list.Total, tt.want, tt.total)
+			}
+		})
+	}
+}

@@ -254,6 +254,10 @@ func (u user) Pods(_ context.Context, namespace string) (query.Namespaces, error
 	return n, nil
 }
 
+func (u user) Events(context.Context, []string) (query.Namespaces, error) {
+	return query.Namespaces{All: u.all}, nil
+}
+
 // many are more namespaces than nodes are told in a question.
 func many() (names []string) {
 	for i := range 500 {

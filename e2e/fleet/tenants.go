@@ -38,7 +38,7 @@ type tenant struct {
 	others int
 }
 
-// Nodes implements [query.Rights], as Pods does.
+// Nodes implements [query.Rights], as Pods and Events do.
 func (tenant) Nodes(context.Context) (bool, error) { return false, nil }
 
 func (t tenant) Pods(_ context.Context, namespace string) (query.Namespaces, error) {
@@ -46,4 +46,8 @@ func (t tenant) Pods(_ context.Context, namespace string) (query.Namespaces, err
 		return query.Namespaces{}, nil
 	}
 	return query.Namespaces{Names: []string{t.own}, Hidden: t.others}, nil
+}
+
+func (t tenant) Events(context.Context, []string) (query.Namespaces, error) {
+	return query.Namespaces{Names: []string{t.own}}, nil
 }

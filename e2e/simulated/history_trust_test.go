@@ -143,6 +143,10 @@ func (shopOnly) Pods(context.Context, string) (query.Namespaces, error) {
 	return query.Namespaces{Names: []string{"shop"}, Hidden: 2}, nil
 }
 
+func (shopOnly) Events(context.Context, []string) (query.Namespaces, error) {
+	return query.Namespaces{}, nil
+}
+
 // A tenant gets its own pods from copies. It learns that history is lost, but not of which node.
 func TestTenantsSeeNoMoreFromCopies(t *testing.T) {
 	withChurn(t, 7, 13, func(c *churn) {

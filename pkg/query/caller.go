@@ -16,6 +16,8 @@ type Rights interface {
 	// Pods returns the namespaces whose pods the user may see. If namespace is not empty, only
 	// that one needs to be reviewed.
 	Pods(ctx context.Context, namespace string) (Namespaces, error)
+	// Events returns those of some namespaces, which are sorted, whose events the user may read.
+	Events(ctx context.Context, namespaces []string) (Namespaces, error)
 }
 
 // Namespaces is a set of namespaces.
@@ -175,6 +177,20 @@ func (c *Caller) podsOf(ctx context.Context, namespace string) (Namespaces, erro
 		return Namespaces{}, c.fail(err)
 	}
 	c.pods[namespace] = seen
+	return seen, nil
+}
+
+// seesEvents returns those of some sorted namespaces whose events the caller may read.
+func (c *Caller) seesEvents(ctx context.Context, namespaces []string) (Namespaces, error) {
+	if c == nil {
+		return Namespaces{}, errNoCaller
+	}
+	seen, err := c.rights.Events(ctx, namespaces)
+	if err != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return Namespaces{}, c.fail(err)
+	}
 	return seen, nil
 }
 

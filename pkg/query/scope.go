@@ -95,6 +95,15 @@ func (s Scope) Samples(ctx context.Context, of Subject) (Grant, error) {
 	return g, nil
 }
 
+// Messages returns those of some sorted namespaces in which the request may read the messages of
+// events. Events about nodes need [Namespaces.All].
+func (s Scope) Messages(ctx context.Context, namespaces []string) (Namespaces, error) {
+	if s.caller == nil && s.policy.Anonymous {
+		return Namespaces{All: true}, nil
+	}
+	return s.caller.seesEvents(ctx, namespaces)
+}
+
 func (s Scope) serves(namespace string) bool {
 	return len(s.policy.Namespaces) == 0 || slices.Contains(s.policy.Namespaces, namespace)
 }

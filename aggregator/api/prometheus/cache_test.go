@@ -85,6 +85,10 @@ func (r namespaceRights) Pods(context.Context, string) (query.Namespaces, error)
 	return query.Namespaces{All: r == nil, Names: r}, nil
 }
 
+func (namespaceRights) Events(context.Context, []string) (query.Namespaces, error) {
+	return query.Namespaces{}, nil
+}
+
 // authenticated is a fleet that needs a caller.
 type authenticated struct{ promql.Fleet }
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
-	"k8s.io/metrics/pkg/apis/metrics"
 	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -23,6 +23,13 @@ const (
 	maxNamespaces = 1000
 	// reviewsAtATime bounds the concurrent reviews of one query.
 	reviewsAtATime = reviewsInFlight / 4
+)
+
+// The resources that a user must be allowed to list.
+var (
+	nodeMetrics = v1beta1.SchemeGroupVersion.WithResource("nodes")
+	podMetrics  = v1beta1.SchemeGroupVersion.WithResource("pods")
+	events      = schema.GroupVersionResource{Version: "v1", Resource: "events"}
 )
 
 // Bindings lists the namespaces in which RBAC can grant a user access.
@@ -40,14 +47,14 @@ type rightsOf struct {
 	bindings   Bindings // may be nil
 }
 
-func (r rightsOf) Nodes(ctx context.Context) (bool, error) { return r.may(ctx, "nodes", "") }
+func (r rightsOf) Nodes(ctx context.Context) (bool, error) { return r.may(ctx, nodeMetrics, "") }
 
 func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namespaces, err error) {
-	if seen.All, err = r.may(ctx, "pods", ""); err != nil || seen.All {
+	if seen.All, err = r.may(ctx, podMetrics, ""); err != nil || seen.All {
 		return seen, err
 	}
 	if namespace != "" {
-		seen.Names, err = r.allowed(ctx, []string{namespace})
+		seen.Names, err = r.allowed(ctx, podMetrics, []string{namespace})
 		return seen, err
 	}
 	known := r.namespaces(ctx)
@@ -55,11 +62,18 @@ func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namesp
 	if err != nil {
 		return seen, err
 	}
-	if seen.Names, err = r.allowed(ctx, candidates); err != nil {
+	if seen.Names, err = r.allowed(ctx, podMetrics, candidates); err != nil {
 		return seen, err
 	}
 	seen.Hidden, seen.Unbound = len(known)-len(seen.Names), len(known)-len(candidates)
 	return seen, nil
+}
+
+func (r rightsOf) Events(ctx context.Context, namespaces []string) (seen query.Namespaces, err error) {
+	if seen.All, err = r.may(ctx, events, ""); err == nil && !seen.All {
+		seen.Names, err = r.allowed(ctx, events, namespaces)
+	}
+	return seen, err
 }
 
 // candidates returns the namespaces to review, or an error if they are too many.
@@ -78,14 +92,14 @@ func (r rightsOf) candidates(all []string) ([]string, error) {
 	return all, nil
 }
 
-// allowed returns the namespaces whose pods the user may list. If one review fails, all do.
-func (r rightsOf) allowed(ctx context.Context, namespaces []string) (names []string, err error) {
+// allowed returns the namespaces in which the user may list a resource. If one review fails, all do.
+func (r rightsOf) allowed(ctx context.Context, resource schema.GroupVersionResource, namespaces []string) (names []string, err error) {
 	may := make([]bool, len(namespaces))
 	reviewing, ctx := errgroup.WithContext(ctx)
 	reviewing.SetLimit(reviewsAtATime)
 	for i, name := range namespaces {
 		reviewing.Go(func() (err error) {
-			may[i], err = r.may(ctx, "pods", name)
+			may[i], err = r.may(ctx, resource, name)
 			return err
 		})
 	}
@@ -101,10 +115,10 @@ func (r rightsOf) allowed(ctx context.Context, namespaces []string) (names []str
 }
 
 // may reports whether the user may list a resource, in all namespaces if none is given.
-func (r rightsOf) may(ctx context.Context, resource, namespace string) (bool, error) {
+func (r rightsOf) may(ctx context.Context, resource schema.GroupVersionResource, namespace string) (bool, error) {
 	decision, _, err := r.authorizer.Authorize(ctx, authorizer.AttributesRecord{
-		User: r.user, Verb: "list", APIGroup: metrics.GroupName, APIVersion: v1beta1.SchemeGroupVersion.Version,
-		Resource: resource, Namespace: namespace, ResourceRequest: true,
+		User: r.user, Verb: "list", APIGroup: resource.Group, APIVersion: resource.Version,
+		Resource: resource.Resource, Namespace: namespace, ResourceRequest: true,
 	})
 	if errors.Is(err, errCallerLimit) {
 		return false, errCallerLimit // out of the union's aggregate, which errors.As does not search

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/changelog"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/handover"
 	"github.com/rollcall-metrics/rollcall/agent/kubelet"
@@ -134,6 +135,9 @@ func (a *Agent) loadIdentity() (err error) {
 // Sampler returns the agent's sampler. A test fleet uses it to generate history before Run.
 func (a *Agent) Sampler() *sampler.Sampler { return a.sampler }
 
+// Changes returns the agent's change log. A test fleet uses it to apply past updates before Run.
+func (a *Agent) Changes() *changelog.Store { return a.holder.Changes() }
+
 // Close releases the resources of an agent that was not run.
 func (a *Agent) Close() error {
 	a.kubelet.Close()
@@ -242,7 +246,7 @@ func (a *Agent) debug() http.Handler {
 		Waiting: a.joinErr,
 		Keys:    a.gossipKeys,
 		Config:  cli.Settings(a.cfg.flags),
-		More:    []obs.Page{a.holder.Page(), a.remote.Page()},
+		More:    []obs.Page{a.holder.Page(), a.holder.Changes().Page(), a.remote.Page()},
 	})
 }
 

@@ -68,7 +68,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringSliceVar(&c.Namespaces, "namespaces", nil, "sample only the pods of these namespaces; all if empty")
 	fs.StringVar(&c.DataDir, "data-dir", "/var/lib/rollcall", "directory of the history")
 	c.MaxDisk = ring.DefaultMaxDisk
-	fs.Var((*cli.Bytes)(&c.MaxDisk), "max-disk", "size limit of the data directory; the oldest history is deleted to stay within it")
+	fs.Var((*cli.Bytes)(&c.MaxDisk), "max-disk", "size limit of the node's samples; its change log may take a quarter of this in addition; the oldest history is deleted to stay within the limits")
 	c.MaxCopiesDisk = holder.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
 

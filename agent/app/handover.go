@@ -64,7 +64,7 @@ func (a *Agent) inherit(ctx context.Context) {
 	}
 	a.log.Info("history taken over from the previous agent", "from", from, "tookMs", time.Since(began).Milliseconds())
 	if err := a.holder.Inherit(limited, from.String()); err != nil { // a released agent has none, and refuses
-		a.log.Info("copies not taken over from the previous agent", "from", from, "err", err)
+		a.log.Info("change log or copies not taken over from the previous agent", "from", from, "err", err)
 	}
 }
 

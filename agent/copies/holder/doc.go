@@ -14,6 +14,6 @@
 //
 //  1. [Holder.AwaitRelease] waits until the history and the copies are stored elsewhere.
 //  2. The sampler stops.
-//  3. [Holder.Finish] sends the last slot to the followers.
+//  3. [Holder.Finish] sends the last slot and the last changes to the followers.
 //  4. The server and [Holder.Run] stop, and [Holder.Close] closes the files.
 package holder

@@ -18,6 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -43,10 +44,10 @@ type remote struct{ name, address string }
 
 func addressOf(m roster.Member) string { return netip.AddrPortFrom(m.Addr, m.PeerPort).String() }
 
-// fetch receives the blocks of a node that the copy lacks. If follow is not nil, fetch then calls it
+// fetch receives the blocks of a node that a store lacks. If follow is not nil, fetch then calls it
 // and receives each new slot until the stream ends.
-func (h *Holder) fetch(ctx context.Context, from remote, node string, grant copies.Grant, follow func()) error {
-	if err := h.store.Err(); err != nil {
+func (h *Holder) fetch(ctx context.Context, into *store.Store, from remote, node string, grant copies.Grant, follow func()) error {
+	if err := into.Err(); err != nil {
 		return err
 	}
 	select {
@@ -57,7 +58,7 @@ func (h *Holder) fetch(ctx context.Context, from remote, node string, grant copi
 	transferred := sync.OnceFunc(func() { <-h.transfers })
 	defer transferred()
 
-	want, err := json.Marshal(h.store.Want(node))
+	want, err := json.Marshal(into.Want(node))
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (h *Holder) fetch(ctx context.Context, from remote, node string, grant copi
 	}
 	req.Header.Set(grantHeader, string(grant))
 	return h.exchange(req, from, func(resp *http.Response, c *connection) error {
-		return h.store.Receive(ctx, node, resp.Body, func() {
+		return into.Receive(ctx, node, resp.Body, func() {
 			if transferred(); follow != nil {
 				seconds, _ := strconv.Atoi(resp.Header.Get(resolutionHeader))
 				c.timeout = max(stallTimeout, silentSlots*time.Duration(min(seconds, model.BlockSeconds))*time.Second)

@@ -2,6 +2,7 @@ package holder
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/api"
+	"github.com/rollcall-metrics/rollcall/agent/changelog"
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
@@ -23,7 +25,7 @@ import (
 
 const (
 	// Capabilities are those of an agent that serves [Holder.Handler].
-	Capabilities = api.Capabilities | roster.CanHold
+	Capabilities = api.Capabilities | roster.CanHold | roster.CanRecord
 	// DefaultBudget is the default disk space for copies, in bytes. After a scale-down from 100
 	// nodes to 5, each remaining node needs room for the history of 20 nodes.
 	DefaultBudget = 256 << 20
@@ -56,6 +58,9 @@ type Holder struct {
 	reg     prometheus.Registerer
 	metrics metrics
 	store   *store.Store
+	// own has the blocks of the own node's change log.
+	own     *store.Store
+	changes *changelog.Store
 
 	// transfers and follows have an element for each running transfer and each followed node.
 	transfers, follows chan struct{}
@@ -76,7 +81,7 @@ type Holder struct {
 	keptUntil map[string]time.Time // by node
 }
 
-// New opens the copies in the data directory. The caller must call [Holder.Close].
+// New opens the copies and the change log in the data directory. The caller must call [Holder.Close].
 func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default
@@ -85,15 +90,21 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 		// The read timeout detects a dead source, so keep-alive probes are not needed.
 		cfg.Dial = (&net.Dialer{KeepAlive: -1}).DialContext
 	}
+	own := store.Start(store.Config{
+		Dir: cfg.FS.PathJoin(cfg.Dir, "changes"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
+		Budget: changelog.Budget(cfg.Ring.MaxDisk()), Kind: changelog.Kind,
+	}, log)
 	h := &Holder{
-		cfg: cfg, log: log, reg: reg,
+		cfg: cfg, log: log, reg: reg, own: own,
 		store: store.Open(store.Config{
-			Dir: cfg.FS.PathJoin(cfg.Dir, "copies"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Budget: cfg.Budget, Retention: cfg.Retention,
+			Dir: cfg.FS.PathJoin(cfg.Dir, "copies"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
+			Budget: cfg.Budget, Own: own,
 		}, log),
 		transfers: make(chan struct{}, maxTransfers), follows: make(chan struct{}, maxFollowed),
 		changed: make(chan struct{}, 1), released: make(chan struct{}),
 		tasks: map[string]*task{}, failures: map[string]string{}, followed: map[string]bool{}, keptUntil: map[string]time.Time{},
 	}
+	h.changes = changelog.New(changelog.Config{Node: cfg.Node, Retention: cfg.Retention, Sampled: cfg.Ring.Periods, Own: own, Copies: h.store}, log, reg)
 	h.release = sync.OnceFunc(func() { close(h.released) })
 	h.metrics = newMetrics(h, reg)
 	return h
@@ -104,6 +115,9 @@ func (h *Holder) History() api.Ring {
 	own, _ := h.store.History(h.cfg.Node)
 	return api.Restored{Ring: own, Sampled: h.cfg.Ring}
 }
+
+// Changes returns the change logs of the agent's own node and of its copies.
+func (h *Holder) Changes() *changelog.Store { return h.changes }
 
 // Handler returns the peer API, which must be served with [identity.Source.MemberConfig]. debug
 // serves the debug pages. Handler registers metrics, so it can be called only once.
@@ -116,6 +130,7 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, Silence: h.cfg.Silence, ReportGaps: true,
 		Periods: own.Periods,
 		Copy:    func(node string) (api.Copy, bool) { return h.store.History(node) },
+		Changes: h.changes,
 	}, h.History(), debug, h.log, h.reg))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -162,8 +177,12 @@ func (h *Holder) Run(ctx context.Context) {
 	}
 }
 
-// Close closes the copies. Call it after Run has returned and the server has stopped.
-func (h *Holder) Close() error { return h.store.Close() }
+// Close closes the copies and the change log. Call it after Run has returned and the server has stopped.
+func (h *Holder) Close() error {
+	closed := make(chan error, 1)
+	go func() { closed <- h.own.Close() }() // a hanging disk delays both
+	return errors.Join(h.store.Close(), <-closed)
+}
 
 // signal puts a token into a channel of capacity 1, unless there is one.
 func signal(c chan<- struct{}) {

@@ -26,9 +26,10 @@ func (h *Holder) serveHeld(w http.ResponseWriter) {
 	writeJSON(w, held)
 }
 
-// Inherit takes over the copies and orders of the node's previous agent at address ("host:port").
-// Call it after the handover of the ring, so that a restored copy fetches only what that lacks. It
-// continues after a failed copy and returns the first error. Aggregators repair what is missing.
+// Inherit takes over the change log, the copies and the orders of the node's previous agent at address
+// ("host:port"). Call it after the handover of the ring, so that a restored copy fetches only what that
+// lacks. It continues after a failed transfer and returns the first error. Aggregators repair missing
+// copies, and send the changes of the last minutes again.
 func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
 	predecessor := remote{name: h.cfg.Node, address: address}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+address+heldPath, nil)
@@ -41,6 +42,12 @@ func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
 	})
 	if err != nil {
 		return fmt.Errorf("list the copies: %w", err)
+	}
+	if err = h.own.Hold(h.cfg.Node, ""); err == nil {
+		err = h.fetch(ctx, h.own, predecessor, h.cfg.Node, "", nil)
+	}
+	if err != nil {
+		failed = fmt.Errorf("take over the change log: %w", err)
 	}
 	for _, order := range held {
 		if err := h.inherit(ctx, predecessor, order); err != nil && failed == nil {
@@ -58,7 +65,7 @@ func (h *Holder) inherit(ctx context.Context, predecessor remote, order copies.H
 		return err
 	}
 	h.managed.Store(true)
-	err := h.fetch(ctx, predecessor, order.Node, order.Grant, nil)
+	err := h.fetch(ctx, h.store, predecessor, order.Node, order.Grant, nil)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.tasks) < maxTasks {

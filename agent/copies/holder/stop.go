@@ -36,11 +36,13 @@ func (h *Holder) AwaitRelease(ctx context.Context) {
 	}
 }
 
-// Finish sends the last slot to the followers and ends their streams. Call it after the sampler has
-// stopped. It returns after a second or when ctx is done at the latest.
+// Finish closes the change log to updates, sends the last slot and the last changes to the followers,
+// and ends their streams. Call it after the sampler has stopped. It returns after a second or when ctx
+// is done at the latest.
 func (h *Holder) Finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
+	h.changes.Stop(ctx)
 	followers := h.streams.finish()
 	for _, s := range followers {
 		s.cancel()

@@ -172,7 +172,7 @@ func (h *Holder) fetchFrom(ctx context.Context, t *task, source string, follow f
 	h.mu.Lock()
 	grant := t.grant
 	h.mu.Unlock()
-	return h.fetch(ctx, remote{name: source, address: addressOf(m.Member)}, t.node, grant, follow)
+	return h.fetch(ctx, h.store, remote{name: source, address: addressOf(m.Member)}, t.node, grant, follow)
 }
 
 // record notes the result of a transfer. A source that has delivered is not used again, unless a

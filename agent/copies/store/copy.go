@@ -146,7 +146,7 @@ func (s *Store) noteRead(c *nodeCopy, path string, err error) {
 	case err == nil:
 		f.failing = time.Time{}
 	case isDamage(err) || !f.failing.IsZero() && time.Since(f.failing) >= unreadableFor:
-		s.log.Warn("a damaged file of a copy is deleted", "file", path, "err", err)
+		s.log.Warn("a damaged file is deleted", "file", path, "err", err)
 		s.remove(c, func(o *file) bool { return o == f })
 		c.losses++
 		c.unsaved = true // the whole directory may be gone

@@ -3,9 +3,9 @@
 //
 // # Files
 //
-// A copy is a directory of immutable files, one per block. Each has a kind. This version writes
-// only the kind "samples", which holds a [ring.Table]. It stores, sends and expires other kinds
-// without reading them.
+// A copy is a directory of immutable files, one per block. Each has a kind. The kind "samples"
+// holds a [ring.Table]. The store keeps, sends and expires other kinds without decoding them. A second
+// store has the blocks of such a kind that the agent writes itself; see [Config.Own].
 //
 //	.lock                  held by the process that uses the directory
 //	.tmp-N                 a file that is being written
@@ -13,8 +13,8 @@
 //	NODE/KIND-FROM-TO-SEQ  a block; see [ring.BlockID]
 //	NODE/N.log             the records of an open block
 //
-// A file is one frame, and a log or a stream is a sequence of frames; see frame.go. Nothing is
-// synced, because other agents have the same data. A file with a wrong checksum is deleted and
+// A file is one frame, and a log or a stream is a sequence of frames; see frame.go. Only [Store.Put]
+// syncs, because other agents have the same data. A file with a wrong checksum is deleted and
 // fetched again. A log is read up to its first damaged frame.
 //
 // # Transfers

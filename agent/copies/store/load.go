@@ -20,7 +20,7 @@ func (s *Store) load() error {
 	found, err := s.readDir()
 	s.mu.Lock()
 	if err != nil && !errors.Is(err, ErrNoRoom) && errors.Is(s.err, errOpening) {
-		s.log.Warn("this agent cannot hold copies", "dir", s.cfg.Dir, "err", err)
+		s.log.Warn("cannot use a directory of blocks", "dir", s.cfg.Dir, "err", err)
 	}
 	if err == nil {
 		s.copies = found
@@ -64,7 +64,7 @@ func (s *Store) readDir() (found map[string]*nodeCopy, err error) {
 		}
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("read the copies in %s: %w", s.cfg.Dir, err), s.lock.Close())
+		return nil, errors.Join(fmt.Errorf("read %s: %w", s.cfg.Dir, err), s.lock.Close())
 	}
 	return found, nil
 }
@@ -96,7 +96,7 @@ func (s *Store) readCopy(node string) (*nodeCopy, error) {
 		}
 		switch {
 		case isDamage(err), errors.Is(err, syscall.EIO) && time.Since(s.opened) >= unreadableFor:
-			s.log.Warn("a damaged file of a copy is deleted", "file", f.path, "err", err)
+			s.log.Warn("a damaged file is deleted", "file", f.path, "err", err)
 			s.discard(f.path)
 		case err != nil:
 			return nil, err

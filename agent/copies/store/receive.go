@@ -114,7 +114,8 @@ func (s *Store) tooNew(id ID) bool {
 // wanted reports whether the copy lacks a block, and should have it.
 func (in *receiver) wanted(id ID) bool {
 	s, c := in.store, in.copy
-	if s.tooNew(id) || slices.ContainsFunc(s.ringIDs(c.node), func(own ID) bool { return own.covers(id) }) {
+	if s.cfg.Kind != "" && id.Kind != s.cfg.Kind || s.tooNew(id) ||
+		slices.ContainsFunc(append(s.ringIDs(c.node), s.ownIDs(c.node)...), func(own ID) bool { return own.covers(id) }) {
 		return false
 	}
 	s.mu.Lock()

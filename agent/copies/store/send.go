@@ -27,13 +27,15 @@ type Want struct {
 	// After excludes the blocks that end at or before this time, in Unix seconds. The holder has
 	// expired or evicted them.
 	After int64 `json:"after,omitempty"`
+	// Kind, if not empty, excludes the blocks of other kinds. Older agents ignore it.
+	Kind string `json:"kind,omitempty"`
 }
 
 // ParseWant decodes a holder's [Want] from JSON. It first limits the number of values, because three
 // bytes of JSON can become one [ID].
 func ParseWant(text []byte) (w Want, err error) {
 	const fields = 4 // of an ID
-	if bytes.Count(text, []byte(",")) > maxHave*fields {
+	if bytes.Count(text, []byte(",")) > maxHave*fields+1 {
 		return w, fmt.Errorf("it has more than %d files", maxHave)
 	}
 	err = json.Unmarshal(text, &w)
@@ -41,9 +43,9 @@ func ParseWant(text []byte) (w Want, err error) {
 }
 
 // Want returns the argument for a source's [Store.Send]. For the agent's own node, it also excludes
-// the blocks of the ring.
+// the blocks of the ring and of [Config.Own].
 func (s *Store) Want(node string) Want {
-	w := Want{Have: append(s.ids(s.copyOf(node)), s.ringIDs(node)...)}
+	w := Want{Have: slices.Concat(s.ids(s.copyOf(node)), s.ringIDs(node), s.ownIDs(node)), Kind: s.cfg.Kind}
 	w.Have = w.Have[max(0, len(w.Have)-maxHave):]
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,8 +79,16 @@ func (s *Store) ringIDs(node string) (ids []ID) {
 	return ids
 }
 
+// ownIDs lists the blocks of [Config.Own] if node is the agent's own.
+func (s *Store) ownIDs(node string) []ID {
+	if own := s.cfg.Own; own != nil && node == s.cfg.Node {
+		return own.ids(own.copyOf(node))
+	}
+	return nil
+}
+
 // Send writes the wanted part of a node's history to w, for [Store.Receive]. The history of the
-// agent's own node is its ring and its restored copy.
+// agent's own node is its ring, its restored copy and the blocks of [Config.Own].
 //
 // If follow is set and the node is the agent's own, Send continues with each new slot until ctx is
 // done or an error occurs. It then writes at least once for each slot that is appended or missed.
@@ -89,7 +99,7 @@ func (s *Store) Send(ctx context.Context, w io.Writer, node string, want Want, f
 	if node != s.cfg.Node && s.copyOf(node) == nil {
 		return ErrNotHeld
 	}
-	out := &sender{store: s, w: w, node: node, after: want.After, has: map[ID]int64{}}
+	out := &sender{store: s, w: w, node: node, after: want.After, kind: want.Kind, has: map[ID]int64{}}
 	for _, id := range want.Have {
 		out.sent(id)
 	}
@@ -108,6 +118,7 @@ type sender struct {
 	w        io.Writer
 	node     string
 	after    int64
+	kind     string
 	has      map[ID]int64   // the end of each block that the holder has, by its ID without the end
 	follower *ring.Follower // nil unless the holder follows
 	wake     <-chan struct{}
@@ -122,7 +133,7 @@ func (o *sender) sent(id ID) {
 func (o *sender) wanted(id ID) bool {
 	to := id.To
 	id.To = 0
-	return to > o.after && to > o.has[id]
+	return to > o.after && to > o.has[id] && (o.kind == "" || o.kind == id.Kind)
 }
 
 func (o *sender) run(ctx context.Context) error {
@@ -130,6 +141,9 @@ func (o *sender) run(ctx context.Context) error {
 	for ; ; own = nil {
 		// A restored copy may grow while the holder follows.
 		if err := o.files(ctx, own); err != nil {
+			return err
+		}
+		if err := o.ownFiles(); err != nil {
 			return err
 		}
 		if _, err := o.w.Write(newFrame(ID{Kind: kindCurrent}, nil)); err != nil {
@@ -140,8 +154,8 @@ func (o *sender) run(ctx context.Context) error {
 		}
 		select {
 		case <-o.wake:
-		case <-ctx.Done(): // a stopping agent still sends its last slot
-			return cmp.Or(o.records(), ctx.Err())
+		case <-ctx.Done(): // a stopping agent still sends its last slot and its last changes
+			return cmp.Or(o.records(), o.ownFiles(), ctx.Err())
 		}
 	}
 }
@@ -171,6 +185,29 @@ func (o *sender) files(ctx context.Context, own []ID) error {
 		o.sent(id)
 	}
 	return o.records()
+}
+
+// ownFiles writes the wanted blocks of [Config.Own], newest first. It skips a block that cannot be
+// read until its next call, so that a failing disk does not interrupt the samples.
+func (o *sender) ownFiles() error {
+	own := o.store.cfg.Own
+	for _, id := range slices.Backward(o.store.ownIDs(o.node)) {
+		if !o.wanted(id) {
+			continue
+		}
+		if err := o.records(); err != nil {
+			return err
+		}
+		var frame bytes.Buffer
+		if c := own.copyOf(o.node); c == nil || own.sendFile(&frame, c, id) != nil {
+			continue
+		}
+		if _, err := o.w.Write(frame.Bytes()); err != nil {
+			return err
+		}
+		o.sent(id)
+	}
+	return nil
 }
 
 func (o *sender) ringBlock(id ID) error {

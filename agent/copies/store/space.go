@@ -151,7 +151,7 @@ func (s *Store) evictsFirst(a *nodeCopy, aTo int64, b *nodeCopy, bTo int64) bool
 // evict deletes the blocks of c that end at or before the time to. The caller holds s.mu.
 func (s *Store) evict(c *nodeCopy, to int64) {
 	if c.EvictedBefore == 0 {
-		s.log.Warn("no room for all copies: the oldest blocks are evicted", "node", c.node, "budget", s.cfg.Budget, "usable", s.limit)
+		s.log.Warn("no room: the oldest blocks are evicted", "dir", s.cfg.Dir, "node", c.node, "budget", s.cfg.Budget, "usable", s.limit)
 	}
 	c.EvictedBefore, c.evictedAt, c.unsaved = max(c.EvictedBefore, to), time.Now(), true
 	s.remove(c, func(f *file) bool { return f.To <= to })

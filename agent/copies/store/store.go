@@ -31,10 +31,10 @@ var (
 	// ErrNotHeld means that the store has no copy of a node.
 	ErrNotHeld = errors.New("this agent holds no copy of the node")
 	// ErrNoRoom means that the budget or the file system has no room, even after evictions.
-	ErrNoRoom = errors.New("no room for copies")
+	ErrNoRoom = errors.New("no room on the disk or in the budget")
 
-	errOpening = errors.New("the directory of copies is being read")
-	errClosed  = errors.New("the store of copies is closed")
+	errOpening = errors.New("the directory is being read")
+	errClosed  = errors.New("the store is closed")
 )
 
 // A Config holds the settings of a [Store].
@@ -50,6 +50,11 @@ type Config struct {
 	Budget int64
 	// Retention is the age at which blocks expire while no aggregator calls for their expiry.
 	Retention time.Duration
+	// Kind, if not empty, is the only kind of block that the store fetches.
+	Kind string
+	// Own is a second store, for the blocks that the agent writes itself; see [Store.Put]. They are sent
+	// with the ring's, and are not restored. It may be nil.
+	Own *Store
 }
 
 // A Store holds copies. Its own goroutine reads the directory, and then deletes files and saves
@@ -81,8 +86,22 @@ type Store struct {
 }
 
 // Open opens the store. If the directory is unusable, the store holds nothing and retries; see
-// [Store.Err]. Open returns within 5 s, even if the disk hangs.
+// [Store.Err]. Open also waits for [Config.Own], and returns within 5 s, even if the disk hangs.
 func Open(cfg Config, log *slog.Logger) *Store {
+	s := Start(cfg, log)
+	deadline := time.After(diskWait)
+	for next := s; next != nil; next = next.cfg.Own {
+		select {
+		case <-next.ready:
+		case <-deadline:
+			return s
+		}
+	}
+	return s
+}
+
+// Start is like [Open], but does not wait for the disk.
+func Start(cfg Config, log *slog.Logger) *Store {
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default
 	}
@@ -93,10 +112,6 @@ func Open(cfg Config, log *slog.Logger) *Store {
 		stop: make(chan struct{}), stopped: make(chan struct{}), ready: make(chan struct{}),
 	}
 	go s.run()
-	select {
-	case <-s.ready:
-	case <-time.After(diskWait):
-	}
 	return s
 }
 
@@ -113,7 +128,7 @@ func (s *Store) Close() error {
 	case <-s.stopped:
 		return nil
 	case <-time.After(diskWait):
-		return fmt.Errorf("close the copies in %s: the disk has not responded for %v", s.cfg.Dir, diskWait)
+		return fmt.Errorf("close %s: the disk has not responded for %v", s.cfg.Dir, diskWait)
 	}
 }
 

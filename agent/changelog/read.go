@@ -1,0 +1,139 @@
+package changelog
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// maxEntries limits the states and events that one request holds in memory. Each takes about 1 KiB.
+const maxEntries = 25_000
+
+var errTooMany = fmt.Errorf("the node's change log has more than %d changes in this period; select a shorter period or fewer pods", maxEntries)
+
+// A block is the address of a file.
+type block struct {
+	files *store.Store
+	node  string
+	id    store.ID
+}
+
+// blocks lists the blocks of a node that overlap a period, sorted by their start within each store.
+func (s *Store) blocks(node string, p period.Period) (all []block) {
+	for _, files := range []*store.Store{s.cfg.Copies, s.cfg.Own} {
+		if files == s.cfg.Own && node != s.cfg.Node {
+			continue // The disk came from another node.
+		}
+		for _, id := range files.Blocks(node, Kind) {
+			if id.From < p.To && id.To > p.From {
+				all = append(all, block{files, node, id})
+			}
+		}
+	}
+	return all
+}
+
+// Watched reports whether the log of a node has the second at. It decodes only the heads of blocks.
+func (s *Store) Watched(node string, at int64) bool {
+	second := period.Period{From: at, To: at + 1}
+	return slices.ContainsFunc(s.blocks(node, second), func(b block) bool {
+		payload, _ := b.files.Payload(node, b.id) // without it, the aggregator sends its whole log
+		h, _, err := decodeHead(payload)
+		return err == nil && len(h.Watched.Within(second)) > 0
+	})
+}
+
+// Read applies tail to the log of a node without storing it, and returns the part that f selects. If
+// tail is partial, [Store.Watched] must have reported its first second. Read calls progress after each
+// block.
+func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail state.Update, progress func()) (state.Log, error) {
+	// A filter by time drops deletions, so it is applied only after the merge.
+	timeless, needed := *f, f.Period
+	timeless.Period = always()
+	r := s.newReader(ctx, &timeless)
+	joint := tail.Watched.Bounds().From
+	if tail.Partial { // It needs the state at its start, even if that is before the period.
+		needed.From = min(needed.From, joint)
+	}
+	for _, b := range s.blocks(node, needed) {
+		if _, err := r.add(b); err != nil {
+			return state.Log{}, fmt.Errorf("read the change log of %s: %w", node, err)
+		}
+		progress()
+	}
+	stored := state.Merge(r.logs...)
+	if tail.Partial && joint >= needed.To { // That block was not read.
+		stored.Watched = stored.Watched.Union(period.Set{{From: joint, To: joint + 1}})
+	}
+	l, err := stored.Apply(tail)
+	return l.Select(f), err
+}
+
+// A reader collects the selected parts of blocks.
+type reader struct {
+	ctx     context.Context
+	store   *Store
+	filter  *state.Filter
+	logs    []state.Log
+	last    map[state.Ref]*state.Object
+	entries int
+}
+
+func (s *Store) newReader(ctx context.Context, f *state.Filter) *reader {
+	return &reader{ctx: ctx, store: s, filter: f, last: map[state.Ref]*state.Object{}}
+}
+
+// add reads a block, and returns its selected part. That is nil if the block is gone or damaged.
+func (r *reader) add(b block) (*state.Log, error) {
+	if r.ctx.Err() != nil {
+		return nil, context.Cause(r.ctx)
+	}
+	payload, err := b.files.Payload(b.node, b.id)
+	if payload == nil {
+		return nil, err
+	}
+	l, err := decode(payload)
+	if err != nil {
+		r.store.metrics.invalid.Inc()
+		r.store.log.Debug("invalid block of a change log skipped", "node", b.node, "from", b.id.From, "err", err)
+		return nil, nil
+	}
+	l = l.Select(r.filter)
+	for _, h := range l.Histories {
+		for i := range h.Versions {
+			r.share(h.Ref, &h.Versions[i])
+		}
+	}
+	if r.entries += len(l.Events); r.entries > maxEntries {
+		return nil, errTooMany
+	}
+	r.logs = append(r.logs, l)
+	return &l, nil
+}
+
+// share lets a version share its unchanged parts with the previous one, and counts it if it is new.
+func (r *reader) share(ref state.Ref, v *state.Version) {
+	o, last := v.Object, r.last[ref]
+	if o == nil {
+		return
+	}
+	if last != nil {
+		if slices.Equal(o.Labels, last.Labels) {
+			o.Labels = last.Labels
+		}
+		if o.Pod != nil && last.Pod != nil && reflect.DeepEqual(o.Pod.Spec, last.Pod.Spec) {
+			o.Pod.Spec = last.Pod.Spec
+		}
+		if reflect.DeepEqual(o, last) {
+			v.Object = last
+			return
+		}
+	}
+	r.last[ref] = o
+	r.entries++
+}

@@ -49,7 +49,10 @@ type Resources struct {
 // A Claim is a volume of a pod that a PersistentVolumeClaim provides.
 type Claim struct {
 	Volume string `json:"volume"`
-	Name   string `json:"name"`
+	// Name is empty for an ephemeral volume, whose claim is named after the pod and the volume.
+	Name      string `json:"name"`
+	Ephemeral bool   `json:"ephemeral,omitempty"`
+	ReadOnly  bool   `json:"readOnly,omitempty"`
 }
 
 // A Role distinguishes the containers of a pod.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/events"
+	"github.com/rollcall-metrics/rollcall/pkg/state/series"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
@@ -41,6 +42,9 @@ type Query struct {
 	state.Filter
 	// Whole returns the selected log as one record of JSON.
 	Whole bool `json:"whole,omitempty"`
+	// Select returns series of kube-state-metrics, and Aggregate aggregates them.
+	Select    *series.Select    `json:"select,omitempty"`
+	Aggregate *series.Aggregate `json:"aggregate,omitempty"`
 	// Workloads summarizes pods by workload, and Pods selects them by label or workload.
 	Workloads *workload.Usage     `json:"workloads,omitempty"`
 	Pods      *workload.Selection `json:"pods,omitempty"`
@@ -61,6 +65,10 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 			return err
 		}
 		return yield(record)
+	case q.Select != nil:
+		return q.Select.Run(s, yield)
+	case q.Aggregate != nil:
+		return q.Aggregate.Run(s, yield)
 	case q.Workloads != nil:
 		return q.Workloads.Run(s, &q.Filter, yield)
 	case q.Pods != nil:

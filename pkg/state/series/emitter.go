@@ -1,0 +1,149 @@
+package series
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// An emitter builds the series of a log, one object name at a time. It reuses all its memory, because an
+// instant query runs it over every pod of the cluster.
+type emitter struct {
+	log      *state.Log
+	watched  period.Set
+	matchers []Matcher
+
+	varying []*Matcher      // the matchers on labels that do not identify the object
+	ref     state.Ref       // the current object
+	fixed   state.Labels    // the labels that identify it
+	periods []period.Period // the watched time of its current version
+	series  []Series        // those of the objects with its name, with unsorted labels
+
+	extra state.Labels      // the other labels of the series that is being added
+	names map[string]string // a cache of objectLabelName
+}
+
+// each calls yield with the matching series of a family. Their labels are not sorted. yield may
+// modify a series, but must not retain it.
+func (e *emitter) each(f *Family, yield func(*Series) error) error {
+	e.varying = e.varying[:0]
+	for i := range e.matchers {
+		if m := &e.matchers[i]; !f.identity.has(m.label()) {
+			e.varying = append(e.varying, m)
+		}
+	}
+	all := e.log.Histories
+	for i := range all {
+		h := &all[i]
+		if h.Kind != f.Kind {
+			continue
+		}
+		e.object(f, h)
+		// An object that was created again continues the series that lack the label uid.
+		if next := i + 1; next < len(all) && all[next].Name == h.Name && all[next].Namespace == h.Namespace && all[next].Kind == h.Kind {
+			continue
+		}
+		for j := range e.series {
+			s := &e.series[j]
+			s.Spans = normalize(s.Spans)
+			if err := yield(s); err != nil {
+				return err
+			}
+		}
+		e.series = e.series[:0]
+	}
+	return nil
+}
+
+// object adds the series of all versions of an object.
+func (e *emitter) object(f *Family, h *state.History) {
+	id := f.identity
+	e.ref = h.Ref
+	e.fixed = appendLabels(e.fixed[:0], nameLabel, f.Name, jobLabel, f.Job, id.namespace, h.Namespace, id.name, h.Name, id.uid, h.UID)
+	for i := range e.matchers {
+		if m := &e.matchers[i]; id.has(m.label()) && !m.matches(e.fixed) {
+			return
+		}
+	}
+	for p, o := range h.States() {
+		e.periods = e.periods[:0]
+		for _, w := range e.watched {
+			if w = intersect(w, p); !w.Empty() {
+				e.periods = append(e.periods, w)
+			}
+		}
+		if len(e.periods) > 0 {
+			f.of(e, o)
+		}
+	}
+}
+
+// appendLabels appends alternating names and values, except where one of them is empty.
+func appendLabels(dst state.Labels, labels ...string) state.Labels {
+	for i := 0; i < len(labels); i += 2 {
+		if labels[i] != "" && labels[i+1] != "" {
+			dst = append(dst, [2]string{labels[i], labels[i+1]})
+		}
+	}
+	return dst
+}
+
+// add adds a series of the current version. The labels alternate names and values.
+func (e *emitter) add(value float64, labels ...string) {
+	e.extra = appendLabels(e.extra[:0], labels...)
+	e.addLabels(value, e.extra)
+}
+
+// addLabels is like add for labels that all have a value.
+func (e *emitter) addLabels(value float64, extra state.Labels) {
+	for _, m := range e.varying {
+		if !m.matches(extra) {
+			return
+		}
+	}
+	s := e.find(extra)
+	for _, p := range e.periods {
+		s.Spans = append(s.Spans, Span{p, value})
+	}
+}
+
+// find returns the series of the current object with additional labels, and creates it if necessary.
+func (e *emitter) find(extra state.Labels) *Series {
+	n := len(e.fixed)
+	for i := len(e.series) - 1; i >= 0; i-- { // A series usually continues from the previous version.
+		if s := &e.series[i]; len(s.Labels) == n+len(extra) && slices.Equal(s.Labels[n:], extra) && slices.Equal(s.Labels[:n], e.fixed) {
+			return s
+		}
+	}
+	e.series = slices.Grow(e.series, 1)[:len(e.series)+1]
+	s := &e.series[len(e.series)-1]
+	s.Labels, s.Spans = append(append(s.Labels[:0], e.fixed...), extra...), s.Spans[:0]
+	return s
+}
+
+// time adds a series whose value is a time, unless the time is unknown.
+func (e *emitter) time(t int64, labels ...string) {
+	if t > 0 {
+		e.add(float64(t), labels...)
+	}
+}
+
+// oneOf adds a series for each possible value of a label: 1 for the actual value, and 0 for the
+// others. It adds none if the actual value is empty.
+func (e *emitter) oneOf(label, actual string, possible ...string) {
+	if actual == "" {
+		return
+	}
+	for _, value := range possible {
+		e.add(number(value == actual), label, value)
+	}
+}
+
+// status adds the three series of a condition. label is the label for its status, and name and value
+// are an optional second label.
+func (e *emitter) status(label, actual, name, value string) {
+	e.add(number(actual == "True"), label, "true", name, value)
+	e.add(number(actual == "False"), label, "false", name, value)
+	e.add(number(actual == "Unknown"), label, "unknown", name, value)
+}

@@ -36,8 +36,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -160,6 +162,26 @@ func (c *cluster) Usage(ctx context.Context, node string, q model.Query, take fu
 		}
 	}, func(b []byte) bool { return each(bytes.Clone(b)) == nil })
 	return query.Silence{}, err
+}
+
+// States implements [fleet.Agents], for agents that have stored nothing.
+func (c *cluster) States(ctx context.Context, node string, q *states.Query, tail agents.Tail, take func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
+	if err := c.Probe(ctx, node); err != nil {
+		return agents.StatesReply{}, err
+	}
+	log := tail(true).Log
+	source := state.Source{Node: node, Log: log.Select(&q.Filter), Resolution: resolution}
+	source.Chunks = func(q model.Query) iter.Seq2[[]byte, error] {
+		return func(yield func([]byte, error) bool) {
+			reply, _ := c.Select(ctx, node, q, take)
+			for _, b := range reply.Chunks {
+				if !yield(b, nil) {
+					return
+				}
+			}
+		}
+	}
+	return agents.StatesReply{Watched: source.Log.Watched}, q.Run(&source, each)
 }
 
 func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {

@@ -94,7 +94,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: members.expected, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest,
-		Placements: kube.Placements, Resolution: cfg.Resolution,
+		Placements: kube.Placements, Recorder: recorder, Resolution: cfg.Resolution,
 		Inventory: stock, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
 	}
 	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}

@@ -9,6 +9,9 @@
 // The targets of a query about the past include the nodes that have departed since. Package sources
 // chooses the agents that serve each target: its own, the holder of a copy, or several. If one fails,
 // the fan-out runs again with the next choice. The newest values never come from a copy.
+//
+// A query of states reads the change logs of objects. It goes only to the nodes for which it needs
+// samples, or changes that are no longer in memory.
 package fleet
 
 import (
@@ -16,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
@@ -24,6 +28,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 )
 
 // Expected lists the nodes that should respond. Callers must not modify the returned slices.
@@ -47,6 +52,7 @@ type Agents interface {
 	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
 	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
 	Usage(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
+	States(ctx context.Context, node string, q *states.Query, tail agents.Tail, take func(bytes int) bool, each func([]byte) error) (agents.StatesReply, error)
 }
 
 // A Snapshot holds the newest values of all nodes, and the index of their pods.
@@ -82,6 +88,8 @@ type Fleet struct {
 	Snapshot Snapshot
 	// Placements may be nil. A failed node is then a target of the queries of all namespaces.
 	Placements Placements
+	// Recorder holds the changes of objects that are in memory. If it is nil, no kind is watched.
+	Recorder *changelog.Recorder
 	// Resolution is the sampling interval.
 	Resolution time.Duration
 	// Inventory and Via must be set together. Via returns the agents of a route; see

@@ -17,9 +17,11 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -68,6 +70,11 @@ func (f *fakeAgents) Aggregate(ctx context.Context, node string, all []aggregate
 func (f *fakeAgents) Usage(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) (query.Silence, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	return query.Silence{}, each([]byte(node))
+}
+
+func (f *fakeAgents) States(ctx context.Context, node string, q *states.Query, _ agents.Tail, _ func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
+	_, _ = f.Select(ctx, node, model.Query{}, nil)
+	return agents.StatesReply{Watched: period.Of(q.Period)}, each([]byte("{}"))
 }
 
 func (f *fakeAgents) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {

@@ -34,7 +34,11 @@ func (r *reading) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	if copied {
 		c.FromCopies++
 	}
-	rest := r.sources.Rest(p, served)
+	accounted := served
+	if len(r.exempt) > 0 {
+		accounted = served.Union(r.exempt)
+	}
+	rest := r.sources.Rest(p, accounted)
 	c.Lost = append(c.Lost, rest.Lost...)
 	if len(rest.Missing) == 0 {
 		c.Answered++

@@ -30,6 +30,8 @@ type reading struct {
 	period  period.Period
 	sources sources.Node
 	probe   string // see [Target]
+	// exempt is the time that counts as served although no agent may have delivered it.
+	exempt period.Set
 
 	// pieces are the sources of the current attempt. After the run, they are those that delivered,
 	// or none.

@@ -2,6 +2,7 @@ package promql
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -48,7 +49,7 @@ func (u *sharedUnion) coverage() *coverage.Coverage {
 func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
 	q.covered.add(c)
 	q.session.covered.add(c)
-	if len(c.Lacking()) == 0 && len(c.Lost) == 0 {
+	if len(c.Lacking()) == 0 && len(c.Lost)+len(c.Unwatched) == 0 {
 		return nil
 	}
 	own := q.session.newUnion()
@@ -60,7 +61,7 @@ func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
 }
 
 // checkCoverage returns an error if too few nodes have samples for the whole period. Otherwise
-// it adds a warning if any node lacks samples. c must be the result of a union.
+// it adds a warning if any node lacks samples or states. c must be the result of a union.
 func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Annotations) error {
 	text := describe(c)
 	if text == "" {
@@ -70,7 +71,7 @@ func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Anno
 	if !s.instant {
 		lacking = c.Incomplete()
 	}
-	if float64(c.Expected-lacking)/float64(c.Expected) < s.opts.MinShare {
+	if float64(c.Expected-lacking)/float64(c.Expected) < s.opts.MinShare || s.opts.MinShare == 1 && len(c.Unwatched) > 0 {
 		return query.Errorf(query.Incomplete, "%s", text)
 	}
 	warnings.Add(fmt.Errorf("%w: %s", annotations.PromQLWarning, text))
@@ -83,7 +84,7 @@ func (s *Session) Warning() string { return describe(s.covered.coverage()) }
 
 // describe returns the text for all that a coverage lacks, or "" if it lacks nothing.
 func describe(c *coverage.Coverage) string {
-	return strings.Trim(describeLacking(c)+"; "+describeLost(c), "; ")
+	return strings.Join(slices.DeleteFunc([]string{describeLacking(c), describeLost(c), c.UnwatchedText()}, func(s string) bool { return s == "" }), "; ")
 }
 
 // describeLost counts the nodes with lost samples, and names the first three periods.

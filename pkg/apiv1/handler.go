@@ -179,8 +179,12 @@ func (p *params) checkCoverage(c *coverage.Coverage) error {
 	if n := c.LostNodes(); n > 0 {
 		lost = " and history of " + obs.Count(n, "node") + " is lost"
 	}
-	return query.Errorf(query.Incomplete, "%d of %s answered%s, but the request requires a share of %s",
-		c.Answered, obs.Count(c.Expected, "node"), lost, fmt.Sprint(p.partial))
+	unwatched := c.UnwatchedText()
+	if unwatched != "" {
+		unwatched = "; " + unwatched
+	}
+	return query.Errorf(query.Incomplete, "%d of %s answered%s, but the request requires a share of %s%s",
+		c.Answered, obs.Count(c.Expected, "node"), lost, fmt.Sprint(p.partial), unwatched)
 }
 
 // respond sends a response, or 304 if the client's copy is current.

@@ -143,6 +143,11 @@ func (s *Selector) And(label Label, values []string) *Selector {
 		m.literals[v], quoted[i] = true, regexp.QuoteMeta(v)
 	}
 	m.Value = strings.Join(quoted, "|")
+	return s.With(m)
+}
+
+// With returns a copy of s that also has the condition m.
+func (s *Selector) With(m Matcher) *Selector {
 	if s == nil {
 		return Select(m)
 	}

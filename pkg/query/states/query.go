@@ -8,7 +8,10 @@ package states
 import (
 	"encoding/json"
 	"errors"
+	"iter"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/events"
 	"github.com/rollcall-metrics/rollcall/pkg/state/series"
@@ -58,6 +61,9 @@ func (q *Query) NeedsSamples() bool { return q.Workloads != nil }
 // Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
 // yield returns.
 func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
+	if q.NeedsSamples() && s.Chunks != nil {
+		s = q.restrict(*s)
+	}
 	switch {
 	case q.Whole:
 		record, err := json.Marshal(s.Log)
@@ -78,4 +84,22 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 	default:
 		return errors.New("the query has no known operation")
 	}
+}
+
+// restrict returns a source without the chunks of the pods that the filter excludes. The filter carries
+// the caller's namespaces, and a released agent ignores the selector of a query.
+func (q *Query) restrict(s state.Source) *state.Source {
+	all := s.Chunks
+	s.Chunks = func(of model.Query) iter.Seq2[[]byte, error] {
+		return func(yield func([]byte, error) bool) {
+			for b, err := range all(of) {
+				c, invalid := chunk.Parse(b)
+				excluded := invalid == nil && c.Pod != model.PodRef{} && !q.Matches(state.Ref{Namespace: c.Pod.Namespace, Name: c.Pod.Name})
+				if !excluded && !yield(b, err) {
+					return
+				}
+			}
+		}
+	}
+	return &s
 }

@@ -1,0 +1,171 @@
+package fleet
+
+import (
+	"context"
+	"iter"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// States runs a query on the change logs, and passes each record to add. node is empty for a log
+// without a node. Calls to add are serialized, and a record is valid until add returns.
+//
+// Conditions on the label node in q.Where choose the logs. Objects in a namespace are visible to a
+// caller who may see the pods there, and other objects to one who may see nodes. A query that names a
+// namespace outside the scope fails with the [query.Grant.Refusal].
+//
+// If add rejects the record of an agent, that node is missing. If it rejects one that was computed from
+// memory, States returns its error.
+func (s *Scoped) States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error) {
+	scope, err := scopeStates(ctx, s.policy.Scope(ctx), q.Filter)
+	if err != nil {
+		return coverage.Coverage{}, err
+	}
+	run := statesRun{fleet: s.fleet, recorder: s.fleet.recorder(), scope: scope, query: q, add: add}
+	run.query.Filter = scope.filter
+	if len(scope.filter.Kinds) > 0 {
+		if err := run.execute(ctx, timeout); err != nil {
+			return coverage.Coverage{}, err
+		}
+	}
+	run.covered.Unwatched = coverage.MergeUnwatched(run.covered.Unwatched)
+	scope.redact(&run.covered)
+	return run.covered, nil
+}
+
+// Unrecorded returns the reason why a kind is not watched at all, or nil.
+func (s *Scoped) Unrecorded(kind state.Kind) error { return s.fleet.recorder().Unrecorded(kind) }
+
+func (f *Fleet) recorder() *changelog.Recorder {
+	if f.Recorder == nil {
+		return changelog.New(changelog.Config{})
+	}
+	return f.Recorder
+}
+
+// A statesRun is one call of [Scoped.States].
+type statesRun struct {
+	fleet    *Fleet
+	recorder *changelog.Recorder
+	scope    statesScope
+	query    states.Query // within the scope
+	add      func(node string, record []byte) error
+
+	known past
+	// elapsed is the part of the query's period up to the current second.
+	elapsed period.Period
+	// explained is the time that the coverage reports for a whole kind, and so for no single node.
+	explained period.Set
+	covered   coverage.Coverage
+}
+
+func (r *statesRun) execute(ctx context.Context, timeout time.Duration) (err error) {
+	if r.known, timeout, err = r.fleet.past(ctx, timeout); err != nil {
+		return err
+	}
+	r.elapsed = period.Period{From: max(r.query.From, 0), To: min(r.query.To, time.Now().Unix()+1)}
+	if err := r.readKinds(); err != nil {
+		return err
+	}
+	remote, timeout, err := r.readMemory(ctx, timeout)
+	if err != nil {
+		return err
+	}
+	if r.known.stock != nil && r.query.From < r.known.stock.Register.Since() {
+		r.covered.KnownSince = r.known.stock.Register.Since()
+	}
+	if len(remote) == 0 {
+		return nil
+	}
+	return r.readAgents(ctx, remote, timeout)
+}
+
+// readKinds runs the query on the logs without a node, and reports the gaps in the watch of each kind.
+func (r *statesRun) readKinds() error {
+	for _, kind := range r.query.Kinds {
+		gaps := r.recorder.Gaps(kind, r.elapsed)
+		if onNodes(kind) && kind != state.KindEvent {
+			r.explained = r.explained.Union(periodsOf(gaps))
+		}
+		if kind != state.KindNode && r.scope.wants("") {
+			var log state.Log
+			log, gaps = r.recorder.KindLog(kind, &r.query.Filter)
+			for _, p := range r.reportable(log.Watched).Subtract(periodsOf(gaps)) {
+				gaps = append(gaps, changelog.Gap{Period: p, Reason: whyKindUnwatched(kind)})
+			}
+			if err := r.runLocally("", log); err != nil {
+				return err
+			}
+		}
+		for _, g := range gaps {
+			r.covered.Unwatched = append(r.covered.Unwatched, coverage.Unwatched{Kind: string(kind), From: g.From, To: g.To, Why: g.Reason})
+		}
+	}
+	return nil
+}
+
+// runLocally runs the query on a log from memory, without samples.
+func (r *statesRun) runLocally(node string, log state.Log) error {
+	if isEmpty(&log) || !r.scope.wants(node) {
+		return nil
+	}
+	source := state.Source{Node: node, Log: log, Resolution: r.fleet.Resolution, Chunks: noChunks}
+	return r.query.Run(&source, func(record []byte) error { return r.add(node, record) })
+}
+
+func noChunks(model.Query) iter.Seq2[[]byte, error] { return func(func([]byte, error) bool) {} }
+
+func isEmpty(l *state.Log) bool { return len(l.Histories)+len(l.Events) == 0 }
+
+// onNodes reports whether the logs of nodes hold objects of a kind.
+func onNodes(kind state.Kind) bool {
+	return kind == state.KindPod || kind == state.KindNode || kind == state.KindEvent
+}
+
+// readAgents runs the query at the agents. It uses memory for the nodes that no agent delivers.
+func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, timeout time.Duration) error {
+	all, replies := make([]reading, len(targets)), make([]agents.StatesReply, len(targets))
+	for i, t := range targets {
+		all[i] = r.known.reading(t.Target)
+	}
+	var mu sync.Mutex
+	release, err := r.fleet.run(ctx, r.fleet.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) (err error) {
+		held, node := 0, targets[i].Node
+		count := func(bytes int) bool { held += bytes; return take(bytes) }
+		defer func() { take(-held) }()
+		tail := func(whole bool) state.Update { return r.recorder.Tail(node, &r.query.Filter, whole) }
+		replies[i], err = via.States(ctx, node, &r.query, tail, count, func(record []byte) error {
+			if !r.scope.wants(node) {
+				return nil
+			}
+			all[i].merged = true
+			mu.Lock()
+			defer mu.Unlock()
+			return r.add(node, record)
+		})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	release()
+	for i, t := range targets {
+		if len(all[i].pieces) == 0 && !all[i].merged {
+			log := r.recorder.NodeLog(t.Node, &r.query.Filter)
+			if err := r.runLocally(t.Node, log); err != nil {
+				return err
+			}
+			replies[i] = agents.StatesReply{Watched: log.Watched}
+		}
+		r.report(t, &all[i], replies[i])
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A statesTarget is a node whose log is read at an agent.
+type statesTarget struct {
+	Target
+	// sampled is set if the query also reads samples of the node.
+	sampled bool
+}
+
+// readMemory runs the query on the logs of the nodes for which memory suffices. It returns the other
+// nodes, and the rest of the timeout.
+func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]statesTarget, time.Duration, error) {
+	remote, timeout, err := r.planSamples(ctx, timeout)
+	if err != nil || !r.narrowKinds() {
+		return remote, timeout, err
+	}
+	planned := make(map[string]bool, len(remote))
+	for _, t := range remote {
+		planned[t.Node] = true
+	}
+	narrow := r.excludesNamespaces()
+	ruledOut := map[string]int64{}
+	for _, node := range r.candidates() {
+		if err := ctx.Err(); err != nil {
+			return nil, 0, err
+		}
+		if planned[node] || !r.selects(node) {
+			continue
+		}
+		log := r.recorder.NodeLog(node, &r.query.Filter)
+		if !log.Watched.Contains(period.Of(r.elapsed)) {
+			remote = append(remote, statesTarget{Target: Target{Node: node, From: r.query.From, To: r.query.To - 1}})
+			if narrow && isEmpty(&log) {
+				ruledOut[node] = r.elapsed.From
+			}
+			continue
+		}
+		if err := r.runLocally(node, log); err != nil {
+			return nil, 0, err
+		}
+		if !isEmpty(&log) || !narrow && r.known.expects(node) {
+			r.count(node)
+		}
+	}
+	if r.fleet.Placements != nil && len(ruledOut) > 0 {
+		r.fleet.Placements.RuleOut(ruledOut, r.matches)
+		remote = slices.DeleteFunc(remote, func(t statesTarget) bool { _, ok := ruledOut[t.Node]; return ok })
+	}
+	return remote, timeout, nil
+}
+
+// planSamples returns the nodes whose samples the operation needs.
+func (r *statesRun) planSamples(ctx context.Context, timeout time.Duration) ([]statesTarget, time.Duration, error) {
+	q, g := &r.query, r.scope.pods
+	if !q.NeedsSamples() || g == nil || g.Empty() {
+		return nil, timeout, nil
+	}
+	p, err := r.fleet.plan(ctx, r.known, *g, selection{namespace: q.Namespace, pod: q.Name, where: r.scope.where, from: q.From, to: q.To - 1, anyDelay: true}, timeout)
+	if err != nil {
+		return nil, 0, err
+	}
+	unwatched := r.covered.Unwatched
+	r.covered = p.coverage()
+	r.covered.Unwatched = unwatched
+	targets := make([]statesTarget, len(p.targets))
+	for i, t := range p.targets {
+		targets[i] = statesTarget{t, true}
+	}
+	return targets, p.timeout, nil
+}
+
+// narrowKinds leaves the query with the watched kinds that the logs of nodes hold. If there are none, it
+// returns false and changes nothing.
+func (r *statesRun) narrowKinds() bool {
+	kinds := slices.DeleteFunc(slices.Clone(r.query.Kinds), func(kind state.Kind) bool {
+		return !onNodes(kind) || r.recorder.Unrecorded(kind) != nil
+	})
+	if len(kinds) > 0 {
+		r.query.Kinds = kinds
+	}
+	return len(kinds) > 0
+}
+
+// candidates returns the sorted nodes that may have a log of the period. The pod index cannot rule out
+// any, because it lacks the pods that have no samples.
+func (r *statesRun) candidates() []string {
+	nodes := append(r.recorder.Nodes(), r.known.expected...)
+	if r.known.stock != nil {
+		for _, departed := range r.known.departed(r.elapsed) {
+			nodes = append(nodes, departed.node)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// selects reports whether the query may select a part of a node's log.
+func (r *statesRun) selects(node string) bool {
+	onlyNode := len(r.query.Kinds) == 1 && r.query.Kinds[0] == state.KindNode
+	return r.scope.routing.Match(model.NodeLabel, node) && (!onlyNode || r.query.Matches(state.Ref{Name: node}))
+}
+
+// matches reports whether the query selects the objects of a namespace.
+func (r *statesRun) matches(namespace string) bool {
+	return (&selection{namespace: r.query.Namespace, where: r.query.Where}).matches(namespace)
+}
+
+// excludesNamespaces reports whether the query selects only the pods of some namespaces, or their events.
+func (r *statesRun) excludesNamespaces() bool {
+	q := &r.query
+	return (q.Namespace != "" || q.Where.Constrains(model.NamespaceLabel)) && !(r.matches("") && slices.ContainsFunc(q.Kinds, outsideNamespaces))
+}

@@ -1,0 +1,109 @@
+package fleet
+
+import (
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// watchDelay is the time after the start of a node, or of the first aggregator, in which a log may be
+// absent, in seconds. A sample's slot begins before the sample is taken, and the first list takes time.
+const watchDelay = 60
+
+// count adds a node that memory has served to the coverage.
+func (r *statesRun) count(node string) {
+	r.covered.Expected++
+	r.covered.Answered++
+	r.covered.Nodes = append(r.covered.Nodes, node)
+}
+
+// report adds a target to the coverage. reply describes the log on which the query has run.
+func (r *statesRun) report(t statesTarget, from *reading, reply agents.StatesReply) {
+	needed, start := from.sources.Needed(r.elapsed), r.start(t.Node)
+	delivered := len(from.pieces) > 0
+	if !t.sampled && (delivered || !from.merged) {
+		from.exempt = reply.Watched.Union(period.Of(period.Period{From: -register.Forever, To: start}, period.Period{From: r.elapsed.To, To: register.Forever}))
+	}
+	counted, whole := from.report(&r.covered, t.Target)
+	if whole && t.sampled {
+		asked := query.Request{AnyDelay: true}
+		asked.From, asked.To = t.From, t.To
+		reply.Silence.Gaps = from.sources.Gaps(t.period(), r.fleet.Resolution, reply.Silence.Gaps)
+		reply.Silence.Record(&r.covered, t.Node, &asked)
+	}
+	why := "no aggregator recorded them, or the record is lost"
+	switch {
+	case r.recorder.Off():
+		why = "the history of states is not recorded; turn on --record-states"
+	case reply.Outdated:
+		why = agents.ErrCannotRecord.Error() + "; update it"
+	}
+	if counted {
+		// The rest is missing or lost, and is reported as such.
+		needed = needed.Intersect(from.sources.Served(from.pieces))
+	} else if !r.hasAgent(t.Node) {
+		r.count(t.Node)
+		needed, why = period.Of(r.elapsed), "it has no agent that could store them"
+	}
+	needed = needed.Within(period.Period{From: start, To: register.Forever})
+	for _, p := range r.reportable(reply.Watched).Intersect(needed).Subtract(r.explained) {
+		r.covered.Unwatched = append(r.covered.Unwatched, coverage.Unwatched{Node: t.Node, From: p.From, To: p.To, Why: why})
+	}
+}
+
+// hasAgent reports whether a node has had an agent during the retention, or should have one.
+func (r *statesRun) hasAgent(node string) bool {
+	return r.known.expects(node) || r.known.stock != nil && r.known.stock.Register.Node(node) != nil
+}
+
+// start returns the time from which a node should have a log, or 0 if it is unknown.
+func (r *statesRun) start(node string) int64 {
+	if r.known.stock != nil {
+		if n := r.known.stock.Register.Node(node); n != nil && !n.Unreported && len(n.Periods) > 0 {
+			return n.Periods[0].From + watchDelay
+		}
+	}
+	if _, o, ok := r.recorder.Current(state.KindNode, "", node); ok && o.Created != 0 {
+		return o.Created + watchDelay
+	}
+	return 0
+}
+
+// reportable returns the elapsed time that a log should cover and does not. That excludes the time
+// that has expired, and the time before any aggregator ran.
+func (r *statesRun) reportable(watched period.Set) period.Set {
+	since, retention := register.Forever, register.DefaultRetention
+	if r.known.stock != nil {
+		since, retention = r.known.stock.Register.Since()+watchDelay, r.known.stock.Register.Retention()
+	}
+	if len(watched) > 0 { // Without a store, the register begins anew with each aggregator.
+		since = min(since, watched[0].From)
+	}
+	return period.Of(r.elapsed).Within(period.Period{From: max(since, time.Now().Unix()-retention+watchDelay), To: register.Forever}).Subtract(watched)
+}
+
+// whyKindUnwatched explains why the log of a kind begins after the first aggregator did.
+func whyKindUnwatched(kind state.Kind) string {
+	objects := "their changes"
+	switch kind {
+	case state.KindPod:
+		objects = "the changes of unscheduled pods"
+	case state.KindEvent:
+		objects = "events without a node"
+	}
+	return objects + " are kept only in the memory of aggregators, and none from that time handed them over"
+}
+
+func periodsOf(gaps []changelog.Gap) period.Set {
+	all := make([]period.Period, len(gaps))
+	for i, g := range gaps {
+		all[i] = g.Period
+	}
+	return period.Of(all...)
+}

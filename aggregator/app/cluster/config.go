@@ -26,6 +26,7 @@ type Config struct {
 
 	// watchPods and authenticate are implied by resourceMetrics.
 	watchPods, authenticate, resourceMetrics bool
+	recordStates                             bool
 
 	// The settings of the authenticated port.
 	listen, service, auditPolicy       string
@@ -36,6 +37,7 @@ type Config struct {
 func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.kubeconfig, "kubeconfig", "", "kubeconfig file for the API server; if empty, the pod's service account is used")
 	fs.BoolVar(&c.watchPods, "watch-pods", false, "watch Pods, for workloads, requests, limits and kube_pod_* series; needs --expected-nodes=kubernetes")
+	fs.BoolVar(&c.recordStates, "record-states", true, "while Pods are watched, record the history of pods, nodes, workloads and Warning events; if false, only the last minutes of pods and nodes are kept")
 	fs.BoolVar(&c.authenticate, "authenticated-api", false, "serve /api/v1, PromQL and the page at --resource-listen, where the cluster authenticates and authorizes callers")
 	fs.BoolVar(&c.resourceMetrics, "resource-metrics", false, "serve metrics.k8s.io, for kubectl top and autoscalers; implies --watch-pods and --authenticated-api; needs --expected-nodes=kubernetes")
 	fs.StringVar(&c.listen, "resource-listen", ":8443", "address of the authenticated port (TLS), which also serves metrics.k8s.io")
@@ -53,6 +55,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 
 // Validate implements [app.Cluster].
 func (c *Config) Validate(a *app.Config) error {
+	a.StatesOff = !c.recordStates
 	return errors.Join(c.validateAuthority(a), c.validateExpected(a))
 }
 
@@ -95,3 +98,16 @@ func (c *Config) requireNamespace(by string) error {
 }
 
 func (c *Config) servesPort() bool { return c.authenticate || c.resourceMetrics }
+
+func (c *Config) watchesPods() bool { return c.watchPods || c.resourceMetrics }
+
+// notRecording returns the reason why workloads and events are not recorded, with the remedy, or "".
+func (c *Config) notRecording() string {
+	switch {
+	case !c.recordStates:
+		return "recording is turned off by --record-states=false: set the chart value states.enabled, or remove the component no-states"
+	case !c.watchesPods():
+		return "this aggregator does not watch Pods: apply the current manifests, or start it with --watch-pods"
+	}
+	return ""
+}

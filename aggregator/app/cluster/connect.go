@@ -1,4 +1,4 @@
-// Package cluster wires the aggregator's Kubernetes components: the watches of Nodes and Pods,
+// Package cluster wires the aggregator's Kubernetes components: the watches of its objects,
 // the certificate authority, the authenticated port and metrics.k8s.io. A flag turns on each one.
 //
 // It is the part of package app that needs a Kubernetes client or server. The main package
@@ -11,13 +11,16 @@ import (
 	"iter"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/registerstore"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // A connection holds the Kubernetes components of one aggregator.
@@ -27,9 +30,10 @@ type connection struct {
 	kube    *client
 	watches *watcher.Metrics
 	// Each of these is nil unless the flags turn it on.
-	keeper *authority.Keeper
-	nodes  *nodes.Store
-	pods   *pods.Store
+	keeper  *authority.Keeper
+	nodes   *nodes.Store
+	pods    *pods.Store
+	objects *objects.Watches
 }
 
 // Connect implements [app.Cluster]. It needs no API server unless a flag requires one.
@@ -55,15 +59,21 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		}, env.Identity, env.Log, env.Registry)
 		result.Authority = conn.keeper
 	}
-	if c.watchPods || c.resourceMetrics {
-		conn.pods = pods.New(pods.Config{Pods: kube.CoreV1().Pods(""), Namespaces: env.Config.Namespaces}, watches, env.Log, env.Registry)
-		result.Placements = conn.pods
-	}
 	if watchNodes {
+		conn.objects = objects.New(objects.Config{
+			Client: kube, Recorder: env.Recorder, Namespaces: env.Config.Namespaces, Off: c.notRecording(),
+		}, watches, env.Log)
+		if c.watchesPods() {
+			conn.pods = pods.New(pods.Config{Pods: kube.CoreV1().Pods(""), Namespaces: env.Config.Namespaces, Feed: conn.objects.Pods}, watches, env.Log, env.Registry)
+			result.Placements = conn.pods
+		} else {
+			env.Recorder.SetStatus(state.KindPod, changelog.Status{Unwatched: c.notRecording()})
+		}
 		conn.nodes = nodes.New(nodes.Config{
 			Nodes: kube.CoreV1().Nodes(), DaemonSets: kube.AppsV1().DaemonSets(c.namespace), Namespace: c.namespace, DaemonSet: c.daemonSet,
+			Feed: conn.objects.Nodes,
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
-		result.Expected, result.Objects, result.Allocatable = conn.nodes, objects{conn.nodes, conn.pods}, conn.nodes.Allocatable
+		result.Expected, result.Objects, result.Allocatable = conn.nodes, source{conn.nodes, conn.pods}, conn.nodes.Allocatable
 		result.Register = registerstore.New(kube.CoreV1().ConfigMaps(c.namespace))
 		result.Nodes = conn.nodes.Placement()
 	}
@@ -85,7 +95,7 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 		}
 	}
 	if c.nodes != nil {
-		s.Work = append(s.Work, c.nodes.Run)
+		s.Work = append(s.Work, c.nodes.Run, c.objects.Run)
 	}
 	if c.pods != nil {
 		s.Work = append(s.Work, c.pods.Run)
@@ -94,22 +104,22 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 	return s, nil
 }
 
-// objects implements [kubestate.Source].
-type objects struct {
+// source implements [kubestate.Source].
+type source struct {
 	nodes *nodes.Store
 	pods  *pods.Store // nil if Pods are not watched
 }
 
-func (o objects) Nodes() iter.Seq[*kubestate.Node] { return o.nodes.States() }
+func (o source) Nodes() iter.Seq[*kubestate.Node] { return o.nodes.States() }
 
-func (o objects) Pods(namespace string) iter.Seq[*kubestate.Pod] {
+func (o source) Pods(namespace string) iter.Seq[*kubestate.Pod] {
 	if o.pods == nil {
 		return nil
 	}
 	return o.pods.States(namespace)
 }
 
-func (o objects) PodsUnknown() error {
+func (o source) PodsUnknown() error {
 	if o.pods == nil {
 		return errors.New("this aggregator does not read Pods: add the component metrics-api, or metrics-api-standby beside another metrics-server, which grant it that")
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -33,6 +34,8 @@ type Config struct {
 	// empty name means [DefaultDaemonSet]. Namespace is used only in messages.
 	DaemonSets           watcher.Client[*appsv1.DaemonSetList]
 	Namespace, DaemonSet string
+	// Feed, if not nil, receives the same Nodes.
+	Feed *objects.Feed[corev1.Node]
 }
 
 // A Fallback provides the expected nodes until the API server has listed them.

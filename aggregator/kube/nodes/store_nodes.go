@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
@@ -25,7 +26,8 @@ func (c *Store) watchNodes(ctx context.Context) {
 		}
 		return err
 	}
-	watcher.Run(ctx, c.nodeWatcher, watcher.Source[*corev1.NodeList]{Client: c.cfg.Nodes, PageSize: pageSize, Check: check}, nodeStore{c})
+	from := watcher.Source[*corev1.NodeList]{Client: c.cfg.Nodes, PageSize: pageSize, Check: check}
+	objects.RunWith(ctx, c.nodeWatcher, from, nodeStore{c}, c.cfg.Feed)
 }
 
 // nodeStore is the [watcher.Store] for Nodes.

@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
@@ -24,6 +25,8 @@ type Config struct {
 	Pods watcher.Client[*corev1.PodList]
 	// Namespaces restricts the store to these namespaces. Empty means all.
 	Namespaces []string
+	// Feed, if not nil, receives the same Pods.
+	Feed *objects.Feed[corev1.Pod]
 }
 
 // A Store holds the cluster's running and pending pods. It is safe for concurrent use.

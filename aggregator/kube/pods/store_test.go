@@ -149,7 +149,7 @@ func TestStoreFollows(t *testing.T) {
 			t.Error("changed though nothing has that is kept")
 		}
 		for _, q := range f.api.Requests(watchertest.PodsPath) {
-			if q.Get("fieldSelector") != "status.phase!=Succeeded,status.phase!=Failed" || !q.Has("watch") && (q.Get("limit") != fmt.Sprint(pageSize) || q.Has("resourceVersion")) {
+			if q.Has("fieldSelector") || !q.Has("watch") && (q.Get("limit") != fmt.Sprint(pageSize) || q.Has("resourceVersion")) {
 				t.Errorf("asked with %v", q)
 			}
 		}

@@ -6,19 +6,13 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/fields"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
 // pageSize is the number of pods in one list request, as in kubectl and client-go.
 const pageSize = 500
-
-// unfinished selects running pods, including those being deleted, and pending pods.
-var unfinished = fields.AndSelectors(
-	fields.OneTermNotEqualSelector("status.phase", string(corev1.PodSucceeded)),
-	fields.OneTermNotEqualSelector("status.phase", string(corev1.PodFailed)),
-).String()
 
 // Run watches the Pods until ctx ends.
 func (s *Store) Run(ctx context.Context) {
@@ -29,7 +23,8 @@ func (s *Store) Run(ctx context.Context) {
 		}
 		return err
 	}
-	watcher.Run(ctx, s.watcher, watcher.Source[*corev1.PodList]{Client: s.cfg.Pods, Fields: unfinished, PageSize: pageSize, Check: check}, watchStore{s})
+	from := watcher.Source[*corev1.PodList]{Client: s.cfg.Pods, PageSize: pageSize, Check: check}
+	objects.RunWith(ctx, s.watcher, from, watchStore{s}, s.cfg.Feed)
 }
 
 // watchStore implements [watcher.Store].

@@ -8,7 +8,7 @@ import (
 )
 
 // PermissionEvery is how often the permission for an optional [Source] is checked while it
-// is missing.
+// is missing, or while the API server does not serve the resource.
 const PermissionEvery = 30 * time.Second
 
 // retryEvery is the interval between permission checks that fail for another reason.
@@ -17,9 +17,10 @@ const retryEvery = 5 * time.Second
 // Forbidden reports whether the source is optional and the permission to list it is missing.
 func (w *Watcher) Forbidden() bool { return w.forbidden.Load() }
 
-// awaitPermission returns once list succeeds, or ctx ends. It reports no
-// failures, because the watchers of required sources already report an outage.
+// awaitPermission returns once list succeeds, or ctx ends. It neither counts nor logs
+// an outage, because the watchers of required sources already do.
 func (w *Watcher) awaitPermission(ctx context.Context, list func(context.Context) error) {
+	since, absent := time.Now(), false
 	for {
 		limited, cancel := context.WithTimeout(ctx, listTimeout*time.Second)
 		err := list(limited)
@@ -34,6 +35,15 @@ func (w *Watcher) awaitPermission(ctx context.Context, list func(context.Context
 			if !w.forbidden.Swap(true) {
 				w.log.Info("no permission for an optional resource, which the current manifests grant", "resource", w.resource, "meanwhile", w.impact())
 			}
+		case apierrors.IsNotFound(err):
+			wait = PermissionEvery
+			if !absent {
+				w.log.Info("the API server does not serve an optional resource", "resource", w.resource, "meanwhile", w.impact())
+			}
+			absent = true
+		}
+		if ctx.Err() == nil {
+			w.notify(&Failure{Verb: verbList, Since: since, Err: err})
 		}
 		select {
 		case <-ctx.Done():

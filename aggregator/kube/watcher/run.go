@@ -47,7 +47,7 @@ type Source[L runtime.Object] struct {
 	// counts as its result. first is set for the first page.
 	Check func(page L, first bool, err error) error
 	// Optional marks a resource that the RBAC rules of a release do not grant. [Run] waits for
-	// the permission, and reports no failure until then.
+	// the permission, and until then reports failures only to [Watcher.Notify].
 	Optional bool
 }
 

@@ -24,6 +24,7 @@ type Watcher struct {
 	log       *slog.Logger
 	metrics   *Metrics
 	forbidden atomic.Bool
+	notify    func(*Failure)
 
 	mu     sync.Mutex
 	last   time.Time          // of the last response or event; zero: never
@@ -42,8 +43,12 @@ type Failure struct {
 // the log.
 func New(resource string, impact func() string, log *slog.Logger, metrics *Metrics) *Watcher {
 	metrics.initSeries(resource)
-	return &Watcher{resource: resource, impact: impact, log: log, metrics: metrics, failed: map[string]Failure{}}
+	return &Watcher{resource: resource, impact: impact, log: log, metrics: metrics, notify: func(*Failure) {}, failed: map[string]Failure{}}
 }
+
+// Notify makes w call f after each failed request, and with nil whenever a watch has begun.
+// It must be called before [Run].
+func (w *Watcher) Notify(f func(*Failure)) { w.notify = f }
 
 // State returns the time of the API server's last response or event, zero if there was none,
 // and the current failure, nil if there is none. A failing list takes precedence over a
@@ -88,8 +93,11 @@ func (w *Watcher) recordContact() {
 func (w *Watcher) recordRequest(verb string, err error) {
 	if err != nil && !apierrors.IsResourceExpired(err) && !apierrors.IsGone(err) { // these two only require a new list
 		w.metrics.requests.WithLabelValues(w.resource, verb, "failed").Inc()
-		w.fail(verb, err)
+		w.notify(w.fail(verb, err))
 		return
+	}
+	if verb == verbWatch && err == nil {
+		w.notify(nil)
 	}
 	w.metrics.requests.WithLabelValues(w.resource, verb, "ok").Inc()
 	w.recordContact()
@@ -101,7 +109,7 @@ func (w *Watcher) recordRequest(verb string, err error) {
 	}
 }
 
-func (w *Watcher) fail(verb string, err error) {
+func (w *Watcher) fail(verb string, err error) *Failure {
 	impact := w.impact()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -115,4 +123,5 @@ func (w *Watcher) fail(verb string, err error) {
 	if !known || apierrors.ReasonForError(before.Err) != apierrors.ReasonForError(err) {
 		w.log.Warn("API server request failed", "resource", w.resource, "verb", verb, "err", err, "meanwhile", impact)
 	}
+	return &f
 }

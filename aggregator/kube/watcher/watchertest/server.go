@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -29,9 +30,13 @@ const (
 	RoleBindingsPath = "/apis/rbac.authorization.k8s.io/v1/rolebindings"
 	// DaemonSetsPath covers the namespace rollcall.
 	DaemonSetsPath = "/apis/apps/v1/namespaces/rollcall/daemonsets"
+	// These cover all namespaces.
+	ReplicaSetsPath = "/apis/apps/v1/replicasets"
+	JobsPath        = "/apis/batch/v1/jobs"
+	EventsPath      = "/api/v1/events"
 )
 
-// A Server is a fake API server for Nodes, Pods, RoleBindings and DaemonSets. It supports
+// A Server is a fake API server for the paths above, and returns 404 for others. It supports
 // paged lists, watches, and the field selectors that Rollcall uses. It serves HTTP over
 // net.Pipe, so it works in a synctest bubble. It is safe for concurrent use.
 type Server struct {
@@ -59,7 +64,7 @@ type watcher struct {
 	events chan watch.Event
 }
 
-// An Object is a pointer to a Node, Pod, RoleBinding or DaemonSet.
+// An Object is a pointer to an object of a kind that a [Server] serves.
 type Object interface {
 	runtime.Object
 	metav1.Object
@@ -77,6 +82,9 @@ func New(t testing.TB) *Server {
 		PodsPath:         of(func() runtime.Object { return &corev1.PodList{} }),
 		RoleBindingsPath: of(func() runtime.Object { return &rbacv1.RoleBindingList{} }),
 		DaemonSetsPath:   of(func() runtime.Object { return &appsv1.DaemonSetList{} }),
+		ReplicaSetsPath:  of(func() runtime.Object { return &appsv1.ReplicaSetList{} }),
+		JobsPath:         of(func() runtime.Object { return &batchv1.JobList{} }),
+		EventsPath:       of(func() runtime.Object { return &corev1.EventList{} }),
 	}}
 }
 
@@ -171,6 +179,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	s.requests = append(s.requests, r.URL.String())
 	k := s.kinds[r.URL.Path]
+	if k == nil {
+		s.mu.Unlock()
+		http.NotFound(w, r)
+		return
+	}
 	if intercept := k.intercept; intercept != nil {
 		s.mu.Unlock()
 		if intercept(w, r) {
@@ -253,6 +266,12 @@ func pathOf(o Object) string {
 		return PodsPath
 	case *rbacv1.RoleBinding:
 		return RoleBindingsPath
+	case *appsv1.ReplicaSet:
+		return ReplicaSetsPath
+	case *batchv1.Job:
+		return JobsPath
+	case *corev1.Event:
+		return EventsPath
 	}
 	return DaemonSetsPath
 }
@@ -262,8 +281,11 @@ func keyOf(o Object) string { return o.GetNamespace() + "/" + o.GetName() }
 // fieldsOf returns the fields that a selector can match.
 func fieldsOf(o Object) fields.Set {
 	set := fields.Set{metav1.ObjectNameField: o.GetName()}
-	if pod, ok := o.(*corev1.Pod); ok {
-		set["status.phase"] = string(pod.Status.Phase)
+	switch o := o.(type) {
+	case *corev1.Pod:
+		set["status.phase"] = string(o.Status.Phase)
+	case *corev1.Event:
+		set["type"] = o.Type
 	}
 	return set
 }

@@ -1,0 +1,130 @@
+package objects
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A Feed passes the objects of one watch to the recorder. It implements [watcher.Store]. The change of an
+// object outside the served namespaces has no Object.
+type Feed[O any] struct {
+	status
+	all     *Watches
+	convert func(*O) (metav1.Object, *state.Object)
+}
+
+// An object is a pointer to a Kubernetes object of type O.
+type object[O any] interface {
+	*O
+	metav1.Object
+}
+
+func newFeed[O any, P object[O]](w *Watches, kind state.Kind, resource string, convert func(P) *state.Object) *Feed[O] {
+	return &Feed[O]{
+		status: newStatus(w.cfg.Recorder, kind, resource), all: w,
+		convert: func(o *O) (metav1.Object, *state.Object) { return P(o), convert(o) },
+	}
+}
+
+// RunWith is like [watcher.Run], but also passes the objects and the failures to feed, unless that is nil.
+func RunWith[L runtime.Object, O, T any](ctx context.Context, w *watcher.Watcher, from watcher.Source[L], into watcher.Store[O, T], feed *Feed[O]) {
+	if feed == nil {
+		watcher.Run(ctx, w, from, into)
+		return
+	}
+	w.Notify(feed.report)
+	// The feed is first, because the other store makes the aggregator ready.
+	watcher.Run(ctx, w, from, watcher.Tee[O, changelog.Change, T]{First: feed, Second: into})
+}
+
+// Convert implements [watcher.Store].
+func (f *Feed[O]) Convert(o *O) (changelog.Change, error) {
+	m, object := f.convert(o)
+	ref := state.Ref{Kind: f.kind, Namespace: f.all.converter.str(m.GetNamespace()), Name: m.GetName(), UID: string(m.GetUID())}
+	if ref.Name == "" || !f.all.serves(ref) {
+		return changelog.Change{}, nil
+	}
+	serial, _ := strconv.ParseUint(m.GetResourceVersion(), 10, 64) // If it is 0, the recorder chooses one.
+	// A repeated list then takes no memory for the objects that are unchanged.
+	return f.complete(changelog.Change{Ref: ref, Version: state.Version{Serial: serial, Object: object}}), nil
+}
+
+// complete adds the owners of a pod, and shares memory with the object's current version.
+func (f *Feed[O]) complete(c changelog.Change) changelog.Change {
+	ref, previous, ok := f.recorder.Current(c.Kind, c.Namespace, c.Name)
+	if ok && ref == c.Ref {
+		c.Ref = ref
+	} else {
+		previous = nil
+	}
+	if c.Kind == state.KindPod {
+		c.Object = f.all.owners.complete(c.Namespace, c.Object, previous)
+	}
+	c.Object = reuse(previous, c.Object)
+	return c
+}
+
+// Set implements [watcher.Store].
+func (f *Feed[O]) Set(c changelog.Change) {
+	switch owners := f.all.owners; {
+	case c.Object == nil:
+	case c.Kind == state.KindPod:
+		owners.recording.Lock()
+		defer owners.recording.Unlock()
+		f.recorder.Record(f.complete(c)) // The controller may have arrived since Convert.
+	case intermediate(c.Kind):
+		_, previous, known := f.recorder.Current(c.Kind, c.Namespace, c.Name)
+		f.recorder.Record(c)
+		owners.recorded(c.Ref, known && !slices.Equal(previous.Owners, c.Object.Owners))
+	default:
+		f.recorder.Record(c)
+	}
+}
+
+// Delete implements [watcher.Store].
+func (f *Feed[O]) Delete(c changelog.Change) {
+	if c.Object == nil {
+		return
+	}
+	if c.Kind == state.KindPod {
+		f.all.owners.recording.Lock()
+		defer f.all.owners.recording.Unlock()
+	}
+	c.Object = nil
+	f.recorder.Record(c)
+}
+
+// Replace implements [watcher.Store].
+func (f *Feed[O]) Replace(list []changelog.Change) {
+	list = slices.DeleteFunc(list, func(c changelog.Change) bool { return c.Object == nil })
+	owners := f.all.owners
+	if f.kind == state.KindPod {
+		if !f.listed() {
+			owners.await()
+		}
+		owners.recording.Lock()
+		defer owners.recording.Unlock()
+		for i := range list {
+			list[i] = f.complete(list[i])
+		}
+	}
+	f.replace(list)
+	if intermediate(f.kind) {
+		owners.attempt(f.kind)
+		owners.doubt("")
+	}
+}
+
+// report receives the failures of the watch.
+func (f *Feed[O]) report(failed *watcher.Failure) {
+	f.status.report(failed)
+	f.all.owners.attempt(f.kind)
+}

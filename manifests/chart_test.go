@@ -101,6 +101,7 @@ var switches = map[string]string{
 	"grafana":              "grafana: {enabled: true}",
 	"discovery":            "discovery: true",
 	"remote-write":         "remoteWrite: {secret: rollcall-remote-write}",
+	"no-states":            "states: {enabled: false}",
 	"loopback":             "aggregator: {loopback: true}",
 }
 
@@ -211,6 +212,7 @@ var alone = map[string]string{
 	"networkPolicy.enabled":  "networkPolicy: {enabled: false}",
 	"aggregator.hostNetwork": "aggregator: {hostNetwork: true}",
 	"openShift":              "openShift: true",
+	"states.enabled":         "states: {enabled: false}",
 	// TestTakeOver has its effect.
 	"metricsApi.apiService.create": "",
 }

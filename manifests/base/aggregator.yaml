@@ -66,6 +66,7 @@ spec:
         - --join=rollcall-members
         - --expected-nodes=kubernetes
         - --copies=2
+        - --watch-pods
         env:
         - name: POD_NAME
           valueFrom:

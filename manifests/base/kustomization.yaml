@@ -12,6 +12,7 @@ resources:
 - networkpolicies.yaml
 - services.yaml
 - aggregator-rbac.yaml
+- states-rbac.yaml
 - aggregator.yaml
 - agent-rbac.yaml
 - agent.yaml

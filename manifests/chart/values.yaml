@@ -127,6 +127,12 @@ copies: &copies
   # The disk space for copies on each node, in Mi or Gi.
   maxDisk: 256Mi
 
+# The history of pods, workloads and events, for /api/v1/workload, /api/v1/event and kube_* series.
+states: &states
+  # Record it. Aggregators may then list and watch these objects in all namespaces; see
+  # docs/security.md.
+  enabled: true
+
 # How agents verify the kubelet's certificate. By default, they use the cluster's CA.
 kubelet: &kubelet
   # A ConfigMap in the release's namespace, with the kubelets' CA in ca.crt.
@@ -299,6 +305,7 @@ defaults:
   agent: *agent
   persistence: *persistence
   copies: *copies
+  states: *states
   kubelet: *kubelet
   aggregator: *aggregator
   metricsApi: *metricsApi

@@ -25,6 +25,11 @@ lacked are missing too, so templates must accept nil for every key.
     {{- $_ := set $.Values.copies $key $default }}
   {{- end }}
 {{- end }}
+{{- /* The same holds for states. */}}
+{{- $_ := set .Values "states" (.Values.states | default dict) }}
+{{- if kindIs "invalid" .Values.states.enabled }}
+  {{- $_ := set .Values.states "enabled" true }}
+{{- end }}
 {{- /* No NetworkPolicy protects port 8000 in the node's network. */}}
 {{- $_ := set .Values.aggregator "loopback" (or .Values.aggregator.loopback .Values.aggregator.hostNetwork false) }}
 {{- end }}

@@ -89,6 +89,11 @@ spec:
         - {{ print "--holders=" . | quote }}
         {{- end }}
         {{- end }}
+        {{- if .Values.states.enabled }}
+        - --watch-pods
+        {{- else }}
+        - --record-states=false
+        {{- end }}
         {{- if .Values.metricsApi.enabled }}
         - --resource-metrics
         {{- if ne (int .Values.metricsApi.port) 8443 }}

@@ -32,7 +32,6 @@ metadata:
     {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
 rules:
 # For the nodes of pods, and the labels by which HorizontalPodAutoscalers select them.
-# PromQL also uses their owners, requests and states.
 - apiGroups: [""]
   resources: [pods]
   verbs: [list, watch]

@@ -9,7 +9,6 @@ metadata:
     app.kubernetes.io/part-of: rollcall
 rules:
 # For the nodes of pods, and the labels by which HorizontalPodAutoscalers select them.
-# PromQL also uses their owners, requests and states.
 - apiGroups: [""]
   resources: [pods]
   verbs: [list, watch]

@@ -1,0 +1,29 @@
+# Aggregators record neither pods, workloads nor events, and lose the rights to read them. With
+# metrics-api, they still watch Pods for metrics.k8s.io. See docs/install.md.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+
+patches:
+- target:
+    group: apps
+    kind: Deployment
+    name: rollcall-aggregator
+  patch: |-
+    - op: test
+      path: /spec/template/spec/containers/0/args/5
+      value: --watch-pods
+    - op: replace
+      path: /spec/template/spec/containers/0/args/5
+      value: --record-states=false
+- patch: |-
+    $patch: delete
+    apiVersion: rbac.authorization.k8s.io/v1
+    kind: ClusterRole
+    metadata:
+      name: rollcall-states
+- patch: |-
+    $patch: delete
+    apiVersion: rbac.authorization.k8s.io/v1
+    kind: ClusterRoleBinding
+    metadata:
+      name: rollcall-states

@@ -21,12 +21,14 @@ func (cluster) AddFlags(*pflag.FlagSet) {}
 
 func (cluster) Validate(*app.Config) error { return nil }
 
-func (c cluster) Connect(app.Env) (app.Connection, error) {
+func (c cluster) Connect(env app.Env) (app.Connection, error) {
+	var work []func(context.Context)
 	conn := app.Connection{Services: func(ctx context.Context, b app.Backend) (app.Services, error) {
 		listener, err := b.Listen(ctx, "tenants", c.tenantsListen)
-		return app.Services{Servers: []obs.Server{{Name: "tenants", Listener: listener, Handler: tenantsHandler(b)}}}, err
+		return app.Services{Work: work, Servers: []obs.Server{{Name: "tenants", Listener: listener, Handler: tenantsHandler(b)}}}, err
 	}}
 	if c.fleet.virtual == nil {
+		work = append(work, newFeed(c.fleet, env.Recorder).run)
 		conn.Objects, conn.Placements = objects{c.fleet}, objects{c.fleet}
 		conn.Nodes, conn.Register = &c.fleet.facts, &c.fleet.register
 		conn.Allocatable = func(string) model.Resources { return model.Resources{CPU: nodeCores * 1e9, Memory: nodeMemory} }

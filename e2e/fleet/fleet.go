@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -38,6 +39,7 @@ type Fleet struct {
 	cfg     Config
 	version string
 	log     *slog.Logger
+	began   time.Time
 
 	dir                       string // of rings and certificates
 	temporary                 bool
@@ -66,7 +68,7 @@ type Fleet struct {
 
 // NewFleet prepares a fleet: folder, keys, certificates. Nothing runs yet.
 func NewFleet(cfg Config, version string, log *slog.Logger) (*Fleet, error) {
-	f := &Fleet{cfg: cfg, version: version, log: log, dir: cfg.Data, network: network.New(), label: "fleet-" + rand.Text()}
+	f := &Fleet{cfg: cfg, version: version, log: log, began: time.Now(), dir: cfg.Data, network: network.New(), label: "fleet-" + rand.Text()}
 	if f.dir == "" {
 		dir, err := os.MkdirTemp("", "rollcall-fleet-")
 		if err != nil {

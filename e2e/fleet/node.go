@@ -39,8 +39,10 @@ type node struct {
 	facts   placement.Node
 	// history is how much the agent replays at its first start.
 	history time.Duration
-	// removed is set once the node has left the cluster.
-	removed atomic.Bool
+	// joined is the slot in which the node was added, and removed the time at which it left the
+	// cluster, in Unix seconds. Each is 0 if that has not happened since the fleet began.
+	joined  int64
+	removed atomic.Int64
 	// stopKubelet ends the stand-in's server and waits for it. It may be called again.
 	stopKubelet func() error
 	// begin makes an agent, which runs until a context ends.
@@ -66,6 +68,8 @@ func (f *Fleet) newNode(i int) (*node, error) {
 	n.facts, n.stopKubelet = f.factsOf(name, i), func() error { return nil }
 	if i < f.cfg.Nodes {
 		n.history = f.cfg.Backfill
+	} else {
+		n.joined = model.SlotOf(time.Now(), f.cfg.Resolution)
 	}
 	n.cfg = app.Config{
 		Node: name, Resolution: f.cfg.Resolution, Duration: 24 * time.Hour,
@@ -164,7 +168,7 @@ func (n *node) start(ctx context.Context) error {
 	if n.is(stateRunning, statePaused) {
 		return fmt.Errorf("%s is %s", n.name, n.now())
 	}
-	if n.removed.Load() {
+	if n.removed.Load() != 0 {
 		return fmt.Errorf("%s was removed", n.name)
 	}
 	run, err := n.begin(ctx)

@@ -31,7 +31,7 @@ func (f *Fleet) all() []*node {
 
 // present returns the nodes that are in the cluster.
 func (f *Fleet) present() []*node {
-	return slices.DeleteFunc(f.all(), func(n *node) bool { return n.removed.Load() })
+	return slices.DeleteFunc(f.all(), func(n *node) bool { return n.removed.Load() != 0 })
 }
 
 // publishNodes gives the aggregators the nodes that are in the cluster.
@@ -76,11 +76,11 @@ func (f *Fleet) removeNode(n *node) error {
 	f.resizing.Lock()
 	defer f.resizing.Unlock()
 	switch {
-	case n.removed.Load():
+	case n.removed.Load() != 0:
 		return fmt.Errorf("%s was removed", n.name)
 	case len(f.present()) == 1:
 		return fmt.Errorf("%s is the last node", n.name)
 	}
-	n.removed.Store(true)
+	n.removed.Store(time.Now().Unix())
 	return errors.Join(n.stop(true), n.stopKubelet(), os.RemoveAll(n.cfg.DataDir), f.publishNodes())
 }

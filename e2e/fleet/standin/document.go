@@ -117,7 +117,7 @@ func (s *stage) podStats(turn int64, a *actor) stats.PodStats {
 	answer := &a.trace.answers[e.now()]
 	volume := stats.VolumeStats{FsStats: *e.disk(&answer.volume), Name: "kube-api-access-" + l.dice.of(13).suffix()}
 	p := stats.PodStats{
-		PodRef:           stats.PodReference{Name: a.name(l), Namespace: a.trace.namespace, UID: l.dice.of(14).uuid()},
+		PodRef:           stats.PodReference{Name: a.name(l), Namespace: a.trace.namespace, UID: l.uid()},
 		StartTime:        e.started(),
 		Containers:       make([]stats.ContainerStats, 0, len(a.trace.containers)),
 		VolumeStats:      []stats.VolumeStats{volume},

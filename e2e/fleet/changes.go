@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A feed stands in for an aggregator's watches. It records the nodes and the pods of their stand-in
+// kubelets, with owners by the names of pods, and made-up requests and limits.
+type feed struct {
+	fleet    *Fleet
+	recorder *changelog.Recorder
+	next     int64 // the first slot that is not recorded, in Unix seconds
+	current  map[state.Ref]*state.Object
+}
+
+// newFeed returns a feed that has recorded the fleet's past, including the backfilled time.
+func newFeed(f *Fleet, recorder *changelog.Recorder) *feed {
+	d := &feed{fleet: f, recorder: recorder, next: model.SlotOf(f.began.Add(-f.cfg.Backfill), f.cfg.Resolution)}
+	for _, kind := range []state.Kind{state.KindNode, state.KindPod, state.KindEvent} {
+		recorder.ReplaceAt(kind, d.next, nil)
+	}
+	d.catchUp()
+	return d
+}
+
+// run records each slot as it begins, until ctx ends.
+func (d *feed) run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Until(time.Unix(d.next, 0))):
+			d.catchUp()
+		}
+	}
+}
+
+func (d *feed) catchUp() {
+	for ; d.next <= time.Now().Unix(); d.next += int64(d.fleet.cfg.Resolution / time.Second) {
+		objects := d.objectsAt(d.next)
+		for ref := range d.current {
+			if objects[ref] == nil {
+				d.recorder.Record(changelog.Change{Ref: ref, Version: state.Version{At: d.next}})
+			}
+		}
+		for ref, o := range objects {
+			if o != d.current[ref] {
+				d.recorder.Record(changelog.Change{Ref: ref, Version: state.Version{At: d.next, Object: o}})
+			}
+		}
+		d.current = objects
+	}
+}
+
+// objectsAt returns the objects in a slot. It reuses the current ones that have not changed.
+func (d *feed) objectsAt(slot int64) map[state.Ref]*state.Object {
+	objects := make(map[state.Ref]*state.Object, len(d.current))
+	for _, n := range d.fleet.all() {
+		if removed := n.removed.Load(); slot < n.joined || removed != 0 && slot >= removed {
+			continue
+		}
+		ref := state.Ref{Kind: state.KindNode, Name: n.name, UID: n.name}
+		if objects[ref] = d.current[ref]; objects[ref] == nil {
+			objects[ref] = nodeObject(n)
+		}
+		for _, p := range n.kubelet.Pods(slot) {
+			ref := state.Ref{Kind: state.KindPod, Namespace: p.Namespace, Name: p.Name, UID: p.UID}
+			if before := d.current[ref]; before != nil {
+				objects[ref] = withRestarts(before, p)
+			} else {
+				objects[ref] = podObject(n, p)
+			}
+		}
+	}
+	return objects
+}
+
+func nodeObject(n *node) *state.Object {
+	has := func(cores, memory float64) state.Amounts {
+		return state.Amounts{{Resource: "cpu", Value: cores}, {Resource: "memory", Value: memory}, {Resource: "pods", Value: 110}}
+	}
+	return &state.Object{
+		Created: n.facts.Created.Unix(),
+		Labels:  state.Labels{{"kubernetes.io/hostname", n.name}, {"topology.kubernetes.io/zone", n.facts.Zone}},
+		Node: &state.Node{
+			System: "linux", Kernel: "6.12.0", OS: "Stand-in", Arch: "amd64", Runtime: "containerd://2.1.0", Kubelet: "v1.36.0",
+			Address: n.addr.String(), Capacity: has(2, 8<<30), Allocatable: has(nodeCores, nodeMemory),
+			Conditions: []state.Condition{
+				{Type: "MemoryPressure", Status: "False"}, {Type: "DiskPressure", Status: "False"},
+				{Type: "PIDPressure", Status: "False"}, {Type: "Ready", Status: "True"},
+			},
+		},
+	}
+}
+
+// The names of the pods of a Deployment and of a StatefulSet.
+var (
+	ofDeployment  = regexp.MustCompile(`^(.+)-([0-9a-f]{8,10})-[0-9a-z]{5}$`)
+	ofStatefulSet = regexp.MustCompile(`^(.+)-[0-9]+$`)
+)
+
+func podObject(n *node, p standin.Pod) *state.Object {
+	o := &state.Object{Created: p.Start, Pod: &state.Pod{
+		Node: n.name, HostIP: n.addr.String(), Phase: "Running", Started: p.Start, Spec: &state.PodSpec{QOS: "Burstable"},
+		Conditions: []state.Condition{{Type: "Ready", Status: "True", Since: p.Start}},
+	}}
+	if m := ofDeployment.FindStringSubmatch(p.Name); m != nil {
+		o.Labels = state.Labels{{"app", m[1]}, {"pod-template-hash", m[2]}}
+		o.Owners = []state.Owner{{Kind: state.KindReplicaSet, Name: m[1] + "-" + m[2]}, {Kind: state.KindDeployment, Name: m[1]}}
+	} else if m := ofStatefulSet.FindStringSubmatch(p.Name); m != nil {
+		o.Labels, o.Owners = state.Labels{{"app", m[1]}}, []state.Owner{{Kind: state.KindStatefulSet, Name: m[1]}}
+	}
+	for _, c := range p.Containers {
+		image := "registry.example.com/" + c.Name + ":v1"
+		o.Pod.Spec.Containers = append(o.Pod.Spec.Containers, state.Container{Name: c.Name, Image: image, Resources: state.Resources{
+			Requests: state.Amounts{{Resource: "cpu", Value: .1}, {Resource: "memory", Value: 64 << 20}},
+			Limits:   state.Amounts{{Resource: "cpu", Value: 1}, {Resource: "memory", Value: 512 << 20}},
+		}})
+		o.Pod.Containers = append(o.Pod.Containers, state.ContainerStatus{Name: c.Name, ID: "containerd://" + p.UID + "-" + c.Name, Image: image, Ready: true, Running: c.Start})
+	}
+	return o
+}
+
+// withRestarts returns the next version of a pod if one of its containers has restarted, and otherwise o.
+func withRestarts(o *state.Object, p standin.Pod) *state.Object {
+	for i, c := range p.Containers {
+		if before := o.Pod.Containers[i]; before.Running != c.Start {
+			o = new(*o)
+			o.Pod = new(*o.Pod)
+			o.Pod.Containers = slices.Clone(o.Pod.Containers)
+			status := &o.Pod.Containers[i]
+			status.Running, status.Restarts = c.Start, before.Restarts+1
+			status.Last = &state.Termination{Reason: "Error", ExitCode: 1, Started: before.Running, Finished: c.Start}
+		}
+	}
+	return o
+}

@@ -42,7 +42,8 @@ func merge(a, b client.Coverage) client.Coverage {
 	a.Lost, a.LostNotListed = mergeLost(a.Lost, b.Lost), max(a.LostNotListed, b.LostNotListed)
 	a.LostNodes = max(a.LostNodes, b.LostNodes, len(lostNodes(a.Lost)))
 	a.FromCopies, a.KnownSince = max(a.FromCopies, b.FromCopies), max(a.KnownSince, b.KnownSince)
-	a.Answered, a.Complete = a.Expected-absent(a), absent(a)+a.LostNodes == 0
+	a.Unwatched, a.UnwatchedNotListed = mergeUnwatched(a.Unwatched, b.Unwatched), max(a.UnwatchedNotListed, b.UnwatchedNotListed)
+	a.Answered, a.Complete = a.Expected-absent(a), absent(a)+a.LostNodes+len(a.Unwatched) == 0
 	if len(a.Unsupported) == 0 {
 		a.Unsupported = b.Unsupported
 	}
@@ -142,6 +143,7 @@ func (c coverage) remarks(zone *time.Location) (lines []string) {
 	}
 	all := c.all()
 	lines = append(lines, lostRemarks(all, zone)...)
+	lines = append(lines, unwatchedRemarks(all, zone)...)
 	if n := len(all.Behind) + all.BehindNotListed; n > 0 {
 		lines = append(lines, fmt.Sprintf("The kubelets of %d of %d nodes returned no samples at the end of the period%s.", n, all.Expected, listNodes(all.Behind, n)))
 	}
@@ -195,12 +197,15 @@ type verdict struct {
 	LostNotListed   int              `json:"lostNotListed,omitempty"`
 	LostNodes       int              `json:"lostNodes,omitempty"`
 	KnownSince      int64            `json:"knownSince,omitempty"`
+
+	Unwatched          []client.Unwatched `json:"unwatched,omitempty"`
+	UnwatchedNotListed int                `json:"unwatchedNotListed,omitempty"`
 }
 
 func (c coverage) verdict() verdict {
 	all := c.all()
 	return verdict{
 		all.Complete, union(all.Missing, nil), all.NotListed, all.Behind, all.BehindNotListed, all.Gaps, all.GapsNotListed,
-		all.FromCopies, all.Lost, all.LostNotListed, all.LostNodes, all.KnownSince,
+		all.FromCopies, all.Lost, all.LostNotListed, all.LostNodes, all.KnownSince, all.Unwatched, all.UnwatchedNotListed,
 	}
 }

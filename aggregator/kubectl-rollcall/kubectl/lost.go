@@ -39,6 +39,22 @@ func lostRemarks(c client.Coverage, zone *time.Location) (lines []string) {
 	return lines
 }
 
+// mergeUnwatched returns the unwatched periods of two responses.
+func mergeUnwatched(a, b []client.Unwatched) []client.Unwatched {
+	return covered.MergeUnwatched(slices.Concat(a, b))
+}
+
+// unwatchedRemarks describes the first few periods without states, and counts the others.
+func unwatchedRemarks(c client.Coverage, zone *time.Location) (lines []string) {
+	for _, u := range c.Unwatched[:min(len(c.Unwatched), namedInRemark)] {
+		lines = append(lines, fmt.Sprintf("The states of %s from %s to %s are incomplete: %s.", u.Subject(), moment(u.From, zone), moment(u.To, zone), u.Why))
+	}
+	if total := len(c.Unwatched) + c.UnwatchedNotListed; total > len(lines) {
+		lines = append(lines, fmt.Sprintf("In total, the states of %d periods are incomplete.", total))
+	}
+	return lines
+}
+
 // moment formats a time in Unix seconds.
 func moment(unix int64, zone *time.Location) string {
 	return time.Unix(unix, 0).In(zone).Format(time.DateTime)

@@ -103,7 +103,14 @@ type Coverage struct {
 	// KnownSince is set if the queried range starts before the aggregator's
 	// record of nodes does. It is the start of that record, in Unix seconds.
 	KnownSince int64
+	// Unwatched lists up to 100 periods for which the states of objects are unknown.
+	// UnwatchedNotListed counts the others.
+	Unwatched          []Unwatched
+	UnwatchedNotListed int
 }
+
+// An Unwatched is a period for which the states of some objects are unknown.
+type Unwatched = coverage.Unwatched
 
 // A Lost is a period of a node's history that no agent has any longer.
 type Lost = coverage.Lost

@@ -22,16 +22,21 @@ type Unwatched struct {
 	Why string `json:"why"`
 }
 
+// Subject names the kind or the node that the period concerns.
+func (u Unwatched) Subject() string {
+	switch {
+	case u.Kind != "":
+		return "kind " + u.Kind
+	case u.Node != "":
+		return "node " + u.Node
+	}
+	return "some nodes"
+}
+
 // String describes the period in one clause.
 func (u Unwatched) String() string {
-	subject := "some nodes"
-	if u.Kind != "" {
-		subject = "kind " + u.Kind
-	} else if u.Node != "" {
-		subject = "node " + u.Node
-	}
 	text := func(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) }
-	return fmt.Sprintf("%s from %s to %s: %s", subject, text(u.From), text(u.To), u.Why)
+	return fmt.Sprintf("%s from %s to %s: %s", u.Subject(), text(u.From), text(u.To), u.Why)
 }
 
 // MergeUnwatched returns the periods sorted by node, kind and time, so those of kinds come first. It

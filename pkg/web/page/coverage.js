@@ -46,9 +46,11 @@ export function merge(all) {
     ? all.toSorted((a, b) => absent(b) - absent(a) || lacking(b) - lacking(a))[0] : { missing: union(every('missing')) };
   const failed = lacking({ missing, notListed }), expected = Math.max(most('expected'), failed);
   const lost = joinLost(every('lost')), lostNodes = Math.max(most('lostNodes'), new Set(lost.map(({ node }) => node)).size);
+  const unwatched = [...new Map(every('unwatched').map(period => [JSON.stringify(period), period])).values()];
   return {
-    expected, answered: expected - failed, complete: !failed && !lostNodes, missing, notListed, leftOut: [...new Set(every('leftOut'))],
+    expected, answered: expected - failed, complete: !failed && !lostNodes && !unwatched.length, missing, notListed, leftOut: [...new Set(every('leftOut'))],
     lost, lostNodes, lostNotListed: most('lostNotListed'), fromCopies: most('fromCopies'), knownSince: most('knownSince'),
+    unwatched, unwatchedNotListed: most('unwatchedNotListed'),
     behind: union(every('behind')), behindNotListed: most('behindNotListed'),
     gaps: union(every('gaps')), gapsNotListed: most('gapsNotListed'),
     unsupported: union(every('unsupported')), unsupportedNotListed: most('unsupportedNotListed'),
@@ -89,7 +91,7 @@ export const returned = (before, after) => lacking(before) > lacking(after)
 // claims that there are none while nodes are missing.
 export function counted(number, noun, coverage) {
   if (number || coverage.complete) return count(number, noun) + (absent(coverage) && !(coverage.expected === 1 && coverage.missing[0]?.copyUntil) ? ', not counting missing nodes' : '');
-  const why = allAnswered(coverage) ? 'because history is lost' : `while ${coverage.expected === 1 ? 'the node is' : 'nodes are'} missing`;
+  const why = allAnswered(coverage) ? `because ${coverage.lostNodes || !coverage.unwatched?.length ? 'history is lost' : 'states were not recorded'}` : `while ${coverage.expected === 1 ? 'the node is' : 'nodes are'} missing`;
   return `${noun[0].toUpperCase()}${noun.slice(1)}s are unknown ${why}`;
 }
 
@@ -118,7 +120,7 @@ const named = 6; // number of node names that fit in the line
 // of data on the screen to its coverage. link(node) returns the URL of a node's
 // view.
 export function showCoverage(box, parts, time, link) {
-  const coverage = merge([...parts.values()]), { missing, behind, unsupported, notListed = {}, leftOut, lost, lostNodes, fromCopies, knownSince } = coverage;
+  const coverage = merge([...parts.values()]), { missing, behind, unsupported, notListed = {}, leftOut, lost, lostNodes, fromCopies, knownSince, unwatched } = coverage;
   const open = box.querySelector('details')?.open; // keep it open across refreshes
   // If the user may not see node names, the coverage has only counts.
   const groups = [...Map.groupBy(missing, entry => entry.outcome)];
@@ -126,7 +128,7 @@ export function showCoverage(box, parts, time, link) {
   const silent = behind.length + coverage.behindNotListed;
   const size = (name, entries) => entries.length + (notListed[name] ?? 0);
   const gone = absent(coverage), old = stale(coverage);
-  box.className = gone || lostNodes ? 'incomplete' : old ? 'old' : 'complete';
+  box.className = gone || lostNodes || unwatched.length ? 'incomplete' : old ? 'old' : 'complete';
   const line = h('p', {}, h('b', {}, `${coverage.expected || !leftOut.length ? verdict(coverage.expected, gone, old, lostNodes, fromCopies) : 'Nothing to show'}, ${moment(time, true)}`), leftOut.length ? h('span', {}, leftOut.join('; ')) : '');
   if (fromCopies) line.append(h('span', {}, coverage.expected === 1 ? 'from a copy' : `${count(fromCopies, 'node')} from copies`));
   if (coverage.complete && !silent && !withGaps(coverage) && !unsupported.length) {
@@ -149,6 +151,7 @@ export function showCoverage(box, parts, time, link) {
   if (gone && affected.length < parts.size) line.append(h('span', {}, `affects: ${affected.join(', ')}`));
   if (silent) line.append(h('span', {}, `${count(silent, 'kubelet')} silent`));
   if (withGaps(coverage)) line.append(h('span', {}, `gaps in the history of ${count(withGaps(coverage), 'node')}`));
+  if (unwatched.length) line.append(h('span', {}, 'the states of objects are incomplete'));
   const entry = ({ node: name, error, ageSeconds, copyUntil }) => h('li', {}, node(name), ageSeconds ? `, ${duration(ageSeconds)} old` : '',
     copyUntil ? `, shown from a copy until ${moment(copyUntil, true)}` : '', error ? `: ${error}` : '');
   const section = (title, items, more) => items.length ? [h('h2', {}, title), h('ul', {}, items, more ? h('li', {}, `and ${more} more`) : '')] : '';
@@ -157,6 +160,8 @@ export function showCoverage(box, parts, time, link) {
     gone ? h('p', {}, `Each node keeps its own history. What no copy has is available again when the node responds.${debug ? '' : ' The debug pages have details: use kubectl port-forward with port 9811 of an aggregator.'}`) : '',
     section('Lost history', lost.map(one => h('li', {}, period(one), `: ${causes[one.why] ?? one.why}`)), coverage.lostNotListed),
     lostNodes ? h('p', {}, 'Lost history was sampled, but no node stores it any longer.') : '',
+    section('Periods with incomplete states', unwatched.map(({ node: name, kind, from, to, why }) =>
+      h('li', {}, kind ? `Kind ${kind}` : name ? node(name) : 'Some nodes', ` from ${moment(from, true)} to ${moment(to, true)}: ${why}`)), coverage.unwatchedNotListed),
     knownSince ? h('p', {}, `Nodes that left the cluster before ${moment(knownSince)} are not counted.`) : '',
     section('Kubelets without new samples', behind.map(entry), coverage.behindNotListed),
     section('Nodes with gaps in their history', coverage.gaps.map(entry), coverage.gapsNotListed),

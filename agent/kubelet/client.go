@@ -3,7 +3,6 @@ package kubelet
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -65,6 +64,9 @@ type Response struct {
 	Took time.Duration
 	// Scrape is the decoded body. It is empty after an error.
 	Scrape model.Scrape
+	// Ended has the last CPU counter of each pod and container that has ended but is still listed. Scrape
+	// omits them. The kubelet may repeat them in many responses.
+	Ended []model.PodSamples
 	// Skipped describes the parts that were skipped in decoding; see [Decode].
 	Skipped []string
 }
@@ -224,15 +226,4 @@ func (c *Client) readBody(ctx context.Context, httpResp *http.Response, resp *Re
 		return fail(Truncated, fmt.Errorf("the connection ended after %d bytes of the body: %w; the kubelet may be restarting", body.Len(), err))
 	}
 	return nil
-}
-
-// decodeResponse sets Scrape and Skipped from the body.
-func decodeResponse(resp *Response) *Error {
-	var err error
-	resp.Scrape, resp.Skipped, err = Decode(resp.Body)
-	failure, _ := errors.AsType[*Error](err)
-	if failure != nil {
-		failure.Status = resp.Status
-	}
-	return failure
 }

@@ -26,11 +26,22 @@ const maxValues = 1 << 20
 //
 // The scrape is ordered as [model.Scrape] requires and shares no memory with body.
 func Decode(body []byte) (scrape model.Scrape, skipped []string, err error) {
-	d := &decoder{scan: scanner{data: body}}
-	if err := d.document(); err != nil {
-		return model.Scrape{}, nil, &Error{Kind: Malformed, Err: err}
+	r := Response{Body: body}
+	if failure := decodeResponse(&r); failure != nil {
+		return model.Scrape{}, nil, failure
 	}
-	return d.finish(), d.notes.list(), nil
+	return r.Scrape, r.Skipped, nil
+}
+
+// decodeResponse sets Scrape, Ended and Skipped from the body.
+func decodeResponse(resp *Response) *Error {
+	d := &decoder{scan: scanner{data: resp.Body}}
+	if err := d.document(); err != nil {
+		return &Error{Kind: Malformed, Status: resp.Status, Err: err}
+	}
+	resp.Scrape, resp.Ended = d.finish()
+	resp.Skipped = d.notes.list()
+	return nil
 }
 
 // A decoder reads one document. It reads one pod at a time and keeps only its samples.

@@ -19,6 +19,7 @@ const (
 // A podEntry is one pod of the document, before duplicates are removed.
 type podEntry struct {
 	group    model.PodSamples
+	ended    []model.Sample // see [Response.Ended]
 	start    int64
 	liveness liveness
 }
@@ -72,6 +73,10 @@ func (d *decoder) addPod() {
 	e.group.Pod = model.PodRef{
 		Namespace: d.names.keep(ref[namespaceText]), Name: d.names.keep(ref[nameText]), UID: d.names.keep(ref[uidText]),
 	}
+	e.ended = appendLastCounter(nil, &own)
+	for i := range d.containers {
+		e.ended = appendLastCounter(e.ended, &d.containers[i])
+	}
 	if d.containers = slices.DeleteFunc(d.containers, isEmptyOrEnded); !isEmptyOrEnded(own) || len(d.containers) > 0 {
 		e.group.Samples = make([]model.Sample, 0, 1+len(d.containers))
 	}
@@ -96,8 +101,8 @@ func (d *decoder) dedupePods() {
 	d.pods, d.morePods = kept, d.morePods+more
 }
 
-// finish returns the sorted scrape.
-func (d *decoder) finish() model.Scrape {
+// finish returns the sorted scrape, and [Response.Ended].
+func (d *decoder) finish() (_ model.Scrape, ended []model.PodSamples) {
 	d.dedupePods()
 	if d.morePods > 0 {
 		d.flaw("%d pods beyond %d skipped", d.morePods, maxPods)
@@ -115,9 +120,12 @@ func (d *decoder) finish() model.Scrape {
 		if group := &d.pods[i].group; len(group.Samples) > 0 && !d.isReplaced(i) {
 			scrape.Groups = append(scrape.Groups, *group)
 		}
+		if pod := &d.pods[i]; len(pod.ended) > 0 && !d.isReplaced(i) {
+			ended = append(ended, model.PodSamples{Pod: pod.group.Pod, Samples: pod.ended})
+		}
 	}
 	dropPressure(&scrape)
-	return scrape
+	return scrape, ended
 }
 
 // isReplaced reports whether pod i has ended and another pod of the same name has replaced it. The

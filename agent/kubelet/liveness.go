@@ -50,6 +50,21 @@ func isEmptyOrEnded(s model.Sample) bool {
 	return !hasValues(&s) || s.Has(model.CPU) && livenessOf(&s) == ended
 }
 
+// appendLastCounter appends the CPU values and the working set of s, if its entity has ended and has
+// used any CPU. Its other counters may have been reset.
+func appendLastCounter(all []model.Sample, s *model.Sample) []model.Sample {
+	if total, _ := s.Get(model.CPUTotal); total == 0 || !isEmptyOrEnded(*s) {
+		return all
+	}
+	last := model.Sample{Name: s.Name, Start: s.Start}
+	for _, m := range [...]model.Metric{model.Measured, model.CPU, model.CPUTotal, model.WorkingSet} {
+		if value, ok := s.Get(m); ok {
+			last.Set(m, value)
+		}
+	}
+	return append(all, last)
+}
+
 // hasValues reports whether the sample has any value other than its time.
 func hasValues(s *model.Sample) bool {
 	return s.Present()&^(1<<model.Measured) != 0

@@ -250,6 +250,7 @@ func (s *Sampler) fetch(ctx context.Context, form kubelet.Form) (kubelet.Respons
 
 // clean removes the samples that do not belong to the slot. It fails if none remain.
 func (s *Sampler) clean(slot int64, a *kubelet.Response) error {
+	s.cleaner.runs.addLastCounters(&a.Scrape, a.Ended)
 	n := s.cleaner.clean(slot, a.Form, &a.Scrape)
 	s.metrics.contradicted.Add(float64(n.contradicted))
 	s.metrics.stale.Add(float64(n.stale))

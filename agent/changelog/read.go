@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// maxEntries limits the states and events that one request holds in memory. Each takes about 1 KiB.
+// maxEntries limits the states and events that one query holds in memory.
 const maxEntries = 25_000
 
 var errTooMany = fmt.Errorf("the node's change log has more than %d changes in this period; select a shorter period or fewer pods", maxEntries)
@@ -64,6 +64,9 @@ func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail sta
 		if _, err := r.add(b); err != nil {
 			return state.Log{}, fmt.Errorf("read the change log of %s: %w", node, err)
 		}
+		if r.entries > maxEntries {
+			return state.Log{}, errTooMany
+		}
 		progress()
 	}
 	stored := state.Merge(r.logs...)
@@ -109,9 +112,7 @@ func (r *reader) add(b block) (*state.Log, error) {
 			r.share(h.Ref, &h.Versions[i])
 		}
 	}
-	if r.entries += len(l.Events); r.entries > maxEntries {
-		return nil, errTooMany
-	}
+	r.entries += len(l.Events)
 	r.logs = append(r.logs, l)
 	return &l, nil
 }

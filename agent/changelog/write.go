@@ -19,6 +19,9 @@ const (
 	// minChanges is the number of changes and events that fit into any block. A node with more objects
 	// has room for one change of each, so the repeated states take at most half of the log.
 	minChanges = 128
+	// maxEventAge limits how far an event may precede its update, in seconds, and so the blocks that the
+	// update reads. The API server keeps events for an hour by default.
+	maxEventAge = 2 * 3600
 )
 
 // write stores an update. The caller has the turn.
@@ -99,7 +102,7 @@ func extent(u state.Update) period.Period {
 		}
 	}
 	for _, e := range u.Events { // Its times come from any clock in the cluster, so they do not set the end.
-		p.From = min(p.From, e.First)
+		p.From = min(p.From, max(e.First, u.Watched.Bounds().From-maxEventAge))
 	}
 	return p
 }

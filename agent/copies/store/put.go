@@ -47,9 +47,15 @@ func (s *Store) Put(ctx context.Context, id ID, payload []byte) error {
 		if f.path, err = s.install(temp, c, id.fileName()); err != nil {
 			return err
 		}
-		if err := syncFile(s.fs.OpenDir(c.dir)); err != nil {
-			s.discard(f.path)
-			return err
+		dirs := []string{c.dir}
+		if len(s.ids(c)) == 0 { // the directories may be new too
+			dirs = append(dirs, s.cfg.Dir, s.fs.PathDir(s.cfg.Dir))
+		}
+		for _, dir := range dirs {
+			if err := syncFile(s.fs.OpenDir(dir)); err != nil {
+				s.discard(f.path)
+				return err
+			}
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

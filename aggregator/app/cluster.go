@@ -88,6 +88,9 @@ type Backend struct {
 	Routes, Public *http.ServeMux
 	// Survey reports the gossip keys of the members.
 	Survey *debug.Survey
+	// Handover must be served at [changelog.HandoverPath] on Config.Roster.PeerPort, if that is set. The
+	// server must verify the certificates of clients.
+	Handover http.Handler
 	// Settled returns an error while the aggregator is still waiting for other members. InFleet
 	// also returns one until the first connections to agents have been attempted.
 	Settled, InFleet func() error

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // loadIdentity reads the aggregator's certificate from files. With an authority it returns an
@@ -33,22 +34,32 @@ func loadIdentity(cfg Config, log *slog.Logger, reg prometheus.Registerer) (*ide
 }
 
 // newSurvey returns the survey of the gossip keys of this aggregator and the other members.
-func newSurvey(members *membership, id *identity.Source, client *agents.Client) *debug.Survey {
+func newSurvey(members *membership, peers aggregatorClient, client *agents.Client) *debug.Survey {
 	fetch := func(ctx context.Context, m roster.Member) (*http.Response, error) {
 		if m.Role == identity.Agent {
 			return client.Debug(ctx, m.Name, "keys", "")
 		}
-		at := net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.PeerPort)))
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+at+debug.KeysPage, nil)
-		if err != nil {
-			return nil, err
-		}
-		// Surveys are rare, so the connection is not kept.
-		transport := &http.Transport{TLSClientConfig: id.ClientConfig(m.Peer()), DisableKeepAlives: true}
-		return transport.RoundTrip(req)
+		return peers.get(ctx, m, debug.KeysPage)
 	}
 	return &debug.Survey{
 		Self: identity.Peer{Role: identity.Aggregator, Name: members.cfg.Name}, Own: members.gossip.keyIDs,
 		Roster: func() debug.Members { return members.gossip.snapshot() }, Expected: members.expected.Nodes, Fetch: fetch,
 	}
+}
+
+// An aggregatorClient sends requests to the enrolment port of other aggregators.
+type aggregatorClient struct {
+	id   *identity.Source
+	dial func(ctx context.Context, network, addr string) (net.Conn, error) // nil means a net.Dialer
+}
+
+func (c aggregatorClient) get(ctx context.Context, m roster.Member, path string) (*http.Response, error) {
+	at := net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.PeerPort)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+at+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	// Such requests are rare, so the connection is not kept.
+	transport := &http.Transport{DialContext: c.dial, TLSClientConfig: c.id.ClientConfig(m.Peer()), TLSHandshakeTimeout: obs.DefaultReadHeaderTimeout, DisableKeepAlives: true}
+	return transport.RoundTrip(req)
 }

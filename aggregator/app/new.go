@@ -123,18 +123,23 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	page := web.New(web.Config{Resolution: cfg.Resolution})
 	page.AddTo(public, http.NotFoundHandler()) // a browser loads the page before it has a token
 
+	// The delivery of change logs to agents, and their handover between aggregators.
+	peers := aggregatorClient{id, cfg.Agents.Dial}
+	changes := a.wireChanges(recorder, stock, peers)
+
 	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
 	ready := new(obs.Probes)
 	ready.Add("roster", members.settled)
 	ready.Add("connections", client.Connected)
 	ready.Add("register", stock.Ready)
+	ready.Add("handover", changes.handover.Ready)
 
 	// The services in Kubernetes: enrolment, the authenticated port and metrics.k8s.io.
-	survey := newSurvey(members, id, client)
+	survey := newSurvey(members, peers, client)
 	var services Services
 	if kube.Services != nil {
 		services, err = kube.Services(ctx, Backend{
-			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Ready: ready, Listen: a.listen,
+			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Handover: changes.handover, Ready: ready, Listen: a.listen,
 			Settled: members.settled, InFleet: func() error { return members.inFleet(client.Connected) },
 		})
 		if err != nil {
@@ -142,7 +147,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		}
 	}
 	a.servers, a.work = services.Servers, append(services.Work, stock.Run)
-	pages := append(services.Pages, stock.Page())
+	pages := append(services.Pages, stock.Page(), changes.page)
+	a.work = append(a.work, changes.work...)
 
 	// The placement of copies.
 	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: stock, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)

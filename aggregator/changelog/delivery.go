@@ -1,6 +1,16 @@
 package changelog
 
-// A delivery tracks which changes of a node's log its agent has stored. Changes are numbered from 1.
+import (
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// nodesPatience is how long updates wait for the list of Nodes after that of Pods, in seconds.
+const nodesPatience = 30
+
+// A delivery tracks which changes of a node's log its agent has stored. Changes and updates
+// are numbered in one sequence, from 1.
 type delivery struct {
 	changes uint64
 	// confirmed is the last update that the agent has stored, and sending the one in flight. Each
@@ -12,7 +22,7 @@ type delivery struct {
 
 // A receipt describes an update.
 type receipt struct {
-	change uint64 // the last change in it
+	change uint64 // its number; it has the changes with lower ones
 	until  int64  // the end of its watched time
 	// The agent has every change before the time complete. It is less than until if a later
 	// change has an earlier time.
@@ -33,9 +43,9 @@ func (d *delivery) changed(at int64) uint64 {
 // reset forgets what the agent has confirmed, so that the next update is whole.
 func (d *delivery) reset() { *d = delivery{changes: d.changes} }
 
-// confirm notes that the agent has stored the update in flight.
-func (d *delivery) confirm(now int64) {
-	if d.sending.until != 0 {
+// confirm notes that the agent has stored the update with a number, unless that was given up.
+func (d *delivery) confirm(number uint64, now int64) {
+	if d.sending.change == number {
 		d.sending.at = now
 		d.confirmed, d.receipts, d.sending = d.sending, append(d.receipts, d.sending), receipt{}
 	}
@@ -50,4 +60,38 @@ func (d *delivery) release(until int64) (complete int64) {
 		complete, d.receipts = d.receipts[0].complete, d.receipts[1:]
 	}
 	return complete
+}
+
+// deliverable reports whether the logs of nodes may be sent. An update states that it has all pods and
+// the Node for its watched time, so it waits for their lists and while the watch of Pods fails.
+func (r *Recorder) deliverable() bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	pods, nodes := r.kinds[state.KindPod], r.kinds[state.KindNode]
+	return !r.cfg.Off && pods.since != 0 && pods.status.Failing == "" &&
+		(!nodes.pending() || time.Now().Unix() >= pods.since+nodesPatience)
+}
+
+// withDelivery calls do with the delivery of a node, if the node has a log.
+func (r *Recorder) withDelivery(node string, do func(*delivery)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if l := r.nodes[node]; l != nil {
+		do(&l.delivery)
+	}
+}
+
+// nextUpdate returns the update for a node's agent and its number, and notes that it is in flight.
+func (r *Recorder) nextUpdate(node string) (state.Update, uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	l := r.nodes[node]
+	if l == nil {
+		return state.Update{}, 0
+	}
+	u := r.tail(l, timeless(nil), false)
+	until := u.Watched.Bounds().To
+	l.delivery.changes++
+	l.delivery.sending = receipt{change: l.delivery.changes, until: until, complete: until}
+	return u, l.delivery.changes
 }

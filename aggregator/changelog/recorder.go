@@ -212,8 +212,8 @@ func (r *Recorder) push(e *entry, v state.Version) {
 		e.log.expires(v.At)
 	}
 	e.change = e.log.delivery.changed(v.At)
-	if v.At < e.log.delivery.confirmed.until-1 { // A partial update would not cover its time.
-		e.log.delivery.reset()
+	if d := &e.log.delivery; v.At < max(d.confirmed.until, d.sending.until)-1 { // A partial update would not cover its time.
+		d.reset()
 	}
 }
 

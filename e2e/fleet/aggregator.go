@@ -46,7 +46,7 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 			Cluster: cluster{f, at(addr, tenantsPort)}, Compat: promcompat.Config{Listen: at(addr, compatPort)}, SQL: f.cfg.Database,
 			Identity: files, Placement: placement.Config{Copies: f.cfg.Copies},
 			Roster: roster.Config{
-				Bind: addr, Port: gossipPort, Join: f.seeds(), Label: f.label, KeyFile: f.keyFile,
+				Bind: addr, Port: gossipPort, PeerPort: handoverPort, Join: f.seeds(), Label: f.label, KeyFile: f.keyFile,
 				Timing: f.timing(), Wrap: host.Gossip,
 			},
 			Agents: agents.Config{Dial: host.DialContext, NodeBudget: agents.DefaultNodeBudget},

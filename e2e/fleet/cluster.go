@@ -25,7 +25,11 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	var work []func(context.Context)
 	conn := app.Connection{Services: func(ctx context.Context, b app.Backend) (app.Services, error) {
 		listener, err := b.Listen(ctx, "tenants", c.tenantsListen)
-		return app.Services{Work: work, Servers: []obs.Server{{Name: "tenants", Listener: listener, Handler: tenantsHandler(b)}}}, err
+		if err != nil {
+			return app.Services{}, err
+		}
+		handover, err := handoverServer(ctx, env, b)
+		return app.Services{Work: work, Servers: []obs.Server{{Name: "tenants", Listener: listener, Handler: tenantsHandler(b)}, handover}}, err
 	}}
 	if c.fleet.virtual == nil {
 		work = append(work, newFeed(c.fleet, env.Recorder).run)

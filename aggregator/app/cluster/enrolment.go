@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/enrol"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -24,8 +25,8 @@ const (
 	rosterWait, rosterPoll = 2 * time.Second, 50 * time.Millisecond
 )
 
-// enrolmentServer returns the server of --enrol-listen. Agents request certificates from it, and
-// aggregators that rotate the gossip key read the IDs of its keys.
+// enrolmentServer returns the server of --enrol-listen. Agents request certificates from it. Other
+// aggregators read its change logs when they start, and the IDs of its gossip keys to rotate them.
 func (c *connection) enrolmentServer(ctx context.Context, b app.Backend) (obs.Server, error) {
 	listener, err := b.Listen(ctx, "--enrol-listen", c.flags.enrolListen)
 	if err != nil {
@@ -35,6 +36,7 @@ func (c *connection) enrolmentServer(ctx context.Context, b app.Backend) (obs.Se
 	agentOf := func(ctx context.Context, node string) netip.AddrPort { return c.agentOf(ctx, node, b.Settled) }
 	mux := http.NewServeMux()
 	mux.Handle("/", enrol.Handler(tokens, c.keeper, agentOf, c.env.Log, c.env.Registry))
+	mux.Handle("GET "+changelog.HandoverPath, b.Handover)
 	mux.HandleFunc("GET "+debug.KeysPage, func(w http.ResponseWriter, r *http.Request) {
 		// EnrolmentConfig accepts client certificates only from aggregators.
 		if len(r.TLS.PeerCertificates) == 0 {

@@ -1,0 +1,83 @@
+package changelog
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unicode/utf8"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+func TestEventRouting(t *testing.T) {
+	web := state.Owner{Kind: state.KindDeployment, Name: "web"}
+	predecessor := pod("running", "", "", 0).Ref
+	predecessor.UID = "earlier"
+	for name, c := range map[string]struct {
+		object   state.Ref
+		node     string
+		workload state.Owner
+	}{
+		"running pod":     {pod("running", "", "", 0).Ref, "a", web},
+		"deleted pod":     {pod("deleted", "", "", 0).Ref, "a", web},
+		"unscheduled pod": {pod("pending", "", "", 0).Ref, "", web},
+		"unknown pod":     {pod("unknown", "", "", 0).Ref, "", state.Owner{}},
+		"predecessor":     {predecessor, "", web},
+		"node":            {state.Ref{Kind: state.KindNode, Name: "a", UID: "a"}, "a", state.Owner{}},
+		"ReplicaSet":      {state.Ref{Kind: state.KindReplicaSet, Namespace: "shop", Name: "web-1"}, "", web},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := watching(Config{}, pod("running", "a", "Running", 1), pod("deleted", "a", "Running", 2), pod("pending", "", "Pending", 3))
+			set := resource(state.KindReplicaSet, "web-1", "", 4)
+			set.Object.Owners = []state.Owner{web}
+			r.Record(set)
+			r.Record(deleted(pod("deleted", "", "", 5)))
+			r.AddEvent(state.Event{UID: "e", Object: c.object})
+			events := kindLog(r, state.KindEvent).Events
+			if c.node != "" {
+				events = r.NodeLog(c.node, nil).Events
+			}
+			if len(events) != 1 || events[0].Node != c.node || events[0].Workload != c.workload {
+				t.Errorf("got %+v, want one event on %q of %v", events, c.node, c.workload)
+			}
+		})
+	}
+}
+
+func TestEventLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := pod("p", "a", "Running", 1)
+		r := watching(Config{}, p)
+		list := func() {
+			for i := range MaxEvents + 7 {
+				r.AddEvent(state.Event{UID: strconv.Itoa(i), Object: p.Ref, Last: epoch, Count: 1, Message: strings.Repeat("é", MaxMessage)})
+			}
+		}
+		list()
+		changes := r.nodes["a"].delivery.changes
+		if list(); r.nodes["a"].delivery.changes != changes {
+			t.Error("a second list changed the log")
+		}
+		time.Sleep(time.Minute)
+		r.AddEvent(state.Event{UID: "9", Object: p.Ref, Count: 2})
+		time.Sleep(state.EventInterval * time.Second)
+		r.AddEvent(state.Event{UID: "12", Object: p.Ref, First: epoch, Count: 2})
+
+		events := r.NodeLog("a", nil).Events
+		if len(events) != MaxEvents+1 {
+			t.Fatalf("%d events, want %d", len(events), MaxEvents+1)
+		}
+		if m := events[0].Message; len(m) > MaxMessage || !utf8.ValidString(m) || !strings.HasSuffix(m, "é…") {
+			t.Errorf("the message has %d bytes, and ends with %q", len(m), m[len(m)-8:])
+		}
+		if e := events[9]; e.Omitted != 7 || e.Count != 2 || e.First != epoch || e.Last != epoch+60 {
+			t.Errorf("the repeated event is %+v", e)
+		}
+		if e := events[10]; e.UID != "12" || e.First != epoch+state.EventInterval {
+			t.Errorf("the event of the next interval is %+v", e)
+		}
+		checkSizes(t, r)
+	})
+}

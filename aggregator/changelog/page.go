@@ -1,0 +1,101 @@
+package changelog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+type page struct {
+	Now          time.Time `json:"now"`
+	obs.Problems `json:"problems"`
+	Recording    bool `json:"recording"`
+	HistoryBytes int  `json:"historyBytes"`
+	BudgetBytes  int  `json:"budgetBytes"`
+	Nodes        int  `json:"nodes"`
+	// WaitingNodes counts the nodes whose agents have not confirmed all changes.
+	WaitingNodes int            `json:"waitingNodes"`
+	Kinds        []kindRow      `json:"kinds"`
+	Handover     handoverStatus `json:"handover,omitzero"`
+}
+
+// A kindRow describes a watch, and the log of its objects without a node.
+type kindRow struct {
+	Kind         state.Kind `json:"kind"`
+	CompleteFrom time.Time  `json:"completeFrom,omitzero"`
+	HistoryBytes int        `json:"historyBytes"`
+	Unwatched    string     `json:"unwatched,omitempty"`
+}
+
+// Page returns the debug page of the change logs.
+func Page(r *Recorder, s *Sender, h *Handover) obs.Page {
+	return obs.Page{Name: "changes", Title: "The change logs of Kubernetes objects", Data: func() any {
+		p := page{Now: time.Now(), Problems: obs.Problems{}}
+		r.describe(&p)
+		s.describe(&p)
+		h.describe(&p)
+		return p
+	}}
+}
+
+func (r *Recorder) describe(p *page) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	p.Recording, p.HistoryBytes, p.BudgetBytes, p.Nodes = !r.cfg.Off, r.bytes, r.cfg.Budget, len(r.nodes)
+	for _, l := range r.nodes {
+		if l.delivery.behind() {
+			p.WaitingNodes++
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(r.kinds)) {
+		w := r.kinds[kind]
+		row := kindRow{Kind: kind, HistoryBytes: w.log.bytes}
+		if err := w.err(); err != nil {
+			row.Unwatched = err.Error()
+		} else {
+			row.CompleteFrom = time.Unix(max(w.watched[len(w.watched)-1].From, w.log.floor), 0).UTC()
+		}
+		if w.status.Failing != "" {
+			p.Problems = append(p.Problems, fmt.Sprintf("The watch of kind %s is failing, so its changes are not recorded: %s.", kind, cut(w.status.Failing)))
+		}
+		if w.log.tight {
+			p.Problems = append(p.Problems, fmt.Sprintf("Some history was dropped early: %s.", r.whyDropped(w)))
+		}
+		p.Kinds = append(p.Kinds, row)
+	}
+}
+
+func (s *Sender) describe(p *page) {
+	if !s.cfg.Recorder.deliverable() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var failed, outdated []*target
+	for _, t := range s.targets {
+		if t.err != nil {
+			failed = append(failed, t)
+		} else if !t.Capabilities.Has(roster.CanRecord) {
+			outdated = append(outdated, t)
+		}
+	}
+	if len(failed) > 0 {
+		p.Problems = append(p.Problems, fmt.Sprintf("The last update failed for %d of %d agents, so their changes stay in memory. For %s: %v.", len(failed), len(s.targets), failed[0].Name, failed[0].err))
+	}
+	if len(outdated) > 0 {
+		p.Problems = append(p.Problems, fmt.Sprintf("The changes of %d of %d nodes stay in memory, because their agents do not store them. Update these agents, such as that of %s.", len(outdated), len(s.targets), outdated[0].Name))
+	}
+}
+
+func (h *Handover) describe(p *page) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if p.Handover = h.status; h.status.Err != "" && !h.status.Finished.IsZero() {
+		p.Problems = append(p.Problems, fmt.Sprintf("This aggregator lacks the earlier history of objects without a node. Restart it to repeat the handover, which failed with %s.", h.status.Err))
+	}
+}

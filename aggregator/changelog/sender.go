@@ -1,0 +1,219 @@
+package changelog
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const (
+	// sendInterval is the time in which the changes of a node are collected into one update.
+	sendInterval = time.Second
+	// A round starts at most maxWhole whole updates and maxUpdates in all. So the first updates of 5000
+	// nodes take 25 s, and leave room for the others.
+	maxWhole, maxUpdates = 200, 500
+	// maxInFlight limits the concurrent requests. Each may take sendTimeout, which includes the agent's
+	// write to disk.
+	maxInFlight, sendTimeout = 64, 10 * time.Second
+	// heartbeat is the longest time between two updates of a node. An empty update extends the watched
+	// time of the agent's log.
+	heartbeat = 5 * time.Minute
+	// After a failure, the wait doubles from minBackoff to maxBackoff.
+	minBackoff, maxBackoff = 2 * time.Second, time.Minute
+	// flushTimeout limits the last round, which delays the aggregator's exit.
+	flushTimeout = 3 * time.Second
+)
+
+// Agents delivers updates. SendChanges returns nil once the node's agent has stored the update, and an
+// error that wraps [state.ErrGap] if it needs a whole one.
+type Agents interface {
+	SendChanges(ctx context.Context, node string, u state.Update) error
+}
+
+// A SenderConfig holds the collaborators of a [Sender]. All are required.
+type SenderConfig struct {
+	Recorder *Recorder
+	Agents   Agents
+	// Members returns the live agents, and a channel that is closed when they change. While the
+	// channel is nil, it is called again for each round.
+	Members func() ([]roster.Member, <-chan struct{})
+	// Retention returns the agents' retention.
+	Retention func() time.Duration
+}
+
+// A Sender delivers the changes of each node to its agent.
+type Sender struct {
+	cfg      SenderConfig
+	log      *slog.Logger
+	metrics  *Metrics
+	inFlight chan struct{}
+	requests sync.WaitGroup
+
+	mu      sync.Mutex
+	targets []*target // the live agents; each round starts where the previous one stopped
+}
+
+// A target is one process of an agent.
+type target struct {
+	roster.Member
+	busy bool
+	// retry is the earliest time of the next update, and renew the latest.
+	retry, renew time.Time
+	backoff      time.Duration
+	err          error // of the last update
+}
+
+// NewSender returns a Sender, which sends nothing until [Sender.Run].
+func NewSender(cfg SenderConfig, metrics *Metrics, log *slog.Logger) *Sender {
+	return &Sender{cfg: cfg, log: log, metrics: metrics, inFlight: make(chan struct{}, maxInFlight)}
+}
+
+// Run sends updates until ctx ends. It then sends a last one to each agent, so that the stored logs
+// cover the time up to the exit.
+func (s *Sender) Run(ctx context.Context) {
+	tick := time.NewTicker(sendInterval)
+	defer tick.Stop()
+	var changed <-chan struct{}
+	for {
+		select {
+		case <-ctx.Done():
+			s.requests.Wait()
+			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
+			defer cancel()
+			s.sendAll(last, s.due(true))
+			s.requests.Wait()
+			return
+		case <-tick.C:
+		}
+		select {
+		case <-changed:
+			changed = nil
+		default:
+		}
+		if changed == nil {
+			var members []roster.Member
+			members, changed = s.cfg.Members()
+			s.setMembers(members)
+		}
+		s.sendAll(ctx, s.due(false))
+	}
+}
+
+// setMembers updates the targets.
+func (s *Sender) setMembers(members []roster.Member) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	added := make(map[string]roster.Member, len(members))
+	for _, m := range members {
+		added[m.Name] = m
+	}
+	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
+		if m, ok := added[t.Name]; ok && m.Start.Equal(t.Start) && m.Addr == t.Addr && m.Capabilities == t.Capabilities {
+			delete(added, t.Name)
+			return false
+		}
+		// The agent's last updates may not have reached its holders, so their history stays in memory.
+		s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) { d.receipts, d.sending = nil, receipt{} })
+		return true
+	})
+	for _, m := range members {
+		if _, ok := added[m.Name]; ok {
+			s.cfg.Recorder.withDelivery(m.Name, (*delivery).reset) // It may have lost its disk.
+			s.targets = append(s.targets, &target{Member: m})
+		}
+	}
+}
+
+// due returns the targets of a round, and marks them as busy. The last round has no limit.
+func (s *Sender) due(last bool) (due []*target) {
+	if !s.cfg.Recorder.deliverable() {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, wholes := time.Now(), 0
+	others := s.targets[:0]
+	for _, t := range s.targets {
+		send, whole := false, false
+		if !t.busy && t.Capabilities.Has(roster.CanRecord) && !now.Before(t.retry) && (last || len(due) < maxUpdates) {
+			s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) {
+				whole = d.confirmed.until == 0
+				send = last || (d.behind() || !now.Before(t.renew)) && (!whole || wholes < maxWhole)
+			})
+		}
+		if !send {
+			others = append(others, t)
+			continue
+		}
+		if whole {
+			wholes++
+		}
+		t.busy, due = true, append(due, t)
+	}
+	s.targets = append(others, due...)
+	return due
+}
+
+// sendAll starts a request to each target.
+func (s *Sender) sendAll(ctx context.Context, targets []*target) {
+	for _, t := range targets {
+		s.inFlight <- struct{}{}
+		s.requests.Go(func() {
+			defer func() { <-s.inFlight }()
+			err := ctx.Err()
+			if err == nil {
+				err = s.send(ctx, t.Name)
+			}
+			s.finish(t, err, ctx.Err() != nil)
+		})
+	}
+}
+
+func (s *Sender) send(ctx context.Context, node string) error {
+	u, number := s.cfg.Recorder.nextUpdate(node)
+	if !u.Partial { // A quiet node may have been watched for months.
+		u.Watched = u.Watched.Within(period.Period{From: time.Now().Add(-s.cfg.Retention()).Unix(), To: math.MaxInt64})
+	}
+	if len(u.Watched) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	err := s.cfg.Agents.SendChanges(ctx, node, u)
+	s.metrics.countUpdate(u, err)
+	switch {
+	case err == nil:
+		s.cfg.Recorder.withDelivery(node, func(d *delivery) { d.confirm(number, time.Now().Unix()) })
+	case u.Partial && errors.Is(err, state.ErrGap):
+		s.cfg.Recorder.withDelivery(node, (*delivery).reset)
+		return nil
+	}
+	return err
+}
+
+// finish schedules the next update of a target.
+func (s *Sender) finish(t *target, err error, canceled bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t.busy = false
+	switch {
+	case err == nil:
+		t.err, t.backoff, t.renew = nil, 0, time.Now().Add(spread(heartbeat))
+	case !canceled:
+		s.log.Debug("changes were not delivered", "node", t.Name, "err", err)
+		t.err, t.backoff = err, min(max(2*t.backoff, minBackoff), maxBackoff)
+		t.retry = time.Now().Add(spread(t.backoff))
+	}
+}
+
+// spread returns a random duration from d/2 to d.
+func spread(d time.Duration) time.Duration { return d - rand.N(d/2) }

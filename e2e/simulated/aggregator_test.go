@@ -21,19 +21,21 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
-	typedcore "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
 	promapi "github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	allnodes "github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
+	kubeobjects "github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
@@ -80,13 +82,15 @@ func (a *aggregator) start() {
 	questions := fanout.New(fanout.Config{InFlight: f.inFlight}, client, reg)
 	a.fanout = questions
 	newest := snapshot.New(a.every, client, questions, &f.expected, reg)
-	server, err := typedcore.NewForConfig(a.api.Config())
+	server, err := kubernetes.NewForConfig(a.api.Config())
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	running := pods.New(pods.Config{Pods: server.Pods("")}, watcher.NewMetrics(reg), silent, reg)
+	recorder, watches := changelog.New(changelog.Config{}), watcher.NewMetrics(reg)
+	watched := kubeobjects.New(kubeobjects.Config{Client: server, Recorder: recorder}, watches, silent)
+	running := pods.New(pods.Config{Pods: server.CoreV1().Pods(""), Feed: watched.Pods}, watches, silent, reg)
 	stock := inventory.New(inventory.Config{
-		Agents: client, Identity: id, Members: a.watch, Expected: &f.expected, Store: &f.register, Objects: objects{f, running},
+		Agents: client, Identity: id, Members: a.watch, Expected: &f.expected, Store: &f.register, Objects: objects{f},
 	}, silent, reg)
 	a.stock = stock
 	keeper, err := placement.New(f.placement, placement.Sources{Inventory: stock, Identity: id, Expected: f.expected.Nodes, Nodes: &f.listed}, silent, reg)
@@ -96,17 +100,22 @@ func (a *aggregator) start() {
 	a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: newest, Nodes: &f.expected, Pods: running, Joined: func() error { return nil }}, reg)
 	all := (&allnodes.Fleet{
 		Expected: &f.expected, Joined: func() bool { return true }, Fanout: questions, Agents: client, Snapshot: newest,
-		Placements: running, Resolution: a.every, Inventory: stock, Via: func(r agents.Route) allnodes.Agents { return client.Via(r) },
+		Placements: running, Recorder: recorder, Resolution: a.every, Inventory: stock, Via: func(r agents.Route) allnodes.Agents { return client.Via(r) },
 	}).Scoped(query.Policy{Anonymous: true})
 	a.board = dashboard.New(dashboard.Config{Resolution: a.every}, newest, all.Reserve(), reg)
 	a.prom = http.NewServeMux()
 	promapi.New(promql.New(promql.Config{
-		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: stock.Objects(objects{f, running}),
+		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: stock.Objects(objects{f}),
 	}, all, silent), reg).AddTo(a.prom)
 	a.v1 = apiv1.New(apiv1.Config{Resolution: a.every, Timeout: 5 * time.Second, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()}}, all)
 	ctx, stop := context.WithCancel(f.t.Context())
 	var following sync.WaitGroup
 	following.Go(func() { running.Run(ctx) })
+	following.Go(func() { watched.Run(ctx) })
+	following.Go(func() {
+		nodes := watcher.New("nodes", func() string { return "" }, silent, watches)
+		watcher.Run(ctx, nodes, watcher.Source[*core.NodeList]{Client: server.CoreV1().Nodes()}, watched.Nodes)
+	})
 	following.Go(func() { stock.Run(ctx) })
 	following.Go(func() { keeper.Run(ctx) })
 	a.close = func() {

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -59,6 +60,7 @@ func inFleet(t *testing.T, nodes []string, test func(f *fleet)) {
 			t: t, epoch: time.Now().Unix(), authority: authority,
 			apis: []*watchertest.Server{watchertest.New(t), watchertest.New(t)}, pods: map[string]*core.Pod{}, nodes: map[string]*node{}, network: newNetwork(),
 		}
+		f.expected.changed = f.setNode
 		for _, name := range nodes {
 			f.join(name)
 		}
@@ -79,6 +81,26 @@ func (f *fleet) join(name string) *node {
 	f.expected.set(name, true)
 	f.t.Cleanup(n.kill)
 	return n
+}
+
+// setNode creates or deletes a Node at the API server.
+func (f *fleet) setNode(name string, exists bool) {
+	n := &core.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: metav1.Now()},
+		Status: core.NodeStatus{
+			Capacity: core.ResourceList{
+				core.ResourceCPU: *resource.NewQuantity(nodeCores, resource.DecimalSI), core.ResourceMemory: *resource.NewQuantity(nodeMemory, resource.BinarySI),
+			},
+			Conditions: []core.NodeCondition{{Type: core.NodeReady, Status: core.ConditionTrue, LastTransitionTime: metav1.Now()}},
+		},
+	}
+	for _, api := range f.apis {
+		if exists {
+			api.Set(n.DeepCopy())
+		} else {
+			api.Remove(n)
+		}
+	}
 }
 
 // newAddress returns an address that no agent has had.
@@ -213,6 +235,7 @@ type expected struct {
 	names   atomic.Pointer[[]string] // sorted, nil: none; aggregators look whenever they like
 	labels  map[string]nodeLabels
 	reasons map[string]string // why others cannot run the agent
+	changed func(name string, there bool)
 }
 
 // set adds or removes a node.
@@ -223,6 +246,7 @@ func (e *expected) set(name string, there bool) {
 	}
 	slices.Sort(names)
 	e.names.Store(&names)
+	e.changed(name, there)
 }
 
 // Unsupported implements [allnodes.Expected].

@@ -90,6 +90,7 @@ func (n *node) start() {
 	var peer http.Handler
 	secure := id.MemberConfig()
 	if n.lacks.Has(roster.CanHold) {
+		n.lacks |= roster.CanRecord
 		secure = id.ServerConfig(identity.Aggregator)
 		peer = api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
 	} else {

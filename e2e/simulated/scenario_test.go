@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kubectl-rollcall/kubectl"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -21,14 +20,11 @@ import (
 const nodeCores, nodeMemory = 8, 32 << 30
 
 // objects implements [kubestate.Source] for an aggregator.
-type objects struct {
-	fleet *fleet
-	pods  *pods.Store
-}
+type objects struct{ fleet *fleet }
 
-func (o objects) Pods(namespace string) iter.Seq[*kubestate.Pod] { return o.pods.States(namespace) }
+func (objects) Pods(string) iter.Seq[*kubestate.Pod] { return nil }
 
-func (o objects) PodsUnknown() error { return o.pods.Synced() }
+func (objects) PodsUnknown() error { return fmt.Errorf("the states of pods are in the change log") }
 
 func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	var all []*kubestate.Node

@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 )
 
 // An aggregation is the result of a [part].
@@ -34,18 +35,23 @@ type aggregation struct {
 // cached, for up to maxFetches parts in one request.
 func (q *querier) aggregate(ctx context.Context, plans []*plan) error {
 	var pending []*part
+	var batches [][]*part
 	for _, p := range plans {
 		for i := range p.parts {
 			one := &p.parts[i]
 			if err := q.readCache(ctx, one); err != nil {
 				return err
 			}
-			if one.groups == nil {
+			switch {
+			case one.groups != nil:
+			case one.join != nil:
+				batches = append(batches, []*part{one})
+			default:
 				pending = append(pending, one)
 			}
 		}
 	}
-	for batch := range slices.Chunk(pending, maxFetches) {
+	for _, batch := range slices.AppendSeq(batches, slices.Chunk(pending, maxFetches)) {
 		now, mergers := time.Now(), make([]*aggregate.Merger, len(batch))
 		for i, p := range batch {
 			rest := p.request
@@ -59,7 +65,7 @@ func (q *querier) aggregate(ctx context.Context, plans []*plan) error {
 				return err
 			}
 		}
-		covered, err := q.fleet.Aggregate(ctx, mergers, q.session.opts.Timeout)
+		covered, err := q.runBatch(ctx, batch, mergers)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
@@ -72,6 +78,16 @@ func (q *querier) aggregate(ctx context.Context, plans []*plan) error {
 		}
 	}
 	return nil
+}
+
+// runBatch runs the requests of some parts on the nodes. A part with a join must be the only one.
+func (q *querier) runBatch(ctx context.Context, batch []*part, mergers []*aggregate.Merger) ([]coverage.Coverage, error) {
+	if batch[0].join == nil {
+		return q.fleet.Aggregate(ctx, mergers, q.session.opts.Timeout)
+	}
+	op, filter := batch[0].join.For(mergers[0].Request(), q.cfg.Resolution)
+	covered, err := q.readStates(ctx, states.Query{Filter: filter, Join: op}, mergers[0].Add)
+	return []coverage.Coverage{covered}, err
 }
 
 // readCache looks up the first steps of a part. It sets the groups if all steps are cached.
@@ -88,7 +104,7 @@ func (q *querier) readCache(ctx context.Context, p *part) error {
 	aligned := req
 	aligned.Start, aligned.End = req.Start%step, req.Start%step // Only the alignment is part of the key.
 	// The key is a hash, because conditions can be long.
-	p.key = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, grant.Key(), q.fleet.Revision(), aggregate.Values(aligned).Encode(), p.byNode())))
+	p.key = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, grant.Key(), q.fleet.Revision(), aggregate.Values(aligned).Encode(), p.byNode(), p.join.Key())))
 	if p.cached = q.cache.get(p.key, req.Start); p.cached == nil {
 		return nil
 	}

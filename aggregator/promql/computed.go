@@ -34,7 +34,7 @@ func rulesOf(ctx context.Context, ms []*labels.Matcher) []*rule {
 // onlyRules returns the rules that match, or nil if any other metric does.
 func onlyRules(ctx context.Context, ms []*labels.Matcher) []*rule {
 	found := rulesOf(ctx, ms)
-	if len(found) == 0 || len(selections(ctx, ms)) > 0 || len(objectFamilies(ctx, ms)) > 0 {
+	if len(found) == 0 || len(selections(ctx, ms)) > 0 || len(hardwareFamilies(ms)) > 0 || len(stateFamilies(ctx, ms)) > 0 {
 		return nil
 	}
 	return found
@@ -70,7 +70,7 @@ func eachSelector(expr parser.Expr, do func(*parser.VectorSelector)) {
 func (q *querier) fetchRule(ctx context.Context, r *rule, ms []*labels.Matcher, hints *storage.SelectHints, set *seriesSet) error {
 	expr, at := q.definition(r, ms), q.stepsOf(hints)
 	if hints.Range > 0 {
-		start, err := q.firstInput(ctx, expr, at, set)
+		start, err := q.firstInput(ctx, expr, at, aggregate.MaxSteps, set)
 		if err != nil {
 			return err
 		}
@@ -111,9 +111,9 @@ func (q *querier) evaluateAt(ctx context.Context, text string, at steps) (*Resul
 }
 
 // firstInput returns a time before which a rule's expression has no result, because one of its
-// selectors has no series. The time is at least at.start. It narrows only long ranges: remote read
-// may start in 1970, and the engine takes memory for every step.
-func (q *querier) firstInput(ctx context.Context, expr parser.Expr, at steps, set *seriesSet) (int64, error) {
+// selectors has no series. The time is at least at.start. It narrows only ranges of more than most
+// steps: remote read may start in 1970, and the engine takes memory for every step.
+func (q *querier) firstInput(ctx context.Context, expr parser.Expr, at steps, most int64, set *seriesSet) (int64, error) {
 	const windows = 100 // per query
 	var inputs []*parser.VectorSelector
 	eachSelector(expr, func(v *parser.VectorSelector) {
@@ -123,7 +123,7 @@ func (q *querier) firstInput(ctx context.Context, expr parser.Expr, at steps, se
 			inputs = append(inputs, v)
 		}
 	})
-	for len(inputs) > 0 && (at.end-at.start)/at.every > aggregate.MaxSteps {
+	for len(inputs) > 0 && (at.end-at.start)/at.every > most {
 		window := ((at.end-at.start)/windows/at.every + 1) * at.every
 		text := fmt.Sprintf("group(present_over_time(%s[%dms]))", inputs[0], window)
 		result, err := q.evaluateAt(ctx, text, steps{at.end - (windows-1)*window, at.end, window})

@@ -2,6 +2,7 @@ package promql
 
 import (
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -31,9 +32,8 @@ type Config struct {
 	Timeout time.Duration
 	// Memory is the budget of all queries and of the result cache.
 	Memory *budget.Memory
-	// Objects provides pods and nodes for the kube_* series. If it is nil, they are inferred
-	// from the samples.
-	Objects kubestate.Source
+	// Objects provides the nodes for the series about hardware. It may be nil.
+	Objects interface{ Nodes() iter.Seq[*kubestate.Node] }
 }
 
 // AddFlags adds the flags of c to fs.

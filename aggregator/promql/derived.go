@@ -65,11 +65,9 @@ func derivedFamilies() []family {
 // cores returns the number of cores of each node. It is empty if Node objects are unavailable.
 func (q *querier) cores(ctx context.Context) map[string]int {
 	all := map[string]int{}
-	if objects := q.objects(ctx); objects != nil {
-		if nodes := objects.Nodes(); nodes != nil {
-			for n := range nodes {
-				all[n.Name] = int(kubestate.AmountOf(n.Capacity, "cpu"))
-			}
+	if nodes := q.nodes(ctx); nodes != nil {
+		for n := range nodes {
+			all[n.Name] = int(kubestate.AmountOf(n.Capacity, "cpu"))
 		}
 	}
 	return all

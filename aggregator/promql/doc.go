@@ -8,6 +8,7 @@
 // A query passes through these steps:
 //
 //	limits.go      check the size of the text, and parse it
+//	subquery.go    remove the time before the history from long subqueries
 //	plan.go        replace aggregations that nodes can compute by placeholder selectors
 //	evaluation.go  read all selectors, reserve the engine's memory, and run the engine
 //
@@ -17,9 +18,11 @@
 //	fetch.go       reads raw samples, and reports missing nodes
 //	up.go          builds up, which also has series of missing nodes
 //	cache.go       caches the aggregations that nodes have computed
-//	objects.go     builds the kube_* series from Pods and Nodes
+//	states.go      reads the kube_* series from the change logs, and spans.go gives them points
+//	inferred.go    builds the series about hardware, and some kube_* series if nothing is watched
 //	computed.go    evaluates rules, each as a query of its own
 //	listing.go     finds the series of a period without their samples, for labels.go
 //
-// The metric families are listed in family.go, derived.go and rules.go.
+// The metric families are listed in family.go, derived.go and rules.go, and in the packages
+// state/series and kubestate.
 package promql

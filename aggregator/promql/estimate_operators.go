@@ -103,12 +103,8 @@ func distinctValues(set *seriesSet) float64 {
 	}
 	seen := map[uint64]bool{}
 	for _, s := range set.series {
-		stride := 1
-		if s.flat {
-			stride = max(1, s.len-1)
-		}
-		for i := 0; i < s.len; i += stride {
-			if seen[math.Float64bits(s.at(i).V)] = true; len(seen) > most {
+		for v := range s.values {
+			if seen[math.Float64bits(v)] = true; len(seen) > most {
 				return math.MaxInt64
 			}
 		}

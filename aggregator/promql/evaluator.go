@@ -12,11 +12,12 @@ import (
 	"github.com/prometheus/prometheus/util/features"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const (
@@ -28,13 +29,16 @@ const (
 	maxTimeout = time.Minute
 )
 
-// A Fleet provides the samples of all nodes. *fleet.Scoped implements it.
+// A Fleet provides the samples and the change logs of all nodes. *fleet.Scoped implements it.
 type Fleet interface {
 	query.Source
 	// Policy returns the access rules that the fleet enforces. The evaluator applies them to
 	// Kubernetes objects and cached results.
 	Policy() query.Policy
 	Aggregate(ctx context.Context, mergers []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error)
+	// States runs a query on the change logs. Unrecorded returns why a kind is not watched, or nil.
+	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
+	Unrecorded(kind state.Kind) error
 	// Revision changes when cached results about the past may no longer be valid.
 	Revision() uint64
 }
@@ -70,11 +74,6 @@ func (e *Evaluator) WithFleet(fleet Fleet) *Evaluator {
 	other := *e
 	other.fleet = fleet
 	return &other
-}
-
-// objects returns the part of [Config.Objects] that lies within the scope of the query.
-func (e *Evaluator) objects(ctx context.Context) kubestate.Source {
-	return kubestate.Scoped(ctx, e.fleet.Policy(), e.cfg.Objects)
 }
 
 // defaultLookback returns the default of [Options.Lookback].

@@ -2,6 +2,7 @@ package promql_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -14,12 +15,20 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // twoNodes is a fleet of two nodes, of which the second is down. The first uses 1 GiB of memory.
 type twoNodes struct{}
 
 func (twoNodes) Revision() uint64 { return 0 }
+
+func (twoNodes) Unrecorded(state.Kind) error { return errors.New("there is no API server") }
+
+func (twoNodes) States(context.Context, states.Query, time.Duration, func(string, []byte) error) (coverage.Coverage, error) {
+	return coverage.Coverage{}, nil
+}
 
 func (twoNodes) Policy() query.Policy { return query.Policy{Anonymous: true} }
 

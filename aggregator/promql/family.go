@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
 // A family is all series of one name.
@@ -110,6 +111,9 @@ func Metadata() map[string]Description {
 		all[rules[i].name] = Description{Type: "gauge", Help: rules[i].help}
 	}
 	for _, f := range kubestate.Families() {
+		all[f.Name] = Description{Type: "gauge", Help: f.Help}
+	}
+	for _, f := range kubeseries.Families() {
 		d := Description{Type: "gauge", Help: f.Help}
 		if f.Counter {
 			d.Type = "counter"

@@ -28,6 +28,8 @@ type querier struct {
 	// measured is set if another system stores the samples. It gets no interpolated or extrapolated
 	// points, because a later measurement may contradict them.
 	measured bool
+	// longMatrix is set if the query is a range selector of more than [denseMatrix].
+	longMatrix bool
 
 	covered *sharedUnion // see [Result.Coverage]
 	// warnsOnce is set if one warning for covered replaces those of the selectors.
@@ -42,17 +44,16 @@ func (q *querier) newSet() *seriesSet { return &seriesSet{memory: q.memory} }
 
 // fetchAll adds the series that match to the set.
 func (q *querier) fetchAll(ctx context.Context, ms []*labels.Matcher, hints *storage.SelectHints, set *seriesSet) error {
-	for _, s := range selections(ctx, ms) {
+	m := q.available(newSelector(ctx, ms))
+	for _, s := range m.samples {
 		if err := q.fetch(ctx, s, hints, set); err != nil {
 			return err
 		}
 	}
-	for _, f := range objectFamilies(ctx, ms) {
-		if err := q.fetchObjects(ctx, f, ms, hints, set); err != nil {
-			return err
-		}
+	if err := q.fetchObjects(ctx, m, hints, set); err != nil {
+		return err
 	}
-	for _, r := range rulesOf(ctx, ms) {
+	for _, r := range m.rules {
 		if err := q.fetchRule(ctx, r, ms, hints, set); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
 // ErrTruncated is the warning that a limit has cut a result short.
@@ -24,12 +25,18 @@ const nameBytes = 96
 type Selector struct {
 	matchers []*labels.Matcher
 	samples  []selection
-	objects  []*kubestate.Family
+	hardware []*kubestate.Family
+	states   []*kubeseries.Family
 	rules    []*rule
 }
 
 func newSelector(ctx context.Context, ms []*labels.Matcher) Selector {
-	return Selector{matchers: ms, samples: selections(ctx, ms), objects: objectFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
+	return Selector{matchers: ms, samples: selections(ctx, ms), hardware: hardwareFamilies(ms), states: stateFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
+}
+
+// families returns the number of selections, families and rules that match.
+func (m Selector) families() int {
+	return len(m.samples) + len(m.hardware) + len(m.states) + len(m.rules)
 }
 
 // MatchesEmpty reports whether the selector matches a series without labels.
@@ -111,6 +118,7 @@ func (s *Session) LabelNames(ctx context.Context, all []Selector, p Period) ([]s
 		all = []Selector{newSelector(ctx, nil)}
 	}
 	names, l := map[string]bool{}, s.listing(p, grouping{})
+	l.form.NamesOnly = true
 	err := l.list(ctx, all, func(series labels.Labels) error {
 		series.Range(func(l labels.Label) { names[l.Name] = true })
 		return nil
@@ -133,11 +141,17 @@ func KnownLabels() []string {
 			names[name] = true
 		}
 	}
-	for _, f := range objectFamilies(context.Background(), nil) {
-		for _, name := range objectLabelNames(f) {
+	for _, f := range kubestate.Families() {
+		for _, name := range f.Labels {
 			names[name] = true
 		}
 	}
+	for _, f := range kubeseries.Families() {
+		for _, name := range f.Labels {
+			names[name] = true
+		}
+	}
+	delete(names, kubeseries.ObjectLabels)
 	return sortedKeys(names)
 }
 
@@ -156,7 +170,7 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []Selector, 
 		all[i] = newSelector(ctx, ms)
 	}
 	values, l := map[string]bool{}, s.listing(p, groupingBy(name))
-	l.firstOnly = name == nameLabel
+	l.form.Label = name
 	err := l.list(ctx, all, func(series labels.Labels) error {
 		value := series.Get(name)
 		if values[value] {
@@ -174,7 +188,7 @@ var entityLabels = []string{"node", "instance", "namespace", "pod", "container",
 // ofEveryEntity matches a few metrics among which every entity has a series. Other metrics would
 // add no value of an entity label, and each would cost another read on every node.
 var ofEveryEntity = labels.MustNewMatcher(labels.MatchRegexp, nameLabel,
-	"up|container_memory_working_set_bytes|kubelet_volume_stats_used_bytes|node_uname_info|kube_(node|pod|pod_container)_info")
+	"up|container_memory_working_set_bytes|kubelet_volume_stats_used_bytes|node_uname_info|kube_(node|pod|pod_container|pod_init_container|persistentvolumeclaim)_info|kube_namespace_status_phase")
 
 // sortedKeys returns the non-empty keys of a set. The result is never nil.
 func sortedKeys(set map[string]bool) []string {

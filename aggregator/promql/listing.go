@@ -13,10 +13,11 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
 const (
@@ -42,31 +43,30 @@ func groupingBy(name string) grouping {
 	return grouping{isNode(name), name == "namespace", name == "pod" || name == claimLabel, name == "container"}
 }
 
+// only returns the one label that the grouping needs, or "" if it needs several. Any series has the
+// metric name.
+func (g grouping) only() string {
+	return map[grouping]string{{}: nameLabel, {node: true}: "node", {namespace: true}: "namespace", {pod: true}: "pod", {container: true}: "container"}[g]
+}
+
 // A listing finds the series that have a sample in a period, without transferring samples. Each
 // node evaluates group by (…) (present_over_time(…)), and so returns only names.
 type listing struct {
 	*querier
 	period Period
 	by     grouping
-	// firstOnly is set if one series of each metric suffices.
-	firstOnly bool
+	// form is the counterpart of by for the change logs.
+	form kubeseries.Select
 	// set accounts for the memory, and collects the warnings.
 	set *seriesSet
 	// found holds the sorted result of each probe. Many families share a metric.
 	found map[string][]aggregate.Key
-	// lists holds the objects of each kind and namespace, which can be costly to infer.
-	lists map[objectKey]objectList
-}
-
-type objectKey struct {
-	pods      bool
-	namespace string
 }
 
 func (s *Session) listing(p Period, by grouping) *listing {
 	now, q := time.Now(), s.querier()
 	p = Period{max(p.Start, now.Add(-longestPeriod).UnixMilli()), min(p.End, now.UnixMilli())}
-	return &listing{querier: q, period: p, by: by, set: q.newSet(), found: map[string][]aggregate.Key{}, lists: map[objectKey]objectList{}}
+	return &listing{querier: q, period: p, by: by, form: kubeseries.Select{LabelsOnly: true}, set: q.newSet(), found: map[string][]aggregate.Key{}}
 }
 
 // list calls each with the labels of the matching series, some of them repeatedly. Entity labels
@@ -76,15 +76,14 @@ func (l *listing) list(ctx context.Context, all []Selector, each func(labels.Lab
 		return nil
 	}
 	for _, m := range all {
+		m = l.available(m)
 		for batch := range slices.Chunk(l.probesOf(m), maxFetches) {
 			if err := l.listStored(ctx, batch, m.matchers, each); err != nil {
 				return err
 			}
 		}
-		for _, f := range m.objects {
-			if err := l.listObjects(ctx, f, m.matchers, each); err != nil {
-				return err
-			}
+		if err := l.listObjects(ctx, m, each); err != nil {
+			return err
 		}
 		for _, r := range m.rules {
 			if err := l.listComputed(ctx, r, m.matchers, each); err != nil {
@@ -216,31 +215,10 @@ func (l *listing) yield(ctx context.Context, p probe, ms []*labels.Matcher, each
 	return nil
 }
 
-// listObjects lists the series of a family about Kubernetes objects.
-func (l *listing) listObjects(ctx context.Context, f *kubestate.Family, ms []*labels.Matcher, each func(labels.Labels) error) error {
-	key := objectKey{f.OfPods(), namespaceOf(ms)}
-	if _, known := l.lists[key]; !known {
-		found, err := l.objectsOf(ctx, f, key.namespace, l.set)
-		if err != nil {
-			return err
-		}
-		l.lists[key] = found
-	}
-	var b labels.ScratchBuilder
-	hints, slot := rangeHints(l.period.Start, l.period.End), l.cfg.Resolution.Milliseconds()
-	err := l.lists[key].samples(ctx, f, ms, func(s *kubestate.Sample) error {
-		if flat(labels.EmptyLabels(), s, hints, slot).len == 0 {
-			return nil
-		}
-		if err := each(objectLabels(&b, f, s)); err != nil || !l.firstOnly {
-			return err
-		}
-		return errEnough
-	})
-	if l.firstOnly && errors.Is(err, errEnough) {
-		return nil
-	}
-	return err
+// listObjects lists a selector's series about hardware and Kubernetes objects.
+func (l *listing) listObjects(ctx context.Context, m Selector, each func(labels.Labels) error) error {
+	within := period.Period{From: l.period.Start / 1000, To: l.period.End/1000 + 1}
+	return l.eachObject(ctx, m, l.form, within, l.set, func(series labels.Labels, _ []kubeseries.Span) error { return each(series) })
 }
 
 // listComputed lists the series of a rule. Rules only aggregate and join, so an entity has such a
@@ -250,7 +228,7 @@ func (l *listing) listComputed(ctx context.Context, r *rule, ms []*labels.Matche
 	eachSelector(l.definition(r, ms), func(v *parser.VectorSelector) { inputs = append(inputs, newSelector(ctx, v.LabelMatchers)) })
 	inner, has := *l, func(name string) bool { return slices.Contains(r.entity, name) }
 	inner.by = grouping{l.by.node && has("node"), l.by.namespace && has("namespace"), l.by.pod && has("pod"), l.by.container && has("container")}
-	inner.firstOnly = inner.by == grouping{}
+	inner.form = kubeseries.Select{LabelsOnly: true, Label: inner.by.only()}
 	value := func(series labels.Labels, name string, kept bool) string {
 		if kept {
 			return series.Get(name)

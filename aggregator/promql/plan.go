@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/state/join"
 )
 
 // planName is the metric name of a placeholder for an aggregation that nodes compute. planLabel
@@ -41,6 +42,8 @@ type part struct {
 	// the kind.
 	by       []string
 	constant map[string]string
+	// join is set if the samples are joined with their pods' workloads.
+	join *join.Workloads
 	aggregation
 }
 
@@ -79,6 +82,9 @@ func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 	case *parser.AggregateExpr:
 		if plan := p.planOf(p.simplify(x), at); plan != nil {
 			return p.selector(plan)
+		}
+		if joined := p.planWorkloads(x, at); joined != nil {
+			return joined
 		}
 		if plan := p.planTop(x, at); plan != nil {
 			x.Expr = p.selector(plan)
@@ -167,13 +173,15 @@ func unwrap(e parser.Expr) parser.Expr {
 	}
 }
 
+// isPlain reports whether a selector has no modifier but a constant offset.
+func isPlain(v *parser.VectorSelector) bool {
+	return v.Timestamp == nil && v.StartOrEnd == 0 && v.OriginalOffsetExpr == nil && !v.Anchored && !v.Smoothed
+}
+
 // planOf returns the plan of an aggregation, or nil if nodes cannot compute it.
 func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if !a.Without && slices.Contains(a.Grouping, nameLabel) {
 		return nil // The groups of a plan have no metric name.
-	}
-	if plan := p.planObjects(a, at); plan != nil {
-		return plan
 	}
 	operator := aggregate.Operator(a.Op.String())
 	if a.Param != nil || !slices.Contains(aggregate.Operators, operator) {
@@ -184,18 +192,21 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if c, ok := e.(*parser.Call); ok && len(c.Args) == 1 {
 		m, ok := unwrap(c.Args[0]).(*parser.MatrixSelector)
 		var err error
-		if function, err = aggregate.ParseFunction(c.Func.Name); !ok || err != nil || !function.OfSamples() || m.RangeExpr != nil {
+		if function, err = aggregate.ParseFunction(c.Func.Name); !ok || err != nil || m.RangeExpr != nil {
 			return nil
 		}
 		e, window = m.VectorSelector, m.Range
 	}
 	v, ok := e.(*parser.VectorSelector)
-	if !ok || v.Timestamp != nil || v.StartOrEnd != 0 || v.OriginalOffsetExpr != nil || v.Anchored || v.Smoothed {
+	if !ok || !isPlain(v) {
 		return nil
 	}
 	selected := newSelector(p.ctx, v.LabelMatchers)
+	if selected.families() == 1 && len(selected.hardware)+len(selected.states) == 1 && lookback == 0 {
+		return p.planObjects(a, v, selected, function, window, at)
+	}
 	found := selected.samples
-	if len(found) == 0 || len(selected.objects)+len(selected.rules) > 0 || (at.every > 0 && (at.end-at.start)/at.every >= aggregate.MaxSteps) {
+	if len(found) == 0 || selected.families() > len(found) || !function.OfSamples() || (at.every > 0 && (at.end-at.start)/at.every >= aggregate.MaxSteps) {
 		return nil
 	}
 	result := &plan{steps: at}
@@ -320,6 +331,10 @@ func (p *part) read(q *querier, set *seriesSet, each func(labels.Labels, []float
 				v = key.Pod
 			case name == "container":
 				v = key.Container
+			case name == "workload":
+				v = key.Workload
+			case name == "workload_type":
+				v = key.WorkloadType
 			}
 			if v != "" {
 				b.Add(name, v)

@@ -76,13 +76,22 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if err := e.checkSubqueries(expr, end.Sub(start).Seconds()); err != nil {
 		return nil, err
 	}
+	q := &evaluation{querier: s.querier()}
+	q.warnsOnce = true
+	if m, ok := unwrap(expr).(*parser.MatrixSelector); ok {
+		q.longMatrix = m.Range > denseMatrix
+	}
+	if step == 0 {
+		if err := q.shortenSubqueries(ctx, expr, start.UnixMilli()); err != nil {
+			return nil, err
+		}
+	}
 	p := planner{Evaluator: e, ctx: ctx, lookback: s.opts.Lookback}
 	rewritten := p.rewrite(expr, steps{start.UnixMilli(), end.UnixMilli(), step.Milliseconds()})
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	q := &evaluation{querier: s.querier(), plans: p.plans}
-	q.warnsOnce = true
+	q.plans = p.plans
 	options := promql.NewPrometheusQueryOpts(false, s.opts.Lookback)
 	if step == 0 {
 		q.query, err = e.engine.NewInstantQuery(ctx, q, options, rewritten.String(), start)

@@ -3,6 +3,7 @@ package promql
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -46,6 +47,9 @@ func (r *rule) labelsOf(result labels.Labels) labels.Labels {
 	return b.Labels()
 }
 
+// needsPods reports whether the rule has no series unless Pods are watched.
+func (r *rule) needsPods() bool { return strings.Contains(r.expr, "kube_pod_container_") }
+
 // sourceLabel returns the label of a rule's expression that provides an entity label.
 func sourceLabel(name string) string {
 	if isNode(name) {
@@ -69,11 +73,6 @@ func fromKubelet(more map[string]string) labelSet {
 	return labelSet{entity: []string{"node", "instance"}, constant: constant}
 }
 
-// fromResource describes kube-state-metrics' series of containers' requests or limits.
-func fromResource(resource, unit string) labelSet {
-	return labelSet{ofContainer.entity, map[string]string{"job": kubestate.StateMetrics, "resource": resource, "unit": unit}, true}
-}
-
 var (
 	ofContainer = grouped("namespace", "pod", "container", "node")
 	ofCadvisor  = fromCadvisor(model.Containers, "namespace", "pod", "container")
@@ -90,7 +89,7 @@ const (
 
 // containerRate returns the expression for a rate of CPU time. A rate outlasts its series by its
 // window, so the rule keeps it only while the series exists. kube-prometheus joins with
-// kube_pod_info for that, which Rollcall lacks for pods that have ended.
+// kube_pod_info for that, which needs a watch of Pods.
 func containerRate(function string) string {
 	const x = `container_cpu_usage_seconds_total{image!=""}`
 	return perContainer + "(" + function + "(" + x + "[5m]) and " + x + ")"
@@ -123,49 +122,32 @@ var rules = []rule{
 	},
 	{"container_memory_cache", fromCadvisor(model.Nodes), cacheHelp, `container_memory_usage_bytes{id="/"} - container_memory_rss{id="/"}`},
 
-	// cAdvisor has no series of a pod without a node.
-	{"container_spec_memory_limit_bytes", ofCadvisor, "Memory limit of the container.", `kube_pod_container_resource_limits{resource="memory", node!=""}`},
+	// cAdvisor has no series of a pod that has no node or has finished.
+	{"container_spec_memory_limit_bytes", ofCadvisor, "Memory limit of the container.", `cluster:namespace:pod_memory:active:kube_pod_container_resource_limits{node!=""}`},
 	{
 		"container_spec_cpu_quota", ofCadvisor, "CPU limit of the container, in microseconds per period.",
-		`kube_pod_container_resource_limits{resource="cpu", node!=""} * 100000`,
+		`cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits{node!=""} * 100000`,
 	},
 	{
 		"container_spec_cpu_period", ofCadvisor, "Period of the container's CPU limit, in microseconds.",
-		`kube_pod_container_resource_limits{resource="cpu", node!=""} * 0 + 100000`,
+		`cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits{node!=""} * 0 + 100000`,
 	},
 
-	// Pods that have ended have no series, so all pods are active.
-	{
-		"cluster:namespace:pod_cpu:active:kube_pod_container_resource_requests", fromResource("cpu", "core"), "CPU request of the container.",
-		`kube_pod_container_resource_requests{resource="cpu"}`,
-	},
-	{
-		"cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits", fromResource("cpu", "core"), "CPU limit of the container.",
-		`kube_pod_container_resource_limits{resource="cpu"}`,
-	},
-	{
-		"cluster:namespace:pod_memory:active:kube_pod_container_resource_requests", fromResource("memory", "byte"), "Memory request of the container.",
-		`kube_pod_container_resource_requests{resource="memory"}`,
-	},
-	{
-		"cluster:namespace:pod_memory:active:kube_pod_container_resource_limits", fromResource("memory", "byte"), "Memory limit of the container.",
-		`kube_pod_container_resource_limits{resource="memory"}`,
-	},
 	{
 		"namespace_cpu:kube_pod_container_resource_requests:sum", grouped("namespace"), "CPU requests of the namespace.",
-		`sum by (namespace) (kube_pod_container_resource_requests{resource="cpu"})`,
+		`sum by (namespace) (cluster:namespace:pod_cpu:active:kube_pod_container_resource_requests)`,
 	},
 	{
 		"namespace_cpu:kube_pod_container_resource_limits:sum", grouped("namespace"), "CPU limits of the namespace.",
-		`sum by (namespace) (kube_pod_container_resource_limits{resource="cpu"})`,
+		`sum by (namespace) (cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits)`,
 	},
 	{
 		"namespace_memory:kube_pod_container_resource_requests:sum", grouped("namespace"), "Memory requests of the namespace.",
-		`sum by (namespace) (kube_pod_container_resource_requests{resource="memory"})`,
+		`sum by (namespace) (cluster:namespace:pod_memory:active:kube_pod_container_resource_requests)`,
 	},
 	{
 		"namespace_memory:kube_pod_container_resource_limits:sum", grouped("namespace"), "Memory limits of the namespace.",
-		`sum by (namespace) (kube_pod_container_resource_limits{resource="memory"})`,
+		`sum by (namespace) (cluster:namespace:pod_memory:active:kube_pod_container_resource_limits)`,
 	},
 	{"node_namespace_pod:kube_pod_info:", grouped("node", "namespace", "pod"), "1 for each pod that has a node.", `group by (node, namespace, pod) (kube_pod_info{node!=""})`},
 

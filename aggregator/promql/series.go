@@ -22,8 +22,8 @@ type series struct {
 	// at returns point i, for 0 <= i < len.
 	at  func(i int) aggregate.Point
 	len int
-	// flat is set if each point has the value of the first or of the last one.
-	flat bool
+	// runs is set for a piecewise constant series, and has all of its values.
+	runs []run
 }
 
 // sampled returns a series with the given points.
@@ -41,6 +41,17 @@ func stepped(l labels.Labels, values []float64, start, step int64) *series {
 		}
 		return aggregate.Point{T: start + int64(i)*step, V: v}
 	}}
+}
+
+// values yields each value of the series at least once.
+func (s *series) values(yield func(float64) bool) {
+	for _, r := range s.runs {
+		if !yield(r.value) {
+			return
+		}
+	}
+	for i := 0; s.runs == nil && i < s.len && yield(s.at(i).V); i++ {
+	}
 }
 
 func (s *series) Labels() labels.Labels { return s.labels }

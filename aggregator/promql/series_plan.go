@@ -4,6 +4,8 @@ import (
 	"maps"
 
 	"github.com/prometheus/prometheus/promql/parser"
+
+	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
 // slotsPerStep is how many slots a series must have per step for nodes to compute its steps. An
@@ -34,8 +36,14 @@ func (p *planner) planSeries(e parser.Expr, at steps) *plan {
 // nil if nodes cannot compute e.
 func (p *planner) planEach(e parser.Expr, at steps) *plan {
 	found := p.planOf(&parser.AggregateExpr{Op: parser.MAX, Without: true, Expr: e}, at)
-	if found == nil || found.objects != nil {
+	if found == nil {
 		return nil
+	}
+	if objects := found.objects; objects != nil {
+		if objects.op.Function == "" { // The spans of a series are smaller than its steps.
+			return nil
+		}
+		objects.op.Operator = kubeseries.PerSeries
 	}
 	for i := range found.parts {
 		one := &found.parts[i]

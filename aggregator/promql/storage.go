@@ -75,11 +75,18 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 	hints := &storage.SelectHints{Start: now.Add(-s.opts.Lookback).UnixMilli() + 1, End: now.UnixMilli()}
 	fetches := map[string][]func(*seriesSet) error{} // by metric name
 	for _, m := range all {
+		m = q.available(m)
 		for _, s := range m.samples {
 			fetches[s.family.name] = append(fetches[s.family.name], func(set *seriesSet) error { return q.fetch(ctx, s, hints, set) })
 		}
-		for _, f := range m.objects {
-			fetches[f.Name] = append(fetches[f.Name], func(set *seriesSet) error { return q.fetchObjects(ctx, f, m.matchers, hints, set) })
+		objects := func(name string, one Selector) {
+			fetches[name] = append(fetches[name], func(set *seriesSet) error { return q.fetchObjects(ctx, one, hints, set) })
+		}
+		for i, f := range m.hardware {
+			objects(f.Name, Selector{matchers: m.matchers, hardware: m.hardware[i : i+1]})
+		}
+		for i, f := range m.states {
+			objects(f.Name, Selector{matchers: m.matchers, states: m.states[i : i+1]})
 		}
 		for _, r := range m.rules {
 			fetches[r.name] = append(fetches[r.name], func(set *seriesSet) error { return q.fetchRule(ctx, r, m.matchers, hints, set) })

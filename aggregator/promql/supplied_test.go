@@ -27,11 +27,10 @@ var notSupplied = map[string][]string{
 		"node_disk_*", "node_filefd_*", "node_filesystem_device_error", "node_intr_total", "node_load*", "node_netstat_*", "node_network_receive_drop_total", "node_network_receive_packets_total",
 		"node_network_transmit_drop_total", "node_network_transmit_packets_total", "node_nf_conntrack_*", "node_timex_*",
 	},
-	"aggregators follow only nodes and pods": {
-		"kube_configmap_info", "kube_daemonset_*", "kube_deployment_*", "kube_endpoint_info", "kube_hpa_*", "kube_ingress_info", "kube_namespace_*",
-		"kube_networkpolicy_*", "kube_persistentvolumeclaim_info", "kube_pod_created", "kube_pod_status_reason",
-		"kube_resourcequota", "kube_secret_info", "kube_service_info", "kube_statefulset_*",
+	"aggregators do not watch these kinds": {
+		"kube_configmap_info", "kube_endpoint_info", "kube_ingress_info", "kube_networkpolicy_*", "kube_secret_info", "kube_service_info",
 	},
+	"kube-state-metrics 2 has renamed them to `kube_horizontalpodautoscaler_*`": {"kube_hpa_*"},
 	"they are about the kubelet or Prometheus itself": {
 		"kubelet_cgroup_*", "kubelet_node_config_error", "kubelet_pleg_*", "kubelet_pod_*", "kubelet_runtime_*", "prometheus_*",
 	},

@@ -22,6 +22,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
 // fullCluster has two nodes with a pod each, and every field that a metric needs.
@@ -29,26 +31,32 @@ type fullCluster struct{ started int64 }
 
 var fullNamespaces = []string{"shop", "batch"} // by node
 
-func (c fullCluster) Pods(namespace string) iter.Seq[*kubestate.Pod] {
-	var all []*kubestate.Pod
-	for i, owner := range []kubestate.Owner{{Kind: "ReplicaSet", Name: "web-abc"}, {Kind: "Job", Name: "report-29000000"}} {
-		amounts := []kubestate.Amount{{Resource: "cpu", Value: float64(i + 1)}, {Resource: "memory", Value: float64(i+1) * 1e9}}
-		if namespace != "" && namespace != fullNamespaces[i] {
-			continue
-		}
-		all = append(all, &kubestate.Pod{
-			Namespace: fullNamespaces[i], Name: fmt.Sprint("pod-", i+1), UID: fmt.Sprint("uid-", i+1), Node: fmt.Sprint("node-", i+1),
-			Phase: "Running", Start: c.started, Labels: map[string]string{"pod-template-hash": "abc"},
-			Spec: &kubestate.Spec{Owner: owner, QOS: "Guaranteed", Containers: []kubestate.Container{{Name: "app", Image: "app:1", Requests: amounts, Limits: amounts}}},
-			Containers: []kubestate.ContainerState{
-				{Name: "app", Running: true, LastTerminated: "OOMKilled"}, {Name: "next", Waiting: "ErrImagePull"}, {Name: "done", Terminated: "Completed"},
-			},
+func (c fullCluster) logs() map[string]state.Log {
+	all := logs{}
+	add := func(node string, ref state.Ref, o state.Object) {
+		all.add(node, ref, state.Version{At: c.started, Object: &o})
+	}
+	for i, namespace := range fullNamespaces {
+		node, both := fmt.Sprint("node-", i+1), amounts(float64(i+1), float64(i+1)*1e9)
+		owners := []state.Owner{{Kind: state.KindReplicaSet, Name: "web-abc"}, {Kind: state.KindDeployment, Name: "web"}}
+		add(node, podRef(namespace, fmt.Sprint("pod-", i+1)), state.Object{Labels: state.Labels{{"app", "web"}}, Owners: owners, Pod: &state.Pod{
+			Node: node, Phase: "Running", Containers: []state.ContainerStatus{{Name: "app", Running: c.started, Restarts: 3}},
+			Spec: &state.PodSpec{Containers: []state.Container{{Name: "app", Resources: state.Resources{Requests: both, Limits: both}}}},
+		}})
+		add(node, state.Ref{Kind: state.KindNode, Name: node}, state.Object{Node: &state.Node{Conditions: []state.Condition{{Type: "Ready", Status: "True"}}}})
+		add("", state.Ref{Kind: state.KindReplicaSet, Namespace: namespace, Name: "web-abc"}, state.Object{Owners: owners[1:], Resource: &state.Resource{}})
+		add("", state.Ref{Kind: state.KindDeployment, Namespace: namespace, Name: "web"}, state.Object{
+			Resource: &state.Resource{Samples: []state.Sample{{Metric: "kube_deployment_spec_replicas", Value: 1}}},
 		})
 	}
-	return slices.Values(all)
+	return all
 }
 
-func (fullCluster) PodsUnknown() error { return nil }
+// someStates has a family of the change logs for each way in which they are read. Package series tests the others.
+var someStates = []string{
+	"kube_pod_info", "kube_pod_labels", "kube_pod_status_phase", "kube_pod_container_resource_requests", "kube_pod_container_status_restarts_total",
+	"kube_node_status_condition", "kube_replicaset_owner", "kube_deployment_spec_replicas", "namespace_workload_pod:kube_pod_owner:relabel",
+}
 
 func (c fullCluster) Nodes() iter.Seq[*kubestate.Node] {
 	var all []*kubestate.Node
@@ -200,6 +208,9 @@ func testEveryMetricInEveryForm(t *testing.T) {
 	}
 	everything := c.instant(`{__name__=~".+"}`, now)
 	for _, name := range names {
+		if series.Lookup(name) != nil && !slices.Contains(someStates, name) {
+			continue
+		}
 		want := everything.where("__name__", func(v string) bool { return v == name })
 		if len(want) == 0 {
 			t.Errorf("%s has no series", name)

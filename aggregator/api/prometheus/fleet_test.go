@@ -33,6 +33,7 @@ const resolution = 15 * time.Second
 
 // fakeFleet is nodes that have so many blocks of samples until now.
 type fakeFleet struct {
+	unwatched
 	replies []query.Reply
 	volumes map[string][][]byte // of nodes
 	missing []coverage.Missing
@@ -181,6 +182,9 @@ func handlerOf(f promql.Fleet, change ...func(*promql.Config)) http.Handler {
 	cfg := promql.Config{Resolution: resolution, Timeout: time.Minute, MaxSamples: 1e6, Memory: budget.NewMemory(1<<30, 1<<30)}
 	for _, c := range change {
 		c(&cfg)
+	}
+	if c, ok := cfg.Objects.(recording); ok {
+		f = &recordedFleet{Fleet: f, logs: c.logs()}
 	}
 	mux := http.NewServeMux()
 	New(promql.New(cfg, f, slog.New(slog.DiscardHandler)), prometheus.NewRegistry()).AddTo(mux)

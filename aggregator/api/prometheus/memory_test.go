@@ -18,22 +18,23 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // clusterOf returns a cluster with 30 pods per node and 1500 per namespace.
 func clusterOf(n int) many {
-	amounts := []kubestate.Amount{{Resource: "cpu", Value: .1}, {Resource: "memory", Value: 1 << 28}}
-	spec := &kubestate.Spec{Containers: []kubestate.Container{{Name: "app", Requests: amounts, Limits: amounts}, {Name: "proxy", Requests: amounts}}}
-	var source many
+	both := amounts(.1, 1<<28)
+	spec := &state.PodSpec{Containers: []state.Container{
+		{Name: "app", Resources: state.Resources{Requests: both, Limits: both}}, {Name: "proxy", Resources: state.Resources{Requests: both}},
+	}}
+	all := logs{}
 	for i := range n {
-		source.pods = append(source.pods, &kubestate.Pod{
-			Namespace: fmt.Sprintf("team-%d", i/1500), Name: fmt.Sprintf("pod-%d", i), Node: fmt.Sprintf("node-%d", i/30), Start: 1, Spec: spec,
-		})
+		pod := &state.Pod{Node: fmt.Sprintf("node-%d", i/30), Phase: "Running", Spec: spec, Containers: []state.ContainerStatus{{Name: "app"}, {Name: "proxy"}}}
+		all.add(pod.Node, podRef(fmt.Sprintf("team-%d", i/1500), fmt.Sprintf("pod-%d", i)), state.Version{At: 1, Object: &state.Object{Pod: pod}})
 	}
-	return source
+	return many(all)
 }
 
 // lastHour sends a range query with 721 steps.

@@ -14,30 +14,30 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// cluster is a source that knows the pods and nodes of newFleet(t, 2).
+// cluster has the pods and nodes of newFleet(t, 2).
 type cluster struct{}
 
-func (cluster) Pods(namespace string) iter.Seq[*kubestate.Pod] {
-	started := time.Now().Add(-10 * time.Minute).Unix()
-	var all []*kubestate.Pod
+func (cluster) logs() map[string]state.Log {
+	started, all := time.Now().Add(-10*time.Minute).Unix(), logs{}
+	spec := &state.PodSpec{Containers: []state.Container{{Name: "app", Resources: state.Resources{Requests: amounts(.5, 1e9)}}}}
 	for i := range 10 {
-		p := &kubestate.Pod{
-			Namespace: []string{"shop", "batch"}[i%5%2], Name: fmt.Sprintf("pod-%d-%d", i/5+1, i%5), Node: fmt.Sprintf("node-%d", i/5+1), Start: started,
-			Spec: &kubestate.Spec{Owner: kubestate.Owner{Kind: "StatefulSet", Name: "pod"}, Containers: []kubestate.Container{
-				{Name: "app", Requests: []kubestate.Amount{{Resource: "cpu", Value: .5}, {Resource: "memory", Value: 1e9}}},
-			}},
-			Containers: []kubestate.ContainerState{{Name: "app", Running: true, Restarts: 2, Restarted: started + 300, Before: started + 60}},
+		node := fmt.Sprintf("node-%d", i/5+1)
+		after := func(restarts int32) *state.Object {
+			return &state.Object{Owners: []state.Owner{{Kind: state.KindStatefulSet, Name: "pod"}}, Pod: &state.Pod{
+				Node: node, Phase: "Running", Spec: spec, Containers: []state.ContainerStatus{{Name: "app", Running: started, Restarts: restarts}},
+			}}
 		}
-		if namespace == "" || namespace == p.Namespace {
-			all = append(all, p)
-		}
+		ref := podRef([]string{"shop", "batch"}[i%5%2], fmt.Sprintf("pod-%d-%d", i/5+1, i%5))
+		all.add(node, ref, state.Version{At: started, Object: after(0)}, state.Version{At: started + 64, Object: after(1)}, state.Version{At: started + 300, Object: after(2)})
 	}
-	return slices.Values(all)
+	for n := range (cluster{}).Nodes() {
+		all.add(n.Name, state.Ref{Kind: state.KindNode, Name: n.Name}, state.Version{At: 1, Object: &state.Object{Node: &state.Node{Capacity: amounts(4, 16e9)}}})
+	}
+	return all
 }
-
-func (cluster) PodsUnknown() error { return nil }
 
 func (cluster) Nodes() iter.Seq[*kubestate.Node] {
 	return slices.Values([]*kubestate.Node{
@@ -67,7 +67,7 @@ func TestObjects(t *testing.T) {
 		{"as Lens asks for cores", known, `count(rate(node_cpu_seconds_total{mode=~"user|system"}[5m])) by (kubernetes_node)`, `{"kubernetes_node":"node-2"}`},
 		{"as Lens asks for pods", known, `sum({__name__=~"kubelet_running_pod_count|kubelet_running_pods", instance=~"node-1"})`, `"5"]`},
 		{"a pod's start", known, `count_over_time(kube_pod_info{pod="pod-1-0"}[1h]) < 42 > 38`, `"pod":"pod-1-0"`},
-		{"restarts", known, `changes(kube_pod_container_status_restarts_total{pod="pod-1-0"}[1h])`, `"1"]`},
+		{"restarts", known, `changes(kube_pod_container_status_restarts_total{pod="pod-1-0"}[1h])`, `"2"]`},
 		{"a label that there is not", known, `kube_node_info{pod!=""}`, `"result":[]`},
 		{"only sampled pods", alone, `count(kube_pod_info{namespace="shop",node="node-2"})`, `"3"]`},
 		{"only sampled nodes", alone, `count(kube_node_info)`, `"2"]`},
@@ -83,7 +83,7 @@ func TestObjects(t *testing.T) {
 		"/api/v1/label/owner_name/values?match[]=kube_pod_owner":                  `"data":["pod"]`,
 		"/api/v1/label/instance/values?match[]=node_memory_MemAvailable_bytes":    `"data":["node-1","node-2"]`,
 		"/api/v1/labels?match[]=kube_pod_owner":                                   `"owner_kind"`,
-		"/api/v1/series?match[]=kube_node_info{node=\"node-1\"}":                  `"data":[{"__name__":"kube_node_info","job":"kube-state-metrics","node":"node-1"}]`,
+		"/api/v1/series?match[]=kube_node_info{node=\"node-1\"}":                  `"data":[{"__name__":"kube_node_info","job":"kube-state-metrics","kubeproxy_version":"deprecated","node":"node-1"}]`,
 		"/api/v1/metadata?metric=kube_pod_container_status_restarts_total":        `"type":"counter"`,
 		"/federate?match[]=machine_cpu_cores":                                     "# TYPE machine_cpu_cores gauge\nmachine_cpu_cores{instance=\"node-1\",",
 		"/api/v1/label/__name__/values?match[]={__name__=~\"node_memory_M.*\"}":   `"data":["node_memory_MemAvailable_bytes","node_memory_MemTotal_bytes"]`,
@@ -136,7 +136,8 @@ func testObjectsAggregated(t *testing.T) {
 		for _, by := range []string{"", "by (namespace)", "by (node, pod)", "without (pod, container)", "by (nothing)"} {
 			for _, of := range []string{
 				`kube_pod_container_resource_requests{resource="cpu"}`, `kube_pod_container_resource_requests{pod=~"pod-1.*"} offset 2m`,
-				`kube_pod_container_status_restarts_total`, `kube_node_status_capacity`, `kube_node_info{node="none"}`,
+				`kube_pod_container_status_restarts_total`, `kube_node_status_capacity`, `machine_cpu_cores`, `kube_pod_status_phase`,
+				`changes(kube_pod_container_status_restarts_total[5m])`, `kube_node_info{node="none"}`,
 			} {
 				got := values(t, get(h, "/api/v1/query_range", append(span, "query", fmt.Sprintf("%s %s (%s)", operator, by, of))...))
 				want := values(t, get(h, "/api/v1/query_range", append(span, "query", fmt.Sprintf("%s %s ((%s) + 0)", operator, by, of))...))
@@ -148,12 +149,10 @@ func testObjectsAggregated(t *testing.T) {
 	}
 }
 
-// many are 150,000 pods with two containers each.
-type many struct{ pods []*kubestate.Pod }
+// many is a cluster that has only logs.
+type many logs
 
-func (m many) Pods(string) iter.Seq[*kubestate.Pod] { return slices.Values(m.pods) }
-
-func (many) PodsUnknown() error { return nil }
+func (m many) logs() map[string]state.Log { return m }
 
 func (many) Nodes() iter.Seq[*kubestate.Node] { return slices.Values([]*kubestate.Node{}) }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/state/series"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -40,12 +41,20 @@ func TestReferenceMetrics(t *testing.T) {
 		if strings.Contains(name, ":") {
 			table = &recorded
 		}
-		for _, f := range kubestate.Families() {
-			if f.Name == name {
+		if f := series.Lookup(name); f != nil {
+			if !strings.Contains(name, ":") {
 				table = &objects
-				for _, label := range f.Labels {
-					labels[label] = true
-				}
+			}
+			for _, label := range f.Labels {
+				labels[label] = true
+			}
+			if f.Job != "" {
+				labels["job"] = true
+			}
+		} else if i := slices.IndexFunc(kubestate.Families(), func(f *kubestate.Family) bool { return f.Name == name }); i >= 0 {
+			table = &objects
+			for _, label := range kubestate.Families()[i].Labels {
+				labels[label] = true
 			}
 		}
 		*table += golden.Row(golden.Code(name), described[name].Type, golden.Code(slices.Sorted(maps.Keys(labels))...), golden.Text(described[name].Help))
@@ -53,6 +62,6 @@ func TestReferenceMetrics(t *testing.T) {
 	header := "\n\n" + golden.Header("metric", "type", "labels", "meaning")
 	golden.Reference(t, "promql.md", referenceIntro+
 		"\n## Usage\n\nThese are named as in cAdvisor, the kubelet and node_exporter."+header+samples+
-		"\n## Pods and Nodes\n\nThese come from the API server. Most are named as in kube-state-metrics."+header+objects+
+		"\n## Kubernetes objects\n\nThese come from the API server. Most are named as in kube-state-metrics."+header+objects+
 		"\n## Recording rules\n\nThese are named as in kube-prometheus, and are computed when you query them."+header+recorded)
 }

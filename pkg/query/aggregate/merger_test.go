@@ -15,7 +15,7 @@ func TestMergerJoinsPeriods(t *testing.T) {
 		part, ok := q.Within(period[0], period[1])
 		g := newGroup(Avg, part.Steps())
 		g.add(Avg, slices.Repeat([]float64{float64(i + 1)}, part.Steps()))
-		if err := m.AddPart("a", &part, g.append(nil, Key{}, true)); !ok || err != nil {
+		if err := m.AddPart("a", &part, g.append((Key{}).append(nil, Labels{}), true)); !ok || err != nil {
 			t.Fatal(ok, err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/events"
+	"github.com/rollcall-metrics/rollcall/pkg/state/join"
 	"github.com/rollcall-metrics/rollcall/pkg/state/series"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
@@ -48,6 +49,8 @@ type Query struct {
 	// Select returns series of kube-state-metrics, and Aggregate aggregates them.
 	Select    *series.Select    `json:"select,omitempty"`
 	Aggregate *series.Aggregate `json:"aggregate,omitempty"`
+	// Join aggregates samples by workload.
+	Join *join.Workloads `json:"join,omitempty"`
 	// Workloads summarizes pods by workload, and Pods selects them by label or workload.
 	Workloads *workload.Usage     `json:"workloads,omitempty"`
 	Pods      *workload.Selection `json:"pods,omitempty"`
@@ -56,7 +59,7 @@ type Query struct {
 }
 
 // NeedsSamples reports whether the operation calls [state.Source.Chunks].
-func (q *Query) NeedsSamples() bool { return q.Workloads != nil }
+func (q *Query) NeedsSamples() bool { return q.Workloads != nil || q.Join != nil }
 
 // Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
 // yield returns.
@@ -75,6 +78,8 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 		return q.Select.Run(s, yield)
 	case q.Aggregate != nil:
 		return q.Aggregate.Run(s, yield)
+	case q.Join != nil:
+		return q.Join.Run(s, yield)
 	case q.Workloads != nil:
 		return q.Workloads.Run(s, &q.Filter, yield)
 	case q.Pods != nil:

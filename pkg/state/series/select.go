@@ -22,6 +22,8 @@ type Select struct {
 	LabelsOnly bool `json:"labelsOnly,omitempty"`
 	// Label, if set, omits the spans and all other labels. Each of its values is then one series.
 	Label string `json:"label,omitempty"`
+	// NamesOnly omits the spans, and replaces each label value by an asterisk.
+	NamesOnly bool `json:"namesOnly,omitempty"`
 }
 
 func (s *Select) lookup() ([]*Family, error) {
@@ -50,7 +52,7 @@ func (s *Select) Run(source *state.Source, yield func([]byte) error) error {
 		return err
 	}
 	var key, record []byte
-	sent := map[string]bool{} // the values of s.Label
+	sent := map[string]bool{} // the values of s.Label, or the keys for s.NamesOnly
 	return s.each(all, &source.Log, s.watched(&source.Log), func(series *Series) error {
 		if s.Label != "" {
 			value, ok := series.Labels.Get(s.Label)
@@ -61,9 +63,17 @@ func (s *Select) Run(source *state.Source, yield func([]byte) error) error {
 			series.Labels = append(series.Labels[:0], [2]string{s.Label, value})
 		}
 		sortLabels(series.Labels)
-		key = appendKey(key[:0], series.Labels)
+		for i := 0; s.NamesOnly && i < len(series.Labels); i++ {
+			series.Labels[i][1] = "*"
+		}
+		if key = appendKey(key[:0], series.Labels); s.NamesOnly {
+			if sent[string(key)] {
+				return nil
+			}
+			sent[string(key)] = true
+		}
 		record = protowire.AppendBytes(record[:0], key)
-		if s.Label == "" && !s.LabelsOnly {
+		if s.Label == "" && !s.LabelsOnly && !s.NamesOnly {
 			record = appendSpans(record, series.Spans)
 		}
 		return yield(record)

@@ -1,0 +1,129 @@
+package promql
+
+import (
+	"context"
+	"iter"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+)
+
+// inferred lists the families that follow from the current samples if their kind is not watched. Each
+// function returns the value and the labels, except namespace and pod.
+var inferred = map[string]func(*query.Series) (float64, []string){
+	"kube_node_info":            func(s *query.Series) (float64, []string) { return 1, []string{"node", s.Node} },
+	"kube_pod_info":             func(s *query.Series) (float64, []string) { return 1, []string{"node", s.Node} },
+	"kube_pod_start_time":       func(s *query.Series) (float64, []string) { return float64(startOf(s)), nil },
+	"kube_pod_status_phase":     func(*query.Series) (float64, []string) { return 1, []string{"phase", "Running"} },
+	"kube_pod_status_scheduled": func(*query.Series) (float64, []string) { return 1, []string{"condition", "true"} },
+}
+
+// eachInferred calls each with the matching series of an inferred family. They belong to the pods or
+// nodes that currently have samples, and begin when those started.
+func (q *querier) eachInferred(ctx context.Context, f *kubeseries.Family, ms []*labels.Matcher, p period.Period, set *seriesSet, each spanFunc) error {
+	of := selection{of: model.Nodes}
+	if f.Kind == state.KindPod {
+		of = selection{of: model.Pods, Query: model.Query{Pods: true, Namespace: namespaceOf(ms), Where: model.Select(containerless)}}
+	}
+	return q.newest(ctx, &of, set, func(s *query.Series) error {
+		value, pairs := inferred[f.Name](s)
+		pairs = append(pairs, nameLabel, f.Name, "job", f.Job, "namespace", s.Namespace, "pod", s.Pod)
+		return q.constant(pairs, value, period.Set{{From: startOf(s), To: math.MaxInt64}}.Within(p), ms, each)
+	})
+}
+
+// hardwareFamilies returns the families about hardware that can have matching series.
+func hardwareFamilies(ms []*labels.Matcher) []*kubestate.Family {
+	return slices.DeleteFunc(slices.Clone(kubestate.Families()), func(f *kubestate.Family) bool { return !canMatch(ms, f.Name, f.Job, f.Labels) })
+}
+
+// eachHardware calls each with the matching series of families about hardware. They have their current
+// values for as long as their node has existed.
+func (q *querier) eachHardware(ctx context.Context, families []*kubestate.Family, ms []*labels.Matcher, p period.Period, set *seriesSet, each spanFunc) error {
+	if len(families) == 0 {
+		return nil
+	}
+	add := func(n *kubestate.Node) error {
+		periods := n.Periods
+		if periods == nil {
+			periods = period.Set{{From: n.Start, To: math.MaxInt64}}
+		}
+		for _, f := range families {
+			if value, pairs := f.Series(n); value > 0 {
+				if err := q.constant(append(pairs, nameLabel, f.Name, "job", f.Job), value, periods.Within(p), ms, each); err != nil {
+					return err
+				}
+			}
+		}
+		return ctx.Err()
+	}
+	nodes := q.nodes(ctx)
+	if nodes == nil {
+		return q.newest(ctx, &selection{of: model.Nodes}, set, func(s *query.Series) error {
+			return add(&kubestate.Node{Name: s.Node, Start: startOf(s)})
+		})
+	}
+	for n := range nodes {
+		if err := add(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nodes returns the nodes of [Config.Objects], or nil if they are unknown or outside the caller's scope.
+func (e *Evaluator) nodes(ctx context.Context) iter.Seq[*kubestate.Node] {
+	if g, err := e.fleet.Policy().Scope(ctx).Objects(ctx, query.Subject{}); err != nil || g.Empty() || e.cfg.Objects == nil {
+		return nil
+	}
+	return e.cfg.Objects.Nodes()
+}
+
+// constant calls each with a series that has one value in some periods, if it matches. pairs alternates
+// label names and values. Like a sample, the series outlasts the present by the lookback.
+func (q *querier) constant(pairs []string, value float64, periods period.Set, ms []*labels.Matcher, each spanFunc) error {
+	l := labels.FromStrings(pairs...).WithoutEmpty()
+	periods = periods.Within(period.Period{To: time.Now().Add(q.defaultLookback()).Unix()})
+	if len(periods) == 0 || slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return !m.Matches(l.Get(m.Name)) }) {
+		return nil
+	}
+	spans := make([]kubeseries.Span, len(periods))
+	for i, p := range periods {
+		spans[i] = kubeseries.Span{Period: p, Value: value}
+	}
+	return each(l, spans)
+}
+
+// namespaceOf returns the namespace that the matchers name, or "".
+func namespaceOf(ms []*labels.Matcher) (namespace string) {
+	for _, m := range ms {
+		if m.Name == "namespace" && m.Type == labels.MatchEqual {
+			namespace = m.Value
+		}
+	}
+	return namespace
+}
+
+// startOf returns when the entity of a series started, in Unix seconds.
+func startOf(s *query.Series) int64 {
+	points := s.Points()
+	return points[len(points)-1].Start()
+}
+
+// containerless selects the series of pods, without those of their containers.
+var containerless = func() model.Matcher {
+	m, err := model.NewMatcher(model.ContainerLabel, "=", "")
+	if err != nil {
+		panic(err)
+	}
+	return m
+}()

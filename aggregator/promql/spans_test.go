@@ -1,0 +1,54 @@
+package promql
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+)
+
+// The points of a selector must be those over which nodes compute functions.
+func TestPointsOfSpans(t *testing.T) {
+	account, err := budget.NewMemory(1<<30, 1<<30).Open(t.Context(), 0, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer account.Close()
+	span := func(from, to int64, v float64) kubeseries.Span {
+		return kubeseries.Span{Period: period.Period{From: from, To: to}, Value: v}
+	}
+	spans := []kubeseries.Span{span(5, 30, 1), span(30, 33, 2), span(33, 34, 3), span(41, 45, 3), span(60, 101, 4)}
+	pointsOf := func(s sampling) (points []aggregate.Point) {
+		set := &seriesSet{memory: account}
+		if err := s.add(set, labels.EmptyLabels(), spans); err != nil {
+			t.Fatal(err)
+		}
+		for _, one := range set.series {
+			for i := range one.len {
+				points = append(points, one.at(i))
+			}
+		}
+		return points
+	}
+	for start := int64(0); start < 110_000; start += 2500 {
+		for end := start; end < 110_000; end += 2500 {
+			want := slices.DeleteFunc(kubeseries.Points(nil, spans, 10*time.Second), func(p aggregate.Point) bool { return p.T < start || p.T > end })
+			for len(want) > 0 && want[0].IsStale() {
+				want = want[1:]
+			}
+			if got := pointsOf(sampling{start: start, end: end, slot: 10_000}); fmt.Sprint(got) != fmt.Sprint(want) {
+				t.Fatalf("from %d to %d: got %v, want %v", start, end, got, want)
+			}
+		}
+	}
+	if got := fmt.Sprint(pointsOf(sampling{start: 42_000, end: 200_000, slot: 10_000, sparse: true})); got != "[{60000 4} {100000 4} {101000 NaN}]" {
+		t.Errorf("sparse: %s", got)
+	}
+}

@@ -1,0 +1,145 @@
+package promql
+
+import (
+	"slices"
+
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/join"
+	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+)
+
+// planWorkloads returns the replacement of an aggregation over samples that are joined with their
+// pods' workloads, or nil if nodes cannot compute it. The operand has this form, in which the parts in
+// brackets are optional:
+//
+//	[8 *] X [* on (namespace, pod) group_left () kube_pod_info]
+//	  * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel
+func (p *planner) planWorkloads(a *parser.AggregateExpr, at steps) parser.Expr {
+	owners, ok := p.podFactor(a.Expr, join.Owners)
+	if !ok || a.Without || a.Param != nil || p.fleet.Unrecorded(state.KindPod) != nil ||
+		slices.ContainsFunc(owners.included, func(name string) bool { return !slices.Contains(workloadLabels, name) }) {
+		return nil
+	}
+	x, op := owners.left, join.Workloads{Owners: owners.selection}
+	if info, ok := p.podFactor(x, join.Info); ok && len(info.included) == 0 && info.offset == owners.offset {
+		x, op.Info = info.left, &info.selection
+	}
+	x, factor := withoutFactor(x)
+	if factor != nil && (a.Op == parser.COUNT || a.Op == parser.GROUP) {
+		return nil
+	}
+	found := p.planPods(&parser.AggregateExpr{Op: a.Op, Grouping: a.Grouping, Expr: x}, at)
+	if found == nil || found.parts[0].request.Start != at.start-owners.offset {
+		return nil
+	}
+	groups := func(name string) bool {
+		return slices.Contains(a.Grouping, name) && slices.Contains(owners.included, name)
+	}
+	for i := range found.parts {
+		one := &found.parts[i]
+		one.by = append(slices.DeleteFunc(one.by, func(name string) bool { return slices.Contains(workloadLabels, name) }), workloadLabels...)
+		one.request.By.Workload, one.request.By.WorkloadType = groups(workloadLabels[0]), groups(workloadLabels[1])
+		one.join = &op
+	}
+	if factor != nil {
+		return &parser.ParenExpr{Expr: &parser.BinaryExpr{Op: parser.MUL, LHS: p.selector(found), RHS: factor}}
+	}
+	return p.selector(found)
+}
+
+// workloadLabels are the labels that a join can add to samples.
+var workloadLabels = []string{"workload", "workload_type"}
+
+// A podFactor is the multiplication of an expression with a family that is 1 for each pod.
+type podFactor struct {
+	left      parser.Expr
+	selection kubeseries.Selection
+	offset    int64    // milliseconds
+	included  []string // the labels of group_left
+}
+
+// podFactor parses "left * on (namespace, pod) group_left (…) family". No series has the label
+// cluster, so on may list it too.
+func (p *planner) podFactor(e parser.Expr, family string) (f podFactor, ok bool) {
+	product, ok := unwrap(e).(*parser.BinaryExpr)
+	if !ok || product.Op != parser.MUL || product.VectorMatching == nil {
+		return f, false
+	}
+	matching := product.VectorMatching
+	if matching.Card != parser.CardManyToOne || !matching.On || !identifiesPod(matching.MatchingLabels) ||
+		slices.ContainsFunc(matching.MatchingLabels, func(name string) bool { return name != "namespace" && name != "pod" && name != "cluster" }) {
+		return f, false
+	}
+	v, ok := withoutDeduplication(product.RHS, matching.Include).(*parser.VectorSelector)
+	if !ok || !isPlain(v) {
+		return f, false
+	}
+	m := newSelector(p.ctx, v.LabelMatchers)
+	if m.families() != 1 || len(m.states) != 1 || m.states[0].Name != family {
+		return f, false
+	}
+	return podFactor{product.LHS, selectionOf(m.matchers, m.states...), v.OriginalOffset.Milliseconds(), matching.Include}, true
+}
+
+func identifiesPod(names []string) bool {
+	return slices.Contains(names, "namespace") && slices.Contains(names, "pod")
+}
+
+// withoutDeduplication returns the operand of the aggregations with which dashboards ensure that each pod
+// has one series of the value 1. They must keep the labels in needed.
+func withoutDeduplication(e parser.Expr, needed []string) parser.Expr {
+	a, ok := unwrap(e).(*parser.AggregateExpr)
+	if !ok || a.Without || !identifiesPod(a.Grouping) {
+		return unwrap(e)
+	}
+	k, _ := unwrap(a.Param).(*parser.NumberLiteral)
+	keeps := !slices.ContainsFunc(needed, func(name string) bool { return !slices.Contains(a.Grouping, name) })
+	if a.Op == parser.TOPK && k != nil && k.Val == 1 || (a.Op == parser.MAX || a.Op == parser.GROUP) && keeps {
+		return withoutDeduplication(a.Expr, needed)
+	}
+	return a
+}
+
+// withoutFactor splits the product of an expression and a positive number. Otherwise factor is nil.
+func withoutFactor(e parser.Expr) (rest parser.Expr, factor *parser.NumberLiteral) {
+	if product, ok := unwrap(e).(*parser.BinaryExpr); ok && product.Op == parser.MUL {
+		for _, sides := range [][2]parser.Expr{{product.LHS, product.RHS}, {product.RHS, product.LHS}} {
+			if k, ok := unwrap(sides[0]).(*parser.NumberLiteral); ok && k.Val > 0 {
+				return sides[1], k
+			}
+		}
+	}
+	return e, nil
+}
+
+// planPods returns the plan of an aggregation whose operand has series of single pods or containers, or
+// nil. It removes inner aggregations that do not change the result. It modifies a, but not its operand.
+func (p *planner) planPods(a *parser.AggregateExpr, at steps) *plan {
+	for p.inline(a); ; p.inline(a) {
+		inner, ok := unwrap(a.Expr).(*parser.AggregateExpr)
+		if !ok {
+			break
+		}
+		operator := aggregate.Operator(inner.Op.String())
+		merges := inner.Op == a.Op && slices.Contains([]aggregate.Operator{aggregate.Sum, aggregate.Min, aggregate.Max}, operator)
+		single := slices.Contains(inner.Grouping, "container") && slices.Contains([]aggregate.Operator{aggregate.Sum, aggregate.Min, aggregate.Max, aggregate.Avg}, operator)
+		if inner.Without || !identifiesPod(inner.Grouping) || !merges && !single {
+			return nil
+		}
+		a.Grouping = slices.DeleteFunc(slices.Clone(a.Grouping), func(name string) bool { return !slices.Contains(inner.Grouping, name) })
+		a.Expr = inner.Expr
+	}
+	found := p.planOf(a, at)
+	if found == nil {
+		return nil
+	}
+	found.parts = slices.DeleteFunc(found.parts, func(one part) bool { return one.request.Of&(model.Pods|model.Containers) == 0 })
+	if len(found.parts) == 0 {
+		return nil
+	}
+	return found
+}

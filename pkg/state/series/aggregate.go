@@ -203,7 +203,8 @@ func (v *evaluator) evaluate(spans []Span) []run {
 			return v.runs
 		}
 	}
-	v.points = v.points[:0]
+	slots := (spans[len(spans)-1].To - spans[0].From) / int64(v.Resolution/time.Second)
+	v.points = slices.Grow(v.points[:0], int(slots)+3*len(spans))
 	for _, s := range spans {
 		v.points = s.appendPoints(v.points, v.Resolution)
 	}

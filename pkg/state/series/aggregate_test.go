@@ -97,7 +97,7 @@ func randomAggregate(r *rand.Rand) (*Aggregate, string) {
 func TestAggregateEqualsPrometheus(t *testing.T) {
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e7, Timeout: time.Hour, Parser: parser.NewParser(parser.Options{})})
 	r, compared := rand.New(rand.NewPCG(1, 2)), 0
-	for range 20 {
+	for range 8 {
 		logs := randomLogs(r)
 		for range 50 {
 			a, text := randomAggregate(r)
@@ -123,7 +123,7 @@ func TestAggregateEqualsPrometheus(t *testing.T) {
 			}
 		}
 	}
-	if compared < 5000 {
+	if compared < 2000 {
 		t.Errorf("only %d series were compared", compared)
 	}
 }

@@ -109,10 +109,10 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.callers = callers
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
+		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory()}
 		return apiv1.New(apiv1.Config{
-			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, Containers: containers{kube.Objects}.of,
-			Sums:      &namespaces.Source{Fleet: source, Memory: fan.Memory()},
-			Workloads: &workloads.Source{Policy: policy, Objects: kube.Objects, Fleet: source, Memory: fan.Memory()},
+			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects,
+			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

@@ -42,6 +42,14 @@ components:
         - json
         - csv
         type: string
+    labelSelector:
+      description: Return only the pods whose labels matched this [selector](../api.md#select-pods)
+        in the period. Agents refuse it.
+      example: app=cart,tier!=test
+      in: query
+      name: labelSelector
+      schema:
+        type: string
     latest:
       description: Return only the newest point. It excludes `window`, `start`, `end`,
         `step` and `agg`.
@@ -146,6 +154,14 @@ components:
       name: window
       schema:
         type: string
+    workload:
+      description: Return only the pods of the workload with this kind and name. Agents
+        refuse it.
+      example: Deployment/cart
+      in: query
+      name: workload
+      schema:
+        type: string
   responses:
     Error:
       content:
@@ -156,6 +172,8 @@ components:
   schemas:
     Container:
       properties:
+        image:
+          type: string
         lastTermination:
           type: string
         lastTerminationTime:
@@ -176,6 +194,10 @@ components:
           type: array
         name:
           type: string
+        ready:
+          type: boolean
+        reason:
+          type: string
         requests:
           properties:
             cpu:
@@ -188,12 +210,38 @@ components:
         restarts:
           format: int64
           type: integer
+        role:
+          type: string
         starts:
           description: The container's start times, in Unix seconds.
           items:
             format: int64
             type: integer
           type: array
+        state:
+          type: string
+        terminations:
+          items:
+            properties:
+              exitCode:
+                format: int64
+                type: integer
+              finished:
+                format: int64
+                type: integer
+              reason:
+                type: string
+              started:
+                format: int64
+                type: integer
+            required:
+            - exitCode
+            - finished
+            type: object
+          type: array
+        terminationsNotListed:
+          format: int64
+          type: integer
       required:
       - name
       - metrics
@@ -267,6 +315,30 @@ components:
             type: object
           type: array
         unsupportedNotListed:
+          format: int64
+          type: integer
+        unwatched:
+          items:
+            properties:
+              from:
+                format: int64
+                type: integer
+              kind:
+                type: string
+              node:
+                type: string
+              to:
+                format: int64
+                type: integer
+              why:
+                type: string
+            required:
+            - from
+            - to
+            - why
+            type: object
+          type: array
+        unwatchedNotListed:
           format: int64
           type: integer
       required:
@@ -423,6 +495,27 @@ components:
           items:
             $ref: '#/components/schemas/Container'
           type: array
+        created:
+          format: int64
+          type: integer
+        endReason:
+          type: string
+        ended:
+          format: int64
+          type: integer
+        labels:
+          additionalProperties:
+            type: string
+          type: object
+        limits:
+          properties:
+            cpu:
+              format: int64
+              type: integer
+            memory:
+              format: int64
+              type: integer
+          type: object
         metrics:
           items:
             $ref: '#/components/schemas/Point'
@@ -433,6 +526,27 @@ components:
           type: string
         node:
           type: string
+        phase:
+          type: string
+        requests:
+          properties:
+            cpu:
+              format: int64
+              type: integer
+            memory:
+              format: int64
+              type: integer
+          type: object
+        workload:
+          properties:
+            kind:
+              type: string
+            name:
+              type: string
+          required:
+          - kind
+          - name
+          type: object
       required:
       - namespace
       - name
@@ -446,6 +560,9 @@ components:
           items:
             $ref: '#/components/schemas/Pod'
           type: array
+        stateError:
+          description: Why the state of a single pod is missing or may be outdated.
+          type: string
         total:
           format: int64
           type: integer
@@ -720,6 +837,8 @@ components:
             properties:
               covered:
                 type: number
+              image:
+                type: string
               limits:
                 properties:
                   cpu:
@@ -738,8 +857,20 @@ components:
                     format: int64
                     type: integer
                 type: object
+              mean:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
               name:
                 type: string
+              oomKills:
+                format: int64
+                type: integer
               p95:
                 properties:
                   cpu:
@@ -749,6 +880,225 @@ components:
                     format: int64
                     type: integer
                 type: object
+              recommended:
+                properties:
+                  limits:
+                    properties:
+                      cpu:
+                        format: int64
+                        type: integer
+                      memory:
+                        format: int64
+                        type: integer
+                    type: object
+                  oomKilledAt:
+                    format: int64
+                    type: integer
+                  requests:
+                    properties:
+                      cpu:
+                        format: int64
+                        type: integer
+                      memory:
+                        format: int64
+                        type: integer
+                    type: object
+                  samples:
+                    format: int64
+                    type: integer
+                  seconds:
+                    format: int64
+                    type: integer
+                required:
+                - samples
+                - seconds
+                type: object
+              requests:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+              restarts:
+                format: int64
+                type: integer
+              role:
+                type: string
+            required:
+            - name
+            - covered
+            type: object
+          type: array
+        kind:
+          type: string
+        limits:
+          properties:
+            cpu:
+              format: int64
+              type: integer
+            memory:
+              format: int64
+              type: integer
+          type: object
+        name:
+          type: string
+        namespace:
+          type: string
+        pods:
+          format: int64
+          type: integer
+        podsEnded:
+          format: int64
+          type: integer
+        podsGuessed:
+          format: int64
+          type: integer
+        podsMissing:
+          format: int64
+          type: integer
+        requests:
+          properties:
+            cpu:
+              format: int64
+              type: integer
+            memory:
+              format: int64
+              type: integer
+          type: object
+        revisions:
+          items:
+            properties:
+              containers:
+                items:
+                  properties:
+                    covered:
+                      type: number
+                    image:
+                      type: string
+                    limits:
+                      properties:
+                        cpu:
+                          format: int64
+                          type: integer
+                        memory:
+                          format: int64
+                          type: integer
+                      type: object
+                    max:
+                      properties:
+                        cpu:
+                          format: int64
+                          type: integer
+                        memory:
+                          format: int64
+                          type: integer
+                      type: object
+                    mean:
+                      properties:
+                        cpu:
+                          format: int64
+                          type: integer
+                        memory:
+                          format: int64
+                          type: integer
+                      type: object
+                    name:
+                      type: string
+                    oomKills:
+                      format: int64
+                      type: integer
+                    p95:
+                      properties:
+                        cpu:
+                          format: int64
+                          type: integer
+                        memory:
+                          format: int64
+                          type: integer
+                      type: object
+                    recommended:
+                      properties:
+                        limits:
+                          properties:
+                            cpu:
+                              format: int64
+                              type: integer
+                            memory:
+                              format: int64
+                              type: integer
+                          type: object
+                        oomKilledAt:
+                          format: int64
+                          type: integer
+                        requests:
+                          properties:
+                            cpu:
+                              format: int64
+                              type: integer
+                            memory:
+                              format: int64
+                              type: integer
+                          type: object
+                        samples:
+                          format: int64
+                          type: integer
+                        seconds:
+                          format: int64
+                          type: integer
+                      required:
+                      - samples
+                      - seconds
+                      type: object
+                    requests:
+                      properties:
+                        cpu:
+                          format: int64
+                          type: integer
+                        memory:
+                          format: int64
+                          type: integer
+                      type: object
+                    restarts:
+                      format: int64
+                      type: integer
+                    role:
+                      type: string
+                  required:
+                  - name
+                  - covered
+                  type: object
+                type: array
+              current:
+                type: boolean
+              first:
+                format: int64
+                type: integer
+              last:
+                format: int64
+                type: integer
+              limits:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+              name:
+                type: string
+              pods:
+                format: int64
+                type: integer
+              podsEnded:
+                format: int64
+                type: integer
+              podsGuessed:
+                format: int64
+                type: integer
               requests:
                 properties:
                   cpu:
@@ -760,19 +1110,11 @@ components:
                 type: object
             required:
             - name
-            - covered
+            - pods
+            - containers
             type: object
           type: array
-        kind:
-          type: string
-        name:
-          type: string
-        namespace:
-          type: string
-        pods:
-          format: int64
-          type: integer
-        podsMissing:
+        revisionsNotListed:
           format: int64
           type: integer
       required:
@@ -786,6 +1128,14 @@ components:
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
+        podsGuessed:
+          format: int64
+          type: integer
+        podsUnassigned:
+          format: int64
+          type: integer
+        recommendationRule:
+          type: string
         total:
           format: int64
           type: integer
@@ -944,6 +1294,8 @@ paths:
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/sum'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/labelSelector'
+      - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
       - $ref: '#/components/parameters/limit'
       - $ref: '#/components/parameters/q'
@@ -980,6 +1332,8 @@ paths:
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/sum'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/labelSelector'
+      - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
       - $ref: '#/components/parameters/limit'
       - $ref: '#/components/parameters/q'
@@ -1021,6 +1375,8 @@ paths:
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/sum'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/labelSelector'
+      - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
       - $ref: '#/components/parameters/limit'
       - $ref: '#/components/parameters/q'
@@ -1066,6 +1422,8 @@ paths:
       - $ref: '#/components/parameters/latest'
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/labelSelector'
+      - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
       - $ref: '#/components/parameters/limit'
       - $ref: '#/components/parameters/q'
@@ -1140,6 +1498,47 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: The requests, limits and usage of a namespace's workloads
+  /api/v1/workload/{namespace}/{kind}/{name}:
+    get:
+      operationId: workloads-by-name
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - in: path
+        name: kind
+        required: true
+        schema:
+          type: string
+      - in: path
+        name: name
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/sort'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/format'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Workloads'
+            text/csv:
+              schema:
+                type: string
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: One workload, with its revisions
 security:
 - {}
 - token: []

@@ -78,7 +78,7 @@ func TestLostInEveryProtocol(t *testing.T) {
 		{"/api/v1/pod?" + past, lost},
 		{"/api/v1/namespace?" + past, lost},
 		{"/api/v1/workload?" + past, lost},
-		{"/api/v1/workload?format=csv&" + past, ",0,1\n"},
+		{"/api/v1/workload?format=csv&" + past, ",0,1,"},
 		{"/api/v1/node?partial=min:0.9&" + past, "history of 1 node is lost"},
 		{"/api/v1/query_range?step=60&query=node_memory_working_set_bytes&" + past, "are lost"},
 	} {

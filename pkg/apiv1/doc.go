@@ -12,6 +12,7 @@
 //	GET /api/v1/pod/{namespace}/{pod}/{container}
 //	GET /api/v1/workload
 //	GET /api/v1/workload/{namespace}
+//	GET /api/v1/workload/{namespace}/{kind}/{name}
 //
 // The JSON of node, namespace and pod responses is streamed series by series.
 package apiv1

@@ -25,9 +25,9 @@ type Config struct {
 	// Allocatable, if not nil, returns the resources that a node offers to
 	// pods. They may change within a slot without changing the ETag.
 	Allocatable func(node string) model.Resources
-	// Containers, if not nil, returns the specification and status of a pod's
-	// containers. They do not affect the ETag either.
-	Containers func(namespace, pod string) []Container
+	// States, if not nil, selects pods by label and by workload, and adds its
+	// state to a single pod. The state does not affect the ETag either.
+	States States
 	// Workloads, if not nil, serves the workload routes. Agents leave it nil.
 	Workloads Workloads
 	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
@@ -69,16 +69,17 @@ func Routes() []string { return slices.Sorted(maps.Keys(new(handler).routes())) 
 
 func (h *handler) routes() map[string]gin.HandlerFunc {
 	return map[string]gin.HandlerFunc{
-		"/api/v1/node":                           h.nodes,
-		"/api/v1/node/:node":                     h.nodes,
-		"/api/v1/namespace":                      h.namespaces,
-		"/api/v1/namespace/:namespace":           h.namespaces,
-		"/api/v1/pod":                            h.pods,
-		"/api/v1/pod/:namespace":                 h.pods,
-		"/api/v1/pod/:namespace/:pod":            h.pods,
-		"/api/v1/pod/:namespace/:pod/:container": h.pods,
-		"/api/v1/workload":                       h.workloads,
-		"/api/v1/workload/:namespace":            h.workloads,
+		"/api/v1/node":                            h.nodes,
+		"/api/v1/node/:node":                      h.nodes,
+		"/api/v1/namespace":                       h.namespaces,
+		"/api/v1/namespace/:namespace":            h.namespaces,
+		"/api/v1/pod":                             h.pods,
+		"/api/v1/pod/:namespace":                  h.pods,
+		"/api/v1/pod/:namespace/:pod":             h.pods,
+		"/api/v1/pod/:namespace/:pod/:container":  h.pods,
+		"/api/v1/workload":                        h.workloads,
+		"/api/v1/workload/:namespace":             h.workloads,
+		"/api/v1/workload/:namespace/:kind/:name": h.workloads,
 	}
 }
 
@@ -95,11 +96,19 @@ func (h *handler) pods(c *gin.Context) {
 	a := h.parse(c, query.Request{Query: model.Query{
 		Pods: true, Namespace: c.Param("namespace"), Pod: c.Param("pod"), Container: c.Param("container"),
 	}})
-	if a == nil || !h.run(c, a) {
+	if a == nil {
+		return
+	}
+	if err := h.selectPods(c.Request.Context(), a); err != nil {
+		writeError(c.Writer, err, nil)
+		return
+	}
+	if !h.run(c, a) {
 		return
 	}
 	defer a.Close()
-	if err := a.reader.Unknown(); err != nil && a.Coverage.Complete() {
+	h.readState(c.Request.Context(), a)
+	if err := a.reader.Unknown(); err != nil && a.Coverage.Complete() && a.selection == nil && !a.hasState() {
 		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
@@ -113,6 +122,11 @@ type response struct {
 	params  params
 	reader  *query.Reader
 	total   int // number of nodes or pods before the limit was applied
+	// selection is set if the request has a selector.
+	selection *selection
+	// state is that of a single pod. stateErr is why it may be missing or outdated.
+	state    *PodState
+	stateErr error
 }
 
 // parse completes q from the parameters, and returns a response without a
@@ -122,6 +136,9 @@ func (h *handler) parse(c *gin.Context, q query.Request) *response {
 	var p params
 	if err == nil {
 		p, err = parseParams(values, h.cfg, time.Now(), q.Pods)
+	}
+	if err == nil && p.selector != (PodSelector{}) && (!q.Pods || q.Sum) {
+		err = query.Errorf(query.Invalid, "the parameters %q and %q are for /api/v1/pod", "labelSelector", "workload")
 	}
 	p.container, q.Sum = q.Container, q.Sum || p.sum
 	if err == nil && q.Sum {
@@ -156,6 +173,9 @@ func (h *handler) run(c *gin.Context, a *response) bool {
 	if a.Result, err = h.source.Select(c.Request.Context(), a.request); err != nil {
 		writeError(c.Writer, err, nil)
 		return false
+	}
+	if a.selection != nil {
+		a.selection.apply(a.Result)
 	}
 	a.reader = query.NewReader(a.request, a.Result, a.params.metrics)
 	if a.params.partial > 0 {
@@ -196,9 +216,6 @@ func (h *handler) respond(c *gin.Context, a *response, render func(*renderer, *r
 		}
 		r := newRenderer(a.params, c.Writer)
 		r.allocatable = h.cfg.Allocatable
-		if q := &a.request; q.Pod != "" && h.cfg.Containers != nil {
-			r.containers = h.cfg.Containers(q.Namespace, q.Pod)
-		}
 		render(r, a)
 	}
 }

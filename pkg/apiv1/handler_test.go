@@ -237,9 +237,9 @@ func TestStarts(t *testing.T) {
 }
 
 func TestContainers(t *testing.T) {
-	h := New(Config{Resolution: 15 * time.Second, Containers: func(namespace, pod string) []Container {
-		return []Container{{Name: pod, Limits: Amounts{CPU: 500}, Restarts: 2, LastTermination: "OOMKilled", LastTerminationTime: 1795220000}}
-	}}, complete(fleet(t)))
+	h := New(Config{Resolution: 15 * time.Second, States: &someStates{pod: &PodState{
+		Containers: []Container{{Name: "cart", Limits: Amounts{CPU: 500}, Restarts: 2, LastTermination: "OOMKilled", LastTerminationTime: 1795220000}},
+	}}}, complete(fleet(t)))
 	for path, want := range map[string]string{
 		"shop/cart": `{"name":"cart","limits":{"cpu":500},"restarts":2,"lastTermination":"OOMKilled","lastTerminationTime":1795220000,"starts":[1795229900],"metrics":[`,
 		"shop":      `{"name":"cart","metrics":[`,

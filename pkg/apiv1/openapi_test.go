@@ -43,6 +43,8 @@ func parameters() []parameter {
 		{"metrics", series, text("cpu,memory"), "cpu,rss", "The [columns](columns.md), separated by commas. Counters cannot be summed."},
 		{"sum", "pod", flag, true, "Return the sum of each pod's containers as its `metrics`, instead of the containers."},
 		{"node", "pod", typed("string"), "node-1", "Query only this node."},
+		{"labelSelector", "pod", typed("string"), "app=cart,tier!=test", "Return only the pods whose labels matched this [selector](../api.md#select-pods) in the period. Agents refuse it."},
+		{"workload", "pod", typed("string"), "Deployment/cart", "Return only the pods of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
 		{"limit", "node pod workload", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
 			". With `sort` or `q`, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
@@ -62,16 +64,17 @@ func kindOf(route string) string { return strings.Split(route, "/")[3] }
 
 // summaries describes each of [Routes].
 var summaries = map[string]string{
-	"/api/v1/node":                           "All nodes",
-	"/api/v1/node/:node":                     "One node",
-	"/api/v1/namespace":                      "The number of pods and their total usage, for each namespace",
-	"/api/v1/namespace/:namespace":           "The number of pods and their total usage, for one namespace",
-	"/api/v1/pod":                            "All pods",
-	"/api/v1/pod/:namespace":                 "The pods of a namespace",
-	"/api/v1/pod/:namespace/:pod":            "One pod",
-	"/api/v1/pod/:namespace/:pod/:container": "One container",
-	"/api/v1/workload":                       "The requests, limits and usage of all workloads",
-	"/api/v1/workload/:namespace":            "The requests, limits and usage of a namespace's workloads",
+	"/api/v1/node":                            "All nodes",
+	"/api/v1/node/:node":                      "One node",
+	"/api/v1/namespace":                       "The number of pods and their total usage, for each namespace",
+	"/api/v1/namespace/:namespace":            "The number of pods and their total usage, for one namespace",
+	"/api/v1/pod":                             "All pods",
+	"/api/v1/pod/:namespace":                  "The pods of a namespace",
+	"/api/v1/pod/:namespace/:pod":             "One pod",
+	"/api/v1/pod/:namespace/:pod/:container":  "One container",
+	"/api/v1/workload":                        "The requests, limits and usage of all workloads",
+	"/api/v1/workload/:namespace":             "The requests, limits and usage of a namespace's workloads",
+	"/api/v1/workload/:namespace/:kind/:name": "One workload, with its revisions",
 }
 
 // failures describes the error codes.
@@ -79,7 +82,7 @@ var failures = map[query.Code]string{
 	query.Invalid:         "A parameter is invalid. The message names it.",
 	Unauthorized:          "On port 8443, the token is missing or invalid.",
 	query.Forbidden:       "The caller may not see this data.",
-	query.NotFound:        "There is no such path or expected node. Or every node responded, and none has the pod or container.",
+	query.NotFound:        "There is no such path or expected node. Or every node responded, and none has the pod, container or workload.",
 	notAllowed:            "The method is neither GET nor HEAD.",
 	query.TooManyRequests: "Too many large queries are running, or memory is short. See the header `Retry-After`.",
 	query.Incomplete:      "Fewer nodes responded than `partial` requires.",
@@ -147,6 +150,8 @@ func schemas(t *testing.T) object {
 	}
 	container := schemaOf(reflect.TypeFor[Container]())["properties"].(object)
 	maps.Copy(container, object{"metrics": points, "starts": described(array(number), "The container's start times, in Unix seconds.")})
+	pod := schemaOf(reflect.TypeFor[PodState]())["properties"].(object)
+	maps.Copy(pod, object{"namespace": text, "name": text, "node": text, "metrics": points, "containers": array(ref("Container"))})
 	var names []string
 	for _, o := range outcomes(t) {
 		names = append(names, o[0])
@@ -154,10 +159,13 @@ func schemas(t *testing.T) object {
 	list := func(field, item string) object {
 		return record(object{field: array(ref(item)), "total": number, "coverage": ref("Coverage")}, field, "coverage")
 	}
+	pods, workloads := list("pods", "Pod"), list("workloads", "Workload")
+	pods["properties"].(object)["stateError"] = described(text, "Why the state of a single pod is missing or may be outdated.")
+	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text})
 	return object{
-		"Nodes": list("nodes", "Node"), "Pods": list("pods", "Pod"), "Namespaces": list("namespaces", "Namespace"), "Workloads": list("workloads", "Workload"),
+		"Nodes": list("nodes", "Node"), "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
 		"Node":      record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
-		"Pod":       record(object{"namespace": text, "name": text, "node": text, "metrics": points, "containers": array(ref("Container"))}, "namespace", "name", "node"),
+		"Pod":       record(pod, "namespace", "name", "node"),
 		"Container": record(container, "name", "metrics"),
 		"Namespace": record(object{"name": text, "pods": number, "metrics": points}, "name", "pods", "metrics"),
 		"Workload":  schemaOf(reflect.TypeFor[Workload]()),
@@ -217,10 +225,15 @@ func schemaOf(t reflect.Type) object {
 		return schemaOf(t.Elem())
 	case reflect.Slice:
 		return array(schemaOf(t.Elem()))
+	case reflect.Map:
+		return object{"type": "object", "additionalProperties": schemaOf(t.Elem())}
 	case reflect.Struct:
 		fields, required := object{}, []string(nil)
-		for f := range t.Fields() {
+		for _, f := range reflect.VisibleFields(t) {
 			name, _, optional := strings.Cut(f.Tag.Get("json"), ",")
+			if f.Anonymous || name == "-" {
+				continue
+			}
 			if fields[name] = schemaOf(f.Type); !optional {
 				required = append(required, name)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const (
@@ -24,6 +25,8 @@ const (
 	// maxSteps limits the steps of a response. It allows a week at 15 s. The
 	// limit is needed because steps are inserted one by one, in any order.
 	maxSteps = 50_000
+	// maxSelector limits a label selector, which is sent to every node, in bytes.
+	maxSelector = 4096
 )
 
 // params holds a request's parsed parameters.
@@ -38,6 +41,7 @@ type params struct {
 	explicit bool // the request names the metrics
 	node     string
 	choice   choice
+	selector PodSelector
 	// container is the container that the path names, if any.
 	container string
 	// partial is the share of the expected nodes that must respond; deny is 1.
@@ -85,6 +89,12 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 			}
 		case "q":
 			p.choice.text = value
+		case "labelSelector":
+			if p.selector.Labels = value; len(value) > maxSelector {
+				err = query.Errorf(query.Invalid, "it is longer than %d bytes", maxSelector)
+			}
+		case "workload":
+			p.selector.Workload, err = parseOwner(value)
 		case "partial":
 			p.partial, err = parsePartial(value)
 		case "timeout":
@@ -100,7 +110,7 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 				err = query.Errorf(query.Invalid, "it is empty")
 			}
 		default:
-			return p, query.Errorf(query.Invalid, "unknown parameter %q; known are window, start, end, step, agg, exact, latest, metrics, sort, limit, q, partial, timeout and, for pods, node and sum", name)
+			return p, query.Errorf(query.Invalid, "unknown parameter %q; known are window, start, end, step, agg, exact, latest, metrics, sort, limit, q, partial, timeout and, for pods, node, sum, labelSelector and workload", name)
 		}
 		if err != nil {
 			return p, query.Errorf(query.Invalid, "parameter %q: %v", name, err)
@@ -180,6 +190,15 @@ func (p *params) parseTime(v url.Values, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// parseOwner parses the kind and name of a workload, such as Deployment/cart.
+func parseOwner(s string) (state.Owner, error) {
+	kind, name, _ := strings.Cut(s, "/")
+	if kind == "" || name == "" || strings.Contains(name, "/") || max(len(kind), len(name)) > model.MaxName {
+		return state.Owner{}, query.Errorf(query.Invalid, "%.300q is not a kind and a name such as Deployment/cart", s)
+	}
+	return state.Owner{Kind: state.Kind(kind), Name: name}, nil
 }
 
 func parseBool(s string) (bool, error) {

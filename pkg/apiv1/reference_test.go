@@ -3,6 +3,7 @@ package apiv1
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -65,14 +66,12 @@ func TestReferenceAPI(t *testing.T) {
 
 // request sends a request to a handler with all optional features.
 func request(source *fake, route, parameters string) *httptest.ResponseRecorder {
-	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart").Replace(route)
+	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart", ":kind", "Deployment", ":name", "cart").Replace(route)
 	w := httptest.NewRecorder()
 	New(Config{
 		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads),
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
-		Containers: func(_, _ string) []Container {
-			return []Container{{Name: "cart", Requests: Amounts{CPU: 1}, Limits: Amounts{Memory: 1}, Restarts: 1, LastTermination: "OOMKilled", LastTerminationTime: t0}}
-		},
+		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
 	}, source).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?"+parameters, nil))
 	return w
 }

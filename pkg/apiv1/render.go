@@ -25,10 +25,11 @@ type renderer struct {
 	buf    []byte
 	keys   []string // the JSON key of each metric, with its comma and colon
 	failed error
-	// allocatable is Config.Allocatable. containers is set only for a single
-	// pod.
+	// allocatable is Config.Allocatable.
 	allocatable func(node string) model.Resources
-	containers  []Container
+	// containers holds the states of a single pod's containers that have not
+	// been written yet.
+	containers []Container
 }
 
 func newRenderer(p params, w io.Writer) *renderer {
@@ -75,6 +76,7 @@ func (r *renderer) pods(a *response) {
 	r.buf = append(r.buf, `{"pods":[`...)
 	var pod query.Series // the first series of the current pod
 	open, first := false, true
+	r.containers = a.containers()
 	for s := range a.reader.Series() {
 		if !open || s.Pod != pod.Pod || s.Namespace != pod.Namespace {
 			if open {
@@ -84,6 +86,9 @@ func (r *renderer) pods(a *response) {
 			open, first, pod = true, true, *s
 		}
 		if s.Container != "" {
+			for len(r.containers) > 0 && r.containers[0].Name < s.Container {
+				r.unsampled(&first)
+			}
 			r.comma(&first)
 			r.container(s.Container)
 			r.starts(s, a)
@@ -94,21 +99,33 @@ func (r *renderer) pods(a *response) {
 			return
 		}
 	}
+	if q := &a.request; !open && a.hasState() && strings.Contains(q.Namespace+"/"+q.Pod, r.choice.text) {
+		r.begin(&query.Series{Node: a.state.Node, Namespace: q.Namespace, Pod: q.Pod, Series: new(series.Series)}, a)
+		open, a.total = true, 1
+	}
 	if open {
+		for len(r.containers) > 0 {
+			r.unsampled(&first)
+		}
 		r.buf = append(r.buf, ']', '}')
 	}
 	r.end(a)
 }
 
+// unsampled writes the next container that has a state, without points.
+func (r *renderer) unsampled(first *bool) {
+	r.comma(first)
+	r.container(r.containers[0].Name)
+	r.buf = append(r.buf, `,"metrics":[]}`...)
+}
+
 // container opens a container's object and appends its fields, except the
 // points.
 func (r *renderer) container(name string) {
-	for _, c := range r.containers {
-		if c.Name == name {
-			b, _ := json.Marshal(c) // cannot fail for this type
-			r.buf = append(r.buf, b[:len(b)-1]...)
-			return
-		}
+	if len(r.containers) > 0 && r.containers[0].Name == name {
+		b, _ := json.Marshal(r.containers[0]) // cannot fail for this type
+		r.buf, r.containers = append(r.buf, b[:len(b)-1]...), r.containers[1:]
+		return
 	}
 	r.buf = append(r.buf, `{"name":`...)
 	r.name(name)
@@ -142,6 +159,11 @@ func (r *renderer) begin(s *query.Series, a *response) {
 	r.name(s.Pod)
 	r.buf = append(r.buf, `,"node":`...)
 	r.name(s.Node)
+	if a.state != nil {
+		if b, _ := json.Marshal(a.state); len(b) > len("{}") { // cannot fail for this type
+			r.buf = append(append(r.buf, ','), b[1:len(b)-1]...)
+		}
+	}
 	if r.sum || r.explicit && a.params.container == "" {
 		// Some metrics exist only for the pod itself: network and ephemeral
 		// storage.
@@ -160,6 +182,9 @@ func (r *renderer) end(a *response) {
 	if a.params.choice.limit > 0 {
 		r.buf = append(r.buf, `,"total":`...)
 		r.buf = strconv.AppendInt(r.buf, int64(a.total), 10)
+	}
+	if a.stateErr != nil {
+		r.buf = coverage.AppendString(append(r.buf, `,"stateError":`...), a.stateErr.Error())
 	}
 	r.buf = append(r.buf, `,"coverage":`...)
 	r.buf = a.Coverage.AppendJSON(r.buf)

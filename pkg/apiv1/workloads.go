@@ -2,7 +2,6 @@ package apiv1
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -17,7 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const (
@@ -28,63 +27,6 @@ const (
 	// whole history.
 	workloadTimeout = 30 * time.Second
 )
-
-// Workloads reports workloads with the requests and usage of their containers.
-// It returns the same errors as a [query.Source].
-type Workloads interface {
-	Select(ctx context.Context, q WorkloadRequest) (*WorkloadResult, error)
-}
-
-// A WorkloadRequest selects the workloads of a namespace, or of all namespaces
-// if Namespace is empty. From and To bound the slots, in Unix seconds.
-type WorkloadRequest struct {
-	Namespace string
-	From, To  int64
-	Timeout   time.Duration
-}
-
-// A WorkloadResult holds the sorted workloads and their coverage.
-type WorkloadResult struct {
-	Workloads []Workload
-	Coverage  coverage.Coverage
-}
-
-// A Workload is the top-level owner of a set of pods, such as a Deployment.
-type Workload struct {
-	Namespace string `json:"namespace"`
-	Kind      string `json:"kind"`
-	Name      string `json:"name"`
-	// Pods is the number of running or pending pods. Missing is the number of
-	// those on nodes that did not respond.
-	Pods       int                 `json:"pods"`
-	Missing    int                 `json:"podsMissing,omitempty"`
-	Containers []WorkloadContainer `json:"containers"`
-}
-
-// A WorkloadContainer summarizes the containers of one name in a workload's
-// pods.
-type WorkloadContainer struct {
-	Name     string  `json:"name"`
-	Requests Amounts `json:"requests,omitzero"`
-	Limits   Amounts `json:"limits,omitzero"`
-	// P95 is the 95th percentile of the samples, and Max is their maximum.
-	P95 Used `json:"p95,omitzero"`
-	Max Used `json:"max,omitzero"`
-	// Covered is the share of the time range that has samples.
-	Covered float64 `json:"covered"`
-}
-
-// Used holds CPU in millicores and memory in bytes. A field is nil if there are
-// no samples of it.
-type Used struct {
-	CPU    *uint64 `json:"cpu,omitempty"`
-	Memory *uint64 `json:"memory,omitempty"`
-}
-
-// Compare orders by namespace, name and kind.
-func (w Workload) Compare(o Workload) int {
-	return cmp.Or(strings.Compare(w.Namespace, o.Namespace), strings.Compare(w.Name, o.Name), strings.Compare(w.Kind, o.Kind))
-}
 
 // workloadParameters lists the valid parameters of the workload routes.
 var workloadParameters = []string{"window", "start", "end", "sort", "limit", "q", "partial", "timeout", "format"}
@@ -104,8 +46,8 @@ func (h *handler) workloads(c *gin.Context) {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	namespace := c.Param("namespace")
-	a, err := h.cfg.Workloads.Select(c.Request.Context(), WorkloadRequest{namespace, p.from, p.to, p.timeout})
+	q := WorkloadRequest{c.Param("namespace"), state.Owner{Kind: state.Kind(c.Param("kind")), Name: c.Param("name")}, p.from, p.to, p.timeout}
+	a, err := h.cfg.Workloads.Select(c.Request.Context(), q)
 	if err != nil {
 		writeError(c.Writer, err, nil)
 		return
@@ -114,8 +56,12 @@ func (h *handler) workloads(c *gin.Context) {
 		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
-	if namespace != "" && len(a.Workloads) == 0 {
-		writeError(c.Writer, query.Errorf(query.NotFound, "the API server has no running pod in namespace %q", namespace), &a.Coverage)
+	if q.Namespace != "" && len(a.Workloads) == 0 && a.Coverage.Complete() {
+		err := query.Errorf(query.NotFound, "namespace %q had no pod in this period", q.Namespace)
+		if q.Workload.Name != "" {
+			err = query.Errorf(query.NotFound, "%s %q in namespace %q had no pod in this period", q.Workload.Kind, q.Workload.Name, q.Namespace)
+		}
+		writeError(c.Writer, err, &a.Coverage)
 		return
 	}
 	total := p.choice.chooseWorkloads(a)
@@ -127,10 +73,13 @@ func (h *handler) workloads(c *gin.Context) {
 		return
 	}
 	body, _ := json.Marshal(struct { // cannot fail for this type
-		Workloads []Workload      `json:"workloads"`
-		Total     int             `json:"total"`
-		Coverage  json.RawMessage `json:"coverage"`
-	}{a.Workloads, total, a.Coverage.AppendJSON(nil)})
+		Workloads  []Workload      `json:"workloads"`
+		Total      int             `json:"total"`
+		Guessed    int             `json:"podsGuessed,omitempty"`
+		Unassigned int             `json:"podsUnassigned,omitempty"`
+		Rule       string          `json:"recommendationRule,omitempty"`
+		Coverage   json.RawMessage `json:"coverage"`
+	}{a.Workloads, total, a.Guessed, a.Unassigned, a.Rule, a.Coverage.AppendJSON(nil)})
 	c.Data(http.StatusOK, "application/json", append(body, '\n'))
 }
 
@@ -179,37 +128,47 @@ func (c *choice) chooseWorkloads(a *WorkloadResult) (total int) {
 }
 
 // writeCSV writes a line for each container. CSV has no place for the coverage,
-// so each line includes the numbers of missing nodes and of nodes with a lost
-// period.
+// so each line includes the numbers of missing nodes, of nodes with a lost
+// period, and of unwatched periods.
 func (a *WorkloadResult) writeCSV(c *gin.Context) {
 	c.Header("Content-Type", "text/csv; charset=utf-8")
 	c.Header("Content-Disposition", `attachment; filename="workloads.csv"`)
 	rows := [][]string{{
 		"namespace", "kind", "name", "pods", "podsMissing", "container", "cpuRequest", "cpuLimit", "cpuP95", "cpuMax",
 		"memoryRequest", "memoryLimit", "memoryP95", "memoryMax", "covered", "nodesMissing", "nodesLost",
+		"role", "podsEnded", "restarts", "oomKills", "cpuMean", "memoryMean", "podCpuRequest", "podCpuLimit", "podMemoryRequest", "podMemoryLimit",
+		"recommendedCpuRequest", "recommendedCpuLimit", "recommendedMemoryRequest", "recommendedMemoryLimit", "periodsUnwatched",
 	}}
 	missing, lost := strconv.Itoa(len(a.Coverage.Missing)), strconv.Itoa(a.Coverage.LostNodes())
-	known := func(v uint64) *uint64 {
-		if v == 0 {
-			return nil
-		}
-		return &v
-	}
 	for _, w := range a.Workloads {
-		for _, container := range w.Containers {
-			line := []string{w.Namespace, w.Kind, w.Name, strconv.Itoa(w.Pods), strconv.Itoa(w.Missing), container.Name}
-			for _, v := range []*uint64{
-				known(container.Requests.CPU), known(container.Limits.CPU), container.P95.CPU, container.Max.CPU,
-				known(container.Requests.Memory), known(container.Limits.Memory), container.P95.Memory, container.Max.Memory,
-			} {
-				cell := ""
-				if v != nil {
-					cell = strconv.FormatUint(*v, 10)
-				}
-				line = append(line, cell)
-			}
-			rows = append(rows, append(line, strconv.FormatFloat(container.Covered, 'f', 2, 64), missing, lost))
+		for _, of := range w.Containers {
+			advice := of.Recommended
+			rows = append(rows, []string{
+				w.Namespace, w.Kind, w.Name, strconv.Itoa(w.Pods), strconv.Itoa(w.Missing), of.Name,
+				amountCell(of.Requests.CPU), amountCell(of.Limits.CPU), usedCell(of.P95.CPU), usedCell(of.Max.CPU),
+				amountCell(of.Requests.Memory), amountCell(of.Limits.Memory), usedCell(of.P95.Memory), usedCell(of.Max.Memory),
+				strconv.FormatFloat(of.Covered, 'f', 2, 64), missing, lost,
+				string(of.Role), strconv.Itoa(w.Ended), strconv.Itoa(of.Restarts), strconv.Itoa(of.OOMKills), usedCell(of.Mean.CPU), usedCell(of.Mean.Memory),
+				amountCell(w.Requests.CPU), amountCell(w.Limits.CPU), amountCell(w.Requests.Memory), amountCell(w.Limits.Memory),
+				amountCell(advice.Requests.CPU), amountCell(advice.Limits.CPU), amountCell(advice.Requests.Memory), amountCell(advice.Limits.Memory),
+				strconv.Itoa(len(a.Coverage.Unwatched)),
+			})
 		}
 	}
 	_ = spreadsheet.WriteCSV(c.Writer, rows) // fails only if the client is gone
+}
+
+// amountCell formats a request or a limit, where 0 means none.
+func amountCell(v uint64) string {
+	if v == 0 {
+		return ""
+	}
+	return usedCell(&v)
+}
+
+func usedCell(v *uint64) string {
+	if v == nil {
+		return ""
+	}
+	return strconv.FormatUint(*v, 10)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -18,16 +19,28 @@ type someWorkloads struct{ asked WorkloadRequest }
 
 func (s *someWorkloads) Select(_ context.Context, q WorkloadRequest) (*WorkloadResult, error) {
 	s.asked = q
-	a := &WorkloadResult{Coverage: coverage.Coverage{Expected: 2, Asked: 2, Answered: 1, Missing: []coverage.Missing{{Node: "node-2", Outcome: coverage.Timeout, Err: "late"}}}}
+	a := &WorkloadResult{Workloads: []Workload{}, Coverage: coverage.Coverage{Expected: 2, Asked: 2, Answered: 1, Missing: []coverage.Missing{{Node: "node-2", Outcome: coverage.Timeout, Err: "late"}}}}
 	if q.Namespace == "" || q.Namespace == "shop" {
+		a.Guessed, a.Unassigned, a.Rule = 1, 2, "The rule."
+		cart := WorkloadPods{Pods: 3, Ended: 4, Guessed: 1, Limits: Amounts{CPU: 2000}, Containers: []WorkloadContainer{
+			{
+				Name: "app", Image: "cart:2", Requests: Amounts{CPU: 100, Memory: 1 << 20}, Limits: Amounts{Memory: 2 << 20},
+				Mean: Used{new(uint64(1)), new(uint64(400))}, P95: Used{new(uint64(0)), new(uint64(500))}, Max: Used{new(uint64(20)), new(uint64(900))},
+				Covered: 0.5, Restarts: 8, OOMKills: 7, Recommended: Recommendation{Amounts{10, 2 << 20}, Amounts{Memory: 3 << 20}, 240, 3600, 2 << 20},
+			},
+			{Name: "proxy", Role: state.Sidecar},
+		}}
 		a.Workloads = []Workload{
-			{Namespace: "shop", Kind: "Deployment", Name: "cart", Pods: 3, Missing: 1, Containers: []WorkloadContainer{
-				{Name: "app", Requests: Amounts{CPU: 100, Memory: 1 << 20}, Limits: Amounts{Memory: 2 << 20},
-					P95: Used{new(uint64(0)), new(uint64(500))}, Max: Used{new(uint64(20)), new(uint64(900))}, Covered: 0.5},
-				{Name: "proxy"},
-			}},
-			{Namespace: "shop", Kind: "DaemonSet", Name: "log", Pods: 1, Containers: []WorkloadContainer{{Name: "log", P95: Used{CPU: new(uint64(7))}, Covered: 1}}},
+			{Namespace: "shop", Kind: "Deployment", Name: "cart", Missing: 1, WorkloadPods: cart},
+			{Namespace: "shop", Kind: "DaemonSet", Name: "log", WorkloadPods: WorkloadPods{Pods: 1, Containers: []WorkloadContainer{{Name: "log", P95: Used{CPU: new(uint64(7))}, Covered: 1}}}},
 		}
+		if q.Workload.Name == "cart" {
+			a.Workloads = a.Workloads[:1]
+			a.Workloads[0].Revisions = []Revision{{Name: "5d7bc94f68", Current: true, First: t0, Last: t0 + 60, WorkloadPods: cart}}
+		}
+	}
+	if q.Namespace == "nothing" {
+		a.Coverage = coverage.Coverage{Expected: 2, Asked: 2, Answered: 2}
 	}
 	return a, nil
 }
@@ -47,7 +60,10 @@ func TestWorkloads(t *testing.T) {
 		{"/api/v1/workload?format=csv", ""},
 		{"/api/v1/workload/shop?q=shop/l", "text/csv"},
 		{"/api/v1/workload?sort=cpu&limit=1&format=json", "text/csv"},
+		{"/api/v1/workload/shop/Deployment/cart", ""},
 		{"/api/v1/workload/nothing", ""},
+		{"/api/v1/workload/nothing/Job/once", ""},
+		{"/api/v1/workload/on-the-missing-node", ""},
 		{"/api/v1/workload?partial=deny", "text/csv"},
 		{"/api/v1/workload?step=1m", ""},
 		{"/api/v1/workload?format=xml", ""},
@@ -87,7 +103,7 @@ func TestWorkloadTime(t *testing.T) {
 type formulaOwner struct{}
 
 func (formulaOwner) Select(context.Context, WorkloadRequest) (*WorkloadResult, error) {
-	return &WorkloadResult{Workloads: []Workload{{Namespace: "shop", Kind: "@A1", Name: "=1+1", Containers: []WorkloadContainer{{Name: "app"}}}}}, nil
+	return &WorkloadResult{Workloads: []Workload{{Namespace: "shop", Kind: "@A1", Name: "=1+1", WorkloadPods: WorkloadPods{Containers: []WorkloadContainer{{Name: "app"}}}}}}, nil
 }
 
 func TestWorkloadNamesStayText(t *testing.T) {

@@ -1,131 +1,176 @@
-// Package workloads reports the requests, limits and usage of the containers of workloads,
-// such as Deployments and CronJobs.
-//
-// Agents summarize the usage of each container (see package usage). The owners of the current
-// pods assign that usage to workloads. Pods that have ended are assigned by their names.
 package workloads
 
 import (
-	"cmp"
 	"context"
-	"iter"
 	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
-// maxContainers limits the workload containers in one result. Each needs containerBytes while
-// the query runs. 1000 Deployments with two containers count as 2000, however many pods they
-// have.
+// maxContainers limits the workload containers in one result. 1000 Deployments with two containers
+// count as 2000, however many pods and revisions they have.
 const maxContainers = 10_000
 
-// The memory of a query, in bytes: per pod in the index, and per container of a workload.
-const podBytes, containerBytes = 256, 3 << 10
-
-// A Fleet provides the usage of containers. *fleet.Scoped implements it.
-type Fleet interface {
-	Usage(ctx context.Context, q model.Query, timeout time.Duration, add func([]byte) error) (coverage.Coverage, error)
-}
-
-// A Source serves queries for workloads. It is safe for concurrent use.
-type Source struct {
-	// Objects provides the pods. It is nil if the aggregator does not use the API server.
-	Objects kubestate.Source
-	Fleet   Fleet
-	// Policy limits the pods of each request. Fleet must apply the same policy.
-	Policy query.Policy
-	// Memory is the budget that queries share.
-	Memory *budget.Memory
-}
+// The memory of a query besides the histograms, in bytes: per revision, per container of a revision
+// with its part of the response, and per running pod.
+const revisionBytes, containerBytes, podBytes = 1 << 10, 2 << 10, 32
 
 // Select implements [apiv1.Workloads].
 func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.WorkloadResult, error) {
-	g, err := s.Policy.Scope(ctx).Objects(ctx, query.Subject{Pods: true, Namespace: q.Namespace})
-	if err = cmp.Or(err, g.Refusal); err != nil {
+	if err := s.check(ctx, q.Namespace); err != nil {
 		return nil, err
 	}
-	if g.Empty() {
-		none := &apiv1.WorkloadResult{Workloads: []apiv1.Workload{}}
-		g.Redact(&none.Coverage)
-		return none, nil
-	}
-	pods, err := s.pods(ctx, q.Namespace)
-	if err != nil {
-		return nil, err
-	}
-	account, err := s.Memory.Open(ctx, 0, q.Timeout/2)
-	if err != nil {
-		return nil, err
-	}
-	defer account.Close()
-	var a *apiv1.WorkloadResult
-	began, timeout := time.Now(), q.Timeout
-	err = account.Do(ctx, timeout/2, func(ctx context.Context) (err error) {
-		q.Timeout = timeout - time.Since(began)
-		a, err = s.summarize(ctx, q, pods, account)
-		return err
-	})
-	return a, err
-}
-
-// summarize queries the usage of the pods and groups it by workload.
-func (s *Source) summarize(ctx context.Context, q apiv1.WorkloadRequest, pods iter.Seq[*kubestate.Pod], account *budget.Account) (*apiv1.WorkloadResult, error) {
-	var count int64
-	for range pods {
-		count++
-	}
-	if err := account.Take(count * podBytes); err != nil {
-		return nil, err
-	}
-	all := indexOf(pods)
-	if n := all.containers; n > maxContainers {
-		return nil, query.Errorf(query.Invalid, "the workloads have %d containers, but a response is limited to %d: query one namespace at a time, /api/v1/workload/NAMESPACE", n, maxContainers)
-	}
-	if err := account.Take(int64(all.containers) * containerBytes); err != nil {
-		return nil, err
-	}
-	request := usage.Query(q.Namespace, q.From, q.To)
-	var one usage.Use
-	covered, err := s.Fleet.Usage(ctx, request, q.Timeout, func(b []byte) error {
-		of, err := one.Read(b)
+	f := filter(q.Namespace, q.From, q.To)
+	op := &workload.Usage{Period: f.Period}
+	// Unscheduled pods count only at the end of the period.
+	end := min(q.To, time.Now().Unix())
+	pending := filter(q.Namespace, end, end)
+	pending.Where = model.Select(model.Matcher{Label: model.NodeLabel, Op: "="})
+	var result *apiv1.WorkloadResult
+	err := s.run(ctx, scheduled(f), q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (bool, error) {
+		m := merger{only: q.Workload, groups: map[name]*group{}, unseen: map[workload.Key]*workload.Record{}}
+		add := func(node string, b []byte) error {
+			r, err := workload.ReadRecord(b)
+			if err != nil {
+				return err
+			}
+			return account.Take(int64(m.add(node, r)))
+		}
+		began := time.Now()
+		waiting, err := s.Fleet.States(ctx, states.Query{Filter: pending, Workloads: &workload.Usage{Period: op.Period, NoSamples: true}}, timeout/4, add)
 		if err != nil {
-			return err
+			return false, err
 		}
-		if w := all.of(of.Namespace, of.Pod); w != nil {
-			w.add(of.Name, &one)
+		covered, err := s.Fleet.States(ctx, states.Query{Filter: f, Workloads: op}, timeout-time.Since(began), add)
+		if err != nil {
+			return false, err
 		}
-		return nil
+		covered.Unwatched = coverage.MergeUnwatched(append(covered.Unwatched, waiting.Unwatched...))
+		result, err = m.result(new(op.Samples(&f)), covered)
+		return m.seenLater, err
 	})
-	if err = cmp.Or(err, ctx.Err()); err != nil {
-		return nil, err
-	}
-	missing := make(map[string]bool, len(covered.Missing))
-	for _, m := range covered.Missing {
-		missing[m.Node] = true
-	}
-	a := &apiv1.WorkloadResult{Coverage: covered, Workloads: make([]apiv1.Workload, 0, len(all.workloads))}
-	for _, w := range all.workloads {
-		a.Workloads = append(a.Workloads, w.result(&request, missing))
-	}
-	slices.SortFunc(a.Workloads, apiv1.Workload.Compare)
-	return a, nil
+	return result, err
 }
 
-// pods returns the current pods of a namespace that lie within the request's scope, or the
-// reason why they are unknown.
-func (s *Source) pods(ctx context.Context, namespace string) (iter.Seq[*kubestate.Pod], error) {
-	if s.Objects == nil {
-		return nil, query.Errorf(query.Unavailable, "this aggregator does not use the API server, so the owners of pods are unknown; see --expected-nodes and --resource-metrics")
+// A name identifies a workload.
+type name struct {
+	namespace string
+	state.Owner
+}
+
+// A merger merges the records of all nodes.
+type merger struct {
+	// only, unless it is zero, is the workload to report. Of the others, only the names are kept, so
+	// that their pods are not assigned to it.
+	only      state.Owner
+	groups    map[name]*group
+	unseen    map[workload.Key]*workload.Record
+	seenLater bool
+}
+
+func (m *merger) wants(w state.Owner) bool {
+	return m.only == (state.Owner{}) || workload.Is(m.only, w)
+}
+
+// add merges a record, and returns the memory that this took, in bytes.
+func (m *merger) add(node string, r *workload.Record) (grown int) {
+	if r.Spec == nil {
+		m.seenLater = m.seenLater || r.SeenLater
+		return mergeInto(m.unseen, r.Key, r)
 	}
-	if pods := kubestate.Scoped(ctx, s.Policy, s.Objects).Pods(namespace); pods != nil {
-		return pods, nil
+	n := name{r.Namespace, r.Workload}
+	g := m.groups[n]
+	if g == nil {
+		g, grown = &group{name: n, revisions: map[string]*workload.Record{}}, revisionBytes
+		m.groups[n] = g
 	}
-	return nil, query.Errorf(query.Unavailable, "the owners of pods are unknown: %v", s.Objects.PodsUnknown())
+	if !m.wants(r.Workload) {
+		return grown
+	}
+	if r.Pods > 0 && node != "" {
+		g.running, grown = append(g.running, running{node, r.Pods}), grown+podBytes
+	}
+	return grown + mergeInto(g.revisions, r.Revision, r)
+}
+
+// mergeInto merges a record with that of a key, and returns the memory that this took, in bytes.
+func mergeInto[K comparable](all map[K]*workload.Record, key K, r *workload.Record) int {
+	into := all[key]
+	if into == nil {
+		all[key] = r
+		return size(r)
+	}
+	before := size(into)
+	into.Merge(r)
+	return max(0, size(into)-before)
+}
+
+func size(r *workload.Record) int {
+	n := revisionBytes
+	for _, c := range r.Containers {
+		n += containerBytes + c.Use.Size()
+	}
+	return n
+}
+
+// guess assigns the pods that are in no log to workloads by their names. A name that fits two workloads
+// is assigned to neither.
+func (m *merger) guess() (guessed, unassigned int) {
+	type stem struct{ namespace, text string }
+	byStem := map[stem][]*group{}
+	for n, g := range m.groups {
+		s := stem{n.namespace, workload.Stem(n.Name)}
+		byStem[s] = append(byStem[s], g)
+	}
+	for key, r := range m.unseen {
+		var matches []*group
+		for _, text := range key.Unseen.Stems() {
+			for _, g := range byStem[stem{key.Namespace, text}] {
+				if key.Unseen.Matches(g.Owner) {
+					matches = append(matches, g)
+				}
+			}
+		}
+		switch {
+		case len(matches) != 1:
+			unassigned += r.Guessed
+		case m.wants(matches[0].Owner):
+			guessed += r.Guessed
+			mergeInto(matches[0].revisions, "", r)
+		}
+	}
+	return guessed, unassigned
+}
+
+func (m *merger) result(q *model.Query, covered coverage.Coverage) (*apiv1.WorkloadResult, error) {
+	result := &apiv1.WorkloadResult{Workloads: []apiv1.Workload{}, Rule: Rule, Coverage: covered}
+	result.Guessed, result.Unassigned = m.guess()
+	missing := make(map[string]bool, len(covered.Missing))
+	for _, node := range covered.Missing {
+		missing[node.Node] = true
+	}
+	containers := 0
+	for _, g := range m.groups {
+		if !m.wants(g.Owner) {
+			continue
+		}
+		w := g.result(q, missing)
+		if containers += len(w.Containers); containers > maxContainers {
+			return nil, query.Errorf(query.Invalid, "the workloads have more than %d containers: query one namespace at a time, /api/v1/workload/NAMESPACE, or a shorter period", maxContainers)
+		}
+		if m.only != (state.Owner{}) {
+			w.Revisions, w.NotListed = g.history(q)
+		}
+		result.Workloads = append(result.Workloads, w)
+	}
+	slices.SortFunc(result.Workloads, apiv1.Workload.Compare)
+	return result, nil
 }

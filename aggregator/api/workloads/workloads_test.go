@@ -1,179 +1,268 @@
 package workloads
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"iter"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
-	"github.com/rollcall-metrics/rollcall/pkg/chunk"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-var anonymous = query.Policy{Anonymous: true}
+// twoHours is the period of most queries.
+var twoHours = apiv1.WorkloadRequest{From: t0, To: t0 + 2*hour - 1, Timeout: time.Minute}
 
-const t0 = 1795230000 // a block's start
-
-// cluster is what the API server knows. Without pods it does not.
-type cluster []*kubestate.Pod
-
-func (c cluster) Pods(namespace string) iter.Seq[*kubestate.Pod] {
-	if c == nil {
-		return nil
-	}
-	return func(yield func(*kubestate.Pod) bool) {
-		for _, p := range c {
-			if (namespace == "" || namespace == p.Namespace) && !yield(p) {
-				return
-			}
-		}
-	}
-}
-func (cluster) PodsUnknown() error               { return errors.New("grant it") }
-func (cluster) Nodes() iter.Seq[*kubestate.Node] { return nil }
-
-// pod is one that runs on node-1, with a container app.
-func pod(name, kind, owner string, request float64, start int64) *kubestate.Pod {
-	p := &kubestate.Pod{
-		Namespace: "shop", Name: name, Node: "node-1", Start: start, Labels: map[string]string{"pod-template-hash": "5d7bc94f68"},
-		Spec: &kubestate.Spec{Owner: kubestate.Owner{Kind: kind, Name: owner}, Containers: []kubestate.Container{{Name: "app"}}},
-	}
-	if request > 0 {
-		p.Spec.Containers[0].Requests = []kubestate.Amount{{Resource: "cpu", Value: request}, {Resource: "memory", Value: 1 << 20}}
-	}
-	return p
-}
-
-// sampled is a fleet of one node, which answers, and one that does not.
-type sampled struct{ chunks [][]byte }
-
-func (s *sampled) Usage(_ context.Context, q model.Query, _ time.Duration, add func([]byte) error) (coverage.Coverage, error) {
-	var added error
-	_, failed := usage.Node(q, func(yield func([]byte, error) bool) {
-		for _, b := range s.chunks {
-			if !yield(b, nil) {
-				return
-			}
-		}
-	}, func(b []byte) bool {
-		added = errors.Join(added, add(b))
-		return true
-	})
-	return coverage.Coverage{Expected: 2, Asked: 2, Answered: 1, Missing: []coverage.Missing{{Node: "node-2", Outcome: coverage.Timeout}}}, errors.Join(failed, added)
-}
-
-// uses has a pod's container use so many millicores, one after the other.
-func (s *sampled) uses(t *testing.T, pod, container string, millicores ...uint64) {
+func selectWorkloads(t *testing.T, f *fleet, q apiv1.WorkloadRequest) *apiv1.WorkloadResult {
 	t.Helper()
-	b := chunk.NewBuilder(chunk.Header{Pod: model.PodRef{Namespace: "shop", Name: pod}, Block: t0, Resolution: 15 * time.Second})
-	for i, v := range millicores {
-		sample := model.Sample{Name: container}
-		sample.Set(model.CPU, v*1_000_000)
-		sample.Set(model.WorkingSet, v)
-		if err := b.Append(t0+int64(i)*15, []model.Sample{sample}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s.chunks = append(s.chunks, b.AppendChunk(nil))
-}
-
-// from1 are the numbers from 1 on.
-func from1(n int) (all []uint64) {
-	for i := range n {
-		all = append(all, uint64(i+1))
-	}
-	return all
-}
-
-// ask returns a line for each container: what it belongs to, how many pods there are, its
-// request, what it used 95 % of the time, at most, and from how much of the time that is.
-func ask(t *testing.T, s *Source) []string {
-	t.Helper()
-	a, err := s.Select(t.Context(), apiv1.WorkloadRequest{From: t0, To: t0 + 899, Timeout: time.Minute})
+	result, err := f.source().Select(t.Context(), q)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var lines []string
-	for _, w := range a.Workloads {
-		for _, c := range w.Containers {
-			used := "nothing known"
-			if c.P95.CPU != nil {
-				used = fmt.Sprintf("%d %d %d %d", *c.P95.CPU, *c.Max.CPU, *c.P95.Memory, *c.Max.Memory)
-			}
-			lines = append(lines, fmt.Sprintf("%s %s %d-%d %s: %d, %s, %.2f", w.Kind, w.Name, w.Pods, w.Missing, c.Name, c.Requests.CPU, used, c.Covered))
+	return result
+}
+
+// describe lists the counts and statistics that are not zero. Memory is in MiB.
+func describe(p apiv1.WorkloadPods) (text string) {
+	add := func(name string, n uint64) {
+		if n > 0 {
+			text += fmt.Sprintf(" %s=%d", name, n)
 		}
 	}
-	return lines
+	add("pods", uint64(p.Pods))
+	add("ended", uint64(p.Ended))
+	add("guessed", uint64(p.Guessed))
+	add("request", p.Requests.CPU)
+	add("limit", p.Limits.Memory/mebibyte)
+	for _, c := range p.Containers {
+		text += strings.TrimSuffix("; "+c.Name+" "+string(c.Role), " ")
+		add("request", c.Requests.CPU)
+		add("limit", c.Limits.Memory/mebibyte)
+		if c.Max.CPU != nil {
+			add("mean", *c.Mean.CPU)
+			add("p95", *c.P95.CPU)
+			add("max", *c.Max.Memory/mebibyte)
+		}
+		add("restarts", uint64(c.Restarts))
+		add("kills", uint64(c.OOMKills))
+	}
+	return text
 }
 
 func TestWorkloads(t *testing.T) {
-	elsewhere := pod("web-5d7bc94f68-bbbbb", "ReplicaSet", "web-5d7bc94f68", 0.5, 200)
-	elsewhere.Node = "node-2"
-	sidecar := pod("db-0", "StatefulSet", "db", 1, 100)
-	sidecar.Spec.Sidecars = []kubestate.Container{{Name: "proxy", Requests: []kubestate.Amount{{Resource: "cpu", Value: 0.01}}}}
-	s := &Source{Policy: anonymous, Memory: budget.NewMemory(1<<30, 1<<30), Objects: cluster{
-		pod("web-5d7bc94f68-aaaaa", "ReplicaSet", "web-5d7bc94f68", 0.1, 100), elsewhere, sidecar,
-		pod("log-x7k2p", "DaemonSet", "log", 0, 100),
-		pod("report-29912345-abcde", "Job", "report-29912345", 0.2, 100),
-		pod("alone", "", "", 0, 100),
-		pod("etcd-node-1", "Node", "node-1", 0, 100),
-		{Namespace: "shop", Name: "sampled"}, // only samples tell of it
-	}}
-	f := &sampled{}
-	s.Fleet = f
-	f.uses(t, "alone", "app", from1(60)...)
-	f.uses(t, "db-0", "proxy", 7)
-	f.uses(t, "db-1", "app", 3) // it was scaled down
-	f.uses(t, "gone", "app", 1000)
-	f.uses(t, "log-zzzzz", "debug", 5, 5, 5, 5)
-	f.uses(t, "report-29912300-abcde", "app", from1(20)...)
-	f.uses(t, "web-5d7bc94f68-aaaaa", "app", from1(50)...)
-	f.uses(t, "web-77777b4c5d-ccccc", "app", from1(60)...) // of the version before
-	f.uses(t, "web-frontend-ccccc", "app", 1000)           // of another workload, which is gone
-	want := []string{
-		"Pod alone 1-0 app: 0, 57 60 57 60, 1.00",
-		"StatefulSet db 1-0 app: 1000, 3 3 3 3, 0.07",
-		"StatefulSet db 1-0 proxy: 10, 7 7 7 7, 0.07",
-		"StaticPod etcd 1-0 app: 0, nothing known, 0.00",
-		"DaemonSet log 1-0 app: 0, nothing known, 0.00",
-		"DaemonSet log 1-0 debug: 0, 5 5 5 5, 0.07",
-		"CronJob report 1-0 app: 200, 19 20 19 20, 0.33",
-		// Of 110 samples, 105 are at most 55: each number to 50 twice, and 5 more.
-		"Deployment web 2-1 app: 500, 55 60 55 60, 1.00",
+	const web, report = "ReplicaSet/web-1 Deployment/web", "Job/report-29912345 CronJob/report"
+	for name, c := range map[string]struct {
+		build func(*testing.T, *fleet)
+		want  []string
+	}{
+		"a rollout": {func(t *testing.T, f *fleet) {
+			f.start(t0-hour, "web-a", web, limit("memory", 64*mebibyte)).uses(t, "app", t0, 30, 100).change(t0 + hour)
+			f.start(t0+hour, "web-b", web, limit("memory", 128*mebibyte), on("node-2")).uses(t, "app", t0+hour, 10, 20)
+			f.start(t0+hour+60, "web-undone", web, limit("memory", mebibyte)).change(t0 + hour + 90)
+			f.start(t0-hour, "web-before", web).change(t0 - 1)
+			f.start(t0+2*hour, "web-after", web)
+		}, []string{"Deployment web: pods=1 ended=2; app limit=128 mean=80 p95=100 max=100"}},
+		"a CronJob that finished before the watch": {func(t *testing.T, f *fleet) {
+			f.since = t0 + hour
+			f.start(t0, "report-29912345-x7k2p", report, terminates(t0+300, "Completed", "Succeeded")).uses(t, "app", t0, 5, 90)
+		}, []string{"CronJob report: ended=1; app mean=90 p95=90 max=90"}},
+		"pods that finished before the period": {func(_ *testing.T, f *fleet) {
+			f.start(t0-hour, "report-a", report, terminates(t0-hour, state.OOMKilled, "Failed"))
+			f.start(t0-hour, "once-a", "Job/once", terminates(t0-hour, "Completed", "Succeeded"))
+		}, []string{"CronJob report:; app"}},
+		"kills without samples": {func(_ *testing.T, f *fleet) {
+			f.start(t0-hour, "web-a", web).crashes(t0 - 100).crashes(t0).crashes(t0 + 100).crashes(t0 + 2*hour - 1)
+			f.start(t0, "once-a", "Job/once").change(t0+5, terminates(t0+4, state.OOMKilled, "Running")).
+				change(t0+6, func(o *state.Object) { o.Pod.Phase = "Failed" }).change(t0 + 99)
+		}, []string{"Job once: ended=1; app kills=1", "Deployment web: pods=1; app restarts=2 kills=3"}},
+		"restarts before the watch": {func(_ *testing.T, f *fleet) {
+			f.since = t0 + hour
+			eight := func(o *state.Object) { o.Pod.Containers[0].Restarts = 8 }
+			f.start(t0, "new", "", terminates(t0+60, state.OOMKilled, "Running"), restarts(t0+70), eight)
+			f.start(t0-hour, "old", "", terminates(t0+60, state.OOMKilled, "Running"), restarts(t0+70), eight)
+		}, []string{"Pod new: pods=1; app restarts=8 kills=1", "Pod old: pods=1; app restarts=1 kills=1"}},
+		"roles and pod-level resources": {func(t *testing.T, f *fleet) {
+			f.start(t0-hour, "db-0", "StatefulSet/db", composite).uses(t, "proxy", t0, 1, 7).uses(t, "debug", t0, 1, 3)
+		}, []string{"StatefulSet db: pods=1 request=2000 limit=4096; app; boot init; debug mean=3 p95=3 max=3; proxy sidecar request=570 mean=7 p95=7 max=7"}},
+		"pending pods": {func(_ *testing.T, f *fleet) {
+			f.start(t0, "web-a", web, on("")).change(t0 + 60)
+			f.start(t0+60, "web-a", web)
+			f.start(t0, "web-b", web, on(""))
+		}, []string{"Deployment web: pods=2; app"}},
+		"a period before the watch": {func(t *testing.T, f *fleet) {
+			f.since = t0 + 3*hour
+			f.start(t0, "odd", web).uses(t, "app", t0, 2, 10)
+			f.start(t0+3*hour, "later", "")
+		}, []string{"Deployment web: pods=1; app mean=10 p95=10 max=10"}},
+		"pods that nobody saw": {func(t *testing.T, f *fleet) {
+			f.since = t0 + hour
+			f.start(t0, "web-5d7bc94f68-x7k2p", web)
+			f.unseen("web-77777b4c5d-bbbbb").uses(t, "app", t0, 20, 30).uses(t, "proxy", t0, 1, 1)
+			f.unseen("web-frontend-bbbbb").uses(t, "app", t0, 1, 999)
+			f.unseen("db-0").uses(t, "app", t0, 1, 10)
+			f.start(t0+hour, "db-0", "StatefulSet/db").uses(t, "app", t0+hour, 1, 20)
+		}, []string{
+			"StatefulSet db: pods=1 guessed=1; app mean=15 p95=20 max=20",
+			"Deployment web: pods=1 guessed=1; app mean=30 p95=30 max=30; proxy mean=1 p95=1 max=1", "2 guessed, 1 unassigned",
+		}},
+		"a name that fits two workloads": {func(t *testing.T, f *fleet) {
+			f.start(t0, "a", "DaemonSet/log")
+			f.start(t0, "b", "Job/log")
+			f.unseen("log-x7k2p").uses(t, "app", t0, 1, 1)
+		}, []string{"DaemonSet log: pods=1; app", "Job log: pods=1; app", "0 guessed, 1 unassigned"}},
+		"a missing node": {func(_ *testing.T, f *fleet) {
+			f.missing = "node-2"
+			f.start(t0, "etcd-node-1", "Node/node-1")
+			f.start(t0, "etcd-node-2", "Node/node-2", on("node-2"))
+		}, []string{"StaticPod etcd: pods=2; app", "1 missing"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := new(fleet)
+			c.build(t, f)
+			result := selectWorkloads(t, f, twoHours)
+			var got []string
+			for _, w := range result.Workloads {
+				if got = append(got, w.Kind+" "+w.Name+":"+describe(w.WorkloadPods)); w.Missing > 0 {
+					got = append(got, fmt.Sprint(w.Missing, " missing"))
+				}
+			}
+			if result.Guessed+result.Unassigned > 0 {
+				got = append(got, fmt.Sprintf("%d guessed, %d unassigned", result.Guessed, result.Unassigned))
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("got  %q\nwant %q", got, c.want)
+			}
+		})
 	}
-	if got := ask(t, s); !slices.Equal(got, want) {
-		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+}
+
+// The pods of a StatefulSet have one name, and each counts for its own revision.
+func TestRevisions(t *testing.T) {
+	f := new(fleet)
+	f.start(t0, "other", "")
+	f.start(t0-hour, "db-0", "StatefulSet/db", label("controller-revision-hash", "old"), limit("memory", 64*mebibyte)).
+		uses(t, "app", t0, 5, 60).crashes(t0 + 200).change(t0 + 299)
+	f.start(t0+300, "db-0", "StatefulSet/db", label("controller-revision-hash", "new")).uses(t, "app", t0+300, 5, 100)
+	q := twoHours
+	q.Namespace, q.Workload = "shop", state.Owner{Kind: "statefulset", Name: "db"}
+	var got []string
+	for _, w := range selectWorkloads(t, f, q).Workloads {
+		got = append(got, w.Name)
+		for _, r := range w.Revisions {
+			got = append(got, fmt.Sprintf("%s %v %d-%d:%s", r.Name, r.Current, r.First-t0, r.Last-t0, describe(r.WorkloadPods)))
+		}
+	}
+	want := []string{"db", "old false 0-299: ended=1; app limit=64 mean=60 p95=60 max=60 restarts=1 kills=1", "new true 300-7199: pods=1; app mean=100 p95=100 max=100"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
+func TestRecommendations(t *testing.T) {
+	const job = "Job/a"
+	for name, c := range map[string]struct {
+		build func(*testing.T, *fleet)
+		want  [4]uint64 // the request and limit of CPU, and of memory in MiB
+	}{
+		"a peak": {func(t *testing.T, f *fleet) {
+			f.start(t0, "a", job, limit("cpu", 1)).uses(t, "app", t0, 61, 63).uses(t, "app", t0+hour+60, 1, 400)
+		}, [4]uint64{73, 500, 74, 500}},
+		"idle, without a CPU limit": {func(t *testing.T, f *fleet) { f.start(t0, "a", job).uses(t, "app", t0, 61, 1) }, [4]uint64{10, 0, 16, 16}},
+		"less than an hour":         {func(t *testing.T, f *fleet) { f.start(t0, "a", job).uses(t, "app", t0, 59, 100) }, [4]uint64{}},
+		"a completed run": {func(t *testing.T, f *fleet) {
+			f.start(t0, "a", job).uses(t, "app", t0, 20, 100).change(t0+1200, terminates(t0+1200, "Completed", "Succeeded"))
+		}, [4]uint64{115, 0, 115, 125}},
+		"too few samples": {func(t *testing.T, f *fleet) {
+			f.start(t0, "a", job).uses(t, "app", t0, 19, 100).change(t0+1200, terminates(t0+1200, "Completed", "Succeeded"))
+		}, [4]uint64{}},
+		"killed at start-up": {func(_ *testing.T, f *fleet) { f.start(t0, "a", job, limit("memory", 128*mebibyte)).crashes(t0 + 1) }, [4]uint64{0, 0, 128, 192}},
+		"killed, and just resized": {func(_ *testing.T, f *fleet) {
+			f.start(t0, "a", job, limit("memory", 128*mebibyte)).crashes(t0+1).change(t0+60, limit("memory", 512*mebibyte))
+		}, [4]uint64{}},
+		"killed at the previous limit": {func(t *testing.T, f *fleet) {
+			f.start(t0, "a", job, limit("memory", 128*mebibyte)).crashes(t0 + 1).change(t0 + 60)
+			f.start(t0+60, "b", job, limit("memory", 512*mebibyte)).uses(t, "app", t0+60, 61, 100)
+		}, [4]uint64{115, 0, 128, 192}},
+		"killed with the previous image": {func(t *testing.T, f *fleet) {
+			f.start(t0, "a", job, limit("memory", 512*mebibyte)).uses(t, "app", t0, 9, 500).crashes(t0 + 1).change(t0 + 600)
+			f.start(t0+60, "b", job, limit("memory", 512*mebibyte), image("app:2")).uses(t, "app", t0+60, 61, 100)
+		}, [4]uint64{115, 0, 115, 125}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := new(fleet)
+			c.build(t, f)
+			r := selectWorkloads(t, f, twoHours).Workloads[0].Containers[0].Recommended
+			if got := [4]uint64{r.Requests.CPU, r.Limits.CPU, r.Requests.Memory / mebibyte, r.Limits.Memory / mebibyte}; got != c.want {
+				t.Errorf("got %v, want %v", got, c.want)
+			}
+		})
+	}
+}
+
+func TestManualQuotesTheRule(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/api.md")
+	if err != nil || !strings.Contains(strings.ReplaceAll(string(page), "\n> ", " "), Rule) {
+		t.Errorf("docs/api.md does not quote the rule: %v", err)
 	}
 }
 
 func TestRefusals(t *testing.T) {
-	many := make(cluster, maxContainers+1)
-	for i := range many {
-		many[i] = pod(fmt.Sprint("pod-", i), "", "", 0, 0)
+	many := new(fleet)
+	for i := range maxContainers/100 + 1 {
+		many.start(t0, fmt.Sprint("pod-", i), "", func(o *state.Object) {
+			for j := range 99 {
+				o.Pod.Spec.Containers = append(o.Pod.Spec.Containers, state.Container{Name: fmt.Sprint(j)})
+			}
+		})
 	}
 	for name, c := range map[string]struct {
-		objects kubestate.Source
+		fleet   *fleet
 		code    query.Code
-		says    string
+		message string
 	}{
-		"nobody asks the API server": {nil, query.Unavailable, "--resource-metrics"},
-		"no rights":                  {cluster(nil), query.Unavailable, "grant it"},
-		"too many":                   {many, query.Invalid, "query one namespace"},
+		"no watch": {&fleet{unrecorded: errors.New("grant it")}, query.Unavailable, "grant it"},
+		"too many": {many, query.Invalid, "query one namespace"},
 	} {
-		s := &Source{Policy: anonymous, Memory: budget.NewMemory(1<<30, 1<<30), Objects: c.objects} // no fleet, since it must not be queried
-		_, err := s.Select(t.Context(), apiv1.WorkloadRequest{})
-		if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != c.code || !strings.Contains(e.Message, c.says) {
+		_, err := c.fleet.source().Select(t.Context(), twoHours)
+		if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != c.code || !strings.Contains(e.Message, c.message) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestRefusedWhileMemoryIsInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := new(fleet)
+		f.start(t0, "a", "")
+		s := f.source()
+		s.Memory = budget.NewMemory(16000, 16000)
+		other, err := s.Memory.Open(t.Context(), 13000, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer other.Close()
+		_, err = s.Select(t.Context(), twoHours)
+		if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.TooManyRequests {
+			t.Errorf("got %v, want too many requests", err)
+		}
+	})
+}
+
+func TestMemoryDoesNotFollowEndedPods(t *testing.T) {
+	f := new(fleet)
+	for i := range int64(1000) {
+		f.start(t0+i, fmt.Sprint("report-", i), fmt.Sprintf("Job/report-%d CronJob/report", i), on(fmt.Sprint("node-", i%100))).
+			uses(t, "app", t0, 1, 100).change(t0 + i + 5)
+	}
+	s := f.source()
+	s.Memory = budget.NewMemory(16000, 16000)
+	if result, err := s.Select(t.Context(), twoHours); err != nil || result.Workloads[0].Ended != 1000 {
+		t.Errorf("got %+v, %v", result, err)
 	}
 }

@@ -63,7 +63,8 @@ func aggregator(t *testing.T) string {
 	answer("GET /api/v1/pod/shop/cart-0", func(r *http.Request) string { return `{"pods":[` + cart(r) + `],` + coverage + `}` })
 	const workloads = `{"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","pods":9,"containers":[{"name":"log","p95":{"cpu":1},"max":{"cpu":2},"covered":0.5}]},
 		{"namespace":"shop","kind":"Deployment","name":"cart","pods":3,"containers":[{"name":"app","requests":{"cpu":100,"memory":268435456},"limits":{"memory":536870912},
-			"p95":{"cpu":11,"memory":134217728},"max":{"cpu":250,"memory":150000000},"covered":1}]}],"total":2,` + coverage + `}`
+			"p95":{"cpu":11,"memory":134217728},"max":{"cpu":250,"memory":150000000},"covered":1,"oomKills":2,
+			"recommended":{"requests":{"cpu":13,"memory":536870912},"limits":{"memory":805306368}}}]}],"total":2,` + coverage + `}`
 	answer("GET /api/v1/workload", func(*http.Request) string { return workloads })
 	answer("GET /api/v1/workload/shop", func(*http.Request) string { return workloads })
 	answer("GET /debug/nodes/node-1/", func(*http.Request) string { return `{"problems":[]}` })

@@ -26,7 +26,8 @@ func newWorkloads(o *options) *cobra.Command {
 	var all bool
 	c := &cobra.Command{Use: "workloads", Aliases: []string{"workload", "resources"}, Short: "Compare containers' requests with their usage", Args: cobra.NoArgs,
 		Long: "Compare the requests and limits of the containers of Deployments, StatefulSets and so on with their usage.\n" +
-			"95 % of the time, none of a workload's pods used more than P95.",
+			"95 % of the time, none of a workload's pods used more than P95.\n" +
+			"With -o wide, RECOMMENDED is a request and a limit, from P95, HIGHEST and OOM kills.",
 		Example: "  kubectl rollcall workloads -n shop\n  kubectl rollcall workloads -A --sort memory -o csv",
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := oneOf("sort", sort, workloadSorts); err != nil {
@@ -78,7 +79,7 @@ func (r *workloads) order(by string) {
 			if by == "memory" {
 				request, used = c.Requests.Memory, c.P95.Memory
 			}
-			if request != nil && used != nil && by != "name" {
+			if request != nil && used != nil && by != "name" && c.Role != "init" {
 				sum += max(0, *request-*used) * int64(w.Pods)
 			}
 		}
@@ -92,7 +93,7 @@ func (r *workloads) remarks() []string { return r.coverage.remarks(time.Local) }
 func (r *workloads) table(wide bool) [][]string {
 	rows := [][]string{{"WORKLOAD", "CONTAINER", "PODS", "CPU REQUEST", "P95", "HIGHEST", "LIMIT", "MEMORY REQUEST", "P95", "HIGHEST", "LIMIT"}}
 	if wide {
-		rows[0] = append(rows[0], "SAMPLES OF "+r.Since)
+		rows[0] = append(rows[0], "SAMPLES OF "+r.Since, "OOM KILLS", "RECOMMENDED CPU", "RECOMMENDED MEMORY")
 	}
 	if r.namespaces {
 		rows[0] = slices.Insert(rows[0], 0, "NAMESPACE")
@@ -103,7 +104,9 @@ func (r *workloads) table(wide bool) [][]string {
 				millicores(c.Requests.CPU), millicores(c.P95.CPU), millicores(c.Max.CPU), millicores(c.Limits.CPU),
 				mebibytes(c.Requests.Memory), mebibytes(c.P95.Memory), mebibytes(c.Max.Memory), mebibytes(c.Limits.Memory)}
 			if wide {
-				row = append(row, fmt.Sprintf("%.0f%%", 100*c.Covered))
+				requests, limits := c.Recommended.Requests, c.Recommended.Limits
+				row = append(row, fmt.Sprintf("%.0f%%", 100*c.Covered), strconv.Itoa(c.OOMKills),
+					millicores(requests.CPU)+" / "+millicores(limits.CPU), mebibytes(requests.Memory)+" / "+mebibytes(limits.Memory))
 			}
 			if r.namespaces {
 				row = slices.Insert(row, 0, w.Namespace)
@@ -115,7 +118,10 @@ func (r *workloads) table(wide bool) [][]string {
 }
 
 func (r *workloads) records() [][]string {
-	rows := [][]string{{"namespace", "kind", "name", "container", "pods", "cpuRequest", "cpuP95", "cpuHighest", "cpuLimit", "memoryRequest", "memoryP95", "memoryHighest", "memoryLimit", "covered"}}
+	rows := [][]string{{
+		"namespace", "kind", "name", "container", "pods", "cpuRequest", "cpuP95", "cpuHighest", "cpuLimit", "memoryRequest", "memoryP95", "memoryHighest", "memoryLimit", "covered",
+		"oomKills", "recommendedCpuRequest", "recommendedCpuLimit", "recommendedMemoryRequest", "recommendedMemoryLimit",
+	}}
 	for _, w := range r.Items {
 		for _, c := range w.Containers {
 			row := []string{w.Namespace, w.Kind, w.Name, c.Name, strconv.Itoa(w.Pods)}
@@ -124,7 +130,9 @@ func (r *workloads) records() [][]string {
 			} {
 				row = append(row, plain(v))
 			}
-			rows = append(rows, append(row, strconv.FormatFloat(c.Covered, 'f', 2, 64)))
+			requests, limits := c.Recommended.Requests, c.Recommended.Limits
+			rows = append(rows, append(row, strconv.FormatFloat(c.Covered, 'f', 2, 64), strconv.Itoa(c.OOMKills),
+				plain(requests.CPU), plain(limits.CPU), plain(requests.Memory), plain(limits.Memory)))
 		}
 	}
 	return rows

@@ -64,6 +64,18 @@ type WorkloadContainer struct {
 	P95      Resources `json:"p95,omitzero"`
 	Max      Resources `json:"max,omitzero"`
 	Covered  float64   `json:"covered"`
+	// Role is init or sidecar, or empty for a main container.
+	Role string `json:"role,omitempty"`
+	// OOMKills counts those in the time range.
+	OOMKills int `json:"oomKills,omitempty"`
+	// Recommended is zero if there is too little data.
+	Recommended Recommendation `json:"recommended,omitzero"`
+}
+
+// A Recommendation holds the requests and limits that suit a container's usage.
+type Recommendation struct {
+	Requests Resources `json:"requests,omitzero"`
+	Limits   Resources `json:"limits,omitzero"`
 }
 
 // Resources holds CPU in millicores and memory in bytes. A nil value is

@@ -21,7 +21,11 @@ const maxTime = 1 << 40
 
 // Usage is the operation that summarizes the pods of a period by workload and revision. The query's
 // filter may end later than the period, to find the owners of pods that were first seen afterwards.
-type Usage struct{ period.Period }
+type Usage struct {
+	period.Period
+	// NoSamples summarizes only the states.
+	NoSamples bool `json:"noSamples,omitempty"`
+}
 
 // Samples returns the query for the samples of the period.
 func (u *Usage) Samples(f *state.Filter) model.Query {
@@ -43,7 +47,7 @@ func (u *Usage) Run(s *state.Source, f *state.Filter, yield func([]byte) error) 
 		}
 	}
 	var unreadable error
-	if s.Node != "" && s.Chunks != nil && !u.Empty() {
+	if s.Node != "" && !u.NoSamples && !u.Empty() {
 		_, unreadable = usage.Read(j.query, j.noteUIDs(s.Chunks(j.query)), j.addSeries)
 	}
 	for _, r := range j.records {

@@ -15,7 +15,8 @@ export class PodView {
     const { time } = page.state;
     // Fetch every slot for any range, because the maximum and the 95th
     // percentile must cover all samples.
-    this.containers = new History(time, Infinity, response => response.pods.flatMap(pod => pod.containers.map(container => [container.name, container.metrics, container.starts])));
+    this.containers = new History(time, Infinity, response => response.pods.flatMap(pod => pod.containers)
+      .filter(({ role, metrics }) => role !== 'init' || metrics.length).map(container => [container.name, container.metrics, container.starts]));
     this.pod = new History(time, 300, response => response.pods.map(pod => [pod.name, pod.metrics ?? []]));
     this.cpu = new Chart(page, 'CPU', cores);
     this.memory = new Chart(page, 'Memory', bytes);

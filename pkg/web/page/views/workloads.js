@@ -24,8 +24,9 @@ export class WorkloadsView {
     this.retry = new Retry();
     this.table = new Table({ title: 'Containers', sort: 'cpuunused', some: 30 });
     this.verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
+    this.rule = h('p');
     this.element = h('div', {}, h('h1', {}, 'Workloads', namespace ? h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace)) : ''),
-      this.verdict, this.table.element);
+      this.verdict, this.table.element, this.rule);
   }
 
   async update(report) {
@@ -34,7 +35,7 @@ export class WorkloadsView {
     // the range has passed.
     if (this.fetchedAt > now() - time.seconds / 100 && !this.retry.due) return;
     const when = time.start ? { start: time.start, end: time.end } : { window: time.seconds };
-    const { workloads, coverage } = await page.get(path, when);
+    const { workloads, coverage, recommendationRule } = await page.get(path, when);
     this.fetchedAt = now();
     this.retry.after(coverage);
     report('history', coverage);
@@ -46,6 +47,7 @@ export class WorkloadsView {
       this.covered < most ? `The samples cover ${duration(this.covered * time.seconds)}. ` : '',
       more ? h('span', { class: 'warm' }, `${count(more, 'container')} used more than requested, or ${near * 100} % of the memory limit. `) : '',
       h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'));
+    this.rule.replaceChildren(h('small', {}, 'Recommended is a request and a limit. ', recommendationRule ?? ''));
     this.table.show(rows, { title: count(rows.length, 'container'), columns: [
       { key: 'name', title: 'Workload', value: ({ name, container }) => `${name}/${container}`, cell: row => this.name(row) },
       { key: 'pods', title: 'Pods', number: true, class: 'minor', value: ({ pods }) => pods, cell: ({ pods, podsMissing }) => [podsMissing ? h('small', { class: 'bad' }, `${podsMissing} missing `) : '', pods.toLocaleString('en')] },
@@ -53,23 +55,26 @@ export class WorkloadsView {
     ] });
   }
 
-  name({ namespace, kind, name, container, several, covered }) {
+  name({ namespace, kind, name, container, several, covered, oomKills }) {
     const { page } = this, { seconds } = page.state.time;
     const note = covered === 0 ? 'no samples' : covered < most * this.covered ? `only ${duration(covered * seconds)}` : '';
     return [name, several ? h('b', {}, ` ${container}`) : '', ' ', h('small', {}, kind), ' ',
-      this.namespace ? '' : [h('small', {}, h('a', { href: workloadsLink(page, namespace) }, namespace)), ' '], note ? h('small', {}, note) : ''];
+      this.namespace ? '' : [h('small', {}, h('a', { href: workloadsLink(page, namespace) }, namespace)), ' '], note ? h('small', {}, note) : '',
+      oomKills ? [' ', h('small', { class: 'bad' }, count(oomKills, 'OOM kill'))] : ''];
   }
 }
 
-function row(workload, { name, requests, limits, p95, max, covered }, several) {
+function row(workload, { name, role, requests, limits, p95, max, covered, oomKills, recommended }, several) {
   const resource = metric => {
     const request = requests?.[metric] ?? NaN, limit = limits?.[metric] ?? NaN, usual = p95?.[metric] ?? NaN, top = max?.[metric] ?? NaN;
     // Only the memory limit counts: it kills the container, whereas the CPU
     // limit throttles it.
     const state = usual > request || (metric === 'memory' && top >= near * limit);
-    return { request, limit, usual, top, state, unused: Math.max(0, request - usual) * workload.pods };
+    const advice = [recommended?.requests?.[metric] ?? NaN, recommended?.limits?.[metric] ?? NaN];
+    // An init container holds its request only while its pod starts.
+    return { request, limit, usual, top, state, advice, unused: role === 'init' ? NaN : Math.max(0, request - usual) * workload.pods };
   };
-  return { ...workload, container: name, several, covered, cpu: resource('cpu'), memory: resource('memory') };
+  return { ...workload, container: name, several, covered, oomKills, cpu: resource('cpu'), memory: resource('memory') };
 }
 
 // columns returns the columns for CPU or memory.
@@ -80,6 +85,8 @@ function columns(metric, title, unit, rows) {
   return [
     { key: metric, title: `${title} (${scale.name})`, number: true, value: ({ [metric]: { usual, request } }) => usual / request, cell: row => gauge(row[metric], scale) },
     column('top', 'highest'), column('limit', 'limit'), column('unused', `unused (${together.name})`, together),
+    { key: `${metric}advice`, title: 'recommended', number: true, class: 'minor', value: row => row[metric].advice[0],
+      cell: ({ [metric]: { advice: [request, limit] } }) => scale.write(request) + (limit ? ` / ${scale.write(limit)}` : '') },
   ];
 }
 

@@ -1,0 +1,75 @@
+package workloads
+
+import (
+	"cmp"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
+)
+
+// Rule states how recommendations are computed. docs/api.md quotes it.
+const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request; " +
+	"CPU gets a limit only if it has one. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
+	"is at least 50 % more. Only the revisions with the container's current image count. They must have 20 samples, which span an hour " +
+	"or include a completed pod. With less data, only an OOM kill at the current limit or above gives a recommendation, for memory."
+
+const (
+	// The margins, in percent. Samples miss short peaks, so a limit has the larger one. An OOM kill shows
+	// only that the need was higher, so its margin is the largest.
+	requestMargin, limitMargin, killMargin = 15, 25, 50
+	// minCPU and minMemory are the smallest requests, in millicores and bytes. Smaller ones save nothing.
+	minCPU, minMemory = 10, 16 * mebibyte
+	// minSamples is the fewest samples whose 95th percentile is not their maximum. minSpan, in seconds,
+	// keeps the start-up of a new image from deciding alone.
+	minSamples, minSpan = 20, 3600
+
+	mebibyte = 1 << 20
+)
+
+// recommend applies [Rule] to a container. current is the specification of the workload's newest pod.
+// Another image may have other needs, whereas a revision that changes only resources or configuration
+// must not discard the evidence.
+func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Recommendation) {
+	spec := current.Container(container)
+	if spec.Name == "" {
+		return r
+	}
+	var used workload.Container
+	completed := false
+	for _, revision := range g.revisions {
+		if then := revision.Spec.Container(container); then.Name == "" || then.Image != spec.Image {
+			continue
+		}
+		completed = completed || revision.Completed > 0
+		for _, c := range revision.Containers {
+			if c.Name == container {
+				used.Merge(c)
+			}
+		}
+	}
+	cpu, memory, span := &used.Use.CPU, &used.Use.Memory, used.Sampled.To-used.Sampled.From
+	longEnough := span >= minSpan || completed
+	if longEnough && cpu.Len() >= minSamples {
+		r.Requests.CPU = max(minCPU, plus(cpu.Quantile(quantile), requestMargin, 1))
+		if spec.Limits.Of("cpu") > 0 {
+			r.Limits.CPU = max(r.Requests.CPU, plus(cpu.Highest, limitMargin, 1))
+		}
+	}
+	limit := cmp.Or(amounts(spec.Limits).Memory, amounts(current.Limits).Memory)
+	if longEnough && memory.Len() >= minSamples || limit > 0 && used.KilledAt >= limit {
+		r.Requests.Memory, r.KilledAt = max(minMemory, plus(used.KilledAt, 0, mebibyte)), used.KilledAt
+		if memory.Len() > 0 {
+			r.Requests.Memory = max(r.Requests.Memory, plus(memory.Quantile(quantile), requestMargin, mebibyte))
+		}
+		r.Limits.Memory = max(r.Requests.Memory, plus(memory.Highest, limitMargin, mebibyte), plus(used.KilledAt, killMargin, mebibyte))
+	}
+	if r.Requests != (apiv1.Amounts{}) {
+		r.Samples, r.Seconds = max(cpu.Len(), memory.Len()), span
+	}
+	return r
+}
+
+// plus adds a percentage to a value, and rounds up to a multiple of unit.
+func plus(v, percent, unit uint64) uint64 {
+	return (v*(100+percent) + 100*unit - 1) / (100 * unit) * unit
+}

@@ -1,0 +1,121 @@
+package apiv1
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// Workloads reports workloads with the requests and usage of their containers.
+// It returns the same errors as a [query.Source].
+type Workloads interface {
+	Select(ctx context.Context, q WorkloadRequest) (*WorkloadResult, error)
+}
+
+// A WorkloadRequest selects the workloads of a namespace, or of all namespaces
+// if Namespace is empty. From and To bound the slots, in Unix seconds.
+type WorkloadRequest struct {
+	Namespace string
+	// Workload, unless it is zero, selects one workload with its revisions. The case of its kind is ignored.
+	Workload state.Owner
+	From, To int64
+	Timeout  time.Duration
+}
+
+// A WorkloadResult holds the sorted workloads and their coverage.
+type WorkloadResult struct {
+	Workloads []Workload
+	// Guessed and Unassigned count the pods that have samples but no recorded state: those that were
+	// assigned to a workload by their names, and those that could not be.
+	Guessed, Unassigned int
+	// Rule states how the recommendations are computed.
+	Rule     string
+	Coverage coverage.Coverage
+}
+
+// A Workload is the top-level owner of a set of pods, such as a Deployment.
+type Workload struct {
+	Namespace string `json:"namespace"`
+	Kind      string `json:"kind"`
+	Name      string `json:"name"`
+	// Missing is the number of Pods on nodes that did not respond.
+	Missing int `json:"podsMissing,omitempty"`
+	WorkloadPods
+	// Revisions lists the newest revisions, oldest first. NotListed counts the others.
+	Revisions []Revision `json:"revisions,omitempty"`
+	NotListed int        `json:"revisionsNotListed,omitempty"`
+}
+
+// WorkloadPods summarizes the pods of a workload or a revision. Images, requests and limits are those
+// of the newest pod.
+type WorkloadPods struct {
+	// Pods is the number of pods that were running or pending at the end of the period, and Ended of
+	// those that ended in it. Guessed counts further pods, which were assigned by their names.
+	Pods    int `json:"pods"`
+	Ended   int `json:"podsEnded,omitempty"`
+	Guessed int `json:"podsGuessed,omitempty"`
+	// Requests and Limits are those of a pod as a whole, not the sums of its containers'.
+	Requests   Amounts             `json:"requests,omitzero"`
+	Limits     Amounts             `json:"limits,omitzero"`
+	Containers []WorkloadContainer `json:"containers"`
+}
+
+// A Revision summarizes the pods that were created from one template.
+type Revision struct {
+	// Name is the hash of the template. It is empty for the pods that were assigned by their names.
+	Name string `json:"name"`
+	// Current is set for the revision of the workload's newest pod.
+	Current bool `json:"current,omitempty"`
+	// First and Last bound the time in which it had pods in the period, in Unix seconds.
+	First int64 `json:"first,omitempty"`
+	Last  int64 `json:"last,omitempty"`
+	WorkloadPods
+}
+
+// A WorkloadContainer summarizes the containers of one name in a workload's
+// pods.
+type WorkloadContainer struct {
+	Name     string     `json:"name"`
+	Role     state.Role `json:"role,omitempty"`
+	Image    string     `json:"image,omitempty"`
+	Requests Amounts    `json:"requests,omitzero"`
+	Limits   Amounts    `json:"limits,omitzero"`
+	// Mean is the mean of the samples, P95 their 95th percentile, and Max their maximum.
+	Mean Used `json:"mean,omitzero"`
+	P95  Used `json:"p95,omitzero"`
+	Max  Used `json:"max,omitzero"`
+	// Covered is the share of the time range that has samples.
+	Covered float64 `json:"covered"`
+	// Restarts and OOMKills count those in the period.
+	Restarts int `json:"restarts,omitempty"`
+	OOMKills int `json:"oomKills,omitempty"`
+	// Recommended is zero in a revision, and if there is too little data.
+	Recommended Recommendation `json:"recommended,omitzero"`
+}
+
+// A Recommendation holds the requests and limits that suit a container's usage.
+type Recommendation struct {
+	Requests Amounts `json:"requests,omitzero"`
+	Limits   Amounts `json:"limits,omitzero"`
+	// Samples is the number of samples that it is based on. Seconds is the time that they span.
+	Samples uint64 `json:"samples"`
+	Seconds int64  `json:"seconds"`
+	// KilledAt is the highest memory limit at which the container was OOM-killed, in bytes.
+	KilledAt uint64 `json:"oomKilledAt,omitempty"`
+}
+
+// Used holds CPU in millicores and memory in bytes. A field is nil if there are
+// no samples of it.
+type Used struct {
+	CPU    *uint64 `json:"cpu,omitempty"`
+	Memory *uint64 `json:"memory,omitempty"`
+}
+
+// Compare orders by namespace, name and kind.
+func (w Workload) Compare(o Workload) int {
+	return cmp.Or(strings.Compare(w.Namespace, o.Namespace), strings.Compare(w.Name, o.Name), strings.Compare(w.Kind, o.Kind))
+}

@@ -24,6 +24,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
@@ -252,6 +253,26 @@ func (o objects) Pods(namespace string) iter.Seq[*kubestate.Pod] {
 	}
 }
 
+// recorder returns a recorder that has watched the cluster's nodes and pods from now on.
+func (c *cluster) recorder() *changelog.Recorder {
+	var nodes, pods []changelog.Change
+	for _, name := range c.Nodes() {
+		nodes = append(nodes, changelog.Change{Ref: state.Ref{Kind: state.KindNode, Name: name, UID: name}, Version: state.Version{Serial: 1, Object: &state.Object{
+			Node: &state.Node{Capacity: state.Amounts{{Resource: "cpu", Value: float64(c.busy)}}},
+		}}})
+	}
+	for _, p := range c.pods() {
+		app := state.Container{Name: "app", Resources: state.Resources{Requests: state.Amounts{{Resource: "cpu", Value: float64(p.cpu)}}}}
+		pods = append(pods, changelog.Change{Ref: state.Ref{Kind: state.KindPod, Namespace: p.namespace, Name: p.name, UID: p.name}, Version: state.Version{Serial: 1, Object: &state.Object{
+			Pod: &state.Pod{Node: p.node, Phase: "Running", Spec: &state.PodSpec{Containers: []state.Container{app}}},
+		}}})
+	}
+	r := changelog.New(changelog.Config{})
+	r.Replace(state.KindNode, nodes)
+	r.Replace(state.KindPod, pods)
+	return r
+}
+
 // A user is what somebody may see.
 type user struct {
 	nodes, all bool
@@ -460,6 +481,7 @@ func answers(t *testing.T, c *cluster) map[string]map[string]string {
 	all := map[string]map[string]string{}
 	synctest.Test(t, func(t *testing.T) {
 		c.begin = time.Now().Unix()
+		a.Fleet().Recorder = c.recorder()
 		time.Sleep(45 * time.Minute)
 		reg := prometheus.NewRegistry()
 		asking := fanout.New(fanout.Config{}, c, reg)
@@ -520,6 +542,11 @@ func TestCallersSeeTheirOwn(t *testing.T) {
 		}
 		if got := one[noCaller][path]; strings.HasPrefix(got, "200") {
 			t.Errorf("%s succeeds without a caller:\n%.300s", path, got)
+		}
+	}
+	for path, response := range one["tenant"] {
+		if (strings.HasPrefix(path, "/api/v1/workload/shop") || strings.HasPrefix(path, "/api/v1/pod?labelSelector=!tier&start")) && !strings.Contains(response, `"name":"cart"`) {
+			t.Errorf("%s lacks the tenant's pod:\n%.300s", path, response)
 		}
 	}
 	differ := 0

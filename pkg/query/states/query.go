@@ -59,7 +59,7 @@ type Query struct {
 }
 
 // NeedsSamples reports whether the operation calls [state.Source.Chunks].
-func (q *Query) NeedsSamples() bool { return q.Workloads != nil || q.Join != nil }
+func (q *Query) NeedsSamples() bool { return q.Workloads != nil && !q.Workloads.NoSamples || q.Join != nil }
 
 // Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
 // yield returns.

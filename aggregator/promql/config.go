@@ -33,7 +33,9 @@ type Config struct {
 	// Memory is the budget of all queries and of the result cache.
 	Memory *budget.Memory
 	// Objects provides the nodes for the series about hardware. It may be nil.
-	Objects interface{ Nodes() iter.Seq[*kubestate.Node] }
+	Objects interface {
+		Nodes() iter.Seq[*kubestate.Node]
+	}
 }
 
 // AddFlags adds the flags of c to fs.

@@ -122,15 +122,16 @@ var rules = []rule{
 	},
 	{"container_memory_cache", fromCadvisor(model.Nodes), cacheHelp, `container_memory_usage_bytes{id="/"} - container_memory_rss{id="/"}`},
 
-	// cAdvisor has no series of a pod that has no node or has finished.
-	{"container_spec_memory_limit_bytes", ofCadvisor, "Memory limit of the container.", `cluster:namespace:pod_memory:active:kube_pod_container_resource_limits{node!=""}`},
+	// cAdvisor has no series of a pod that has no node or has finished. The sums join the series of pods
+	// that had the same name.
+	{"container_spec_memory_limit_bytes", ofCadvisor, "Memory limit of the container.", perContainer + `(cluster:namespace:pod_memory:active:kube_pod_container_resource_limits{node!=""})`},
 	{
 		"container_spec_cpu_quota", ofCadvisor, "CPU limit of the container, in microseconds per period.",
-		`cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits{node!=""} * 100000`,
+		perContainer + `(cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits{node!=""}) * 100000`,
 	},
 	{
 		"container_spec_cpu_period", ofCadvisor, "Period of the container's CPU limit, in microseconds.",
-		`cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits{node!=""} * 0 + 100000`,
+		perContainer + `(cluster:namespace:pod_cpu:active:kube_pod_container_resource_limits{node!=""}) * 0 + 100000`,
 	},
 
 	{

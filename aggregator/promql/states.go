@@ -3,6 +3,7 @@ package promql
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -79,11 +81,21 @@ func (q *querier) readStates(ctx context.Context, query states.Query, add func(n
 	if err := ctx.Err(); err != nil || query.Empty() {
 		return coverage.Coverage{}, err
 	}
-	covered, err := q.fleet.States(ctx, query, q.session.opts.Timeout, add)
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var tooMuch error // The fleet would blame the node whose record exceeds the limit.
+	covered, err := q.fleet.States(ctx, query, q.session.opts.Timeout, func(node string, record []byte) error {
+		err := add(node, record)
+		if _, ok := errors.AsType[*aggregate.TooMuchError](err); ok {
+			tooMuch = err
+			stop()
+		}
+		return err
+	})
 	if isHidden(err) {
 		return coverage.Coverage{}, nil
 	}
-	return covered, cmp.Or(err, ctx.Err())
+	return covered, cmp.Or(tooMuch, err, ctx.Err())
 }
 
 // A spanFunc receives a piecewise constant series. The spans are valid until it returns.

@@ -44,6 +44,10 @@ func (q *querier) shorten(ctx context.Context, sub *parser.SubqueryExpr, t int64
 	if input == nil || sub.Timestamp != nil || sub.StartOrEnd != 0 || sub.OriginalOffset != 0 || sub.OriginalOffsetExpr != nil || sub.RangeExpr != nil || sub.StepExpr != nil {
 		return nil
 	}
+	presence := &parser.Call{Func: parser.Functions["present_over_time"], Args: parser.Expressions{&parser.MatrixSelector{VectorSelector: input, Range: sub.Range}}}
+	if p := (planner{Evaluator: q.Evaluator, ctx: ctx}); p.planOf(&parser.AggregateExpr{Op: parser.GROUP, Expr: presence}, steps{t, t, 0}) == nil {
+		return nil // Finding the first input would read all samples.
+	}
 	// An input before the first step can still be in its window or its lookback.
 	start := t - sub.Range.Milliseconds() - max(reach, q.session.opts.Lookback).Milliseconds()
 	at := steps{start, t, max(1, cmp.Or(sub.Step, q.cfg.Resolution).Milliseconds())}

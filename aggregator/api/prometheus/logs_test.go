@@ -100,7 +100,7 @@ func (f *recordedFleet) States(ctx context.Context, sent states.Query, _ time.Du
 			}
 		}}
 		if err := q.Run(&source, func(record []byte) error { return add(node, record) }); err != nil {
-			return c, err
+			c.Missing = append(c.Missing, coverage.Missing{Node: node, Err: err.Error()})
 		}
 	}
 	return c, nil

@@ -68,6 +68,9 @@ func testStates(t *testing.T) {
 			t.Errorf("%s: %d %s, want %s", text, w.Code, w.Body, want)
 		}
 	}
+	if w := lastHour(handlerOf(rolledOut(t), func(c *promql.Config) { c.MaxSamples = 1000 }), "count by (pod) (kube_pod_info)"); !strings.Contains(w.Body.String(), "the result has more than 1000 values") || w.Code != http.StatusUnprocessableEntity {
+		t.Errorf("beyond the limit: %d %.300s", w.Code, w.Body)
+	}
 	now := time.Now().Unix()
 	for ago, want := range map[int64]int{603: 6, 605: 8} {
 		if got := dataOf[[]string](t, get(h, "/api/v1/label/pod/values", "match[]", "kube_pod_info", "start", fmt.Sprint(now-ago))); len(got) != want {
@@ -77,6 +80,23 @@ func testStates(t *testing.T) {
 	if body := get(h, "/federate", "match[]", "kube_pod_info").Body.String(); strings.Count(body, "kube_pod_info{") != 6 {
 		t.Errorf("/federate, want 6 pods:\n%s", body)
 	}
+}
+
+// A pod that is created again has another UID, but cAdvisor's series continue.
+func TestRecreatedPod(t *testing.T) {
+	still(t, func(t *testing.T) {
+		all, ref, now := logs{}, podRef("shop", "db-0"), time.Now().Unix()
+		o := deployed("node-1", "db", "Running")
+		all.add("node-1", ref, state.Version{At: now - 600, Object: o}, state.Version{At: now - 300})
+		ref.UID = "second"
+		all.add("node-1", ref, state.Version{At: now - 200, Object: o})
+		c := catalogueClient{t, handlerOf(&recordedFleet{Fleet: &fakeFleet{}, logs: all})}
+		for name, want := range map[string]int{"kube_pod_info": 2, "container_spec_cpu_quota": 1, "container_spec_memory_limit_bytes": 1} {
+			if got := c.instant("max_over_time("+name+"[1h])", now); len(got) != want {
+				t.Errorf("%s: %v, want %d series", name, got, want)
+			}
+		}
+	})
 }
 
 func TestUnwatchedKind(t *testing.T) { still(t, testUnwatchedKind) }

@@ -13,28 +13,46 @@ import (
 )
 
 func TestDecode(t *testing.T) {
-	const first = `{"format":1,"watched":[{"from":946512000,"to":946512009}]}` + "\n"
-	const cart = `{"histories":[{"kind":"Pod","name":"cart","versions":[{"serial":1,"at":5,"object":%s}]}]}`
+	const first = `{"format":1,"watched":[{"from":946512000,"to":946512009}],"histories":1,"events":1}
+{"kind":"Pod","name":"cart","versions":1}
+`
+	const version, event = `{"serial":1,"at":5,"object":{"pod":{"spec":{},"phase":"Running"},"later":1}}`, `
+{"uid":"1","reason":"BackOff","last":946512003}`
 	for name, tt := range map[string]struct{ text, err string }{
-		"format 1":     {first + fmt.Sprintf(cart, `{"pod":{"spec":{},"phase":"Running"},"later":1}`), ""},
-		"later format": {`{"format":2}` + "\n{}", "format 2"},
-		"no log":       {first, "end of JSON"},
-		"invalid log":  {first + fmt.Sprintf(cart, "{}"), "incomplete"},
-		"many values":  {first + `{"events":[` + strings.Repeat("{},", maxValues) + "{}]}", "exceeds"},
+		"format 1":     {first + version + event, ""},
+		"later format": {`{"format":2}`, "format 2"},
+		"cut short":    {first + version, "EOF"},
+		"invalid log":  {first + `{"object":{}}` + event, "incomplete"},
+		"many values":  {first + `{"object":{"owners":[` + strings.Repeat("{},", maxValues) + "{}]}}", "exceeds"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var payload bytes.Buffer
 			z := gzip.NewWriter(&payload)
 			_, err := z.Write([]byte(tt.text))
 			must(t, errors.Join(err, z.Close()))
-			l, err := decode(payload.Bytes())
+			d := newDecoder(&state.Filter{Kinds: kinds()})
+			l, err := d.decode(payload.Bytes())
 			if tt.err == "" {
 				must(t, err)
-				expect(t, l, "watched 0-9", "cart Running 0-9")
+				expect(t, l, "watched 0-9", "cart Running 0-9", "BackOff 3")
 			} else if err == nil || !strings.Contains(err.Error(), tt.err) {
 				t.Errorf("got %v, want %q", err, tt.err)
 			}
 		})
+	}
+}
+
+func TestDecoderSelectsAndReuses(t *testing.T) {
+	u := whole(0, 9, version("cart", 1, "Pending"), version("cart", 2, "Running"), version("job", 3, "Running"))
+	u.Events = []state.Event{{UID: "1", Object: u.Histories[0].Ref}, {UID: "2", Object: u.Histories[1].Ref}}
+	d := newDecoder(&state.Filter{Kinds: kinds(), Name: "cart"})
+	for _, block := range []state.Log{u.Log, during(&u.Log, span(5, 9))} {
+		payload, err := encode(block)
+		must(t, err)
+		l, err := d.decode(payload)
+		if err != nil || len(l.Histories) != 1 || l.Histories[0].Last().Pod.Phase != "Running" || d.entries != 3 {
+			t.Errorf("got %q from %d decoded entries, %v; want cart from 3", describe(l), d.entries, err)
+		}
 	}
 }
 
@@ -71,24 +89,31 @@ func BenchmarkDay(b *testing.B) {
 		first = append(first, typical(i, 0, "Running"))
 	}
 	n.apply(whole(0, 1, first...))
-	replace := func(n *node, i int) {
-		at := int64(i) * interval
-		n.apply(partial(at, at+interval+1, typical(i, at+1, "Succeeded"), typical(i, at+2, ""),
-			typical(i+pods, at+3, "Pending"), typical(i+pods, at+4, "Creating"), typical(i+pods, at+5, "Running")))
-	}
-	for i := range 1100 {
-		replace(n, i)
-	}
-	b.Run("query", func(b *testing.B) {
-		for b.ReportAllocs(); b.Loop(); {
-			n.read(0, 24*hour, noTail)
+	replace := func(from, to int) {
+		var changes []state.History
+		for i := from; i < to; i++ {
+			at := int64(i) * interval
+			changes = append(changes, typical(i, at+1, "Succeeded"), typical(i, at+2, ""),
+				typical(i+pods, at+3, "Pending"), typical(i+pods, at+4, "Creating"), typical(i+pods, at+5, "Running"))
 		}
-		b.ReportMetric(float64(n.files().Bytes), "disk-bytes")
-	})
+		n.apply(partial(int64(from)*interval, int64(to)*interval+1, changes...))
+	}
+	for i := 0; i < 1100; i += 10 {
+		replace(i, i+10)
+	}
+	for name, kind := range map[string]state.Kind{"pods": state.KindPod, "node": state.KindNode} {
+		b.Run(name, func(b *testing.B) {
+			for b.ReportAllocs(); b.Loop(); {
+				_, err := n.Read(b.Context(), "a", &state.Filter{Period: span(0, 24*hour), Kinds: []state.Kind{kind}}, noTail, func() {})
+				must(b, err)
+			}
+			b.ReportMetric(float64(n.files().Bytes), "disk-bytes")
+		})
+	}
 	next := 1100
 	b.Run("update", func(b *testing.B) {
 		for b.ReportAllocs(); b.Loop(); next++ {
-			replace(n, next)
+			replace(next, next+1)
 		}
 	})
 }

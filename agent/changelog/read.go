@@ -3,7 +3,6 @@ package changelog
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
@@ -43,8 +42,8 @@ func (s *Store) Watched(node string, at int64) bool {
 	second := period.Period{From: at, To: at + 1}
 	return slices.ContainsFunc(s.blocks(node, second), func(b block) bool {
 		payload, _ := b.files.Payload(node, b.id) // without it, the aggregator sends its whole log
-		h, _, err := decodeHead(payload)
-		return err == nil && len(h.Watched.Within(second)) > 0
+		h, in := openBlock(payload)
+		return in.err == nil && len(h.Watched.Within(second)) > 0
 	})
 }
 
@@ -52,11 +51,7 @@ func (s *Store) Watched(node string, at int64) bool {
 // tail is partial, [Store.Watched] must have reported its first second. Read calls progress after each
 // block.
 func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail state.Update, progress func()) (state.Log, error) {
-	// A filter by time drops deletions, so it is applied only after the merge.
-	timeless, needed := *f, f.Period
-	timeless.Period = always()
-	r := s.newReader(ctx, &timeless)
-	joint := tail.Watched.Bounds().From
+	r, needed, joint := s.newReader(ctx, f), f.Period, tail.Watched.Bounds().From
 	if tail.Partial { // It needs the state at its start, even if that is before the period.
 		needed.From = min(needed.From, joint)
 	}
@@ -74,21 +69,19 @@ func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail sta
 		stored.Watched = stored.Watched.Union(period.Set{{From: joint, To: joint + 1}})
 	}
 	l, err := stored.Apply(tail)
-	return l.Select(f), err
+	return l.Select(f), err // A filter by time drops deletions, so it must follow the merge.
 }
 
 // A reader collects the selected parts of blocks.
 type reader struct {
-	ctx     context.Context
-	store   *Store
-	filter  *state.Filter
-	logs    []state.Log
-	last    map[state.Ref]*state.Object
-	entries int
+	decoder
+	ctx   context.Context
+	store *Store
+	logs  []state.Log
 }
 
 func (s *Store) newReader(ctx context.Context, f *state.Filter) *reader {
-	return &reader{ctx: ctx, store: s, filter: f, last: map[state.Ref]*state.Object{}}
+	return &reader{decoder: newDecoder(f), ctx: ctx, store: s}
 }
 
 // add reads a block, and returns its selected part. That is nil if the block is gone or damaged.
@@ -100,41 +93,12 @@ func (r *reader) add(b block) (*state.Log, error) {
 	if payload == nil {
 		return nil, err
 	}
-	l, err := decode(payload)
+	l, err := r.decode(payload)
 	if err != nil {
 		r.store.metrics.invalid.Inc()
 		r.store.log.Debug("invalid block of a change log skipped", "node", b.node, "from", b.id.From, "err", err)
 		return nil, nil
 	}
-	l = l.Select(r.filter)
-	for _, h := range l.Histories {
-		for i := range h.Versions {
-			r.share(h.Ref, &h.Versions[i])
-		}
-	}
-	r.entries += len(l.Events)
 	r.logs = append(r.logs, l)
 	return &l, nil
-}
-
-// share lets a version share its unchanged parts with the previous one, and counts it if it is new.
-func (r *reader) share(ref state.Ref, v *state.Version) {
-	o, last := v.Object, r.last[ref]
-	if o == nil {
-		return
-	}
-	if last != nil {
-		if slices.Equal(o.Labels, last.Labels) {
-			o.Labels = last.Labels
-		}
-		if o.Pod != nil && last.Pod != nil && reflect.DeepEqual(o.Pod.Spec, last.Pod.Spec) {
-			o.Pod.Spec = last.Pod.Spec
-		}
-		if reflect.DeepEqual(o, last) {
-			v.Object = last
-			return
-		}
-	}
-	r.last[ref] = o
-	r.entries++
 }

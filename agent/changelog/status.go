@@ -2,11 +2,13 @@ package changelog
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -65,7 +67,7 @@ type pageBlock struct {
 func (s *Store) page() any {
 	files := s.files()
 	p := page{Problems: obs.Problems{}, BudgetBytes: s.cfg.Own.Budget(), UsedBytes: files.Bytes, Blocks: []pageBlock{}}
-	for _, b := range s.blocks(s.cfg.Node, always()) {
+	for _, b := range s.blocks(s.cfg.Node, period.Period{To: math.MaxInt64}) {
 		p.Blocks = append(p.Blocks, pageBlock{From: time.Unix(b.id.From, 0).UTC(), To: time.Unix(b.id.To, 0).UTC(), Restored: b.files == s.cfg.Copies})
 	}
 	if err := s.failure.Load(); err != nil && *err != nil {

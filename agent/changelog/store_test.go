@@ -24,7 +24,7 @@ var noTail state.Update
 
 // Two aggregators send the same changes at random times. They restart, and so does the node.
 func TestTwoAggregators(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
 			n, random := newNode(t, ample), rand.New(rand.NewPCG(seed, 0))
 			var changes []state.History

@@ -34,7 +34,7 @@ func (s *Store) write(ctx context.Context, u state.Update) error {
 	changed.From = max(changed.From, horizon)
 
 	var open *state.Log
-	r := s.newReader(ctx, &state.Filter{Period: always(), Kinds: kinds()})
+	r := s.newReader(ctx, &state.Filter{Kinds: kinds()})
 	for _, id := range s.cfg.Own.Blocks(s.cfg.Node, Kind) {
 		if id.To <= changed.From && id != s.open {
 			continue
@@ -131,5 +131,3 @@ func during(l *state.Log, p period.Period) state.Log {
 
 // kinds returns the kinds in a node's log.
 func kinds() []state.Kind { return []state.Kind{state.KindNode, state.KindPod, state.KindEvent} }
-
-func always() period.Period { return period.Period{From: math.MinInt64, To: math.MaxInt64} }

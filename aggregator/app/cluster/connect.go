@@ -73,7 +73,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 			Nodes: kube.CoreV1().Nodes(), DaemonSets: kube.AppsV1().DaemonSets(c.namespace), Namespace: c.namespace, DaemonSet: c.daemonSet,
 			Feed: conn.objects.Nodes,
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
-		result.Expected, result.Objects, result.Allocatable = conn.nodes, source{conn.nodes, conn.pods}, conn.nodes.Allocatable
+		result.Expected, result.Objects, result.Allocatable = conn.nodes, source{conn.nodes}, conn.nodes.Allocatable
 		result.Register = registerstore.New(kube.CoreV1().ConfigMaps(c.namespace))
 		result.Nodes = conn.nodes.Placement()
 	}
@@ -105,23 +105,10 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 }
 
 // source implements [kubestate.Source].
-type source struct {
-	nodes *nodes.Store
-	pods  *pods.Store // nil if Pods are not watched
-}
+type source struct{ nodes *nodes.Store }
 
 func (o source) Nodes() iter.Seq[*kubestate.Node] { return o.nodes.States() }
 
-func (o source) Pods(namespace string) iter.Seq[*kubestate.Pod] {
-	if o.pods == nil {
-		return nil
-	}
-	return o.pods.States(namespace)
-}
+func (source) Pods(string) iter.Seq[*kubestate.Pod] { return nil }
 
-func (o source) PodsUnknown() error {
-	if o.pods == nil {
-		return errors.New("this aggregator does not read Pods: add the component metrics-api, or metrics-api-standby beside another metrics-server, which grant it that")
-	}
-	return o.pods.Synced()
-}
+func (source) PodsUnknown() error { return errors.New("the states of pods are in the change log") }

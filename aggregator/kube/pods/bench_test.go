@@ -8,54 +8,64 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
 // many is how many pods a large cluster has: 1000 workloads.
 const many = 1000 * perWorkload
 
-// BenchmarkKept is what is left on the heap, and what it takes to take pods over.
+// BenchmarkKept measures the heap that the pods take: in the store, and with their states in the recorder.
 func BenchmarkKept(b *testing.B) {
 	for name, stateful := range map[string]bool{"deployments": false, "statefulsets": true} {
 		b.Run(name, func(b *testing.B) {
-			var kept uint64
-			var sets int
+			var both, alone uint64
 			for b.Loop() {
 				b.StopTimer()
 				before := heap()
-				s := full(b, stateful)
-				kept, sets = heap()-before, s.interner.count()
+				s, recorder := full(b, stateful)
+				both = heap() - before
+				runtime.KeepAlive(recorder)
+				alone = heap() - before
 				runtime.KeepAlive(s)
 				b.StartTimer()
 			}
-			b.ReportMetric(float64(kept)/many, "B/pod")
-			b.ReportMetric(float64(sets), "label-sets")
+			b.ReportMetric(float64(both)/many, "B/pod")
+			b.ReportMetric(float64(alone)/many, "store-B/pod")
 		})
 	}
 }
 
-// full is a store that has taken over many pods. Only that is timed.
-func full(b *testing.B, stateful bool) *Store {
-	reg := prometheus.NewRegistry()
-	s := New(Config{}, watcher.NewMetrics(reg), slog.New(slog.DiscardHandler), reg)
-	var list []*Pod
+// full returns a store and a recorder that hold many pods. Only their work is timed.
+func full(b *testing.B, stateful bool) (*Store, *changelog.Recorder) {
+	reg, log, recorder := prometheus.NewRegistry(), slog.New(slog.DiscardHandler), changelog.New(changelog.Config{})
+	metrics := watcher.NewMetrics(reg)
+	s := New(Config{}, metrics, log, reg)
+	feed := objects.New(objects.Config{Client: kubernetes.New(nil), Recorder: recorder, Off: "only Pods"}, metrics, log).Pods
+	tee := watcher.Tee[corev1.Pod, changelog.Change, *Pod]{First: feed, Second: watchStore{s}}
+	var list []watcher.Pair[changelog.Change, *Pod]
 	for from := 0; from < many; from += pageSize {
-		page := &corev1.PodList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}}
+		var page []*corev1.Pod
 		for i := range pageSize {
-			page.Items = append(page.Items, *realistic(from+i, stateful))
+			page = append(page, realistic(from+i, stateful))
 		}
 		b.StartTimer()
-		for i := range page.Items {
-			list = append(list, s.convert(&page.Items[i]))
+		for _, p := range page {
+			item, err := tee.Convert(p)
+			if err != nil {
+				b.Fatal(err)
+			}
+			list = append(list, item)
 		}
 		b.StopTimer()
 	}
 	b.StartTimer()
-	watchStore{s}.Replace(list)
+	tee.Replace(list)
 	b.StopTimer()
-	return s
+	return s, recorder
 }
 
 // heap is what is on it. Cleanups that garbage has caused have run by the second time.
@@ -70,7 +80,7 @@ func heap() uint64 {
 // BenchmarkSet is a change of a label among many pods: what follows of an event but
 // for decoding it.
 func BenchmarkSet(b *testing.B) {
-	s := full(b, false)
+	s, _ := full(b, false)
 	b.StartTimer()
 	p := realistic(77777, false)
 	b.ReportAllocs()
@@ -82,7 +92,7 @@ func BenchmarkSet(b *testing.B) {
 
 // BenchmarkAll reads a namespace of 1500 pods, and all.
 func BenchmarkAll(b *testing.B) {
-	s := full(b, false)
+	s, _ := full(b, false)
 	b.StartTimer()
 	for _, namespace := range []string{"team-042", ""} {
 		b.Run(fmt.Sprintf("namespace=%s", namespace), func(b *testing.B) {

@@ -3,8 +3,6 @@ package pods
 import (
 	"hash/maphash"
 	"sync"
-
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 )
 
 // Labels is an immutable set of pod labels. Pods with equal labels share one *Labels, so a
@@ -53,8 +51,6 @@ type interner struct {
 	// strings is cleared when it reaches maxStrings. Pods keep the strings they have, and
 	// interning starts again.
 	strings map[string]string
-	specs   pool[kubestate.Spec]
-	states  pool[state]
 }
 
 func newInterner() *interner {
@@ -66,7 +62,7 @@ func newInterner() *interner {
 			}
 			return sum
 		},
-		sets: newPool[Labels](), strings: map[string]string{}, specs: newPool[kubestate.Spec](), states: newPool[state](),
+		sets: newPool[Labels](), strings: map[string]string{},
 	}
 }
 

@@ -2,6 +2,7 @@ package pods
 
 import (
 	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -12,65 +13,123 @@ const (
 	// keepDepartures is how long the departure of a pod is recorded, in seconds. It is the
 	// agents' default retention.
 	keepDepartures = 24 * 3600
+	// maxDepartures limits the record of departures, which would grow with the turnover of pods. At
+	// about 70 bytes each, it takes under 5 MB.
+	maxDepartures = 50_000
 )
 
 // A placement is a namespace on a node.
 type placement struct{ namespace, node string }
 
-// departures records when the last pod of each placement finished or was deleted. Together with
-// the current pods, it shows where a namespace had pods in the past.
-type departures struct {
+// placements holds the nodes of the pods that are not running, and records when the last pod of each
+// placement was deleted. Together with the running pods, it shows where a namespace has had pods.
+type placements struct {
 	mu sync.RWMutex
-	// since is the time from which the record is complete, in Unix seconds.
-	since int64
-	last  map[placement]int64
+	// others holds the node of each pending or finished pod, by namespace and name.
+	others map[string]map[string]string
+	// since is the time from which departed is complete, in Unix seconds.
+	since    int64
+	departed map[placement]int64
 }
 
 // restart begins a new record, because pods may have come and gone before a list.
-func (d *departures) restart() {
+func (d *placements) restart(others []*Pod) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.since, d.last = time.Now().Unix(), map[placement]int64{}
+	d.since, d.departed, d.others = time.Now().Unix(), map[placement]int64{}, map[string]map[string]string{}
+	for _, p := range others {
+		d.setLocked(p)
+	}
 }
 
-// add records that p is about to leave the store or its node. p may be nil.
-func (d *departures) add(p *Pod) {
-	if p == nil || p.Node == "" {
+// set records a pod that is not running.
+func (d *placements) set(p *Pod) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.setLocked(p)
+}
+
+func (d *placements) setLocked(p *Pod) {
+	if d.others[p.Namespace] == nil {
+		d.others[p.Namespace] = map[string]string{}
+	}
+	if node := d.others[p.Namespace][p.Name]; node != p.Node {
+		d.departLocked(placement{p.Namespace, node})
+	}
+	d.others[p.Namespace][p.Name] = p.Node
+}
+
+// remove records that no pod with p's name is pending or finished any more.
+func (d *placements) remove(p *Pod) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	others := d.others[p.Namespace]
+	d.departLocked(placement{p.Namespace, others[p.Name]})
+	if delete(others, p.Name); len(others) == 0 {
+		delete(d.others, p.Namespace)
+	}
+}
+
+// depart records that a running pod is about to leave its node.
+func (d *placements) depart(p *Pod) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.departLocked(placement{p.Namespace, p.Node})
+}
+
+func (d *placements) departLocked(from placement) {
+	if from.node == "" {
 		return
 	}
 	now := time.Now().Unix()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.last[placement{p.Namespace, p.Node}] = now + linger
-	if now-d.since > keepDepartures+3600 { // at most once an hour
+	d.departed[from] = now + linger
+	switch {
+	case len(d.departed) > maxDepartures: // drop the older half
+		d.since = max(d.since, slices.Sorted(maps.Values(d.departed))[maxDepartures/2]+1)
+	case now-d.since > keepDepartures+3600: // at most once an hour
 		d.since = now - keepDepartures
-		maps.DeleteFunc(d.last, func(_ placement, at int64) bool { return at < d.since })
+	default:
+		return
 	}
+	maps.DeleteFunc(d.departed, func(_ placement, at int64) bool { return at < d.since })
+}
+
+// namespaces returns the namespaces of the pods that are not running.
+func (d *placements) namespaces() []string {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return slices.Collect(maps.Keys(d.others))
 }
 
 // RuleOut is given nodes, each with a time in Unix seconds. It deletes every node on which a pod
-// of a matching namespace may have run at or after that time. The remaining nodes had none.
+// of a matching namespace may have existed at or after that time. The remaining nodes had none.
 //
 // It deletes all nodes while requests to the API server fail, and those whose time precedes the
-// last list of all pods.
+// last list of all pods or the oldest departure that is kept.
 func (s *Store) RuleOut(nodes map[string]int64, matches func(namespace string) bool) {
 	listed := s.running.Load() != nil
-	// The current pods are read first: a pod that leaves meanwhile is already among the departures.
-	for _, x := range []*index{indexIn(&s.pending), s.index()} {
-		for namespace := range x.namespaces() {
-			if matches(namespace) {
-				for p := range x.all(namespace) {
-					delete(nodes, p.Node)
-				}
+	// The running pods are read first. One that starts or leaves meanwhile is among the departures.
+	x := s.index()
+	for namespace := range x.namespaces() {
+		if matches(namespace) {
+			for p := range x.all(namespace) {
+				delete(nodes, p.Node)
 			}
 		}
 	}
 	_, failed := s.watcher.State()
-	d := &s.departures
+	d := &s.placements
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	maps.DeleteFunc(nodes, func(_ string, from int64) bool { return failed != nil || !listed || from < d.since })
-	for at, last := range d.last {
+	for namespace, others := range d.others {
+		if matches(namespace) {
+			for _, node := range others {
+				delete(nodes, node)
+			}
+		}
+	}
+	for at, last := range d.departed {
 		if from, ok := nodes[at.node]; ok && last >= from && matches(at.namespace) {
 			delete(nodes, at.node)
 		}

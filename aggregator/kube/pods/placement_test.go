@@ -1,6 +1,7 @@
 package pods
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -38,11 +39,35 @@ func TestRuleOut(t *testing.T) {
 		f.api.Set(inPhase(pod("shop/c=3@finished"), corev1.PodSucceeded), pod("shop/d=7@running"))
 		f.wait(time.Minute)
 		want("while the pods ran", began, "empty other")
-		want("after they left", time.Now(), "deleted empty finished other replaced")
+		want("after they left", time.Now(), "deleted empty other replaced")
+		f.api.Remove(pod("shop/c"))
+		f.api.Remove(pod("shop/e"))
+		deleted := time.Now()
+		f.wait(time.Minute)
+		want("until the finished and the pending pod were deleted", deleted, "deleted empty other replaced")
+		want("afterwards", time.Now(), "deleted empty finished other pending replaced")
 
 		f.api.SetDown(true)
 		f.api.Cut()
 		f.wait(longEnough)
 		want("while the API server is down", time.Now(), "")
+	})
+}
+
+func TestDeparturesAreBounded(t *testing.T) {
+	inCluster(t, nil, func(f *fixture) {
+		watchStore{f.Store}.Replace(nil)
+		began := time.Now().Unix()
+		for i := range maxDepartures + 1 {
+			f.placements.depart(&Pod{Namespace: fmt.Sprint(i), Node: "n1"})
+			if i%1000 == 0 {
+				f.wait(time.Minute)
+			}
+		}
+		nodes := map[string]int64{"n1": began, "empty": time.Now().Unix()}
+		f.RuleOut(nodes, func(namespace string) bool { return namespace == "0" })
+		if _, ok := nodes["empty"]; len(nodes) != 1 || !ok || len(f.placements.departed) > maxDepartures/2 {
+			t.Errorf("%d departures rule out %v", len(f.placements.departed), nodes)
+		}
 	})
 }

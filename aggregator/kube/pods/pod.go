@@ -8,12 +8,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 )
 
 // A Pod holds the fields of a Kubernetes Pod that Rollcall uses. It is immutable; an update
-// creates a new Pod. Each takes 128 bytes, and a large cluster has 150,000.
+// creates a new Pod. Each takes 112 bytes, and a large cluster has 150,000.
 type Pod struct {
 	Namespace, Name string
 	// UID is the UID that the kubelet reports. For a static pod, it is a hash of the
@@ -32,18 +30,8 @@ type Pod struct {
 	// Ended is the last time a container terminated, in Unix seconds, or 0 if none has.
 	Ended uint32
 
-	// Only PromQL uses these fields.
-	start uint32 // Unix seconds
-	spec  *kubestate.Spec
-	state *state
-}
-
-// stateOf returns the fields from which PromQL's pod series are built.
-func (p *Pod) stateOf() *kubestate.Pod {
-	return &kubestate.Pod{
-		Namespace: p.Namespace, Name: p.Name, UID: p.UID, Node: p.Node, Phase: p.state.phase, Start: int64(p.start),
-		Labels: p.Labels.Map(), Spec: p.spec, Containers: p.state.containers,
-	}
+	// running is false for a pod that is pending or finished. Only its names and its node are set.
+	running bool
 }
 
 // HasEnded reports whether a container that is not in p.Containers has terminated. start is
@@ -71,7 +59,7 @@ func runningIn(p *corev1.Pod) string {
 	for i := range p.Status.InitContainerStatuses {
 		c := &p.Status.InitContainerStatuses[i]
 		if c.State.Running != nil && slices.ContainsFunc(p.Spec.InitContainers, func(spec corev1.Container) bool {
-			return spec.Name == c.Name && isSidecar(&spec)
+			return spec.Name == c.Name && spec.RestartPolicy != nil && *spec.RestartPolicy == corev1.ContainerRestartPolicyAlways
 		}) {
 			names = append(names, c.Name)
 		}

@@ -88,6 +88,7 @@ func TestNotRunning(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			always := corev1.ContainerRestartPolicyAlways
 			s := Store{interner: newInterner()}
+			c.of.Phase = corev1.PodRunning
 			p := s.convert(&corev1.Pod{Spec: corev1.PodSpec{InitContainers: []corev1.Container{{Name: "mesh", RestartPolicy: &always}}}, Status: c.of})
 			if p.Idle != c.idle || p.Ended != c.ended {
 				t.Errorf("idle %q, ended %d; want %q, %d", p.Idle, p.Ended, c.idle, c.ended)

@@ -1,12 +1,10 @@
 package pods
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
-	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
@@ -29,7 +26,7 @@ type Config struct {
 	Feed *objects.Feed[corev1.Pod]
 }
 
-// A Store holds the cluster's running and pending pods. It is safe for concurrent use.
+// A Store holds the cluster's running pods, and the nodes of the others. It is safe for concurrent use.
 // Readers and updates do not block each other.
 //
 // The Store is empty until the API server has listed all pods. During a later outage it
@@ -40,11 +37,8 @@ type Store struct {
 	watcher  *watcher.Watcher
 	interner *interner
 
-	running atomic.Pointer[index] // nil: not listed yet; replaced by one goroutine at a time
-	// pending holds the pods that are not running yet. Only PromQL reports them.
-	pending atomic.Pointer[index]
-
-	departures departures
+	running    atomic.Pointer[index] // nil: not listed yet; replaced by one goroutine at a time
+	placements placements
 }
 
 // New returns a Store, which is empty until [Store.Run]. It registers the store's metrics
@@ -80,36 +74,16 @@ func (s *Store) Get(namespace, name string) (*Pod, bool) {
 // An empty namespace selects all pods.
 func (s *Store) All(namespace string) iter.Seq[*Pod] { return s.index().all(namespace) }
 
-// States returns the running and pending pods in a namespace. An empty namespace selects all
-// pods. It returns nil if the API server has not listed them.
-func (s *Store) States(namespace string) iter.Seq[*kubestate.Pod] {
-	x := s.running.Load()
-	if x == nil {
-		return nil
-	}
-	return func(yield func(*kubestate.Pod) bool) {
-		for _, x := range []*index{x, indexIn(&s.pending)} {
-			for p := range x.all(namespace) {
-				if !yield(p.stateOf()) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// Namespaces returns the sorted namespaces that have running or pending pods.
+// Namespaces returns the sorted namespaces that have pods in any phase.
 func (s *Store) Namespaces() []string {
-	names := slices.AppendSeq(slices.Collect(s.index().namespaces()), indexIn(&s.pending).namespaces())
+	names := append(slices.Collect(s.index().namespaces()), s.placements.namespaces()...)
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-func (s *Store) index() *index { return indexIn(&s.running) }
-
-// indexIn loads p. It returns an empty index instead of nil.
-func indexIn(p *atomic.Pointer[index]) *index {
-	if x := p.Load(); x != nil {
+// index returns the running pods, or an empty index before the first list.
+func (s *Store) index() *index {
+	if x := s.running.Load(); x != nil {
 		return x
 	}
 	return &index{}
@@ -123,45 +97,24 @@ func (s *Store) impact() string {
 	return "the pods that were listed last are still used"
 }
 
-// wants reports whether p belongs in the store. The field selector already excludes finished
-// pods from lists and watches.
-func (s *Store) wants(p *corev1.Pod) bool {
-	return p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed &&
-		(len(s.cfg.Namespaces) == 0 || slices.Contains(s.cfg.Namespaces, p.Namespace))
-}
-
-// stored returns the running or pending pod with that name, or nil.
-func (s *Store) stored(namespace, name string) *Pod {
-	return cmp.Or(s.index().get(namespace, name), indexIn(&s.pending).get(namespace, name))
+// serves reports whether the store holds the pods of a namespace.
+func (s *Store) serves(namespace string) bool {
+	return len(s.cfg.Namespaces) == 0 || slices.Contains(s.cfg.Namespaces, namespace)
 }
 
 // convert returns p as a Pod. It returns the stored Pod if no field of it has changed.
 func (s *Store) convert(p *corev1.Pod) *Pod {
 	s.interner.mu.Lock()
 	defer s.interner.mu.Unlock()
-	name := p.Name + uidOf(p) // one string for both: 16 bytes less
-	kept := Pod{
-		Namespace: s.interner.shared(p.Namespace),
-		Name:      name[:len(p.Name)], UID: name[len(p.Name):],
-		Node:   s.interner.shared(p.Spec.NodeName),
-		Labels: s.interner.labels(p.Labels),
-
-		Containers: s.interner.shared(runningIn(p)),
-		Ended:      endedIn(p),
-
-		start: seconds(&p.CreationTimestamp), spec: s.interner.specOf(p), state: s.interner.stateOf(p),
+	kept := Pod{Namespace: s.interner.shared(p.Namespace), Name: p.Name, Node: s.interner.shared(p.Spec.NodeName)}
+	if p.Status.Phase != corev1.PodRunning {
+		return &kept
 	}
-	if p.Status.StartTime != nil {
-		kept.start = seconds(p.Status.StartTime)
-	}
-	if kept.Containers == "" {
+	kept.running, kept.UID, kept.Labels, kept.Ended = true, uidOf(p), s.interner.labels(p.Labels), endedIn(p)
+	if kept.Containers = s.interner.shared(runningIn(p)); kept.Containers == "" {
 		kept.Idle = s.interner.shared(idleIn(p))
 	}
-	known := s.stored(p.Namespace, p.Name)
-	if known != nil && reflect.DeepEqual(known.state, kept.state) {
-		kept.state = known.state
-	}
-	if known != nil && *known == kept {
+	if known := s.index().get(p.Namespace, p.Name); known != nil && *known == kept {
 		return known
 	}
 	return &kept

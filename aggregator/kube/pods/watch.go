@@ -30,58 +30,63 @@ func (s *Store) Run(ctx context.Context) {
 // watchStore implements [watcher.Store].
 type watchStore struct{ *Store }
 
-// Convert returns a Pod without a state if p does not belong in the store.
+// Convert returns nil if p is outside the served namespaces.
 func (s watchStore) Convert(p *corev1.Pod) (*Pod, error) {
 	switch {
 	case p.Namespace == "" || p.Name == "":
 		return nil, fmt.Errorf("a pod has no name: %q in namespace %q", p.Name, p.Namespace)
-	case !s.wants(p):
-		return &Pod{Namespace: p.Namespace, Name: p.Name}, nil
+	case !s.serves(p.Namespace):
+		return nil, nil
 	}
 	return s.convert(p), nil
 }
 
 func (s watchStore) Set(p *Pod) {
-	if p.state == nil {
-		s.Delete(p)
+	if p == nil {
 		return
 	}
-	into, other := &s.running, &s.pending
-	if p.state.phase != string(corev1.PodRunning) {
-		into, other = other, into
+	x := s.index()
+	was := x.get(p.Namespace, p.Name)
+	if p == was {
+		return // No stored field has changed, which is usual.
 	}
-	// A pod that changes its phase is in neither index for a moment.
-	if was := s.stored(p.Namespace, p.Name); was != nil && (was.Node != p.Node || was.state.phase != p.state.phase) {
-		s.departures.add(was)
+	if was != nil && was.Node != p.Node {
+		s.placements.depart(was)
 	}
-	other.Store(indexIn(other).without(p.Namespace, p.Name))
-	// Convert returns the stored pointer if no stored field has changed, which is usual.
-	if now := indexIn(into); p != now.get(p.Namespace, p.Name) {
-		into.Store(now.with(p))
+	if p.running {
+		s.running.Store(x.with(p))
+		s.placements.remove(p)
+	} else {
+		s.placements.set(p)
+		s.running.Store(x.without(p.Namespace, p.Name))
 	}
 }
 
 // Delete removes the pod by name, whatever its UID: the event means that no pod has that
 // name any more.
 func (s watchStore) Delete(p *Pod) {
-	s.departures.add(s.stored(p.Namespace, p.Name))
-	s.running.Store(s.index().without(p.Namespace, p.Name))
-	s.pending.Store(indexIn(&s.pending).without(p.Namespace, p.Name))
+	if p == nil {
+		return
+	}
+	if was := s.index().get(p.Namespace, p.Name); was != nil {
+		s.placements.depart(was)
+		s.running.Store(s.index().without(p.Namespace, p.Name))
+	}
+	s.placements.remove(p)
 }
 
 func (s watchStore) Replace(list []*Pod) {
-	var running, pending []*Pod
+	var running, others []*Pod
 	for _, p := range list {
 		switch {
-		case p.state == nil:
-		case p.state.phase == string(corev1.PodRunning):
+		case p == nil:
+		case p.running:
 			running = append(running, p)
 		default:
-			pending = append(pending, p)
+			others = append(others, p)
 		}
 	}
-	s.departures.restart()
-	s.pending.Store(indexOf(pending))
+	s.placements.restart(others)
 	if first := s.running.Swap(indexOf(running)) == nil; first {
 		s.log.Info("pods listed by the API server", "pods", len(running), "labelSets", s.interner.count())
 	}

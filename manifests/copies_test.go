@@ -109,13 +109,13 @@ func TestValuesOfRelease(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(chart, "values.yaml"), []byte(released), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, values := range []string{"", "copies: {count: 0}", "copies: {holders: pool=system}"} {
+	for _, values := range []string{"", "copies: {count: 0}", "copies: {holders: pool=system}", "states: {enabled: false}"} {
 		out, err := tool(t, []byte(values), "helm", "template", "rollcall", chart, "--namespace", "rollcall", "--values", "-")
 		if err != nil {
 			t.Fatal(err)
 		}
 		got, want := parse(t, out), rendered(t, values)
-		for _, key := range []string{agents, aggregators} {
+		for _, key := range []string{agents, aggregators, statesRole} {
 			if !reflect.DeepEqual(got[key], want[key]) {
 				t.Errorf("%q: %s is\n%s\nwant\n%s", values, key, text(t, got[key]), text(t, want[key]))
 			}

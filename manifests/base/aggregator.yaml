@@ -100,11 +100,12 @@ spec:
           requests:
             cpu: 100m
             memory: 128Mi
-          # Enough for the newest values of all pods on 5000 nodes: see docs/performance.md.
+          # Enough for the states and the newest values of all pods on 5000 nodes: see
+          # docs/performance.md.
           # The aggregator sets GOMEMLIMIT to 90% of the limit, and uses a quarter of that
           # for responses.
           limits:
-            memory: 512Mi
+            memory: 1Gi
         startupProbe:
           httpGet:
             path: /healthz

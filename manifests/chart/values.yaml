@@ -170,13 +170,12 @@ aggregator: &aggregator
   # Additional mounts of the container.
   extraVolumeMounts: []
 
-  # Requests and limits of the container. An empty memory limit means 512Mi, or 1Gi with metricsApi.
+  # Requests and limits of the container. An empty memory limit means 1Gi.
   resources:
     requests:
       cpu: 100m
       memory: 128Mi
     limits:
-      # Default: 512Mi, or 1Gi with metricsApi
       memory: ""
 
   # The priority class of the pods.

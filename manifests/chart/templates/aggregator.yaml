@@ -2,7 +2,7 @@
 # manifests/base/aggregator.yaml explains the fixed settings.
 {{- $resources := .Values.aggregator.resources | default dict | deepCopy }}
 {{- if and $resources.limits (hasKey $resources.limits "memory") (not $resources.limits.memory) }}
-{{- $_ := set $resources.limits "memory" (not .Values.metricsApi.enabled | ternary "512Mi" "1Gi") }}
+{{- $_ := set $resources.limits "memory" "1Gi" }}
 {{- end }}
 apiVersion: apps/v1
 kind: Deployment

@@ -19,10 +19,6 @@ patches:
     - op: add
       path: /spec/template/spec/containers/0/args/-
       value: --resource-metrics
-    # Listing 150,000 pods, as kubectl top does, temporarily needs 300 MB.
-    - op: replace
-      path: /spec/template/spec/containers/0/resources/limits/memory
-      value: 1Gi
     - op: add
       path: /spec/template/spec/containers/0/ports/-
       value:

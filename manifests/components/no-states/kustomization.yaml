@@ -1,5 +1,5 @@
-# Aggregators record neither pods, workloads nor events, and lose the rights to read them. With
-# metrics-api, they still watch Pods for metrics.k8s.io. See docs/install.md.
+# Aggregators record no history of pods, workloads and events, and lose the rights to read them.
+# With metrics-api, they still watch Pods. See docs/install.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -27,13 +27,6 @@ func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 				System: "Linux", Kernel: "6.12.0", OS: "Stand-in", Arch: "amd64", Runtime: "containerd://2.1.0", Kubelet: "v1.36.0",
 				Address: n.addr.String(), Capacity: has(2, 8<<30), Allocatable: has(nodeCores, nodeMemory),
 			}
-			for _, c := range []string{"MemoryPressure", "DiskPressure", "PIDPressure", "Ready"} {
-				status := "False"
-				if c == "Ready" {
-					status = "True"
-				}
-				node.Conditions = append(node.Conditions, kubestate.Condition{Type: c, Status: status})
-			}
 			if !yield(node) {
 				return
 			}

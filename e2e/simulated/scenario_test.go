@@ -30,7 +30,7 @@ func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	var all []*kubestate.Node
 	for _, name := range o.fleet.expected.Nodes() {
 		all = append(all, &kubestate.Node{
-			Name: name, Start: o.fleet.epoch, Conditions: []kubestate.Condition{{Type: "Ready", Status: "True", Since: o.fleet.epoch}},
+			Name: name, Start: o.fleet.epoch,
 			Capacity: []kubestate.Amount{{Resource: "cpu", Value: nodeCores}, {Resource: "memory", Value: nodeMemory}},
 		})
 	}

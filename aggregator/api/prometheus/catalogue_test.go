@@ -64,8 +64,7 @@ func (c fullCluster) Nodes() iter.Seq[*kubestate.Node] {
 		amounts := []kubestate.Amount{{Resource: "cpu", Value: 2}, {Resource: "memory", Value: float64(i+1) * 8e9}}
 		all = append(all, &kubestate.Node{
 			Name: fmt.Sprint("node-", i+1), Start: c.started, Kernel: "6.12", Capacity: amounts, Allocatable: amounts,
-			Labels:     maps.All(map[string]string{"node-role.kubernetes.io/worker": "true"}),
-			Conditions: []kubestate.Condition{{Type: "Ready", Status: "True", Since: c.started}},
+			Labels: maps.All(map[string]string{"node-role.kubernetes.io/worker": "true"}),
 		})
 	}
 	return slices.Values(all)

@@ -90,16 +90,7 @@ type Node struct {
 	// System is the name of the kernel, such as Linux. OS is the distribution.
 	System, Kernel, OS, Arch, Runtime, Kubelet, Address string
 
-	Unschedulable         bool
 	Capacity, Allocatable []Amount // sorted by resource
-	Conditions            []Condition
-}
-
-// A Condition is a node condition, such as Ready or MemoryPressure.
-type Condition struct {
-	Type   string
-	Status string // True, False or Unknown
-	Since  int64  // Unix seconds
 }
 
 // AmountOf returns the amount of a resource, or 0 if it is not listed.

@@ -19,7 +19,7 @@ type node struct {
 	labels []label // by key
 	taints []corev1.Taint
 	reason string          // why the node is unsupported; empty if it is supported
-	state  *kubestate.Node // for PromQL; States fills in its labels
+	state  *kubestate.Node // the hardware; States fills in its labels
 
 	// For the placement of copies.
 	created time.Time
@@ -44,7 +44,7 @@ func nodeOf(n *corev1.Node) node {
 	return kept
 }
 
-// stateOf returns the fields from which PromQL's node series are built.
+// stateOf returns the hardware of a node, for the register and PromQL.
 func stateOf(n *corev1.Node) *kubestate.Node {
 	shared := func(s string) string { return unique.Make(s).Value() }
 	info := &n.Status.NodeInfo
@@ -53,15 +53,12 @@ func stateOf(n *corev1.Node) *kubestate.Node {
 		System: shared(strings.ToUpper(info.OperatingSystem[:min(1, len(info.OperatingSystem))]) + info.OperatingSystem[min(1, len(info.OperatingSystem)):]),
 		Kernel: shared(info.KernelVersion), OS: shared(info.OSImage), Arch: shared(info.Architecture),
 		Runtime: shared(info.ContainerRuntimeVersion), Kubelet: shared(info.KubeletVersion),
-		Unschedulable: n.Spec.Unschedulable, Capacity: kubestate.Amounts(n.Status.Capacity), Allocatable: kubestate.Amounts(n.Status.Allocatable),
+		Capacity: kubestate.Amounts(n.Status.Capacity), Allocatable: kubestate.Amounts(n.Status.Allocatable),
 	}
 	for _, a := range n.Status.Addresses {
 		if a.Type == corev1.NodeInternalIP && s.Address == "" {
 			s.Address = a.Address
 		}
-	}
-	for _, c := range n.Status.Conditions { // omit the heartbeat time, which changes constantly
-		s.Conditions = append(s.Conditions, kubestate.Condition{Type: shared(string(c.Type)), Status: shared(string(c.Status)), Since: max(0, c.LastTransitionTime.Unix())})
 	}
 	return s
 }

@@ -88,18 +88,18 @@ func TestStates(t *testing.T) {
 	n := realistic(3)
 	nodeStore{c}.Replace([]node{nodeOf(n)})
 	before := c.nodes[n.Name].state
-	for _, status := range []corev1.ConditionStatus{"False", "True"} {
+	for _, kernel := range []string{n.Status.NodeInfo.KernelVersion, "7.0"} {
 		n.Status.Conditions[3].LastHeartbeatTime = metav1.Unix(1795263999, 0)
-		n.Status.Conditions[3].Status = status
+		n.Status.NodeInfo.KernelVersion = kernel
 		nodeStore{c}.Set(nodeOf(n))
-		if same := c.nodes[n.Name].state == before; same != (status == "False") {
-			t.Errorf("Ready is %s: the same state: %v", status, same)
+		if same := c.nodes[n.Name].state == before; same != (kernel != "7.0") {
+			t.Errorf("kernel %s: the same state: %v", kernel, same)
 		}
 	}
 	for got := range c.States() {
 		if got.Name != n.Name || got.System != "Linux" || got.Address != "10.0.0.3" || len(maps.Collect(got.Labels)) != 24 ||
 			kubestate.AmountOf(got.Capacity, "memory") != 32<<30 || kubestate.AmountOf(got.Allocatable, "cpu") != 7.91 ||
-			got.Conditions[3] != (kubestate.Condition{Type: "Ready", Status: "True", Since: 1795262460}) {
+			got.Kernel != "7.0" {
 			t.Errorf("%+v", got)
 		}
 	}

@@ -238,21 +238,6 @@ func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	}
 }
 
-func (objects) PodsUnknown() error { return nil }
-
-func (o objects) Pods(namespace string) iter.Seq[*kubestate.Pod] {
-	return func(yield func(*kubestate.Pod) bool) {
-		for _, p := range o.of.pods() {
-			k := &kubestate.Pod{Namespace: p.namespace, Name: p.name, Node: p.node, Phase: "Running", Spec: &kubestate.Spec{
-				Containers: []kubestate.Container{{Name: "app", Requests: []kubestate.Amount{{Resource: "cpu", Value: float64(p.cpu)}}}},
-			}}
-			if (namespace == "" || namespace == p.namespace) && !yield(k) {
-				return
-			}
-		}
-	}
-}
-
 // recorder returns a recorder that has watched the cluster's nodes and pods from now on.
 func (c *cluster) recorder() *changelog.Recorder {
 	var nodes, pods []changelog.Change

@@ -52,7 +52,7 @@ type Env struct {
 type Connection struct {
 	// Expected lists the nodes that should respond, in place of the roster.
 	Expected debug.Expected
-	// Objects lists the cluster's Nodes and Pods.
+	// Objects lists the hardware of the cluster's nodes.
 	Objects kubestate.Source
 	// Nodes has the zones, ages and states by which copies are placed. Without it, all agents of
 	// expected nodes are alike.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"iter"
 	"maps"
 
@@ -33,7 +32,3 @@ func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 		}
 	}
 }
-
-func (objects) PodsUnknown() error { return errors.New("the states of pods are in the change log") }
-
-func (objects) Pods(string) iter.Seq[*kubestate.Pod] { return nil }

@@ -22,10 +22,6 @@ const nodeCores, nodeMemory = 8, 32 << 30
 // objects implements [kubestate.Source] for an aggregator.
 type objects struct{ fleet *fleet }
 
-func (objects) Pods(string) iter.Seq[*kubestate.Pod] { return nil }
-
-func (objects) PodsUnknown() error { return fmt.Errorf("the states of pods are in the change log") }
-
 func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	var all []*kubestate.Node
 	for _, name := range o.fleet.expected.Nodes() {

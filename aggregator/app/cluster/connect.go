@@ -7,7 +7,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"iter"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
@@ -73,7 +72,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 			Nodes: kube.CoreV1().Nodes(), DaemonSets: kube.AppsV1().DaemonSets(c.namespace), Namespace: c.namespace, DaemonSet: c.daemonSet,
 			Feed: conn.objects.Nodes,
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
-		result.Expected, result.Objects, result.Allocatable = conn.nodes, source{conn.nodes}, conn.nodes.Allocatable
+		result.Expected, result.Objects, result.Allocatable = conn.nodes, hardware{conn.nodes}, conn.nodes.Allocatable
 		result.Register = registerstore.New(kube.CoreV1().ConfigMaps(c.namespace))
 		result.Nodes = conn.nodes.Placement()
 	}
@@ -104,11 +103,7 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 	return s, nil
 }
 
-// source implements [kubestate.Source].
-type source struct{ nodes *nodes.Store }
+// hardware implements [kubestate.Source].
+type hardware struct{ nodes *nodes.Store }
 
-func (o source) Nodes() iter.Seq[*kubestate.Node] { return o.nodes.States() }
-
-func (source) Pods(string) iter.Seq[*kubestate.Pod] { return nil }
-
-func (source) PodsUnknown() error { return errors.New("the states of pods are in the change log") }
+func (h hardware) Nodes() iter.Seq[*kubestate.Node] { return h.nodes.States() }

@@ -10,72 +10,17 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// A Source provides the current pods and nodes. It must be safe for concurrent use. The
+// A Source provides the current nodes. It must be safe for concurrent use. The
 // objects are shared and must not be modified.
 type Source interface {
-	// Pods returns the pods of a namespace, or of all namespaces if it is empty. Pods that
-	// have ended are omitted. It returns nil if the pods are unknown.
-	Pods(namespace string) iter.Seq[*Pod]
-	// PodsUnknown returns the reason why Pods returns nil, and the remedy.
-	PodsUnknown() error
 	// Nodes returns all nodes, or nil if they are unknown.
 	Nodes() iter.Seq[*Node]
-}
-
-// A Pod is a running or pending pod.
-type Pod struct {
-	Namespace, Name, UID string
-	// Node is empty until the pod is scheduled.
-	Node string
-	// Phase is Running, Pending or, if the node is unreachable, Unknown.
-	Phase string
-	// Start is the start time, or the creation time if the pod has not started, in Unix
-	// seconds.
-	Start  int64
-	Labels map[string]string
-	// Spec and Containers are nil if the pod is known only from samples.
-	Spec       *Spec
-	Containers []ContainerState
-}
-
-// A Spec holds the fields that the pods of a workload share.
-type Spec struct {
-	Owner         Owner
-	HostNetwork   bool
-	PriorityClass string
-	// QOS is the quality of service class: Guaranteed, Burstable or BestEffort.
-	QOS        string
-	Containers []Container
-	// Sidecars are init containers that run as long as the others.
-	Sidecars []Container
-}
-
-// An Owner is the controller of a pod. It is zero if the pod has none.
-type Owner struct{ Kind, Name string }
-
-// A Container is the specification of a regular or sidecar container.
-type Container struct {
-	Name, Image      string
-	Requests, Limits []Amount // sorted by resource
 }
 
 // An Amount is a quantity of a resource, in cores, bytes or units.
 type Amount struct {
 	Resource string
 	Value    float64
-}
-
-// A ContainerState is the status of a container.
-type ContainerState struct {
-	Name           string
-	Ready, Running bool
-	// Waiting, Terminated and LastTerminated are the reasons for these states. Each is empty
-	// if the state does not apply.
-	Waiting, Terminated, LastTerminated string
-	Restarts, LastExitCode              int32
-	// Restarted is the time of the last restart. Before is the time of the previous restart,
-	// or of the first start. Both are in Unix seconds, and 0 without restarts.
-	Restarted, Before int64
 }
 
 // A Node is a Kubernetes node.

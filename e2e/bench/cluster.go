@@ -51,6 +51,8 @@ type size struct {
 	// before historyEnd. All agents must then be real.
 	lifetime   time.Duration
 	historyEnd time.Time
+	// podLifetime is that of [virtual.Config].
+	podLifetime time.Duration
 }
 
 // A cluster is the surroundings of the measured programs: an API server, kubelets and virtual
@@ -108,7 +110,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if err := identitytest.WriteGossipKey(c.gossipKey); err != nil {
 		return err
 	}
-	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0}
+	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {
 		return err

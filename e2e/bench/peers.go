@@ -21,6 +21,7 @@ type peer struct {
 
 var (
 	metricsServer    = peer{"metrics-server", "sigs.k8s.io/metrics-server/cmd/metrics-server", "v0.9.0", "e2e/cluster/kubernetes"}
+	stateMetrics     = peer{"kube-state-metrics", "k8s.io/kube-state-metrics/v2", "v2.20.0", ""}
 	prometheusServer = peer{"Prometheus", "github.com/prometheus/prometheus/cmd/prometheus", "v0.316.0", ""} // Prometheus 3.16
 	victoriaMetrics  = peer{"VictoriaMetrics", "github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics", "v1.154.1", ""}
 )
@@ -34,7 +35,7 @@ func (p peer) binary() string {
 	if err != nil {
 		cache = os.TempDir()
 	}
-	return filepath.Join(cache, "rollcall", "peers", path.Base(p.pkg)+"-"+p.version)
+	return filepath.Join(cache, "rollcall", "peers", path.Base(strings.TrimSuffix(p.pkg, "/v2"))+"-"+p.version)
 }
 
 // build compiles the program unless it is cached.

@@ -42,6 +42,7 @@ var parts = []part{
 	}},
 	{"copies", nil, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
 	{"departed", nil, func(ctx context.Context, b *bench) error { return b.measureDeparted(ctx) }},
+	{"turnover", []peer{stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureTurnover(ctx) }},
 	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {
 		return b.measureDashboards(ctx, size{nodes: b.dashboardNodes, pods: 30, realAgents: 1})
 	}},

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -94,7 +95,7 @@ func (l *looks) pod(r *virtual.Resident) *corev1.Pod {
 	p := *l.templates[r.Deployment] // what is not changed below is shared
 	start := metav1.NewTime(time.Unix(r.Start, 0))
 	p.Name, p.UID, p.CreationTimestamp = r.Name, types.UID(r.UID), start
-	p.ResourceVersion = fmt.Sprint(r.Start % 10_000_000)
+	p.ResourceVersion = fmt.Sprint(1 + r.Start%900_000) // below those of later changes
 	p.Spec.NodeName = r.Node
 	p.Status.PodIP = fmt.Sprintf("10.%d.%d.%d", r.UID[0], r.UID[1], r.UID[2])
 	p.Status.PodIPs = []corev1.PodIP{{IP: p.Status.PodIP}}
@@ -106,7 +107,7 @@ func (l *looks) pod(r *virtual.Resident) *corev1.Pod {
 		p.Spec.Containers = append(p.Spec.Containers, c)
 		p.Status.ContainerStatuses = append(p.Status.ContainerStatuses, corev1.ContainerStatus{
 			Name: name, Ready: true, Started: &started, Image: c.Image,
-			ImageID: c.Image + "@sha256:" + strings.Repeat("a", 64), ContainerID: "containerd://" + strings.Repeat("b", 64),
+			ImageID: c.Image + "@sha256:" + strings.Repeat("a", 64), ContainerID: fmt.Sprintf("containerd://%x", sha256.Sum256([]byte(r.UID+name))),
 			State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(start.Add(2 * time.Second))}},
 		})
 	}

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -57,6 +58,9 @@ func New(cfg Config) *Server {
 	agent := newResource(func() runtime.Object { return &appsv1.DaemonSetList{} }, func() object { return &appsv1.DaemonSet{} })
 	agent.set(1, func(int) object { return daemonSet(cfg.Namespace) })
 
+	s.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"major":"1","minor":"36","gitVersion":"v1.36.3"}`)
+	})
 	s.mux.Handle("GET /api/v1/nodes", s.nodes)
 	s.mux.Handle("GET /api/v1/pods", s.pods)
 	s.mux.Handle("GET /api/v1/namespaces/"+trustNamespace+"/configmaps", trusted)

@@ -61,7 +61,7 @@ func newAgent(c *Config, cast *cast, node int, log *slog.Logger) (*agent, error)
 	if a.id, err = c.Identity.With(cert); err != nil {
 		return nil, fmt.Errorf("%s: %w", a.name, err)
 	}
-	cfg := api.PeerConfig{Node: a.name, Resolution: c.Resolution, Retention: c.History}
+	cfg := api.PeerConfig{Node: a.name, Resolution: c.Resolution, Retention: c.History, Changes: new(changes)}
 	if c.Copies {
 		cfg.Periods = a.ring.periods
 	}

@@ -82,9 +82,10 @@ type host struct {
 func newCast(cfg *Config, r *track.Recording) *cast {
 	c := &cast{cfg: cfg, seed: mix(uint64(cfg.Seed)), works: map[[2]string]*workload{}, parts: make([][]part, cfg.Nodes)}
 	long := c.longLife()
+	blocks := cmp.Or(int(cfg.Lifetime/time.Second/model.BlockSeconds), long)
 	for i := range podLives {
-		c.lives.single = append(c.lives.single, c.podLife(r, i, 1, long))
-		c.lives.double = append(c.lives.double, c.podLife(r, podLives+i, 2, long))
+		c.lives.single = append(c.lives.single, c.podLife(r, i, 1, blocks))
+		c.lives.double = append(c.lives.double, c.podLife(r, podLives+i, 2, blocks))
 	}
 	for i := range jobLives {
 		c.lives.jobs = append(c.lives.jobs, c.podLife(r, 2*podLives+i, 1, jobBlocks))

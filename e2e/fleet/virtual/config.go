@@ -25,7 +25,7 @@ const (
 	maxHistory = 7 * 24 * time.Hour
 )
 
-// Config says what fleet of virtual agents to run. All but Copies and Log is required.
+// Config says what fleet of virtual agents to run. All but Lifetime, Copies and Log is required.
 type Config struct {
 	Nodes int
 	// Pods is how many each node has; they have half as many containers more.
@@ -37,6 +37,9 @@ type Config struct {
 	// Deployments, if there are any, have all pods: the same number each, give or
 	// take one, spread over the nodes. Without, pods are of workloads of all kinds.
 	Deployments []Deployment
+	// Lifetime, if not zero, is how long all pods live. It is rounded down to whole blocks. Otherwise most
+	// live for four days.
+	Lifetime time.Duration
 	// Copies makes the agents report their history and accept orders for copies. They store no
 	// samples of other nodes, so they can neither serve a copy nor be the source of one.
 	Copies bool

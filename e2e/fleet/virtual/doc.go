@@ -23,6 +23,7 @@
 //	truth.go     what it should say, from the samples and not from the chunks
 //	agent.go     one agent: its listener, its server, its faults
 //	ledger.go    its reports and the copies that it was ordered to hold
+//	changes.go   its change log
 //	socket.go    connections that can fall silent or be reset
 //	fault.go     the ways of answering badly, and their names
 //	lie.go       answers that are not true

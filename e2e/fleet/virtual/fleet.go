@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/crowd"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 )
 
 // A Fleet is many agents in this process. It is safe for concurrent use.
@@ -71,7 +72,7 @@ func (f *Fleet) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	now, capabilities := time.Now(), api.Capabilities
+	now, capabilities := time.Now(), api.Capabilities|roster.CanRecord
 	if f.cfg.Copies {
 		capabilities = holder.Capabilities
 	}

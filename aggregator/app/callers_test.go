@@ -314,6 +314,7 @@ func requests(begin int64) []string {
 		"/api/v1/pod?latest=true&sort=cpu&limit=1", "/api/v1/pod?latest=true&q=safe", "/api/v1/namespace?latest=true&q=vau", "/api/v1/pod?step=5m&agg=max&" + span,
 		"/api/v1/pod?latest=true&node=node-2", "/api/v1/pod?latest=true&node=node-lost", "/api/v1/pod?partial=deny&" + span, "/api/v1/pod?latest=true&partial=min:0.9",
 		"/api/v1/dashboard/nodes/node-2/metrics/cpu/usage_rate", "/api/v1/nothing",
+		"/api/v1/event?" + span, "/api/v1/event/vault?" + span, "/api/v1/event/shop?node=node-2&" + span, "/api/v1/event?node=node-lost&" + span,
 		"/api/v1/workload?" + span, "/api/v1/workload?format=csv&" + span, "/api/v1/workload/vault?" + span, "/api/v1/workload/shop?" + span,
 		"/api/v1/workload/shop/Pod/cart?" + span, "/api/v1/workload/vault/Pod/safe-0?" + span, "/api/v1/pod?labelSelector=!tier&" + span,
 		"/api/v1/pod?latest=true&workload=Pod/safe-0", "/api/v1/pod/vault?labelSelector=!tier", "/api/v1/pod?labelSelector=!tier&node=node-lost&" + span,

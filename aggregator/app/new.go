@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/timeline"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/workloads"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
@@ -112,7 +113,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory()}
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects,
-			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()},
+			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

@@ -61,7 +61,7 @@ components:
         type: boolean
     limit:
       description: Return at most this many items, up to 1000. With `sort` or `q`,
-        the default is 100. `total` counts all items.
+        and for events, the default is 100. `total` counts all items.
       example: 10
       in: query
       name: limit
@@ -93,6 +93,13 @@ components:
       name: partial
       schema:
         default: allow
+        type: string
+    pod:
+      description: Return only the events of this pod. It needs a namespace.
+      example: cart
+      in: query
+      name: pod
+      schema:
         type: string
     q:
       description: Return only the items with this text in their name or, for pods
@@ -146,17 +153,25 @@ components:
       name: timeout
       schema:
         type: string
+    type:
+      description: Return only the events of these [types](../states.md#events), separated
+        by commas.
+      example: oom_kill,rollout
+      in: query
+      name: type
+      schema:
+        type: string
     window:
       description: The length of the period, before now or `end`, or after `start`.
-        The default is 15m, or 24h for workloads.
+        The default is 15m, or 24h for workloads, or 1h for events.
       example: 1h
       in: query
       name: window
       schema:
         type: string
     workload:
-      description: Return only the pods of the workload with this kind and name. Agents
-        refuse it.
+      description: Return only the pods or events of the workload with this kind and
+        name. Agents refuse it.
       example: Deployment/cart
       in: query
       name: workload
@@ -364,6 +379,66 @@ components:
           type: object
       required:
       - error
+      type: object
+    Event:
+      properties:
+        container:
+          type: string
+        count:
+          format: int64
+          type: integer
+        detail:
+          type: string
+        kind:
+          type: string
+        message:
+          type: string
+        name:
+          type: string
+        namespace:
+          type: string
+        node:
+          type: string
+        omitted:
+          format: int64
+          type: integer
+        reason:
+          type: string
+        time:
+          format: int64
+          type: integer
+        type:
+          type: string
+        workload:
+          properties:
+            kind:
+              type: string
+            name:
+              type: string
+          required:
+          - kind
+          - name
+          type: object
+      required:
+      - time
+      - type
+      - kind
+      - name
+      type: object
+    Events:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        events:
+          items:
+            $ref: '#/components/schemas/Event'
+          type: array
+        total:
+          format: int64
+          type: integer
+      required:
+      - events
+      - coverage
       type: object
     Lost:
       properties:
@@ -1158,6 +1233,57 @@ info:
   version: v1
 openapi: 3.0.3
 paths:
+  /api/v1/event:
+    get:
+      operationId: events
+      parameters:
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/type'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Events'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: What happened in the cluster, newest first
+  /api/v1/event/{namespace}:
+    get:
+      operationId: events-by-namespace
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/pod'
+      - $ref: '#/components/parameters/type'
+      - $ref: '#/components/parameters/workload'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Events'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: What happened in a namespace
   /api/v1/namespace:
     get:
       operationId: namespaces

@@ -13,6 +13,8 @@
 //	GET /api/v1/workload
 //	GET /api/v1/workload/{namespace}
 //	GET /api/v1/workload/{namespace}/{kind}/{name}
+//	GET /api/v1/event
+//	GET /api/v1/event/{namespace}
 //
 // The JSON of node, namespace and pod responses is streamed series by series.
 package apiv1

@@ -30,6 +30,8 @@ type Config struct {
 	States States
 	// Workloads, if not nil, serves the workload routes. Agents leave it nil.
 	Workloads Workloads
+	// Events, if not nil, serves the event routes. Agents leave it nil.
+	Events Events
 	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
 	// adds up the pods of the source, which suits a single node.
 	Sums Sums
@@ -69,6 +71,8 @@ func Routes() []string { return slices.Sorted(maps.Keys(new(handler).routes())) 
 
 func (h *handler) routes() map[string]gin.HandlerFunc {
 	return map[string]gin.HandlerFunc{
+		"/api/v1/event":                           h.events,
+		"/api/v1/event/:namespace":                h.events,
 		"/api/v1/node":                            h.nodes,
 		"/api/v1/node/:node":                      h.nodes,
 		"/api/v1/namespace":                       h.namespaces,

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state/events"
 )
 
 // An object is a part of the OpenAPI document.
@@ -26,13 +27,13 @@ type parameter struct {
 }
 
 func parameters() []parameter {
-	const all, series = "node pod namespace workload", "node pod namespace"
+	const all, series = "node pod namespace workload event", "node pod namespace"
 	text := func(value string) object { return object{"type": "string", "default": value} }
 	oneOf := func(values ...string) object { return object{"type": "string", "enum": values, "default": values[0]} }
 	flag := object{"type": "boolean", "default": false}
 	return []parameter{
 		{"window", all, typed("string"), "1h", "The length of the period, before now or `end`, or after `start`. The default is " +
-			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or " + strings.TrimSuffix(workloadWindow.String(), "0m0s") + " for workloads."},
+			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or " + strings.TrimSuffix(workloadWindow.String(), "0m0s") + " for workloads, or 1h for events."},
 		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive, in Unix seconds or RFC 3339."},
 		{"end", all, typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in Unix seconds or RFC 3339. The default is now."},
 		{"step", series, typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
@@ -42,13 +43,15 @@ func parameters() []parameter {
 		{"latest", series, flag, true, "Return only the newest point. It excludes `window`, `start`, `end`, `step` and `agg`."},
 		{"metrics", series, text("cpu,memory"), "cpu,rss", "The [columns](columns.md), separated by commas. Counters cannot be summed."},
 		{"sum", "pod", flag, true, "Return the sum of each pod's containers as its `metrics`, instead of the containers."},
-		{"node", "pod", typed("string"), "node-1", "Query only this node."},
+		{"node", "pod event", typed("string"), "node-1", "Query only this node."},
 		{"labelSelector", "pod", typed("string"), "app=cart,tier!=test", "Return only the pods whose labels matched this [selector](../api.md#select-pods) in the period. Agents refuse it."},
-		{"workload", "pod", typed("string"), "Deployment/cart", "Return only the pods of the workload with this kind and name. Agents refuse it."},
+		{"pod", "event", typed("string"), "cart", "Return only the events of this pod. It needs a namespace."},
+		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](../states.md#events), separated by commas."},
+		{"workload", "pod event", typed("string"), "Deployment/cart", "Return only the pods or events of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
-		{"limit", "node pod workload", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
-			". With `sort` or `q`, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
-		{"q", all, typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
+		{"limit", "node pod workload event", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
+			". With `sort` or `q`, and for events, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
+		{"q", series + " workload", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
 		{"partial", all, text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
 		{"timeout", all, typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
 			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads."},
@@ -57,6 +60,9 @@ func parameters() []parameter {
 }
 
 func (p parameter) appliesTo(route string) bool {
+	if route == "/api/v1/event" && (p.name == "pod" || p.name == "workload") {
+		return false
+	}
 	return strings.Contains(" "+p.on+" ", " "+kindOf(route)+" ") && (p.name != "sum" || !strings.HasSuffix(route, ":container"))
 }
 
@@ -64,6 +70,8 @@ func kindOf(route string) string { return strings.Split(route, "/")[3] }
 
 // summaries describes each of [Routes].
 var summaries = map[string]string{
+	"/api/v1/event":                           "What happened in the cluster, newest first",
+	"/api/v1/event/:namespace":                "What happened in a namespace",
 	"/api/v1/node":                            "All nodes",
 	"/api/v1/node/:node":                      "One node",
 	"/api/v1/namespace":                       "The number of pods and their total usage, for each namespace",
@@ -119,7 +127,7 @@ func openAPI(t *testing.T) object {
 		}
 		if kindOf(route) == "workload" {
 			body["text/csv"] = object{"schema": typed("string")}
-		} else {
+		} else if kindOf(route) != "event" {
 			responses["304"] = object{"description": "The `ETag` in `If-None-Match` is current."}
 		}
 		paths[template(route)] = object{"get": object{"operationId": id, "summary": summaries[route], "parameters": list, "responses": responses}}
@@ -169,7 +177,8 @@ func schemas(t *testing.T) object {
 		"Container": record(container, "name", "metrics"),
 		"Namespace": record(object{"name": text, "pods": number, "metrics": points}, "name", "pods", "metrics"),
 		"Workload":  schemaOf(reflect.TypeFor[Workload]()),
-		"Point":     record(point, "timestamp"),
+		"Events":    list("events", "Event"), "Event": schemaOf(reflect.TypeFor[events.Event]()),
+		"Point": record(point, "timestamp"),
 		"Coverage": record(object{
 			"expected": number, "asked": number, "answered": number, "complete": typed("boolean"),
 			"missing": missing, "notListed": object{"type": "object", "additionalProperties": number},

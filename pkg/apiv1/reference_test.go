@@ -69,7 +69,7 @@ func request(source *fake, route, parameters string) *httptest.ResponseRecorder 
 	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart", ":kind", "Deployment", ":name", "cart").Replace(route)
 	w := httptest.NewRecorder()
 	New(Config{
-		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads),
+		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{},
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
 		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
 	}, source).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?"+parameters, nil))
@@ -85,7 +85,7 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parsed := slices.Clone(workloadParameters)
+	parsed := slices.Concat(workloadParameters, eventParameters)
 	for _, m := range regexp.MustCompile(`case "(.*)":`).FindAllStringSubmatch(string(source), -1) {
 		parsed = append(parsed, strings.Split(m[1], `", "`)...)
 	}

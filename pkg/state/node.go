@@ -9,7 +9,6 @@ type Node struct {
 	Kernel     string `json:"kernel,omitempty"`
 	Runtime    string `json:"runtime,omitempty"`
 	Kubelet    string `json:"kubelet,omitempty"`
-	KubeProxy  string `json:"kubeProxy,omitempty"`
 	Address    string `json:"address,omitempty"`
 	PodCIDR    string `json:"podCIDR,omitempty"`
 	ProviderID string `json:"providerID,omitempty"`

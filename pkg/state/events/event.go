@@ -68,7 +68,7 @@ type Event struct {
 // compare orders the newest event first.
 func compare(a, b Event) int {
 	return cmp.Or(cmp.Compare(b.Time, a.Time), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name),
-		cmp.Compare(a.Container, b.Container), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Reason, b.Reason))
+		cmp.Compare(a.Container, b.Container), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Message, b.Message))
 }
 
 // A List holds the newest events of some logs.
@@ -86,10 +86,16 @@ func (l *List) Add(record []byte, limit int) error {
 		return fmt.Errorf("decode events: %w", err)
 	}
 	l.Total += more.Total
-	if len(l.Events) == limit { // Most events of a large cluster are older than those of a full list.
-		more.Events = slices.DeleteFunc(more.Events, func(e Event) bool { return compare(e, l.Events[limit-1]) >= 0 })
+	known := len(l.Events)
+	for _, e := range more.Events {
+		// A new aggregator lists the API server's events again. It cannot assign those of deleted pods to a node.
+		i, found := slices.BinarySearchFunc(l.Events[:known], e, compare)
+		if !found || e.Type != Warning {
+			l.Events = append(l.Events, e)
+		} else if l.Total--; e.Node != "" {
+			l.Events[i] = e
+		}
 	}
-	l.Events = append(l.Events, more.Events...)
 	l.cut(limit)
 	return nil
 }

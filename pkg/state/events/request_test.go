@@ -119,6 +119,7 @@ func TestSelection(t *testing.T) {
 	logs := []state.Log{
 		{Events: []state.Event{{First: 10, Last: 10, Workload: cart}, {First: 25, Last: 40}}},
 		{Events: []state.Event{{First: 20, Last: 20, Object: state.Ref{Kind: state.KindPod}}, {First: 30, Last: 30, Workload: cart}}},
+		{Events: []state.Event{{First: 25, Last: 40}}}, // in two logs
 	}
 	tests := map[string]struct {
 		request Request

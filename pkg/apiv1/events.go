@@ -1,0 +1,106 @@
+package apiv1
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state/events"
+)
+
+// eventWindow is the default window for events.
+const eventWindow = time.Hour
+
+// Events lists what happened. It returns the same errors as a [query.Source].
+type Events interface {
+	Select(ctx context.Context, q EventRequest) (events.List, coverage.Coverage, error)
+}
+
+// An EventRequest selects events. Namespace, Pod and Node are optional, and a pod or a workload
+// needs its namespace.
+type EventRequest struct {
+	events.Request
+	Namespace, Pod, Node string
+	Timeout              time.Duration
+}
+
+// eventParameters lists the valid parameters of the event routes.
+var eventParameters = []string{"window", "start", "end", "workload", "pod", "node", "type", "limit", "partial", "timeout"}
+
+// events serves the events of the cluster or of a namespace.
+func (h *handler) events(c *gin.Context) {
+	if h.cfg.Events == nil {
+		writeError(c.Writer, query.Errorf(query.NotFound, "agents do not serve events; query an aggregator"), nil)
+		return
+	}
+	values, err := parseQuery(c)
+	if err != nil {
+		writeError(c.Writer, err, nil)
+		return
+	}
+	q, p, err := parseEvents(c.Param("namespace"), values, h.cfg)
+	if err != nil {
+		writeError(c.Writer, err, nil)
+		return
+	}
+	list, covered, err := h.cfg.Events.Select(c.Request.Context(), q)
+	if err != nil {
+		writeError(c.Writer, err, nil)
+		return
+	}
+	if err := p.checkCoverage(&covered); err != nil {
+		writeError(c.Writer, err, &covered)
+		return
+	}
+	if list.Events == nil {
+		list.Events = []events.Event{}
+	}
+	defer h.compressing.Enter(c.Writer.Header(), c.Request)()
+	c.Header("Cache-Control", "no-store")
+	body, _ := json.Marshal(struct { // cannot fail for this type
+		events.List
+		Coverage json.RawMessage `json:"coverage"`
+	}{list, covered.AppendJSON(nil)})
+	c.Data(http.StatusOK, "application/json", append(body, '\n'))
+}
+
+func parseEvents(namespace string, v url.Values, cfg Config) (q EventRequest, p params, err error) {
+	q.Namespace = namespace
+	for name, values := range v {
+		switch {
+		case !slices.Contains(eventParameters, name):
+			return q, p, query.Errorf(query.Invalid, "parameter %q is not for events; known are %s", name, strings.Join(eventParameters, ", "))
+		case len(values) > 1:
+			return q, p, query.Errorf(query.Invalid, "parameter %q is given %d times", name, len(values))
+		case values[0] == "":
+			return q, p, query.Errorf(query.Invalid, "parameter %q: it is empty", name)
+		case (name == "pod" || name == "workload") && namespace == "":
+			return q, p, query.Errorf(query.Invalid, "parameter %q needs a namespace: /api/v1/event/NAMESPACE", name)
+		}
+	}
+	for name := range strings.FieldsFuncSeq(v.Get("type"), func(r rune) bool { return r == ',' }) {
+		if q.Types = append(q.Types, events.Type(name)); !slices.Contains(events.Types, events.Type(name)) {
+			return q, p, query.Errorf(query.Invalid, "parameter %q: %q is not one of %s", "type", name, events.Types)
+		}
+	}
+	q.Pod = v.Get("pod")
+	v.Del("type")
+	v.Del("pod")
+	if !v.Has("window") && (!v.Has("start") || !v.Has("end")) {
+		v.Set("window", eventWindow.String())
+	}
+	p, err = parseParams(v, cfg, time.Now(), true)
+	q.Period, q.Node, q.Timeout = period.Period{From: p.from, To: p.to + 1}, p.node, p.timeout
+	q.Workload, q.Limit = p.selector.Workload, cmp.Or(p.choice.limit, defaultLimit)
+	return q, p, err
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -58,7 +59,10 @@ type aggregator struct {
 	board   *dashboard.Handler
 	fanout  *fanout.Fanout
 	stock   *inventory.Inventory
-	close   func()
+	source  *allnodes.Scoped
+	// handover is nil while the aggregator does not run.
+	handover atomic.Pointer[changelog.Handover]
+	close    func()
 }
 
 func newAggregator(f *fleet, api *watchertest.Server) *aggregator {
@@ -102,6 +106,7 @@ func (a *aggregator) start() {
 		Expected: &f.expected, Joined: func() bool { return true }, Fanout: questions, Agents: client, Snapshot: newest,
 		Placements: running, Recorder: recorder, Resolution: a.every, Inventory: stock, Via: func(r agents.Route) allnodes.Agents { return client.Via(r) },
 	}).Scoped(query.Policy{Anonymous: true})
+	a.source = all
 	a.board = dashboard.New(dashboard.Config{Resolution: a.every}, newest, all.Reserve(), reg)
 	a.prom = http.NewServeMux()
 	promapi.New(promql.New(promql.Config{
@@ -118,7 +123,9 @@ func (a *aggregator) start() {
 	})
 	following.Go(func() { stock.Run(ctx) })
 	following.Go(func() { keeper.Run(ctx) })
+	a.moveChanges(ctx, &following, recorder, client, reg)
 	a.close = func() {
+		a.handover.Store(nil)
 		stop()
 		following.Wait()
 		a.board.Close()

@@ -29,6 +29,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
 	promapi "github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/workloads"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	allnodes "github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
@@ -112,7 +113,10 @@ func (a *aggregator) start() {
 	promapi.New(promql.New(promql.Config{
 		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: stock.Objects(objects{f}),
 	}, all, silent), reg).AddTo(a.prom)
-	a.v1 = apiv1.New(apiv1.Config{Resolution: a.every, Timeout: 5 * time.Second, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()}}, all)
+	byWorkload := &workloads.Source{Policy: all.Policy(), Fleet: all, Memory: questions.Memory()}
+	a.v1 = apiv1.New(apiv1.Config{
+		Resolution: a.every, Timeout: 5 * time.Second, States: byWorkload, Workloads: byWorkload, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()},
+	}, all)
 	ctx, stop := context.WithCancel(f.t.Context())
 	var following sync.WaitGroup
 	following.Go(func() { running.Run(ctx) })

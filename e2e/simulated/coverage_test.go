@@ -27,7 +27,7 @@ func (f *fleet) wantResponse(status int, part, path string, params ...string) {
 		form.Set(params[i], params[i+1])
 	}
 	w := httptest.NewRecorder()
-	f.all[0].prom.ServeHTTP(w, httptest.NewRequestWithContext(f.t.Context(), http.MethodGet, path+"?"+form.Encode(), nil))
+	f.all[0].ServeHTTP(w, httptest.NewRequestWithContext(f.t.Context(), http.MethodGet, path+"?"+form.Encode(), nil))
 	if w.Code != status || !strings.Contains(w.Body.String(), part) {
 		f.t.Errorf("at %d s, %s %q: %d %s\nwant %d with %s", time.Now().Unix()-f.epoch, path, params, w.Code, w.Body, status, part)
 	}

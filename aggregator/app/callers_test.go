@@ -39,7 +39,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -147,22 +146,6 @@ func (c *cluster) aggregate(ctx context.Context, node string, q aggregate.Reques
 	}
 	a := query.Collect(&asked, []query.Reply{reply}, coverage.Coverage{})
 	return aggregate.Node(&q, query.NewReader(asked, a, aggregate.Columns(q.Metric)), resolution, func(b []byte) error { return each(bytes.Clone(b)) })
-}
-
-// Usage implements [fleet.Agents].
-func (c *cluster) Usage(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
-	reply, err := c.Select(ctx, node, q, take)
-	if err != nil {
-		return query.Silence{}, err
-	}
-	_, err = usage.Node(q, func(yield func([]byte, error) bool) {
-		for _, b := range reply.Chunks {
-			if !yield(b, nil) {
-				return
-			}
-		}
-	}, func(b []byte) bool { return each(bytes.Clone(b)) == nil })
-	return query.Silence{}, err
 }
 
 // States implements [fleet.Agents], for agents that have stored nothing.

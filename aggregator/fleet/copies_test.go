@@ -21,7 +21,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 )
 
 // A holding is a fleet of the agents a and b. They hold copies of departed nodes, which sampled
@@ -92,18 +91,18 @@ func (r routed) Select(ctx context.Context, node string, _ model.Query, _ func(i
 	return query.Reply{Node: node, Known: agent != node}, r.route.Check(agent, period.Set{h.hour})
 }
 
-func (r routed) Usage(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
+func (r routed) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
 	if _, err := r.Select(ctx, node, q, take); err != nil {
 		return query.Silence{}, err
 	}
 	return query.Silence{}, each([]byte(node))
 }
 
-// usage returns the nodes whose records were merged. That of the node "corrupt" is rejected.
-func (h *holding) usage(t *testing.T) (string, coverage.Coverage) {
+// sum returns the nodes whose records were merged. That of the node "corrupt" is rejected.
+func (h *holding) sum(t *testing.T) (string, coverage.Coverage) {
 	t.Helper()
 	var merged []string
-	c, err := h.Scoped(anonymous).Usage(t.Context(), usage.Query("", h.hour.From, h.hour.To-1), 5*time.Second, func(b []byte) error {
+	c, err := h.Scoped(anonymous).Sum(t.Context(), query.Request{Query: model.Query{Pods: true, From: h.hour.From, To: h.hour.To - 1}, Timeout: 5 * time.Second}, func(b []byte) error {
 		if merged = append(merged, string(b)); string(b) == "corrupt" {
 			return errors.New("corrupt record")
 		}
@@ -126,7 +125,7 @@ func TestFailingCopyLeavesItsHolderAlone(t *testing.T) {
 			return nil
 		}
 		for range 2 {
-			merged, c := h.usage(t)
+			merged, c := h.sum(t)
 			if merged != "a b w x" || c.Expected != 6 || c.Answered != 5 || c.FromCopies != 2 {
 				t.Errorf("merged %s: %+v", merged, c)
 			}
@@ -142,7 +141,7 @@ func TestFailingCopyLeavesItsHolderAlone(t *testing.T) {
 
 func TestMergedRecordsAreNotFetchedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if merged, c := newHolding(t, map[string][]string{"corrupt": {"a", "b"}}).usage(t); merged != "a b corrupt" || len(c.Missing) != 1 {
+		if merged, c := newHolding(t, map[string][]string{"corrupt": {"a", "b"}}).sum(t); merged != "a b corrupt" || len(c.Missing) != 1 {
 			t.Errorf("merged %s: %+v", merged, c)
 		}
 	})
@@ -161,7 +160,7 @@ func TestHangingHolderCostsOneTimeout(t *testing.T) {
 			}
 			return ctx.Err()
 		}
-		if _, c := h.usage(t); !c.Complete() || c.FromCopies != 100 {
+		if _, c := h.sum(t); !c.Complete() || c.FromCopies != 100 {
 			t.Errorf("%d of 100 from copies, missing %+v", c.FromCopies, c.Missing)
 		}
 		if h.most > 6 { // each agent's own node and two copies

@@ -2,7 +2,7 @@
 //
 // Every query takes the same three steps. Its [query.Scope] limits it to the data that the
 // request may read. The planner turns its selection and time range into a list of [Target]s.
-// The fan-out then runs an operation (select, aggregate, sum or usage) on each target, and reports
+// The fan-out then runs an operation (select, aggregate, sum or states) on each target, and reports
 // the coverage. Several aggregations share one request to each node. A query for the newest
 // values skips the fan-out and reads the snapshot.
 //
@@ -51,7 +51,6 @@ type Agents interface {
 	Select(ctx context.Context, node string, q model.Query, take func(bytes int) bool) (query.Reply, error)
 	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
 	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
-	Usage(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
 	States(ctx context.Context, node string, q *states.Query, tail agents.Tail, take func(bytes int) bool, each func([]byte) error) (agents.StatesReply, error)
 }
 
@@ -97,7 +96,7 @@ type Fleet struct {
 	Inventory Inventory
 	Via       func(agents.Route) Agents
 
-	lastUnindexed atomic.Pointer[unindexedCache]
+	lastIndexGaps atomic.Pointer[indexGapCache]
 	revision      revision
 }
 

@@ -22,7 +22,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -67,7 +66,7 @@ func (f *fakeAgents) Aggregate(ctx context.Context, node string, all []aggregate
 	return query.Silence{}, nil
 }
 
-func (f *fakeAgents) Usage(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) (query.Silence, error) {
+func (f *fakeAgents) Sum(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) (query.Silence, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	return query.Silence{}, each([]byte(node))
 }
@@ -75,10 +74,6 @@ func (f *fakeAgents) Usage(ctx context.Context, node string, _ model.Query, _ fu
 func (f *fakeAgents) States(ctx context.Context, node string, q *states.Query, _ agents.Tail, _ func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	return agents.StatesReply{Watched: period.Of(q.Period)}, each([]byte("{}"))
-}
-
-func (f *fakeAgents) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
-	return f.Usage(ctx, node, q, take, each)
 }
 
 // aggregated is a group without labels, and with one step whose value is 2.
@@ -242,7 +237,7 @@ func TestAggregateSeveral(t *testing.T) {
 	}
 }
 
-func TestUsage(t *testing.T) {
+func TestSum(t *testing.T) {
 	for name, c := range map[string]struct {
 		namespace string
 		served    []string
@@ -257,7 +252,7 @@ func TestUsage(t *testing.T) {
 			a := &fakeAgents{}
 			f := newFleet(t, nodes{"a", "b", "c"}, true, fanout.New(fanout.Config{}, a, prometheus.NewRegistry()), a)
 			var told []string
-			covered, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: c.served}).Usage(t.Context(), usage.Query(c.namespace, 0, 900), time.Minute, func(b []byte) error {
+			covered, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: c.served}).Sum(t.Context(), query.Request{Query: model.Query{Pods: true, Namespace: c.namespace, To: 900}, Timeout: time.Minute}, func(b []byte) error {
 				told = append(told, string(b))
 				return nil
 			})

@@ -33,12 +33,12 @@ type recordsFunc func(ctx context.Context, via Agents, tasks []task, take func(b
 // have the same sources. merge passes each record to add, and serializes these calls. Only responses
 // in transit count against the budget.
 func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duration, request recordsFunc, add func(task, []byte) error) ([]coverage.Coverage, error) {
-	known, timeout, err := f.past(ctx, timeout)
+	known, timeout, err := f.topology(ctx, timeout)
 	if err != nil {
 		return nil, err
 	}
-	var all []reading
-	var tasks [][]task // of each reading
+	var all []nodeQuery
+	var tasks [][]task // of each node
 	index := map[string]int{}
 	plans := make([]plan, len(ops))
 	for i, op := range ops {
@@ -50,13 +50,13 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		}
 		timeout = plans[i].timeout
 		if all == nil {
-			all = make([]reading, 0, len(plans[i].targets))
+			all = make([]nodeQuery, 0, len(plans[i].targets))
 		}
 		for _, t := range plans[i].targets {
 			at, ok := index[t.Node]
 			if !ok {
 				at, index[t.Node] = len(all), len(all)
-				all, tasks = append(all, known.reading(t)), append(tasks, nil)
+				all, tasks = append(all, known.nodeQuery(t)), append(tasks, nil)
 			}
 			r, p := &all[at], t.period()
 			r.period = period.Period{From: min(r.period.From, p.From), To: max(r.period.To, p.To)}

@@ -77,7 +77,7 @@ type plan struct {
 }
 
 // plan returns the targets of a selection under a grant that is not empty.
-func (f *Fleet) plan(ctx context.Context, known past, g query.Grant, s selection, timeout time.Duration) (plan, error) {
+func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selection, timeout time.Duration) (plan, error) {
 	s.node, s.where = g.Routing(s.node, s.where)
 	s.where = g.Narrow(s.where)
 	nodes, err := f.nodes(known, s.node)
@@ -107,10 +107,10 @@ func (f *Fleet) plan(ctx context.Context, known past, g query.Grant, s selection
 		p.ruledOut = candidates - len(nodes)
 	}
 	var probes []Target
-	if known.stock != nil && s.node == "" {
-		var others []unindexed
+	if known.inventory != nil && s.node == "" {
+		var others []indexGap
 		if p.view != nil {
-			others = f.unindexed(p.view, known.stock.Register)
+			others = f.indexGaps(p.view, known.inventory.Register)
 		} else {
 			others = known.departed(s.period())
 		}
@@ -118,7 +118,7 @@ func (f *Fleet) plan(ctx context.Context, known past, g query.Grant, s selection
 		if indexed && s.older && !s.anyDelay && !p.view.Has(s.namespace, s.pod) {
 			probes = known.probes(others, &s)
 		}
-		p.describe(known.stock.Register, s.period())
+		p.describe(known.inventory.Register, s.period())
 	}
 	p.absent = indexed && len(nodes)+len(probes)+len(p.unnamed) == 0
 	p.targets, err = s.targets(ctx, nodes)
@@ -176,14 +176,14 @@ func (s selection) targets(ctx context.Context, nodes []string) ([]Target, error
 }
 
 // nodes returns all expected nodes, or only node if it is set. That node may also have departed.
-func (f *Fleet) nodes(known past, node string) ([]string, error) {
+func (f *Fleet) nodes(known topology, node string) ([]string, error) {
 	nodes := known.expected
 	switch {
 	case len(nodes) == 0 && !f.Joined():
 		return nil, query.Errorf(query.Unavailable, "no other member of the fleet was reached yet; see --join and /debug/roster")
 	case node == "":
 		return nodes, nil
-	case slices.Contains(nodes, node), known.stock != nil && known.stock.Register.Node(node) != nil:
+	case slices.Contains(nodes, node), known.inventory != nil && known.inventory.Register.Node(node) != nil:
 		return []string{node}, nil
 	}
 	for _, u := range f.Expected.Unsupported() {

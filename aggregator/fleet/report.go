@@ -17,9 +17,9 @@ func (p *plan) coverage() coverage.Coverage {
 	return c
 }
 
-// report adds a target of the reading to a coverage, after the run. The node is not counted if it did
+// report adds a target of the node to a coverage, after the run. The node is not counted if it did
 // not exist in the target's period. whole reports whether it is counted, and not missing.
-func (r *reading) report(c *coverage.Coverage, t Target) (counted, whole bool) {
+func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	p := t.period()
 	if !t.named && !r.sources.Existed(p) {
 		return false, false
@@ -53,7 +53,7 @@ func (r *reading) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 }
 
 // missing explains why the node lacks time that agent may have. agent is empty if it is unknown.
-func (r *reading) missing(agent string) coverage.Missing {
+func (r *nodeQuery) missing(agent string) coverage.Missing {
 	result, failed := r.failures[agent]
 	if r.abandoned != nil {
 		result, failed, agent = *r.abandoned, true, r.node

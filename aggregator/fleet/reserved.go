@@ -36,19 +36,19 @@ func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace stri
 	if err != nil || g.Empty() {
 		return nil, cmp.Or(err, g.Refusal)
 	}
-	s, known := selection{namespace: namespace, from: from, to: to}, r.past()
+	s, known := selection{namespace: namespace, from: from, to: to}, r.topology()
 	var nodes []string
 	if namespace != "" {
 		nodes = view.Holders(namespace, names, from)
-		if known.stock != nil {
-			nodes = r.fleet.beyondIndex(known, nodes, r.fleet.unindexed(view, known.stock.Register), &s)
+		if known.inventory != nil {
+			nodes = r.fleet.beyondIndex(known, nodes, r.fleet.indexGaps(view, known.inventory.Register), &s)
 		}
 	} else {
 		for _, name := range names { // name may be part of a long URL, which a target would retain
 			if n, ok := view.On(name); ok {
 				nodes = append(nodes, n.Name())
-			} else if known.stock != nil && known.stock.Register.Node(name) != nil {
-				nodes = append(nodes, known.stock.Register.Node(name).Name)
+			} else if known.inventory != nil && known.inventory.Register.Node(name) != nil {
+				nodes = append(nodes, known.inventory.Register.Node(name).Name)
 			}
 		}
 	}
@@ -65,12 +65,12 @@ func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace stri
 	}), err
 }
 
-// past returns the current knowledge. Unlike [Fleet.past], it does not wait for the inventory.
-func (r *Reserved) past() past {
+// topology returns the current topology. Unlike [Fleet.topology], it does not wait for the inventory.
+func (r *Reserved) topology() topology {
 	if f := r.fleet; f.Inventory != nil && f.Inventory.View().Ready {
-		return past{f.Expected.Nodes(), f.Inventory.View()}
+		return topology{f.Expected.Nodes(), f.Inventory.View()}
 	}
-	return past{}
+	return topology{}
 }
 
 // A Stream is a select whose replies are delivered as they arrive.
@@ -103,9 +103,9 @@ type Page struct {
 // error. If the query is not admitted, Select returns the error and delivers nothing.
 func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error {
 	page, slot := int64(s.Page/time.Second), int64(s.Resolution/time.Second)
-	known, all, left := r.past(), make([]reading, len(targets)), slices.Clone(targets)
+	known, all, left := r.topology(), make([]nodeQuery, len(targets)), slices.Clone(targets)
 	for i, t := range targets {
-		all[i] = known.reading(t)
+		all[i] = known.nodeQuery(t)
 	}
 	release, err := r.fleet.run(ctx, r.share, all, s.Timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) (first error) {
 		t, q, state := &left[i], s.Query, &all[i]
@@ -146,7 +146,7 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 
 // lack returns why the current pieces do not serve all of a target's period, or nil. final is set if
 // the samples are lost, so that a retry is useless.
-func (r *reading) lack(t Target) (final bool, _ error) {
+func (r *nodeQuery) lack(t Target) (final bool, _ error) {
 	var c coverage.Coverage
 	t.named = true
 	switch r.report(&c, t); {

@@ -21,7 +21,7 @@ const reviewAlways, reviewPerNode = 500, time.Millisecond
 type revision struct {
 	mu     sync.Mutex
 	number uint64
-	of     past      // the subject of the last review
+	of     topology  // the subject of the last review
 	at     time.Time // of the last review
 	used   time.Time // when number was last returned
 	nodes  map[string]reviewed
@@ -41,10 +41,10 @@ func (s *Scoped) Revision() uint64 {
 	if f.Inventory == nil {
 		return 0
 	}
-	known, r, now := past{f.Expected.Nodes(), f.Inventory.View()}, &f.revision, time.Now()
+	known, r, now := topology{f.Expected.Nodes(), f.Inventory.View()}, &f.revision, time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	same := known.stock == r.of.stock && slices.Equal(known.expected, r.of.expected)
+	same := known.inventory == r.of.inventory && slices.Equal(known.expected, r.of.expected)
 	if n := len(r.nodes); !same && (n <= reviewAlways || now.Sub(r.at) >= time.Duration(n)*reviewPerNode) {
 		r.review(known, now)
 	}
@@ -53,12 +53,12 @@ func (s *Scoped) Revision() uint64 {
 }
 
 // review compares the past with that of the last review.
-func (r *revision) review(known past, now time.Time) {
+func (r *revision) review(known topology, now time.Time) {
 	// Only time that had settled at the last use of the number can be in a cache.
 	cached := period.Period{To: r.used.Add(-SettledAfter).Unix()}
 	all := period.Period{To: register.Forever}
 	nodes, changed := make(map[string]reviewed, len(r.nodes)), false
-	for _, entry := range known.stock.Register.Nodes() {
+	for _, entry := range known.inventory.Register.Nodes() {
 		n := known.sources(entry.Name)
 		is, was := reviewed{sampled: entry.Periods, end: n.End()}, r.nodes[entry.Name]
 		for _, l := range n.Rest(all, nil).Lost {

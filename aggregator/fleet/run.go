@@ -24,8 +24,8 @@ type admission interface {
 	Begin(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
 }
 
-// A reading is the state of one node within a query.
-type reading struct {
+// A nodeQuery is the state of one node within a query.
+type nodeQuery struct {
 	node    string
 	period  period.Period
 	sources sources.Node
@@ -46,19 +46,19 @@ type reading struct {
 	abandoned   *fanout.Result           // a failure that no other source can make up for
 }
 
-// reading returns the initial state of a target.
-func (p past) reading(t Target) reading {
-	return reading{node: t.Node, period: t.period(), sources: p.sources(t.Node), probe: t.probe}
+// nodeQuery returns the initial state of a target.
+func (p topology) nodeQuery(t Target) nodeQuery {
+	return nodeQuery{node: t.Node, period: t.period(), sources: p.sources(t.Node), probe: t.probe}
 }
 
-// An attemptFunc runs an operation for reading i on the given agents. If it fails, it may be called
+// An attemptFunc runs an operation for node i on the given agents. If it fails, it may be called
 // again with other agents.
 type attemptFunc func(ctx context.Context, i int, via Agents, take func(bytes int) bool) error
 
-// run calls attempt for all readings concurrently. It then chooses other sources for those that failed,
+// run calls attempt for all nodes concurrently. It then chooses other sources for those that failed,
 // and repeats until each is delivered or has no source left. It fails only if the query is not admitted.
 // release returns the bytes of the responses to the budget, and must be called.
-func (f *Fleet) run(ctx context.Context, share admission, all []reading, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
+func (f *Fleet) run(ctx context.Context, share admission, all []nodeQuery, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
 	q, err := share.Begin(ctx, len(all), timeout)
 	if err != nil {
 		return nil, err
@@ -89,9 +89,9 @@ func (f *Fleet) run(ctx context.Context, share admission, all []reading, timeout
 	return q.End, nil
 }
 
-// chooseAll chooses the sources of the pending readings, and returns those that have any. The first
+// chooseAll chooses the sources of the pending nodes, and returns those that have any. The first
 // own of them need only the node's own agent. It overwrites pending.
-func chooseAll(all []reading, pending []int) (order []int, own int) {
+func chooseAll(all []nodeQuery, pending []int) (order []int, own int) {
 	order = pending[:0]
 	var copies []int
 	for _, i := range pending {
@@ -114,7 +114,7 @@ func chooseAll(all []reading, pending []int) (order []int, own int) {
 
 // addressee returns the agent against whose limits the attempt counts: the first holder, or else the
 // node's own agent.
-func (r *reading) addressee() string {
+func (r *nodeQuery) addressee() string {
 	for _, p := range r.pieces {
 		if p.Agent != r.node {
 			return p.Agent
@@ -124,10 +124,10 @@ func (r *reading) addressee() string {
 }
 
 // fromCopy reports whether any piece is on another node.
-func (r *reading) fromCopy() bool { return r.addressee() != r.node }
+func (r *nodeQuery) fromCopy() bool { return r.addressee() != r.node }
 
 // try makes one attempt. A response that overturns the choice of sources is no failure of its agent.
-func (f *Fleet) try(ctx context.Context, i int, r *reading, attempt attemptFunc, take func(int) bool) error {
+func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFunc, take func(int) bool) error {
 	if f.Via == nil {
 		return attempt(ctx, i, f.Agents, take)
 	}
@@ -141,7 +141,7 @@ func (f *Fleet) try(ctx context.Context, i int, r *reading, attempt attemptFunc,
 }
 
 // check implements [agents.Route.Check].
-func (r *reading) check(agent string, stored period.Set) error {
+func (r *nodeQuery) check(agent string, stored period.Set) error {
 	if r.sources.Observe(agent, stored); !r.sources.Suffice(r.period, r.pieces) {
 		r.corrected = true
 		return errCorrected
@@ -150,7 +150,7 @@ func (r *reading) check(agent string, stored period.Set) error {
 }
 
 // settle records the result of an attempt, and reports whether to make another.
-func (r *reading) settle(result *fanout.Result) (again bool) {
+func (r *nodeQuery) settle(result *fanout.Result) (again bool) {
 	r.asked = r.asked || result.Asked
 	switch {
 	case r.corrected:

@@ -20,10 +20,10 @@ func (s *Scoped) Select(ctx context.Context, q query.Request) (*query.Result, er
 
 // read runs a select that has been authorized.
 func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*query.Result, error) {
-	known, timeout := f.present(), q.Timeout
+	known, timeout := f.expectedOnly(), q.Timeout
 	if !q.Latest {
 		var err error
-		if known, timeout, err = f.past(ctx, timeout); err != nil {
+		if known, timeout, err = f.topology(ctx, timeout); err != nil {
 			return nil, err
 		}
 	}
@@ -63,14 +63,14 @@ func absence(view *snapshot.View) coverage.Coverage {
 
 // history reads chunks from the targets. They count against the budget until the result is
 // closed.
-func (f *Fleet) history(ctx context.Context, known past, p plan, q query.Request) (*query.Result, error) {
+func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Request) (*query.Result, error) {
 	where := q.Where.Without(model.NodeLabel)
 	if len(where.String()) > maxWhere {
 		where = nil
 	}
-	all, replies := make([]reading, len(p.targets)), make([]query.Reply, len(p.targets))
+	all, replies := make([]nodeQuery, len(p.targets)), make([]query.Reply, len(p.targets))
 	for i, t := range p.targets {
-		all[i], replies[i].Node = known.reading(t), t.Node
+		all[i], replies[i].Node = known.nodeQuery(t), t.Node
 	}
 	release, err := f.run(ctx, f.Fanout, all, p.timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) error {
 		t, sent := p.targets[i], q.Query

@@ -59,7 +59,7 @@ type statesRun struct {
 	query    states.Query // within the scope
 	add      func(node string, record []byte) error
 
-	known past
+	known topology
 	// elapsed is the part of the query's period up to the current second.
 	elapsed period.Period
 	// explained is the time that the coverage reports for a whole kind, and so for no single node.
@@ -68,7 +68,7 @@ type statesRun struct {
 }
 
 func (r *statesRun) execute(ctx context.Context, timeout time.Duration) (err error) {
-	if r.known, timeout, err = r.fleet.past(ctx, timeout); err != nil {
+	if r.known, timeout, err = r.fleet.topology(ctx, timeout); err != nil {
 		return err
 	}
 	r.elapsed = period.Period{From: max(r.query.From, 0), To: min(r.query.To, time.Now().Unix()+1)}
@@ -79,8 +79,8 @@ func (r *statesRun) execute(ctx context.Context, timeout time.Duration) (err err
 	if err != nil {
 		return err
 	}
-	if r.known.stock != nil && r.query.From < r.known.stock.Register.Since() {
-		r.covered.KnownSince = r.known.stock.Register.Since()
+	if r.known.inventory != nil && r.query.From < r.known.inventory.Register.Since() {
+		r.covered.KnownSince = r.known.inventory.Register.Since()
 	}
 	if len(remote) == 0 {
 		return nil
@@ -132,9 +132,9 @@ func onNodes(kind state.Kind) bool {
 
 // readAgents runs the query at the agents. It uses memory for the nodes that no agent delivers.
 func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, timeout time.Duration) error {
-	all, replies := make([]reading, len(targets)), make([]agents.StatesReply, len(targets))
+	all, replies := make([]nodeQuery, len(targets)), make([]agents.StatesReply, len(targets))
 	for i, t := range targets {
-		all[i] = r.known.reading(t.Target)
+		all[i] = r.known.nodeQuery(t.Target)
 	}
 	var mu sync.Mutex
 	release, err := r.fleet.run(ctx, r.fleet.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) (err error) {

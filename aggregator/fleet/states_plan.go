@@ -95,7 +95,7 @@ func (r *statesRun) narrowKinds() bool {
 // any, because it lacks the pods that have no samples.
 func (r *statesRun) candidates() []string {
 	nodes := append(r.recorder.Nodes(), r.known.expected...)
-	if r.known.stock != nil {
+	if r.known.inventory != nil {
 		for _, departed := range r.known.departed(r.elapsed) {
 			nodes = append(nodes, departed.node)
 		}

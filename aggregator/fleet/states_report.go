@@ -24,7 +24,7 @@ func (r *statesRun) count(node string) {
 }
 
 // report adds a target to the coverage. reply describes the log on which the query has run.
-func (r *statesRun) report(t statesTarget, from *reading, reply agents.StatesReply) {
+func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesReply) {
 	needed, start := from.sources.Needed(r.elapsed), r.start(t.Node)
 	delivered := len(from.pieces) > 0
 	if !t.sampled && (delivered || !from.merged) {
@@ -59,13 +59,13 @@ func (r *statesRun) report(t statesTarget, from *reading, reply agents.StatesRep
 
 // hasAgent reports whether a node has had an agent during the retention, or should have one.
 func (r *statesRun) hasAgent(node string) bool {
-	return r.known.expects(node) || r.known.stock != nil && r.known.stock.Register.Node(node) != nil
+	return r.known.expects(node) || r.known.inventory != nil && r.known.inventory.Register.Node(node) != nil
 }
 
 // start returns the time from which a node should have a log, or 0 if it is unknown.
 func (r *statesRun) start(node string) int64 {
-	if r.known.stock != nil {
-		if n := r.known.stock.Register.Node(node); n != nil && !n.Unreported && len(n.Periods) > 0 {
+	if r.known.inventory != nil {
+		if n := r.known.inventory.Register.Node(node); n != nil && !n.Unreported && len(n.Periods) > 0 {
 			return n.Periods[0].From + watchDelay
 		}
 	}
@@ -79,8 +79,8 @@ func (r *statesRun) start(node string) int64 {
 // that has expired, and the time before any aggregator ran.
 func (r *statesRun) reportable(watched period.Set) period.Set {
 	since, retention := register.Forever, register.DefaultRetention
-	if r.known.stock != nil {
-		since, retention = r.known.stock.Register.Since()+watchDelay, r.known.stock.Register.Retention()
+	if r.known.inventory != nil {
+		since, retention = r.known.inventory.Register.Since()+watchDelay, r.known.inventory.Register.Retention()
 	}
 	if len(watched) > 0 { // Without a store, the register begins anew with each aggregator.
 		since = min(since, watched[0].From)

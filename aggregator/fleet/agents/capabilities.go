@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// maxPushdown is the longest window, step or usage period that agents accept in a
+// maxPushdown is the longest window, step or period that agents accept in a
 // pushed-down request. They also reject a window below a millisecond. The client
 // evaluates such requests itself, from the agent's samples.
 const maxPushdown = 366 * 24 * time.Hour

@@ -12,7 +12,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -24,7 +23,6 @@ func TestCapabilities(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	discard := func([]byte) error { return nil }
 	selects := func(q model.Query) func(*Client) error {
 		return func(c *Client) error { _, err := c.Select(t.Context(), node, q, nil); return err }
 	}
@@ -43,13 +41,6 @@ func TestCapabilities(t *testing.T) {
 	short := requestOf(model.WorkingSet, time.Minute, 0)
 	long := short
 	long.Namespace = strings.Repeat("n", maxBatch/2)
-	sums := func(period time.Duration) func(*Client) error {
-		q := usage.Query("", 0, int64(period/time.Second))
-		return func(c *Client) error {
-			_, err := c.Usage(t.Context(), node, q, nil, discard)
-			return err
-		}
-	}
 	full := selects(model.Query{Pods: true, Where: where, Metrics: model.MetricsOf(model.CPU, model.NetworkRxErrors)})
 	volumes := selects(model.Query{Pods: true, Volumes: true})
 	sum := aggregates(model.WorkingSet, time.Minute, 0)
@@ -69,8 +60,6 @@ func TestCapabilities(t *testing.T) {
 		"aggregate":                   {all, all, sum, "aggregate"},
 		"aggregate, not served":       {all &^ roster.CanAggregate, all, sum, "chunks"},
 		"aggregate, not stored":       {roster.CanAggregate, all, aggregates(model.NetworkRxErrors, time.Minute, 0), "chunks"},
-		"usage":                       {all, all, sums(time.Hour), "usage"},
-		"usage, not served":           {all &^ roster.CanSumUsage, all, sums(time.Hour), "chunks"},
 		"announced but rejected":      {all, 0, sum, "aggregate!"},
 
 		"batch":                 {all, all, batch(short, short, long), "aggregate"},
@@ -88,17 +77,13 @@ func TestCapabilities(t *testing.T) {
 		"window too long":  {all, all, aggregates(model.WorkingSet, maxPushdown+time.Second, 0), "chunks"},
 		"window too short": {all, all, aggregates(model.WorkingSet, time.Microsecond, 0), "chunks"},
 		"step too long":    {all, all, aggregates(model.WorkingSet, time.Minute, maxPushdown+time.Second), "chunks"},
-		"longest period":   {all, all, sums(maxPushdown), "usage"},
-		"period too long":  {all, all, sums(maxPushdown + time.Second), "chunks"},
 
 		"second release, select":    {0, all, full, "chunks+extended+where"},
 		"second release, aggregate": {0, all, sum, "aggregate"},
-		"second release, usage":     {0, all, sums(time.Hour), "usage"},
 		"first release, plain":      {0, 0, selects(model.Query{}), "chunks"},
 		"first release, select":     {0, 0, full, "chunks+extended+where! chunks"},
 		"first release, volumes":    {0, 0, volumes, "chunks+extended!"},
 		"first release, aggregate":  {0, 0, sum, "aggregate! chunks"},
-		"first release, usage":      {0, 0, sums(time.Hour), "usage! chunks"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, agent := newFleet(t), &limitedAgent{serves: tt.serves}
@@ -147,9 +132,6 @@ func (a *limitedAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				need |= roster.CanBatch
 			}
 		}
-	case usage.Path:
-		q, err = usage.ParseQuery(r.URL.Query())
-		need = roster.CanSumUsage
 	}
 	if q.Volumes || q.Metrics&model.Extended != 0 {
 		name, need = name+"+extended", need|roster.CanSelectExtended

@@ -82,7 +82,6 @@ type shared struct {
 	latest     queryCache[wire.Latest]
 	aggregates queryCache[aggregate.Request]
 	sums       queryCache[model.Query]
-	usages     queryCache[model.Query]
 	buffers    sync.Pool // of *groupBuffer
 	resolution time.Duration
 	startup    startup

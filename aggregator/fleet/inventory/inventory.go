@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
@@ -153,16 +154,12 @@ func (inv *Inventory) Order(ctx context.Context, agent string, orders copies.Ord
 // Refresh polls the named agents, and returns a view with everything that is known then. A failed
 // poll shows in [Agent.Err].
 func (inv *Inventory) Refresh(ctx context.Context, agents ...string) *View {
-	var wg sync.WaitGroup
-	var next atomic.Int64
-	for range min(workers, len(agents)) {
-		wg.Go(func() {
-			for i := next.Add(1); i <= int64(len(agents)); i = next.Add(1) {
-				_ = inv.fetch(ctx, agents[i-1], nil)
-			}
-		})
+	var requests errgroup.Group
+	requests.SetLimit(workers)
+	for _, agent := range agents {
+		requests.Go(func() error { return inv.fetch(ctx, agent, nil) })
 	}
-	wg.Wait()
+	_ = requests.Wait() // the view has each agent's error
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	inv.publish()

@@ -5,9 +5,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
@@ -28,21 +28,19 @@ func (k *Keeper) send(ctx context.Context, res *result) {
 	agents := slices.Sorted(maps.Keys(res.orders))
 	slices.SortStableFunc(agents, func(a, b string) int { return cmp.Compare(urgency(res.orders[b]), urgency(res.orders[a])) })
 	errs := make([]error, len(agents))
-	var next atomic.Int64
-	var workers sync.WaitGroup
+	sent := make([]bool, len(agents))
+	var requests errgroup.Group
+	requests.SetLimit(inFlight)
 	start := time.Now()
-	for range min(inFlight, len(agents)) {
-		workers.Go(func() {
-			for time.Since(start) < sendFor && ctx.Err() == nil {
-				i := int(next.Add(1)) - 1
-				if i >= len(agents) {
-					return
-				}
-				errs[i] = k.deliver(ctx, agents[i], res.orders[agents[i]])
+	for i, agent := range agents {
+		requests.Go(func() error {
+			if sent[i] = time.Since(start) < sendFor && ctx.Err() == nil; sent[i] {
+				errs[i] = k.deliver(ctx, agent, res.orders[agent])
 			}
+			return nil
 		})
 	}
-	workers.Wait()
+	_ = requests.Wait()
 	if ctx.Err() != nil {
 		return
 	}
@@ -54,7 +52,7 @@ func (k *Keeper) send(ctx context.Context, res *result) {
 				k.log.Warn("orders for copies not delivered", "node", agent, "error", errs[i], "not_logged_before", skipped)
 			}
 		}
-		if errs[i] != nil || i >= int(next.Load()) {
+		if errs[i] != nil || !sent[i] {
 			res.undelivered(agent)
 			res.pending = true
 		}

@@ -37,7 +37,7 @@ func (n *Node) ownClaim() period.Set {
 	if n.opaque() {
 		return period.Set{always}
 	}
-	last, report := n.entry.Periods[len(n.entry.Periods)-1], n.stock.Agent(n.name)
+	last, report := n.entry.Periods[len(n.entry.Periods)-1], n.view.Agent(n.name)
 	if n.own.responded {
 		// The register's last period is partly an assumption: the kubelet may have failed since the last
 		// report. An agent that has a sample of that period has all later ones.

@@ -27,7 +27,7 @@ import (
 type Node struct {
 	name     string
 	expected bool
-	stock    *inventory.View
+	view     *inventory.View
 	entry    *register.Node // nil if the register has no periods of the node
 
 	own     observation
@@ -41,11 +41,11 @@ type observation struct {
 	failed    bool
 }
 
-// Of returns the sources of a node. If stock is nil, the only source is the node's own agent.
-func Of(stock *inventory.View, name string, expected bool) Node {
-	n := Node{name: name, expected: expected, stock: stock}
-	if stock != nil {
-		if entry := stock.Register.Node(name); entry != nil && len(entry.Periods) > 0 {
+// Of returns the sources of a node. If view is nil, the only source is the node's own agent.
+func Of(view *inventory.View, name string, expected bool) Node {
+	n := Node{name: name, expected: expected, view: view}
+	if view != nil {
+		if entry := view.Register.Node(name); entry != nil && len(entry.Periods) > 0 {
 			n.entry = entry
 		}
 	}
@@ -192,7 +192,7 @@ func (n *Node) copies() []*inventory.Copy {
 	if n.entry == nil {
 		return nil
 	}
-	return n.stock.Copies(n.name)
+	return n.view.Copies(n.name)
 }
 
 // usable returns the copies on other agents that may be queried. The order depends on the node, which
@@ -209,6 +209,6 @@ func (n *Node) usable() []*inventory.Copy {
 }
 
 func (n *Node) alive(agent string) bool {
-	a := n.stock.Agent(agent)
+	a := n.view.Agent(agent)
 	return a != nil && a.Alive
 }

@@ -70,11 +70,11 @@ func TestFlagsOfKubernetesComponents(t *testing.T) {
 		t.Fatal(err)
 	}
 	for flags, want := range map[string]string{
-		"--expected-nodes=kubernetes":                                  "roster, connections, register",
-		"--expected-nodes=kubernetes --watch-pods":                     "roster, connections, register, pods",
-		"--authenticated-api":                                          "roster, connections, register, authenticated API",
-		"--expected-nodes=kubernetes --watch-pods --authenticated-api": "roster, connections, register, authenticated API, pods",
-		"--expected-nodes=kubernetes --resource-metrics":               "roster, connections, register, metrics.k8s.io, pods",
+		"--expected-nodes=kubernetes":                                  "roster, connections, register, handover",
+		"--expected-nodes=kubernetes --watch-pods":                     "roster, connections, register, handover, pods",
+		"--authenticated-api":                                          "roster, connections, register, handover, authenticated API",
+		"--expected-nodes=kubernetes --watch-pods --authenticated-api": "roster, connections, register, handover, authenticated API, pods",
+		"--expected-nodes=kubernetes --resource-metrics":               "roster, connections, register, handover, metrics.k8s.io, pods",
 	} {
 		t.Run(flags, func(t *testing.T) {
 			a := withFlags(t, strings.Fields(flags+" --name=aggregator-1 --own-namespace=rollcall --gossip-advertise=127.0.0.1 --authority --kubeconfig="+kubeconfig+
@@ -92,7 +92,7 @@ func TestFlagsOfKubernetesComponents(t *testing.T) {
 			if got := strings.Join(checks, ", "); got != want {
 				t.Errorf("checks: %s, want %s", got, want)
 			}
-			if body := get("api", "/api/v1/workload"); strings.Contains(body, "does not read Pods") == strings.Contains(want, "pods") && strings.Contains(flags, "kubernetes") {
+			if body := get("api", "/api/v1/workload"); strings.Contains(body, "does not watch Pods") == strings.Contains(want, "pods") && strings.Contains(flags, "kubernetes") {
 				t.Errorf("workloads: %s", body)
 			}
 			if page := get("debug", "/debug/resource"); strings.Contains(page, "is not served: not started yet") != (strings.Contains(flags, "api") || strings.Contains(flags, "resource")) {

@@ -20,13 +20,18 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// request returns the response of an aggregator to a client with a role, or without a certificate.
-func request(from *Recorder, role identity.Role) *http.Response {
-	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, HandoverPath, nil)
+// serveTo writes the response of an aggregator to a client with a role, or without a certificate.
+func serveTo(w http.ResponseWriter, from *Recorder, role identity.Role) {
+	r := httptest.NewRequest(http.MethodGet, HandoverPath, nil)
 	if r.TLS = new(tls.ConnectionState); role != "" {
 		r.TLS.PeerCertificates = []*x509.Certificate{{URIs: []*url.URL{identity.Peer{Role: role, Name: "client"}.URI()}}}
 	}
 	NewHandover(HandoverConfig{Recorder: from}, nil).ServeHTTP(w, r)
+}
+
+func request(from *Recorder, role identity.Role) *http.Response {
+	w := httptest.NewRecorder()
+	serveTo(w, from, role)
 	return w.Result()
 }
 

@@ -81,7 +81,7 @@ spec:
     {{- end }}
 ---
 # Agents request certificates from aggregators. Aggregators query each other for the state
-# of their gossip keys.
+# of their gossip keys, and for their change logs.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -23,7 +23,7 @@ const HandoverPath = "/peer/v1/handover"
 const (
 	// transferTimeout limits one transfer, and stallTimeout the wait for its next part.
 	transferTimeout, stallTimeout = 2 * time.Minute, 5 * time.Second
-	// readyWait is the longest time for which a handover delays readiness.
+	// readyWait is the longest time for which a handover delays readiness after the list of Pods.
 	readyWait = 30 * time.Second
 	// listWait is the longest wait for the aggregator's own lists. They are checked every listPoll.
 	listWait, listPoll = 2 * time.Minute, time.Second
@@ -83,7 +83,8 @@ func (h *Handover) Ready() error {
 		return nil
 	}
 	peers, err := h.peers()
-	if err != nil || len(peers) == 0 || !h.status.Started.IsZero() && time.Since(h.status.Started) >= readyWait {
+	began := max(h.status.Started.Unix(), h.cfg.Recorder.podsListed()) // In a large cluster, that list takes long.
+	if err != nil || len(peers) == 0 || !h.status.Started.IsZero() && time.Since(time.Unix(began, 0)) >= readyWait {
 		return nil // Readiness has its own check of the roster.
 	}
 	return errors.New("the change logs of another aggregator are being fetched")

@@ -112,6 +112,23 @@ func TestHandoverBeforeTheFirstList(t *testing.T) {
 	})
 }
 
+func TestReadinessWaitsAfterALongList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, r := earlier(Config{}), New(Config{})
+		h := newHandover(r, old)
+		go h.Run(t.Context())
+		time.Sleep(2 * readyWait)
+		r.Replace(state.KindPod, nil)
+		if h.Ready() == nil {
+			t.Error("ready before the handover")
+		}
+		time.Sleep(readyWait)
+		if err := h.Ready(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestFailedHandoverClaimsNothing(t *testing.T) {
 	type get func(context.Context, *Recorder) (*http.Response, error)
 	body := func(change func(string) string) get {

@@ -28,6 +28,13 @@ func (r *Recorder) awaits(s summary) bool {
 	return false
 }
 
+// podsListed returns the time of the first list of Pods, or 0.
+func (r *Recorder) podsListed() int64 {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.kinds[state.KindPod].since
+}
+
 // accepts returns an error if the other aggregator's logs lack objects that belong in this one's.
 func (r *Recorder) accepts(s summary) error {
 	lacking := slices.ContainsFunc(r.cfg.Namespaces, func(n string) bool { return !slices.Contains(s.Namespaces, n) })

@@ -25,7 +25,7 @@ func (r *statesRun) count(node string) {
 
 // report adds a target to the coverage. reply describes the log on which the query has run.
 func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesReply) {
-	needed, start := from.sources.Needed(r.elapsed), r.start(t.Node)
+	sampled, start := from.sources.Needed(r.elapsed), r.start(t.Node)
 	delivered := len(from.pieces) > 0
 	if !t.sampled && (delivered || !from.merged) {
 		from.exempt = reply.Watched.Union(period.Of(period.Period{From: -register.Forever, To: start}, period.Period{From: r.elapsed.To, To: register.Forever}))
@@ -44,10 +44,10 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 	case reply.Outdated:
 		why = agents.ErrCannotRecord.Error() + "; update it"
 	}
-	if counted {
-		// The rest is missing or lost, and is reported as such.
-		needed = needed.Intersect(from.sources.Served(from.pieces))
-	} else if !r.hasAgent(t.Node) {
+	// Sampled time that was not served is already reported as missing or lost. Sources are chosen by
+	// samples, so changes that left memory in a time without samples may not have been read.
+	needed := sampled.Intersect(from.sources.Served(from.pieces)).Union(r.dropped(t.Node).Subtract(sampled))
+	if !counted && !r.hasAgent(t.Node) {
 		r.count(t.Node)
 		needed, why = period.Of(r.elapsed), "it has no agent that could store them"
 	}
@@ -55,6 +55,11 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 	for _, p := range r.reportable(reply.Watched).Intersect(needed).Subtract(r.explained) {
 		r.covered.Unwatched = append(r.covered.Unwatched, coverage.Unwatched{Node: t.Node, From: p.From, To: p.To, Why: why})
 	}
+}
+
+// dropped returns the watched time of a node that memory no longer covers.
+func (r *statesRun) dropped(node string) period.Set {
+	return r.recorder.NodeLog("", &r.query.Filter).Watched.Subtract(r.recorder.NodeLog(node, &r.query.Filter).Watched)
 }
 
 // hasAgent reports whether a node has had an agent during the retention, or should have one.

@@ -161,6 +161,19 @@ func TestStatesReportTheGapsOfWatches(t *testing.T) {
 	})
 }
 
+func TestStatesReportDroppedChangesAfterTheLastSample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, pod := newHolding(t, map[string][]string{"x": nil}), podChange("shop", "cart", "x")
+		h.Recorder = changelog.New(changelog.Config{Budget: 1})
+		h.Recorder.ReplaceAt(state.KindPod, h.hour.From, []changelog.Change{pod})
+		h.Recorder.Record(changelog.Change{Ref: pod.Ref})
+		_, covered, err := namesIn(t.Context(), h.Scoped(anonymous), state.Filter{Period: lastSeconds(100), Kinds: []state.Kind{state.KindPod}})
+		if err != nil || len(covered.Unwatched) != 1 || covered.Unwatched[0].Node != "x" {
+			t.Errorf("coverage %+v, error %v", covered, err)
+		}
+	})
+}
+
 // BenchmarkStatesOfThePresent selects one of 500 namespaces on 5000 nodes with 30 pods each.
 func BenchmarkStatesOfThePresent(b *testing.B) {
 	var names nodes

@@ -8,8 +8,8 @@ import (
 )
 
 // Rule states how recommendations are computed. docs/api.md quotes it.
-const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request; " +
-	"CPU gets a limit only if it has one. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
+const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request. " +
+	"A CPU limit is never added or lowered. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
 	"is at least 50 % more. Only the revisions with the container's current image count. They must have 20 samples, which span an hour " +
 	"or include a completed pod. With less data, only an OOM kill at the current limit or above gives a recommendation, for memory."
 
@@ -51,8 +51,9 @@ func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Rec
 	longEnough := span >= minSpan || completed
 	if longEnough && cpu.Len() >= minSamples {
 		r.Requests.CPU = max(minCPU, plus(cpu.Quantile(quantile), requestMargin, 1))
-		if spec.Limits.Of("cpu") > 0 {
-			r.Limits.CPU = max(r.Requests.CPU, plus(cpu.Highest, limitMargin, 1))
+		// A sample is a mean over seconds, so it does not show the bursts that a lower limit would throttle.
+		if limit := amounts(spec.Limits).CPU; limit > 0 {
+			r.Limits.CPU = max(limit, r.Requests.CPU, plus(cpu.Highest, limitMargin, 1))
 		}
 	}
 	limit := cmp.Or(amounts(spec.Limits).Memory, amounts(current.Limits).Memory)

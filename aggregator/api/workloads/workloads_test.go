@@ -171,8 +171,9 @@ func TestRecommendations(t *testing.T) {
 		want  [4]uint64 // the request and limit of CPU, and of memory in MiB
 	}{
 		"a peak": {func(t *testing.T, f *fleet) {
-			f.start(t0, "a", job, limit("cpu", 1)).uses(t, "app", t0, 61, 63).uses(t, "app", t0+hour+60, 1, 400)
+			f.start(t0, "a", job, limit("cpu", 0.4)).uses(t, "app", t0, 61, 63).uses(t, "app", t0+hour+60, 1, 400)
 		}, [4]uint64{73, 500, 74, 500}},
+		"idle, with a CPU limit":    {func(t *testing.T, f *fleet) { f.start(t0, "a", job, limit("cpu", 1)).uses(t, "app", t0, 61, 1) }, [4]uint64{10, 1000, 16, 16}},
 		"idle, without a CPU limit": {func(t *testing.T, f *fleet) { f.start(t0, "a", job).uses(t, "app", t0, 61, 1) }, [4]uint64{10, 0, 16, 16}},
 		"less than an hour":         {func(t *testing.T, f *fleet) { f.start(t0, "a", job).uses(t, "app", t0, 59, 100) }, [4]uint64{}},
 		"a completed run": {func(t *testing.T, f *fleet) {

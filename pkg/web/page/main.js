@@ -5,7 +5,7 @@ import { merge, showCoverage, showVerdict, unsearched } from './coverage.js';
 import { h } from './dom.js';
 import { newestSlot, untilNextSlot } from './history.js';
 import { addSearch } from './search.js';
-import { between, ranges, read, write } from './state.js';
+import { around, between, here, ranges, write } from './state.js';
 import { askForToken } from './token.js';
 import { clock, day, duration } from './units.js';
 import { DebugView } from './views/debug.js';
@@ -17,8 +17,6 @@ import { WorkloadsView } from './views/workloads.js';
 
 const $ = id => document.getElementById(id);
 
-// here returns the state in the current URL, which may not be rendered yet.
-const here = () => read(location.hash);
 const go = to => { location.hash = write(to); };
 
 let page; // the current Page
@@ -44,10 +42,13 @@ class Page {
   // link returns the URL of another view with the same time range.
   link(...path) { return write({ path, time: this.state.time }); }
 
-  // option changes an option of this view, and shows it again.
-  option(name, value) { go({ ...this.state, options: { ...this.state.options, [name]: value } }); }
+  // linkAt returns the URL of a view of the 30 minutes around a time.
+  linkAt(time, ...path) { return write({ path, time: around(time, now()) }); }
 
-  zoom = time => go({ ...this.state, time });
+  // option changes an option of this view, and shows it again.
+  option(name, value) { go({ ...here(), options: { ...here().options, [name]: value } }); }
+
+  zoom = time => go({ ...here(), time });
 }
 
 function makeView() {

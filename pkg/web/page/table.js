@@ -2,15 +2,19 @@
 import { spark } from './chart.js';
 import { h } from './dom.js';
 import { highest, mean, newest } from './history.js';
-import { percent, withUnit } from './units.js';
+import { here, keepOption } from './state.js';
+import { brief, percent, withUnit } from './units.js';
 
 // A Table keeps its sort order and length when its rows are replaced. A column
 // is {title, value(row) to sort by, cell(row) to show, number, class}.
-// ordered() is called when the user changes the sort order.
+// ordered() is called when the user changes the sort order. The URL keeps the
+// order in the option named option, as in sort=-cpu for descending. Each table
+// of a view needs its own option, or null for none.
 export class Table {
-  constructor({ title, columns, sort, some = 10, ordered = () => {} }) {
-    Object.assign(this, { title, columns, sort, some, ordered, rows: [] });
-    this.descending = true;
+  constructor({ title, columns, sort, descending = true, option = 'sort', some = 10, ordered = () => {} }) {
+    Object.assign(this, { title, columns, sort, descending, option, some, ordered, rows: [] });
+    const kept = option && here().options[option];
+    if (kept) Object.assign(this, { sort: kept.replace(/^-/, ''), descending: kept.startsWith('-') });
     this.element = h('section', { class: 'table' });
   }
 
@@ -41,6 +45,7 @@ export class Table {
     const sort = () => {
       this.descending = sorted ? !this.descending : Boolean(column.number);
       this.sort = column.key;
+      if (this.option) keepOption(this.option, (this.descending ? '-' : '') + this.sort);
       this.draw();
       this.ordered();
     };
@@ -69,16 +74,16 @@ const classes = column => [column.number && 'number', column.class].filter(Boole
 // share of the capacity, if that is known. Otherwise it is relative to the
 // highest value.
 export function usage({ key, title, unit, rows, share = () => NaN }) {
-  const top = highest(rows.map(row => row[key])), { name, write } = unit(top);
+  const top = highest(rows.map(row => row[key]));
   const cell = row => {
     const value = row[key], used = share(row), hot = used >= full;
     const bar = h('i', { class: hot ? 'bar hot' : 'bar' });
     const length = Number.isNaN(used) ? value / top : Math.min(1, used);
     bar.style.width = value > 0 ? `${Math.max(1, length * 100)}%` : 0;
-    return [Number.isNaN(used) ? '' : h('small', { class: hot ? 'warm' : null }, withUnit(percent, used)), ` ${write(value)}`, bar];
+    return [Number.isNaN(used) ? '' : h('small', { class: hot ? 'warm' : null }, withUnit(percent, used)), ` ${brief(unit, value)}`, bar];
   };
   const value = row => Number.isNaN(share(row)) ? row[key] / (top || 1) : share(row);
-  return { key, title: `${title} (${name})`, number: true, value, cell };
+  return { key, title, number: true, value, cell };
 }
 
 // full is the used share at which a resource counts as hot.
@@ -97,7 +102,7 @@ export function trend({ key, title, unit, least, values }) {
     const series = values(row), by = change(row);
     if (!series || Number.isNaN(newest(series))) return '';
     return [spark(series, `over time, at most ${withUnit(unit, highest(series))}`),
-      h('span', { class: by > 0 ? 'change up' : 'change' }, by ? `${by > 0 ? '▲' : '▼'} ${withUnit(unit, Math.abs(by))}` : '')];
+      h('span', { class: by > 0 ? 'change up' : 'change' }, by ? `${by > 0 ? '▲' : '▼'} ${brief(unit, Math.abs(by))}` : '')];
   };
   return { key, title, number: true, class: 'trend', value: change, cell };
 }

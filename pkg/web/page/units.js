@@ -1,5 +1,6 @@
-// Formatting of numbers and times. All numbers in a column or on an axis use
-// the unit of the highest one. Otherwise 672m would look larger than 2.
+// Formatting of numbers and times. The numbers on an axis share the unit of the
+// highest one. In tables, each cell has its own unit.
+import { wall } from './zone.js';
 
 const round = (value, top) => value.toFixed(top >= 100 ? 0 : top >= 10 ? 1 : 2);
 
@@ -38,6 +39,13 @@ export const withUnit = (unit, value) => {
   return `${write(value)}${name === '%' ? '' : ' '}${name}`;
 };
 
+// brief formats a value with its own unit, for a cell: 250m, 1.50 cores, 64.0 MiB.
+export function brief(unit, value) {
+  if (value === 0 && unit !== percent) return '0';
+  if (unit === cores && value > 0 && value < 0.5) return '<1m';
+  return withUnit(unit, value).replace(' millicores', 'm');
+}
+
 export function duration(seconds) {
   if (seconds < 90) return `${Math.round(seconds)} s`;
   if (seconds < 3600) return `${Math.round(seconds / 60)} min`;
@@ -45,20 +53,18 @@ export function duration(seconds) {
   return `${Math.round(seconds / 86400)} days`;
 }
 
-const two = number => String(number).padStart(2, '0');
+// stamp formats Unix seconds as 2026-12-25 03:12:30. Like all times on the page,
+// it is in the page's time zone.
+export const stamp = time => Number.isFinite(time) ? wall(time).toISOString().slice(0, 19).replace('T', ' ') : '';
 
 // clock formats Unix seconds as a time of day.
-export function clock(time, seconds = false) {
-  const date = new Date(time * 1000);
-  return `${two(date.getHours())}:${two(date.getMinutes())}${seconds ? ':' + two(date.getSeconds()) : ''}`;
-}
+export const clock = (time, seconds = false) => stamp(time).slice(11, seconds ? 19 : 16);
 
-export const day = time => new Date(time * 1000).toLocaleDateString('en', { day: 'numeric', month: 'short' });
+export const day = time => wall(time).toLocaleDateString('en', { day: 'numeric', month: 'short', timeZone: 'UTC' });
+
+export const sameDay = (a, b) => stamp(a).slice(0, 10) === stamp(b).slice(0, 10);
 
 // moment formats a time, with the date unless it is today.
-export function moment(time, seconds) {
-  const today = new Date().toDateString() === new Date(time * 1000).toDateString();
-  return (today ? '' : day(time) + ', ') + clock(time, seconds);
-}
+export const moment = (time, seconds) => (sameDay(time, Date.now() / 1000) ? '' : day(time) + ', ') + clock(time, seconds);
 
 export const count = (number, one, many = one + 's') => `${number.toLocaleString('en')} ${number === 1 ? one : many}`;

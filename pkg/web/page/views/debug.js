@@ -82,7 +82,7 @@ export class DebugView {
       class: rows.some(row => String(row[key]).length > 40 && typeof row[key] === 'string') ? 'long' : 'short',
       value: row => row[key], cell: row => this.cell(key, row[key]),
     }));
-    const table = new Table({ title, columns, sort: key === 'blocks' ? 'start' : undefined, some: 20 }); // the JSON lists the ring's oldest blocks first
+    const table = new Table({ option: null, title, columns, sort: key === 'blocks' ? 'start' : undefined, some: 20 }); // the JSON lists the ring's oldest blocks first
     table.show(rows);
     return table.element;
   }

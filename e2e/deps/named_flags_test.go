@@ -36,6 +36,10 @@ var othersFlags = map[string][]string{
 	},
 	"prometheus-adapter":       {"prometheus-url"},
 	"the Kubernetes Dashboard": {"metrics-provider", "metrics-scraper-service-name", "sidecar-host"},
+	"the VPA recommender": {
+		"container-name-label", "container-pod-name-label", "history-length", "metric-for-pod-labels", "pod-label-prefix", "pod-name-label",
+		"pod-namespace-label", "prometheus-address", "prometheus-cadvisor-job-name",
+	},
 }
 
 // A namedFlag is a flag in a text, and where that is.

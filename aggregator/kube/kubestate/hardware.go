@@ -1,10 +1,7 @@
 package kubestate
 
-// The job labels that series usually have in Prometheus.
-const (
-	StateMetrics = "kube-state-metrics"
-	NodeExporter = "node-exporter"
-)
+// NodeExporter is the job label that node_exporter's series usually have in Prometheus.
+const NodeExporter = "node-exporter"
 
 // ExporterNode is a label with the node's name that only series of [NodeExporter] have.
 const ExporterNode = "kubernetes_node"

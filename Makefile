@@ -78,10 +78,10 @@ build: ## build the programs into bin/
 
 # Without inlining, which is a quarter of the time until a newcomer sees anything.
 demo: GOBUILD += -gcflags='all=-dwarf=false -l'
-demo: ## run a fleet of 3 nodes with an hour of history, until Ctrl-C
+demo: ## run a simulated cluster with a day of history and incidents, until Ctrl-C
 	@$(GOBUILD) -v -o bin/rollcall-fleet ./e2e/fleet 2>&1 | $(PROGRESS)
 	@$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet # fails if the first one did
-	bin/rollcall-fleet --nodes 3 --aggregators 1 --backfill 1h
+	bin/rollcall-fleet --story
 
 cluster: ## run a real Kubernetes cluster with Rollcall on this machine, as root, until Ctrl-C; CLUSTER=--help
 	cd e2e/cluster && $(GOBUILD) -o ../../bin/rollcall-cluster . && exec ../../bin/rollcall-cluster --tag $(VERSION) $(CLUSTER)

@@ -112,6 +112,7 @@ func (f *Fleet) adminNodes(ctx context.Context, mux *http.ServeMux) {
 		f.network.Heal()
 		reply(w, map[string]int{"cutOff": 0})
 	})
+	mux.HandleFunc("GET /story", f.serveStory)
 	mux.HandleFunc("GET /truth", func(w http.ResponseWriter, r *http.Request) {
 		n, err := f.node(r.FormValue("node"))
 		if err != nil {
@@ -140,7 +141,7 @@ func window(r *http.Request) (from, to int64, err error) {
 const adminHelp = `the admin API is: GET /nodes; POST /nodes; DELETE /nodes/{node}; ` +
 	`POST /nodes/{node}/kubelet?fault=none|blackhole|reset|slow:3s|status:500|status:401|truncate|garbage|endless; ` +
 	`POST /nodes/{node}/agent?action=kill|stop|start|pause|resume; POST /aggregators/{aggregator}?action=kill|stop|start; ` +
-	`POST /partition?nodes=a,b; POST /heal; GET /truth?node=…&from=…&to=…`
+	`POST /partition?nodes=a,b; POST /heal; GET /truth?node=…&from=…&to=…; GET /story`
 
 // hosts are the addresses of nodes and aggregators, given by name.
 func (f *Fleet) hosts(names string) ([]netip.Addr, error) {

@@ -13,18 +13,26 @@ import (
 )
 
 // A feed stands in for an aggregator's watches. It records the nodes and the pods of their stand-in
-// kubelets, with owners by the names of pods, and made-up requests and limits.
+// kubelets, with owners by the names of pods, and made-up requests and limits. With a story, it
+// records the story's objects instead of those pods.
 type feed struct {
 	fleet    *Fleet
 	recorder *changelog.Recorder
 	next     int64 // the first slot that is not recorded, in Unix seconds
 	current  map[state.Ref]*state.Object
+	// placed has the node of each pod of the story, and gone counts the nodes that were removed.
+	placed map[state.Ref]string
+	gone   int
 }
 
 // newFeed returns a feed that has recorded the fleet's past, including the backfilled time.
 func newFeed(f *Fleet, recorder *changelog.Recorder) *feed {
 	d := &feed{fleet: f, recorder: recorder, next: model.SlotOf(f.began.Add(-f.cfg.Backfill), f.cfg.Resolution)}
-	for _, kind := range []state.Kind{state.KindNode, state.KindPod, state.KindEvent} {
+	kinds := []state.Kind{state.KindNode, state.KindPod, state.KindEvent}
+	if f.story != nil {
+		d.next, d.placed, kinds = f.story.Begin, map[state.Ref]string{}, append(kinds, storyKinds...)
+	}
+	for _, kind := range kinds {
 		recorder.ReplaceAt(kind, d.next, nil)
 	}
 	d.catchUp()
@@ -57,6 +65,9 @@ func (d *feed) catchUp() {
 			}
 		}
 		d.current = objects
+		if d.fleet.story != nil {
+			d.recordStory(d.next)
+		}
 	}
 }
 
@@ -68,8 +79,11 @@ func (d *feed) objectsAt(slot int64) map[state.Ref]*state.Object {
 			continue
 		}
 		ref := state.Ref{Kind: state.KindNode, Name: n.name, UID: n.name}
-		if objects[ref] = d.current[ref]; objects[ref] == nil {
-			objects[ref] = nodeObject(n)
+		if objects[ref] = d.current[ref]; objects[ref] == nil || n.role != nil && n.role.ChangesAt(slot) {
+			objects[ref] = nodeObject(n, slot)
+		}
+		if n.role != nil {
+			continue
 		}
 		for _, p := range n.kubelet.Pods(slot) {
 			ref := state.Ref{Kind: state.KindPod, Namespace: p.Namespace, Name: p.Name, UID: p.UID}
@@ -83,7 +97,13 @@ func (d *feed) objectsAt(slot int64) map[state.Ref]*state.Object {
 	return objects
 }
 
-func nodeObject(n *node) *state.Object {
+// nodeObject returns the state of a node at a time.
+func nodeObject(n *node, at int64) *state.Object {
+	if n.role != nil {
+		o := n.role.Object(at)
+		o.Node.Address = n.addr.String()
+		return o
+	}
 	has := func(cores, memory float64) state.Amounts {
 		return state.Amounts{{Resource: "cpu", Value: cores}, {Resource: "memory", Value: memory}, {Resource: "pods", Value: 110}}
 	}

@@ -35,7 +35,8 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		work = append(work, newFeed(c.fleet, env.Recorder).run)
 		conn.Objects, conn.Placements = objects{c.fleet}, objects{c.fleet}
 		conn.Nodes, conn.Register = &c.fleet.facts, &c.fleet.register
-		conn.Allocatable = func(string) model.Resources { return model.Resources{CPU: nodeCores * 1e9, Memory: nodeMemory} }
+		allocatable := objects{c.fleet}.allocatable()
+		conn.Allocatable = func(string) model.Resources { return allocatable }
 	}
 	return conn, nil
 }

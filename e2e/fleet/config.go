@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -32,6 +33,8 @@ const (
 // A Config says what fleet to run.
 type Config struct {
 	Nodes, Aggregators int
+	// Story runs the cluster of package story instead of Nodes that replay the recording.
+	Story bool
 	// Copies is the aggregators' --copies.
 	Copies int
 	// VirtualNodes, if not 0, take the place of Nodes: agents without a kubelet
@@ -68,6 +71,7 @@ type Config struct {
 // AddFlags adds the fleet's flags.
 func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	c.flags = fs
+	fs.BoolVar(&c.Story, "story", false, "instead of --nodes: a simulated cluster with a day of history and incidents")
 	fs.IntVar(&c.Nodes, "nodes", 3, "nodes, each with a stand-in kubelet and a real agent")
 	fs.IntVar(&c.VirtualNodes, "virtual-nodes", 0, "instead of --nodes: agents without kubelet and disk, up to 16000")
 	fs.DurationVar(&c.VirtualHistory, "virtual-history", 24*time.Hour, "history that virtual nodes have at once, and keep")
@@ -92,7 +96,9 @@ func (c *Config) Validate() error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	least := 1
-	if c.VirtualNodes != 0 {
+	if c.Story {
+		errs = append(errs, c.validateStory())
+	} else if c.VirtualNodes != 0 {
 		least = 0
 		errs = append(errs, c.validateVirtual())
 	} else if c.Nodes < 1 || c.Nodes > maxNodes {
@@ -128,6 +134,23 @@ func (c *Config) Validate() error {
 	}
 	placed := placement.Config{Copies: c.Copies}
 	return errors.Join(append(errs, placed.Validate(), c.Store.Validate())...)
+}
+
+// validateStory rejects the flags that a story determines itself.
+func (c *Config) validateStory() error {
+	var errs []error
+	for _, name := range []string{"nodes", "virtual-nodes", "pods", "backfill", "seed"} {
+		if c.flags != nil && c.flags.Changed(name) {
+			errs = append(errs, fmt.Errorf("--story has its own nodes, pods and history; omit --%s", name))
+		}
+	}
+	if c.Resolution != story.Resolution {
+		errs = append(errs, fmt.Errorf("--story needs --resolution %v", story.Resolution))
+	}
+	if c.Copies == 0 {
+		errs = append(errs, errors.New("--story needs --copies of at least 1, for the history of the node that died"))
+	}
+	return errors.Join(errs...)
 }
 
 // host is the loopback address of the i-th host of a kind; kinds are 64 blocks

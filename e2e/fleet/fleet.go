@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 )
@@ -47,7 +48,8 @@ type Fleet struct {
 	label                     string
 	expectedFile              string
 	authority                 *identitytest.Authority
-	trace                     *standin.Trace
+	trace                     *standin.Trace // nil with a story
+	story                     *story.Story   // nil without --story
 	network                   *network.Network
 
 	virtual     *virtual.Fleet // nil: nodes
@@ -119,7 +121,10 @@ func (f *Fleet) prepare() (err error) {
 
 // prepareNodes makes the nodes, and the list of them.
 func (f *Fleet) prepareNodes() (err error) {
-	if f.trace, err = standin.LoadTrace(); err != nil {
+	if f.cfg.Story {
+		f.story = story.New(f.began)
+		f.cfg.Nodes = len(f.story.Nodes)
+	} else if f.trace, err = standin.LoadTrace(); err != nil {
 		return err
 	}
 	for i := range f.cfg.Nodes {
@@ -161,19 +166,24 @@ func (f *Fleet) Start(ctx context.Context) error {
 			return err
 		}
 	}
+	if f.story != nil {
+		if err := f.writePast(ctx); err != nil {
+			return err
+		}
+	}
 	for _, a := range f.aggregators {
 		if err := a.start(ctx); err != nil {
 			return err
 		}
 	}
-	for _, n := range f.nodes {
+	for _, n := range f.present() {
 		if err := n.serveKubelet(ctx, f); err != nil {
 			return err
 		}
 	}
 	var g errgroup.Group
 	g.SetLimit(startAtOnce)
-	for _, n := range f.nodes {
+	for _, n := range f.present() {
 		g.Go(func() error { return n.start(ctx) })
 	}
 	return g.Wait()

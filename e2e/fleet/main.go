@@ -21,6 +21,11 @@ has a loopback address of its own.
 
   rollcall-fleet --nodes 3 --backfill 20m
 
+With --story, the kubelets simulate a small cluster with a day of history and
+incidents instead. The admin API lists the incidents at /story.
+
+  rollcall-fleet --story
+
 The admin API orders faults, and tells what the kubelets really served:
 
   curl -X POST '127.0.0.1:8090/nodes/node-2/agent?action=pause'

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -37,8 +38,10 @@ type node struct {
 	cfg     app.Config
 	log     *slog.Logger
 	facts   placement.Node
-	// history is how much the agent replays at its first start.
-	history time.Duration
+	// role is the node in the story, or nil if the kubelet replays the recording.
+	role *story.Node
+	// replayFrom is the first slot that the agent replays at its first start, or 0.
+	replayFrom int64
 	// joined is the slot in which the node was added, and removed the time at which it left the
 	// cluster, in Unix seconds. Each is 0 if that has not happened since the fleet began.
 	joined  int64
@@ -53,26 +56,30 @@ type node struct {
 func (f *Fleet) newNode(i int) (*node, error) {
 	name := fmt.Sprintf("node-%d", i+1)
 	addr := f.cfg.host(0, i)
-	k, err := standin.New(standin.Config{
-		Node: name, Seed: f.cfg.Seed, Pods: f.cfg.Pods, Resolution: f.cfg.Resolution,
-		Token: f.token, Trace: f.trace,
-	})
-	if err != nil {
-		return nil, err
-	}
 	files, err := f.authority.Issue(identity.Peer{Role: identity.Agent, Name: name})
 	if err != nil {
 		return nil, err
 	}
-	n := &node{process: process{name: name}, addr: addr, kubelet: k, host: f.network.Host(addr), network: f.network, log: f.log.With("node", name)}
+	n := &node{process: process{name: name}, addr: addr, host: f.network.Host(addr), network: f.network, log: f.log.With("node", name)}
 	n.facts, n.stopKubelet = f.factsOf(name, i), func() error { return nil }
-	if i < f.cfg.Nodes {
-		n.history = f.cfg.Backfill
-	} else {
+	if i >= f.cfg.Nodes {
 		n.joined = model.SlotOf(time.Now(), f.cfg.Resolution)
+	} else if f.cfg.Backfill > 0 {
+		n.replayFrom = model.SlotOf(f.began.Add(-f.cfg.Backfill), f.cfg.Resolution)
+	}
+	source := standin.Config{
+		Node: name, Seed: f.cfg.Seed, Pods: f.cfg.Pods, Resolution: f.cfg.Resolution,
+		Token: f.token, Trace: f.trace, Retention: 24 * time.Hour,
+	}
+	if f.story != nil {
+		f.cast(n, i)
+		source.Script, source.Retention = n.role.Summary, storyRetention
+	}
+	if n.kubelet, err = standin.New(source); err != nil {
+		return nil, err
 	}
 	n.cfg = app.Config{
-		Node: name, Resolution: f.cfg.Resolution, Duration: 24 * time.Hour,
+		Node: name, Resolution: f.cfg.Resolution, Duration: source.Retention,
 		DataDir: filepath.Join(f.dir, name),
 		MaxDisk: ring.DefaultMaxDisk, MaxCopiesDisk: holder.DefaultBudget,
 		Kubelet: kubelet.Config{
@@ -125,7 +132,7 @@ func (n *node) serveKubelet(ctx context.Context, f *Fleet) error {
 // kubelet client and sampler, by a clock that runs ahead.
 func (n *node) backfill(ctx context.Context, a *app.Agent, f *Fleet) error {
 	res := int64(f.cfg.Resolution / time.Second)
-	slot := model.SlotOf(time.Now().Add(-n.history), f.cfg.Resolution)
+	slot := n.replayFrom
 	var clock atomic.Pointer[time.Time] // a request that timed out may still read it
 	clock.Store(new(time.Unix(slot, 0)))
 	n.kubelet.SetClock(func() time.Time { return *clock.Load() })
@@ -153,7 +160,7 @@ func (n *node) newAgent(ctx context.Context, f *Fleet) (run func(context.Context
 	if err != nil {
 		return nil, err
 	}
-	if n.is(stateNew) && n.history > 0 {
+	if n.is(stateNew) && n.replayFrom != 0 {
 		if err := n.backfill(ctx, a, f); err != nil {
 			return nil, errors.Join(err, a.Close())
 		}

@@ -3,8 +3,12 @@ package main
 import (
 	"iter"
 	"maps"
+	"math"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // objects provides the current nodes of a fleet, and the namespaces on each.
@@ -18,17 +22,32 @@ const nodeCores, nodeMemory = 1.93, 15 << 29
 func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	return func(yield func(*kubestate.Node) bool) {
 		for _, n := range o.present() {
-			has := func(cores, memory float64) []kubestate.Amount {
-				return []kubestate.Amount{{Resource: "cpu", Value: cores}, {Resource: "memory", Value: memory}, {Resource: "pods", Value: 110}}
-			}
+			object := nodeObject(n, time.Now().Unix())
+			is := object.Node
 			node := &kubestate.Node{
 				Name: n.name, Labels: maps.All(map[string]string{"kubernetes.io/hostname": n.name, "topology.kubernetes.io/zone": n.facts.Zone}),
-				System: "Linux", Kernel: "6.12.0", OS: "Stand-in", Arch: "amd64", Runtime: "containerd://2.1.0", Kubelet: "v1.36.0",
-				Address: n.addr.String(), Capacity: has(2, 8<<30), Allocatable: has(nodeCores, nodeMemory),
+				System: "Linux", Kernel: is.Kernel, OS: is.OS, Arch: is.Arch, Runtime: is.Runtime, Kubelet: is.Kubelet,
+				Address: is.Address, Capacity: amounts(is.Capacity), Allocatable: amounts(is.Allocatable),
+			}
+			if n.role != nil {
+				node.Start = object.Created
 			}
 			if !yield(node) {
 				return
 			}
 		}
 	}
+}
+
+func amounts(all state.Amounts) (converted []kubestate.Amount) {
+	for _, a := range all {
+		converted = append(converted, kubestate.Amount(a))
+	}
+	return converted
+}
+
+// allocatable returns the resources that a node offers to pods. All nodes have the same.
+func (o objects) allocatable() model.Resources {
+	has := nodeObject(o.all()[0], 0).Node.Allocatable
+	return model.Resources{CPU: uint64(math.Round(has.Of("cpu") * 1e9)), Memory: uint64(has.Of("memory"))}
 }

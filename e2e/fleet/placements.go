@@ -6,7 +6,11 @@ import "slices"
 // times do not matter.
 func (o objects) RuleOut(nodes map[string]int64, matches func(namespace string) bool) {
 	for _, n := range o.all() {
-		if slices.ContainsFunc(n.kubelet.Namespaces(), matches) {
+		namespaces := n.kubelet.Namespaces
+		if n.role != nil {
+			namespaces = n.role.Namespaces
+		}
+		if slices.ContainsFunc(namespaces(), matches) {
 			delete(nodes, n.name)
 		}
 	}

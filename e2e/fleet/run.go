@@ -44,7 +44,11 @@ func run(ctx context.Context, cfg Config, out io.Writer, log *slog.Logger) (err 
 	if cfg.VirtualNodes > 0 {
 		kind, cfg.Nodes = "virtual nodes", cfg.VirtualNodes
 	}
-	fmt.Fprintf(out, "rollcall-fleet %s: %d %s with %d pods each, %d aggregators, in %s\n", version, cfg.Nodes, kind, cfg.Pods, cfg.Aggregators, f.dir)
+	size := fmt.Sprintf("%d %s with %d pods each", cfg.Nodes, kind, cfg.Pods)
+	if f.story != nil {
+		size = fmt.Sprintf("%d nodes with %d pods", len(f.present()), f.story.Pods())
+	}
+	fmt.Fprintf(out, "rollcall-fleet %s: %s, %d aggregators, in %s\n", version, size, cfg.Aggregators, f.dir)
 
 	var servers sync.WaitGroup
 	defer func() {
@@ -124,6 +128,9 @@ func (f *Fleet) awaitComplete(ctx context.Context) error {
 	for _, a := range f.aggregators {
 		for {
 			last := complete(ctx, a.url())
+			if last == nil && f.story != nil {
+				last = f.storyComplete(ctx, a.url())
+			}
 			if last == nil {
 				break
 			}
@@ -139,7 +146,23 @@ func (f *Fleet) awaitComplete(ctx context.Context) error {
 
 // complete asks an aggregator for all nodes, and says what is missing.
 func complete(ctx context.Context, url string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/api/v1/node?partial=deny&window=1m", nil)
+	return succeeds(ctx, url+"/api/v1/node?partial=deny&window=1m")
+}
+
+// storyComplete returns an error until an aggregator has found the copies of the node that died.
+func (f *Fleet) storyComplete(ctx context.Context, url string) error {
+	var errs []error
+	for _, n := range f.story.Nodes {
+		if n.Died != 0 {
+			errs = append(errs, succeeds(ctx, fmt.Sprintf("%s/api/v1/node/%s?partial=deny&start=%d&end=%d", url, n.Name, n.Died-60, n.Died)))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// succeeds sends a request, and returns the API's error.
+func succeeds(ctx context.Context, url string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
 	}
@@ -164,9 +187,10 @@ func (f *Fleet) explain(out io.Writer) {
 	for _, a := range f.aggregators {
 		fmt.Fprintf(out, "%-14s %s/api/v1/node  debug http://%s/debug/  metrics http://%s/metrics\n", a.name, a.url(), a.cfg.DebugListen, a.cfg.MetricsListen)
 	}
-	for i, n := range f.nodes {
+	nodes := f.present()
+	for i, n := range nodes {
 		if i == 5 {
-			fmt.Fprintf(out, "… and %d more nodes: http://%v/nodes\n", len(f.nodes)-i, f.cfg.Admin)
+			fmt.Fprintf(out, "… and %d more nodes: http://%v/nodes\n", len(nodes)-i, f.cfg.Admin)
 			break
 		}
 		s := n.status()
@@ -177,6 +201,10 @@ func (f *Fleet) explain(out io.Writer) {
 	}
 	if f.cfg.Store.URL != "" {
 		fmt.Fprintf(out, "%-14s %s  see %s/debug/remotewrite\n", "store", f.cfg.Store.URL, f.nodes[0].status().Local)
+	}
+	if f.story != nil {
+		f.explainStory(out)
+		return
 	}
 	url := f.aggregators[0].url()
 	pod, container := f.examplePod()

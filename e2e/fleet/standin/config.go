@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 )
 
 // A Config describes one stand-in kubelet.
@@ -14,6 +16,10 @@ type Config struct {
 	Resolution time.Duration // one recorded answer is one slot of this length; whole seconds, required
 	Token      string        // bearer token that is accepted; required
 	Trace      *Trace        // shared by the kubelets of one process; nil = load the embedded one
+	// Script, if not nil, replaces the recording. It returns a new document in the full form for a slot.
+	Script func(slot int64) *stats.Summary
+	// Retention is how far back the truth reaches; 0 means 24 h.
+	Retention time.Duration
 }
 
 // maxPods is ten times what a kubelet accepts by default: enough to try, and

@@ -1,6 +1,7 @@
 package standin
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"encoding/json"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
 )
 
 // A Kubelet is one stand-in kubelet. All methods can be called at any time
@@ -16,7 +19,8 @@ type Kubelet struct {
 	node       string
 	resolution int64 // seconds
 	token      string
-	stage      *stage
+	stage      *stage // nil with a script
+	script     func(slot int64) *stats.Summary
 	served     *servedLog
 	faults     *faultState
 	clock      atomic.Pointer[func() time.Time]
@@ -30,7 +34,7 @@ func New(cfg Config) (*Kubelet, error) {
 		return nil, err
 	}
 	trace := cfg.Trace
-	if trace == nil {
+	if trace == nil && cfg.Script == nil {
 		var err error
 		if trace, err = LoadTrace(); err != nil {
 			return nil, fmt.Errorf("stand-in kubelet %s: %w", cfg.Node, err)
@@ -40,9 +44,12 @@ func New(cfg Config) (*Kubelet, error) {
 		node:       cfg.Node,
 		resolution: int64(cfg.Resolution.Seconds()),
 		token:      cfg.Token,
-		stage:      newStage(cfg, trace),
-		served:     newServedLog(cfg.Resolution),
+		script:     cfg.Script,
+		served:     newServedLog(cfg.Resolution, cmp.Or(cfg.Retention, servedFor)),
 		faults:     newFaultState(),
+	}
+	if k.script == nil {
+		k.stage = newStage(cfg, trace)
 	}
 	k.SetClock(time.Now)
 	return k, nil
@@ -135,10 +142,31 @@ func (k *Kubelet) authenticated(r *http.Request) bool {
 	return ok && subtle.ConstantTimeCompare([]byte(token), []byte(k.token)) == 1
 }
 
+// document returns the response for a turn in a form.
+func (k *Kubelet) document(turn int64, f form) *stats.Summary {
+	if k.script == nil {
+		return k.stage.document(turn, f)
+	}
+	doc := k.script(turn * k.resolution)
+	if f == light {
+		lighten(doc)
+	}
+	return doc
+}
+
+// MarkServed adds a slot to the truth. It is for samples that reach an agent's ring without a request.
+func (k *Kubelet) MarkServed(slot int64, fullForm bool) {
+	f := light
+	if fullForm {
+		f = full
+	}
+	k.served.note(slot/k.resolution, f)
+}
+
 // body is the document as the kubelet writes it: indented, without a newline at
 // the end.
 func (k *Kubelet) body(turn int64, f form) ([]byte, error) {
-	return json.MarshalIndent(k.stage.document(turn, f), "", " ")
+	return json.MarshalIndent(k.document(turn, f), "", " ")
 }
 
 // serve sends the document and notes it. The note is made when all but the last

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// servedFor is how far back the kubelet knows what it has served: what an
-// agent keeps by default.
+// servedFor is how far back the kubelet knows what it has served by default: what an
+// agent keeps.
 const servedFor = 24 * time.Hour
 
 // A servedLog remembers which turns were served last in which form: a ring with
-// a place for each turn of servedFor, so the newest turn overwrites the oldest.
+// a place for each turn of the retention, so the newest turn overwrites the oldest.
 type servedLog struct {
 	mu    sync.Mutex
 	turns []servedTurn
@@ -22,8 +22,8 @@ type servedTurn struct {
 	form form // 0 = the place is free
 }
 
-func newServedLog(resolution time.Duration) *servedLog {
-	return &servedLog{turns: make([]servedTurn, max(1, servedFor/resolution))}
+func newServedLog(resolution, retention time.Duration) *servedLog {
+	return &servedLog{turns: make([]servedTurn, max(1, retention/resolution))}
 }
 
 // note records an answer; of several for one turn, the last one stands.

@@ -44,7 +44,7 @@ type TruthEntity struct {
 }
 
 // Truth is what was served whole for the slots from from to to, both included,
-// in Unix seconds; of the last 24 h at most. Answers that a fault cut short do
+// in Unix seconds; within [Config.Retention]. Answers that a fault cut short do
 // not count. Of several answers for a slot the last one counts, light or full.
 func (k *Kubelet) Truth(from, to int64) Truth {
 	t := Truth{Node: k.node, Resolution: k.resolution, Slots: []TruthSlot{}}
@@ -53,7 +53,7 @@ func (k *Kubelet) Truth(from, to int64) Truth {
 		first++
 	}
 	for _, s := range k.served.between(first, floorTo(to, k.resolution)/k.resolution) {
-		doc := k.stage.document(s.turn, s.form)
+		doc := k.document(s.turn, s.form)
 		t.Slots = append(t.Slots, TruthSlot{
 			Slot:     s.turn * k.resolution,
 			Form:     s.form.String(),

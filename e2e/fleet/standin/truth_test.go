@@ -69,7 +69,7 @@ func TestUnheardIsNotTrue(t *testing.T) {
 	r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/stats/summary", nil)
 	r.Header.Set("Authorization", "Bearer "+testToken)
 	for _, want := range []int{1, 0} {
-		k.served = newServedLog(15 * time.Second)
+		k.served = newServedLog(15*time.Second, servedFor)
 		if k.ServeHTTP(httptest.NewRecorder(), r); len(k.Truth(noon.Unix(), noon.Unix()).Slots) != want {
 			t.Errorf("want %d slots", want)
 		}

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -105,6 +106,9 @@ func (n *node) start() {
 	a.server = &http.Server{ErrorLog: nothing, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(time.Duration(n.delay.Load()))
 		if h := n.answers.Load(); h != nil {
+			// The server notices a closed connection only once the body has been read.
+			body, _ := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(body))
 			(*h).ServeHTTP(w, r)
 			return
 		}

@@ -98,6 +98,15 @@ export function counted(number, noun, coverage) {
 // noSamples explains an empty chart.
 export const noSamples = coverage => coverage.complete ? 'No samples in this time range' : allAnswered(coverage) ? 'History of this time range is lost' : 'Unknown while nodes are missing';
 
+// noEvents explains an empty timeline. filtered is set if it omits some types.
+export const noEvents = (coverage, filtered) => `No events${filtered ? ' of this type' : ''} ${coverage.complete ? 'in this time range.'
+  : `are known in this time range, but ${allAnswered(coverage) ? 'its record is incomplete' : 'nodes are missing'}.`}`;
+
+// noProblems explains an empty list of problems. skipped is set if some checks
+// could not be made.
+export const noProblems = (coverage, skipped) => coverage.complete && !skipped ? 'No problems found now.'
+  : `No problems found now${allAnswered(coverage) ? ' in what could be checked' : ' on the nodes that answered'}.`;
+
 // summed names the nodes in a sum over all nodes.
 export const summed = ({ answered, expected, missing }) => answered === expected ? 'all nodes'
   : `the ${answered.toLocaleString('en')} of ${count(expected, 'node')} that answered${missing.some(entry => entry.copyUntil) ? ', and of copies' : ''}`;

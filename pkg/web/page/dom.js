@@ -34,3 +34,12 @@ export function context(canvas, width, height) {
   c.scale(ratio, ratio);
   return c;
 }
+
+// replace replaces an element's children. It keeps the keyboard focus on the
+// child with the same data-key, or else on the link with the same text.
+export function replace(element, ...children) {
+  const identity = child => child.dataset.key ?? child.textContent;
+  const focused = element.contains(document.activeElement) ? identity(document.activeElement) : null;
+  element.replaceChildren(...h('div', {}, children).childNodes);
+  if (focused) [...element.querySelectorAll('a, button, summary')].find(child => identity(child) === focused)?.focus({ preventScroll: true });
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // A Config holds the agent's settings. [Config.AddFlags] binds them to flags.
@@ -63,8 +64,8 @@ type Config struct {
 func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	c.flags = fs
 	fs.StringVar(&c.Node, "node-name", cli.Env("NODE_NAME"), "name of the node; from NODE_NAME")
-	fs.DurationVar(&c.Resolution, "metric-resolution", 15*time.Second, "sampling interval; must divide 15m")
-	fs.DurationVar(&c.Duration, "metric-duration", 24*time.Hour, "minimum retention of the history")
+	timetext.DurationVar(fs, &c.Resolution, "metric-resolution", 15*time.Second, "sampling interval; must divide 15m")
+	timetext.DurationVar(fs, &c.Duration, "metric-duration", 24*time.Hour, "minimum retention of the history")
 	fs.StringSliceVar(&c.Namespaces, "namespaces", nil, "sample only the pods of these namespaces; all if empty")
 	fs.StringVar(&c.DataDir, "data-dir", "/var/lib/rollcall", "directory of the history")
 	c.MaxDisk = ring.DefaultMaxDisk
@@ -79,7 +80,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.Kubelet.ClientCert, "kubelet-client-certificate", "", "client certificate for the kubelet, PEM")
 	fs.StringVar(&c.Kubelet.ClientKey, "kubelet-client-key", "", "key of the client certificate, PEM")
 	fs.StringVar(&c.Kubelet.TokenFile, "kubelet-token-file", "", "bearer token for the kubelet; the service account's if empty")
-	fs.DurationVar(&c.Kubelet.Timeout, "kubelet-request-timeout", 10*time.Second, "timeout of a request to the kubelet; never longer than a slot")
+	timetext.DurationVar(fs, &c.Kubelet.Timeout, "kubelet-request-timeout", 10*time.Second, "timeout of a request to the kubelet; never longer than a slot")
 	c.Kubelet.MaxBody = kubelet.DefaultMaxBody
 	fs.Var((*cli.Bytes)(&c.Kubelet.MaxBody), "kubelet-max-body", "size limit of a kubelet response, which is held in memory")
 

@@ -8,10 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	prommodel "github.com/prometheus/common/model"
-
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // Backfill limits how much history is sent, and how fast. An empty field has its default.
@@ -52,10 +51,7 @@ type limits struct {
 func (b Backfill) parse() (limits, error) {
 	var errs []error
 	seconds := func(setting, text string) int64 {
-		d, err := time.ParseDuration(text)
-		if days, dayErr := prommodel.ParseDuration(text); dayErr == nil {
-			d, err = time.Duration(days), nil
-		}
+		d, err := timetext.ParseDuration(text)
 		if err != nil || d < 0 {
 			errs = append(errs, invalid(setting, "is %q, not a duration such as 30m, 2h or 1d", text))
 		}

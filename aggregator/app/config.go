@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // GCPercent is an aggregator's GOGC. Most of its heap is long-lived connections and
@@ -77,17 +78,17 @@ type Config struct {
 func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	c.flags = fs
 	fs.StringVar(&c.Name, "name", cli.Env("POD_NAME"), "name of this aggregator; from POD_NAME")
-	fs.DurationVar(&c.Resolution, "metric-resolution", 15*time.Second, "sampling interval; must equal the agents'")
+	timetext.DurationVar(fs, &c.Resolution, "metric-resolution", 15*time.Second, "sampling interval; must equal the agents'")
 	fs.StringSliceVar(&c.Namespaces, "namespaces", nil, "serve pods of these namespaces only; all if empty")
-	fs.DurationVar(&c.DashboardWindow, "dashboard-window", dashboard.DefaultWindow, "time range of the Kubernetes Dashboard's graphs")
+	timetext.DurationVar(fs, &c.DashboardWindow, "dashboard-window", dashboard.DefaultWindow, "time range of the Kubernetes Dashboard's graphs")
 	fs.StringVar(&c.Expected, "expected-nodes", fromRoster, `source of the nodes that should respond: "kubernetes" (all nodes where --agent-daemonset can run) or "roster" (all agents that are or were in the roster)`)
 	fs.StringVar(&c.ExpectedFile, "expected-nodes-file", "", "file that lists the nodes that should respond, one per line, as kubectl get nodes -o name prints them, each optionally followed by an address; reloaded when it changes")
 
 	fs.StringVar(&c.Listen, "listen", ":8000", "address of /api/v1, /healthz and /readyz (plain HTTP); has no authentication; off if empty")
 	fs.StringVar(&c.DebugListen, "debug-listen", "127.0.0.1:9811", "loopback address of /debug")
 	fs.StringVar(&c.MetricsListen, "metrics-listen", ":9812", "address of /metrics")
-	fs.DurationVar(&c.Timeout, "request-timeout", 5*time.Second, "timeout of a request that sets none")
-	fs.DurationVar(&c.Fanout.NodeTimeout, "node-timeout", 1500*time.Millisecond, "how long the request to one node may make no progress")
+	timetext.DurationVar(fs, &c.Timeout, "request-timeout", 5*time.Second, "timeout of a request that sets none")
+	timetext.DurationVar(fs, &c.Fanout.NodeTimeout, "node-timeout", 1500*time.Millisecond, "how long the request to one node may make no progress")
 	fs.IntVar(&c.Fanout.InFlight, "in-flight", 256, "maximum number of nodes that one query contacts at a time")
 	fs.Int64Var(&c.Agents.NodeBudget, "node-budget", agents.DefaultNodeBudget, "maximum size of one node's response, in bytes")
 	fs.Int64Var(&c.Fanout.QueryBudget, "query-budget", fanout.DefaultQueryBudget, "maximum total size of the responses to one query, and maximum memory of one PromQL query, in bytes")

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // longestDashboardWindow is the agents' default retention.
@@ -32,7 +33,7 @@ type scraperFlags struct {
 
 func (s *scraperFlags) addFlags(fs *pflag.FlagSet) {
 	const of = "for compatibility with the Dashboard's metrics scraper: "
-	fs.DurationVar(&s.duration, "metric-duration", dashboard.DefaultWindow, of+"the default of --dashboard-window")
+	timetext.DurationVar(fs, &s.duration, "metric-duration", dashboard.DefaultWindow, of+"the default of --dashboard-window")
 	fs.StringSliceVarP(&s.namespace, "namespace", "n", nil, of+"deprecated, the same as --namespaces; Rollcall's own is --own-namespace")
 	fs.StringVar(&s.dbFile, "db-file", "", of+"deprecated, has no effect; there is no database")
 	fs.BoolVar(&s.logToStderr, "logtostderr", true, of+"deprecated, has no effect; logs go to stderr")

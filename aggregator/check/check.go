@@ -18,6 +18,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 const (
@@ -43,7 +44,7 @@ type config struct {
 // AddFlags implements [cli.Config].
 func (c *config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.server, "server", "http://127.0.0.1:8000", "URL of the aggregator")
-	fs.DurationVar(&c.within, "within", time.Minute, "how long to wait for all nodes")
+	timetext.DurationVar(fs, &c.within, "within", time.Minute, "how long to wait for all nodes")
 }
 
 // Validate implements [cli.Config].

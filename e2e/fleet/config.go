@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 const (
@@ -74,18 +75,18 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.Story, "story", false, "instead of --nodes: a simulated cluster with a day of history and incidents")
 	fs.IntVar(&c.Nodes, "nodes", 3, "nodes, each with a stand-in kubelet and a real agent")
 	fs.IntVar(&c.VirtualNodes, "virtual-nodes", 0, "instead of --nodes: agents without kubelet and disk, up to 16000")
-	fs.DurationVar(&c.VirtualHistory, "virtual-history", 24*time.Hour, "history that virtual nodes have at once, and keep")
+	timetext.DurationVar(fs, &c.VirtualHistory, "virtual-history", 24*time.Hour, "history that virtual nodes have at once, and keep")
 	fs.IntVar(&c.GossipPort, "virtual-gossip-port", 7950, "gossip port of virtual nodes, taken at all addresses of this machine")
 	fs.IntVar(&c.Aggregators, "aggregators", 1, "real aggregators; with virtual nodes it may be 0, and a command line for a process is printed")
 	fs.IntVar(&c.Copies, "copies", 2, "number of other agents that keep a copy of each node's history; 0 with virtual nodes if it is not set")
 	fs.IntVar(&c.Pods, "pods", podsOfNode, "pods on each node; virtual nodes have 30 if it is not set")
-	fs.DurationVar(&c.Resolution, "resolution", 15*time.Second, "distance of samples; below 15s the trace is replayed faster than it was recorded")
-	fs.DurationVar(&c.Backfill, "backfill", 0, "history to replay before going live")
+	timetext.DurationVar(fs, &c.Resolution, "resolution", 15*time.Second, "distance of samples; below 15s the trace is replayed faster than it was recorded")
+	timetext.DurationVar(fs, &c.Backfill, "backfill", 0, "history to replay before going live")
 	fs.TextVar(&c.Listen, "listen", netip.MustParseAddrPort("127.0.0.1:8000"), "address of the first aggregator's API; the others take the next ports")
 	fs.TextVar(&c.Admin, "admin", netip.MustParseAddrPort("127.0.0.1:8090"), "address of the admin API: faults and truth")
 	fs.StringVar(&c.Data, "data", "", "folder for history and certificates, kept; a temporary one if empty")
 	fs.Int64Var(&c.Seed, "seed", 1, "same seed, same fleet")
-	fs.DurationVar(&c.For, "for", 0, "stop after so long; 0 is never")
+	timetext.DurationVar(fs, &c.For, "for", 0, "stop after so long; 0 is never")
 	fs.TextVar(&c.Network, "network", netip.MustParsePrefix("127.20.0.0/16"), "loopback network of the hosts; a second fleet needs another")
 	c.Database.AddFlags(fs)
 	c.Store.AddFlags(fs)

@@ -49,6 +49,7 @@ func New(cfg Config, source query.Source) http.Handler {
 	e.UseRawPath = true // an escaped slash is part of a name, not a separator
 	for path, serve := range h.routes() {
 		e.GET(path, serve)
+		e.GET(path+"/", serve) // A redirect would not pass the API server's proxy.
 	}
 	e.NoRoute(func(c *gin.Context) {
 		writeError(c.Writer, query.Errorf(query.NotFound, "no such path: %s; try /api/v1/node or /api/v1/pod", c.Request.URL.Path), nil)

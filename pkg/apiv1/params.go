@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 const (
@@ -159,20 +160,9 @@ func (p *params) parseTime(v url.Values, now time.Time) error {
 			return query.Errorf(query.Invalid, "parameter %q: %v", "window", err)
 		}
 	}
-	start, end := now.Add(-window), now
-	if v.Has("end") {
-		if end, err = parseInstant(v.Get("end")); err != nil {
-			return query.Errorf(query.Invalid, "parameter %q: %v", "end", err)
-		}
-		start = end.Add(-window)
-	}
-	if v.Has("start") {
-		if start, err = parseInstant(v.Get("start")); err != nil {
-			return query.Errorf(query.Invalid, "parameter %q: %v", "start", err)
-		}
-		if v.Has("window") {
-			end = start.Add(window)
-		}
+	start, end, err := parseEnds(v, window, now.UTC())
+	if err != nil {
+		return err
 	}
 	if start.After(end) {
 		return query.Errorf(query.Invalid, "parameter %q: %s is after the end, %s", "start", start.UTC().Format(time.RFC3339), end.UTC().Format(time.RFC3339))
@@ -192,6 +182,31 @@ func (p *params) parseTime(v url.Values, now time.Time) error {
 	return nil
 }
 
+// parseEnds parses start and end. An absent one follows from the window, or from now.
+func parseEnds(v url.Values, window time.Duration, now time.Time) (start, end time.Time, err error) {
+	var startErr, endErr error
+	switch {
+	case v.Has("start") && v.Has("end"):
+		start, end, startErr, endErr = timetext.ParseRange(v.Get("start"), v.Get("end"), now)
+	case v.Has("start"):
+		start, startErr = timetext.ParseTime(v.Get("start"), now)
+		if end = now; v.Has("window") {
+			end = start.Add(window)
+		}
+	case v.Has("end"):
+		end, endErr = timetext.ParseTime(v.Get("end"), now)
+		start = end.Add(-window)
+	default:
+		start, end = now.Add(-window), now
+	}
+	if endErr != nil {
+		err = query.Errorf(query.Invalid, "parameter %q: %v", "end", endErr)
+	} else if startErr != nil {
+		err = query.Errorf(query.Invalid, "parameter %q: %v", "start", startErr)
+	}
+	return start, end, err
+}
+
 // parseOwner parses the kind and name of a workload, such as Deployment/cart.
 func parseOwner(s string) (state.Owner, error) {
 	kind, name, _ := strings.Cut(s, "/")
@@ -208,32 +223,14 @@ func parseBool(s string) (bool, error) {
 	return s == "true", nil
 }
 
-// parseInstant parses Unix seconds or RFC 3339.
-func parseInstant(s string) (time.Time, error) {
-	if sec, err := strconv.ParseInt(s, 10, 64); err == nil {
-		if sec < -1<<37 || sec > 1<<37 {
-			return time.Time{}, query.Errorf(query.Invalid, "%d is out of range; use Unix seconds, not milliseconds", sec)
-		}
-		return time.Unix(sec, 0), nil
-	}
-	t, err := time.Parse(time.RFC3339, s)
-	if err != nil {
-		return t, query.Errorf(query.Invalid, "%q is neither Unix seconds nor RFC 3339 (2026-11-21T03:14:45Z)", s)
-	}
-	return t, nil
-}
-
 // parseDuration parses a positive duration, such as "15m", or a number of
 // seconds.
 func parseDuration(s string) (time.Duration, error) {
-	d, err := time.ParseDuration(s)
-	if sec, numErr := strconv.ParseInt(s, 10, 32); numErr == nil {
-		d, err = time.Duration(sec)*time.Second, nil
+	d, err := timetext.ParseSeconds(s)
+	if err == nil && d <= 0 {
+		err = query.Errorf(query.Invalid, "%q is not a positive duration such as 90s, 15m or 1d", s)
 	}
-	if err != nil || d <= 0 {
-		return 0, query.Errorf(query.Invalid, "%q is not a positive duration such as 90s, 15m or 24h", s)
-	}
-	return d, nil
+	return d, err
 }
 
 func parseStep(s string, resolution time.Duration) (int64, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // surveyTimeout limits a survey of all members. If 5000 do not respond, 64 at a time for 5 s each
@@ -45,7 +46,7 @@ type rotation struct {
 func (r *rotation) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&r.namespace, "namespace", cli.Env("POD_NAMESPACE"), "namespace of the Secret "+authority.GossipSecret+"; from POD_NAMESPACE")
 	fs.StringVar(&r.debug, "debug-listen", "127.0.0.1:9811", "debug address of the aggregator in this pod")
-	fs.DurationVar(&r.patience, "step-timeout", 10*time.Minute, "timeout of one step; a Secret takes a minute or two to reach all pods")
+	timetext.DurationVar(fs, &r.patience, "step-timeout", 10*time.Minute, "timeout of one step; a Secret takes a minute or two to reach all pods")
 	fs.StringSliceVar(&r.without, "without", nil, "nodes and aggregators not to wait for, because they are broken or compromised")
 }
 

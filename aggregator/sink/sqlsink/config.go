@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // leastInterval is the smallest valid value of --sql-interval.
@@ -46,8 +46,8 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.Server.TLS, "sql-tls", tlsPreferred, `"preferred": encrypt if the database can, without verifying its certificate; "verify": require a valid certificate; "off"`)
 	fs.StringVar(&c.Server.CAFile, "sql-tls-ca-file", "", "CA of the database's certificate, with --sql-tls=verify; the system's if empty")
 	fs.BoolVar(&c.Pods, "sql-pods", false, "also write pods and containers, into the table pod_metrics")
-	fs.DurationVar(&c.Interval, "sql-interval", c.Interval, "time between the rows of a node, 15s or more; every slot if 0; from METRICS_RESOLUTION_TIME, in seconds")
-	fs.DurationVar(&c.Retention, "sql-retention", 30*time.Minute, "age at which rows are deleted; 0 keeps them; unless this flag is set, nothing is deleted from a table that Rollcall did not create and that has rows older than a day")
+	timetext.DurationVar(fs, &c.Interval, "sql-interval", c.Interval, "time between the rows of a node, 15s or more; every slot if 0; from METRICS_RESOLUTION_TIME, in seconds")
+	timetext.DurationVar(fs, &c.Retention, "sql-retention", 30*time.Minute, "age at which rows are deleted; 0 keeps them; unless this flag is set, nothing is deleted from a table that Rollcall did not create and that has rows older than a day")
 	c.flagErrs = cli.DeferErrors(fs, "sql-")
 }
 
@@ -57,10 +57,7 @@ func seconds(name string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
-	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return time.Duration(n) * time.Second, nil
-	}
-	d, err := time.ParseDuration(text)
+	d, err := timetext.ParseSeconds(text)
 	if err != nil {
 		return 0, fmt.Errorf("%s %q is no number of seconds", name, text)
 	}

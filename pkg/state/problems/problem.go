@@ -1,0 +1,82 @@
+// Package problems defines what can be wrong in a cluster now, and the checks that find it in the
+// current states and the newest samples.
+package problems
+
+import "github.com/rollcall-metrics/rollcall/pkg/state"
+
+// A Type classifies a problem.
+type Type string
+
+const (
+	// NodeNotReady means that Kubernetes reports a node as not ready.
+	NodeNotReady Type = "node_not_ready"
+	// NodeMissing means that a node has no recent samples.
+	NodeMissing Type = "node_missing"
+	// CrashLoop means that a container keeps ending and being restarted.
+	CrashLoop Type = "crash_loop"
+	// OOMKill means that a container was recently killed for lack of memory.
+	OOMKill Type = "oom_kill"
+	// CannotStart means that the kubelet cannot pull a container's image, or create the container.
+	CannotStart Type = "cannot_start"
+	// Pending means that a pod has waited too long for a node, or for its start on one.
+	Pending Type = "pending"
+	// VolumeFull means that a persistent volume is nearly out of space or inodes.
+	VolumeFull Type = "volume_full"
+	// NearMemoryLimit means that a container or a pod uses nearly all the memory that it may.
+	NearMemoryLimit Type = "near_memory_limit"
+	// NodeHot means that a node uses nearly all of its allocatable CPU or memory.
+	NodeHot Type = "node_hot"
+)
+
+// Types lists all types, the worst first.
+var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, NodeHot}
+
+// A Severity ranks a problem.
+type Severity string
+
+const (
+	// Critical means that something does not work now.
+	Critical Severity = "critical"
+	// Warning means that something has failed recently, or may fail soon.
+	Warning Severity = "warning"
+)
+
+// A Problem is something that is wrong with an object, or with several pods of one workload.
+type Problem struct {
+	Type     Type     `json:"type"`
+	Severity Severity `json:"severity"`
+	// Kind, Namespace and Name identify the object. Of several pods, it is the worst.
+	Kind      state.Kind  `json:"kind"`
+	Namespace string      `json:"namespace,omitempty"`
+	Name      string      `json:"name"`
+	Container string      `json:"container,omitempty"`
+	Node      string      `json:"node,omitempty"`
+	Workload  state.Owner `json:"workload,omitzero"`
+	// Since is the start of the problem or the time of the OOM kill, in Unix seconds, or 0 if it is unknown.
+	Since int64 `json:"since,omitempty"`
+	// Count is the number of objects that have the problem.
+	Count int `json:"count"`
+	// Reason is Kubernetes' word for the cause, such as OOMKilled or Unschedulable.
+	Reason string `json:"reason,omitempty"`
+	// Detail is one sentence about the object. Message is that of a Warning event that explains the problem.
+	Detail  string `json:"detail"`
+	Message string `json:"message,omitempty"`
+
+	// weight orders the problems of one type and severity, the highest first.
+	weight float64
+}
+
+// An Unchecked names checks that could not be made, or only in part.
+type Unchecked struct {
+	Types []Type `json:"types"`
+	Why   string `json:"why"`
+}
+
+// A List holds the worst problems.
+type List struct {
+	Problems []Problem `json:"problems"`
+	// Total and Counts count the problems before the limit was applied.
+	Total     int          `json:"total"`
+	Counts    map[Type]int `json:"counts"`
+	Unchecked []Unchecked  `json:"unchecked,omitempty"`
+}

@@ -161,6 +161,15 @@ components:
       name: type
       schema:
         type: string
+    unsampled:
+      description: For one pod, also list the pod or its containers if they have a
+        state but no samples.
+      example: true
+      in: query
+      name: unsampled
+      schema:
+        default: false
+        type: boolean
     window:
       description: The length of the period, before now or `end`, or after `start`.
         The default is 15m, or 24h for workloads, or 1h for events.
@@ -1420,6 +1429,7 @@ paths:
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/sum'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/unsampled'
       - $ref: '#/components/parameters/labelSelector'
       - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
@@ -1458,6 +1468,7 @@ paths:
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/sum'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/unsampled'
       - $ref: '#/components/parameters/labelSelector'
       - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
@@ -1501,6 +1512,7 @@ paths:
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/sum'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/unsampled'
       - $ref: '#/components/parameters/labelSelector'
       - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'
@@ -1548,6 +1560,7 @@ paths:
       - $ref: '#/components/parameters/latest'
       - $ref: '#/components/parameters/metrics'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/unsampled'
       - $ref: '#/components/parameters/labelSelector'
       - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/sort'

@@ -218,7 +218,7 @@ func TestNewestValuesNeverComeFromACopy(t *testing.T) {
 			if r := a.get("/api/v1/node?latest=true"); len(r.Nodes) != 2 || len(r.Coverage.Missing) != 1 {
 				c.t.Errorf("the newest values of nodes: %s", r.Body)
 			}
-			if r := a.get("/api/v1/pod/" + pod + "?latest=true"); strings.Contains(r.Body.String(), `"timestamp"`) { // It may have a state.
+			if r := a.get("/api/v1/pod/" + pod + "?latest=true"); len(r.Pods) > 0 {
 				c.t.Errorf("the newest values of the pod: %s", r.Body)
 			}
 		}

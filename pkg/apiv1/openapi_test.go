@@ -44,6 +44,7 @@ func parameters() []parameter {
 		{"metrics", series, text("cpu,memory"), "cpu,rss", "The [columns](columns.md), separated by commas. Counters cannot be summed."},
 		{"sum", "pod", flag, true, "Return the sum of each pod's containers as its `metrics`, instead of the containers."},
 		{"node", "pod event", typed("string"), "node-1", "Query only this node."},
+		{"unsampled", "pod", flag, true, "For one pod, also list the pod or its containers if they have a state but no samples."},
 		{"labelSelector", "pod", typed("string"), "app=cart,tier!=test", "Return only the pods whose labels matched this [selector](../api.md#select-pods) in the period. Agents refuse it."},
 		{"pod", "event", typed("string"), "cart", "Return only the events of this pod. It needs a namespace."},
 		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](../states.md#events), separated by commas."},

@@ -43,6 +43,8 @@ type params struct {
 	node     string
 	choice   choice
 	selector PodSelector
+	// unsampled also lists a single pod, or its containers, if they have a state but no samples.
+	unsampled bool
 	// container is the container that the path names, if any.
 	container string
 	// partial is the share of the expected nodes that must respond; deny is 1.
@@ -94,6 +96,10 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 			if p.selector.Labels = value; len(value) > maxSelector {
 				err = query.Errorf(query.Invalid, "it is longer than %d bytes", maxSelector)
 			}
+		case "unsampled":
+			if p.unsampled, err = parseBool(value); !pods {
+				err = query.Errorf(query.Invalid, "it is for pods")
+			}
 		case "workload":
 			p.selector.Workload, err = parseOwner(value)
 		case "partial":
@@ -111,7 +117,7 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 				err = query.Errorf(query.Invalid, "it is empty")
 			}
 		default:
-			return p, query.Errorf(query.Invalid, "unknown parameter %q; known are window, start, end, step, agg, exact, latest, metrics, sort, limit, q, partial, timeout and, for pods, node, sum, labelSelector and workload", name)
+			return p, query.Errorf(query.Invalid, "unknown parameter %q; known are window, start, end, step, agg, exact, latest, metrics, sort, limit, q, partial, timeout and, for pods, node, sum, unsampled, labelSelector and workload", name)
 		}
 		if err != nil {
 			return p, query.Errorf(query.Invalid, "parameter %q: %v", name, err)

@@ -93,7 +93,7 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 		parsed = slices.DeleteFunc(parsed, func(name string) bool { return name == p.name })
 		values, _ := p.schema["enum"].([]string)
 		for _, route := range Routes() {
-			ignored := kindOf(route) == "namespace" && slices.Contains([]string{"sort", "limit", "sum", "node"}, p.name)
+			ignored := kindOf(route) == "namespace" && slices.Contains([]string{"sort", "limit", "sum", "node", "unsampled"}, p.name)
 			for _, value := range append(values, fmt.Sprint(p.example)) {
 				w := request(fleet(t), route, p.name+"="+value)
 				if accepted := w.Code != http.StatusBadRequest; accepted != (p.appliesTo(route) || ignored) {

@@ -87,7 +87,7 @@ func (r *renderer) pods(a *response) {
 		}
 		if s.Container != "" {
 			for len(r.containers) > 0 && r.containers[0].Name < s.Container {
-				r.unsampled(&first)
+				r.writeUnsampled(&first)
 			}
 			r.comma(&first)
 			r.container(s.Container)
@@ -105,15 +105,19 @@ func (r *renderer) pods(a *response) {
 	}
 	if open {
 		for len(r.containers) > 0 {
-			r.unsampled(&first)
+			r.writeUnsampled(&first)
 		}
 		r.buf = append(r.buf, ']', '}')
 	}
 	r.end(a)
 }
 
-// unsampled writes the next container that has a state, without points.
-func (r *renderer) unsampled(first *bool) {
+// writeUnsampled writes the next container that has a state but no points, if the request asks for those.
+func (r *renderer) writeUnsampled(first *bool) {
+	if !r.unsampled {
+		r.containers = r.containers[1:]
+		return
+	}
 	r.comma(first)
 	r.container(r.containers[0].Name)
 	r.buf = append(r.buf, `,"metrics":[]}`...)

@@ -174,7 +174,9 @@ func (h *handler) readState(ctx context.Context, a *response) {
 			q.Sampled = append(q.Sampled, p.Node)
 		}
 	}
-	a.state, a.stateErr = h.cfg.States.Pod(ctx, q)
+	if len(q.Sampled) > 0 || a.params.unsampled {
+		a.state, a.stateErr = h.cfg.States.Pod(ctx, q)
+	}
 }
 
 // containers returns the containers that have a state and that the request selects.
@@ -190,7 +192,7 @@ func (a *response) containers() (all []Container) {
 	return all
 }
 
-// hasState reports whether the pod or container that the request names has a state.
+// hasState reports whether the pod or container that the request names is listed for its state alone.
 func (a *response) hasState() bool {
-	return a.state != nil && (a.params.container == "" || len(a.containers()) > 0)
+	return a.params.unsampled && a.state != nil && (a.params.container == "" || len(a.containers()) > 0)
 }

@@ -58,12 +58,14 @@ func TestStates(t *testing.T) {
 		states     States
 		status     int
 	}{
-		{"containers without samples", "/shop/cart?", known, 200},
-		{"one container without samples", "/shop/cart/zip?", known, 200},
-		{"a container without samples or state", "/shop/cart/nobody?", known, 404},
-		{"a pod without samples", "/shop/nobody?", known, 200},
-		{"the sum of a pod without samples", "/shop/nobody?sum=true&limit=1&", known, 200},
-		{"a pod without samples or state", "/shop/nobody?", &someStates{}, 404},
+		{"containers without samples", "/shop/cart?unsampled=true&", known, 200},
+		{"one container without samples", "/shop/cart/zip?unsampled=true&", known, 200},
+		{"a container without samples or state", "/shop/cart/nobody?unsampled=true&", known, 404},
+		{"a pod without samples", "/shop/nobody?unsampled=true&", known, 200},
+		{"the sum of a pod without samples", "/shop/nobody?unsampled=true&sum=true&limit=1&", known, 200},
+		{"a pod without samples or state", "/shop/nobody?unsampled=true&", &someStates{}, 404},
+		{"only containers with samples, as in the releases", "/shop/cart?", known, 200},
+		{"only a pod with samples, as in the releases", "/shop/nobody?", known, 404},
 		{"an unreadable state", "/shop/cart/cart?partial=deny&", &someStates{err: errors.New("no watch")}, 200},
 		{"by label", "?labelSelector=app%3Dcart&sum=true&sort=cpu&", cart, 200},
 		{"no match", "/shop?workload=Job/none&", &someStates{}, 200},

@@ -1,7 +1,7 @@
 // Sortable tables that show more rows on request.
-import { spark } from './chart.js';
 import { h } from './dom.js';
 import { highest, mean, newest } from './history.js';
+import { spark } from './spark.js';
 import { here, keepOption } from './state.js';
 import { brief, percent, withUnit } from './units.js';
 

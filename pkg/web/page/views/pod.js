@@ -54,7 +54,7 @@ export class PodView {
       const cpu = history.values(name, 'cpu'), memory = history.values(name, 'memory');
       return { ...known.get(name), name, color: `line${i % colors + 1}`, cpu, memory, restarted: history.restarts(name), started: Math.max(...history.starts.get(name) ?? [NaN]) };
     });
-    const marks = rows.flatMap(row => row.restarted.map(time => ({ time, label: `restart ${clock(time)}` })));
+    const marks = rows.flatMap(row => row.restarted.map(time => ({ time, type: 'restart', text: `${row.name} restarted` })));
     for (const [chart, metric] of [[this.cpu, 'cpu'], [this.memory, 'memory']]) {
       // With several containers, lines for requests and limits would hide the
       // usage.

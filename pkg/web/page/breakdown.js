@@ -1,0 +1,156 @@
+// Usage split into its parts: stacked charts of CPU and memory, and a ranked
+// table.
+import { Chart } from './chart.js';
+import { counted, merge, without } from './coverage.js';
+import { h } from './dom.js';
+import { newestSlot, stepFor } from './history.js';
+import { Pace, curve, ending, metrics, order, period, statColumns, toRow } from './ranking.js';
+import { here, write } from './state.js';
+import { Table } from './table.js';
+import { count, duration, moment } from './units.js';
+
+const colors = ['band1', 'band2', 'band3', 'band4', 'band5', 'band6']; // in the style sheet
+const maxRows = 100;
+
+// points is the number of steps that a chart has at most.
+export const points = 150;
+
+// kinds has the noun and the view of each kind of part.
+const kinds = {
+  namespaces: { noun: 'namespace', path: row => ['ns', row.name] },
+  workloads: { noun: 'workload', path: row => !row.kind || row.kind === 'Pod' ? ['pod', row.namespace, row.name] : ['workload', row.namespace, row.kind, row.name] },
+  pods: { noun: 'pod', path: row => ['pod', row.namespace, row.name] },
+  nodes: { noun: 'node', path: row => ['node', row.name] },
+};
+
+// A Breakdown shows the parts of what filter selects, which holds parameters of
+// /api/v1/top. of is a kind of part, or a list of kinds from which the user
+// chooses. The view places the elements charts and table.
+export class Breakdown {
+  constructor(page, { of, filter = {}, some = 10 }) {
+    const { time, options } = page.state, choices = [of].flat();
+    Object.assign(this, { page, filter, marks: [], extras: {}, pace: new Pace(time) });
+    this.of = choices.includes(options.of) ? options.of : choices[0];
+    this.parts = Object.entries(metrics).map(([metric, { title, unit }]) =>
+      ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }), colors: new Map() }));
+    this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: time.start ? 'memoryChange' : 'memory', some, ordered: () => this.reorder() });
+    this.choices = choices.map(kind => h('a', { href: write({ ...page.state, options: { ...options, of: kind === choices[0] ? undefined : kind } }), 'data-of': kind, 'aria-current': kind === this.of ? 'true' : null }, kind));
+    this.charts = h('div', { class: 'breakdown' },
+      h('div', { class: 'tools' }, choices.length > 1 && h('nav', { class: 'choice', 'aria-label': 'Split by' }, h('span', {}, 'Split by'), this.choices),
+        h('span', { class: 'soft' }, 'Drag over a spike to see what changed.')),
+      h('div', { class: 'pair' }, this.parts.map(({ chart }) => chart.element)));
+    this.table = this.list.element;
+  }
+
+  // omit removes a kind of part that the user may not see.
+  omit(kind) { this.choices.find(link => link.dataset.of === kind)?.remove(); }
+
+  // mark sets the events on the charts.
+  mark(marks) {
+    this.marks = marks ?? [];
+    this.showCharts();
+  }
+
+  // overlay adds {lines, levels} to the charts, by metric.
+  overlay(extras) {
+    this.extras = extras;
+    this.showCharts();
+  }
+
+  async update(report) {
+    this.report = report;
+    if (this.pace.due) await this.load();
+  }
+
+  // reorder fetches the ranking again, unless the table has all parts.
+  reorder() {
+    if (!this.ranked) return;
+    this.showTable();
+    if (this.rows.length === this.ranked.total) return;
+    this.pace.next = 0;
+    this.load().catch(() => {}); // the next refresh shows a failure
+  }
+
+  async load() {
+    const { page } = this, { time } = page.state, wanted = order(this.list.sort), mine = this.loading = {};
+    const get = parameters => page.get(`top/${this.of}`, { ...this.filter, step: stepFor(time.seconds, points), ...parameters });
+    const ranked = await get({ ...period(time), ...wanted, limit: maxRows });
+    // The largest parts of a chart may be beyond the table's limit.
+    const by = time.start ? 'change' : 'peak';
+    const lacking = ranked.items.length < ranked.total ? Object.keys(metrics).filter(sort => sort !== wanted.sort || by !== wanted.by) : [];
+    const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ ...period(time), sort, by, limit: colors.length })])));
+    if (mine !== this.loading) return; // the user has changed the order
+    Object.assign(this, { ranked, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, ...more.values()].map(({ coverage }) => coverage)) });
+    for (const part of this.parts) part.response = more.get(part.metric) ?? ranked;
+    for (const part of this.parts) this.choose(part);
+    this.pace.after(this.coverage);
+    this.report(`usage of ${this.of}`, this.coverage);
+    this.showCharts();
+    this.showTable();
+  }
+
+  // choose selects the parts of a chart, alternately by peak and by change, so
+  // that a small part with a spike gets a band too. The one that changed most is
+  // on top, where it does not distort the others.
+  choose(part) {
+    const { metric, response } = part, rows = response.items.map(toRow).filter(row => row[`${metric}Peak`] > 0);
+    const [largest, changed] = ['Peak', 'Change'].map(name => rows.toSorted((a, b) => b[metric + name] - a[metric + name]));
+    const chosen = [...new Set(largest.flatMap((row, i) => [row, changed[i]]))].slice(0, colors.length);
+    part.rows = changed.filter(row => chosen.includes(row));
+    // A part keeps its colour across refreshes and, if possible, in both charts.
+    const assigned = new Map();
+    const assign = wish => chosen.forEach(({ key }) => {
+      const color = wish(key);
+      if (color && !assigned.has(key) && ![...assigned.values()].includes(color)) assigned.set(key, color);
+    });
+    for (const { colors: known } of [part, ...this.parts]) assign(key => known.get(key));
+    assign(() => colors.find(color => ![...assigned.values()].includes(color)));
+    part.colors = assigned;
+  }
+
+  // link returns the URL of a part. A view with parts of its own keeps the order.
+  link(row) {
+    const path = kinds[this.of].path(row);
+    return write({ path, time: this.page.state.time, options: path[0] === 'pod' ? {} : { sort: here().options.sort } });
+  }
+
+  showCharts() {
+    if (!this.ranked) return;
+    const { time } = this.page.state;
+    for (const { metric, chart, rows, colors: assigned, response: { start, step, sum, total, coverage } } of this.parts) {
+      const all = curve(sum?.[metric].points), size = all.length;
+      const history = size ? { first: start, last: start + (size - 1) * step, step, size, coverage }
+        : { first: time.start ?? this.asOf - time.seconds, last: time.end ?? this.asOf, step: time.seconds, size: 2, coverage };
+      const twice = row => rows.some(other => other !== row && other.name === row.name);
+      const bands = rows.map(row => ({ label: twice(row) ? `${row.namespace}/${row.name}` : row.name, href: this.link(row), color: assigned.get(row.key), values: row[`${metric}Past`] }));
+      const rest = all.map((value, i) => Math.max(0, bands.reduce((left, { values }) => left - (values[i] || 0), value)));
+      if (total > rows.length && size) bands.push({ label: count(total - rows.length, 'other'), color: 'rest', values: rest });
+      const lacks = i => without(coverage, history.first + i * history.step, history.first + (i + 1) * history.step);
+      chart.show({ title: `${metrics[metric].title} by ${kinds[this.of].noun}`, history, bands, marks: this.marks, ...this.extras[metric],
+        certain: i => !lacks(i), note: i => lacks(i) ? h('span', { class: 'bad' }, lacks(i)) : '' });
+    }
+  }
+
+  showTable() {
+    const { page, rows, coverage, list, ranked: { total, peakStep, statesError } } = this, { time } = page.state, { noun } = kinds[this.of];
+    const name = row => [h('a', { href: this.link(row) }, row.name),
+      row.namespace && !this.filter.namespace && h('small', {}, h('a', { href: page.link('ns', row.namespace) }, row.namespace)),
+      row.kind && h('small', {}, row.kind),
+      row.pods > 0 && h('small', { class: 'minor' }, count(row.pods, 'pod')),
+      tag(row.oomKills && count(row.oomKills, 'OOM kill'), 'warm'),
+      tag(row.restarts > (row.oomKills ?? 0) && count(row.restarts, 'restart'), 'warm'),
+      tag(ending(this.of === 'nodes' ? { ...row, node: row.name } : row, coverage))];
+    const note = [
+      rows.length < total && `The table has the first ${rows.length} by ${order(list.sort).sort === 'name' ? 'name' : 'the sorted column'}.`,
+      time.start && 'The change is the peak minus the lowest value.',
+      peakStep && `Peaks are those of means over ${duration(peakStep)}.`,
+      !time.start && this.pace.slots > 1 && `The values are from ${moment(this.asOf)}.`,
+      statesError && `Workloads and restarts may be absent: ${statesError}`,
+    ].filter(Boolean).join(' ');
+    list.show(rows, { title: counted(total, noun, coverage), note: rows.length ? note : '', columns: [
+      { key: 'name', title: noun[0].toUpperCase() + noun.slice(1), value: row => `${row.name}/${row.namespace}`, cell: name },
+      ...statColumns(time, rows, list.sort)] });
+  }
+}
+
+const tag = (text, tone = 'soft') => text ? [' ', h('span', { class: `tag ${tone}` }, text)] : '';

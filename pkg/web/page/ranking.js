@@ -1,0 +1,84 @@
+// Statistics over the selected period from /api/v1/top, and their columns in a
+// table.
+import { allAnswered } from './coverage.js';
+import { h } from './dom.js';
+import { Retry, newestSlot, resolution } from './history.js';
+import { spark } from './spark.js';
+import { trend, usage } from './table.js';
+import { brief, bytes, cores, duration, moment } from './units.js';
+
+// least is the smallest change that a trend shows.
+export const metrics = {
+  cpu: { title: 'CPU', unit: cores, least: 50 },
+  memory: { title: 'Memory', unit: bytes, least: 8 << 20 },
+};
+
+// period returns the parameters that select a time range.
+export const period = ({ start, end, seconds }) => start ? { start, end } : { window: seconds };
+
+// A Pace schedules a query of a whole period. Its cost grows with the period and
+// the cluster, so it is repeated every slot only up to an hour of 200 nodes, and
+// at least every 120 slots. A past period is repeated only while incomplete.
+export class Pace {
+  next = 0;
+  retry = new Retry();
+
+  constructor(time) { this.time = time; }
+
+  get due() { return newestSlot() >= this.next; }
+
+  after(coverage) {
+    this.slots = Math.min(120, Math.ceil(this.time.seconds / 3600 * Math.max(1, coverage.expected / 200)));
+    this.retry.after(coverage);
+    const regular = newestSlot() + this.slots * resolution;
+    this.next = this.time.start ? Math.max(regular, this.retry.at) : regular;
+  }
+}
+
+// curve converts the points of a response to values, where NaN is unknown.
+export const curve = (points = []) => Float64Array.from(points, value => value ?? NaN);
+
+// toRow adds an item's statistics as the fields cpu, cpuMean, cpuPeak, cpuChange
+// and cpuPast, and the same for memory.
+export function toRow(item) {
+  const row = { ...item, key: [item.namespace, item.kind, item.name, item.container].join('/') };
+  for (const metric of Object.keys(metrics)) {
+    const { last = NaN, mean = NaN, peak = NaN, change = NaN, peakAt, points } = item[metric] ?? {};
+    Object.assign(row, { [metric]: last, [`${metric}Mean`]: mean, [`${metric}Peak`]: peak, [`${metric}PeakAt`]: peakAt, [`${metric}Change`]: change, [`${metric}Past`]: curve(points) });
+  }
+  return row;
+}
+
+// order returns the parameters that rank like a column of statColumns.
+export function order(column) {
+  const [, sort = 'name', by = 'last'] = column.match(/^(cpu|memory)(Mean|Peak|Change)?$/) ?? [];
+  return { sort, by: by.toLowerCase() };
+}
+
+// statColumns returns the columns of both metrics. A narrow screen shows only
+// the peak and the statistic of the column sorted. share(row, metric) is the
+// used share of a capacity.
+export function statColumns(time, rows, sorted, share = () => NaN) {
+  const { by } = order(sorted), second = by === 'peak' ? 'last' : by;
+  return Object.entries(metrics).flatMap(([metric, { title, unit, least }]) => {
+    const column = (name, cell = row => brief(unit, row[metric + name])) =>
+      ({ key: metric + name, title: `${title} ${name.toLowerCase()}`, number: true, value: row => row[metric + name], cell });
+    const past = row => row[`${metric}Past`];
+    const columns = {
+      last: usage({ key: metric, title, unit, rows, share: row => share(row, metric) }),
+      mean: column('Mean'),
+      peak: column('Peak', row => h('span', { title: row[`${metric}PeakAt`] && `at ${moment(row[`${metric}PeakAt`], true)}` }, brief(unit, row[`${metric}Peak`]))),
+      change: time.start ? column('Change', row => [brief(unit, row[`${metric}Change`]), spark(past(row), `${title} over time`)])
+        : trend({ key: `${metric}Change`, title: `over ${duration(time.seconds)}`, unit, least, values: past }),
+    };
+    return Object.entries(columns).map(([name, one]) => ({ ...one, class: one.class ?? (name === 'peak' || name === second ? 'stat' : 'stat minor') }));
+  });
+}
+
+// ending describes an item without samples at the end of the period. It may
+// still exist if its node did not respond.
+export function ending({ gone, last, node }, coverage) {
+  if (!gone) return '';
+  const certain = allAnswered(coverage) || (node && !coverage.notListed && !coverage.missing.some(entry => entry.node === node));
+  return [certain && 'gone', last && `last seen ${moment(last)}`].filter(Boolean).join(', ');
+}

@@ -253,9 +253,11 @@ func (a *Agent) debug() http.Handler {
 // localHandler serves clients on the node: the web page, this node's /api/v1 and the debug pages.
 func (a *Agent) localHandler(debug http.Handler) http.Handler {
 	mux := http.NewServeMux()
+	policy := query.Policy{Anonymous: true, Namespaces: a.cfg.Namespaces}
 	v1 := apiv1.New(apiv1.Config{
 		Resolution: a.cfg.Resolution, Timeout: localTimeout,
-	}, query.Policy{Anonymous: true, Namespaces: a.cfg.Namespaces}.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.holder.History(), a.sampler.Silence)))
+		Rankings: api.Rankings{Node: a.cfg.Node, Ring: a.holder.History(), Policy: policy, Silence: a.sampler.Silence},
+	}, policy.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.holder.History(), a.sampler.Silence)))
 	web.New(web.Config{Resolution: a.cfg.Resolution, Node: a.cfg.Node, Debug: true}).AddTo(mux, v1)
 	mux.Handle("/", v1)
 	mux.Handle("/debug/", web.Debug(debug))

@@ -112,7 +112,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		source := a.fleet.Scoped(policy)
 		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory()}
 		return apiv1.New(apiv1.Config{
-			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects,
+			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
 		}, source)
 	}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -38,7 +39,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 			continue
 		}
 		log := r.recorder.NodeLog(node, &r.query.Filter)
-		if !log.Watched.Contains(period.Of(r.elapsed)) {
+		if r.query.NeedsStates() && !log.Watched.Contains(period.Of(r.elapsed)) {
 			remote = append(remote, statesTarget{Target: Target{Node: node, From: r.query.From, To: r.query.To - 1}})
 			if narrow && isEmpty(&log) {
 				ruledOut[node] = r.elapsed.From
@@ -61,7 +62,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 
 // planSamples returns the nodes whose samples the operation needs.
 func (r *statesRun) planSamples(ctx context.Context, timeout time.Duration) ([]statesTarget, time.Duration, error) {
-	q, g := &r.query, r.scope.pods
+	q, g := &r.query, cmp.Or(r.scope.pods, r.scope.nodes)
 	if !q.NeedsSamples() || g == nil || g.Empty() {
 		return nil, timeout, nil
 	}

@@ -32,6 +32,8 @@ type Config struct {
 	Workloads Workloads
 	// Events, if not nil, serves the event routes. Agents leave it nil.
 	Events Events
+	// Rankings, if not nil, serves the top route.
+	Rankings Rankings
 	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
 	// adds up the pods of the source, which suits a single node.
 	Sums Sums
@@ -82,6 +84,7 @@ func (h *handler) routes() map[string]gin.HandlerFunc {
 		"/api/v1/pod/:namespace":                  h.pods,
 		"/api/v1/pod/:namespace/:pod":             h.pods,
 		"/api/v1/pod/:namespace/:pod/:container":  h.pods,
+		"/api/v1/top/:level":                      h.top,
 		"/api/v1/workload":                        h.workloads,
 		"/api/v1/workload/:namespace":             h.workloads,
 		"/api/v1/workload/:namespace/:kind/:name": h.workloads,

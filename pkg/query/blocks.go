@@ -10,7 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// ReadBlocks decodes the chunks of one node's pods, which must arrive in block order. It calls
+// ReadBlocks decodes the chunks of one node or of its pods, which must arrive in block order. It calls
 // visit for the part of each series that lies in one block. It holds one block at a time,
 // because two of its chunks can have the same slots of a pod.
 //
@@ -36,7 +36,7 @@ func ReadBlocks(q model.Query, chunks iter.Seq2[[]byte, error], columns []model.
 	}
 	for b, err := range chunks {
 		known = known || err == nil
-		c, invalid := Parse(b, true)
+		c, invalid := Parse(b, q.Pods)
 		if err = cmp.Or(err, invalid); err != nil {
 			failed = cmp.Or(failed, err)
 			continue

@@ -1,5 +1,6 @@
 // Package workloads serves the parts of /api/v1 that come from the change logs of pods: workloads
-// with their revisions and recommendations, the selection of pods, and the state of one pod.
+// with their revisions and recommendations, the selection of pods, the state of one pod, and
+// rankings.
 //
 // Nodes join their samples with their logs (see package workload), and this package merges the results.
 package workloads
@@ -26,7 +27,7 @@ type Fleet interface {
 	Unrecorded(kind state.Kind) error
 }
 
-// A Source implements [apiv1.Workloads] and [apiv1.States]. It is safe for concurrent use.
+// A Source implements [apiv1.Workloads], [apiv1.States] and [apiv1.Rankings]. It is safe for concurrent use.
 type Source struct {
 	Fleet Fleet
 	// Policy decides whether a request is refused. Fleet must apply the same policy.

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state/events"
 	"github.com/rollcall-metrics/rollcall/pkg/state/join"
 	"github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
@@ -54,12 +55,19 @@ type Query struct {
 	// Workloads summarizes pods by workload, and Pods selects them by label or workload.
 	Workloads *workload.Usage     `json:"workloads,omitempty"`
 	Pods      *workload.Selection `json:"pods,omitempty"`
+	// Top summarizes usage for a ranking.
+	Top *top.Operation `json:"top,omitempty"`
 	// Events lists what happened.
 	Events *events.Request `json:"events,omitempty"`
 }
 
 // NeedsSamples reports whether the operation calls [state.Source.Chunks].
-func (q *Query) NeedsSamples() bool { return q.Workloads != nil && !q.Workloads.NoSamples || q.Join != nil }
+func (q *Query) NeedsSamples() bool {
+	return q.Workloads != nil && !q.Workloads.NoSamples || q.Join != nil || q.Top != nil
+}
+
+// NeedsStates reports whether a log is worth a request to a node whose samples are not needed.
+func (q *Query) NeedsStates() bool { return q.Top == nil || q.Top.NeedsStates() || q.Top.Text != "" }
 
 // Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
 // yield returns.
@@ -84,6 +92,8 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 		return q.Workloads.Run(s, &q.Filter, yield)
 	case q.Pods != nil:
 		return q.Pods.Run(s, yield)
+	case q.Top != nil:
+		return q.Top.Run(s, &q.Filter, yield)
 	case q.Events != nil:
 		return q.Events.Run(s, yield)
 	default:

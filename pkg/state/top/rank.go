@@ -1,0 +1,161 @@
+package top
+
+import (
+	"iter"
+	"maps"
+	"slices"
+)
+
+// A Runner runs an operation, and passes each record to add, one at a time. If nodes is not nil, no other
+// node has any of the requested items.
+type Runner func(o *Operation, nodes []string, add func(node string, record []byte) error) error
+
+// A Ranking is a [Result] whose items are built one at a time.
+type Ranking struct {
+	// Result has no items.
+	Result
+	request *Request
+	best    []*summary
+	slots   [2][]int // of the sum, in each step
+}
+
+// All yields the items in order.
+func (r *Ranking) All() iter.Seq[Item] {
+	return func(yield func(Item) bool) {
+		for _, s := range r.best {
+			if !yield(r.request.item(s, &r.slots)) {
+				return
+			}
+		}
+	}
+}
+
+// Rank computes a ranking. It calls take with each change of its memory, in bytes, and stops if that fails.
+//
+// Most of the items that nodes send do not make the limit. Their points are therefore fetched by a second
+// run, for the items that did.
+func Rank(r Request, run Runner, take func(bytes int64) error) (*Ranking, error) {
+	if err := r.validate(); err != nil {
+		return nil, err
+	}
+	m := merger{Request: &r, take: take, open: map[key]*summary{}}
+	if err := run(&Operation{Request: r, Curves: r.Limit == 0}, nil, m.add); err != nil {
+		return nil, err
+	}
+	for k, s := range m.open {
+		delete(m.open, k)
+		if err := m.complete(s, s.size()); err != nil {
+			return nil, err
+		}
+	}
+	ranking := &Ranking{Result: Result{Total: m.total}, request: &r}
+	ranking.best, _ = r.best(m.ranked)
+	if r.Of.grouped() {
+		ranking.PeakStep = r.buckets().width
+	}
+	if r.Step == 0 {
+		return ranking, nil
+	}
+	steps, means := r.grid(r.Step), r
+	ranking.Start, ranking.Step, means.Max = steps.start, r.Step, false
+	for i, into := range [...]*Curve{&ranking.Sum.CPU, &ranking.Sum.Memory} {
+		ranking.slots[i] = r.slots(m.sum.tracks[i].sampled, steps)
+		into.Points = means.points(&m.sum.tracks[i], i, ranking.slots[i])
+	}
+	if r.Limit == 0 || r.Of.grouped() {
+		return ranking, nil
+	}
+	return ranking, m.fetchCurves(ranking.best, run)
+}
+
+// A merger merges the records of all nodes.
+type merger struct {
+	*Request
+	take func(bytes int64) error
+	// open holds the items of which more parts may arrive, and ranked the best of the others.
+	open   map[key]*summary
+	ranked []*summary
+	total  int
+	sum    summary
+}
+
+func (m *merger) add(node string, record []byte) error {
+	s, err := m.read(record)
+	if err != nil {
+		return err
+	}
+	if s.name == "" {
+		m.total += s.current
+		m.sum.merge(s, false)
+		return nil
+	}
+	if !m.Of.grouped() {
+		s.nodes = []string{node}
+	}
+	if !m.Of.spansNodes(s.key, node) {
+		return m.complete(s, 0)
+	}
+	into := m.open[s.key]
+	if into == nil {
+		m.open[s.key] = s
+		return m.take(s.size())
+	}
+	before := into.size()
+	into.merge(s, m.maxima())
+	return m.take(into.size() - before)
+}
+
+// complete ranks an item that has all its parts. taken is the memory that has been counted for it.
+func (m *merger) complete(s *summary, taken int64) error {
+	if !m.listed(s) {
+		return m.take(-taken)
+	}
+	m.settle(s)
+	m.total, m.ranked = m.total+1, append(m.ranked, s)
+	grown := s.size() - taken
+	if len(m.ranked) == 2*m.Limit {
+		var others []*summary
+		m.ranked, others = m.best(m.ranked)
+		for _, o := range others {
+			grown -= o.size()
+		}
+		clear(others)
+	}
+	return m.take(grown)
+}
+
+// fetchCurves adds their curves to nodes, pods or containers.
+func (m *merger) fetchCurves(items []*summary, run Runner) error {
+	type place struct {
+		key
+		node string
+	}
+	wanted, nodes, pods := map[place]*summary{}, map[string]bool{}, map[string]bool{}
+	for _, s := range items {
+		for _, node := range s.nodes {
+			if s.until() > 0 && node != "" {
+				wanted[place{s.key, node}], nodes[node], pods[s.text()] = s, true, true
+			}
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	o := &Operation{Request: *m.Request, Curves: true, Only: slices.Sorted(maps.Keys(pods))}
+	o.Limit = 0
+	return run(o, slices.Sorted(maps.Keys(nodes)), func(node string, record []byte) error {
+		s, err := m.read(record)
+		if err != nil {
+			return err
+		}
+		into := wanted[place{s.key, node}]
+		if into == nil {
+			return nil
+		}
+		before := into.size()
+		for i := range s.tracks {
+			into.tracks[i].curve.merge(&s.tracks[i].curve, m.Max)
+		}
+		return m.take(into.size() - before)
+	})
+}

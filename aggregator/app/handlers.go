@@ -40,9 +40,10 @@ func apiHandler(mux *http.ServeMux, page *web.Page, board *dashboard.Handler, re
 }
 
 // debugHandler serves the debug pages, the page, and the part of api that the page queries.
-func debugHandler(resolution time.Duration, api http.Handler, keys *debug.Survey, pages debug.Pages) http.Handler {
+func debugHandler(page web.Config, api http.Handler, keys *debug.Survey, pages debug.Pages) http.Handler {
 	mux := http.NewServeMux()
-	web.New(web.Config{Resolution: resolution, Debug: true}).AddTo(mux, http.NotFoundHandler())
+	page.Debug = true
+	web.New(page).AddTo(mux, http.NotFoundHandler())
 	mux.Handle("/api/v1/", api)
 	mux.Handle("/debug/", web.Debug(debug.New(pages)))
 	mux.HandleFunc("GET "+debug.KeysPage, keys.ServeOwn)

@@ -121,7 +121,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	prom := prometheus.New(promql.New(cfg.PromQL, all, log), reg)
 	prom.AddTo(open)
 	prom.WithFleet(restricted).AddTo(callers)
-	page := web.New(web.Config{Resolution: cfg.Resolution})
+	site := web.Config{Resolution: cfg.Resolution, States: kube.Objects != nil}
+	page := web.New(site)
 	page.AddTo(public, http.NotFoundHandler()) // a browser loads the page before it has a token
 
 	// The delivery of change logs to agents, and their handover between aggregators.
@@ -174,7 +175,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		})
 	}
 	a.servers = append(a.servers,
-		obs.Server{Name: "debug", Listener: debugPort, Handler: debugHandler(cfg.Resolution, open, survey, debug.Pages{
+		obs.Server{Name: "debug", Listener: debugPort, Handler: debugHandler(site, open, survey, debug.Pages{
 			Expected: members.expected, Roster: gossip.snapshot, Config: cli.Settings(cfg.flags), Node: nodePages(client), More: pages, //nolint:bodyclose // the debug handler closes it
 			Fanout: func() any { return fan.Status() }, Snapshot: func() any { return newest.Status() },
 		})},

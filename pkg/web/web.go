@@ -52,6 +52,9 @@ type Config struct {
 	Node string
 	// Debug reports whether the server also has debug pages.
 	Debug bool
+	// States reports whether the server has workloads and events, which need an
+	// API server.
+	States bool
 }
 
 // A Page is the web UI of one server.
@@ -94,8 +97,9 @@ func (p *Page) read() map[string]*file {
 	}
 	// Without the preload list, a browser would discover the modules one by
 	// one.
-	head := fmt.Sprintf("<meta name=\"resolution\" content=\"%d\">\n<meta name=\"node\" content=\"%s\">\n<meta name=\"debug\" content=\"%t\">\n%s",
-		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, modules)
+	head := fmt.Sprintf("<meta name=\"resolution\" content=\"%d\">\n<meta name=\"node\" content=\"%s\">\n<meta name=\"debug\" content=\"%t\">\n"+
+		"<meta name=\"states\" content=\"%t\">\n%s",
+		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, modules)
 	files["index.html"] = newFile("index.html", bytes.Replace(files["index.html"].plain, []byte("</head>"), []byte(head+"</head>"), 1))
 	return files
 }

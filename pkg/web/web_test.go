@@ -46,6 +46,7 @@ func TestHome(t *testing.T) {
 	w := get(h, "/", "Accept", firefox, "Accept-Language", "en")
 	if got := w.Body.String(); !strings.HasPrefix(got, "<!doctype html>") || !strings.Contains(got, `name="resolution" content="30"`) ||
 		!strings.Contains(got, `name="node" content="&#34;&lt;b&gt;"`) || !strings.Contains(got, `name="debug" content="false"`) ||
+		!strings.Contains(got, `name="states" content="false"`) ||
 		!strings.Contains(got, `<link rel="modulepreload" href="web/views/node.js">`) {
 		t.Errorf("browsers get %.400q", got)
 	}

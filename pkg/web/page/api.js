@@ -2,13 +2,15 @@
 import { h } from './dom.js';
 import { headers } from './token.js';
 
-const meta = name => document.querySelector(`meta[name=${name}]`).content;
+const meta = name => document.querySelector(`meta[name=${name}]`)?.content;
 
 // node is the server's node if the server is an agent, and otherwise empty.
 export const node = meta('node');
 const server = node ? 'agent' : 'aggregator';
 // debug reports whether the server has debug pages, too.
 export const debug = meta('debug') === 'true';
+// states reports whether the server has workloads and events.
+export const states = meta('states') !== 'false';
 
 export class APIError extends Error {
   constructor(message, status, coverage) {
@@ -52,7 +54,7 @@ async function request(url, signal) {
   } catch { // a proxy may have returned its own page
     throw new APIError(/^\s*(<|$)/.test(text) ? `The response is not from the ${server}. Its status is ${response.status}.` : text.trim().slice(0, 500), response.status);
   }
-  const message = body.error?.message ?? body.message;
+  const message = body.error?.message ?? body.error ?? body.message; // the Prometheus API has a string
   // A single sign-on proxy returns no message, and redirects to the login only
   // when the page is reloaded.
   if (response.status === 401 && !message) throw new APIError('You are not signed in any more. Reload the page.', 401);
@@ -62,6 +64,9 @@ async function request(url, signal) {
 
 // get queries /api/v1 and returns the parsed response. It throws an APIError.
 export const get = (path, parameters, signal) => request(`api/v1/${path}?${new URLSearchParams(parameters)}`, signal);
+
+// period returns the parameters that select a time range.
+export const period = ({ start, end, seconds }) => start ? { start, end } : { window: seconds };
 
 // getDebug returns the JSON of a debug page. It throws an APIError.
 export const getDebug = (path, signal) => request(`debug/${path}?format=json`, signal);

@@ -1,19 +1,21 @@
-// The frame around all views: routing, time range, keyboard shortcuts, search
-// and refreshing.
+// The frame around all views: routing, keyboard shortcuts and refreshing.
 import { APIError, TokenError, debug, get, getDebug, node, now } from './api.js';
-import { merge, showCoverage, showVerdict, unsearched } from './coverage.js';
+import { showCoverage, showVerdict } from './coverage.js';
 import { h } from './dom.js';
+import { focusTime, showHeader, showTimeError, trail } from './header.js';
 import { newestSlot, untilNextSlot } from './history.js';
 import { addSearch } from './search.js';
 import { around, between, here, ranges, write } from './state.js';
 import { askForToken } from './token.js';
-import { clock, day, duration } from './units.js';
+import { duration } from './units.js';
 import { DebugView } from './views/debug.js';
 import { FleetView } from './views/fleet.js';
 import { NamespaceView } from './views/namespace.js';
 import { NodeView } from './views/node.js';
 import { PodView } from './views/pod.js';
+import { QueryView } from './views/query.js';
 import { WorkloadsView } from './views/workloads.js';
+import { setZone, zone } from './zone.js';
 
 const $ = id => document.getElementById(id);
 
@@ -35,6 +37,13 @@ class Page {
 
   // showProblems shows the number of a debug page's problems in the status line.
   showProblems(problems) { showVerdict($('coverage'), problems); }
+
+  // showStatus shows a text in the status line, for a view without coverage.
+  // verdict is complete, incomplete or empty.
+  showStatus(text, verdict = '') {
+    $('coverage').className = verdict;
+    $('coverage').replaceChildren(h('p', {}, h('b', {}, text)));
+  }
 
   // again renders the view from scratch.
   again = () => show();
@@ -58,6 +67,7 @@ function makeView() {
   if (kind === 'ns' && names.length === 1) return new NamespaceView(page, ...names);
   if (kind === 'pod' && names.length === 2) return new PodView(page, ...names);
   if (kind === 'workloads' && names.length <= 1) return new WorkloadsView(page, ...names);
+  if (kind === 'query' && !node) return new QueryView(page);
   return node ? new NodeView(page, node) : new FleetView(page);
 }
 
@@ -65,12 +75,12 @@ function show() {
   performance.clearMarks('drawn');
   page?.end.abort();
   page = new Page(here());
-  const view = makeView();
+  const known = setZone(page.state.tz), view = makeView();
   showHeader();
+  if (!known) showTimeError(`The link's time zone “${page.state.tz}” is unknown. Times are in ${zone()}.`);
   const trouble = h('p', { role: 'alert', class: 'trouble', hidden: true });
   $('main').replaceChildren(trouble, view.element);
-  $('coverage').className = '';
-  $('coverage').replaceChildren(h('p', {}, 'Loading…'));
+  page.showStatus('Loading…');
   keepUpToDate(page, view, trouble);
 }
 
@@ -109,37 +119,14 @@ async function keepUpToDate(mine, view, trouble) {
   }
 }
 
-// trail returns the breadcrumbs of a view as {path, name}, without the root.
-function trail(path) {
-  const [kind, ...names] = path, pages = 'Debug pages';
-  if (kind === 'pod') return [{ path: ['ns', names[0]], name: names[0] }, { path, name: names[1] }];
-  if (kind === 'workloads') return [{ path: [kind], name: 'Workloads' }, ...names.map(name => ({ path, name }))];
-  if (kind !== 'debug') return names.length ? [{ path, name: names[0] }] : node ? [{ path, name: node }] : [];
-  const above = names[0] === 'nodes' ? [{ path: ['node', names[1]], name: names[1] }, { path: path.slice(0, 3), name: pages }] : [{ path: ['debug'], name: pages }];
-  const rest = names.slice(names[0] === 'nodes' ? 2 : 0).join('/');
-  return rest ? [...above, { path, name: rest }] : above;
-}
-
-function showHeader() {
-  const { state } = page, { time } = state, way = trail(state.path), last = way.at(-1)?.name;
-  $('trail').replaceChildren(h('a', { href: write({ path: [], time }), class: 'brand' }, 'Rollcall'),
-    ...way.map(({ path, name }, i) => i < way.length - 1 ? h('a', { href: write({ path, time }) }, name) : h('span', { 'aria-current': 'page' }, name)));
-  document.title = last ? `${last} – Rollcall` : 'Rollcall';
-  $('debug').hidden = !debug;
-  $('ranges').hidden = state.path[0] === 'debug';
-  $('ranges').replaceChildren(
-    ...Object.entries(ranges).map(([range, seconds], i) => h('a', { href: write({ ...state, time: { range, seconds } }), 'aria-current': time.range === range ? 'true' : null, title: `Key ${i + 1}` }, range)),
-    time.start ? h('span', {}, `${day(time.start)}, ${clock(time.start)} to ${clock(time.end)}`) : '');
-}
-
 // --- Keys and buttons ---
 
 async function copyLink() {
   const state = here();
   // Use absolute times, because a relative range would have moved when the link
-  // is opened.
+  // is opened. Name the zone, so that its reader sees the same times.
   const end = state.time.end ?? now();
-  const url = new URL(write({ ...state, time: between(end - state.time.seconds, end) }), location.href).href;
+  const url = new URL(write({ ...state, time: state.time.end ? state.time : between(end - state.time.seconds, end), tz: zone() }), location.href).href;
   try {
     await navigator.clipboard.writeText(url);
     $('copy').textContent = 'Copied';
@@ -183,7 +170,8 @@ function remember(theme) {
 
 const help = () => $('help').showModal();
 const keys = new Map([
-  ['/', ['Find a node, namespace or pod', () => search.focus()]],
+  ['/', ['Find a pod, workload, node or namespace', () => search.focus()]],
+  ['t', ['Go to a time, such as 03:12, 03:00-04:00, yesterday 22:00 or 90m', focusTime]],
   ...Object.entries(ranges).map(([range, seconds], i) => [String(i + 1), [`The last ${duration(seconds)}`, () => go({ ...here(), time: { range, seconds } })]]),
   ['[', ['Earlier', () => shift(-1)]],
   [']', ['Later', () => shift(1)]],
@@ -197,30 +185,19 @@ $('help').append(h('h2', {}, 'Keys'), h('dl', {}, [...keys].map(([key, [what]]) 
   h('p', {}, 'Drag over a chart to select a time range.'), h('form', { method: 'dialog' }, h('button', {}, 'Close')));
 
 document.addEventListener('keydown', event => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, select, dialog') || !keys.has(event.key)) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, select, dialog') || !keys.has(event.key)) return;
   event.preventDefault();
   keys.get(event.key)[1]();
 });
 
-const search = addSearch($('search'), async text => {
-  const find = (path, limit) => get(path, { latest: true, q: text, limit });
-  const responses = await Promise.all([find('node', 5), find('namespace', 5), find('pod', 10)]), [{ nodes }, { namespaces }, { pods }] = responses;
-  const coverage = merge(responses.map(response => response.coverage));
-  // A node exists even if it does not respond.
-  const silent = coverage.missing.map(entry => entry.node).filter(name => name.includes(text.toLowerCase())).slice(0, 5);
-  const suggestions = [
-    ...[...new Set([...nodes.map(({ name }) => name), ...silent])].map(name => ({ kind: 'node', name, href: page.link('node', name) })),
-    ...namespaces.map(({ name }) => ({ kind: 'namespace', name, href: page.link('ns', name) })),
-    ...pods.map(({ namespace, name }) => ({ kind: 'pod', name: `${namespace}/${name}`, href: page.link('pod', namespace, name) })),
-  ];
-  return { suggestions, warning: unsearched(coverage) };
-});
+const search = addSearch($('search'));
 
 document.documentElement.dataset.theme = remember() ?? '';
 $('copy').addEventListener('click', copyLink);
 $('theme').addEventListener('click', switchTheme);
 $('keys').addEventListener('click', help);
 dark.addEventListener('change', redraw);
+addEventListener('optionchange', showHeader);
 addEventListener('hashchange', () => {
   const before = page.state.path.join('/');
   show();

@@ -1,73 +1,151 @@
-// The search field. It suggests names and opens the selected one.
-import { h } from './dom.js';
+// The search field. It suggests the objects that exist now, and then adds those
+// of the selected period.
+import { APIError, get, period, states } from './api.js';
+import { allAnswered, merge, unsearched } from './coverage.js';
+import { Listbox, pause } from './listbox.js';
+import { here, write } from './state.js';
+import { moment } from './units.js';
 
-// find(text) returns a promise of {suggestions, warning}. Each suggestion is
-// {kind, name, href}.
-export function addSearch(form, find) {
-  const input = form.querySelector('input'), list = form.querySelector('ul');
-  let found = [], warning = '', at = -1, searches = 0;
-  let searched = ''; // the text that found belongs to
+// Current values are in the aggregator's memory, but a search of the period
+// queries every node. It therefore waits for a longer pause in typing, in
+// milliseconds.
+const currentAfter = 120, periodAfter = 400;
 
-  const show = () => {
-    list.replaceChildren(...found.map(({ kind, name, href }, i) => h('li', { id: `found-${i}`, role: 'option', 'aria-selected': String(i === at) },
-      h('a', { href, tabindex: -1 }, name, h('small', {}, kind)))));
-    const note = warning || (!found.length && input.value.trim() ? 'Nothing found' : '');
-    if (note) list.append(h('li', { role: 'option', 'aria-disabled': 'true' }, note));
-    list.hidden = !list.childElementCount;
-    input.setAttribute('aria-expanded', String(!list.hidden));
-    if (at < 0) input.removeAttribute('aria-activedescendant');
-    else input.setAttribute('aria-activedescendant', `found-${at}`);
-    list.children[at]?.scrollIntoView({ block: 'nearest' });
-  };
-  const close = () => {
-    list.hidden = true;
-    input.setAttribute('aria-expanded', 'false');
-  };
-  const look = async () => {
-    const text = input.value.trim(), mine = ++searches;
-    const result = text ? await find(text) : { suggestions: [] };
-    if (mine !== searches) return false; // a newer search has started
-    searched = text;
-    ({ suggestions: found, warning } = result);
-    at = found.length ? 0 : -1;
-    show();
-    return true;
-  };
+// shown is the number of suggestions of one kind. Gone objects count as a kind
+// of their own, so that current ones do not displace them.
+const shown = 6;
 
-  let timer;
-  input.addEventListener('input', () => {
-    clearTimeout(timer);
-    timer = setTimeout(look, 120);
-  });
-  input.addEventListener('keydown', event => {
-    if (event.key === 'Escape') {
-      close();
-      input.blur();
-    } else if ((event.key === 'ArrowDown' || event.key === 'ArrowUp') && found.length) {
-      event.preventDefault();
-      at = (at + (event.key === 'ArrowDown' ? 1 : found.length - 1)) % found.length;
-      show();
+// fetched is the number of the period's pods among which gone pods and
+// workloads are found.
+const fetched = 200;
+
+const kinds = ['node', 'ns', 'workload', 'pod'];
+
+const aNode = name => ({ path: ['node', name], name, about: 'node' });
+const aNamespace = name => ({ path: ['ns', name], name, about: 'namespace' });
+const aPod = ({ namespace, name }) => ({ path: ['pod', namespace, name], name: `${namespace}/${name}`, about: 'pod' });
+const aWorkload = ({ namespace, workload: { kind, name } }) => ({ path: ['workload', namespace, kind, name], name: `${namespace}/${name}`, about: kind });
+const key = ({ path }) => path.join('/');
+
+// A Search collects the matches of one text.
+class Search {
+  matches = new Map();
+  coverages = [];
+  failures = new Set();
+
+  constructor(text, signal) {
+    Object.assign(this, { text, signal });
+  }
+
+  // get returns {} if the query fails. That the user may not see a kind of
+  // object is not a failure.
+  async get(path, parameters, what) {
+    try {
+      const response = await get(path, { q: this.text, ...parameters }, this.signal);
+      this.coverages.push(response.coverage);
+      return response;
+    } catch (error) {
+      if (!(error instanceof APIError)) throw error;
+      if (error.status !== 403) this.failures.add(`${what}: ${error.message}`);
+      return {};
     }
-  });
-  form.addEventListener('submit', async event => {
-    event.preventDefault();
-    clearTimeout(timer);
-    if (input.value.trim() !== searched && !await look()) return;
-    if (found[at]) go(found[at].href);
-  });
-  const go = href => {
-    input.value = searched = '';
+  }
+
+  // add keeps the first match of each object, so one that exists now is not gone.
+  add(match, { gone, last } = {}) {
+    if (!match.name.toLowerCase().includes(this.text) || this.matches.has(key(match))) return;
+    this.matches.set(key(match), gone ? { ...match, gone, about: `${match.about}, gone${last ? ` since ${moment(last)}` : ''}` } : match);
+  }
+
+  async current() {
+    const find = path => this.get(path, { latest: true, limit: shown + 1 }, 'Not searched');
+    const [{ nodes = [] }, { namespaces = [] }, { pods = [] }] = await Promise.all(['node', 'namespace', 'pod'].map(find));
+    // A node exists even if it does not respond.
+    for (const name of [...nodes.map(({ name }) => name), ...merge(this.coverages).missing.map(({ node }) => node)]) this.add(aNode(name));
+    for (const { name } of namespaces) this.add(aNamespace(name));
+    for (const pod of pods) this.add(aPod(pod));
+  }
+
+  async past() {
+    const find = (kind, limit) => this.get(`top/${kind}`, { ...period(here().time), sort: 'memory', by: 'peak', limit }, 'The period was not searched');
+    const [{ items: nodes = [] }, { items: pods = [], total }] = await Promise.all([find('nodes', 4 * shown), find('pods', fetched)]);
+    this.truncated = total > pods.length;
+    for (const node of nodes) this.add(aNode(node.name), node);
+    for (const pod of pods) {
+      this.add(aNamespace(pod.namespace));
+      if (states && pod.workload?.name && pod.workload.kind !== 'Pod') this.add(aWorkload(pod));
+      this.add(aPod(pod), pod);
+    }
+  }
+
+  // result returns the suggestions, exact matches first, and notes on what they lack.
+  result() {
+    const exact = ({ name, path }) => name === this.text || path.at(-1) === this.text;
+    const all = [...this.matches.values()].sort((a, b) => exact(b) - exact(a) || kinds.indexOf(a.path[0]) - kinds.indexOf(b.path[0]));
+    const groups = [...Map.groupBy(all, ({ path, gone }) => `${path[0]} ${gone}`).values()], coverage = merge(this.coverages);
+    const suggestions = groups.flatMap(group => group.slice(0, shown));
+    const notes = [...this.failures, !allAnswered(coverage) && unsearched(coverage), coverage.lostNodes && 'Some history of this period is lost',
+      (this.truncated || suggestions.length < all.length) && 'There are more matches. Type more of the name.'];
+    return { suggestions, notes: notes.filter(Boolean) };
+  }
+}
+
+export function addSearch(form) {
+  const input = form.querySelector('input'), busy = form.querySelector('[role=status]');
+  const list = new Listbox(input, form.querySelector('ul'), open);
+  let running = new AbortController(), listed = ''; // listed is the text that the list belongs to
+
+  const typed = () => input.value.trim().toLowerCase();
+
+  function close() {
+    running.abort();
+    list.close();
+    busy.textContent = listed = '';
+  }
+
+  function open({ path }) {
+    input.value = '';
     close();
     input.blur();
-    location.hash = href;
-  };
-  list.addEventListener('pointerdown', event => event.preventDefault()); // the field stays focused
-  list.addEventListener('click', event => {
-    const link = event.target.closest('a');
-    if (!link) return;
-    event.preventDefault();
-    go(link.getAttribute('href'));
-  });
+    location.hash = write({ path, time: here().time });
+  }
+
+  // show keeps a selection that the user has moved.
+  function show(search, done) {
+    const { suggestions, notes } = search.result(), moved = listed === search.text && list.at > 0 && key(list.selected);
+    if (done && !suggestions.length && !notes.length) notes.push('Nothing found in this period');
+    list.show(suggestions, notes, Math.max(0, suggestions.findIndex(suggestion => key(suggestion) === moved)));
+    listed = search.text;
+    busy.textContent = done ? '' : 'Searching the period…';
+  }
+
+  // look searches for the typed text. With submitted, it does not wait, and
+  // opens the first match.
+  async function look(submitted) {
+    if (!typed()) return close();
+    running.abort();
+    running = new AbortController();
+    const { signal } = running, search = new Search(typed(), signal);
+    try {
+      for (const [step, after, done] of [[search.current, currentAfter, false], [search.past, periodAfter, true]]) {
+        if (!submitted) await pause(after, signal);
+        await step.call(search);
+        signal.throwIfAborted();
+        show(search, done);
+        if (submitted && list.selected) return open(list.selected);
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
+  input.addEventListener('input', () => look(false));
+  input.addEventListener('keydown', event => event.key === 'Escape' && input.blur());
   input.addEventListener('blur', close);
+  form.addEventListener('submit', event => {
+    event.preventDefault();
+    if (listed === typed() && list.selected) open(list.selected);
+    else look(true);
+  });
   return { focus: () => input.focus() };
 }

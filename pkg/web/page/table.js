@@ -33,7 +33,7 @@ export class Table {
       this.rows.length ? h('table', {},
         h('thead', {}, h('tr', {}, this.columns.map(column => this.head(column)))),
         h('tbody', {}, shown.map(row => h('tr', { class: row.class }, this.columns.map((column, i) =>
-          h(i ? 'td' : 'th', { scope: i ? null : 'row', class: classes(column) }, column.cell(row))))))) : '',
+          h(i ? 'td' : 'th', { scope: i ? null : 'row', class: classes(column), 'data-title': i ? column.title : null }, column.cell(row))))))) : '',
       this.note ? h('p', { class: 'soft' }, this.note) : '',
       more > 0 ? h('button', { type: 'button', class: 'more', onclick: () => { this.some += 100; this.draw(); } },
         more > 100 ? `Show 100 more of ${more.toLocaleString('en')}` : `Show ${more} more`) : '');

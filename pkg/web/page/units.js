@@ -28,6 +28,14 @@ export const bytesPerSecond = top => {
 // percent takes a share of 1.
 export const percent = top => ({ name: '%', size: 0.01, write: value => Number.isFinite(value) ? (value * 100).toFixed(top < 0.1 ? 1 : 0) : '–' });
 
+const magnitudes = ['', 'thousands', 'millions', 'billions', 'trillions'];
+
+// plain takes numbers without a unit.
+export function plain(top) {
+  const power = Math.floor(Math.log10(top || 1) / 3);
+  return top >= 0.1 && top < 10_000 ? scale('', 1, top) : scale(magnitudes[power] ?? `× 1e${3 * power}`, 1000 ** power, top);
+}
+
 // least is the minimum range of an axis, so that tiny values do not look large.
 cores.least = 10;
 percent.least = 0.01;

@@ -1,78 +1,178 @@
-// One pod: its containers over time, and how much each of them used.
+// One pod: its state, its containers over time, and what happened to them.
+import { states } from '../api.js';
 import { Chart } from '../chart.js';
 import { h } from '../dom.js';
-import { History, highest, newest, quantile } from '../history.js';
+import { History, newest, quantile, resolution } from '../history.js';
+import { write } from '../state.js';
 import { Table } from '../table.js';
-import { bytes, bytesPerSecond, clock, cores, duration, moment, percent } from '../units.js';
+import { Timeline } from '../timeline.js';
+import { brief, bytes, bytesPerSecond, cores, count, duration, moment, percent } from '../units.js';
 import { pressures } from './fleet.js';
 
 const colors = 6; // line1 to line6 in the style sheet
 
+// maxPoints is a little less than the steps that a response may have.
+const maxPoints = 49_000;
+
+// silence is the number of slots without a sample after which a pod counts as gone.
+const silence = 4;
+
 export class PodView {
   constructor(page, namespace, name) {
-    Object.assign(this, { page, name });
+    Object.assign(this, { page, namespace, name });
     this.path = `pod/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
     const { time } = page.state;
-    // Fetch every slot for any range, because the maximum and the 95th
-    // percentile must cover all samples.
-    this.containers = new History(time, Infinity, response => response.pods.flatMap(pod => pod.containers)
-      .filter(({ role, metrics }) => role !== 'init' || metrics.length).map(container => [container.name, container.metrics, container.starts]));
+    // Fetch every slot if a response can hold them, because the peak and the
+    // 95th percentile must cover all samples.
+    this.containers = new History(time, maxPoints, response => response.pods.flatMap(pod => pod.containers)
+      .map(container => [container.name, container.metrics, container.starts]));
     this.pod = new History(time, 300, response => response.pods.map(pod => [pod.name, pod.metrics ?? []]));
+    this.ends = new Map(); // terminations, collected because a refresh returns only the new ones
+    this.timeline = new Timeline(page, { namespace, pod: name });
     this.cpu = new Chart(page, 'CPU', cores);
     this.memory = new Chart(page, 'Memory', bytes);
     this.pressure = new Chart(page, 'Pressure: time in which work waited', percent);
     this.network = new Chart(page, 'Network', bytesPerSecond);
     this.table = new Table({ title: `Containers over ${duration(time.seconds)}`, sort: 'memory', some: 20 });
+    this.table.element.classList.add('cards');
+    this.terminations = new Table({ title: 'Terminations', sort: 'finished', option: 'terminations', some: 5 });
     this.where = h('span');
-    this.element = h('div', {}, h('h1', {}, name, h('small', {}, 'pod in ', h('a', { href: page.link('ns', namespace) }, namespace), this.where)),
-      h('div', { class: 'pair' }, this.cpu.element, this.memory.element), this.table.element,
-      h('div', { class: 'pair' }, this.pressure.element, this.network.element));
+    this.verdict = h('p', { id: 'verdict' });
+    this.charts = [h('div', { class: 'pair' }, this.cpu.element, this.memory.element), h('div', { class: 'pair' }, this.pressure.element, this.network.element)];
+    this.labels = h('p', { class: 'labels' });
+    this.content = h('div', { class: 'pod' }, this.charts[0], this.table.element, this.timeline.element, this.terminations.element, this.charts[1], this.labels);
+    this.element = h('div', {}, h('h1', {}, name, h('small', {}, 'pod in ', h('a', { href: page.link('ns', namespace) }, namespace), this.where)), this.verdict, this.content);
   }
 
   async update(report) {
     const { page, containers, pod, path } = this;
     if (containers.due) {
-      const response = await containers.update(parameters => page.get(path, parameters));
+      const response = await containers.update(parameters => page.get(path, { ...parameters, unsampled: true })).catch(error => {
+        if (error.status === 404) this.showUnknown();
+        throw error;
+      });
       report('CPU and memory', containers.coverage);
-      const node = response.pods[0]?.node;
-      if (node) this.where.replaceChildren(' on ', h('a', { href: page.link('node', node) }, node));
-      this.showContainers(new Map(response.pods[0]?.containers.map(container => [container.name, container])));
+      this.take(response);
+      this.show();
     }
     if (pod.due) {
       const metrics = ['measured', ...Object.keys(pressures), 'networkRx', 'networkTx'];
-      await pod.update(parameters => page.get(path, { ...parameters, metrics }));
+      await pod.update(parameters => page.get(path, { ...parameters, metrics, unsampled: true }));
       report('pressure and network', pod.coverage);
       this.showPod();
     }
+    await this.timeline.update(report);
+    this.showCharts();
   }
 
-  // showContainers takes the containers' specification and status, if the
-  // aggregator has them.
-  showContainers(known) {
+  take({ pods: [pod], stateError }) {
     const { containers: history } = this;
-    const rows = [...history.series.keys()].sort().map((name, i) => {
+    this.state = pod ?? this.state ?? { containers: [] };
+    this.stateError = stateError;
+    for (const { name, terminations = [] } of this.state.containers) {
+      for (const end of terminations) this.ends.set(`${name} ${end.finished}`, { container: name, ...end });
+    }
+    for (const [key, { finished }] of this.ends) if (finished < history.first) this.ends.delete(key);
+    this.rows = [...history.series.keys()].sort().map((name, i) => {
       const cpu = history.values(name, 'cpu'), memory = history.values(name, 'memory');
-      return { ...known.get(name), name, color: `line${i % colors + 1}`, cpu, memory, restarted: history.restarts(name), started: Math.max(...history.starts.get(name) ?? [NaN]) };
+      return {
+        ...this.state.containers.find(container => container.name === name), name, color: `line${i % colors + 1}`, cpu, memory,
+        lastSample: memory.findLastIndex(value => !Number.isNaN(value)), restarted: history.restarts(name), started: Math.max(...history.starts.get(name) ?? [NaN]),
+      };
     });
-    const marks = rows.flatMap(row => row.restarted.map(time => ({ time, type: 'restart', text: `${row.name} restarted` })));
+  }
+
+  showUnknown() {
+    const { path, time } = this.page.state;
+    this.content.hidden = true;
+    this.verdict.replaceChildren(time.range === '24h' ? '' : h('a', { href: write({ path, time: { range: '24h' } }) }, 'Look for it in the last 24 hours'));
+  }
+
+  show() {
+    const { page, namespace, containers: history, state: { node, workload, labels = {} } } = this;
+    this.where.replaceChildren(h('span', {},
+      workload && workload.kind !== 'Pod' && [`, of ${workload.kind} `, h('a', { href: page.link('workload', namespace, workload.kind, workload.name) }, workload.name)],
+      node ? [', on ', h('a', { href: page.link('node', node) }, node)] : ''));
+    this.labels.replaceChildren(...Object.entries(labels).map(([name, value]) => h('code', {}, `${name}=${value}`)));
+    const last = Math.max(-1, ...this.rows.map(row => row.lastSample));
+    this.verdict.replaceChildren(h('span', {}, this.summary(last < 0 ? undefined : history.first + last * history.step).filter(Boolean).map(part => [part, ' '])));
+    this.content.hidden = false;
+    for (const charts of this.charts) charts.hidden = last < 0 && history.coverage.complete;
+    this.showCharts();
+    this.showContainers();
+    this.showTerminations();
+  }
+
+  // summary returns sentences on the pod's state at the end of the period.
+  // sampled is the time of its last sample.
+  summary(sampled) {
+    const { page, containers: history, rows, state: { phase, created, ended, endReason, node } } = this;
+    const at = time => h('a', { href: page.linkAt(time, ...page.state.path) }, moment(time, true));
+    const failed = ended && !['Completed', 'Deleted'].includes(endReason), waiting = ended ? [] : rows.filter(row => row.state === 'waiting' && row.reason);
+    const kills = [...this.ends.values()].filter(end => end.reason === 'OOMKilled').sort((a, b) => a.finished - b.finished), kill = kills.at(-1);
+    const errors = ended ? rows.filter(row => row.state === 'terminated' && !['Completed', 'OOMKilled'].includes(row.reason)) : [];
+    const limit = kill && rows.find(row => row.name === kill.container)?.limits?.memory;
+    const quiet = sampled < history.last - Math.max(silence * resolution, history.step) && history.coverage.complete;
+    return [
+      ended ? [h('b', { class: failed ? 'warm' : null }, 'Ended'), ' at ', at(ended), endReason ? `: ${endReason}.` : '.']
+        : phase && [h('b', { class: phase === 'Running' && !waiting.length ? null : 'warm' }, phase === 'Running' && waiting.length ? 'Not ready' : phase), page.state.time.end ? ' at the end of this period' : '', node ? '.' : ', not scheduled to a node.'],
+      ...waiting.map(({ name, reason }) => `Container ${name} is waiting: ${reason}.`),
+      ...errors.map(({ name, reason }) => `Container ${name} ended${reason ? ` with ${reason}` : ''}.`),
+      kill && [h('span', { class: 'warm' }, `${count(kills.length, 'OOM kill')} in this period`), kills.length > 1 ? ', the last at ' : ', at ', at(kill.finished),
+        limit ? `; the memory limit of ${kill.container} is ${brief(bytes, limit)}.` : '.'],
+      !ended && quiet && [phase ? 'Its last sample is from ' : [h('b', {}, 'Gone'), ': its last sample is from '], at(sampled), '.'],
+      !sampled && history.coverage.complete && 'It has no samples in this period.',
+      created && h('span', { class: 'soft' }, `Created ${moment(created)}.`),
+      this.stateError && (states || quiet) && h('span', { class: 'soft' }, `Its state is ${phase ? 'possibly outdated' : 'unknown'}: ${this.stateError}.`),
+    ];
+  }
+
+  showCharts() {
+    const { containers: history, timeline } = this, rows = this.rows.filter(row => row.lastSample >= 0);
+    // Without recorded events, the samples still show restarts.
+    const marks = timeline.marks.length ? timeline.marks : rows.flatMap(row => row.restarted.map(time => ({ time, type: 'restart', text: `${row.name} restarted` })));
     for (const [chart, metric] of [[this.cpu, 'cpu'], [this.memory, 'memory']]) {
       // With several containers, lines for requests and limits would hide the
       // usage.
       const levels = rows.length > 1 ? [] : ['requests', 'limits'].flatMap(kind => rows[0]?.[kind]?.[metric] ? [{ label: kind.slice(0, -1), value: rows[0][kind][metric] }] : []);
       chart.show({ history, marks, levels, lines: rows.map(row => ({ label: row.name, color: row.color, values: row[metric] })) });
     }
+  }
+
+  showContainers() {
+    const { rows, containers: { step } } = this;
     const columns = (metric, title, unit) => {
-      const top = unit(highest(rows.map(row => highest(row[metric]))));
-      const column = (key, title, value) => ({ key: metric + key, title, number: true, value, cell: row => top.write(value(row)) });
-      return [column('', `${title} (${top.name})`, row => newest(row[metric])), column('Most', '95 % below', row => quantile(row[metric], 0.95)), column('Highest', 'highest', row => highest(row[metric])),
-        ...['requests', 'limits'].filter(kind => rows.some(row => row[kind]?.[metric])).map(kind => column(kind, kind.slice(0, -1), row => row[kind]?.[metric] ?? NaN))];
+      const column = (key, title, value) => ({ key: metric + key, title, number: true, class: key ? null : 'lead', value, cell: row => brief(unit, value(row)) });
+      return [column('', `Last ${title}`, row => newest(row[metric])), column('Most', 'p95', row => quantile(row[metric], 0.95)), column('Highest', 'peak', row => quantile(row[metric], 1)),
+        ...['requests', 'limits'].filter(kind => rows.some(row => row[kind])).map(kind => column(kind, kind.slice(0, -1), row => row[kind]?.[metric] ?? NaN))];
     };
-    this.table.show(rows, { columns: [
-      { key: 'name', title: 'Container', value: row => row.name, cell: row => row.name },
-      ...columns('cpu', 'CPU', cores), ...columns('memory', 'Memory', bytes),
-      { key: 'started', title: 'Started', number: true, value: row => row.started, cell: row => row.started ? moment(row.started) : '–' },
-      { key: 'restarts', title: 'Restarts', number: true, value: row => row.restarted.length,
-        cell: row => [row.restarted.length ? h('span', { class: 'warm' }, `${row.restarted.length}, last ${moment(row.restarted.at(-1))}`) : '0', row.lastTermination ? h('small', {}, row.lastTermination, row.lastTerminationTime ? ` ${moment(row.lastTerminationTime)}` : '') : ''] },
+    const name = ({ name, role, state, reason, ready, image }) => {
+      const fine = state === 'running' ? ready || role === 'init' : reason === 'Completed';
+      return [name, role && h('small', {}, role), image && h('small', { class: 'below' }, image),
+        state && !(this.state.ended && state === 'running') && h('small', { class: fine ? 'below' : 'below warm' }, state, reason ? `: ${reason}` : state === 'running' && !fine ? ', not ready' : '')];
+    };
+    // Kubernetes counts since the pod was created, and the samples within the period.
+    const restarts = row => row.state ? row.restarts : row.restarted.length;
+    this.table.show(rows, { note: step > resolution ? `The values are those of means over ${duration(step)}.` : undefined, columns: [
+      { key: 'name', title: 'Container', value: row => row.name, cell: name },
+      ...columns('cpu', 'CPU', cores), ...columns('memory', 'memory', bytes),
+      { key: 'started', title: 'Started', number: true, class: 'lead', value: row => row.started, cell: row => row.started ? moment(row.started) : '–' },
+      { key: 'restarts', title: 'Restarts', number: true, class: 'wide', value: restarts, cell: row => [
+        restarts(row) ? h('span', { class: 'warm' }, restarts(row), row.restarted.length ? `, last ${moment(row.restarted.at(-1))}` : '') : '0',
+        row.lastTermination && restarts(row) ? h('small', { class: 'below' }, row.lastTermination, row.lastTerminationTime ? ` ${moment(row.lastTerminationTime)}` : '') : ''] },
+    ] });
+  }
+
+  showTerminations() {
+    const { page } = this, rows = [...this.ends.values()], ran = ({ started, finished }) => started ? finished - started : NaN;
+    this.omitted ||= this.rows.some(row => row.terminationsNotListed);
+    this.terminations.element.hidden = !rows.length;
+    this.terminations.show(rows, { title: count(rows.length, 'termination'), note: this.omitted ? 'Earlier terminations in this period are not listed.' : undefined, columns: [
+      { key: 'finished', title: 'Ended', value: row => row.finished, cell: row => h('a', { href: page.linkAt(row.finished, ...page.state.path) }, moment(row.finished, true)) },
+      { key: 'container', title: 'Container', value: row => row.container, cell: row => row.container },
+      { key: 'reason', title: 'Reason', value: row => row.reason, cell: row => h('span', { class: row.exitCode ? 'warm' : null }, row.reason ?? '–') },
+      { key: 'exitCode', title: 'Exit code', number: true, value: row => row.exitCode, cell: row => row.exitCode },
+      { key: 'ran', title: 'Ran for', number: true, value: ran, cell: row => row.started ? duration(ran(row)) : '–' },
     ] });
   }
 

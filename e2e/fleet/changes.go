@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"math"
 	"regexp"
 	"slices"
 	"time"
@@ -85,12 +86,13 @@ func (d *feed) objectsAt(slot int64) map[state.Ref]*state.Object {
 		if n.role != nil {
 			continue
 		}
-		for _, p := range n.kubelet.Pods(slot) {
+		pods := n.kubelet.Pods(slot)
+		for _, p := range pods {
 			ref := state.Ref{Kind: state.KindPod, Namespace: p.Namespace, Name: p.Name, UID: p.UID}
 			if before := d.current[ref]; before != nil {
 				objects[ref] = withRestarts(before, p)
 			} else {
-				objects[ref] = podObject(n, p)
+				objects[ref] = podObject(n, p, requestsFor(pods))
 			}
 		}
 	}
@@ -127,7 +129,17 @@ var (
 	ofStatefulSet = regexp.MustCompile(`^(.+)-[0-9]+$`)
 )
 
-func podObject(n *node, p standin.Pod) *state.Object {
+// requestsFor returns the requests of each container on a node: 100m and 64Mi, or less if those would not fit.
+func requestsFor(pods []standin.Pod) state.Amounts {
+	var containers float64
+	for _, p := range pods {
+		containers += float64(len(p.Containers))
+	}
+	millicores, mebibytes := math.Floor(nodeCores*1000/containers), math.Floor(nodeMemory>>20/containers)
+	return state.Amounts{{Resource: "cpu", Value: min(100, millicores) / 1000}, {Resource: "memory", Value: min(64, mebibytes) * (1 << 20)}}
+}
+
+func podObject(n *node, p standin.Pod, requests state.Amounts) *state.Object {
 	o := &state.Object{Created: p.Start, Pod: &state.Pod{
 		Node: n.name, HostIP: n.addr.String(), Phase: "Running", Started: p.Start, Spec: &state.PodSpec{QOS: "Burstable"},
 		Conditions: []state.Condition{{Type: "Ready", Status: "True", Since: p.Start}},
@@ -141,7 +153,7 @@ func podObject(n *node, p standin.Pod) *state.Object {
 	for _, c := range p.Containers {
 		image := "registry.example.com/" + c.Name + ":v1"
 		o.Pod.Spec.Containers = append(o.Pod.Spec.Containers, state.Container{Name: c.Name, Image: image, Resources: state.Resources{
-			Requests: state.Amounts{{Resource: "cpu", Value: .1}, {Resource: "memory", Value: 64 << 20}},
+			Requests: requests,
 			Limits:   state.Amounts{{Resource: "cpu", Value: 1}, {Resource: "memory", Value: 512 << 20}},
 		}})
 		o.Pod.Containers = append(o.Pod.Containers, state.ContainerStatus{Name: c.Name, ID: "containerd://" + p.UID + "-" + c.Name, Image: image, Ready: true, Running: c.Start})

@@ -14,8 +14,7 @@ import (
 // objects provides the current nodes of a fleet, and the namespaces on each.
 type objects struct{ *Fleet }
 
-// nodeCores and nodeMemory are what nodes have for pods. The recorded node had two cores,
-// which its pods used up now and then.
+// nodeCores and nodeMemory are what nodes have for pods. The recorded node had two cores.
 const nodeCores, nodeMemory = 1.93, 15 << 29
 
 // Nodes implements [kubestate.Source].

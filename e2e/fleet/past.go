@@ -15,8 +15,10 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // fullEvery is the interval at which agents request network and storage, in slots.
@@ -64,7 +66,32 @@ func (f *Fleet) writePast(ctx context.Context) (err error) {
 			_, err = vfs.Clone(d.fs, vfs.Default, d.node.cfg.DataDir, d.node.cfg.DataDir)
 		}
 	}
-	return err
+	return errors.Join(err, f.seedRegister(dead))
+}
+
+// seedRegister writes the register that aggregators would have kept since the story began.
+func (f *Fleet) seedRegister(dead []disk) error {
+	var departed []*register.Node
+	for _, d := range dead {
+		n, is := d.node, d.node.role.Object(f.story.Begin).Node
+		departed = append(departed, &register.Node{
+			Name: n.name, Address: n.addr.String(), Periods: period.Of(n.past(f.story.Begin)), Retention: int64(n.cfg.Duration.Seconds()), Copied: true,
+			Machine: &register.Machine{
+				Zone: n.facts.Zone, System: "Linux", Kernel: is.Kernel, OS: is.OS, Arch: is.Arch, Runtime: is.Runtime, Kubelet: is.Kubelet,
+				Capacity: amounts(is.Capacity), Allocatable: amounts(is.Allocatable),
+			},
+		})
+	}
+	return f.register.Seed(f.story.Begin, departed)
+}
+
+// past returns the slots of a story's node until its agent takes over, or until it dies.
+func (n *node) past(begin int64) period.Period {
+	p := period.Period{From: max(begin, n.role.Created+storySlot), To: n.replayFrom}
+	if n.role.Died != 0 {
+		p.To = n.role.Died + storySlot
+	}
+	return p
 }
 
 func openDisk(n *node) disk {
@@ -76,15 +103,11 @@ func openDisk(n *node) disk {
 
 func (d disk) close() error { return errors.Join(d.copies.Close(), d.ring.Close()) }
 
-// write appends the node's slots until its agent takes over, or until it dies.
+// write appends the node's past.
 func (d disk) write(ctx context.Context, f *Fleet) error {
-	n, step := d.node, int64(f.cfg.Resolution/time.Second)
-	end := n.replayFrom
-	if n.role.Died != 0 {
-		end = n.role.Died + step
-	}
-	for slot := max(f.story.Begin, n.role.Created+step); slot < end; slot += step {
-		full := slot/step%fullEvery == 0
+	n, past := d.node, d.node.past(f.story.Begin)
+	for slot := past.From; slot < past.To; slot += storySlot {
+		full := slot/storySlot%fullEvery == 0
 		if err := errors.Join(ctx.Err(), d.ring.Append(slot, n.role.Scrape(slot, full))); err != nil {
 			return fmt.Errorf("%s: write slot %d: %w", n.name, slot, err)
 		}

@@ -15,6 +15,9 @@ import (
 // 25 hours ago.
 const storyRetention = 27 * time.Hour
 
+// storySlot is the length of a story's slots, in seconds.
+const storySlot = int64(story.Resolution / time.Second)
+
 // storyKinds are the kinds that a story records in addition to Nodes, Pods and events. Those without
 // objects are listed as empty.
 var storyKinds = []state.Kind{
@@ -24,11 +27,10 @@ var storyKinds = []state.Kind{
 
 // cast gives the i-th node its role in the story. A node that is added later has no pods.
 func (f *Fleet) cast(n *node, i int) {
-	step := int64(story.Resolution / time.Second)
 	if i < len(f.story.Nodes) {
-		n.role, n.replayFrom = f.story.Nodes[i], f.story.Now-step
+		n.role, n.replayFrom = f.story.Nodes[i], f.story.Now-storySlot
 	} else {
-		n.role = story.NewNode(n.name, n.facts.Zone, n.joined-step)
+		n.role = story.NewNode(n.name, n.facts.Zone, n.joined-storySlot)
 	}
 	n.facts.Zone, n.facts.Created, n.joined = n.role.Zone, time.Unix(n.role.Created, 0), n.role.Created
 	n.removed.Store(n.role.Deleted)

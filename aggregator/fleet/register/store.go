@@ -2,7 +2,9 @@ package register
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"strconv"
 	"sync"
 )
@@ -27,6 +29,25 @@ type Memory struct {
 	mu      sync.Mutex
 	content []byte
 	writes  int
+}
+
+// Seed stores a register that began at since, in Unix seconds, and has nodes that have departed. It
+// is for simulations of the past.
+func (m *Memory) Seed(since int64, departed []*Node) error {
+	s := &state{entries: map[string]entry{}, since: since}
+	for _, n := range departed {
+		machine, err := json.Marshal(n.Machine)
+		if err != nil {
+			return fmt.Errorf("encode the machine of %s: %w", n.Name, err)
+		}
+		end := n.Periods.Bounds().To
+		s.entries[n.Name] = entry{sampled: n.Periods, seen: end, gone: end, retention: n.Retention, machine: string(machine), address: n.Address, copied: n.Copied}
+	}
+	content, err := encode(s, maxSize)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.content = content
+	return err
 }
 
 // Load implements [Store].

@@ -25,6 +25,7 @@
 //
 //   - Counters go on over the end of the loop, start near 0 when their entity
 //     does, and grow at the recorded rate per second at every resolution.
+//   - A node's CPU usage is that of its pods, and a little for the system.
 //   - Memory fills anew after a restart, none of which was recorded.
 //   - PSI is 0 and pods have no network in the recording (cgroup v1). Both are
 //     made up here from the CPU time spent, so that every metric is exercised.

@@ -61,11 +61,14 @@ func (s *stage) document(turn int64, f form) *stats.Summary {
 	return doc
 }
 
+// systemShare divides the recorded node's CPU usage to give that of the system. The recorded pods
+// used only a fifth of it, because the machine had other work.
+const systemShare = 25
+
 func (s *stage) nodeStats(turn int64) stats.NodeStats {
 	t := &s.reel.trace.node
 	boot := s.reel.boot(turn)
-	// In the recording, pods spend about a fifth of what the node spends. A node
-	// with more of them spends more, one with fewer idles no less.
+	// A node with more pods than were recorded uses more, and one with fewer uses no less.
 	more := max(0, len(s.actors)-recordedPods(s.reel.trace))
 	permille := s.dice.of(4).between(950, 1050) + int64(200*more/recordedPods(s.reel.trace))
 	e := &entity{reel: &s.reel, turn: turn, born: boot, start: s.reel.slot(boot) - t.uptime, permille: uint64(permille)}
@@ -79,6 +82,10 @@ func (s *stage) nodeStats(turn int64) stats.NodeStats {
 	if ofPods.memory != nil {
 		// As recorded: memory available to all pods, but no swap.
 		ofPods.memory.AvailableBytes = new(left(&a.pods, *ofPods.memory.WorkingSetBytes))
+	}
+	if u.cpu != nil && ofPods.cpu != nil {
+		*u.cpu.UsageNanoCores = *ofPods.cpu.UsageNanoCores + *u.cpu.UsageNanoCores/systemShare
+		*u.cpu.UsageCoreNanoSeconds = *ofPods.cpu.UsageCoreNanoSeconds + *u.cpu.UsageCoreNanoSeconds/systemShare
 	}
 	n := stats.NodeStats{
 		NodeName: s.node,

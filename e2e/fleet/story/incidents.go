@@ -84,7 +84,7 @@ func (s *Story) addRollout() {
 func (s *Story) addNightlyJob() {
 	const duration, m = 25 * minute, 30
 	h := 1
-	if s.Now-s.lastAt(h, m, s.Now+hour) < duration+hour || s.Now-s.lastAt(h, m, s.Now) > day-hour {
+	if s.lastAt(h, m, s.Now+hour) > s.Now-hour-duration {
 		h = 22 // The Job must not compete with the spike of the last hour.
 	}
 	w := s.addWorkload(state.KindCronJob, "analytics", "nightly-report", s.Now-20*day)

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
+)
+
+func TestStory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes a day of history, and waits for slots of 15 s")
+	}
+	t.Parallel()
+	r := startFleet(t, 71, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots})
+	get := func(url string, into any) {
+		t.Helper()
+		if text := body(t, url); json.Unmarshal([]byte(text), into) != nil {
+			t.Fatalf("%s: %.300s", url, text)
+		}
+	}
+	var listed struct{ Incidents []story.Incident }
+	get(r.admin+"/story", &listed)
+	incidents := map[string]story.Incident{}
+	for _, i := range listed.Incidents {
+		incidents[i.Name] = i
+	}
+
+	var day struct {
+		Events []struct {
+			Time               int64
+			Type, Name, Reason string
+		}
+		Coverage map[string]json.RawMessage
+	}
+	get(fmt.Sprintf("%s/api/v1/event?start=%d&end=%d&limit=1000", r.url(), r.story.Begin, r.story.Now), &day)
+	if c := day.Coverage; string(c["complete"]) != "true" || c["knownSince"] != nil || c["unwatched"] != nil || c["gaps"] != nil {
+		t.Errorf("the coverage of the day is %s", c)
+	}
+	found := map[string]bool{}
+	for _, e := range day.Events {
+		found[e.Type+" "+e.Name], found[e.Reason+" "+e.Name] = true, true
+	}
+	died := incidents["node_died"]
+	for _, want := range []string{
+		"oom_kill " + incidents["leak"].Pod, "rollout checkout", "restart " + incidents["crash_loop"].Pod, "FailedScheduling " + incidents["pending"].Pod,
+		"SystemOOM " + died.Node, "node_lost " + died.Node, "node_deleted " + died.Node, "node_added " + died.Replacement, "eviction " + died.Pod,
+	} {
+		if !found[want] {
+			t.Errorf("the events lack %s", want)
+		}
+	}
+
+	// The history that was written without an agent joins the samples that it takes.
+	r.awaitSlots(r.nodes[0], 1)
+	for _, span := range []struct {
+		node     string
+		from, to int64
+	}{
+		{died.Node, died.From, died.At},
+		{incidents["leak"].Node, incidents["leak"].At - 300, incidents["leak"].At + 300},
+		{"node-1", r.story.Now - 300, r.story.Now + 15},
+	} {
+		n, err := r.node(span.node)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if compared := judgeNode(t, r.url(), n, span.from, span.to, 30); compared < 300 {
+			t.Errorf("%v: compared %d points", span, compared)
+		}
+	}
+
+	r.remove(r.nodes[2])
+	r.order("/nodes")
+	r.eventually("node-3 and its pods are gone, and node-6 has joined", func() bool {
+		var a struct {
+			Data struct {
+				Result []struct{ Metric map[string]string }
+			}
+		}
+		get(r.url()+"/api/v1/query?query="+url.QueryEscape(`kube_pod_info{node="node-3"} or kube_node_info{node=~"node-[36]"}`), &a)
+		_, latest := ask(t, r.url()+"/api/v1/node?latest=true")
+		return len(a.Data.Result) == 1 && a.Data.Result[0].Metric["node"] == "node-6" && latest.Coverage.Complete && len(latest.Nodes) == 4
+	})
+}

@@ -4,7 +4,7 @@ import { h } from '../dom.js';
 import { Retry, highest } from '../history.js';
 import { write } from '../state.js';
 import { Table } from '../table.js';
-import { bytes, cores, count, duration, withUnit } from '../units.js';
+import { brief, bytes, cores, count, duration } from '../units.js';
 
 // most is the share of a range with samples at which the range counts as
 // covered.
@@ -13,15 +13,40 @@ const most = 0.95;
 // near is the share of a limit at which usage counts as close to it.
 const near = 0.9;
 
+// A container is over-provisioned if it requests this many times the
+// recommendation, and its pods together would free at least worth, in millicores
+// or bytes.
+const excess = 2, worth = { cpu: 500, memory: 2 ** 30 };
+
 // workloadsLink returns the URL of this view for one or all namespaces. It
 // selects a day, which includes a workload's daily peak.
 export const workloadsLink = ({ state: { time } }, ...namespace) => write({ path: ['workloads', ...namespace], time: time.start ? time : { range: '24h' } });
 
+// A WorkloadQuery queries the workloads below a path, such as a namespace.
+export class WorkloadQuery {
+  retry = new Retry();
+
+  constructor(page, ...names) {
+    const { start, end, seconds } = page.state.time;
+    Object.assign(this, { page, path: ['workload', ...names].map(encodeURIComponent).join('/'), when: start ? { start, end } : { window: seconds } });
+  }
+
+  // next returns a new response, or null if none is due. Nodes read the whole
+  // range for this query, so one is due only after 1 % of the range has passed.
+  async next() {
+    const { start, seconds } = this.page.state.time;
+    if (this.fetchedAt > (start ? 0 : now() - seconds / 100) && !this.retry.due) return null;
+    const response = await this.page.get(this.path, this.when);
+    this.fetchedAt = now();
+    this.retry.after(response.coverage);
+    return response;
+  }
+}
+
 export class WorkloadsView {
   constructor(page, namespace) {
     Object.assign(this, { page, namespace });
-    this.path = namespace ? `workload/${encodeURIComponent(namespace)}` : 'workload';
-    this.retry = new Retry();
+    this.query = namespace ? new WorkloadQuery(page, namespace) : new WorkloadQuery(page);
     this.table = new Table({ title: 'Containers', sort: 'cpuunused', some: 30 });
     this.verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
     this.rule = h('p');
@@ -30,39 +55,40 @@ export class WorkloadsView {
   }
 
   async update(report) {
-    const { page, path } = this, { time } = page.state;
-    // Nodes read the whole range for this query, so refresh only after 1 % of
-    // the range has passed.
-    if (this.fetchedAt > now() - time.seconds / 100 && !this.retry.due) return;
-    const when = time.start ? { start: time.start, end: time.end } : { window: time.seconds };
-    const { workloads, coverage, recommendationRule } = await page.get(path, when);
-    this.fetchedAt = now();
-    this.retry.after(coverage);
+    const response = await this.query.next();
+    if (!response) return;
+    const { workloads, coverage, recommendationRule } = response, { path, when } = this.query, { time } = this.page.state;
     report('history', coverage);
     const rows = workloads.flatMap(({ containers, ...workload }) => containers.map(container => row(workload, container, containers.length > 1)));
     const more = rows.filter(({ cpu, memory }) => cpu.state || memory.state).length;
+    const spare = rows.filter(isSpare).length;
     this.covered = highest(rows.map(({ covered }) => covered));
     this.verdict.replaceChildren(
-      '“11 of 100”: each pod requests 100, and used at most 11 in 95 % of the time. ',
+      '“11m of 100m”: each pod requests 100m, and used at most 11m in 95 % of the time. ',
       this.covered < most ? `The samples cover ${duration(this.covered * time.seconds)}. ` : '',
       more ? h('span', { class: 'warm' }, `${count(more, 'container')} used more than requested, or ${near * 100} % of the memory limit. `) : '',
+      spare ? `${count(spare, 'container is', 'containers are')} over-provisioned. ` : '',
       h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'));
-    this.rule.replaceChildren(h('small', {}, 'Recommended is a request and a limit. ', recommendationRule ?? ''));
+    this.rule.replaceChildren(h('small', {}, 'Recommended is the request. ', recommendationRule ?? '',
+      ` Over-provisioned means that a request is at least ${excess} times the recommended one, which would free ${brief(cores, worth.cpu)} or ${brief(bytes, worth.memory)} in all pods together.`));
     this.table.show(rows, { title: count(rows.length, 'container'), columns: [
       { key: 'name', title: 'Workload', value: ({ name, container }) => `${name}/${container}`, cell: row => this.name(row) },
       { key: 'pods', title: 'Pods', number: true, class: 'minor', value: ({ pods }) => pods, cell: ({ pods, podsMissing }) => [podsMissing ? h('small', { class: 'bad' }, `${podsMissing} missing `) : '', pods.toLocaleString('en')] },
-      ...columns('cpu', 'CPU', cores, rows), ...columns('memory', 'Memory', bytes, rows),
+      ...columns('cpu', 'CPU', cores), ...columns('memory', 'Memory', bytes),
     ] });
   }
 
-  name({ namespace, kind, name, container, several, covered, oomKills }) {
-    const { page } = this, { seconds } = page.state.time;
+  name(row) {
+    const { namespace, kind, name, container, several, covered, oomKills } = row, { page } = this, { seconds } = page.state.time;
     const note = covered === 0 ? 'no samples' : covered < most * this.covered ? `only ${duration(covered * seconds)}` : '';
-    return [name, several ? h('b', {}, ` ${container}`) : '', ' ', h('small', {}, kind), ' ',
+    return [h('a', { href: page.link('workload', namespace, kind, name) }, name), several ? h('b', {}, ` ${container}`) : '', ' ', h('small', {}, kind), ' ',
       this.namespace ? '' : [h('small', {}, h('a', { href: workloadsLink(page, namespace) }, namespace)), ' '], note ? h('small', {}, note) : '',
-      oomKills ? [' ', h('small', { class: 'bad' }, count(oomKills, 'OOM kill'))] : ''];
+      oomKills ? [' ', h('span', { class: 'tag warm' }, count(oomKills, 'OOM kill'))] : '',
+      isSpare(row) ? [' ', h('span', { class: 'tag soft' }, 'over-provisioned')] : ''];
   }
 }
+
+const isSpare = ({ cpu, memory }) => cpu.spare || memory.spare;
 
 function row(workload, { name, role, requests, limits, p95, max, covered, oomKills, recommended }, several) {
   const resource = metric => {
@@ -72,26 +98,26 @@ function row(workload, { name, role, requests, limits, p95, max, covered, oomKil
     const state = usual > request || (metric === 'memory' && top >= near * limit);
     const advice = [recommended?.requests?.[metric] ?? NaN, recommended?.limits?.[metric] ?? NaN];
     // An init container holds its request only while its pod starts.
-    return { request, limit, usual, top, state, advice, unused: role === 'init' ? NaN : Math.max(0, request - usual) * workload.pods };
+    const pods = role === 'init' ? NaN : workload.pods, spare = request >= excess * advice[0] && (request - advice[0]) * pods >= worth[metric];
+    return { request, limit, usual, top, state, advice, spare, unused: Math.max(0, request - usual) * pods };
   };
   return { ...workload, container: name, several, covered, oomKills, cpu: resource('cpu'), memory: resource('memory') };
 }
 
 // columns returns the columns for CPU or memory.
-function columns(metric, title, unit, rows) {
-  const all = rows.map(row => row[metric]);
-  const scale = unit(highest(all.flatMap(({ request, top }) => [request, top]))), together = unit(highest(all.map(({ unused }) => unused)));
-  const column = (key, title, unit = scale) => ({ key: metric + key, title, number: true, class: 'minor', value: row => row[metric][key], cell: row => unit.write(row[metric][key]) });
+function columns(metric, title, unit) {
+  const write = value => brief(unit, value);
+  const column = (key, title) => ({ key: metric + key, title, number: true, class: 'minor', value: row => row[metric][key], cell: row => write(row[metric][key]) });
   return [
-    { key: metric, title: `${title} (${scale.name})`, number: true, value: ({ [metric]: { usual, request } }) => usual / request, cell: row => gauge(row[metric], scale) },
-    column('top', 'highest'), column('limit', 'limit'), column('unused', `unused (${together.name})`, together),
+    { key: metric, title, number: true, value: ({ [metric]: { usual, request } }) => usual / request, cell: row => gauge(row[metric], write) },
+    column('top', 'highest'), column('limit', 'limit'), column('unused', 'unused'),
     { key: `${metric}advice`, title: 'recommended', number: true, class: 'minor', value: row => row[metric].advice[0],
-      cell: ({ [metric]: { advice: [request, limit] } }) => scale.write(request) + (limit ? ` / ${scale.write(limit)}` : '') },
+      cell: ({ [metric]: { advice: [request, limit] } }) => [write(request), limit ? h('small', { class: 'below' }, `limit ${write(limit)}`) : ''] },
   ];
 }
 
 // gauge shows usage as a bar, with a mark at the request.
-function gauge({ usual, request, state }, { write }) {
+function gauge({ usual, request, state }, write) {
   const end = Math.max(usual || 0, request || 0) || 1;
   const bar = h('i', { class: state ? 'bar hot' : 'bar' }), mark = h('i', { class: 'mark' });
   bar.style.width = `${(usual || 0) / end * 100}%`;

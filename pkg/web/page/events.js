@@ -77,10 +77,13 @@ export class EventFeed {
   }
 }
 
-// fold groups the repetitions of an event in one object, or in the pods of one
-// workload. Events and groups are ordered newest first.
-export const fold = events => [...Map.groupBy(events, event => rare.includes(event.type) ? event
-  : JSON.stringify([event.type, event.reason, event.kind, event.namespace, event.workload ?? event.name, event.container])).values()];
+// byNode reports whether an event is one that hits many pods of a node at once.
+export const byNode = ({ type, kind, node, reason }) => Boolean(kind === 'Pod' && node && (type === 'eviction' || ['NodeNotReady', 'Evicted'].includes(reason)));
+
+// foldKey is equal for the repetitions of an event in one object, in the pods of
+// one workload, or in those of one node.
+export const foldKey = event => rare.includes(event.type) ? identity(event)
+  : JSON.stringify([event.type, event.reason, event.kind, byNode(event) ? event.node : [event.namespace, event.workload ?? event.name, event.container]]);
 
 // types has the label of each type, and its rank. If a list is too long, the
 // highest ranks are hidden first.
@@ -100,17 +103,28 @@ export const types = {
 // typeOf also accepts a type that a newer server has added.
 export const typeOf = ({ type }) => types[type] ?? { label: type, rank: 4 };
 
+// rankOf ranks a node's warnings above those of pods, because they explain why
+// it was lost.
+export const rankOf = event => event.type === 'warning' && event.kind === 'Node' ? 2 : typeOf(event).rank;
+
 // predicate returns what happened to an event's object, as in "was evicted".
-export function predicate({ type, reason }) {
+export function predicate({ type, reason }, plural = false) {
+  const was = plural ? 'were' : 'was';
   return {
-    rollout: 'was rolled out', oom_kill: 'ran out of memory and was killed', restart: 'restarted', failure: 'failed', eviction: 'was evicted',
+    rollout: 'was rolled out', oom_kill: `ran out of memory and ${was} killed`, restart: 'restarted', failure: 'failed', eviction: `${was} evicted`,
     node_lost: 'stopped being ready', node_ready: 'became ready again', node_added: 'joined the cluster', node_deleted: 'was deleted',
   }[type] ?? `reported ${reason ?? type}`;
 }
 
+// reasons has plain words for Kubernetes' reasons, or '' if they add nothing.
+const reasons = new Map(Object.entries({
+  OOMKilled: '', Error: '', Evicted: '', KubeletReady: '', NodeStatusUnknown: 'its kubelet stopped reporting', DeletionByTaintManager: 'because of a taint on the node',
+  EvictionByEvictionAPI: 'on request, as in a drain', PreemptionByScheduler: 'to make room for a pod of higher priority', TerminationByKubelet: 'by the kubelet',
+}));
+
 // facts returns the details that the predicate does not imply, or ''.
 export const facts = ({ type, reason, detail }) =>
-  [type === 'warning' || ['OOMKilled', 'Error', 'Evicted', 'KubeletReady'].includes(reason) ? '' : reason, detail].filter(Boolean).join(', ');
+  [type === 'warning' ? '' : reasons.get(reason) ?? reason, detail].filter(Boolean).join(', ');
 
 export const fullName = ({ namespace, name }) => namespace ? `${namespace}/${name}` : name;
 

@@ -9,11 +9,13 @@ import { around, between, here, ranges, write } from './state.js';
 import { askForToken } from './token.js';
 import { duration } from './units.js';
 import { DebugView } from './views/debug.js';
+import { EventsView } from './views/events.js';
 import { FleetView } from './views/fleet.js';
 import { NamespaceView } from './views/namespace.js';
 import { NodeView } from './views/node.js';
 import { PodView } from './views/pod.js';
 import { QueryView } from './views/query.js';
+import { WorkloadView } from './views/workload.js';
 import { WorkloadsView } from './views/workloads.js';
 import { setZone, zone } from './zone.js';
 
@@ -66,6 +68,8 @@ function makeView() {
   if (kind === 'node' && names.length === 1) return new NodeView(page, ...names);
   if (kind === 'ns' && names.length === 1) return new NamespaceView(page, ...names);
   if (kind === 'pod' && names.length === 2) return new PodView(page, ...names);
+  if (kind === 'events' && !names.length) return new EventsView(page);
+  if (kind === 'workload' && names.length === 3) return new WorkloadView(page, ...names);
   if (kind === 'workloads' && names.length <= 1) return new WorkloadsView(page, ...names);
   if (kind === 'query' && !node) return new QueryView(page);
   return node ? new NodeView(page, node) : new FleetView(page);

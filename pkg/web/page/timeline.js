@@ -1,8 +1,9 @@
 // A list of what happened in the page's time range.
-import { APIError, TokenError, node as agent, now } from './api.js';
+import { APIError, TokenError, now, states } from './api.js';
 import { noEvents } from './coverage.js';
 import { h, replace } from './dom.js';
-import { EventFeed, facts, fold, fullName, pathOf, predicate, typeOf, workloadPath } from './events.js';
+import { EventFeed, byNode, facts, foldKey, fullName, pathOf, predicate, rankOf, typeOf, workloadPath } from './events.js';
+import { glyph } from './marks.js';
 import { write } from './state.js';
 import { clock, count, day, sameDay, stamp } from './units.js';
 
@@ -17,13 +18,13 @@ export class Timeline {
   marks = [];
   opened = new Set();
 
-  constructor(page, { namespace, node, pod, workload, types, some = 8, title = 'Timeline' } = {}) {
-    Object.assign(this, { page, namespace, some, title, filtered: Boolean(types) });
+  constructor(page, { namespace, node, pod, workload, types, some = 8 } = {}) {
+    Object.assign(this, { page, namespace, some, filtered: Boolean(types) });
     if (workload?.kind) workload = `${workload.kind}/${workload.name}`;
     const path = namespace ? `event/${encodeURIComponent(namespace)}` : 'event';
     const filter = Object.fromEntries(Object.entries({ node, pod, workload }).filter(([, value]) => value));
     this.feed = new EventFeed(page.state.time, parameters => page.get(path, { ...filter, ...parameters }), types);
-    this.unavailable = agent ? 'Agents have no events. Open the page of an aggregator.' : '';
+    this.unavailable = states ? '' : 'This server has no events. They need an aggregator that watches the API server.';
     this.element = h('section', { class: 'timeline', hidden: true });
   }
 
@@ -49,20 +50,21 @@ export class Timeline {
     this.draw();
   }
 
+  name(object) { return this.namespace ? object.name : fullName(object); }
+
   link(event, path = pathOf(event)) { return path ? this.page.linkAt(event.time, ...path) : null; }
 
   draw() {
     const { page, feed: { events, unlisted, coverage } } = this, { time } = page.state;
-    const nearest = time.at && events.toSorted((a, b) => Math.abs(a.time - time.at) - Math.abs(b.time - time.at))[0];
-    const date = event => stamp(event.time).slice(0, 10);
-    const rows = [...Map.groupBy(events, date).values()].flatMap(fold);
-    const rank = row => row.includes(nearest) ? -1 : typeOf(row[0]).rank;
+    const nearest = time.at && events.toSorted((a, b) => Math.abs(a.time - time.at) - Math.abs(b.time - time.at) || rankOf(a) - rankOf(b))[0];
+    const rows = [...Map.groupBy(events, rowKey).values()];
+    const rank = row => row.includes(nearest) ? -1 : rankOf(row[0]);
     const chosen = new Set(rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, this.some)), more = rows.length - chosen.size;
     const days = Map.groupBy(rows.filter(row => chosen.has(row)), row => date(row[0]));
     const all = write({ path: ['events'], time, options: { namespace: this.namespace } });
     this.element.hidden = false;
     replace(this.element,
-      h('h2', {}, this.title, page.state.path[0] === 'events' ? '' : h('small', {}, h('a', { href: all }, this.namespace ? `all events in ${this.namespace}` : 'all events'))),
+      page.state.path[0] === 'events' ? h('h2', { class: 'unseen' }, 'Timeline') : h('h2', {}, 'Timeline', ' ', h('small', {}, h('a', { href: all }, this.namespace ? `all events in ${this.namespace}` : 'all events'))),
       this.error ? h('p', { class: 'bad' }, `The query for events failed: ${this.error}`) : '',
       coverage && !events.length ? h('p', { class: 'soft' }, noEvents(coverage, this.filtered)) : '',
       [...days.values()].map(same => [h('h3', {}, heading(same[0][0].time)), h('ol', {}, same.map(row => this.row(row, row.includes(nearest))))]),
@@ -74,30 +76,32 @@ export class Timeline {
   // row renders an event and its earlier repetitions.
   row(events, nearest) {
     const [event] = events, { type, message } = event, omitted = events.reduce((sum, one) => sum + (one.omitted ?? 0), 0);
-    // A warning's count includes its earlier occurrences, even before the range.
-    const times = type === 'warning' ? 0 : events.length + omitted, since = clock(events.at(-1).time);
-    const details = events.every(one => facts(one) === facts(event)) ? facts(event) : '';
-    const repeated = events.length === 1 ? '' : times ? ` ${times.toLocaleString('en')} times since ${since}` : ` repeatedly since ${since}`;
+    const objects = new Set(events.map(fullName)).size, first = clock(events.at(-1).time), since = first === clock(event.time) ? '' : ` since ${first}`;
+    // A warning's count includes occurrences before the range, so it is not summed.
+    const counted = type !== 'warning' && events.length > objects;
+    const repeated = (counted ? ` ${count(events.length + omitted, 'time')}` : events.length > objects ? ' repeatedly' : '') + since;
+    const details = events.every(one => facts(one) === facts(event)) ? facts(event) : '', plural = objects > 1 && (byNode(event) || !event.container);
     return h('li', { 'data-type': type, 'aria-current': nearest ? 'time' : null },
-      when(event), h('span', { class: 'type' }, typeOf(event).label),
-      h('div', {}, this.subject(events), ` ${predicate(event)}${repeated}`, details ? h('span', { class: 'soft' }, ` (${details})`) : '', '. ',
+      when(event), h('span', { class: 'type' }, glyph(type), typeOf(event).label),
+      h('div', {}, this.subject(event, objects), ` ${predicate(event, plural)}${repeated}`, details ? h('span', { class: 'soft' }, ` (${details})`) : '', '. ',
         events.length === 1 && event.count ? h('span', { class: 'soft' }, `${event.count.toLocaleString('en')} times so far. `) : '',
-        omitted && (!times || events.length === 1) ? h('span', { class: 'soft' }, `Not listed: ${count(omitted, 'more event')} of this object. `) : '',
-        message ? h('span', { class: 'message' }, message) : '', events.length > 1 ? this.repetitions(events) : ''));
+        omitted && !counted ? h('span', { class: 'soft' }, `Not listed: ${count(omitted, 'more event')} of this object. `) : '',
+        events.length > 1 ? this.repetitions(events) : '', message ? h('span', { class: 'message' }, message) : ''));
   }
 
-  subject(events) {
-    const [event] = events, { kind, container, workload } = event, objects = new Set(events.map(({ name }) => name)).size;
-    const link = (name, href) => h(href ? 'a' : 'span', { href }, this.namespace ? name : fullName({ ...event, name }));
-    const object = objects > 1 ? [`${count(objects, kind === 'Pod' ? 'pod' : kind)} of `, link(workload.name, this.link(event, workloadPath(event)))]
-      : [`${container && kind === 'Pod' ? 'pod' : kind} `, link(event.name, this.link(event))];
+  // subject names the object of an event, or the number of objects in its row.
+  subject(event, objects) {
+    const { kind, namespace, container, workload, node } = event, href = this.link(event);
+    if (objects > 1 && byNode(event)) return [`${count(objects, 'pod')} on `, h('a', { href: this.link(event, ['node', node]) }, node)];
+    const object = objects > 1
+      ? [`${count(objects, kind === 'Pod' ? 'pod' : kind)} of `, h('a', { href: this.link(event, workloadPath(event)) }, this.name({ namespace, name: workload.name }))]
+      : [`${container && kind === 'Pod' ? 'pod' : kind} `, h(href ? 'a' : 'span', { href }, this.name(event))];
     return container ? [`Container ${container} in `, object] : object;
   }
 
   repetitions(events) {
-    const [{ time, type, reason, namespace, workload, name, container }] = events;
-    const key = JSON.stringify([day(time), type, reason, namespace, workload ?? name, container]), list = h('ul');
-    const fill = () => list.replaceChildren(...events.slice(0, batch).map(event => h('li', {}, when(event), ' ', h('a', { href: this.link(event) }, event.name), ' ',
+    const key = rowKey(events[0]), list = h('ul');
+    const fill = () => list.replaceChildren(...events.slice(0, batch).map(event => h('li', {}, when(event), ' ', h('a', { href: this.link(event) }, this.name(event)), ' ',
       h('span', { class: 'soft' }, [event.node && event.kind === 'Pod' && `on ${event.node}`, facts(event), event.message].filter(Boolean).join(', ')))),
     events.length > batch ? h('li', { class: 'soft' }, `and ${events.length - batch} earlier`) : '');
     const ontoggle = ({ target }) => {
@@ -108,6 +112,11 @@ export class Timeline {
     return h('details', { open: this.opened.has(key), ontoggle }, h('summary', { 'data-key': key }, 'List them'), list);
   }
 }
+
+const date = ({ time }) => stamp(time).slice(0, 10);
+
+// Events of different days never share a row.
+const rowKey = event => date(event) + foldKey(event);
 
 const when = ({ time }) => h('time', { datetime: new Date(time * 1000).toISOString() }, clock(time, true));
 

@@ -8,7 +8,7 @@ export class EventsView {
   constructor(page) {
     const { type, namespace } = page.state.options;
     Object.assign(this, { page, namespace });
-    this.timeline = new Timeline(page, { namespace, types: type ? type.split(',') : undefined, some: 100, title: 'Newest first' });
+    this.timeline = new Timeline(page, { namespace, types: type ? type.split(',') : undefined, some: 100 });
     const select = name => h('select', { id: `filter-${name}`, onchange: ({ target }) => choose(page, name, target) });
     this.filters = { type: select('type'), namespace: select('namespace') };
     fill(this.filters.type, 'All types', Object.entries(types).map(([name, { label }]) => [name, label]), type);
@@ -24,7 +24,7 @@ export class EventsView {
     if (this.listed) return;
     this.listed = true;
     // The list only fills the filter, so the view works without it.
-    const { namespaces } = await this.page.get('namespace', { latest: true, limit: 0 }).catch(() => ({ namespaces: [] }));
+    const { namespaces } = await this.page.get('namespace', { latest: true }).catch(() => ({ namespaces: [] }));
     const names = new Set([...namespaces.map(({ name }) => name), ...timeline.feed.events.map(({ namespace }) => namespace)].filter(Boolean));
     fill(this.filters.namespace, 'All namespaces', [...names].sort().map(name => [name, name]), this.namespace);
   }

@@ -32,7 +32,9 @@ function toYAML(kind, containers) {
 // recommendation returns the content of the section. longer is a link to a longer
 // time range, or ''.
 export function recommendation(workload, rule, coverage, longer) {
-  const { namespace, kind, name, containers } = workload, advised = containers.filter(({ recommended }) => recommended);
+  const { namespace, kind, name, containers } = workload;
+  // A patch in another order would change the order in which init containers run.
+  const advised = containers.filter(({ recommended }) => recommended).sort((a, b) => (a.recommended.position ?? 0) - (b.recommended.position ?? 0));
   const heading = h('h2', {}, 'Recommendation'), how = h('p', {}, h('small', {}, rule));
   if (!advised.length) return [heading, h('p', {}, 'This time range has too few samples of the current image.', longer), how];
   const others = containers.filter(({ recommended }) => !recommended).map(({ name }) => name);
@@ -47,7 +49,7 @@ export function recommendation(workload, rule, coverage, longer) {
       coverage.complete ? '' : h('span', { class: 'bad' }, 'The data is incomplete, so a peak may be missing. '),
       longer ? ['A short time range may miss the daily peak.', longer] : ''),
     h('div', { class: 'yaml' }, text, h('button', { type: 'button', 'aria-live': 'polite', onclick: ({ target }) => copy(text, target) }, 'Copy YAML')),
-    podSpecs[kind] ? h('p', {}, 'Save it as patch.yaml, and run:', h('code', {}, `kubectl -n ${namespace} patch ${kind.toLowerCase()} ${name} --patch-file patch.yaml`),
+    podSpecs[kind] ? h('p', {}, 'Save it as patch.yaml, and run: ', h('code', {}, `kubectl -n ${namespace} patch ${kind.toLowerCase()} ${name} --patch-file patch.yaml`),
       containers.length > 1 ? 'First remove any container that a webhook injects.' : '')
       : h('p', {}, `Put these values into the manifest of the ${kind === 'StaticPod' ? 'static pod' : kind}.`),
     workload.requests || workload.limits ? h('p', {}, 'The pods also have pod-level resources, which these values must not exceed.') : '', how];

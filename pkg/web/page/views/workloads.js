@@ -50,7 +50,7 @@ export class WorkloadsView {
     this.table = new Table({ title: 'Containers', sort: 'cpuunused', some: 30 });
     this.verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
     this.rule = h('p');
-    this.element = h('div', {}, h('h1', {}, 'Workloads', namespace ? h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace)) : ''),
+    this.element = h('div', { class: 'workloads' }, h('h1', {}, 'Workloads', namespace ? h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace)) : ''),
       this.verdict, this.table.element, this.rule);
   }
 
@@ -69,7 +69,7 @@ export class WorkloadsView {
       more ? h('span', { class: 'warm' }, `${count(more, 'container')} used more than requested, or ${near * 100} % of the memory limit. `) : '',
       spare ? `${count(spare, 'container is', 'containers are')} over-provisioned. ` : '',
       h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'));
-    this.rule.replaceChildren(h('small', {}, 'Recommended is the request. ', recommendationRule ?? '',
+    this.rule.replaceChildren(h('small', {}, recommendationRule ?? '',
       ` Over-provisioned means that a request is at least ${excess} times the recommended one, which would free ${brief(cores, worth.cpu)} or ${brief(bytes, worth.memory)} in all pods together.`));
     this.table.show(rows, { title: count(rows.length, 'container'), columns: [
       { key: 'name', title: 'Workload', value: ({ name, container }) => `${name}/${container}`, cell: row => this.name(row) },
@@ -81,8 +81,8 @@ export class WorkloadsView {
   name(row) {
     const { namespace, kind, name, container, several, covered, oomKills } = row, { page } = this, { seconds } = page.state.time;
     const note = covered === 0 ? 'no samples' : covered < most * this.covered ? `only ${duration(covered * seconds)}` : '';
-    return [h('a', { href: page.link('workload', namespace, kind, name) }, name), several ? h('b', {}, ` ${container}`) : '', ' ', h('small', {}, kind), ' ',
-      this.namespace ? '' : [h('small', {}, h('a', { href: workloadsLink(page, namespace) }, namespace)), ' '], note ? h('small', {}, note) : '',
+    return [h('a', { href: page.link('workload', namespace, kind, name) }, name), several ? h('b', {}, ` ${container}`) : '', ' ',
+      h('small', {}, kind, this.namespace ? '' : [' in ', h('a', { href: workloadsLink(page, namespace) }, namespace)], note ? `, ${note}` : ''),
       oomKills ? [' ', h('span', { class: 'tag warm' }, count(oomKills, 'OOM kill'))] : '',
       isSpare(row) ? [' ', h('span', { class: 'tag soft' }, 'over-provisioned')] : ''];
   }

@@ -108,6 +108,8 @@ func (s *story) startReference(program string) {
 // play creates the objects, and changes them.
 func (s *story) play() {
 	s.kubectl(nil, "label", "node", s.doomed.Name, "doomed=true")
+	s.kubectl(nil, "create", "namespace", "shop")
+	s.kubectl(nil, "wait", "--for=create", "--namespace=shop", "serviceaccount/default", "--timeout=2m") // pods need it
 	s.sleepUntil(s.start)
 	s.kubectl([]byte(s.readFile("testdata/states.yaml")), "apply", "-f", "-")
 	shop := func(args ...string) string { return s.kubectl(nil, append(args, "--namespace=shop")...) }

@@ -2,9 +2,6 @@
 apiVersion: v1
 kind: List
 items:
-- {apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {team: shop}}}
-- {apiVersion: v1, kind: ServiceAccount, metadata: {name: default, namespace: shop}}
-
 - apiVersion: apps/v1
   kind: Deployment
   metadata: {name: web, namespace: shop, labels: {app.kubernetes.io/name: web}}

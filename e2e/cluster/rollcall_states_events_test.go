@@ -58,6 +58,7 @@ func (w *witness) events() {
 	once := []event{
 		{Type: "rollout", Kind: "Deployment", Name: "web"},
 		{Type: "rollout", Kind: "Deployment", Name: "leak"},
+		{Type: "eviction", Name: "shared"},
 		{Type: "failure", Container: "work", Detail: "exit code 2"},
 	}
 	if w.lost {

@@ -78,7 +78,7 @@ func (w *witness) restarts() {
 		w.Errorf("the sum of the increase is %v, want %v", sum, increase)
 	}
 
-	const limit = `kube_pod_container_resource_limits{namespace="shop",container=%q,resource="memory"}[%s]`
+	const limit = `kube_pod_container_resource_limits{namespace="shop",container=%q,resource="memory",node!=""}[%s]`
 	for _, tt := range []struct {
 		query, container string
 		want             float64

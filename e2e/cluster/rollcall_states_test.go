@@ -12,6 +12,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
@@ -107,7 +108,7 @@ func (s *story) startReference(program string) {
 
 // play creates the objects, and changes them.
 func (s *story) play() {
-	s.kubectl(nil, "label", "node", s.doomed.Name, "doomed=true")
+	s.kubectl(nil, "label", "node", s.doomed.Name, "doomed=true", "node-role.kubernetes.io/worker=")
 	s.kubectl(nil, "create", "namespace", "shop")
 	s.kubectl(nil, "wait", "--for=create", "--namespace=shop", "serviceaccount/default", "--timeout=2m") // pods need it
 	s.sleepUntil(s.start)
@@ -133,6 +134,10 @@ func (s *story) play() {
 	shop("wait", "--for=condition=Ready", "pod/db-0", "--timeout=2m")
 	shop("patch", "pod/db-0", "--subresource=resize", "--patch",
 		`{"spec": {"containers": [{"name": "db", "resources": {"requests": {"cpu": "30m"}, "limits": {"memory": "96Mi"}}}]}}`)
+	s.kubectl(nil, "delete", "--wait=false", "namespace/closing", "persistentvolume/kept")
+	if err := s.c.Client.CoreV1().Pods("shop").EvictV1(s.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "shared"}}); err != nil {
+		s.Fatal(err)
+	}
 	s.sleepUntil(seen)
 	shop("set", "resources", "deployment/leak", "--containers=hold", "--limits=memory=128Mi")
 	shop("wait", "--for=jsonpath={.status.containerStatuses[0].resources.limits.memory}=96Mi", "pod/db-0", "--timeout=2m")
@@ -140,7 +145,7 @@ func (s *story) play() {
 	shop("rollout", "status", "deployment/leak", "--timeout=2m")
 
 	s.eventually("two runs of the CronJob", func(ctx context.Context) error {
-		r, err := queryAt(ctx, s.prometheus, `last_over_time(kube_job_owner{owner_name="report"}[1h])`, time.Now())
+		r, err := queryAt(ctx, s.prometheus, `last_over_time(kube_pod_owner{owner_name=~"report-.*"}[1h])`, time.Now())
 		if err == nil && len(r.Data.Result) < 2 {
 			err = fmt.Errorf("%d runs", len(r.Data.Result))
 		}

@@ -117,14 +117,14 @@ items:
   metadata: {name: data, namespace: shop}
   spec: {accessModes: [ReadWriteOnce], storageClassName: local, resources: {requests: {storage: 1Gi}}}
 
+# It has resources of its own. It is evicted, which takes more than a slot.
 - apiVersion: v1
   kind: Pod
   metadata: {name: shared, namespace: shop}
   spec:
     nodeSelector: *doomed
-    terminationGracePeriodSeconds: 1
     resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
-    containers: [{name: idle, image: *image, args: [pause]}]
+    containers: [{name: idle, image: *image, args: [pause], lifecycle: {preStop: {sleep: {seconds: 20}}}}]
 
 - apiVersion: v1
   kind: Pod
@@ -181,3 +181,31 @@ items:
   spec:
     nodeSelector: {no-such: node}
     containers: [{name: idle, image: *image, args: [pause]}]
+
+# These objects have no pods. They are deleted, but a finalizer keeps them.
+- {apiVersion: v1, kind: Namespace, metadata: {name: closing, labels: {team: none}}}
+- apiVersion: apps/v1
+  kind: Deployment
+  metadata: &kept {name: kept, namespace: closing, finalizers: [rollcall.test/keep]}
+  spec:
+    replicas: 0
+    selector: &selector {matchLabels: {app: kept}}
+    template: &template
+      metadata: {labels: {app: kept}}
+      spec: {nodeSelector: {no-such: node}, containers: [{name: idle, image: *image}]}
+- {apiVersion: apps/v1, kind: StatefulSet, metadata: *kept, spec: {replicas: 0, ordinals: {start: 3}, selector: *selector, template: *template}}
+- {apiVersion: apps/v1, kind: DaemonSet, metadata: *kept, spec: {selector: *selector, template: *template}}
+- apiVersion: batch/v1
+  kind: Job
+  metadata: *kept
+  spec: {suspend: true, template: {spec: {restartPolicy: Never, containers: [{name: idle, image: *image}]}}}
+- apiVersion: autoscaling/v2
+  kind: HorizontalPodAutoscaler
+  metadata: *kept
+  spec: {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: kept}, maxReplicas: 2}
+- {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: *kept, spec: {maxUnavailable: 1, selector: *selector}}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: *kept, spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 5Gi}}}}
+- apiVersion: v1
+  kind: PersistentVolume
+  metadata: {name: kept, finalizers: [rollcall.test/keep]}
+  spec: {capacity: {storage: 1Mi}, accessModes: [ReadOnlyMany], csi: {driver: rollcall.test, volumeHandle: kept}}

@@ -31,30 +31,52 @@ func (s *story) labelValues(server, label, query string) (values []string) {
 	return slices.Compact(values)
 }
 
-// meanCPU checks that a join with the owner, as in dashboards, includes the pod from before the
-// rollout. A busy machine gives the pods less CPU than they ask for, so the expected value comes
-// from their samples, selected by name.
-func (w *witness) meanCPU() {
-	const (
-		usage = `container_cpu_usage_seconds_total{namespace="shop",container="burn"}`
-		rates = "rate(" + usage + "[1m])"
-		// The old pod's samples and its owner may end one slot apart, of about ten.
-		tolerance = 0.15
-	)
-	mean := func(query string) float64 {
-		return w.value(w.url, fmt.Sprintf("avg_over_time(sum(%s)[%s:%v])", query, w.whole(), slot))
+// webRates selects the CPU usage of the pods of the Deployment web.
+const webRates = `rate(container_cpu_usage_seconds_total{namespace="shop",container="burn"}[1m])`
+
+// webMean returns bounds for the mean CPU usage of web, without a join. A busy machine gives the
+// pods less than they request, so the rates are Rollcall's. A pod counts while Prometheus has it.
+func (w *witness) webMean() (low, high float64) {
+	rates, err := w.slots(webRates, w.end)
+	if err != nil {
+		w.Fatal(err)
 	}
-	want := mean(rates + " and " + usage)
+	exists := func(pod string, t time.Time) bool {
+		return len(w.instant(w.prometheus, fmt.Sprintf("kube_pod_owner{pod=%q}", pod), t).Data.Result) > 0
+	}
+	steps := map[float64]bool{}
+	for _, series := range rates.Data.Result {
+		for _, p := range series.Values {
+			steps[p.at] = true
+			pod, t := series.Metric["pod"], time.Unix(int64(p.at), 0)
+			before, after := exists(pod, t.Add(-2*scrapeInterval)), exists(pod, t.Add(2*scrapeInterval))
+			if before && after {
+				low += p.value
+			}
+			if before || after {
+				high += p.value
+			}
+		}
+	}
+	return low / float64(len(steps)), high / float64(len(steps))
+}
+
+// meanCPU checks that a join with the owner, as in dashboards, includes the pod from before the
+// rollout.
+func (w *witness) meanCPU() {
+	const rounding = 1e-6 // cores
+	low, high := w.webMean()
 	for _, join := range []string{
 		` * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel{namespace="shop",workload="web",workload_type="deployment"}`,
 		` * on (namespace, pod) group_left () kube_pod_owner{namespace="shop",owner_kind="ReplicaSet",owner_name=~"web-.*"}`,
 	} {
-		got := mean(rates + join)
-		w.Logf("%.0fm joined with the owner, %.0fm by name", got*1000, want*1000)
-		if want <= 0 || math.Abs(got-want) > tolerance*want {
-			w.Errorf("%s: %v cores, want %v", join, got, want)
+		steps := fmt.Sprintf("[%s:%v]", w.whole(), slot)
+		got := w.value(w.url, "avg_over_time(sum("+webRates+join+")"+steps+")")
+		w.Logf("%.1fm joined with the owner, want %.1fm to %.1fm", got*1000, low*1000, high*1000)
+		if !(low > 0 && got >= low-rounding && got <= high+rounding) {
+			w.Errorf("%s: %v cores, want %v to %v", join, got, low, high)
 		}
-		if pods := w.labelValues(w.url, "pod", fmt.Sprintf("(%s)[%s:%v]", rates+join, w.whole(), slot)); len(pods) != 2 {
+		if pods := w.labelValues(w.url, "pod", "("+webRates+join+")"+steps); len(pods) != 2 {
 			w.Errorf("%s: pods %v, want one from before the rollout and one from after it", join, pods)
 		}
 	}

@@ -216,8 +216,9 @@ func (w *witness) compareSeries() {
 	const (
 		// shown limits the differences that are printed for one metric.
 		shown = 4
-		// briefShare limits the share of points whose state no scrape saw.
-		briefShare = 0.002
+		// briefShare limits the share of points whose state no scrape saw. Each run of the CronJob
+		// adds some, because its pod goes through several states in the first second of a slot.
+		briefShare = 0.01
 	)
 	now := time.Now()
 	end := now.Truncate(slot)

@@ -298,6 +298,8 @@ func requests(begin int64) []string {
 		"/api/v1/pod?latest=true&node=node-2", "/api/v1/pod?latest=true&node=node-lost", "/api/v1/pod?partial=deny&" + span, "/api/v1/pod?latest=true&partial=min:0.9",
 		"/api/v1/dashboard/nodes/node-2/metrics/cpu/usage_rate", "/api/v1/nothing",
 		"/api/v1/event?" + span, "/api/v1/event/vault?" + span, "/api/v1/event/shop?node=node-2&" + span, "/api/v1/event?node=node-lost&" + span,
+		"/api/v1/top/nodes?step=5m&" + span, "/api/v1/top/nodes?node=node-lost&" + span, "/api/v1/top/namespaces?step=5m&" + span, "/api/v1/top/workloads?" + span,
+		"/api/v1/top/pods?limit=1&step=5m&" + span, "/api/v1/top/pods?q=safe&" + span, "/api/v1/top/pods?node=node-2&" + span, "/api/v1/top/containers?namespace=vault&" + span,
 		"/api/v1/workload?" + span, "/api/v1/workload?format=csv&" + span, "/api/v1/workload/vault?" + span, "/api/v1/workload/shop?" + span,
 		"/api/v1/workload/shop/Pod/cart?" + span, "/api/v1/workload/vault/Pod/safe-0?" + span, "/api/v1/pod?labelSelector=!tier&" + span,
 		"/api/v1/pod?latest=true&workload=Pod/safe-0", "/api/v1/pod/vault?labelSelector=!tier", "/api/v1/pod?labelSelector=!tier&node=node-lost&" + span,

@@ -41,6 +41,7 @@ func judgeAnswers(f *fleet, random *rand.Rand) {
 		compared, wrong int
 	}{
 		{name: "/api/v1", run: j.API, times: 3},
+		{name: "/api/v1/top", run: j.Top, times: 1},
 		{name: "PromQL", run: j.PromQL, times: 6},
 		{name: "remote read", run: j.RemoteRead, times: 1},
 		{name: "federation", run: j.Federate, times: 2},

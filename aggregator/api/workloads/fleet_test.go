@@ -56,10 +56,12 @@ func (f *fleet) States(_ context.Context, sent states.Query, _ time.Duration, ad
 			continue
 		}
 		log := state.Merge(state.Log{Watched: period.Set{{From: f.since, To: 1 << 33}}, Histories: histories[node]})
-		source := &state.Source{Node: node, Log: log.Select(&q.Filter), Chunks: func(model.Query) iter.Seq2[[]byte, error] {
+		source := &state.Source{Node: node, Log: log.Select(&q.Filter), Chunks: func(of model.Query) iter.Seq2[[]byte, error] {
 			return func(yield func([]byte, error) bool) {
 				for _, b := range f.chunks[node] {
-					yield(b, nil)
+					if _, err := query.Parse(b, of.Pods); err == nil && !yield(b, nil) {
+						return
+					}
 				}
 			}
 		}}

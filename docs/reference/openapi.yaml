@@ -23,8 +23,8 @@ components:
       schema:
         type: string
     exact:
-      description: With `step`, exclude the slots before `start` from the first step,
-        and return the number of slots in each mean, such as `cpuCount`.
+      description: With `step`, exclude the slots before `start` from the first step.
+        Except for `top`, also return the number of slots in each mean, such as `cpuCount`.
       example: true
       in: query
       name: exact
@@ -130,7 +130,7 @@ components:
     step:
       description: Return one point per step, with the timestamp of its start, instead
         of one per slot. A step is a multiple of the resolution. A period has at most
-        50000 steps.
+        50000 steps, or 2000 for `top`.
       example: 5m
       in: query
       name: step
@@ -147,11 +147,67 @@ components:
         type: boolean
     timeout:
       description: The time limit of the request, at most 1m. An aggregator's default
-        is `--request-timeout`, but at least 30s for workloads.
+        is `--request-timeout`, but at least 30s for workloads and `top`.
       example: 10s
       in: query
       name: timeout
       schema:
+        type: string
+    top-agg:
+      description: Whether an item's points are its share of the sum's mean, or its
+        maxima.
+      example: max
+      in: query
+      name: agg
+      schema:
+        default: mean
+        enum:
+        - mean
+        - max
+        type: string
+    top-by:
+      description: The [statistic](../api.md#rankings) to sort by.
+      example: peak
+      in: query
+      name: by
+      schema:
+        default: last
+        enum:
+        - last
+        - mean
+        - peak
+        - change
+        type: string
+    top-limit:
+      description: Return at most this many items, up to 1000, or all for 0. `total`
+        counts all items.
+      example: 0
+      in: query
+      name: limit
+      schema:
+        default: 100
+        maximum: 1000
+        minimum: 0
+        type: integer
+    top-namespace:
+      description: Count only the pods of this namespace. Like `labelSelector` and
+        `workload`, it is not for nodes.
+      example: shop
+      in: query
+      name: namespace
+      schema:
+        type: string
+    top-sort:
+      description: Sort by this metric, the highest first, or by name.
+      example: memory
+      in: query
+      name: sort
+      schema:
+        default: cpu
+        enum:
+        - cpu
+        - memory
+        - name
         type: string
     type:
       description: Return only the events of these [types](../states.md#events), separated
@@ -172,7 +228,7 @@ components:
         type: boolean
     window:
       description: The length of the period, before now or `end`, or after `start`.
-        The default is 15m, or 24h for workloads, or 1h for events.
+        The default is 15m, or 24h for workloads, or 1h for events and `top`.
       example: 1h
       in: query
       name: window
@@ -914,6 +970,162 @@ components:
       required:
       - timestamp
       type: object
+    Tops:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        items:
+          items:
+            properties:
+              allocatable:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+              container:
+                type: string
+              cpu:
+                properties:
+                  change:
+                    type: number
+                  last:
+                    type: number
+                  mean:
+                    type: number
+                  p95:
+                    type: number
+                  peak:
+                    type: number
+                  peakAt:
+                    format: int64
+                    type: integer
+                  points:
+                    items:
+                      nullable: true
+                      type: number
+                    type: array
+                required:
+                - mean
+                - p95
+                - peak
+                - peakAt
+                - change
+                type: object
+              first:
+                format: int64
+                type: integer
+              gone:
+                type: boolean
+              kind:
+                type: string
+              last:
+                format: int64
+                type: integer
+              memory:
+                properties:
+                  change:
+                    type: number
+                  last:
+                    type: number
+                  mean:
+                    type: number
+                  p95:
+                    type: number
+                  peak:
+                    type: number
+                  peakAt:
+                    format: int64
+                    type: integer
+                  points:
+                    items:
+                      nullable: true
+                      type: number
+                    type: array
+                required:
+                - mean
+                - p95
+                - peak
+                - peakAt
+                - change
+                type: object
+              name:
+                type: string
+              namespace:
+                type: string
+              node:
+                type: string
+              oomKills:
+                format: int64
+                type: integer
+              pods:
+                format: int64
+                type: integer
+              restarts:
+                format: int64
+                type: integer
+              workload:
+                properties:
+                  kind:
+                    type: string
+                  name:
+                    type: string
+                required:
+                - kind
+                - name
+                type: object
+            required:
+            - name
+            type: object
+          type: array
+        peakStep:
+          format: int64
+          type: integer
+        start:
+          format: int64
+          type: integer
+        statesError:
+          type: string
+        step:
+          format: int64
+          type: integer
+        sum:
+          properties:
+            cpu:
+              properties:
+                points:
+                  items:
+                    nullable: true
+                    type: number
+                  type: array
+              required:
+              - points
+              type: object
+            memory:
+              properties:
+                points:
+                  items:
+                    nullable: true
+                    type: number
+                  type: array
+              required:
+              - points
+              type: object
+          required:
+          - cpu
+          - memory
+          type: object
+        total:
+          format: int64
+          type: integer
+      required:
+      - items
+      - total
+      - coverage
+      type: object
     Workload:
       properties:
         containers:
@@ -1580,6 +1792,48 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: One container
+  /api/v1/top/{level}:
+    get:
+      operationId: tops-by-level
+      parameters:
+      - in: path
+        name: level
+        required: true
+        schema:
+          enum:
+          - nodes
+          - namespaces
+          - workloads
+          - pods
+          - containers
+          type: string
+      - $ref: '#/components/parameters/window'
+      - $ref: '#/components/parameters/start'
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/step'
+      - $ref: '#/components/parameters/exact'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/labelSelector'
+      - $ref: '#/components/parameters/workload'
+      - $ref: '#/components/parameters/q'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/top-namespace'
+      - $ref: '#/components/parameters/top-sort'
+      - $ref: '#/components/parameters/top-by'
+      - $ref: '#/components/parameters/top-limit'
+      - $ref: '#/components/parameters/top-agg'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Tops'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: Statistics of `nodes`, `namespaces`, `workloads`, `pods` or `containers`
+        over a period
   /api/v1/workload:
     get:
       operationId: workloads

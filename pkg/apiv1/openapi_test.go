@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state/events"
+	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 )
 
 // An object is a part of the OpenAPI document.
@@ -27,37 +28,51 @@ type parameter struct {
 }
 
 func parameters() []parameter {
-	const all, series = "node pod namespace workload event", "node pod namespace"
+	const all, series = "node pod namespace workload event top", "node pod namespace"
 	text := func(value string) object { return object{"type": "string", "default": value} }
 	oneOf := func(values ...string) object { return object{"type": "string", "enum": values, "default": values[0]} }
 	flag := object{"type": "boolean", "default": false}
 	return []parameter{
 		{"window", all, typed("string"), "1h", "The length of the period, before now or `end`, or after `start`. The default is " +
-			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or " + strings.TrimSuffix(workloadWindow.String(), "0m0s") + " for workloads, or 1h for events."},
+			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or " + strings.TrimSuffix(workloadWindow.String(), "0m0s") + " for workloads, or 1h for events and `top`."},
 		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive, in Unix seconds or RFC 3339."},
 		{"end", all, typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in Unix seconds or RFC 3339. The default is now."},
-		{"step", series, typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
-			"A step is a multiple of the resolution. A period has at most " + strconv.Itoa(maxSteps) + " steps."},
+		{"step", series + " top", typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
+			"A step is a multiple of the resolution. A period has at most " + strconv.Itoa(maxSteps) + " steps, or " + strconv.Itoa(top.MaxSteps) + " for `top`."},
 		{"agg", series, oneOf("mean", "max", "min", "last"), "max", "How the slots of a step are combined. For counters, `mean` returns the last value."},
-		{"exact", series, flag, true, "With `step`, exclude the slots before `start` from the first step, and return the number of slots in each mean, such as `cpuCount`."},
+		{"exact", series + " top", flag, true, "With `step`, exclude the slots before `start` from the first step. Except for `top`, also return the number of slots in each mean, such as `cpuCount`."},
 		{"latest", series, flag, true, "Return only the newest point. It excludes `window`, `start`, `end`, `step` and `agg`."},
 		{"metrics", series, text("cpu,memory"), "cpu,rss", "The [columns](columns.md), separated by commas. Counters cannot be summed."},
 		{"sum", "pod", flag, true, "Return the sum of each pod's containers as its `metrics`, instead of the containers."},
-		{"node", "pod event", typed("string"), "node-1", "Query only this node."},
+		{"node", "pod event top", typed("string"), "node-1", "Query only this node."},
 		{"unsampled", "pod", flag, true, "For one pod, also list the pod or its containers if they have a state but no samples."},
-		{"labelSelector", "pod", typed("string"), "app=cart,tier!=test", "Return only the pods whose labels matched this [selector](../api.md#select-pods) in the period. Agents refuse it."},
+		{"labelSelector", "pod top", typed("string"), "app=cart,tier!=test", "Return only the pods whose labels matched this [selector](../api.md#select-pods) in the period. Agents refuse it."},
 		{"pod", "event", typed("string"), "cart", "Return only the events of this pod. It needs a namespace."},
 		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](../states.md#events), separated by commas."},
-		{"workload", "pod event", typed("string"), "Deployment/cart", "Return only the pods or events of the workload with this kind and name. Agents refuse it."},
+		{"workload", "pod event top", typed("string"), "Deployment/cart", "Return only the pods or events of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
 		{"limit", "node pod workload event", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
 			". With `sort` or `q`, and for events, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
-		{"q", series + " workload", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
+		{"q", series + " workload top", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
 		{"partial", all, text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
 		{"timeout", all, typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
-			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads."},
+			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads and `top`."},
+		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
+		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
+		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](../api.md#rankings) to sort by."},
+		{"limit", "top", object{"type": "integer", "minimum": 0, "maximum": maxLimit, "default": defaultLimit}, 0, "Return at most this many items, up to " +
+			strconv.Itoa(maxLimit) + ", or all for 0. `total` counts all items."},
+		{"agg", "top", oneOf("mean", "max"), "max", "Whether an item's points are its share of the sum's mean, or its maxima."},
 		{"format", "workload", oneOf("json", "csv"), "csv", "The format of the response. `Accept: text/csv` also selects CSV."},
 	}
+}
+
+// id is unique, although the top route gives some names another meaning.
+func (p parameter) id() string {
+	if p.on == "top" {
+		return "top-" + p.name
+	}
+	return p.name
 }
 
 func (p parameter) appliesTo(route string) bool {
@@ -81,6 +96,7 @@ var summaries = map[string]string{
 	"/api/v1/pod/:namespace":                  "The pods of a namespace",
 	"/api/v1/pod/:namespace/:pod":             "One pod",
 	"/api/v1/pod/:namespace/:pod/:container":  "One container",
+	"/api/v1/top/:level":                      "Statistics of `nodes`, `namespaces`, `workloads`, `pods` or `containers` over a period",
 	"/api/v1/workload":                        "The requests, limits and usage of all workloads",
 	"/api/v1/workload/:namespace":             "The requests, limits and usage of a namespace's workloads",
 	"/api/v1/workload/:namespace/:kind/:name": "One workload, with its revisions",
@@ -107,19 +123,23 @@ func openAPI(t *testing.T) object {
 	content := func(schema string) object { return object{"application/json": object{"schema": ref(schema)}} }
 	shared, paths := object{}, object{}
 	for _, p := range parameters() {
-		shared[p.name] = object{"name": p.name, "in": "query", "description": p.help, "schema": p.schema, "example": p.example}
+		shared[p.id()] = object{"name": p.name, "in": "query", "description": p.help, "schema": p.schema, "example": p.example}
 	}
 	for _, route := range Routes() {
 		var list []object
 		id := kindOf(route) + "s"
 		body := content(strings.ToUpper(id[:1]) + id[1:])
 		for _, m := range segment.FindAllStringSubmatch(route, -1) {
-			list = append(list, object{"name": m[1], "in": "path", "required": true, "schema": typed("string")})
+			schema := typed("string")
+			if m[1] == "level" {
+				schema["enum"] = []top.Level{top.Nodes, top.Namespaces, top.Workloads, top.Pods, top.Containers}
+			}
+			list = append(list, object{"name": m[1], "in": "path", "required": true, "schema": schema})
 			id = kindOf(route) + "s-by-" + m[1]
 		}
 		for _, p := range parameters() {
 			if p.appliesTo(route) {
-				list = append(list, object{"$ref": "#/components/parameters/" + p.name})
+				list = append(list, object{"$ref": "#/components/parameters/" + p.id()})
 			}
 		}
 		responses := object{
@@ -128,7 +148,7 @@ func openAPI(t *testing.T) object {
 		}
 		if kindOf(route) == "workload" {
 			body["text/csv"] = object{"schema": typed("string")}
-		} else if kindOf(route) != "event" {
+		} else if kindOf(route) != "event" && kindOf(route) != "top" {
 			responses["304"] = object{"description": "The `ETag` in `If-None-Match` is current."}
 		}
 		paths[template(route)] = object{"get": object{"operationId": id, "summary": summaries[route], "parameters": list, "responses": responses}}
@@ -171,7 +191,10 @@ func schemas(t *testing.T) object {
 	pods, workloads := list("pods", "Pod"), list("workloads", "Workload")
 	pods["properties"].(object)["stateError"] = described(text, "Why the state of a single pod is missing or may be outdated.")
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text})
+	ranking := schemaOf(reflect.TypeFor[top.Result]())["properties"].(object)
+	ranking["coverage"] = ref("Coverage")
 	return object{
+		"Tops":  record(ranking, "items", "total", "coverage"),
 		"Nodes": list("nodes", "Node"), "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
 		"Node":      record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
 		"Pod":       record(pod, "namespace", "name", "node"),
@@ -234,7 +257,11 @@ func schemaOf(t reflect.Type) object {
 	case reflect.Pointer:
 		return schemaOf(t.Elem())
 	case reflect.Slice:
-		return array(schemaOf(t.Elem()))
+		items := schemaOf(t.Elem())
+		if t.Elem().Kind() == reflect.Pointer {
+			items["nullable"] = true
+		}
+		return array(items)
 	case reflect.Map:
 		return object{"type": "object", "additionalProperties": schemaOf(t.Elem())}
 	case reflect.Struct:

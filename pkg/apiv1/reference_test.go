@@ -66,10 +66,10 @@ func TestReferenceAPI(t *testing.T) {
 
 // request sends a request to a handler with all optional features.
 func request(source *fake, route, parameters string) *httptest.ResponseRecorder {
-	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart", ":kind", "Deployment", ":name", "cart").Replace(route)
+	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart", ":level", "pods", ":kind", "Deployment", ":name", "cart").Replace(route)
 	w := httptest.NewRecorder()
 	New(Config{
-		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{},
+		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{},
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
 		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
 	}, source).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?"+parameters, nil))
@@ -85,7 +85,7 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parsed := slices.Concat(workloadParameters, eventParameters)
+	parsed := slices.Concat(workloadParameters, topParameters, eventParameters)
 	for _, m := range regexp.MustCompile(`case "(.*)":`).FindAllStringSubmatch(string(source), -1) {
 		parsed = append(parsed, strings.Split(m[1], `", "`)...)
 	}
@@ -93,6 +93,10 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 		parsed = slices.DeleteFunc(parsed, func(name string) bool { return name == p.name })
 		values, _ := p.schema["enum"].([]string)
 		for _, route := range Routes() {
+			namesake := func(o parameter) bool { return o.name == p.name && o.on != p.on }
+			if (p.on == "top") != (kindOf(route) == "top") && slices.ContainsFunc(parameters(), namesake) {
+				continue
+			}
 			ignored := kindOf(route) == "namespace" && slices.Contains([]string{"sort", "limit", "sum", "node", "unsampled"}, p.name)
 			for _, value := range append(values, fmt.Sprint(p.example)) {
 				w := request(fleet(t), route, p.name+"="+value)

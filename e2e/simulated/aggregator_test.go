@@ -115,7 +115,7 @@ func (a *aggregator) start() {
 	}, all, silent), reg).AddTo(a.prom)
 	byWorkload := &workloads.Source{Policy: all.Policy(), Fleet: all, Memory: questions.Memory()}
 	a.v1 = apiv1.New(apiv1.Config{
-		Resolution: a.every, Timeout: 5 * time.Second, States: byWorkload, Workloads: byWorkload, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()},
+		Resolution: a.every, Timeout: 5 * time.Second, States: byWorkload, Workloads: byWorkload, Rankings: byWorkload, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()},
 	}, all)
 	ctx, stop := context.WithCancel(f.t.Context())
 	var following sync.WaitGroup

@@ -3,7 +3,7 @@
 import { Chart } from './chart.js';
 import { counted, merge, without } from './coverage.js';
 import { h } from './dom.js';
-import { newestSlot, stepFor } from './history.js';
+import { newestSlot, resolution, stepFor } from './history.js';
 import { Pace, curve, ending, metrics, order, period, statColumns, toRow } from './ranking.js';
 import { here, write } from './state.js';
 import { Table } from './table.js';
@@ -34,12 +34,19 @@ export class Breakdown {
     this.parts = Object.entries(metrics).map(([metric, { title, unit }]) =>
       ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }), colors: new Map() }));
     this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: time.start ? 'memoryChange' : 'memory', some, ordered: () => this.reorder() });
-    this.choices = choices.map(kind => h('a', { href: write({ ...page.state, options: { ...options, of: kind === choices[0] ? undefined : kind } }), 'data-of': kind, 'aria-current': kind === this.of ? 'true' : null }, kind));
+    this.choices = choices.map(kind => h('a', { 'data-of': kind, 'aria-current': kind === this.of ? 'true' : null }, kind));
     this.charts = h('div', { class: 'breakdown' },
       h('div', { class: 'tools' }, choices.length > 1 && h('nav', { class: 'choice', 'aria-label': 'Split by' }, h('span', {}, 'Split by'), this.choices),
         h('span', { class: 'soft' }, 'Drag over a spike to see what changed.')),
       h('div', { class: 'pair' }, this.parts.map(({ chart }) => chart.element)));
     this.table = this.list.element;
+    this.linkChoices();
+    addEventListener('optionchange', () => this.linkChoices(), { signal: page.end.signal });
+  }
+
+  linkChoices() {
+    const state = here();
+    this.choices.forEach((link, i) => link.setAttribute('href', write({ ...state, options: { ...state.options, of: i ? link.dataset.of : undefined } })));
   }
 
   // omit removes a kind of part that the user may not see.
@@ -142,8 +149,8 @@ export class Breakdown {
       tag(ending(this.of === 'nodes' ? { ...row, node: row.name } : row, coverage))];
     const note = [
       rows.length < total && `The table has the first ${rows.length} by ${order(list.sort).sort === 'name' ? 'name' : 'the sorted column'}.`,
-      time.start && 'The change is the peak minus the lowest value.',
-      peakStep && `Peaks are those of means over ${duration(peakStep)}.`,
+      time.start && `The change is the peak minus the lowest value. A ${noun} that started or ended counts from 0.`,
+      peakStep > resolution && `Peaks are those of means over ${duration(peakStep)}.`,
       !time.start && this.pace.slots > 1 && `The values are from ${moment(this.asOf)}.`,
       statesError && `Workloads and restarts may be absent: ${statesError}`,
     ].filter(Boolean).join(' ');

@@ -65,16 +65,17 @@ export class Chart {
 
   paint() {
     if (!this.history || !this.canvas.clientWidth) return;
-    const plot = this.plot = new Plot(this.canvas, this), { at } = this.page.state.time, { groups } = this.strip;
-    plot.axes(!this.empty, at);
+    const plot = this.plot = new Plot(this.canvas, this), { at } = this.page.state.time;
+    const ruled = this.strip.groups.filter(({ type }) => type !== 'restart'); // restarts are too common
+    plot.axes(!this.empty, !this.empty && at);
     if (this.bands.length) {
       plot.bands(this.bands, this.total, this.stressed);
       plot.hatch(this.total.length, this.certain);
       plot.line({ values: this.total.map((value, i) => this.certain(i) ? NaN : value), color: 'bad', certain: () => false });
     }
-    if (groups.length <= maxRules) for (const { time } of groups) plot.rule(time, 'rule', [2, 3]);
+    if (ruled.length <= maxRules && !this.empty) for (const { time } of ruled) plot.rule(time, 'rule', [2, 3]);
     for (const line of this.lines) plot.line(line);
-    if (at) plot.pin(at);
+    if (at && !this.empty) plot.pin(at);
     plot.levels(this.levels);
     if (this.empty) plot.notice(this.emptyText ?? noSamples(this.history.coverage));
     if (this.from !== undefined) plot.select(this.from, this.cursor ?? this.from);

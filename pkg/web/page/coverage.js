@@ -66,12 +66,8 @@ export function since(coverage, time) {
   return { ...coverage, lost: coverage.lost.filter(({ to }) => to > time), lostNodes: 0 }; // merge counts the nodes again
 }
 
-// usesOthers reports whether some history is not on its own node: it comes from
-// a copy, or is lost. Only then can a node of the response be gone.
-export const usesOthers = ({ fromCopies, lostNodes }) => Boolean(fromCopies || lostNodes);
-
 // isLost reports whether a listed lost period overlaps the time from..to.
-export const isLost = ({ lost = [] }, from, to) => lost.some(period => period.from < to && period.to > from);
+const isLost = ({ lost = [] }, from, to) => lost.some(period => period.from < to && period.to > from);
 
 // isNode reports whether a lost period has a node's name, and not a count such
 // as "3 unnamed nodes".
@@ -107,13 +103,10 @@ export const noEvents = (coverage, filtered) => `No events${filtered ? ' of this
 export const noProblems = (coverage, skipped) => coverage.complete && !skipped ? 'No problems found now.'
   : `No problems found now${allAnswered(coverage) ? ' in what could be checked' : ' on the nodes that answered'}.`;
 
-// summed names the nodes in a sum over all nodes.
-export const summed = ({ answered, expected, missing }) => answered === expected ? 'all nodes'
-  : `the ${answered.toLocaleString('en')} of ${count(expected, 'node')} that answered${missing.some(entry => entry.copyUntil) ? ', and of copies' : ''}`;
-
-// without names what a sum over pods lacks in the time from..to, or returns ''.
+// without names what a sum lacks in the time from..to, or returns ''.
 export function without(coverage, from, to) {
-  if (lacking(coverage)) return `without ${count(lacking(coverage), 'node')} that may run its pods`;
+  const nodes = lacking(coverage) - coverage.missing.filter(({ copyUntil }) => copyUntil >= to).length;
+  if (nodes) return `without ${count(nodes, 'missing node')}`;
   return coverage.lostNotListed || isLost(coverage, from, to) ? 'some history is lost' : '';
 }
 

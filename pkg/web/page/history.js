@@ -16,6 +16,9 @@ export const newestSlot = () => Math.floor((now() - shownAfter) / resolution) * 
 // a slot for clock skew.
 export const untilNextSlot = () => newestSlot() + 1.05 * resolution + shownAfter - now();
 
+// pressures names the counters of the time in which work waited.
+export const pressures = { psiCpuSome: 'CPU', psiMemorySome: 'memory', psiIoSome: 'I/O' };
+
 const steps = [1, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200];
 
 // stepFor returns the shortest step, in seconds, that divides a range into at
@@ -124,26 +127,6 @@ export class History {
 
   // values returns a column of a series, or all NaN if there is none.
   values(key, name) { return this.series.get(key)?.[name] ?? new Float64Array(this.size).fill(NaN); }
-
-  // span returns the start and the end of step i.
-  span(i) { return [this.first + i * this.step, this.first + (i + 1) * this.step]; }
-
-  // total returns the mean of the sum of all series in each step, and the
-  // number of series with a value. It weights each mean by its number of slots,
-  // so the query must have exact=true. The step's number of slots is that of
-  // its longest series.
-  total(name) {
-    const sum = new Float64Array(this.size), slots = new Uint32Array(this.size), known = new Uint32Array(this.size);
-    for (const { [name]: means = [], [`${name}Count`]: counts } of this.series.values()) {
-      means.forEach((mean, i) => {
-        if (Number.isNaN(mean)) return;
-        sum[i] += mean * counts[i];
-        slots[i] = Math.max(slots[i], counts[i]);
-        known[i]++;
-      });
-    }
-    return { sum: sum.map((value, i) => value / slots[i]), known };
-  }
 
   // rate returns a counter's increase per second. It divides by the time
   // between the kubelet's measurements, which are less evenly spaced than

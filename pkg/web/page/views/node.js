@@ -1,31 +1,69 @@
-// One node: its usage over time, and its pods.
-import { debug, node as own } from '../api.js';
+// One node: its usage by pod, its events and, if it is gone, how it ended.
+import { APIError, TokenError, debug, node as own } from '../api.js';
+import { Breakdown, points } from '../breakdown.js';
 import { Chart } from '../chart.js';
-import { counted, merge, usesOthers } from '../coverage.js';
+import { allAnswered, merge } from '../coverage.js';
 import { h } from '../dom.js';
-import { History } from '../history.js';
-import { Table } from '../table.js';
-import { bytes, bytesPerSecond, cores, duration, percent } from '../units.js';
+import { History, newest, pressures } from '../history.js';
+import { here } from '../state.js';
+import { Timeline } from '../timeline.js';
+import { bytesPerSecond, moment, percent } from '../units.js';
 import { problemList } from './debug.js';
-import { pressures } from './fleet.js';
-import { getPods, podColumns, podRows, podSeries } from './pods.js';
+
+// lookBack is how far the page searches for the end of a node, in seconds.
+const lookBack = 7 * 86400;
+
+// optional turns the failure of a query that only adds detail into {}.
+const optional = query => query.catch(error => error instanceof APIError && !(error instanceof TokenError) ? {} : Promise.reject(error));
 
 export class NodeView {
   constructor(page, name) {
-    Object.assign(this, { page, name, pages: own ? [] : ['nodes', name] });
-    const { time } = page.state;
-    this.history = new History(time, 300, response => response.nodes.map(node => [node.name, node.metrics]));
-    this.pods = new History(time, 60, podSeries);
-    this.cpu = new Chart(page, 'CPU', cores);
-    this.memory = new Chart(page, 'Memory', bytes);
+    Object.assign(this, { page, name, pages: own ? [] : ['nodes', name], path: `node/${encodeURIComponent(name)}` });
+    this.history = new History(page.state.time, points, response => response.nodes.map(node => [node.name, node.metrics]));
+    this.breakdown = new Breakdown(page, { of: 'pods', filter: { node: name } });
+    this.timeline = new Timeline(page, { node: name });
     this.pressure = new Chart(page, 'Pressure: time in which work waited', percent);
     this.network = new Chart(page, 'Network', bytesPerSecond);
-    this.table = new Table({ title: 'Pods', sort: 'memory', some: 20 });
     this.problems = h('div');
     this.kind = h('span', {}, 'node', debug ? [', ', h('a', { href: page.link('debug', ...this.pages) }, 'its debug pages')] : '');
     this.goneMark = h('span', { hidden: true }, 'node, gone from the cluster');
-    this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.problems,
-      h('div', { class: 'pair' }, this.cpu.element, this.memory.element, this.pressure.element, this.network.element), this.table.element);
+    this.fate = h('p', { class: 'fate', hidden: true });
+    this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.fate, this.problems, this.breakdown.charts, this.breakdown.table,
+      this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element));
+  }
+
+  async update(report) {
+    const { breakdown, timeline } = this;
+    await Promise.all([this.updateHistory(report).then(() => this.updateStatus(report)), breakdown.update(report), timeline.update(report)]);
+    breakdown.mark(timeline.marks);
+    this.showRates();
+  }
+
+  async updateHistory(report) {
+    const { page, name, history } = this;
+    if (!history.due) return;
+    const metrics = ['measured', 'cpu', 'memory', ...Object.keys(pressures), 'networkRx', 'networkTx'];
+    const response = await history.update(parameters => page.get(this.path, { ...parameters, metrics }));
+    report('charts', history.coverage);
+    const allocatable = history.series.get(name)?.cpu && response.nodes[0]?.allocatable; // an empty chart has no scale for it
+    const extras = metric => ({ levels: allocatable ? [{ label: 'allocatable', value: allocatable[metric] }] : [],
+      lines: [{ label: 'whole node', color: 'text', values: history.values(name, metric), history }] });
+    this.breakdown.overlay({ cpu: extras('cpu'), memory: extras('memory') });
+  }
+
+  // updateStatus finds out whether the node is running, missing or gone.
+  async updateStatus(report) {
+    const { page } = this;
+    // Only a node that is gone has history, but no current values to query.
+    const latest = await page.get(this.path, { latest: true }).catch(error => error.status === 404 ? null : error.coverage ? { nodes: [], coverage: error.coverage } : Promise.reject(error));
+    if (!page.state.time.start) report('current values', latest?.coverage ?? merge([]));
+    const status = !latest ? 'gone' : latest.nodes.length || allAnswered(latest.coverage) ? 'running' : 'missing';
+    this.goneMark.hidden = Boolean(latest);
+    this.kind.hidden = !latest;
+    if (debug && latest) this.updateProblems();
+    if (status === 'running') this.fate.hidden = true;
+    else if (status !== this.status) await this.showFate(status);
+    this.status = status;
   }
 
   // updateProblems shows the problems that the node's agent reports. It ignores
@@ -35,45 +73,32 @@ export class NodeView {
     this.problems.replaceChildren(problemList(problems ?? []));
   }
 
-  async update(report) {
-    const { page, name, history } = this;
-    if (debug && this.goneMark.hidden) this.updateProblems();
-    const metrics = ['measured', 'cpu', 'memory', ...Object.keys(pressures), 'networkRx', 'networkTx'];
-    if (history.due) {
-      const response = await history.update(parameters => page.get(`node/${encodeURIComponent(name)}`, { ...parameters, metrics }));
-      report('charts', history.coverage);
-      this.showCharts(history.series.get(name)?.cpu && response.nodes[0]?.allocatable); // an empty chart has no scale for it
+  // showFate describes the end of a node that is gone or missing, and links to
+  // its last minutes. It goes there if the user chose no time range, and the
+  // default one has no samples of a node that is gone.
+  async showFate(status) {
+    const { page, name } = this, search = { node: name, window: lookBack };
+    const [{ events = [] }, { items = [] }] = await Promise.all([
+      optional(page.get('event', { ...search, type: ['node_lost', 'node_ready', 'node_deleted', 'node_added'] })), optional(page.get('top/nodes', search))]);
+    // Events are newest first. Those before the node last came up do not matter.
+    const up = events.findIndex(({ type }) => type === 'node_ready' || type === 'node_added');
+    const when = type => events.slice(0, up < 0 ? undefined : up).find(event => event.type === type)?.time;
+    const lost = when('node_lost'), deleted = when('node_deleted'), last = items[0]?.last;
+    const end = last ?? lost ?? deleted, link = end && page.linkAt(end, 'node', name);
+    if (link && status === 'gone' && !/[?&](range|start)=/.test(location.hash) && Number.isNaN(newest(this.history.values(name, 'memory')))) {
+      location.replace(link);
+      return;
     }
-    if (this.pods.due) await this.pods.update(parameters => getPods(page, 'pod', { ...parameters, node: name }));
-    const live = !page.state.time.start, elsewhere = usesOthers(history.coverage);
-    // Only a node that is gone has history, but no current values to query.
-    const latest = live || elsewhere ? await page.get('pod', { latest: true, sum: true, node: name }).catch(error => error.status === 404 ? null : Promise.reject(error)) : undefined;
-    this.goneMark.hidden = latest !== null;
-    this.kind.hidden = latest === null;
-    report('history of pods', this.pods.coverage);
-    if (live) report('current values', latest?.coverage ?? merge([]));
-    if (live && latest && (latest.pods.length || latest.coverage.complete || !elsewhere)) this.showPods(podRows(this.pods, latest), latest.coverage);
-    else this.showPastPods(live);
+    const story = [lost && `lost at ${moment(lost, true)}`, deleted && `deleted at ${moment(deleted, true)}`].filter(Boolean).join(' and ');
+    this.fate.replaceChildren(h('b', {}, story ? `This node was ${story}.` : status === 'gone' ? 'This node has left the cluster.' : 'The node has no current values.'),
+      last ? ` Its last sample is from ${moment(last, true)}. ` : ' ',
+      link && here().time.at !== end ? h('a', { href: link }, 'Show its last minutes') : '');
+    this.fate.hidden = false;
   }
 
-  // showPastPods lists the pods that ran within the time range.
-  showPastPods(live) {
-    const rows = podRows(this.pods);
-    this.table.show(rows, { note: live && rows.length ? 'The node has no current values. These are the last ones of each pod.' : undefined,
-      title: counted(rows.length, 'pod', this.pods.coverage), columns: podColumns(this.page, rows) });
-  }
-
-  showCharts(allocatable) {
-    const { history, name } = this, levels = metric => allocatable ? [{ label: 'allocatable', value: allocatable[metric] }] : [];
-    this.cpu.show({ history, levels: levels('cpu'), lines: [{ label: 'CPU', color: 'line1', values: history.values(name, 'cpu') }] });
-    this.memory.show({ history, levels: levels('memory'), lines: [{ label: 'working set', color: 'line1', values: history.values(name, 'memory') }] });
-    this.pressure.show({ history, lines: Object.entries(pressures).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric).map(rate => rate / 1e6) })) });
-    this.network.show({ history, lines: [['networkRx', 'received'], ['networkTx', 'sent']].map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric) })) });
-  }
-
-  showPods(rows, coverage) {
-    // A node that does not respond can still have values for three slots.
-    const age = rows.length && coverage.missing.find(entry => entry.outcome === 'stale')?.ageSeconds;
-    this.table.show(rows, { note: age ? `These values are ${duration(age)} old.` : undefined, title: counted(rows.length, 'pod', coverage), columns: podColumns(this.page, rows) });
+  showRates() {
+    const { history, name, timeline: { marks } } = this;
+    this.pressure.show({ history, marks, lines: Object.entries(pressures).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric).map(rate => rate / 1e6) })) });
+    this.network.show({ history, marks, lines: [['networkRx', 'received'], ['networkTx', 'sent']].map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric) })) });
   }
 }

@@ -2,12 +2,11 @@
 import { states } from '../api.js';
 import { Chart } from '../chart.js';
 import { h } from '../dom.js';
-import { History, newest, quantile, resolution } from '../history.js';
+import { History, newest, pressures, quantile, resolution } from '../history.js';
 import { write } from '../state.js';
 import { Table } from '../table.js';
 import { Timeline } from '../timeline.js';
 import { brief, bytes, bytesPerSecond, cores, count, duration, moment, percent } from '../units.js';
-import { pressures } from './fleet.js';
 
 const colors = 6; // line1 to line6 in the style sheet
 

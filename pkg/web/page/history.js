@@ -24,7 +24,8 @@ const steps = [1, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200];
 // stepFor returns the shortest step, in seconds, that divides a range into at
 // most that many points. Steps of 900 and more are multiples of every
 // resolution.
-export const stepFor = (seconds, points) => steps.find(step => step % resolution === 0 && seconds / step <= points) ?? 7200;
+export const stepFor = (seconds, points) => steps.find(step => step % resolution === 0 && seconds / step <= points)
+  ?? 7200 * Math.ceil(seconds / 7200 / points);
 
 // A Retry schedules the repetition of a query whose response lacked nodes. The
 // delay doubles from 1 slot to 16, because a node may be down for days and the

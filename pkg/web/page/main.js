@@ -58,8 +58,6 @@ class Page {
 
   // option changes an option of this view, and shows it again.
   option(name, value) { go({ ...here(), options: { ...here().options, [name]: value } }); }
-
-  zoom = time => go({ ...here(), time });
 }
 
 function makeView() {

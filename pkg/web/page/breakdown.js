@@ -33,7 +33,7 @@ export class Breakdown {
     this.of = choices.includes(options.of) ? options.of : choices[0];
     this.parts = Object.entries(metrics).map(([metric, { title, unit }]) =>
       ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }), colors: new Map() }));
-    this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: time.start ? 'memoryChange' : 'memory', some, ordered: () => this.reorder() });
+    this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: time.start ? 'memoryChange' : 'memoryPeak', some, ordered: () => this.reorder() });
     this.choices = choices.map(kind => h('a', { 'data-of': kind, 'aria-current': kind === this.of ? 'true' : null }, kind));
     this.charts = h('div', { class: 'breakdown' },
       h('div', { class: 'tools' }, choices.length > 1 && h('nav', { class: 'choice', 'aria-label': 'Split by' }, h('span', {}, 'Split by'), this.choices),

@@ -7,7 +7,7 @@ import { Plot } from './plot.js';
 import { between, here, write } from './state.js';
 import { moment, withUnit } from './units.js';
 
-const maxRules = 12; // with more marks, their vertical lines would hide the data
+const maxRules = 8; // with more marks, their vertical lines would hide the data
 const maxTipRows = 12;
 
 // All charts of a page share one cursor. Dragging over a chart zooms in, and

@@ -4,7 +4,7 @@ import { between, here, write } from './state.js';
 import { count, moment } from './units.js';
 
 // byWeight lists the types of events. Merged marks take the shape of the first.
-const byWeight = ['node_lost', 'oom_kill', 'rollout', 'eviction', 'node_deleted', 'node_added', 'node_ready', 'failure', 'restart', 'warning'];
+const byWeight = ['node_lost', 'rollout', 'oom_kill', 'eviction', 'node_deleted', 'node_added', 'node_ready', 'failure', 'restart', 'warning'];
 const weight = ({ type }) => byWeight.includes(type) ? byWeight.indexOf(type) : byWeight.length;
 
 const apart = 22; // the least distance between marks, in pixels

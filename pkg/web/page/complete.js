@@ -4,7 +4,7 @@ import { Listbox, pause } from './listbox.js';
 
 const shown = 30; // suggestions in the list
 const fetched = 1000; // values of one label
-const typingPause = 100; // milliseconds
+const typingPause = 400; // milliseconds before the nodes are queried for a part of a value
 
 // lookBack limits the part of the period that is searched for labels, in
 // seconds, because nodes read all of it.
@@ -53,6 +53,7 @@ export class Completer {
   constructor(page, field, list) {
     Object.assign(this, { page, field });
     this.list = new Listbox(field, list, suggestion => this.insert(suggestion));
+    field.addEventListener('focus', () => this.names().catch(() => {})); // typing shows a failure
     field.addEventListener('input', () => this.suggest(false));
     for (const event of ['blur', 'pointerdown']) field.addEventListener(event, () => this.close());
     field.addEventListener('keydown', event => {
@@ -81,10 +82,9 @@ export class Completer {
     this.running.abort();
     const { signal } = this.running = new AbortController();
     try {
-      await pause(typingPause, signal);
       // Recorded names, which have colons, come last.
       const typed = context.typed.toLowerCase(), rank = ({ name }) => name === context.typed ? 0 : name.toLowerCase().startsWith(typed) ? 1 : name.includes(':') ? 3 : 2;
-      const all = await { name: this.names, label: this.labels, value: this.values }[context.kind].call(this, context);
+      const all = await { name: this.names, label: this.labels, value: this.values }[context.kind].call(this, context, signal);
       const found = all.filter(({ name }) => name.toLowerCase().includes(typed)).sort((a, b) => rank(a) - rank(b));
       if (!signal.aborted) this.list.show(found.slice(0, shown), found.length > shown ? ['There are more. Type more of the name.'] : []);
     } catch (error) {
@@ -144,11 +144,15 @@ export class Completer {
     return names.filter(name => name !== '__name__').map(name => ({ name, about: 'label', suffix: grouping ? '' : '="' }));
   }
 
-  async values({ metric, matchers, label, typed }) {
+  async values({ metric, matchers, label, typed }, signal) {
     if (!isName(label)) return [];
     const get = more => this.get(`label/${label}/values`, { ...this.series(metric, matchers, more), limit: fetched });
     let values = await get();
-    if (values.length === fetched && typed) values = await get(`${label}=~${JSON.stringify(`.*${literal(typed)}.*`)}`);
+    if (values.length === fetched && typed) {
+      this.list.close();
+      await pause(typingPause, signal);
+      values = await get(`${label}=~${JSON.stringify(`.*${literal(typed)}.*`)}`);
+    }
     return values.map(name => ({ name }));
   }
 }

@@ -2,7 +2,7 @@
 import { APIError, now } from './api.js';
 import { Listbox, pause } from './listbox.js';
 
-const shown = 30; // suggestions in the list
+const shown = 12; // suggestions in the list
 const fetched = 1000; // values of one label
 const typingPause = 400; // milliseconds before the nodes are queried for a part of a value
 

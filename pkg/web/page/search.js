@@ -27,6 +27,9 @@ const aPod = ({ namespace, name }) => ({ path: ['pod', namespace, name], name: `
 const aWorkload = ({ namespace, workload: { kind, name } }) => ({ path: ['workload', namespace, kind, name], name: `${namespace}/${name}`, about: kind });
 const key = ({ path }) => path.join('/');
 
+// wider is suggested if a shorter period has no match.
+const wider = { path: [], name: 'Search the last 24 hours', time: { range: '24h', seconds: 86400 } };
+
 // A Search collects the matches of one text.
 class Search {
   matches = new Map();
@@ -52,9 +55,11 @@ class Search {
   }
 
   // add keeps the first match of each object, so one that exists now is not gone.
-  add(match, { gone, last } = {}) {
+  add(match, { gone, last, node } = {}) {
     if (!match.name.toLowerCase().includes(this.text) || this.matches.has(key(match))) return;
-    this.matches.set(key(match), gone ? { ...match, gone, about: `${match.about}, gone${last ? ` since ${moment(last)}` : ''}` } : match);
+    // A pod on a missing node may still run.
+    const word = gone && this.coverages.some(({ missing }) => missing.some(entry => entry.node === node)) ? 'unknown' : 'gone';
+    this.matches.set(key(match), gone ? { ...match, gone, about: `${match.about}, ${word}${last ? ` since ${moment(last)}` : ''}` } : match);
   }
 
   async current() {
@@ -103,7 +108,12 @@ export function addSearch(form) {
     busy.textContent = listed = '';
   }
 
-  function open({ path }) {
+  function open({ path, time }) {
+    if (time) {
+      close();
+      location.hash = write({ ...here(), time });
+      return look(false);
+    }
     input.value = '';
     close();
     input.blur();
@@ -113,7 +123,10 @@ export function addSearch(form) {
   // show keeps a selection that the user has moved.
   function show(search, done) {
     const { suggestions, notes } = search.result(), moved = listed === search.text && list.at > 0 && key(list.selected);
-    if (done && !suggestions.length && !notes.length) notes.push('Nothing found in this period');
+    if (done && !suggestions.length && !notes.length) {
+      notes.push('Nothing found in this period');
+      if (here().time.seconds < wider.time.seconds) suggestions.push(wider);
+    }
     list.show(suggestions, notes, Math.max(0, suggestions.findIndex(suggestion => key(suggestion) === moved)));
     listed = search.text;
     busy.textContent = done ? '' : 'Searching the period…';
@@ -132,7 +145,7 @@ export function addSearch(form) {
         await step.call(search);
         signal.throwIfAborted();
         show(search, done);
-        if (submitted && list.selected) return open(list.selected);
+        if (submitted && list.selected && list.selected !== wider) return open(list.selected);
       }
     } catch (error) {
       if (!signal.aborted) throw error;

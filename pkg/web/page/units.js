@@ -2,7 +2,7 @@
 // highest one. In tables, each cell has its own unit.
 import { wall } from './zone.js';
 
-const round = (value, top) => value.toFixed(top >= 100 ? 0 : top >= 10 ? 1 : 2);
+const round = (value, top) => value.toFixed(top >= 100 ? 0 : top >= 10 ? 1 : 2).replace(/^-(?=[0.]+$)/, '');
 
 // A scale has a unit's name and formats values in that unit.
 const scale = (name, size, top) => ({ name, size, write: value => Number.isFinite(value) ? round(value / size, top / size) : '–' });

@@ -16,6 +16,19 @@ const maxPoints = 49_000;
 // silence is the number of slots without a sample after which a pod counts as gone.
 const silence = 4;
 
+// endings explains Kubernetes' reasons for the end of a pod.
+const endings = {
+  Completed: 'it ran to completion',
+  Deleted: 'it was deleted',
+  Evicted: 'it was evicted',
+  DeadlineExceeded: 'it ran longer than its deadline',
+  DeletionByPodGC: 'it was deleted because its node was gone',
+  DeletionByTaintManager: 'it was evicted because of a taint on its node, as when the node is not ready',
+  EvictionByEvictionAPI: 'it was evicted on request, as when a node is drained',
+  PreemptionByScheduler: 'it was preempted for a pod of higher priority',
+  TerminationByKubelet: 'its kubelet ended it, as when the node is short of resources or shuts down',
+};
+
 export class PodView {
   constructor(page, namespace, name) {
     Object.assign(this, { page, namespace, name });
@@ -81,14 +94,17 @@ export class PodView {
     });
   }
 
-  showUnknown() {
+  showUnknown(text = '') {
     const { path, time } = this.page.state;
     this.content.hidden = true;
-    this.verdict.replaceChildren(time.range === '24h' ? '' : h('a', { href: write({ path, time: { range: '24h' } }) }, 'Look for it in the last 24 hours'));
+    this.verdict.replaceChildren(text, time.range === '24h' ? '' : h('a', { href: write({ path, time: { range: '24h' } }) }, 'Look for it in the last 24 hours'));
   }
 
   show() {
     const { page, namespace, containers: history, state: { node, workload, labels = {} } } = this;
+    if (!this.state.name && history.coverage.complete) {
+      return this.showUnknown(`No pod of this name has samples in this period.${this.stateError ? ` Its state is unknown: ${this.stateError}.` : ''} `);
+    }
     this.where.replaceChildren(h('span', {},
       workload && workload.kind !== 'Pod' && [`, of ${workload.kind} `, h('a', { href: page.link('workload', namespace, workload.kind, workload.name) }, workload.name)],
       node ? [', on ', h('a', { href: page.link('node', node) }, node)] : ''));
@@ -111,15 +127,15 @@ export class PodView {
     const kills = [...this.ends.values()].filter(end => end.reason === 'OOMKilled').sort((a, b) => a.finished - b.finished), kill = kills.at(-1);
     const errors = ended ? rows.filter(row => row.state === 'terminated' && !['Completed', 'OOMKilled'].includes(row.reason)) : [];
     const limit = kill && rows.find(row => row.name === kill.container)?.limits?.memory;
-    const quiet = sampled < history.last - Math.max(silence * resolution, history.step) && history.coverage.complete;
+    const quiet = sampled < (ended ?? history.last) - Math.max(silence * resolution, history.step) && history.coverage.complete;
     return [
-      ended ? [h('b', { class: failed ? 'warm' : null }, 'Ended'), ' at ', at(ended), endReason ? `: ${endReason}.` : '.']
+      ended ? [h('b', { class: failed ? 'warm' : null }, 'Ended'), ' at ', at(ended), Object.hasOwn(endings, endReason) ? `: ${endings[endReason]} (${endReason}).` : endReason ? `: ${endReason}.` : '.']
         : phase && [h('b', { class: phase === 'Running' && !waiting.length ? null : 'warm' }, phase === 'Running' && waiting.length ? 'Not ready' : phase), page.state.time.end ? ' at the end of this period' : '', node ? '.' : ', not scheduled to a node.'],
       ...waiting.map(({ name, reason }) => `Container ${name} is waiting: ${reason}.`),
       ...errors.map(({ name, reason }) => `Container ${name} ended${reason ? ` with ${reason}` : ''}.`),
       kill && [h('span', { class: 'warm' }, `${count(kills.length, 'OOM kill')} in this period`), kills.length > 1 ? ', the last at ' : ', at ', at(kill.finished),
         limit ? `; the memory limit of ${kill.container} is ${brief(bytes, limit)}.` : '.'],
-      !ended && quiet && [phase ? 'Its last sample is from ' : [h('b', {}, 'Gone'), ': its last sample is from '], at(sampled), '.'],
+      quiet && [phase ? 'Its last sample is from ' : [h('b', {}, 'Gone'), ': its last sample is from '], at(sampled), '.'],
       !sampled && history.coverage.complete && 'It has no samples in this period.',
       created && h('span', { class: 'soft' }, `Created ${moment(created)}.`),
       this.stateError && (states || quiet) && h('span', { class: 'soft' }, `Its state is ${phase ? 'possibly outdated' : 'unknown'}: ${this.stateError}.`),

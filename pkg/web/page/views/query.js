@@ -100,13 +100,13 @@ export class QueryView {
     this.page.showStatus(`${notes.length ? `The result has ${count(notes.length, 'warning')}` : 'The result is complete'}, ${moment(steps.last, true)}`, notes.length ? 'incomplete' : 'complete');
 
     const { common, own } = splitLabels(result.map(({ metric }) => metric));
-    const rows = result.map(({ values }, i) => ({ name: own[i], ...readSeries(values ?? [], steps) }));
+    const rows = result.map(({ values }, i) => ({ ...own[i], ...readSeries(values ?? [], steps) }));
     const largest = rows.toSorted((a, b) => b.size - a.size).slice(0, drawn);
     largest.slice(0, colored).forEach((row, i) => { row.color = `line${i + 1}`; });
     this.result.hidden = false;
     this.chart.show({ title: rows.length > drawn ? `The largest ${drawn} of ${count(rows.length, 'series', 'series')}` : 'Result', history: steps,
       emptyText: rows.length ? 'No value is a finite number' : 'No series matches in this time range',
-      lines: largest.map(({ name, color, values }) => color ? { label: name, color, values } : { color: 'border', values }) });
+      lines: [...largest.slice(colored).map(({ values }) => ({ color: 'border', values })), ...largest.slice(0, colored)] });
     const column = (name, title, minor) => ({ key: name, title, number: true, class: minor && 'minor', value: row => row[name], cell: row => number(row[name]) });
     this.table.show(rows, { title: (truncated ? 'The first ' : '') + count(rows.length, 'series', 'series'),
       note: rows.length ? [common && ['All series match ', h('code', {}, common), '. '], `The query is evaluated every ${duration(steps.step)}.`] : undefined,
@@ -144,7 +144,7 @@ function readSeries(samples, { first, last, step, size }) {
 }
 
 // splitLabels formats the labels that all of several series share, and the
-// others of each.
+// others of each as its name and, shorter, its label in the legend.
 function splitLabels(all) {
   const shared = name => all.length > 1 && all.every(labels => labels[name] === all[0][name]);
   const common = Object.keys(all[0] ?? {}).filter(shared);
@@ -153,7 +153,11 @@ function splitLabels(all) {
     const inner = Object.entries(others).map(([name, value]) => `${name}=${JSON.stringify(value)}`).join(', ');
     return metric && !inner ? metric : `${metric}{${inner}}`;
   };
-  return { common: common.length ? format(all[0], name => common.includes(name)) : '', own: all.map(labels => format(labels, name => !common.includes(name))) };
+  const own = labels => {
+    const name = format(labels, name => !common.includes(name)), values = Object.keys(labels).filter(name => !common.includes(name)).map(name => labels[name]);
+    return { name, label: [...new Set(values)].join(', ') || 'value' };
+  };
+  return { common: common.length ? format(all[0], name => common.includes(name)) : '', own: all.map(own) };
 }
 
 // number keeps all digits before the point, and at least four in all.

@@ -1,6 +1,6 @@
 // The search field. It suggests the objects that exist now, and then adds those
 // of the selected period.
-import { APIError, get, period, states } from './api.js';
+import { APIError, get, now, period, states } from './api.js';
 import { allAnswered, merge, unsearched } from './coverage.js';
 import { Listbox, pause } from './listbox.js';
 import { here, write } from './state.js';
@@ -18,6 +18,9 @@ const shown = 6;
 // fetched is the number of the period's pods among which gone pods and
 // workloads are found.
 const fetched = 200;
+
+// backOff is more than the longest wait of a container in a crash loop, in seconds.
+const backOff = 360;
 
 const kinds = ['node', 'ns', 'workload', 'pod'];
 
@@ -55,11 +58,15 @@ class Search {
   }
 
   // add keeps the first match of each object, so one that exists now is not gone.
-  add(match, { gone, last, node } = {}) {
+  add(match, item = {}) {
     if (!match.name.toLowerCase().includes(this.text) || this.matches.has(key(match))) return;
-    // A pod on a missing node may still run.
-    const word = gone && this.coverages.some(({ missing }) => missing.some(entry => entry.node === node)) ? 'unknown' : 'gone';
-    this.matches.set(key(match), gone ? { ...match, gone, about: `${match.about}, ${word}${last ? ` since ${moment(last)}` : ''}` } : match);
+    this.matches.set(key(match), item.gone ? { ...match, gone: true, about: `${match.about}, ${this.fate(item)}${item.last ? ` since ${moment(item.last)}` : ''}` } : match);
+  }
+
+  // fate describes an item without a sample at the end of the period.
+  fate({ node, restarts, last }) {
+    if (this.coverages.some(({ missing }) => missing.some(entry => entry.node === node))) return 'unknown';
+    return restarts && last > (here().time.end ?? now()) - backOff ? 'not running' : 'gone';
   }
 
   async current() {

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/timeline"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/triage"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/workloads"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
@@ -114,6 +115,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
+			Problems: &triage.Source{Fleet: source, Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

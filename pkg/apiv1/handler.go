@@ -32,6 +32,8 @@ type Config struct {
 	Workloads Workloads
 	// Events, if not nil, serves the event routes. Agents leave it nil.
 	Events Events
+	// Problems, if not nil, serves the problem routes. Agents leave it nil.
+	Problems Problems
 	// Rankings, if not nil, serves the top route.
 	Rankings Rankings
 	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
@@ -85,6 +87,8 @@ func (h *handler) routes() map[string]gin.HandlerFunc {
 		"/api/v1/pod/:namespace/:pod":             h.pods,
 		"/api/v1/pod/:namespace/:pod/:container":  h.pods,
 		"/api/v1/top/:level":                      h.top,
+		"/api/v1/problem":                         h.problems,
+		"/api/v1/problem/:namespace":              h.problems,
 		"/api/v1/workload":                        h.workloads,
 		"/api/v1/workload/:namespace":             h.workloads,
 		"/api/v1/workload/:namespace/:kind/:name": h.workloads,

@@ -257,7 +257,7 @@ func TestBadParameters(t *testing.T) {
 		"window=abc":              `"window": "abc"`,
 		"window=-5m":              `"window"`,
 		"window=0":                `"window"`,
-		"start=yesterday":         `"start": "yesterday"`,
+		"start=lately":            `"start": "lately"`,
 		"end=1795230885000":       "not milliseconds",
 		"start=5&end=4":           `"start"`,
 		"start=1&end=2&window=5m": `"window"`,

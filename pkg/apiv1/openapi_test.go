@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state/events"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 )
 
@@ -35,8 +36,8 @@ func parameters() []parameter {
 	return []parameter{
 		{"window", all, typed("string"), "1h", "The length of the period, before now or `end`, or after `start`. The default is " +
 			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or " + strings.TrimSuffix(workloadWindow.String(), "0m0s") + " for workloads, or 1h for events and `top`."},
-		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive, in Unix seconds or RFC 3339."},
-		{"end", all, typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in Unix seconds or RFC 3339. The default is now."},
+		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive: Unix seconds, RFC 3339 or [another form](../api.md#times-and-durations)."},
+		{"end", all, typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in the same forms. The default is now."},
 		{"step", series + " top", typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
 			"A step is a multiple of the resolution. A period has at most " + strconv.Itoa(maxSteps) + " steps, or " + strconv.Itoa(top.MaxSteps) + " for `top`."},
 		{"agg", series, oneOf("mean", "max", "min", "last"), "max", "How the slots of a step are combined. For counters, `mean` returns the last value."},
@@ -51,11 +52,11 @@ func parameters() []parameter {
 		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](../states.md#events), separated by commas."},
 		{"workload", "pod event top", typed("string"), "Deployment/cart", "Return only the pods or events of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
-		{"limit", "node pod workload event", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
-			". With `sort` or `q`, and for events, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
+		{"limit", "node pod workload event problem", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
+			". With `sort` or `q`, and for events and problems, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
 		{"q", series + " workload top", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
-		{"partial", all, text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
-		{"timeout", all, typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
+		{"partial", all + " problem", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
+		{"timeout", all + " problem", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
 			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads and `top`."},
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
@@ -96,6 +97,8 @@ var summaries = map[string]string{
 	"/api/v1/pod/:namespace":                  "The pods of a namespace",
 	"/api/v1/pod/:namespace/:pod":             "One pod",
 	"/api/v1/pod/:namespace/:pod/:container":  "One container",
+	"/api/v1/problem":                         "What is wrong in the cluster now, worst first",
+	"/api/v1/problem/:namespace":              "What is wrong in a namespace now",
 	"/api/v1/top/:level":                      "Statistics of `nodes`, `namespaces`, `workloads`, `pods` or `containers` over a period",
 	"/api/v1/workload":                        "The requests, limits and usage of all workloads",
 	"/api/v1/workload/:namespace":             "The requests, limits and usage of a namespace's workloads",
@@ -148,7 +151,7 @@ func openAPI(t *testing.T) object {
 		}
 		if kindOf(route) == "workload" {
 			body["text/csv"] = object{"schema": typed("string")}
-		} else if kindOf(route) != "event" && kindOf(route) != "top" {
+		} else if kindOf(route) != "problem" && kindOf(route) != "event" && kindOf(route) != "top" {
 			responses["304"] = object{"description": "The `ETag` in `If-None-Match` is current."}
 		}
 		paths[template(route)] = object{"get": object{"operationId": id, "summary": summaries[route], "parameters": list, "responses": responses}}
@@ -193,9 +196,12 @@ func schemas(t *testing.T) object {
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text})
 	ranking := schemaOf(reflect.TypeFor[top.Result]())["properties"].(object)
 	ranking["coverage"] = ref("Coverage")
+	wrong := schemaOf(reflect.TypeFor[problems.List]())["properties"].(object)
+	wrong["coverage"] = ref("Coverage")
 	return object{
-		"Tops":  record(ranking, "items", "total", "coverage"),
-		"Nodes": list("nodes", "Node"), "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
+		"Problems": record(wrong, "problems", "total", "counts", "coverage"),
+		"Tops":     record(ranking, "items", "total", "coverage"),
+		"Nodes":    list("nodes", "Node"), "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
 		"Node":      record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
 		"Pod":       record(pod, "namespace", "name", "node"),
 		"Container": record(container, "name", "metrics"),
@@ -268,7 +274,7 @@ func schemaOf(t reflect.Type) object {
 		fields, required := object{}, []string(nil)
 		for _, f := range reflect.VisibleFields(t) {
 			name, _, optional := strings.Cut(f.Tag.Get("json"), ",")
-			if f.Anonymous || name == "-" {
+			if f.Anonymous || !f.IsExported() || name == "-" {
 				continue
 			}
 			if fields[name] = schemaOf(f.Type); !optional {

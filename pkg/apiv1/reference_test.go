@@ -39,7 +39,7 @@ func TestReferenceAPI(t *testing.T) {
 	for _, route := range Routes() {
 		page += golden.Row(golden.Code(template(route)), summaries[route])
 	}
-	page += "\n## Parameters\n\nA duration is a number of seconds, or a text such as `90s` or `24h`. An unknown or repeated parameter is an error.\n\n" +
+	page += "\n## Parameters\n\nA duration is a number of seconds, or a text such as `90s` or `1d12h`. An unknown or repeated parameter is an error.\n\n" +
 		golden.Header("parameter", "routes", "values", "default", "meaning")
 	for _, p := range parameters() {
 		values, _ := p.schema["enum"].([]string)
@@ -69,7 +69,7 @@ func request(source *fake, route, parameters string) *httptest.ResponseRecorder 
 	path := strings.NewReplacer(":node", "node-1", ":namespace", "shop", ":pod", "cart", ":container", "cart", ":level", "pods", ":kind", "Deployment", ":name", "cart").Replace(route)
 	w := httptest.NewRecorder()
 	New(Config{
-		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{},
+		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{}, Problems: new(someProblems),
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
 		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
 	}, source).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?"+parameters, nil))
@@ -138,7 +138,11 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 			if kind == "node" {
 				source = nodeFleet(t)
 			}
-			w, name := request(source, route, span+more), strings.ToUpper(kind[:1])+kind[1:]+"s"
+			period := span
+			if kind == "problem" {
+				period = ""
+			}
+			w, name := request(source, route, period+more), strings.ToUpper(kind[:1])+kind[1:]+"s"
 			if w.Code != http.StatusOK && more != "" {
 				name = "Error"
 			}

@@ -1,0 +1,91 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// agentStart is the time that an agent may take to start on a node that has become ready, in seconds.
+const agentStart = 120
+
+// A Load holds the used shares of a node's allocatable resources.
+type Load struct {
+	Node        string
+	CPU, Memory float64
+}
+
+func aboutNode(name string, t Type, s Severity, detail string) Problem {
+	return Problem{Type: t, Severity: s, Kind: state.KindNode, Name: name, Node: name, Detail: detail}
+}
+
+// notReady reports whether a node is known not to be ready. The node may be nil.
+func notReady(node *state.Object) bool {
+	return node != nil && slices.Contains([]string{"False", "Unknown"}, condition(node.Node.Conditions, "Ready").Status)
+}
+
+// leaving reports whether a node is being removed on purpose.
+func leaving(node *state.Object) bool {
+	return node.Deleting != 0 || slices.ContainsFunc(node.Node.Taints, func(t state.Taint) bool {
+		return t.Key == "ToBeDeletedByClusterAutoscaler" || t.Key == "karpenter.sh/disrupted"
+	})
+}
+
+func nodesNotReady(f *Facts) (all []Problem) {
+	for name, node := range f.Nodes {
+		ready := condition(node.Node.Conditions, "Ready")
+		if starting := ready.Status == "False" && f.Now-node.Created < patience; !notReady(node) || starting || leaving(node) {
+			continue
+		}
+		p := aboutNode(name, NodeNotReady, Critical, "The kubelet reports that the node is not ready.")
+		if ready.Status == "Unknown" {
+			p.Detail = "The node is not ready, because its kubelet has stopped reporting to Kubernetes."
+		}
+		p.Since, p.Reason = ready.Since, ready.Reason
+		all = append(all, p)
+	}
+	return all
+}
+
+func nodesMissing(f *Facts) (all []Problem) {
+	for _, m := range f.Missing {
+		if m.Outcome == coverage.Stale || m.Outcome == coverage.Canceled { // An agent that restarts is stale.
+			continue
+		}
+		p := aboutNode(m.Node, NodeMissing, Critical, fmt.Sprintf("The node has no recent samples (%s).", m.Outcome))
+		if node := f.Nodes[m.Node]; node != nil {
+			ready := condition(node.Node.Conditions, "Ready")
+			if notReady(node) || leaving(node) || f.Now-max(node.Created, ready.Since) < agentStart {
+				continue
+			}
+			p.Severity, p.Detail = Warning, fmt.Sprintf("The node has no recent samples (%s), but Kubernetes does not report it as down.", m.Outcome)
+		}
+		p.Since = m.DownSince
+		all = append(all, p)
+	}
+	return all
+}
+
+func hotNodes(f *Facts) (all []Problem) {
+	for _, l := range f.Loads {
+		var used string
+		switch {
+		case notReady(f.Nodes[l.Node]), max(l.CPU, l.Memory) < Full:
+			continue
+		case l.Memory < Full:
+			used = percent(l.CPU) + " of its allocatable CPU"
+		case l.CPU < Full:
+			used = percent(l.Memory) + " of its allocatable memory"
+		default:
+			used = percent(l.CPU) + " of its allocatable CPU and " + percent(l.Memory) + " of its memory"
+		}
+		p := aboutNode(l.Node, NodeHot, Warning, "The node uses "+used+".")
+		p.weight = max(l.CPU, l.Memory)
+		all = append(all, p)
+	}
+	return all
+}
+
+func percent(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }

@@ -1,0 +1,151 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const (
+	// stableRun is the length of a run after which the kubelet resets its backoff, in seconds.
+	stableRun = 600
+	// startRetry is the time in which a new pod may fail to start, in seconds. Registries throttle pulls, and
+	// a Secret may be created just after its pod.
+	startRetry = 60
+)
+
+func aboutPod(name Name, o *state.Object, container string, t Type, s Severity) Problem {
+	return Problem{
+		Type: t, Severity: s, Kind: state.KindPod, Namespace: name.Namespace, Name: name.Name, Container: container,
+		Node: o.Pod.Node, Workload: o.Workload(name.Name),
+	}
+}
+
+// active reports whether a pod should run, and its state is current. That of a pod on a failed node is
+// outdated, and the node has its own entry.
+func (f *Facts) active(o *state.Object) bool {
+	return o.Deleting == 0 && !o.Pod.Finished() && !notReady(f.Nodes[o.Pod.Node])
+}
+
+func specOf(o *state.Object, container string) state.Container {
+	if i := slices.IndexFunc(o.Pod.Spec.Containers, func(c state.Container) bool { return c.Name == container }); i >= 0 {
+		return o.Pod.Spec.Containers[i]
+	}
+	return state.Container{}
+}
+
+// failingPods finds the containers that crash or cannot start. A pod without any may be pending for another reason.
+func failingPods(f *Facts) (all []Problem) {
+	for name, o := range f.Pods {
+		if !f.active(o) {
+			continue
+		}
+		before := len(all)
+		for i := range o.Pod.Containers {
+			c := &o.Pod.Containers[i]
+			if p, ok := cannotStart(f.Now, name, o, c); ok {
+				all = append(all, p)
+			} else if crashLooping(f.Now, o, c) {
+				all = append(all, crashLoop(name, o, c))
+			}
+		}
+		if len(all) == before && o.Pod.Phase == "Pending" {
+			if p, ok := pending(f.Now, name, o); ok {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
+
+// crashLooping reports whether a container is in a crash loop. The kubelet reports one only while the
+// container waits, not while it runs or has just ended.
+func crashLooping(now int64, o *state.Object, c *state.ContainerStatus) bool {
+	switch last := cmp.Or(c.Terminated, c.Last); {
+	case c.Waiting == "CrashLoopBackOff", c.Waiting == "RunContainerError":
+		return true
+	case c.Restarts < 2, last == nil, length(last) >= stableRun:
+		return false
+	case c.Terminated != nil:
+		role, policy := specOf(o, c.Name).Role, cmp.Or(o.Pod.Spec.RestartPolicy, "Always")
+		return role == state.Sidecar || last.ExitCode != 0 && policy != "Never" || role == state.Main && policy == "Always"
+	default: // A container that clearly outlasts its previous run has recovered.
+		return c.Running != 0 && now-c.Running < min(2*length(last)+30, stableRun)
+	}
+}
+
+// length returns the length of a run in seconds. A container that failed to start has no start time.
+func length(t *state.Termination) int64 {
+	if t.Started <= 0 {
+		return 0
+	}
+	return t.Finished - t.Started
+}
+
+func crashLoop(name Name, o *state.Object, c *state.ContainerStatus) Problem {
+	p := aboutPod(name, o, c.Name, CrashLoop, Critical)
+	what, how := "Container", "failing"
+	if specOf(o, c.Name).Role == state.Init {
+		what = "Init container"
+	}
+	if last := cmp.Or(c.Terminated, c.Last); last != nil {
+		p.Reason, how = last.Reason, fmt.Sprint("exiting with code ", last.ExitCode)
+	}
+	if p.Reason == state.OOMKilled {
+		how = "being killed for lack of memory"
+	}
+	p.Detail = fmt.Sprintf("%s %s keeps %s, and has been restarted %s.", what, c.Name, how, times(int(c.Restarts)))
+	p.weight = float64(c.Restarts)
+	return p
+}
+
+func times(n int) string {
+	if n == 1 {
+		return "once"
+	}
+	return obs.Count(n, "time")
+}
+
+func cannotStart(now int64, name Name, o *state.Object, c *state.ContainerStatus) (Problem, bool) {
+	var why string
+	switch c.Waiting {
+	case "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "ImageInspectError", "InvalidImageName":
+		why = "its image " + cmp.Or(specOf(o, c.Name).Image, c.Image) + " is not available"
+	case "CreateContainerConfigError":
+		why = "its configuration is invalid or needs a missing Secret or ConfigMap"
+	case "CreateContainerError":
+		why = "the runtime fails to create it"
+	}
+	if why == "" || now-max(o.Created, o.Pod.Started) < startRetry {
+		return Problem{}, false
+	}
+	p := aboutPod(name, o, c.Name, CannotStart, Critical)
+	p.Reason, p.Detail = c.Waiting, fmt.Sprintf("Container %s cannot start, because %s.", c.Name, why)
+	return p, true
+}
+
+// pending returns the problem of a pending pod that has waited too long. A pod with a scheduling gate
+// waits on purpose.
+func pending(now int64, name Name, o *state.Object) (Problem, bool) {
+	scheduled := condition(o.Pod.Conditions, "PodScheduled")
+	p := aboutPod(name, o, "", Pending, Warning)
+	if o.Pod.Node == "" {
+		p.Since, p.Reason, p.Detail = o.Created, scheduled.Reason, "The pod is waiting for a node."
+		if p.Reason == "Unschedulable" {
+			p.Detail = "The scheduler finds no node for the pod."
+		}
+	} else {
+		p.Since, p.Detail = max(o.Created, scheduled.Since), "The pod has a node, but its containers have not started."
+		for _, c := range o.Pod.Containers {
+			p.Reason = cmp.Or(p.Reason, c.Waiting)
+			if c.Running != 0 && specOf(o, c.Name).Role == state.Init {
+				p.Detail = "The pod is waiting for its init container " + c.Name + "."
+			}
+		}
+	}
+	p.weight = float64(now - p.Since)
+	return p, now-p.Since >= patience && p.Reason != "SchedulingGated"
+}

@@ -1,0 +1,67 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// exhausted is the used share of a volume at which writes are about to fail.
+const exhausted = 0.99
+
+// A Volume is the newest sample of a persistent volume claim.
+type Volume struct {
+	Claim Name
+	Node  string
+	// Space and Inodes are the shares that are no longer available, or 0 if they are unknown.
+	Space, Inodes float64
+	// Available is in bytes.
+	Available uint64
+}
+
+// fullVolumes omits the claims that all pods mount read-only, which cannot fill up.
+func fullVolumes(f *Facts) (all []Problem) {
+	if len(f.Volumes) == 0 {
+		return nil
+	}
+	writers := f.writers()
+	for _, v := range f.Volumes {
+		p := Problem{Type: VolumeFull, Severity: Warning, Kind: state.KindClaim, Namespace: v.Claim.Namespace, Name: v.Claim.Name, Node: v.Node}
+		writer, mounted := writers[v.Claim]
+		if p.weight = max(v.Space, v.Inodes); p.weight < Full || mounted && writer == "" {
+			continue
+		}
+		if mounted {
+			p.Workload = f.Pods[Name{p.Namespace, writer}].Workload(writer)
+		}
+		if p.weight >= exhausted {
+			p.Severity = Critical
+		}
+		p.Detail = fmt.Sprintf("The volume is %s full, with %s left.", percent(v.Space), obs.Bytes(int64(v.Available)))
+		if v.Inodes > v.Space {
+			p.Detail = fmt.Sprintf("The volume has used %s of its inodes.", percent(v.Inodes))
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// writers returns the last pod by name that may write to each mounted claim, or "" if none may.
+func (f *Facts) writers() map[Name]string {
+	writers := map[Name]string{}
+	for pod, o := range f.Pods {
+		if o.Pod.Finished() {
+			continue
+		}
+		for _, c := range o.Pod.Spec.Claims {
+			claim, writer := Name{pod.Namespace, cmp.Or(c.Name, pod.Name+"-"+c.Volume)}, pod.Name
+			if c.ReadOnly {
+				writer = ""
+			}
+			writers[claim] = max(writers[claim], writer)
+		}
+	}
+	return writers
+}

@@ -18,7 +18,8 @@ export const period = ({ start, end, seconds }) => start ? { start, end } : { wi
 
 // A Pace schedules a query of a whole period. Its cost grows with the period and
 // the cluster, so it is repeated every slot only up to an hour of 200 nodes, and
-// at least every 120 slots. A past period is repeated only while incomplete.
+// at least every 120 slots. A past period is not repeated. An incomplete response
+// is retried in either case.
 export class Pace {
   next = 0;
   retry = new Retry();
@@ -30,8 +31,7 @@ export class Pace {
   after(coverage) {
     this.slots = Math.min(120, Math.ceil(this.time.seconds / 3600 * Math.max(1, coverage.expected / 200)));
     this.retry.after(coverage);
-    const regular = newestSlot() + this.slots * resolution;
-    this.next = this.time.start ? Math.max(regular, this.retry.at) : regular;
+    this.next = Math.min(this.retry.at, this.time.start ? Infinity : newestSlot() + this.slots * resolution);
   }
 }
 
@@ -76,9 +76,9 @@ export function statColumns(time, rows, sorted, share = () => NaN) {
 }
 
 // ending describes an item without samples at the end of the period. It may
-// still exist if its node did not respond.
-export function ending({ gone, last, node }, coverage) {
+// still exist if its node did not respond, or if it waits for another restart.
+export function ending({ gone, last, node, restarts }, coverage) {
   if (!gone) return '';
   const certain = allAnswered(coverage) || (node && !coverage.notListed && !coverage.missing.some(entry => entry.node === node));
-  return [certain && 'gone', last && `last seen ${moment(last)}`].filter(Boolean).join(', ');
+  return [certain && (restarts ? 'not running' : 'gone'), last && `last seen ${moment(last)}`].filter(Boolean).join(', ');
 }

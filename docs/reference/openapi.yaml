@@ -15,8 +15,8 @@ components:
         - last
         type: string
     end:
-      description: The end of the period, inclusive, in Unix seconds or RFC 3339.
-        The default is now.
+      description: The end of the period, inclusive, in the same forms. The default
+        is now.
       example: "2026-11-21T03:14:45Z"
       in: query
       name: end
@@ -61,7 +61,7 @@ components:
         type: boolean
     limit:
       description: Return at most this many items, up to 1000. With `sort` or `q`,
-        and for events, the default is 100. `total` counts all items.
+        and for events and problems, the default is 100. `total` counts all items.
       example: 10
       in: query
       name: limit
@@ -121,7 +121,8 @@ components:
         - memory
         type: string
     start:
-      description: The start of the period, inclusive, in Unix seconds or RFC 3339.
+      description: 'The start of the period, inclusive: Unix seconds, RFC 3339 or
+        [another form](../api.md#times-and-durations).'
       example: "1795230000"
       in: query
       name: start
@@ -970,6 +971,86 @@ components:
       required:
       - timestamp
       type: object
+    Problems:
+      properties:
+        counts:
+          additionalProperties:
+            format: int64
+            type: integer
+          type: object
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        problems:
+          items:
+            properties:
+              container:
+                type: string
+              count:
+                format: int64
+                type: integer
+              detail:
+                type: string
+              kind:
+                type: string
+              message:
+                type: string
+              name:
+                type: string
+              namespace:
+                type: string
+              node:
+                type: string
+              reason:
+                type: string
+              severity:
+                type: string
+              since:
+                format: int64
+                type: integer
+              type:
+                type: string
+              workload:
+                properties:
+                  kind:
+                    type: string
+                  name:
+                    type: string
+                required:
+                - kind
+                - name
+                type: object
+            required:
+            - type
+            - severity
+            - kind
+            - name
+            - count
+            - detail
+            type: object
+          type: array
+        total:
+          format: int64
+          type: integer
+        unchecked:
+          items:
+            properties:
+              types:
+                items:
+                  type: string
+                type: array
+              why:
+                type: string
+            required:
+            - types
+            - why
+            type: object
+          type: array
+      required:
+      - problems
+      - total
+      - counts
+      - coverage
+      type: object
     Tops:
       properties:
         coverage:
@@ -1792,6 +1873,45 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: One container
+  /api/v1/problem:
+    get:
+      operationId: problems
+      parameters:
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Problems'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: What is wrong in the cluster now, worst first
+  /api/v1/problem/{namespace}:
+    get:
+      operationId: problems-by-namespace
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Problems'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: What is wrong in a namespace now
   /api/v1/top/{level}:
     get:
       operationId: tops-by-level

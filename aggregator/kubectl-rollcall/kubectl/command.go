@@ -21,23 +21,25 @@ import (
 
 const about = `Show the current and past resource usage of nodes and pods.
 
-Rollcall keeps a day of history on each node, so you can look back without Prometheus:
-a pod's usage at night, its highest memory before it was killed, or which node was busy.
+Rollcall keeps a day of history on each node, so you can look back without
+Prometheus. After "kubectl rollcall", type:
 
-  kubectl rollcall top nodes                         now, and in the last hour
-  kubectl rollcall top pods -A --sort max            the pods with the highest CPU peaks
-  kubectl rollcall top pods -n shop --since 4h       the last four hours
-  kubectl rollcall top pods -n shop --at 03:12       usage at a time in the past
-  kubectl rollcall pod cart-7d9f -n shop             each container of a pod
-  kubectl rollcall workloads -n shop                 requests and limits, compared with usage
-  kubectl rollcall missing                           the nodes that do not respond
-  kubectl rollcall why node-3                        a node's problems, and how to fix them
-  kubectl rollcall page                              all of this in a browser
+  problems                            what is wrong now
+  top nodes                           usage now, and in the last hour
+  top pods -A --sort change-memory    which pod caused a spike
+  events --at 03:12                   what happened at that time
+  node node-4                         a node, or its last hour if it is gone
+  pod cart-7d9f -n shop               a pod's restarts, and why it ended
+  top pods -A --since 1d --search db  find a pod, also one that is gone
+  workload deployment/cart -n shop    its revisions, and recommended resources
+  missing                             the nodes that do not respond
+  page                                all of this in a browser
 
-CPU is in thousandths of a core (m). MEAN, P95 and HIGHEST cover the period set by
---since. For 95 % of that period, usage was at or below P95.
+CPU is in thousandths of a core (m). MEAN, P95 and HIGHEST cover the period set
+by --since. For 95 % of that period, usage was at or below P95. Tables show the
+columns that fit; -o wide shows all.
 
-To complete names with Tab, as kubectl does, link the plugin under a second name:
+To complete names with Tab, link the plugin under a second name:
 
   ln -s "$(command -v kubectl-rollcall)" ~/.local/bin/kubectl_complete-rollcall`
 
@@ -46,21 +48,31 @@ type options struct {
 	connection connection
 	output     string
 	watch      bool
+	noHeaders  bool
 	out, err   io.Writer
+	// terminal returns the size of out, in characters. It is nil unless out is a terminal that can move its cursor.
+	terminal func() (width, height int)
 	// colour is true if out is a terminal that supports colours.
 	colour bool
 	// now returns the current time.
 	now func() time.Time
 }
 
+// usualHeight is the number of lines of a terminal that does not report its size.
+const usualHeight = 24
+
 // completer is the name under which kubectl looks for completions of the plugin.
 const completer = "kubectl_complete-rollcall"
 
 // Main runs the plugin with the process's arguments and returns the exit code.
 func Main(ctx context.Context, version string) int {
-	o := &options{
-		out: os.Stdout, err: os.Stderr, now: time.Now,
-		colour: term.IsTerminal(int(os.Stdout.Fd())) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb",
+	o := &options{out: os.Stdout, err: os.Stderr, now: time.Now}
+	if fd := int(os.Stdout.Fd()); term.IsTerminal(fd) && os.Getenv("TERM") != "dumb" {
+		o.colour = os.Getenv("NO_COLOR") == ""
+		o.terminal = func() (int, int) {
+			width, height, _ := term.GetSize(fd) // 0 if the size is unknown
+			return cmp.Or(width, pipeWidth), cmp.Or(height, usualHeight)
+		}
 	}
 	args := os.Args[1:]
 	if filepath.Base(os.Args[0]) == completer {
@@ -81,7 +93,11 @@ func run(ctx context.Context, o *options, version string, args []string) int {
 	case o.watch && errors.Is(err, context.Canceled):
 		return 0 // Ctrl-C is the normal way to end --watch
 	}
-	fmt.Fprintf(o.err, "error: %v\n", explain(err))
+	message := explain(err).Error()
+	if !strings.HasPrefix(message, "unknown command") { // cobra puts its suggestions on lines of their own
+		message = printable(message)
+	}
+	fmt.Fprintln(o.err, "error:", message)
 	return 1
 }
 
@@ -90,16 +106,24 @@ func newRoot(o *options, version string) *cobra.Command {
 		Use: "kubectl-rollcall", Short: "Show the current and past resource usage of nodes and pods", Long: about, Version: version,
 		Annotations:   map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl rollcall"},
 		SilenceErrors: true, SilenceUsage: true,
-		PersistentPreRunE: func(*cobra.Command, []string) error { return o.validate() },
+		PersistentPreRunE: func(c *cobra.Command, args []string) error {
+			if o.output == "patch" && (c.CommandPath() != c.Root().CommandPath()+" workloads" || len(args) == 0) {
+				return errors.New("-o patch needs one workload, as in: kubectl rollcall workload deployment/cart -o patch")
+			}
+			return o.validate()
+		},
 	}
 	fs := root.PersistentFlags()
 	fs.SortFlags = false
-	fs.StringVarP(&o.output, "output", "o", "", "format: wide, json, yaml or csv; in csv and json, CPU is in millicores and memory in bytes")
+	fs.StringVarP(&o.output, "output", "o", "", "format: wide, json, yaml, csv, or patch for one workload; in csv and json, CPU is in millicores and memory in bytes")
 	fs.BoolVarP(&o.watch, "watch", "w", false, "refresh every 15 seconds, until Ctrl-C")
+	fs.BoolVar(&o.noHeaders, "no-headers", false, "omit the header, and the columns that depend on the width")
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newMissing(o), newWhy(o), newPage(o))
+	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newMissing(o), newWhy(o), newPage(o))
+	// cobra does not wrap the help of flags.
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", pipeWidth)))
 	return root
 }
 
@@ -110,10 +134,13 @@ func complete(c *cobra.Command, flag string, f cobra.CompletionFunc) {
 	}
 }
 
-// addSort adds the flag --sort, whose default is the first of the values.
+// addSort adds the flag --sort and its alias from kubectl top, whose default is the first of the values.
 func addSort(c *cobra.Command, sort *string, values []string, usage string) {
 	c.Flags().StringVar(sort, "sort", values[0], usage)
-	complete(c, "sort", cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+	c.Flags().StringVar(sort, "sort-by", values[0], "the same as --sort")
+	for _, flag := range []string{"sort", "sort-by"} {
+		complete(c, flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
+	}
 }
 
 // oneOf returns an error unless a flag has one of the values.
@@ -148,19 +175,27 @@ func (o *options) show(ctx context.Context, build func(context.Context, *client.
 	}
 	ticker := time.NewTicker(watchEvery)
 	defer ticker.Stop()
+	inPlace := o.terminal != nil && o.tabular()
+	if inPlace {
+		fmt.Fprint(o.out, clearScreen)
+	}
 	for {
 		r, err := build(ctx, c)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if o.colour {
-			fmt.Fprint(o.out, "\033[H\033[2J") // clear the screen
-		}
-		if err == nil {
+		switch { // After a failed query, the next attempt may work.
+		case err != nil && inPlace:
+			err = o.redraw(nil, []string{explain(err).Error()})
+		case err != nil:
+			_, err = fmt.Fprintln(o.err, printable(explain(err).Error()))
+		case inPlace:
+			err = o.redraw(o.tableLines(r), r.remarks())
+		default:
 			err = o.print(r)
 		}
 		if err != nil {
-			fmt.Fprintf(o.err, "%v\n", explain(err)) // the next attempt may work
+			return err
 		}
 		select {
 		case <-ctx.Done():
@@ -168,6 +203,17 @@ func (o *options) show(ctx context.Context, build func(context.Context, *client.
 		case <-ticker.C:
 		}
 	}
+}
+
+// outdated reports whether an error is that of an aggregator that lacks a route or a parameter.
+func outdated(e *client.Error) bool {
+	return strings.HasPrefix(e.Message, "no such path") || strings.HasPrefix(e.Message, "unknown parameter")
+}
+
+// notFound reports whether an error means that the requested object does not exist.
+func notFound(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Code == "not_found" && !outdated(e)
 }
 
 // explain adds advice for the user to an error from the aggregator.
@@ -179,6 +225,9 @@ func explain(err error) error {
 	var apiErr *client.Error
 	if !errors.As(err, &apiErr) {
 		return err
+	}
+	if outdated(apiErr) {
+		return errors.New("the aggregator is too old for this command; update the aggregators, or use the plugin of their version")
 	}
 	switch apiErr.Code {
 	case "":

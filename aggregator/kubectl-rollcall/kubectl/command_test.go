@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -21,86 +22,6 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// now is when commands run in tests.
-var now = time.Date(2026, 11, 21, 9, 30, 0, 0, time.UTC)
-
-// An aggregator answers with a few nodes and pods, whose values follow from the time.
-func aggregator(t *testing.T) string {
-	mux := http.NewServeMux()
-	answer := func(pattern string, body func(r *http.Request) string) {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, body(r)) })
-	}
-	const coverage = `"coverage":{"expected":3,"asked":3,"answered":2,"complete":false,"missing":[
-		{"node":"node-3","outcome":"dead","elapsedMs":0,"error":"its agent at 10.0.0.3 stopped answering gossip"}],
-		"unsupported":[{"node":"win-1","reason":"the node has kubernetes.io/os=windows"}]}`
-	answer("GET /api/v1/node", func(r *http.Request) string {
-		return `{"nodes":[{"name":"node-1","metrics":` + points(r, 400, 2000) + `},{"name":"node-2","metrics":` + points(r, 900, 3000) + `}],` + coverage + `}`
-	})
-	answer("GET /api/v1/node/node-1", func(r *http.Request) string {
-		return `{"nodes":[{"name":"node-1","metrics":` + points(r, 400, 2000) + `}],"coverage":{"expected":1,"answered":1,"complete":true,"missing":[]}}`
-	})
-	answer("GET /api/v1/node/node-3", func(*http.Request) string { return `{"nodes":[],` + coverage + `}` })
-	mux.HandleFunc("GET /api/v1/node/node-9", func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusNotFound)
-		fmt.Fprint(w, `{"error":{"code":"not_found","message":"node \"node-9\" is not expected; this aggregator expects 3 nodes"}}`)
-	})
-	cart := func(r *http.Request) string {
-		return `{"namespace":"shop","name":"cart-0","containers":[{"name":"app","metrics":` + points(r, 100, 200) + `},{"name":"proxy","metrics":` + points(r, 10, 20) + `}]}`
-	}
-	answer("GET /api/v1/pod", func(r *http.Request) string {
-		return `{"pods":[{"namespace":"batch","name":"etl-0","containers":[{"name":"etl","metrics":` + points(r, 300, 100) + `}]},` + cart(r) + `],` + coverage + `}`
-	})
-	answer("GET /api/v1/pod/{namespace}", func(r *http.Request) string {
-		if r.PathValue("namespace") != "shop" {
-			return `{"pods":[],` + coverage + `}`
-		}
-		pods := cart(r)
-		if r.FormValue("latest") == "" { // it has ended
-			pods += `,{"namespace":"shop","name":"cart-old","containers":[{"name":"app","metrics":` + points(r, 50, 100) + `}]}`
-		}
-		return `{"pods":[` + pods + `],` + coverage + `}`
-	})
-	answer("GET /api/v1/pod/shop/cart-0", func(r *http.Request) string { return `{"pods":[` + cart(r) + `],` + coverage + `}` })
-	const workloads = `{"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","pods":9,"containers":[{"name":"log","p95":{"cpu":1},"max":{"cpu":2},"covered":0.5}]},
-		{"namespace":"shop","kind":"Deployment","name":"cart","pods":3,"containers":[{"name":"app","requests":{"cpu":100,"memory":268435456},"limits":{"memory":536870912},
-			"p95":{"cpu":11,"memory":134217728},"max":{"cpu":250,"memory":150000000},"covered":1,"oomKills":2,
-			"recommended":{"requests":{"cpu":13,"memory":536870912},"limits":{"memory":805306368}}}]}],"total":2,` + coverage + `}`
-	answer("GET /api/v1/workload", func(*http.Request) string { return workloads })
-	answer("GET /api/v1/workload/shop", func(*http.Request) string { return workloads })
-	answer("GET /debug/nodes/node-1/", func(*http.Request) string { return `{"problems":[]}` })
-	mux.HandleFunc("GET /debug/nodes/node-3/", func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "dead: node-3: its agent at 10.0.0.3 stopped answering gossip", http.StatusBadGateway)
-	})
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	return server.URL
-}
-
-// points are those that a request asks for: a wave around these means, in millicores and
-// mebibytes, with a period of an hour.
-func points(r *http.Request, cpu, memory float64) string {
-	end := now.Unix()
-	if text := r.FormValue("end"); text != "" {
-		end, _ = strconv.ParseInt(text, 10, 64)
-	}
-	window, _ := time.ParseDuration(r.FormValue("window"))
-	step, _ := time.ParseDuration(r.FormValue("step"))
-	step = max(step, 15*time.Second)
-	if r.FormValue("latest") != "" {
-		window = 0
-	}
-	above := 0.0
-	if r.FormValue("agg") == "max" {
-		above = 0.1
-	}
-	var all []string
-	for at := end - int64(window.Seconds()); at <= end; at += int64(step.Seconds()) {
-		wave := 1 + 0.5*math.Sin(float64(at%3600)/3600*2*math.Pi) + above
-		all = append(all, fmt.Sprintf(`{"timestamp":%d,"cpu":%d,"memory":%d}`, at, int(cpu*wave), int(memory*(1+above))<<20))
-	}
-	return "[" + strings.Join(all, ",") + "]"
-}
-
 // call runs a command line, and returns all that it printed.
 func call(ctx context.Context, colour bool, args ...string) string {
 	var out strings.Builder
@@ -113,6 +34,34 @@ func call(ctx context.Context, colour bool, args ...string) string {
 func TestGolden(t *testing.T) {
 	server := aggregator(t)
 	cases := map[string]string{
+		"task 1, a spike":      "top pods -A --sort change-memory",
+		"task 2, a time":       "events --at 03:12",
+		"task 3, a dead node":  "node node-4",
+		"task 4, problems":     "problems",
+		"task 5, a rollout":    "workload cart -n shop",
+		"task 5, a patch":      "workload deployment/cart -n shop -o patch",
+		"task 6, a search":     "top pods -A --since 1d --search importer",
+		"task 6, an ended pod": "pod " + importer + " -n batch",
+		"namespaces":           "top ns",
+		"top workloads":        "top workloads -n shop deploy/cart",
+		"containers":           "top pods -n shop --containers -l app=cart",
+		"pods without headers": "top pods -A --sort-by=memory --no-headers",
+		"pods by peak memory":  "top pods -A --sort max-memory --since 1d --limit 2",
+		"events of a workload": "events -n shop --for deployments.apps/cart --since 1d",
+		"events as CSV":        "events --for no/node-4 --types node_lost --since 1d -o csv",
+		"events as JSON":       "events --for pod/" + cart + " -n shop -o json",
+		"events of no object":  "events --for cart",
+		"no events":            "events -n batch",
+		"problems, wide":       "problems -o wide",
+		"problems as CSV":      "problems -o csv",
+		"no problems":          "problems -n batch",
+		"unchecked problems":   "problems -n data",
+		"patch of a CronJob":   "workload cj/report -n shop -o patch",
+		"patch without data":   "workload ds/log -n shop -o patch",
+		"patch of a list":      "workloads -o patch",
+		"unknown workload":     "workload till -n shop",
+		"unknown pod":          "pod till -n shop",
+		"ended pod as YAML":    "pod " + importer + " -n batch -o yaml",
 		"help":                 "--help",
 		"help of top":          "top pods --help",
 		"nodes":                "top nodes",
@@ -129,7 +78,7 @@ func TestGolden(t *testing.T) {
 		"no pods":              "top pods -n empty",
 		"node":                 "node node-1",
 		"unknown node":         "node node-9",
-		"pod":                  "pod cart-0 -n shop",
+		"pod":                  "pod " + cart + " -n shop",
 		"workloads":            "workloads -n shop",
 		"all workloads":        "workloads -A --sort name -o wide",
 		"workloads as CSV":     "workloads -A -o csv",
@@ -145,19 +94,29 @@ func TestGolden(t *testing.T) {
 		"complete sort":        "__complete top pods --sort m",
 		"unknown sort":         "top nodes --sort size",
 		"unknown format":       "top nodes -o xml",
-		"time that is none":    "top nodes --at noon",
+		"time that is none":    "top nodes --at soon",
 		"time to come":         "top nodes --at 2026-11-22T10:00",
 		"short time":           "top nodes --since 10s",
 		"no name":              "node",
 		"address that is none": "top nodes --server localhost",
 	}
 	var all strings.Builder
-	for _, name := range sorted(cases) {
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		args := strings.Fields(cases[name])
 		if !strings.Contains(cases[name], "--server") && name != "help" {
 			args = append([]string{args[0], "--server", server, "--debug-server", server}, args[1:]...)
 		}
 		fmt.Fprintf(&all, "# %s: kubectl rollcall %s\n%s\n", name, cases[name], call(t.Context(), false, args...))
+		if strings.Contains(cases[name], " -o ") {
+			continue
+		}
+		var out strings.Builder
+		run(t.Context(), &options{out: &out, err: io.Discard, now: func() time.Time { return now }}, "", args)
+		for line := range strings.SplitSeq(out.String(), "\n") {
+			if length(line) > pipeWidth {
+				t.Errorf("%s: this line does not fit: %s", name, line)
+			}
+		}
 	}
 	golden.Compare(t, "commands.txt", all.String())
 }
@@ -190,4 +149,39 @@ func TestWatch(t *testing.T) {
 			t.Errorf("%q, %v; want %q", out.String(), err, want)
 		}
 	})
+}
+
+func TestWatchRedrawsInPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		o := &options{out: &out, err: &out, watch: true, terminal: func() (int, int) { return 80, 5 }, connection: connection{server: "http://aggregator"}}
+		ctx, cancel := context.WithTimeout(t.Context(), watchEvery+time.Second)
+		defer cancel()
+		_ = o.show(ctx, func(context.Context, *client.Client) (report, error) {
+			return &diagnosis{Node: "n", Problems: []string{"a", "b", "c", "d"}, omitted: "A remark."}, nil
+		})
+		frame := home + wrapOff
+		for _, line := range []string{"PROBLEMS OF n", "a", "… and 3 more lines", "A remark."} {
+			frame += clearLine + line + "\n"
+		}
+		if want := clearScreen + strings.Repeat(frame+clearBelow+wrapOn, 2); out.String() != want {
+			t.Errorf("got %q, want %q", &out, want)
+		}
+	})
+}
+
+func TestReleasedAggregator(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("unsampled") != "" {
+			http.Error(w, `{"error":{"code":"invalid_parameter","message":"unknown parameter \"unsampled\""}}`, http.StatusBadRequest)
+			return
+		}
+		http.Error(w, `{"error":{"code":"not_found","message":"no such path: /api/v1/top; try /api/v1/node or /api/v1/pod"}}`, http.StatusNotFound)
+	}))
+	defer server.Close()
+	for _, line := range []string{"top pods", "node node-1", "pod cart", "events", "problems", "workload cart"} {
+		if got := call(t.Context(), false, append(strings.Fields(line), "--server", server.URL)...); !strings.Contains(got, "update the aggregators") {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
 }

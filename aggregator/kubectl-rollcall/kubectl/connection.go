@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/portforward"
@@ -121,6 +122,30 @@ func (c *connection) open(ctx context.Context) (_ *client.Client, stop func(), e
 	opened.API = fmt.Sprintf("http://127.0.0.1:%d", ports[0].Local)
 	opened.Debug = fmt.Sprintf("http://127.0.0.1:%d", ports[1].Local)
 	return opened, func() { transport.CloseIdleConnections(); closePorts() }, nil
+}
+
+// nodes returns the names of the cluster's nodes that match a label selector.
+func (c *connection) nodes(ctx context.Context, selector string) (names []string, err error) {
+	if c.server != "" {
+		return nil, errors.New("selecting nodes by label needs the API server, so it does not work with --server")
+	}
+	config, err := c.config().ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	kube, err := metadata.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	// Version 0 lets the API server use its cache.
+	list, err := kube.Resource(corev1.SchemeGroupVersion.WithResource("nodes")).List(ctx, metav1.ListOptions{LabelSelector: selector, ResourceVersion: "0"})
+	if err != nil {
+		return nil, fmt.Errorf("select nodes by label: %w", err)
+	}
+	for _, node := range list.Items {
+		names = append(names, node.Name)
+	}
+	return names, nil
 }
 
 // mayForward reports whether the user may forward ports of aggregators. Other users go

@@ -101,7 +101,7 @@ func TestForward(t *testing.T) {
 	defer server.Close()
 	file := kubeconfig(t, server.URL)
 	for line, want := range map[string]string{
-		"top pods":   "cart-0", // of the context's namespace
+		"top pods":   cart, // of the context's namespace
 		"why node-1": "node-1 is healthy.\n(0)",
 		"why node-3": "Its agent cannot be queried for details.",
 	} {
@@ -140,6 +140,13 @@ func TestThroughTheAPIServer(t *testing.T) {
 		w.WriteHeader(resp.StatusCode)
 		_, _ = io.Copy(w, resp.Body)
 	})
+	mux.HandleFunc("GET /cluster/api/v1/nodes", func(w http.ResponseWriter, r *http.Request) {
+		if got := r.FormValue("labelSelector"); got != "pool=batch" {
+			t.Errorf("the selector is %q", got)
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"kind":"PartialObjectMetadataList","apiVersion":"meta.k8s.io/v1","items":[{"metadata":{"name":"node-2"}}]}`)
+	})
 	// A released aggregator ignores the parameter at a list.
 	var listed atomic.Bool
 	mux.HandleFunc("GET /cluster"+apiv1.ThroughPath+"/", func(w http.ResponseWriter, r *http.Request) {
@@ -155,11 +162,12 @@ func TestThroughTheAPIServer(t *testing.T) {
 			t.Errorf("%s: %s, want %s", line, got, want)
 		}
 	}
-	try("top pods", "cart-0")
+	try("top pods", cart)
 	if !listed.Load() {
 		t.Error("the query was not sent as a list first")
 	}
-	try("node node-9", `node "node-9" is not expected`)
+	try("pod till", "that name is not known")
+	try("top nodes -l pool=batch --no-headers", "node-2  3800m  95%  3000Mi  19%\n(0)")
 	try("why node-1", "that requires the permission to forward ports")
 
 	ctx, end := context.WithCancel(t.Context())
@@ -174,7 +182,7 @@ func TestThroughTheAPIServer(t *testing.T) {
 	if _, err := fmt.Fscanf(said, "Open %s in a browser.\n", &address); err != nil {
 		t.Fatal(err)
 	}
-	for host, want := range map[string]string{"": `"name":"cart-0"`, "example.com": "open " + address} {
+	for host, want := range map[string]string{"": `"name":"` + cart, "localhost:8000": `"name":"` + cart, "example.com": "open " + address, "localhost.example.com": "open " + address} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address+"api/v1/pod/shop?latest=true", nil)
 		if err != nil {
 			t.Fatal(err)

@@ -22,26 +22,18 @@ func failing(t *testing.T, when string, unnamed bool) string {
 				covered = `"answered":1,"complete":false,"missing":[],"notListed":{"timeout":1}`
 			}
 		}
-		if strings.HasSuffix(r.URL.Path, "-1") || r.FormValue("node") == "node-1" {
-			numbers = numbers[:len(numbers)-1]
-		}
-		value := 100
-		switch {
-		case r.FormValue("latest") != "":
-			value = 7
-		case r.FormValue("agg") == "max":
-			value = 200
-		}
-		metrics := fmt.Sprintf(`"metrics":[{"timestamp":%d,"cpu":%d}]`, now.Unix(), value)
-		list, item := "nodes", `{"name":"node-%d",%s}`
-		if strings.HasPrefix(r.URL.Path, "/api/v1/pod") {
-			list, item = "pods", `{"namespace":"default","name":"pod-%d","containers":[{"name":"app",%s}]}`
-		}
-		var items []string
+		var items, nodes []string
 		for _, n := range numbers {
-			items = append(items, fmt.Sprintf(item, n, metrics))
+			node := fmt.Sprint("node-", n)
+			item := fmt.Sprintf(`"name":%q`, node)
+			if r.URL.Path != "/api/v1/top/nodes" {
+				item = fmt.Sprintf(`"namespace":"default","name":"pod-%d"`, n)
+			}
+			if has(r, "node", node) {
+				items, nodes = append(items, `{`+item+`,"cpu":{"last":7,"mean":100,"p95":100,"peak":200}}`), append(nodes, fmt.Sprintf(`{"name":%q}`, node))
+			}
 		}
-		fmt.Fprintf(w, `{%q:[%s],"coverage":{"expected":2,%s}}`, list, strings.Join(items, ","), covered)
+		fmt.Fprintf(w, `{"items":[%s],"nodes":[%s],"coverage":{"expected":2,%s}}`, strings.Join(items, ","), strings.Join(nodes, ","), covered)
 	}))
 	t.Cleanup(server.Close)
 	return server.URL
@@ -58,12 +50,13 @@ func TestCoverageOfAllRequests(t *testing.T) {
 		unnamed       bool
 		want, not     []string
 	}{
-		"history":           {command: "top nodes -o csv", when: "window=", want: []string{",node-1,7,,,,", ",node-2,7,100,100,100,", history}, not: []string{current}},
-		"history in JSON":   {command: "top nodes -o json", when: "window=", want: []string{`"complete": false`, `"node": "node-1"`}},
-		"maxima":            {command: "top nodes --since 4h -o csv", when: "agg=max", want: []string{",node-1,7,100,100,,", ",node-2,7,100,100,200,", history}},
-		"means":             {command: "top pods --since 4h -o csv", when: "agg=mean", want: []string{"default,pod-1,7,,,,", history}},
-		"current values":    {command: "pod pod-1 -o csv", when: "latest=", want: []string{",app,,100,100,100,", current}, not: []string{history}},
-		"pods of a node":    {command: "node node-1", when: "/pod", want: []string{current, history}},
+		"history":           {command: "top nodes -o csv", when: always, want: []string{",node-2,7,100,100,200,", history}, not: []string{",node-1,"}},
+		"history in JSON":   {command: "top nodes -o json", when: always, want: []string{`"complete": false`, `"node": "node-1"`}},
+		"pods of a node":    {command: "node node-1", when: "/pods", want: []string{history}},
+		"events of a node":  {command: "node node-1 -o json", when: "/event", want: []string{`"complete": false`, history}},
+		"state of a pod":    {command: "pod pod-1", when: "/pod/", want: []string{history}},
+		"events":            {command: "events", when: always, want: []string{"No events are known", history}},
+		"problems":          {command: "problems", when: always, want: []string{"the check is incomplete", current}},
 		"silent node":       {command: "node node-1", when: always, want: []string{"The usage of the node node-1 between", "is unknown."}, not: []string{"Nothing found"}},
 		"silent node named": {command: "top nodes node-1", when: always, want: []string{"The usage of the node node-1 between", "1 of 1 nodes", "(0)"}, not: []string{"there is no"}},
 		"other node named":  {command: "top nodes node-2 -o json", when: always, want: []string{`"complete": true`}, not: []string{"node-1"}},

@@ -2,7 +2,6 @@ package kubectl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -68,7 +67,7 @@ func (u *usages) markGone(ctx context.Context, c *client.Client, path string) er
 		return nil
 	}
 	current, err := c.Get(ctx, path, url.Values{"latest": {"true"}})
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "not_found" {
+	if notFound(err) {
 		current = &client.Response{}
 	} else if err != nil {
 		return err

@@ -12,21 +12,21 @@ import (
 // history of node-2, and that of node-3 is lost.
 func afterRemoval(t *testing.T) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		point := func(cpu int) string { return fmt.Sprintf(`"metrics":[{"timestamp":%d,"cpu":%d}]`, now.Unix()-600, cpu) }
+		usage := func(mean int) string { return fmt.Sprintf(`"cpu":{"mean":%d}`, mean) }
 		const copied = `"coverage":{"expected":1,"answered":1,"complete":true,"fromCopies":1}`
 		switch latest := r.FormValue("latest") != ""; {
 		case latest && r.URL.Path == "/api/v1/node":
-			fmt.Fprintf(w, `{"nodes":[{"name":"node-1",%s}],"coverage":{"expected":1,"answered":1,"complete":true}}`, point(1))
+			fmt.Fprint(w, `{"nodes":[{"name":"node-1"}],"coverage":{"expected":1,"answered":1,"complete":true}}`)
 		case latest:
 			w.WriteHeader(http.StatusNotFound)
 			fmt.Fprint(w, `{"error":{"code":"not_found","message":"no such node"}}`)
-		case r.URL.Path == "/api/v1/node":
-			fmt.Fprintf(w, `{"nodes":[{"name":"node-1",%s},{"name":"node-2",%[1]s}],"coverage":{"expected":3,"answered":3,"fromCopies":1,"lostNodes":1,"lost":[{"node":"node-3","from":%d,"to":%d,"why":"no_copy"}]}}`,
-				point(1), now.Unix()-900, now.Unix()-600)
-		case r.URL.Path == "/api/v1/node/node-2":
-			fmt.Fprintf(w, `{"nodes":[{"name":"node-2",%s}],%s}`, point(1), copied)
+		case r.FormValue("node") == "":
+			fmt.Fprintf(w, `{"items":[{"name":"node-1",%s},{"name":"node-2",%[1]s}],"coverage":{"expected":3,"answered":3,"fromCopies":1,"lostNodes":1,"lost":[{"node":"node-3","from":%d,"to":%d,"why":"no_copy"}]}}`,
+				usage(1), now.Unix()-900, now.Unix()-600)
+		case r.URL.Path == "/api/v1/top/nodes":
+			fmt.Fprintf(w, `{"items":[{"name":"node-2",%s}],%s}`, usage(1), copied)
 		default:
-			fmt.Fprintf(w, `{"pods":[{"namespace":"shop","name":"idle",%s},{"namespace":"shop","name":"working",%s}],%s}`, point(1), point(900), copied)
+			fmt.Fprintf(w, `{"items":[{"namespace":"shop","name":"idle",%s},{"namespace":"shop","name":"working",%s}],%s}`, usage(1), usage(900), copied)
 		}
 	}))
 	t.Cleanup(server.Close)

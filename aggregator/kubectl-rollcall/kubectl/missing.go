@@ -40,11 +40,8 @@ type missing struct {
 
 func (m *missing) remarks() []string { return tableRemarks(m.coverage) }
 
-func (m *missing) table(bool) [][]string {
-	if len(m.Missing)+len(m.Unsupported) == 0 {
-		return nil
-	}
-	rows := [][]string{{"NODE", "OUTCOME", "LAST VALUES", "REASON"}}
+func (m *missing) tables() []table {
+	var rows [][]string
 	for _, n := range m.Missing {
 		age := "-"
 		if n.AgeSeconds > 0 {
@@ -55,7 +52,7 @@ func (m *missing) table(bool) [][]string {
 	for _, n := range m.Unsupported {
 		rows = append(rows, []string{n.Node, "unsupported", "-", n.Reason})
 	}
-	return rows
+	return []table{{columns: []column{{title: "NODE", name: true}, {title: "OUTCOME"}, {title: "LAST VALUES"}, {title: "REASON", text: true}}, rows: rows}}
 }
 
 func (m *missing) records() [][]string {
@@ -121,15 +118,12 @@ func (d *diagnosis) remarks() []string {
 	return lines
 }
 
-func (d *diagnosis) table(bool) [][]string {
-	var rows [][]string
-	if len(d.Problems) > 0 {
-		rows = append(rows, []string{"PROBLEMS OF " + d.Node})
-	}
+func (d *diagnosis) tables() []table {
+	t := table{columns: []column{{title: "PROBLEMS OF " + printable(d.Node), text: true}}}
 	for _, p := range d.Problems {
-		rows = append(rows, []string{p})
+		t.rows = append(t.rows, []string{p})
 	}
-	return rows
+	return []table{t}
 }
 
 func (d *diagnosis) records() [][]string {

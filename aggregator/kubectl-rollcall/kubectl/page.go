@@ -9,6 +9,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,7 @@ import (
 func newPage(o *options) *cobra.Command {
 	var port uint16
 	c := &cobra.Command{Use: "page", Short: "Show the page in a browser, until Ctrl-C", Args: cobra.NoArgs,
-		Long: "Show the page in a browser, until Ctrl-C. Meanwhile, other users of this machine can open it with your permissions.",
+		Long: "Show the page in a browser, until Ctrl-C. Meanwhile, other users of this machine\ncan open it with your permissions.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			api, stop, err := o.connection.open(c.Context())
 			if err != nil {
@@ -53,9 +54,9 @@ func servePage(ctx context.Context, listener net.Listener, c *client.Client) err
 		},
 	}
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// Reject other host names. A website could point its name here to read the responses
-		// (DNS rebinding).
-		if r.Host != listener.Addr().String() {
+		// Accept only the names of this machine, at any port, which ssh may forward.
+		// A website could point its own name here to read the responses (DNS rebinding).
+		if host := (&url.URL{Host: r.Host}).Hostname(); !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback() {
 			http.Error(w, "open http://"+listener.Addr().String()+"/", http.StatusForbidden)
 			return
 		}

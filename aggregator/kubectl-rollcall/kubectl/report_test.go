@@ -1,9 +1,13 @@
 package kubectl
 
 import (
+	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"unicode"
 )
 
 func TestNamesStayTextInCSV(t *testing.T) {
@@ -14,5 +18,26 @@ func TestNamesStayTextInCSV(t *testing.T) {
 	}
 	if want := "node,problem\n'=1+1,'@A1\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestNoControlCharactersAreWritten(t *testing.T) {
+	const text = `"a\u001b[2J\u009b\r\t\u0007\u007fz"`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "failing") {
+			http.Error(w, `{"error":{"code":"internal","message":`+text+`}}`, http.StatusInternalServerError)
+			return
+		}
+		fmt.Fprint(w, strings.ReplaceAll(`{"items":[{"kind":@,"name":@}],"events":[{"kind":@,"name":@,"message":@}],"problems":[{"name":@,"detail":@}],
+			"pods":[{"phase":@,"containers":[{"name":@}]}],"workloads":[{"kind":@,"containers":[{"name":@}]}],"coverage":{"leftOut":[@]}}`, "@", text))
+	}))
+	defer server.Close()
+	for _, line := range []string{"top workloads", "events", "events -n failing", "problems", "pod cart", "workload ds/log"} {
+		for _, format := range []string{"", "wide", "json", "yaml", "csv"} {
+			got := call(t.Context(), false, append(strings.Fields(line), "--output="+format, "--server", server.URL)...)
+			if !strings.Contains(got, "[2J") || strings.ContainsFunc(got, func(r rune) bool { return r != '\n' && unicode.IsControl(r) }) {
+				t.Errorf("%s -o %s: %q", line, format, got)
+			}
+		}
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,237 +15,189 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 )
 
-// graphCells is the width of a graph.
-const graphCells = 12
+// sorts are the values of --sort. Without a metric, max, mean and change are those of CPU.
+var sorts = []string{"cpu", "memory", "max", "max-memory", "mean", "mean-memory", "change", "change-memory", "name"}
 
-// sorts are the values of --sort.
-var sorts = []string{"cpu", "memory", "max", "name"}
+const sortUsage = "sort by cpu or memory (current usage), max, mean or change (of CPU), max-memory, mean-memory, change-memory or name"
 
-// top holds the flags of the top and node commands.
-type top struct {
+// An order is a parsed value of --sort.
+type order struct {
+	metric top.Sort
+	by     top.Statistic
+}
+
+func parseOrder(sort string) order {
+	statistic, metric, _ := strings.Cut(sort, "-")
+	by, ok := map[string]top.Statistic{"max": top.Peak, "mean": top.Mean, "change": top.Change}[statistic]
+	if !ok {
+		return order{top.Sort(sort), top.Last}
+	}
+	return order{cmp.Or(top.Sort(metric), top.CPU), by}
+}
+
+// ranking holds the flags of the top commands.
+type ranking struct {
 	*options
 	period
-	sort          string
-	allNamespaces bool
+	sort                      string
+	selector, search          string
+	node, workload            string
+	limit                     uint
+	allNamespaces, containers bool
 }
 
 func newTop(o *options) *cobra.Command {
-	c := &cobra.Command{Use: "top", Short: "List nodes or pods by resource usage",
-		Long: "List nodes or pods by resource usage, with the history that kubectl top lacks.",
+	c := &cobra.Command{Use: "top", Short: "List nodes, namespaces, workloads or pods by resource usage",
+		Long: "List nodes, namespaces, workloads or pods by resource usage, with the history\nthat kubectl top lacks.",
 		Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
-	c.AddCommand(newTopOf(o, "nodes"), newTopOf(o, "pods"))
+	c.AddCommand(newTopOf(o, top.Nodes, "no"), newTopOf(o, top.Namespaces, "ns"), newTopOf(o, top.Workloads), newTopOf(o, top.Pods, "po"))
 	return c
 }
 
-func newTopOf(o *options, kind string) *cobra.Command {
-	t := &top{options: o}
-	c := &cobra.Command{Use: kind + " [NAME…]", Aliases: []string{strings.TrimSuffix(kind, "s"), kind[:2]}, Short: "List " + kind + " by resource usage",
-		Example: fmt.Sprintf("  kubectl rollcall top %[1]s --since 4h --sort max\n  kubectl rollcall top %[1]s --at 03:12 -o csv", kind),
+func singular(of top.Level) string { return strings.TrimSuffix(string(of), "s") }
+
+func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
+	r := &ranking{options: o}
+	c := &cobra.Command{Use: string(of) + " [NAME…]", Aliases: append([]string{singular(of)}, aliases...), Short: "List " + string(of) + " by resource usage",
+		Example: fmt.Sprintf("  kubectl rollcall top %[1]s --since 4h --sort max\n  kubectl rollcall top %[1]s --at 03:12 -o csv", of),
 		RunE: func(c *cobra.Command, names []string) error {
-			if err := t.parse(); err != nil {
+			if err := cmp.Or(oneOf("sort", r.sort, sorts), r.parse(o.now())); err != nil {
 				return err
 			}
-			return o.show(c.Context(), func(ctx context.Context, client *client.Client) (report, error) {
-				return t.run(ctx, client, kind, names)
-			})
+			if r.limit > 0 && (len(names) > 0 || of == top.Nodes && r.selector != "") {
+				return errors.New("--limit cannot be combined with names, or with a selector of nodes")
+			}
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) { return r.run(ctx, c, of, names) })
 		}}
-	t.addFlags(c)
-	addSort(c, &t.sort, sorts, "sort by cpu or memory (current usage), max (highest CPU) or name")
-	if kind == "pods" {
-		c.Flags().BoolVarP(&t.allNamespaces, "all-namespaces", "A", false, "list the pods of all namespaces")
-		c.ValidArgsFunction = o.completePods
-	} else {
+	r.addFlags(c, time.Hour)
+	addSort(c, &r.sort, sorts, sortUsage)
+	fs := c.Flags()
+	fs.StringVarP(&r.selector, "selector", "l", "", "count only the pods with these labels, such as app=cart")
+	fs.StringVar(&r.search, "search", "", "list only the names that contain this text")
+	fs.UintVar(&r.limit, "limit", 0, "list only this many; 0 means all")
+	if of != top.Nodes {
+		fs.StringVar(&r.node, "node", "", "count only the pods on this node")
+		complete(c, "node", o.completeNodes)
+	}
+	if of == top.Pods || of == top.Workloads {
+		fs.BoolVarP(&r.allNamespaces, "all-namespaces", "A", false, "list the "+string(of)+" of all namespaces")
+	}
+	switch of {
+	case top.Nodes:
+		fs.Lookup("selector").Usage = "list only the current nodes with these labels; needs the right to list nodes"
 		c.ValidArgsFunction = o.completeNodes
+	case top.Namespaces:
+		c.ValidArgsFunction = o.completeNamespaces
+	case top.Pods:
+		fs.StringVar(&r.workload, "workload", "", "list only the pods of this workload, such as deployment/cart")
+		fs.BoolVar(&r.containers, "containers", false, "list each container")
+		c.ValidArgsFunction = o.completePods
 	}
 	return c
 }
 
-func (t *top) parse() error {
-	return cmp.Or(oneOf("sort", t.sort, sorts), t.period.parse(t.now()))
+// filter returns the parameters that select the items, and a description of them.
+func (r *ranking) filter(of top.Level, names []string) (q url.Values, where string, err error) {
+	var namespace, selector, workload string
+	switch {
+	case of == top.Nodes:
+		where = "all nodes"
+	case of == top.Namespaces:
+		namespace = r.connection.overrides.Context.Namespace
+	case !r.allNamespaces:
+		namespace, err = r.connection.namespace()
+	}
+	if of != top.Nodes {
+		where, selector = scope(namespace), r.selector
+	}
+	if r.workload != "" && err == nil {
+		workload, err = workloadParameter(r.workload)
+	}
+	if r.selector+r.search+r.node+r.workload != "" {
+		where = "the selected part of " + where
+	}
+	search := r.search
+	if len(names) == 1 && search == "" {
+		search = names[0][strings.LastIndex(names[0], "/")+1:]
+	}
+	return r.query("namespace", namespace, "labelSelector", selector, "q", search, "node", r.node, "workload", workload,
+		"limit", strconv.FormatUint(uint64(r.limit), 10)), where, err
 }
 
-func (t *top) run(ctx context.Context, c *client.Client, kind string, names []string) (report, error) {
-	path, where := "node", "all nodes"
-	filter := url.Values{}
-	if kind == "pods" {
-		filter.Set("sum", "true")
-		path, where = "pod", "all namespaces"
-		if !t.allNamespaces {
-			namespace, err := t.connection.namespace()
-			if err != nil {
-				return nil, err
-			}
-			path += "/" + url.PathEscape(namespace)
-			where = "the namespace " + namespace
-		}
+// scope describes a namespace, which is empty for all.
+func scope(namespace string) string {
+	if namespace == "" {
+		return "all namespaces"
 	}
-	list, err := t.list(ctx, c, path, filter, t.now(), collect)
+	return "the namespace " + namespace
+}
+
+func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names []string) (report, error) {
+	q, where, err := r.filter(of, names)
 	if err != nil {
 		return nil, err
 	}
-	if kind == "nodes" {
-		if err := list.markGone(ctx, c, path); err != nil {
+	level := of
+	if r.containers {
+		level = top.Containers
+	}
+	list, err := r.rank(ctx, c, level, r.period, parseOrder(r.sort), q)
+	if err != nil {
+		return nil, err
+	}
+	list.where, list.namespaces, list.searched = where, r.allNamespaces, r.search != ""
+	if of == top.Nodes {
+		if err := list.markGone(ctx, c, "node"); err != nil {
 			return nil, err
 		}
+		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return !strings.Contains(e.Name, r.search) })
 	}
-	if err := list.keep(strings.TrimSuffix(kind, "s"), names); err != nil {
+	if err := list.keep(singular(of), names); err != nil {
 		return nil, err
 	}
-	list.namespaces, list.where = t.allNamespaces, where
-	list.order(t.sort)
+	if of == top.Nodes && r.selector != "" {
+		selected, err := r.connection.nodes(ctx, r.selector)
+		if err != nil {
+			return nil, err
+		}
+		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return !slices.Contains(selected, e.Name) })
+		list.cover(list.coverage.ofNodes(selected))
+	}
 	return list, nil
 }
 
-// list queries the usage of the entities at path. split extracts them from a response.
-func (p *period) list(ctx context.Context, c *client.Client, path string, filter url.Values, now time.Time, split func(*client.Response) map[key]pair) (*usages, error) {
-	q := p.newest()
-	maps.Copy(q, filter)
-	newest, _, err := get(ctx, c, path, q)
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "not_found" {
-		newest = &client.Response{} // only the history can tell that it did not exist
-	} else if err != nil {
-		return nil, err
+// rank queries the usage of the items that q selects in the period p. It lists all unless q has a limit.
+func (o *options) rank(ctx context.Context, c *client.Client, of top.Level, p period, by order, q url.Values) (*usages, error) {
+	q.Set("sort", string(by.metric))
+	q.Set("by", string(by.by))
+	q.Set("limit", cmp.Or(q.Get("limit"), "0"))
+	if o.output == "wide" || o.tabular() && !o.noHeaders {
+		q.Set("step", seconds(p.step(watchEvery)))
+		q.Set("agg", "max")
+		q.Set("exact", "true")
 	}
-	past, err := p.history(ctx, c, path, filter)
+	resp, err := c.Get(ctx, "top/"+string(of), q)
+	for _, unit := range []time.Duration{time.Minute, coarse} {
+		if e, ok := errors.AsType[*client.Error](err); ok && strings.HasPrefix(e.Message, `parameter "step"`) {
+			q.Set("step", seconds(p.step(unit))) // the step was not a multiple of the sampling interval
+			resp, err = c.Get(ctx, "top/"+string(of), q)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
-	covered := coverage{current: newest.Coverage, history: past.coverage()}
-	end := now
-	if !p.end.IsZero() {
-		end, covered = p.end, coverage{history: covered.all()}
+	now := o.now()
+	list := &usages{
+		At: p.until(now).UTC().Format(time.RFC3339), Since: obs.Duration(p.since), Items: make([]entity, len(resp.Items)),
+		PeakStep: resp.PeakStep, StatesError: resp.StatesError, of: of, period: p, order: by, now: now,
 	}
-	list := &usages{begin: end.Add(-p.since), end: end, Since: obs.Duration(p.since), At: end.UTC().Format(time.RFC3339)}
-	list.Items = entities(newest, past, list.begin, list.end, graphCells, split)
-	list.approximate = past.approximate
-	list.cover(covered)
+	for i, item := range resp.Items {
+		list.Items[i] = newEntity(item)
+	}
+	list.orderEnded()
+	list.cover(coverage{history: resp.Coverage})
 	return list, nil
-}
-
-// usages is a report of the usage of entities.
-type usages struct {
-	// At is the end of the period and the time of the Now values. Since is its length.
-	At    string `json:"at"`
-	Since string `json:"since"`
-	// Items have CPU in millicores and memory in bytes.
-	Items []entity `json:"items"`
-	verdict
-
-	begin, end time.Time
-	coverage   coverage
-	// where describes the selection, for messages.
-	where string
-	// unknown holds the requested nodes or pods whose data is missing, for messages.
-	unknown []string
-	// approximate is that of the history.
-	approximate bool
-	// namespaces is true if the table has a namespace column.
-	namespaces bool
-}
-
-// cover sets the report's coverage.
-func (u *usages) cover(c coverage) { u.coverage, u.verdict = c, c.verdict() }
-
-// keep removes the nodes or pods that are not named, unless names is empty. It fails if
-// one of the names does not exist.
-func (u *usages) keep(kind string, names []string) error {
-	if len(names) == 0 {
-		return nil
-	}
-	for _, name := range names {
-		if slices.ContainsFunc(u.Items, func(e entity) bool { return e.Name == name }) {
-			continue
-		}
-		if err := u.coverage.checkAbsent(kind, name); err != nil {
-			return err
-		}
-		u.unknown = append(u.unknown, "the "+kind+" "+name)
-	}
-	u.Items = slices.DeleteFunc(u.Items, func(e entity) bool { return !slices.Contains(names, e.Name) })
-	if kind == "node" {
-		u.cover(u.coverage.ofNodes(names))
-	}
-	return nil
-}
-
-// order sorts the items in descending order. Items without a value come last, sorted by their
-// means, so that a node that is gone still lists its busiest pods.
-func (u *usages) order(by string) {
-	values := map[string]func(entity) (value, mean *int64){
-		"cpu":    func(e entity) (_, _ *int64) { return e.CPU.Now, e.CPU.Mean },
-		"memory": func(e entity) (_, _ *int64) { return e.Memory.Now, e.Memory.Mean },
-		"max":    func(e entity) (_, _ *int64) { return e.CPU.Highest, nil },
-		"name":   func(entity) (_, _ *int64) { return nil, nil },
-	}[by]
-	known := func(v *int64) int64 {
-		if v == nil {
-			return -1
-		}
-		return *v
-	}
-	slices.SortFunc(u.Items, func(a, b entity) int {
-		x, meanX := values(a)
-		y, meanY := values(b)
-		if x == nil && y == nil {
-			x, y = meanX, meanY
-		}
-		return cmp.Or(cmp.Compare(known(y), known(x)), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
-	})
-}
-
-func (u *usages) remarks() (lines []string) {
-	empty := u.unknown
-	if len(u.Items)+len(empty) == 0 {
-		empty = []string{u.where}
-	}
-	for _, selection := range empty {
-		lines = append(lines, u.coverage.empty(selection, "between "+u.begin.Format(time.DateTime)+" and "+u.end.Format(time.DateTime)))
-	}
-	if u.approximate {
-		lines = append(lines, "MEAN, P95 and HIGHEST are approximate. Update the aggregators, or use --since 1h.")
-	}
-	return append(lines, u.coverage.remarks(u.end.Location())...)
-}
-
-func (u *usages) table(wide bool) [][]string {
-	head := []string{"NAME", "CPU", "MEAN", "P95", "HIGHEST", "CPU, " + u.Since, "MEMORY", "MEAN", "P95", "HIGHEST"}
-	if wide {
-		head = append(head, "MEMORY, "+u.Since)
-	}
-	if len(u.Items) == 0 {
-		return nil
-	}
-	rows := [][]string{head}
-	for _, e := range u.Items {
-		row := []string{e.Name, millicores(e.CPU.Now), millicores(e.CPU.Mean), millicores(e.CPU.P95), millicores(e.CPU.Highest), e.CPU.graph,
-			mebibytes(e.Memory.Now), mebibytes(e.Memory.Mean), mebibytes(e.Memory.P95), mebibytes(e.Memory.Highest)}
-		if e.Gone {
-			row[0] += " (gone)"
-		}
-		if wide {
-			row = append(row, e.Memory.graph)
-		}
-		rows = append(rows, row)
-	}
-	if u.namespaces {
-		rows[0] = slices.Insert(rows[0], 0, "NAMESPACE")
-		for i, e := range u.Items {
-			rows[i+1] = slices.Insert(rows[i+1], 0, e.Namespace)
-		}
-	}
-	return rows
-}
-
-func (u *usages) records() [][]string {
-	rows := [][]string{{"namespace", "name", "cpu", "cpuMean", "cpuP95", "cpuHighest", "memory", "memoryMean", "memoryP95", "memoryHighest"}}
-	for _, e := range u.Items {
-		row := []string{e.Namespace, e.Name}
-		for _, v := range []usage{e.CPU, e.Memory} {
-			row = append(row, plain(v.Now), plain(v.Mean), plain(v.P95), plain(v.Highest))
-		}
-		rows = append(rows, row)
-	}
-	return rows
 }

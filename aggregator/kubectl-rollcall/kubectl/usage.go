@@ -1,14 +1,11 @@
 package kubectl
 
 import (
-	"cmp"
-	"maps"
 	"math"
-	"slices"
 	"strings"
-	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 )
 
 // A usage summarizes CPU usage in millicores, or memory usage in bytes. A nil field is
@@ -19,168 +16,92 @@ type usage struct {
 	Mean    *int64 `json:"mean"`
 	P95     *int64 `json:"p95"`
 	Highest *int64 `json:"highest"`
+	// HighestAt is in Unix seconds.
+	HighestAt int64 `json:"highestAt,omitempty"`
+	// Change is the highest value minus the lowest. It counts time in which the entity did not exist as 0.
+	Change *int64 `json:"change"`
+	// Allocatable is what a node offers to pods. Percent is the share of it that Now is.
+	Allocatable uint64 `json:"allocatable,omitempty"`
+	Percent     *int64 `json:"percent,omitempty"`
 
 	// graph is a sparkline of the period.
 	graph string
 }
 
-// An entity is a node, a pod or a container, with its usage.
+// An entity is a node, a namespace, a workload, a pod or a container, with its usage.
 type entity struct {
 	Namespace string `json:"namespace,omitempty"`
-	Name      string `json:"name"`
+	// Kind is set for a workload, and Pod for a container in a list of several pods.
+	Kind state.Kind `json:"kind,omitempty"`
+	Pod  string     `json:"pod,omitempty"`
+	Name string     `json:"name"`
+	Node string     `json:"node,omitempty"`
 	// Gone is set for a node that has left the cluster.
-	Gone   bool  `json:"gone,omitempty"`
-	CPU    usage `json:"cpu"`
-	Memory usage `json:"memory"`
+	Gone bool `json:"gone,omitempty"`
+	// LastSeen is the time of the last sample, in Unix seconds, if that is before the end of the period.
+	LastSeen int64 `json:"lastSeen,omitempty"`
+	// Pods counts those at the end of the period. Restarts and OOMKills count those in the period.
+	Pods     int   `json:"pods,omitempty"`
+	Restarts int   `json:"restarts,omitempty"`
+	OOMKills int   `json:"oomKills,omitempty"`
+	CPU      usage `json:"cpu"`
+	Memory   usage `json:"memory"`
 }
 
-// A series maps the start of each step, in Unix seconds, to its value.
-type series map[int64]int64
-
-// A pair holds the CPU and memory series of an entity, and the number of slots in each of
-// their means. A step without a count has the weight 1.
-type pair struct{ cpu, memory, cpuCounts, memoryCounts series }
-
-// add adds the points of a node, or of one of a pod's containers.
-func (p pair) add(points []client.Point) {
-	for _, point := range points {
-		if point.CPU != nil {
-			p.cpu[point.Timestamp] += *point.CPU
-			p.cpuCounts[point.Timestamp] = point.CPUCount
-		}
-		if point.Memory != nil {
-			p.memory[point.Timestamp] += *point.Memory
-			p.memoryCounts[point.Timestamp] = point.MemoryCount
-		}
+func newEntity(item top.Item) entity {
+	e := entity{
+		Namespace: item.Namespace, Kind: item.Kind, Name: item.Name, Node: item.Node,
+		Pods: item.Pods, Restarts: item.Restarts, OOMKills: item.OOMKills,
+		CPU: newUsage(item.CPU, item.Allocatable.CPU), Memory: newUsage(item.Memory, item.Allocatable.Memory),
 	}
+	if item.Container != "" {
+		e.Pod, e.Name = item.Name, item.Container
+	}
+	if item.Gone {
+		e.LastSeen = item.Last
+	}
+	return e
 }
 
-// A key identifies an entity in a response.
-type key struct{ namespace, name string }
-
-// collect returns the series of a response's nodes and pods. A pod's series is the sum of
-// its containers, as in kubectl top. Only released aggregators leave that sum to the client.
-func collect(resp *client.Response) map[key]pair {
-	all := make(map[key]pair, len(resp.Nodes)+len(resp.Pods))
-	for _, n := range resp.Nodes {
-		all[key{"", n.Name}] = newPair(n.Metrics)
+func newUsage(s *top.Stats, allocatable uint64) usage {
+	if s == nil {
+		return usage{Allocatable: allocatable}
 	}
-	for _, p := range resp.Pods {
-		sum := newPair(p.Metrics)
-		for _, c := range p.Containers {
-			sum.add(c.Metrics)
-		}
-		all[key{p.Namespace, p.Name}] = sum
+	round := func(v float64) *int64 { return new(int64(math.Round(v))) }
+	u := usage{
+		Mean: round(s.Mean), P95: round(s.P95), Highest: round(s.Peak), HighestAt: s.PeakAt, Change: round(s.Change),
+		Allocatable: allocatable, graph: graph(s.Points),
 	}
-	return all
-}
-
-// containers returns the series of the containers of a response's only pod.
-func containers(resp *client.Response) map[key]pair {
-	all := map[key]pair{}
-	for _, p := range resp.Pods {
-		for _, c := range p.Containers {
-			all[key{"", c.Name}] = newPair(c.Metrics)
+	if s.Last != nil {
+		u.Now = round(*s.Last)
+		if allocatable > 0 {
+			u.Percent = round(100 * *s.Last / float64(allocatable))
 		}
 	}
-	return all
-}
-
-func newPair(points []client.Point) pair {
-	p := pair{series{}, series{}, series{}, series{}}
-	p.add(points)
-	return p
-}
-
-// entities combines current and past usage for the period from begin to end. split extracts
-// the entities from a response.
-func entities(newest *client.Response, past history, begin, end time.Time, cells int, split func(*client.Response) map[key]pair) []entity {
-	now, mean := split(newest), split(past.mean)
-	highest := mean
-	if past.highest != past.mean {
-		highest = split(past.highest)
-	}
-	for k := range now {
-		if _, ok := mean[k]; !ok {
-			mean[k] = pair{} // it has just started, or its history is missing
-		}
-	}
-	all := make([]entity, 0, len(mean))
-	for k, p := range mean {
-		all = append(all, entity{
-			Namespace: k.namespace, Name: k.name,
-			CPU:    summarize(now[k].cpu, p.cpu, p.cpuCounts, highest[k].cpu, begin, end, cells),
-			Memory: summarize(now[k].memory, p.memory, p.memoryCounts, highest[k].memory, begin, end, cells),
-		})
-	}
-	return all
-}
-
-func summarize(now, mean, counts, highest series, begin, end time.Time, cells int) usage {
-	u := usage{graph: graph(mean, begin, end, cells)}
-	var newest int64
-	for at, value := range now {
-		if at >= newest {
-			newest, u.Now = at, &value
-		}
-	}
-	if len(mean) == 0 {
-		return u
-	}
-	steps := slices.SortedFunc(maps.Keys(mean), func(a, b int64) int { return cmp.Compare(mean[a], mean[b]) })
-	weight := func(at int64) float64 { return float64(max(1, counts[at])) }
-	var sum, slots float64
-	for _, at := range steps {
-		sum, slots = sum+float64(mean[at])*weight(at), slots+weight(at)
-	}
-	average := int64(math.Round(sum / slots))
-	// Nearest-rank percentile: the lowest value that 95 % of the slots do not exceed.
-	var p95 int64
-	for i, below := 0, 0.0; below < 0.95*slots; i++ {
-		p95, below = mean[steps[i]], below+weight(steps[i])
-	}
-	u.Mean, u.P95 = &average, &p95
-	if len(highest) == 0 { // the highest mean is not the highest value
-		return u
-	}
-	most := mean[steps[len(steps)-1]]
-	for _, value := range highest {
-		most = max(most, value)
-	}
-	u.Highest = &most
 	return u
 }
 
 // bars are the sparkline's levels, from zero to the series' maximum.
 var bars = []rune("▁▂▃▄▅▆▇█")
 
-// graph draws a sparkline of the given width, scaled from 0 to its maximum. Cells without
+// graph draws a sparkline with a cell for each point, scaled from 0 to their maximum. Cells without
 // data are blank.
-func graph(s series, begin, end time.Time, cells int) string {
-	sums, counts := make([]float64, cells), make([]float64, cells)
-	span := float64(end.Unix() - begin.Unix())
-	for at, value := range s {
-		cell := int(float64(at-begin.Unix()) / span * float64(cells))
-		cell = min(max(cell, 0), cells-1) // the first step may begin before, and the last end after
-		sums[cell] += float64(value)
-		counts[cell]++
-	}
+func graph(points []*float64) string {
 	var highest float64
-	for i := range sums {
-		if counts[i] > 0 {
-			sums[i] /= counts[i]
-			highest = max(highest, sums[i])
+	for _, p := range points {
+		if p != nil {
+			highest = max(highest, *p)
 		}
 	}
 	var b strings.Builder
-	for i, value := range sums {
+	for _, p := range points {
 		switch {
-		case counts[i] == 0:
+		case p == nil:
 			b.WriteRune(' ')
-		case highest == 0:
+		case *p <= 0:
 			b.WriteRune(bars[0])
 		default:
-			b.WriteRune(bars[int(math.Round(value/highest*float64(len(bars)-1)))])
+			b.WriteRune(bars[int(math.Round(*p/highest*float64(len(bars)-1)))])
 		}
 	}
 	return b.String()

@@ -3,17 +3,17 @@ package kubectl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // workloadSorts are the values of --sort. cpu and memory sort by the total unused request.
@@ -21,42 +21,52 @@ var workloadSorts = []string{"cpu", "memory", "name"}
 
 // newWorkloads returns the command that compares containers' requests with their usage.
 func newWorkloads(o *options) *cobra.Command {
-	var since time.Duration
+	var p period
 	var sort string
 	var all bool
-	c := &cobra.Command{Use: "workloads", Aliases: []string{"workload", "resources"}, Short: "Compare containers' requests with their usage", Args: cobra.NoArgs,
-		Long: "Compare the requests and limits of the containers of Deployments, StatefulSets and so on with their usage.\n" +
-			"95 % of the time, none of a workload's pods used more than P95.\n" +
-			"With -o wide, RECOMMENDED is a request and a limit, from P95, HIGHEST and OOM kills.",
-		Example: "  kubectl rollcall workloads -n shop\n  kubectl rollcall workloads -A --sort memory -o csv",
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := oneOf("sort", sort, workloadSorts); err != nil {
+	c := &cobra.Command{Use: "workloads [KIND/NAME]", Aliases: []string{"workload", "resources"}, Short: "Compare requests with usage, or the revisions of a workload", Args: cobra.MaximumNArgs(1),
+		Long: "Compare the requests and limits of the containers of Deployments, StatefulSets\n" +
+			"and so on with their usage. For 95 % of the samples, a pod used at most P95.\n" +
+			"With -o wide, RECOMMENDED is a request and a limit.\n\n" +
+			"With a name, show a workload's revisions and its recommendation. -o patch then\n" +
+			"prints the recommendation for kubectl patch.",
+		Example: "  kubectl rollcall workloads -A --sort memory -o csv\n  kubectl rollcall workload deployment/cart -n shop",
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if err := cmp.Or(oneOf("sort", sort, workloadSorts), p.parse(o.now())); err != nil {
 				return err
 			}
-			path := "workload"
+			var namespace string
 			if !all {
-				namespace, err := o.connection.namespace()
-				if err != nil {
-					return err
-				}
-				path += "/" + url.PathEscape(namespace)
+				namespace, err = o.connection.namespace()
+			} else if len(args) > 0 {
+				err = errors.New("a workload needs its namespace: use -n instead of -A")
 			}
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				resp, err := c.Get(ctx, path, url.Values{"window": {seconds(since)}, "timeout": {"1m"}})
+			if err != nil {
+				return err
+			}
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (_ report, err error) {
+				path := below("workload", namespace)
+				if len(args) > 0 {
+					if path, err = findWorkload(ctx, c, namespace, args[0], p); err != nil {
+						return nil, err
+					}
+				}
+				resp, err := c.Get(ctx, path, p.query())
 				if err != nil {
 					return nil, err
 				}
 				covered := coverage{history: resp.Coverage}
-				r := &workloads{Since: obs.Duration(since), Items: resp.Workloads, verdict: covered.verdict(), coverage: covered, namespaces: all}
+				r := &workloads{Since: obs.Duration(p.since), Items: resp.Workloads, verdict: covered.verdict(), coverage: covered, namespace: namespace, period: p, now: o.now()}
+				if len(args) > 0 {
+					return &revisions{r, resp.RecommendationRule}, nil
+				}
 				r.order(sort)
 				return r, nil
 			})
 		}}
-	fs := c.Flags()
-	fs.SortFlags = false
-	fs.DurationVar(&since, "since", 24*time.Hour, "how far back P95 and HIGHEST go")
+	p.addFlags(c, 24*time.Hour)
 	addSort(c, &sort, workloadSorts, "sort by cpu or memory (requested but unused) or name")
-	fs.BoolVarP(&all, "all-namespaces", "A", false, "list the workloads of all namespaces")
+	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list the workloads of all namespaces")
 	return c
 }
 
@@ -67,8 +77,11 @@ type workloads struct {
 	Items []client.Workload `json:"items"`
 	verdict
 
-	coverage   coverage
-	namespaces bool
+	coverage coverage
+	// namespace is empty for all.
+	namespace string
+	period    period
+	now       time.Time
 }
 
 // order sorts the items by the unused requests of all their pods, largest first.
@@ -88,33 +101,37 @@ func (r *workloads) order(by string) {
 	slices.SortStableFunc(r.Items, func(a, b client.Workload) int { return cmp.Compare(unused(b), unused(a)) })
 }
 
-func (r *workloads) remarks() []string { return r.coverage.remarks(time.Local) }
+func (r *workloads) remarks() (lines []string) {
+	if len(r.Items) == 0 {
+		lines = append(lines, r.coverage.empty(scope(r.namespace), r.period.text(r.now)))
+	}
+	return append(lines, r.coverage.remarks(r.now.Location())...)
+}
 
-func (r *workloads) table(wide bool) [][]string {
-	rows := [][]string{{"WORKLOAD", "CONTAINER", "PODS", "CPU REQUEST", "P95", "HIGHEST", "LIMIT", "MEMORY REQUEST", "P95", "HIGHEST", "LIMIT"}}
-	if wide {
-		rows[0] = append(rows[0], "SAMPLES OF "+r.Since, "OOM KILLS", "RECOMMENDED CPU", "RECOMMENDED MEMORY")
+func (r *workloads) tables() []table {
+	container := 2
+	if slices.ContainsFunc(r.Items, func(w client.Workload) bool { return len(w.Containers) > 1 }) {
+		container = 0
 	}
-	if r.namespaces {
-		rows[0] = slices.Insert(rows[0], 0, "NAMESPACE")
-	}
+	t := table{columns: []column{
+		{title: "NAMESPACE", rank: when(r.namespace == "", 0), name: true}, {title: "WORKLOAD", name: true}, {title: "CONTAINER", rank: container, name: true}, {title: "PODS", rank: 3},
+		{title: "CPU REQ"}, {title: "P95"}, {title: "HIGHEST", rank: 4}, {title: "LIMIT", rank: 5},
+		{title: "MEM REQ"}, {title: "P95"}, {title: "HIGHEST", rank: 1}, {title: "LIMIT", rank: 1},
+		{title: "SAMPLES OF " + r.Since, rank: onlyWide}, {title: "OOM KILLS", rank: 6}, {title: "RECOMMENDED CPU", rank: 7}, {title: "RECOMMENDED MEMORY", rank: 7},
+	}}
 	for _, w := range r.Items {
 		for _, c := range w.Containers {
-			row := []string{strings.ToLower(w.Kind) + "/" + w.Name, c.Name, strconv.Itoa(w.Pods),
+			requests, limits := c.Recommended.Requests, c.Recommended.Limits
+			t.rows = append(t.rows, []string{
+				w.Namespace, reference(state.Kind(w.Kind), w.Name), c.Name, strconv.Itoa(w.Pods),
 				millicores(c.Requests.CPU), millicores(c.P95.CPU), millicores(c.Max.CPU), millicores(c.Limits.CPU),
-				mebibytes(c.Requests.Memory), mebibytes(c.P95.Memory), mebibytes(c.Max.Memory), mebibytes(c.Limits.Memory)}
-			if wide {
-				requests, limits := c.Recommended.Requests, c.Recommended.Limits
-				row = append(row, fmt.Sprintf("%.0f%%", 100*c.Covered), strconv.Itoa(c.OOMKills),
-					millicores(requests.CPU)+" / "+millicores(limits.CPU), mebibytes(requests.Memory)+" / "+mebibytes(limits.Memory))
-			}
-			if r.namespaces {
-				row = slices.Insert(row, 0, w.Namespace)
-			}
-			rows = append(rows, row)
+				mebibytes(c.Requests.Memory), mebibytes(c.P95.Memory), mebibytes(c.Max.Memory), mebibytes(c.Limits.Memory),
+				fmt.Sprintf("%.0f%%", 100*c.Covered), strconv.Itoa(c.OOMKills),
+				millicores(requests.CPU) + " / " + millicores(limits.CPU), mebibytes(requests.Memory) + " / " + mebibytes(limits.Memory),
+			})
 		}
 	}
-	return rows
+	return []table{t}
 }
 
 func (r *workloads) records() [][]string {

@@ -24,17 +24,30 @@ func (j *Judge) Plugin(run func(args ...string) ([]byte, error)) error {
 		args[1] = "pods"
 	}
 	out, err := run(args...)
+	if err != nil && strings.Contains(err.Error(), "no node has samples of a pod in namespace") {
+		out, err = []byte("{}"), nil
+	}
 	var got result
 	if err == nil {
 		got, err = parseTop(out)
-	} else if strings.Contains(err.Error(), "no node has samples of a pod in namespace") {
-		got, err = result{values: Values{}}, nil
 	}
-	if err == nil {
-		err = j.verdict(question{
-			namespace: namespace, times: steps(from, to, Slot), tolerance: rounding,
-			truth: func(h *History) (Values, error) { return h.top(namespace, from, to), nil },
-		}, got)
+	for _, percentiles := range []bool{false, true} {
+		tolerance := rounding
+		if percentiles {
+			tolerance.Relative = 1.0 / 64 // the width of a bucket of their distributions
+		}
+		only := func(all Values) Values {
+			all = maps.Clone(all)
+			maps.DeleteFunc(all, func(k Key, _ float64) bool { return strings.HasSuffix(k.Series, " p95") != percentiles })
+			return all
+		}
+		if part := got; err == nil {
+			part.values = only(got.values)
+			err = j.verdict(question{
+				namespace: namespace, times: steps(from, to, Slot), tolerance: tolerance,
+				truth: func(h *History) (Values, error) { return only(h.top(namespace, from, to)), nil },
+			}, part)
+		}
 	}
 	return about("kubectl rollcall "+strings.Join(args, " "), err)
 }

@@ -3,15 +3,39 @@ package client
 import (
 	"fmt"
 
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state/events"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 )
 
-// A Response has nodes, pods or workloads, as docs/api.md describes them.
+// A Response has the fields of all routes, as docs/api.md describes them.
 type Response struct {
-	Nodes     []Node
-	Pods      []Pod
+	Nodes []Node
+	Pods  []Pod
+	// StateError explains why the state of a single pod is missing or may be outdated.
+	StateError string
+
 	Workloads []Workload
-	Coverage  Coverage
+	// RecommendationRule states how the recommendations of the workloads are computed.
+	RecommendationRule string
+
+	// Items, PeakStep and StatesError are those of [top.Result].
+	Items       []top.Item
+	PeakStep    int64
+	StatesError string
+
+	// Events is sorted by time, newest first.
+	Events []events.Event
+
+	// Problems and Unchecked are those of [problems.List].
+	Problems  []problems.Problem
+	Unchecked []problems.Unchecked
+
+	// Total counts the items, events or problems before the limit was applied.
+	Total    int
+	Coverage Coverage
 }
 
 // A Node is one node's series.
@@ -20,16 +44,16 @@ type Node struct {
 	Metrics []Point
 }
 
-// A Pod has a series for each container or, with sum=true, their sum in Metrics.
+// A Pod has a series for each container. A single pod also has its state.
 type Pod struct {
-	Namespace, Name string
-	Metrics         []Point
-	Containers      []Container
+	Namespace, Name, Node string
+	apiv1.PodState
+	Containers []Container
 }
 
-// A Container is one container's series.
+// A Container is one container's series, and its state if its pod has one.
 type Container struct {
-	Name    string
+	apiv1.Container
 	Metrics []Point
 }
 
@@ -41,8 +65,6 @@ type Point struct {
 	CPU *int64
 	// Memory is in bytes.
 	Memory *int64
-	// CPUCount and MemoryCount are the numbers of slots in a mean, with exact=true.
-	CPUCount, MemoryCount int64
 }
 
 // A Workload is the top-level owner of a set of pods, such as a Deployment.
@@ -52,6 +74,19 @@ type Workload struct {
 	Name       string              `json:"name"`
 	Pods       int                 `json:"pods"`
 	Containers []WorkloadContainer `json:"containers"`
+	// Revisions lists the newest revisions of a single workload, oldest first. RevisionsNotListed counts the others.
+	Revisions          []Revision `json:"revisions,omitempty"`
+	RevisionsNotListed int        `json:"revisionsNotListed,omitempty"`
+}
+
+// A Revision summarizes the pods that were created from one template. Its fields are those of [apiv1.Revision].
+type Revision struct {
+	Name       string              `json:"name"`
+	Current    bool                `json:"current,omitempty"`
+	First      int64               `json:"first,omitempty"`
+	Last       int64               `json:"last,omitempty"`
+	Pods       int                 `json:"pods"`
+	Containers []WorkloadContainer `json:"containers"`
 }
 
 // A WorkloadContainer holds the requests, limits and usage of a workload's
@@ -59,14 +94,17 @@ type Workload struct {
 // maximum. Covered is the share of the time range that has samples.
 type WorkloadContainer struct {
 	Name     string    `json:"name"`
+	Image    string    `json:"image,omitempty"`
 	Requests Resources `json:"requests,omitzero"`
 	Limits   Resources `json:"limits,omitzero"`
+	Mean     Resources `json:"mean,omitzero"`
 	P95      Resources `json:"p95,omitzero"`
 	Max      Resources `json:"max,omitzero"`
 	Covered  float64   `json:"covered"`
 	// Role is init or sidecar, or empty for a main container.
 	Role string `json:"role,omitempty"`
-	// OOMKills counts those in the time range.
+	// Restarts and OOMKills count those in the time range.
+	Restarts int `json:"restarts,omitempty"`
 	OOMKills int `json:"oomKills,omitempty"`
 	// Recommended is zero if there is too little data.
 	Recommended Recommendation `json:"recommended,omitzero"`

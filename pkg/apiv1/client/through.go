@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 )
@@ -29,7 +30,7 @@ type through struct {
 // RoundTrip implements [http.RoundTripper].
 func (t through) RoundTrip(r *http.Request) (*http.Response, error) {
 	history := url.Values{apiv1.ThroughParameter: {r.URL.RequestURI()}}.Encode()
-	if list := listOf(r.URL.Path); list != "" && r.Method == http.MethodGet {
+	if list := listOf(r.URL); list != "" && r.Method == http.MethodGet {
 		// An older aggregator returns the list itself, which the limit keeps
 		// short.
 		resp, err := t.send(r, list, history+"&limit=1")
@@ -49,18 +50,28 @@ func (t through) send(r *http.Request, below, query string) (*http.Response, err
 	return t.transport.RoundTrip(passedOn)
 }
 
-// route matches the routes about nodes and pods. Its groups are "node" and the first name.
-var route = regexp.MustCompile(`^/api/v1/(?:(node)|pod|namespace|workload)(?:/([^/]+).*)?$`)
+// route matches the routes about nodes and pods. Its groups are the route and the first name.
+var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|top)(?:/([^/]+).*)?$`)
 
-// listOf returns the list of metrics.k8s.io that covers a path, or "" if there is none.
-func listOf(path string) string {
-	switch m := route.FindStringSubmatch(path); {
-	case m == nil:
+// listOf returns the list of metrics.k8s.io that covers a query, or "" if there is none.
+func listOf(u *url.URL) string {
+	m := route.FindStringSubmatch(u.Path)
+	if m == nil {
 		return ""
-	case m[1] != "":
+	}
+	kind, namespace := m[1], m[2]
+	if kind == "top" {
+		kind, namespace = strings.TrimSuffix(m[2], "s"), u.Query().Get("namespace")
+	}
+	switch {
+	case kind == "node":
 		return "/nodes"
-	case m[2] != "":
-		return "/namespaces/" + m[2] + "/pods"
+	case strings.Contains(namespace, "/"):
+		return ""
+	case namespace != "":
+		return "/namespaces/" + namespace + "/pods"
+	case kind == "event" || kind == "problem":
+		return "" // they concern both nodes and pods
 	}
 	return "/pods"
 }

@@ -1,0 +1,101 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+)
+
+// newProblems returns the command that lists what is wrong now.
+func newProblems(o *options) *cobra.Command {
+	var all bool
+	c := &cobra.Command{Use: "problems", Aliases: []string{"problem"}, Short: "List what is wrong now, worst first", Args: cobra.NoArgs,
+		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops, OOM kills,\n" +
+			"pending pods, full volumes, and containers near their memory limit. Without -n,\nthe list covers the cluster.",
+		RunE: func(c *cobra.Command, _ []string) error {
+			namespace := o.connection.overrides.Context.Namespace
+			if all {
+				namespace = ""
+			}
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
+				resp, err := c.Get(ctx, below("problem", namespace), url.Values{})
+				if err != nil {
+					return nil, err
+				}
+				covered := coverage{current: resp.Coverage}
+				return &problemReport{
+					Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked,
+					verdict: covered.verdict(), coverage: covered, namespace: namespace, now: o.now(),
+				}, nil
+			})
+		}}
+	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster, as without -n")
+	return c
+}
+
+// A problemReport lists the worst problems. Its fields are those of [problems.List].
+type problemReport struct {
+	Problems  []problems.Problem   `json:"problems"`
+	Total     int                  `json:"total"`
+	Unchecked []problems.Unchecked `json:"unchecked,omitempty"`
+	verdict
+
+	coverage  coverage
+	namespace string
+	now       time.Time
+}
+
+func (r *problemReport) tables() []table {
+	t := table{columns: []column{
+		{title: "SEVERITY", rank: 2}, {title: "TYPE"}, {title: "NAMESPACE", rank: when(r.namespace == "", 0), name: true},
+		{title: "OBJECT", name: true}, {title: "SINCE", rank: 1}, {title: "NODE", rank: onlyWide}, {title: "DETAIL", text: true},
+	}}
+	for _, p := range r.Problems {
+		text := strings.TrimSpace(p.Detail + " " + p.Message)
+		if p.Count > 1 {
+			text += fmt.Sprintf(" (one of %d in %s)", p.Count, reference(p.Workload.Kind, p.Workload.Name))
+		}
+		t.rows = append(t.rows, []string{
+			string(p.Severity), string(p.Type), cmp.Or(p.Namespace, "-"), reference(p.Kind, p.Name), clock(p.Since, r.now), cmp.Or(p.Node, "-"), text,
+		})
+	}
+	return []table{t}
+}
+
+func (r *problemReport) remarks() (lines []string) {
+	switch {
+	case r.Total > len(r.Problems):
+		lines = append(lines, fmt.Sprintf("Only the worst %d of %d problems are listed.", len(r.Problems), r.Total))
+	case r.Total == 0 && (len(r.Unchecked) > 0 || r.coverage.mayHide()):
+		lines = append(lines, "No problems were found, but the check is incomplete.")
+	case r.Total == 0:
+		lines = append(lines, "No problems were found in "+scope(r.namespace)+".")
+	}
+	for _, u := range r.Unchecked {
+		var types []string
+		for _, t := range u.Types {
+			types = append(types, string(t))
+		}
+		lines = append(lines, fmt.Sprintf("Not fully checked: %s. %s", strings.Join(types, ", "), u.Why))
+	}
+	return append(lines, r.coverage.remarks(r.now.Location())...)
+}
+
+func (r *problemReport) records() [][]string {
+	rows := [][]string{{"severity", "type", "namespace", "kind", "name", "container", "node", "since", "count", "reason", "detail", "message"}}
+	for _, p := range r.Problems {
+		rows = append(rows, []string{
+			string(p.Severity), string(p.Type), p.Namespace, string(p.Kind), p.Name, p.Container, p.Node, unix(p.Since), strconv.Itoa(p.Count), p.Reason, p.Detail, p.Message,
+		})
+	}
+	return rows
+}

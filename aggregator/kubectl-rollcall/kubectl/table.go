@@ -1,0 +1,215 @@
+package kubectl
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	// pipeWidth is the width of output that does not go to a terminal, in characters.
+	pipeWidth = 80
+	// gap separates columns.
+	gap = "  "
+	// minName is the width below which a name is not cut. It keeps a pod's random suffix and some of its workload.
+	minName = 16
+	// minText is the narrowest column in which sentences are readable.
+	minText = 30
+	// indent starts the lines of a sentence below its row.
+	indent = "    "
+)
+
+// A table is a part of a report for people.
+type table struct {
+	// title is a sentence above the table. It is optional.
+	title   string
+	columns []column
+	rows    [][]string
+}
+
+// A column describes one cell of each row.
+type column struct {
+	title string
+	// rank is 0 for a column that is always shown. The others are added while there is room, the lowest
+	// rank first. Columns of one rank are shown together or not at all.
+	rank int
+	// name is set if a terminal may show the cells without their middle.
+	name bool
+	// text is set for a last column of sentences, which are wrapped.
+	text bool
+}
+
+// Ranks that do not depend on the room.
+const (
+	never    = -1
+	onlyWide = 100
+)
+
+// when returns rank if a column applies.
+func when(applies bool, rank int) int {
+	if applies {
+		return rank
+	}
+	return never
+}
+
+// A layout describes the room for tables.
+type layout struct {
+	// width is in characters.
+	width int
+	// wide selects all columns, and one line for each row.
+	wide bool
+	// bare omits titles and headers, and prints one line for each row. Without a header, columns must not
+	// depend on the room.
+	bare bool
+	// cut is set if names may be shortened.
+	cut bool
+}
+
+// lines returns the header and the rows of a table, with aligned columns.
+func (l layout) lines(t table) (header string, rows []string) {
+	if len(t.rows) == 0 {
+		return "", nil
+	}
+	titles, widths := make([]string, len(t.columns)), make([]int, len(t.columns))
+	for i, c := range t.columns {
+		titles[i] = c.title
+		if !l.bare {
+			widths[i] = length(c.title)
+		}
+		for _, row := range t.rows {
+			widths[i] = max(widths[i], length(row[i]))
+		}
+	}
+	last := len(t.columns) - 1
+	wrapped := t.columns[last].text && !l.wide && !l.bare
+	if wrapped {
+		widths[last] = 0
+	}
+	shown := l.choose(t.columns, widths)
+	if l.cut && !l.wide && !l.bare {
+		l.shorten(t.columns, shown, widths)
+	}
+	format := func(row []string) string {
+		var b strings.Builder
+		for _, i := range shown {
+			if wrapped && i == last {
+				break
+			}
+			cell := elide(printable(row[i]), widths[i])
+			b.WriteString(cell + strings.Repeat(" ", widths[i]-length(cell)) + gap)
+		}
+		return b.String()
+	}
+	header = format(titles)
+	start := length(header)
+	beside := wrapped && l.width-start >= minText
+	if beside {
+		header += titles[last]
+	}
+	for _, row := range t.rows {
+		prefix := format(row)
+		if !beside {
+			rows = append(rows, strings.TrimRight(prefix, " "))
+			prefix, start = indent, len(indent)
+		}
+		if !wrapped {
+			continue
+		}
+		sentence := wrap(row[last], l.width-start)
+		if beside && len(sentence) == 0 {
+			rows = append(rows, strings.TrimRight(prefix, " "))
+		}
+		for _, line := range sentence {
+			rows, prefix = append(rows, prefix+line), strings.Repeat(" ", start)
+		}
+	}
+	return strings.TrimRight(header, " "), rows
+}
+
+// choose returns the indexes of the columns to show.
+func (l layout) choose(columns []column, widths []int) (shown []int) {
+	var ranks []int
+	for _, c := range columns {
+		ranks = append(ranks, c.rank)
+	}
+	slices.Sort(ranks)
+	for _, rank := range slices.Compact(ranks) {
+		with := slices.Clone(shown)
+		for i, c := range columns {
+			if c.rank == rank {
+				with = append(with, i)
+			}
+		}
+		if rank != never && (rank == 0 || l.wide || !l.bare && rank != onlyWide && span(with, widths) <= l.width) {
+			shown = with
+		}
+	}
+	slices.Sort(shown)
+	return shown
+}
+
+// shorten narrows the widest columns of names until the table fits.
+func (l layout) shorten(columns []column, shown, widths []int) {
+	for span(shown, widths) > l.width {
+		widest := -1
+		for _, i := range shown {
+			if columns[i].name && widths[i] > minName && (widest < 0 || widths[i] > widths[widest]) {
+				widest = i
+			}
+		}
+		if widest < 0 {
+			return
+		}
+		widths[widest]--
+	}
+}
+
+// span returns the width of some columns with their gaps.
+func span(shown, widths []int) int {
+	total := -len(gap)
+	for _, i := range shown {
+		if widths[i] > 0 {
+			total += widths[i] + len(gap)
+		}
+	}
+	return total
+}
+
+func length(s string) int { return utf8.RuneCountInString(s) }
+
+// elide removes the middle of a name that is longer than width. Names differ most at their ends.
+func elide(name string, width int) string {
+	if length(name) <= width {
+		return name
+	}
+	runes, head := []rune(name), width/2
+	return string(runes[:head]) + "…" + string(runes[len(runes)-(width-head-1):])
+}
+
+// wrap breaks text into printable lines of at most width characters. It does not break a word, which may be a name.
+func wrap(text string, width int) (lines []string) {
+	for word := range strings.FieldsSeq(printable(text)) {
+		if n := len(lines) - 1; n >= 0 && length(lines[n])+1+length(word) <= width {
+			lines[n] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return lines
+}
+
+// printable replaces each character that could control a terminal. Anyone who can create a pod or an
+// event chooses some of the text that the plugin prints.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsSpace(r):
+			return ' '
+		case !unicode.IsPrint(r):
+			return utf8.RuneError
+		}
+		return r
+	}, text)
+}

@@ -106,6 +106,9 @@ type Recommendation struct {
 	Seconds int64  `json:"seconds"`
 	// KilledAt is the highest memory limit at which the container was OOM-killed, in bytes.
 	KilledAt uint64 `json:"oomKilledAt,omitempty"`
+	// Position is the container's index in its pod. A strategic merge patch must list containers in that
+	// order, or it reorders them.
+	Position int `json:"position,omitempty"`
 }
 
 // Used holds CPU in millicores and memory in bytes. A field is nil if there are

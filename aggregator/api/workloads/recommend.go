@@ -2,8 +2,10 @@ package workloads
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
@@ -66,6 +68,7 @@ func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Rec
 	}
 	if r.Requests != (apiv1.Amounts{}) {
 		r.Samples, r.Seconds = max(cpu.Len(), memory.Len()), span
+		r.Position = slices.IndexFunc(current.Containers, func(c state.Container) bool { return c.Name == container })
 	}
 	return r
 }

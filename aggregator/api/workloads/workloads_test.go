@@ -206,6 +206,17 @@ func TestRecommendations(t *testing.T) {
 	}
 }
 
+// Containers are listed by name, but a patch needs their order in the pod.
+func TestRecommendationHasThePosition(t *testing.T) {
+	f := new(fleet)
+	f.start(t0, "a", "Job/a", func(o *state.Object) {
+		o.Pod.Spec.Containers = append([]state.Container{{Name: "proxy", Role: state.Sidecar}}, o.Pod.Spec.Containers...)
+	}).uses(t, "app", t0, 61, 1)
+	if c := selectWorkloads(t, f, twoHours).Workloads[0].Containers[0]; c.Name != "app" || c.Recommended.Position != 1 {
+		t.Errorf("got %+v, want app at position 1", c)
+	}
+}
+
 func TestManualQuotesTheRule(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/api.md")
 	if err != nil || !strings.Contains(strings.ReplaceAll(string(page), "\n> ", " "), Rule) {

@@ -95,7 +95,7 @@ export function counted(number, noun, coverage) {
 export const noSamples = coverage => coverage.complete ? 'No samples in this time range' : allAnswered(coverage) ? 'History of this time range is lost' : 'Unknown while nodes are missing';
 
 // noEvents explains an empty timeline. filtered is set if it omits some types.
-export const noEvents = (coverage, filtered) => `No events${filtered ? ' of this type' : ''} ${coverage.complete ? 'in this time range.'
+export const noEvents = (coverage, filtered) => `No events${filtered ? ' of this type' : ''} ${coverage.complete ? 'were recorded in this time range.'
   : `are known in this time range, but ${allAnswered(coverage) ? 'its record is incomplete' : 'nodes are missing'}.`}`;
 
 // noProblems explains an empty list of problems. skipped is set if some checks

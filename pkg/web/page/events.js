@@ -1,5 +1,5 @@
 // The events of a period: fetching, folding of repetitions, and wording.
-import { now } from './api.js';
+import { now, period } from './api.js';
 import { merge } from './coverage.js';
 import { Retry, resolution } from './history.js';
 
@@ -49,7 +49,7 @@ export class EventFeed {
   query(when, types = this.types) { return this.get({ ...when, limit, ...types && { type: types.join(',') } }); }
 
   async fetchWhole(at) {
-    const { start, end, seconds } = this.time, when = start ? { start, end } : { window: seconds };
+    const when = period(this.time);
     const all = await this.query(when), wanted = rare.filter(type => this.types?.includes(type) ?? true);
     const more = all.total > all.events.length && wanted.length ? [await this.query(when, wanted)] : [];
     this.events = [];

@@ -50,7 +50,7 @@ export class Problems {
         : h('p', { class: 'soft' }, noProblems(coverage, unchecked.length > 0)),
       more ? h('button', { type: 'button', class: 'more', onclick: () => { this.some = Infinity; this.draw(); } }, `Show ${more} more`) : '',
       !more && unlisted ? h('p', { class: 'soft' }, `Not shown: ${count(unlisted, 'lesser problem')}.`) : '',
-      unchecked.map(({ types, why }) => h('p', { class: 'soft' }, `Not checked: ${types.map(label).join(', ')}. ${why[0].toUpperCase()}${why.slice(1)}`)));
+      unchecked.map(({ types, why }) => h('p', { class: 'soft' }, `Not checked: ${types.map(label).join(', ')}. ${why[0].toUpperCase()}${why.slice(1).replace(/\.?$/, '.')}`)));
   }
 
   row(problem) {
@@ -60,6 +60,6 @@ export class Problems {
       h('div', {}, h('a', { href: path && page.link(...path) }, this.namespace ? problem.name : fullName(problem)),
         pods > 1 && workload ? [` and ${count(pods - 1, 'other pod')} of `, h('a', { href: page.link(...workloadPath(problem)) }, workload.name)] : '',
         `: ${detail}`, message ? h('span', { class: 'message' }, message) : ''),
-      since ? h('span', { class: 'since' }, `since ${moment(since)}`) : '');
+      since ? h('span', { class: 'since' }, `${type === 'oom_kill' ? 'last at' : 'since'} ${moment(since)}`) : '');
   }
 }

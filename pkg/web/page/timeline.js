@@ -76,10 +76,10 @@ export class Timeline {
   // row renders an event and its earlier repetitions.
   row(events, nearest) {
     const [event] = events, { type, message } = event, omitted = events.reduce((sum, one) => sum + (one.omitted ?? 0), 0);
-    const objects = new Set(events.map(fullName)).size, first = clock(events.at(-1).time), since = first === clock(event.time) ? '' : ` since ${first}`;
+    const objects = new Set(events.map(fullName)).size, first = clock(events.at(-1).time), span = first === clock(event.time) ? '' : ` between ${first} and ${clock(event.time)}`;
     // A warning's count includes occurrences before the range, so it is not summed.
     const counted = type !== 'warning' && events.length > objects;
-    const repeated = (counted ? ` ${count(events.length + omitted, 'time')}` : events.length > objects ? ' repeatedly' : '') + since;
+    const repeated = (counted ? ` ${count(events.length + omitted, 'time')}` : events.length > objects ? ' repeatedly' : '') + span;
     const details = events.every(one => facts(one) === facts(event)) ? facts(event) : '', plural = objects > 1 && (byNode(event) || !event.container);
     return h('li', { 'data-type': type, 'aria-current': nearest ? 'time' : null },
       when(event), h('span', { class: 'type' }, glyph(type), typeOf(event).label),

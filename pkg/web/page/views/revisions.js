@@ -1,6 +1,6 @@
 // A workload's revisions side by side, each compared with the one before it.
 import { h, replace } from '../dom.js';
-import { brief, bytes, cores, count, duration, moment } from '../units.js';
+import { brief, bytes, clock, cores, count, day, duration, moment, sameDay } from '../units.js';
 
 // metrics has the title and the unit of each resource, and the least difference
 // that is not noise, in millicores or bytes.
@@ -55,16 +55,16 @@ export class Revisions {
     const group = name => {
       const row = (title, cell) => line(title, revision => containerOf(revision, name) ? cell(containerOf(revision, name), containerOf(previous(revision), name)) : '–');
       return h('tbody', { 'data-container': name }, h('tr', {}, h('th', { scope: 'rowgroup', colspan: shown.length + 1 }, `Container ${name}`)),
-        row('Image', (now, before) => differing(now.image ?? '–', before && (before.image ?? '–'))),
+        row('Image', (now, before) => now.image ? image(now.image, before?.image) : '–'),
         Object.entries(metrics).map(([metric, { title }]) => [
-          row(`${title} request / limit`, (now, before) => now.image ? differing(resources(now, metric), before && resources(before, metric)) : '–'),
+          row(`${title} request / limit`, (now, before) => now.image ? [resources(now, metric), differs(resources(now, metric), before && resources(before, metric))] : '–'),
           ['mean', 'p95', 'max'].map(stat => row(`${title} ${stat}`, (now, before) => usage(metric, now[stat]?.[metric], before?.[stat]?.[metric])))]),
-        row('Restarts', ({ restarts }) => incidents(restarts)), row('OOM kills', ({ oomKills }) => incidents(oomKills)));
+        row('Restarts', now => incidents(now, now.restarts)), row('OOM kills', now => incidents(now, now.oomKills)));
     };
     replace(this.element, h('h2', {}, 'Revisions'),
       h('table', {}, h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Revision'),
         shown.map(({ name, current }) => h('th', { scope: 'col' }, name || 'Unknown', current ? [' ', h('small', {}, 'current')] : '')))),
-      h('tbody', {}, line('Seen', ({ first, last }) => first ? [`${moment(first)} to ${moment(last)} `, h('small', {}, duration(last - first))] : '–'), line('Pods', pods)), names.map(group)),
+      h('tbody', {}, line('Seen', seen), line('Pods', pods)), names.map(group)),
       h('p', { class: 'soft' }, `Usage is that of one pod.${this.named.length > 1 ? ' The revisions ran at different times, so their load may differ too.' : ''}`,
         this.unlisted ? ` Not listed: ${count(this.unlisted, 'older revision')}.` : ''),
       more ? h('button', { type: 'button', class: 'more', onclick: () => { this.some = Infinity; this.draw(); } }, `Show ${count(more, 'earlier revision')}`) : '');
@@ -79,9 +79,19 @@ export const amount = (metric, value) => value ? brief(metrics[metric].unit, val
 
 const resources = ({ requests, limits }, metric) => `${amount(metric, requests?.[metric])} / ${amount(metric, limits?.[metric])}`;
 
-const differing = (text, before) => [text, before && before !== text ? [' ', h('span', { class: 'change' }, 'changed')] : ''];
+const differs = (text, before) => before && before !== text ? [' ', h('span', { class: 'change' }, 'changed')] : '';
 
-const incidents = (number = 0) => h('span', { class: number ? 'warm' : null }, number.toLocaleString('en'));
+// image shows an image's name and tag above its registry and path.
+function image(reference, before) {
+  const cut = reference.lastIndexOf('/');
+  return [reference.slice(cut + 1), differs(reference, before), cut > 0 ? h('small', { class: 'below' }, reference.slice(0, cut)) : ''];
+}
+
+const seen = ({ first, last }) => !first ? '–'
+  : [`${moment(first)} to ${sameDay(first, last) ? '' : `${day(last)}, `}${clock(last)}`, h('small', { class: 'below' }, duration(last - first))];
+
+// A container without an image has no recorded state, so its counts are unknown.
+const incidents = ({ image }, number) => number ? h('span', { class: 'warm' }, number.toLocaleString('en')) : image ? '0' : '–';
 
 function usage(metric, value, before) {
   const by = change(metric, before, value);

@@ -7,7 +7,7 @@ import { Timeline } from '../timeline.js';
 import { count } from '../units.js';
 import { recommendation } from './recommendation.js';
 import { Revisions } from './revisions.js';
-import { WorkloadQuery } from './workloads.js';
+import { WorkloadQuery, overProvisioned } from './workloads.js';
 
 export class WorkloadView {
   constructor(page, namespace, kind, name) {
@@ -43,7 +43,9 @@ export class WorkloadView {
     this.revisions.show(workload);
     replace(this.verdict, `${count(pods, 'pod')} ${time.start ? 'at the end of this time range' : 'now'}${podsEnded ? `, and ${podsEnded.toLocaleString('en')} that ended` : ''}. `,
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
-      kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '', this.revisions.verdict(), this.revisions.named.length < 2 ? wholeDay() : '');
+      kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
+      containers.some(container => overProvisioned(workload, container)) ? 'It is over-provisioned: it requests far more than it uses. ' : '',
+      this.revisions.verdict(), this.revisions.named.length < 2 ? wholeDay() : '');
     // Rendering it again would clear the user's selection of the YAML.
     if (!this.advice.contains(getSelection().anchorNode) || getSelection().isCollapsed) replace(this.advice, recommendation(workload, recommendationRule, coverage, wholeDay()));
   }

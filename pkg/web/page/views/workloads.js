@@ -1,5 +1,5 @@
 // Workloads: the requests and usage of their containers.
-import { download, now } from '../api.js';
+import { download, now, period } from '../api.js';
 import { h } from '../dom.js';
 import { Retry, highest } from '../history.js';
 import { write } from '../state.js';
@@ -27,8 +27,7 @@ export class WorkloadQuery {
   retry = new Retry();
 
   constructor(page, ...names) {
-    const { start, end, seconds } = page.state.time;
-    Object.assign(this, { page, path: ['workload', ...names].map(encodeURIComponent).join('/'), when: start ? { start, end } : { window: seconds } });
+    Object.assign(this, { page, path: ['workload', ...names].map(encodeURIComponent).join('/'), when: period(page.state.time) });
   }
 
   // next returns a new response, or null if none is due. Nodes read the whole
@@ -61,7 +60,7 @@ export class WorkloadsView {
     report('history', coverage);
     const rows = workloads.flatMap(({ containers, ...workload }) => containers.map(container => row(workload, container, containers.length > 1)));
     const more = rows.filter(({ cpu, memory }) => cpu.state || memory.state).length;
-    const spare = rows.filter(isSpare).length;
+    const spare = rows.filter(({ spare }) => spare).length;
     this.covered = highest(rows.map(({ covered }) => covered));
     this.verdict.replaceChildren(
       '“11m of 100m”: each pod requests 100m, and used at most 11m in 95 % of the time. ',
@@ -78,17 +77,21 @@ export class WorkloadsView {
     ] });
   }
 
-  name(row) {
-    const { namespace, kind, name, container, several, covered, oomKills } = row, { page } = this, { seconds } = page.state.time;
+  name({ namespace, kind, name, container, several, covered, oomKills, spare }) {
+    const { page } = this, { seconds } = page.state.time;
     const note = covered === 0 ? 'no samples' : covered < most * this.covered ? `only ${duration(covered * seconds)}` : '';
     return [h('a', { href: page.link('workload', namespace, kind, name) }, name), several ? h('b', {}, ` ${container}`) : '', ' ',
       h('small', {}, kind, this.namespace ? '' : [' in ', h('a', { href: workloadsLink(page, namespace) }, namespace)], note ? `, ${note}` : ''),
       oomKills ? [' ', h('span', { class: 'tag warm' }, count(oomKills, 'OOM kill'))] : '',
-      isSpare(row) ? [' ', h('span', { class: 'tag soft' }, 'over-provisioned')] : ''];
+      spare ? [' ', h('span', { class: 'tag soft' }, 'over-provisioned')] : ''];
   }
 }
 
-const isSpare = ({ cpu, memory }) => cpu.spare || memory.spare;
+// overProvisioned reports whether a container of a workload is over-provisioned.
+export const overProvisioned = ({ pods }, { role, requests, recommended }) => role !== 'init' && Object.keys(worth).some(metric => {
+  const request = requests?.[metric], advice = recommended?.requests?.[metric];
+  return request >= excess * advice && (request - advice) * pods >= worth[metric];
+});
 
 function row(workload, { name, role, requests, limits, p95, max, covered, oomKills, recommended }, several) {
   const resource = metric => {
@@ -98,10 +101,9 @@ function row(workload, { name, role, requests, limits, p95, max, covered, oomKil
     const state = usual > request || (metric === 'memory' && top >= near * limit);
     const advice = [recommended?.requests?.[metric] ?? NaN, recommended?.limits?.[metric] ?? NaN];
     // An init container holds its request only while its pod starts.
-    const pods = role === 'init' ? NaN : workload.pods, spare = request >= excess * advice[0] && (request - advice[0]) * pods >= worth[metric];
-    return { request, limit, usual, top, state, advice, spare, unused: Math.max(0, request - usual) * pods };
+    return { request, limit, usual, top, state, advice, unused: role === 'init' ? NaN : Math.max(0, request - usual) * workload.pods };
   };
-  return { ...workload, container: name, several, covered, oomKills, cpu: resource('cpu'), memory: resource('memory') };
+  return { ...workload, container: name, several, covered, oomKills, spare: overProvisioned(workload, { role, requests, recommended }), cpu: resource('cpu'), memory: resource('memory') };
 }
 
 // columns returns the columns for CPU or memory.
@@ -109,7 +111,7 @@ function columns(metric, title, unit) {
   const write = value => brief(unit, value);
   const column = (key, title) => ({ key: metric + key, title, number: true, class: 'minor', value: row => row[metric][key], cell: row => write(row[metric][key]) });
   return [
-    { key: metric, title, number: true, value: ({ [metric]: { usual, request } }) => usual / request, cell: row => gauge(row[metric], write) },
+    { key: metric, title, number: true, class: 'first', value: ({ [metric]: { usual, request } }) => usual / request, cell: row => gauge(row[metric], write) },
     column('top', 'highest'), column('limit', 'limit'), column('unused', 'unused'),
     { key: `${metric}advice`, title: 'recommended', number: true, class: 'minor', value: row => row[metric].advice[0],
       cell: ({ [metric]: { advice: [request, limit] } }) => [write(request), limit ? h('small', { class: 'below' }, `limit ${write(limit)}`) : ''] },

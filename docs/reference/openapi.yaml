@@ -1271,6 +1271,9 @@ components:
                   oomKilledAt:
                     format: int64
                     type: integer
+                  position:
+                    format: int64
+                    type: integer
                   requests:
                     properties:
                       cpu:
@@ -1408,6 +1411,9 @@ components:
                               type: integer
                           type: object
                         oomKilledAt:
+                          format: int64
+                          type: integer
+                        position:
                           format: int64
                           type: integer
                         requests:

@@ -103,7 +103,7 @@ export class PodView {
   show() {
     const { page, namespace, containers: history, state: { node, workload, labels = {} } } = this;
     if (!this.state.name && history.coverage.complete) {
-      return this.showUnknown(`No pod of this name has samples in this period.${this.stateError ? ` Its state is unknown: ${this.stateError}.` : ''} `);
+      return this.showUnknown(`No pod of this name has samples in this period.${states && this.stateError ? ` Its state is unknown: ${this.stateError}.` : ''} `);
     }
     this.where.replaceChildren(h('span', {},
       workload && workload.kind !== 'Pod' && [`, of ${workload.kind} `, h('a', { href: page.link('workload', namespace, workload.kind, workload.name) }, workload.name)],
@@ -138,7 +138,7 @@ export class PodView {
       quiet && [phase ? 'Its last sample is from ' : [h('b', {}, 'Gone'), ': its last sample is from '], at(sampled), '.'],
       !sampled && history.coverage.complete && 'It has no samples in this period.',
       created && h('span', { class: 'soft' }, `Created ${moment(created)}.`),
-      this.stateError && (states || quiet) && h('span', { class: 'soft' }, `Its state is ${phase ? 'possibly outdated' : 'unknown'}: ${this.stateError}.`),
+      states && this.stateError && h('span', { class: 'soft' }, `Its state is ${phase ? 'possibly outdated' : 'unknown'}: ${this.stateError}.`),
     ];
   }
 

@@ -124,6 +124,6 @@ function gauge({ usual, request, state }, write) {
   const bar = h('i', { class: state ? 'bar hot' : 'bar' }), mark = h('i', { class: 'mark' });
   bar.style.width = `${(usual || 0) / end * 100}%`;
   mark.style.left = `${request / end * 100}%`;
-  return [h('span', { class: state ? 'warm' : null }, write(usual)), Number.isNaN(request) ? h('small', {}, 'no request') : ` of ${write(request)}`,
+  return [h('span', { class: state ? 'warm' : null }, write(usual)), Number.isNaN(request) ? h('small', {}, 'no request') : h('span', { class: 'of' }, ` of ${write(request)}`),
     h('span', { class: 'gauge' }, bar, Number.isNaN(request) ? '' : mark)];
 }

@@ -82,7 +82,7 @@ func TestInvalidSettings(t *testing.T) {
 		"DB_NAME=mysql://me:hunter2@db":              "is a URL",
 		"DB_USER=":                                   "needs --sql-user",
 		"METRICS_RESOLUTION_TIME=often":              "METRICS_RESOLUTION_TIME",
-		"--sql-retention=7d":                         "--sql-retention: ",
+		"--sql-retention=1mo":                        "--sql-retention: ",
 		"--sql-tls=true":                             "--sql-tls ",
 	} {
 		f := configure(t, "DB_HOST=db", "DB_USER=me", setting)

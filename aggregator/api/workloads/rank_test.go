@@ -111,6 +111,15 @@ func TestRank(t *testing.T) {
 	}
 }
 
+func TestRankPodThatWaitsIsNotGone(t *testing.T) {
+	f := incident(t)
+	f.start(t0-hour, "mailer", "").uses(t, "app", t0, 1, 8).change(t0+30, terminates(t0+30, "Error", "Running"))
+	const want = "mailer node-1 mailer 0-0 last=[null] mean=8 peak=8@0 change=8\ntotal=1"
+	if got := describeTop(t, getTop(f.source(), "pods?q=mailer").Body.Bytes()); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
 func TestRankWithoutStatesOrMemory(t *testing.T) {
 	unwatched, unrecorded, small := incident(t), incident(t), incident(t).source()
 	unwatched.since, unrecorded.unrecorded, small.Memory = t0+60, errors.New("no API server"), budget.NewMemory(1<<20, 1000)

@@ -116,9 +116,9 @@ func (r *Request) stats(s *summary, m int) *Stats {
 
 // item converts a settled summary. slots has the number of slots of the sum in each step.
 func (r *Request) item(s *summary, slots *[2][]int) Item {
-	item := Item{Namespace: s.namespace, Name: s.name, Container: s.container, Kind: s.kind, Restarts: s.restarts, OOMKills: s.oomKills, Gone: !s.exists}
+	item := Item{Namespace: s.namespace, Name: s.name, Container: s.container, Kind: s.kind, Restarts: s.restarts, OOMKills: s.oomKills, Gone: s.current == 0 && !s.exists}
 	if sampled := s.sampled().Bounds(); !sampled.Empty() {
-		item.First, item.Last, item.Gone = sampled.From, sampled.To-r.Resolution, s.current == 0
+		item.First, item.Last = sampled.From, sampled.To-r.Resolution
 	}
 	if r.Of.grouped() {
 		item.Pods = s.current

@@ -142,7 +142,7 @@ func (n *node) readLog(s *state.Source) error {
 		}
 		for _, c := range l.Pod.Spec.Containers {
 			p := n.part(pod, c.Name)
-			p.restarts, p.exists = p.restarts+l.Restarts(c.Name), p.exists || l.End == 0
+			p.restarts, p.exists = p.restarts+l.Restarts(c.Name), p.exists || l.End == 0 && c.Role != state.Init
 			for _, t := range l.Terminations(c.Name) {
 				if t.Reason == state.OOMKilled {
 					p.oomKills++

@@ -48,7 +48,8 @@ type Item struct {
 	// First and Last are the first and the last slot with a sample, or 0.
 	First int64 `json:"first,omitempty"`
 	Last  int64 `json:"last,omitempty"`
-	// Gone is set if the item has no sample at the end of the period. A pod without samples is gone if it has ended.
+	// Gone is set if the item has no sample at the end of the period, unless the log has a pod of it that
+	// had not ended, such as one that waits for a restart.
 	Gone        bool        `json:"gone,omitempty"`
 	Allocatable Allocatable `json:"allocatable,omitzero"`
 	// CPU and Memory are nil without samples.
@@ -64,7 +65,7 @@ type Allocatable struct {
 
 // Stats describes one metric of an item over the period.
 type Stats struct {
-	// Last is nil if the item is gone.
+	// Last is nil if the item has no sample at the end of the period.
 	Last *float64 `json:"last,omitempty"`
 	// Mean and P95 cover the time in which the item had samples.
 	Mean   float64 `json:"mean"`

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
 // Pages holds the data sources of the debug pages.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/agent/kubelet"
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
+	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
 // lateSlots is how many slots may pass without a sample before the pages report a

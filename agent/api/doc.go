@@ -1,4 +1,4 @@
-// Package api implements an agent's HTTP handlers. [Peer] serves aggregators. [Local] is
-// the source of the node's own /api/v1, [Resource] serves the newest samples to
-// Prometheus, and [Debug] serves the debug pages.
+// Package api implements the HTTP handlers that only an agent has. [Local] is the source of the
+// node's own /api/v1, [Resource] serves the newest samples to Prometheus, and [Debug] serves the
+// debug pages. Package peer serves aggregators.
 package api

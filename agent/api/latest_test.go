@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -76,7 +77,7 @@ type said struct {
 	unlisted string
 }
 
-func askLatest(t *testing.T, r Ring, to int, since int64, late bool) (s said) {
+func askLatest(t *testing.T, r peer.Ring, to int, since int64, late bool) (s said) {
 	t.Helper()
 	q := wire.Latest{To: block1 + int64(to)*15, Since: since, Late: late}
 	w := get(newPeer(r), wire.LatestPath+"?"+q.Values().Encode())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -17,15 +18,15 @@ import (
 type local struct {
 	node       string
 	resolution time.Duration // sampling interval
-	ring       Ring
-	silence    Silence
+	ring       peer.Ring
+	silence    peer.Silence
 }
 
 // Local returns a source for /api/v1 that covers only this node. It needs neither the
 // roster nor the API server, so it works during their outages. It holds all selected
 // chunks of the node in memory, but only one chunk of a pod at a time. s reports kubelet
 // failures and may be nil.
-func Local(node string, resolution time.Duration, r Ring, s Silence) query.Source {
+func Local(node string, resolution time.Duration, r peer.Ring, s peer.Silence) query.Source {
 	return local{node, resolution, r, s}
 }
 
@@ -56,7 +57,7 @@ func (l local) Select(ctx context.Context, q query.Request) (*query.Result, erro
 	}
 	if failed != nil {
 		a.Coverage.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Elapsed: time.Since(began), Err: failed.Error()})
-	} else if newest, why := l.silence.until(q.To); why != nil {
+	} else if newest, why := l.silence.Until(q.To); why != nil {
 		s := query.Silence{Why: why.Error(), Newest: newest, Resolution: l.resolution}
 		s.Record(&a.Coverage, l.node, &q)
 	}
@@ -66,7 +67,7 @@ func (l local) Select(ctx context.Context, q query.Request) (*query.Result, erro
 // latest returns the newest scrape, unless it is too old to be visible.
 func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 	l.ring.Await(ctx, q.To)
-	slot, groups, failed := newest(ctx, l.ring, q.From, q.To)
+	slot, groups, failed := peer.Newest(ctx, l.ring, q.From, q.To)
 	cov := coverage.Coverage{Expected: 1, Asked: 1, Answered: 1}
 	if failed != nil {
 		cov.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Err: failed.Error()})
@@ -78,7 +79,7 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 		groups = nil
 	}
 	if q.Namespace != "" && q.Pod != "" {
-		groups = named(groups, q.Namespace, q.Pod)
+		groups = peer.Named(groups, q.Namespace, q.Pod)
 	}
 	reply := query.Reply{Node: l.node}
 	b := chunk.Builder{Without: model.Extended} // same metrics as in the aggregators' snapshot
@@ -88,7 +89,7 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 			continue
 		}
 		// A resolution of one second fits every slot.
-		if build(&b, slot, time.Second, g) {
+		if peer.Build(&b, slot, time.Second, g) {
 			reply.Chunks = append(reply.Chunks, b.AppendChunk(nil))
 		}
 	}
@@ -105,7 +106,7 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 // or 0 if there is no scrape.
 func (l local) late(slot int64, q *query.Request) coverage.Missing {
 	m := coverage.Missing{Node: l.node, Outcome: coverage.Stale, Age: time.Duration(q.To-slot) * time.Second}
-	_, why := l.silence.until(q.To)
+	_, why := l.silence.Until(q.To)
 	switch {
 	case slot == 0:
 		m.Outcome, m.Age, m.Err = coverage.NoSamples, 0, "it has no sample"
@@ -123,7 +124,7 @@ func (l local) late(slot int64, q *query.Request) coverage.Missing {
 // A reading reads the ring for one request, in steps that share one timeout.
 type reading struct {
 	ctx   context.Context // of the request
-	ring  Ring
+	ring  peer.Ring
 	query model.Query
 	left  time.Duration // remaining timeout; time spent writing to the client does not count
 }
@@ -153,7 +154,7 @@ func (r *reading) pods() ([]model.PodRef, error) {
 	ctx, done := r.begin()
 	defer done()
 	refs, err := r.ring.Pods(ctx, r.query)
-	return podNames(refs), err
+	return peer.PodNames(refs), err
 }
 
 // parts reads one pod at a time. It yields an empty part before each pod, so that the

@@ -16,10 +16,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -29,7 +29,7 @@ import (
 func FuzzPeer(f *testing.F) {
 	r := fuzzedRing(f)
 	debug := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
-	h := api.Peer(api.PeerConfig{Node: "node-1", Resolution: 15 * time.Second, Retention: time.Hour}, r, debug, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	h := peer.Handler(peer.Config{Node: "node-1", Resolution: 15 * time.Second, Retention: time.Hour}, r, debug, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 
 	f.Add(http.MethodGet, wire.ChunksPath, "from=0&to=2000000000")
 	f.Add(http.MethodGet, wire.ChunksPath, "from=0&to=2000000000&pods=true")

@@ -16,16 +16,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/apiv1test"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -59,8 +60,8 @@ func (f *fakeRing) Await(context.Context, int64)                              {}
 func (f *fakeRing) Late(slot int64) bool                                      { return slot == f.late }
 func (f *fakeRing) Scrape(int64) (int64, model.Scrape, bool)                  { return 0, model.Scrape{}, false }
 
-func newPeer(r Ring) http.Handler {
-	return Peer(PeerConfig{Node: "node-1", Resolution: 15 * time.Second, Retention: time.Hour}, r, debugPages(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+func newPeer(r peer.Ring) http.Handler {
+	return peer.Handler(peer.Config{Node: "node-1", Resolution: 15 * time.Second, Retention: time.Hour}, r, debugPages(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 }
 
 func debugPages() http.Handler {

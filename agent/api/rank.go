@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
@@ -17,10 +18,10 @@ import (
 // Rankings serves /api/v1/top from the node's own ring. Like [Local], it uses no states.
 type Rankings struct {
 	Node   string
-	Ring   Ring
+	Ring   peer.Ring
 	Policy query.Policy
 	// Silence reports kubelet failures, and may be nil.
-	Silence Silence
+	Silence peer.Silence
 }
 
 // Rank implements [apiv1.Rankings].
@@ -51,7 +52,7 @@ func (l Rankings) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*to
 	covered := coverage.Coverage{Expected: 1, Asked: 1, Answered: 1}
 	if unreadable != nil {
 		covered.MarkMissing(coverage.Missing{Node: l.Node, Outcome: coverage.Truncated, Elapsed: time.Since(began), Err: unreadable.Error()})
-	} else if newest, why := l.Silence.until(q.End); why != nil {
+	} else if newest, why := l.Silence.Until(q.End); why != nil {
 		s := query.Silence{Why: why.Error(), Newest: newest, Resolution: source.Resolution}
 		s.Record(&covered, l.Node, &query.Request{Query: model.Query{From: q.From, To: q.End}, AnyDelay: true})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -32,13 +33,13 @@ type ResourceConfig struct {
 	// KubePrometheus is [exposition.Target.KubePrometheus].
 	KubePrometheus bool
 	// Silence reports kubelet failures. It may be nil.
-	Silence Silence
+	Silence peer.Silence
 }
 
 // Resource returns the handler of /metrics/resource. It serves the node's newest samples
 // in the format of the kubelet's route of the same name. If no sample is recent enough,
 // it responds with 503 and the reason.
-func Resource(cfg ResourceConfig, r Ring, log *slog.Logger) http.Handler {
+func Resource(cfg ResourceConfig, r peer.Ring, log *slog.Logger) http.Handler {
 	reading := obs.NewTransitionLog(log, "ring for Prometheus")
 	return obs.LimitScrapes(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		ctx, cancel := context.WithTimeout(req.Context(), resourceTimeout)
@@ -50,7 +51,7 @@ func Resource(cfg ResourceConfig, r Ring, log *slog.Logger) http.Handler {
 			return // the client has disconnected
 		}
 		reading.Set(failed)
-		newest, why := cfg.Silence.until(now.Unix())
+		newest, why := cfg.Silence.Until(now.Unix())
 		if n.Slot() < cfg.oldest(now) {
 			http.Error(w, absent(newest, cmp.Or(why, failed)), http.StatusServiceUnavailable)
 			return
@@ -68,7 +69,7 @@ func (cfg *ResourceConfig) oldest(now time.Time) int64 {
 
 // read adds the recent slots to n. It continues after an error, and returns the first
 // one.
-func (cfg *ResourceConfig) read(ctx context.Context, r Ring, now time.Time, n *exposition.Newest) (failed error) {
+func (cfg *ResourceConfig) read(ctx context.Context, r peer.Ring, now time.Time, n *exposition.Newest) (failed error) {
 	from, to := cfg.oldest(now)-rareSlots*int64(cfg.Resolution/time.Second), now.Unix()
 	var d chunk.Decoder
 	for _, q := range []model.Query{{}, {Pods: true}, {Pods: true, Volumes: true}} {

@@ -19,9 +19,10 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -29,7 +30,7 @@ import (
 // pods of one namespace.
 func recordedScrape(t testing.TB, file, namespace string) *model.Scrape {
 	t.Helper()
-	packed, err := os.Open("../kubelet/testdata/" + file)
+	packed, err := os.Open("../../pkg/kubelet/testdata/" + file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +57,7 @@ func recordedScrape(t testing.TB, file, namespace string) *model.Scrape {
 	return &s
 }
 
-func resource(r Ring, silence Silence) http.Handler {
+func resource(r peer.Ring, silence peer.Silence) http.Handler {
 	return Resource(ResourceConfig{Node: "node-1", Resolution: 15 * time.Second, Silence: silence}, r, slog.New(slog.DiscardHandler))
 }
 

@@ -14,12 +14,13 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // silentFor is the silence of a kubelet whose newest sample is so old; 0: there never
 // was one.
-func silentFor(age time.Duration) Silence {
+func silentFor(age time.Duration) peer.Silence {
 	newest := model.SlotOf(time.Now().Add(-age), 15*time.Second)
 	if age == 0 {
 		newest = 0
@@ -70,8 +71,8 @@ func TestLocalSilence(t *testing.T) {
 func TestPeerSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Hour)
-		cfg := PeerConfig{Node: "node-1", Resolution: 15 * time.Second, Retention: time.Hour, Silence: silentFor(10 * time.Minute)}
-		h := Peer(cfg, &fakeRing{}, http.NotFoundHandler(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		cfg := peer.Config{Node: "node-1", Resolution: 15 * time.Second, Retention: time.Hour, Silence: silentFor(10 * time.Minute)}
+		h := peer.Handler(cfg, &fakeRing{}, http.NotFoundHandler(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 		now := time.Now().Unix()
 		for name, c := range map[string]struct {
 			path string

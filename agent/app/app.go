@@ -17,11 +17,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/changelog"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/handover"
-	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/member"
 	"github.com/rollcall-metrics/rollcall/pkg/member/enrol"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -29,6 +28,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/web"
 )
 

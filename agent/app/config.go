@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
-	"github.com/rollcall-metrics/rollcall/agent/kubelet"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/member/enrol"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/member"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
 // Run samples and serves until ctx is done. If aggregators place copies, it then continues until

@@ -16,7 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
 var testConfig = Config{URL: "http://store/api/v1/push", Backfill: Backfill{Initial: "1d"}, Labels: Pairs{Values: map[string]string{"cluster": "test"}}}

@@ -15,16 +15,16 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // A source is a ring or a copy.
 type source interface {
-	api.Ring
+	peer.Ring
 	Periods() period.Set
 }
 

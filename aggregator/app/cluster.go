@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/direct"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
@@ -52,6 +53,9 @@ type Env struct {
 type Connection struct {
 	// Expected lists the nodes that should respond, in place of the roster.
 	Expected debug.Expected
+	// Direct selects the kubelets that the aggregator reads itself. Expected must not list their nodes
+	// as expected; it may list them as unsupported.
+	Direct *direct.Config
 	// Objects lists the hardware of the cluster's nodes.
 	Objects kubestate.Source
 	// Nodes has the zones, ages and states by which copies are placed. Without it, all agents of

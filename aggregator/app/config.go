@@ -64,6 +64,9 @@ type Config struct {
 	Placement placement.Config
 	// StatesOff turns off the recording of the history of objects. [Cluster.Validate] may set it.
 	StatesOff bool
+	// Standalone runs the aggregator without agents or other aggregators. It has no certificate, gossip,
+	// copies or register, and no port other than Listen. Its nodes are those of [Connection.Direct].
+	Standalone bool
 	// Cluster provides the Kubernetes components. It may be nil.
 	Cluster Cluster
 	PromQL  promql.Config

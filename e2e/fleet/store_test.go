@@ -15,9 +15,9 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 )
 

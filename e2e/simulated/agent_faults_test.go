@@ -124,7 +124,7 @@ func TestBadResponses(t *testing.T) {
 // trueResponse returns the body that the node's agent sends when it is healthy.
 func (n *node) trueResponse(r *http.Request) []byte {
 	w := httptest.NewRecorder()
-	n.peer.ServeHTTP(w, r)
+	n.handler.ServeHTTP(w, r)
 	return w.Body.Bytes()
 }
 

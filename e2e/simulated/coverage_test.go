@@ -13,9 +13,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 )
 
 // wantResponse sends a request to the first aggregator's Prometheus routes, and checks the status
@@ -148,9 +148,9 @@ func TestDeadNodeCountsOnlyForItsNamespaces(t *testing.T) {
 }
 
 // A slowRing takes a while for each chunk.
-type slowRing struct{ api.Ring }
+type slowRing struct{ peer.Ring }
 
-// Chunks implements [api.Ring].
+// Chunks implements [peer.Ring].
 func (r slowRing) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for b, err := range r.Ring.Chunks(ctx, q) {
@@ -169,8 +169,8 @@ func TestSlowNodeHasTheQuerysTimeout(t *testing.T) {
 		}
 		f.begin()
 		f.until(92)
-		cfg := api.PeerConfig{Node: n.name, Resolution: resolution, Retention: retention}
-		n.answering(api.Peer(cfg, slowRing{n.ring}, http.NotFoundHandler(), silent, prometheus.NewRegistry()).ServeHTTP)
+		cfg := peer.Config{Node: n.name, Resolution: resolution, Retention: retention}
+		n.answering(peer.Handler(cfg, slowRing{n.ring}, http.NotFoundHandler(), silent, prometheus.NewRegistry()).ServeHTTP)
 		const series = `max_over_time(container_memory_working_set_bytes{container!=""}[1m])`
 		for _, q := range []string{"count(" + series + ")", "count(" + series + " * 1)"} {
 			f.wantResponse(503, "node-1: timeout", strictInstantPath, "query", q)

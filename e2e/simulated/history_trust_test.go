@@ -78,7 +78,7 @@ func TestCopyWithoutGrantIsNotTrusted(t *testing.T) {
 		n := c.nodes[holders[0]]
 		forged := c.grant(c.identity(identity.Agent, n.name), "node-1", n.name)
 		invented := copies.Copy{Node: "node-9", Grant: c.grant(c.identity(identity.Aggregator, "test"), "node-1", n.name)}
-		peer := n.peer
+		peer := n.handler
 		n.answering(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path != copies.Path {
 				peer.ServeHTTP(w, r)

@@ -22,14 +22,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -68,7 +68,7 @@ type agent struct {
 	began    time.Time
 	ring     *ring.Ring
 	sampler  *sampler.Sampler
-	peer     http.Handler
+	handler  http.Handler
 	metrics  *prometheus.Registry
 	listener *memnet.Listener
 	server   *http.Server
@@ -88,21 +88,21 @@ func (n *node) start() {
 	ctx, stop := context.WithCancel(n.fleet.t.Context())
 	a.ring = ring.Open(ring.Config{Dir: "ring", FS: disk, Resolution: n.every, Retention: retention}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
-	var peer http.Handler
+	var handler http.Handler
 	secure := id.MemberConfig()
 	if n.lacks.Has(roster.CanHold) {
 		n.lacks |= roster.CanRecord
 		secure = id.ServerConfig(identity.Aggregator)
-		peer = api.Peer(api.PeerConfig{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
+		handler = peer.Handler(peer.Config{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
 	} else {
 		a.holder = holder.New(holder.Config{
 			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
 			Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
 		}, silent, reg)
-		peer = a.holder.Handler(http.NotFoundHandler())
+		handler = a.holder.Handler(http.NotFoundHandler())
 		a.running.Go(func() { a.holder.Run(ctx) })
 	}
-	a.sampler, a.peer, a.metrics = s, peer, reg
+	a.sampler, a.handler, a.metrics = s, handler, reg
 	a.server = &http.Server{ErrorLog: nothing, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(time.Duration(n.delay.Load()))
 		if h := n.answers.Load(); h != nil {
@@ -113,10 +113,10 @@ func (n *node) start() {
 			return
 		}
 		if n.ahead() != 0 && r.URL.Path != copies.Path {
-			n.shifted(peer, w, r)
+			n.shifted(handler, w, r)
 			return
 		}
-		peer.ServeHTTP(w, r)
+		handler.ServeHTTP(w, r)
 	})}
 	sampling, cancel := context.WithCancel(ctx)
 	sampled := make(chan struct{})
@@ -153,9 +153,9 @@ func (n *node) sample(ctx context.Context, s *sampler.Sampler) {
 }
 
 // shifted answers with the node's clock in the header.
-func (n *node) shifted(peer http.Handler, w http.ResponseWriter, r *http.Request) {
+func (n *node) shifted(handler http.Handler, w http.ResponseWriter, r *http.Request) {
 	answer := httptest.NewRecorder()
-	peer.ServeHTTP(answer, r)
+	handler.ServeHTTP(answer, r)
 	body := answer.Body.Bytes()
 	size, used := binary.Uvarint(body)
 	var first wire.Frame

@@ -14,18 +14,18 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/agent/changelog"
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 )
 
 const (
 	// Capabilities are those of an agent that serves [Holder.Handler].
-	Capabilities = api.Capabilities | roster.CanHold | roster.CanRecord
+	Capabilities = peer.Capabilities | roster.CanHold | roster.CanRecord
 	// DefaultBudget is the default disk space for copies, in bytes. After a scale-down from 100
 	// nodes to 5, each remaining node needs room for the history of 20 nodes.
 	DefaultBudget = 256 << 20
@@ -43,7 +43,7 @@ type Config struct {
 	Budget int64
 	Ring   *ring.Ring
 	// Silence reports kubelet failures. It may be nil.
-	Silence api.Silence
+	Silence peer.Silence
 	ID      *identity.Source
 	// Lookup finds a member in the roster.
 	Lookup func(role identity.Role, name string) (roster.Departure, roster.State)
@@ -111,9 +111,9 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 }
 
 // History returns the history of the agent's own node: its ring and a restored copy.
-func (h *Holder) History() api.Ring {
+func (h *Holder) History() peer.Ring {
 	own, _ := h.store.History(h.cfg.Node)
-	return api.Restored{Ring: own, Sampled: h.cfg.Ring}
+	return peer.Restored{Ring: own, Sampled: h.cfg.Ring}
 }
 
 // Changes returns the change logs of the agent's own node and of its copies.
@@ -126,10 +126,10 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 	forAggregators := http.NewServeMux()
 	forAggregators.HandleFunc("GET "+copies.Path, h.serveReport)
 	forAggregators.HandleFunc("POST "+copies.Path, h.serveOrders)
-	forAggregators.Handle("/", api.Peer(api.PeerConfig{
+	forAggregators.Handle("/", peer.Handler(peer.Config{
 		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, Silence: h.cfg.Silence, ReportGaps: true,
 		Periods: own.Periods,
-		Copy:    func(node string) (api.Copy, bool) { return h.store.History(node) },
+		Copy:    func(node string) (peer.Copy, bool) { return h.store.History(node) },
 		Changes: h.changes,
 	}, h.History(), debug, h.log, h.reg))
 

@@ -15,9 +15,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -61,11 +61,11 @@ func newAgent(c *Config, cast *cast, node int, log *slog.Logger) (*agent, error)
 	if a.id, err = c.Identity.With(cert); err != nil {
 		return nil, fmt.Errorf("%s: %w", a.name, err)
 	}
-	cfg := api.PeerConfig{Node: a.name, Resolution: c.Resolution, Retention: c.History, Changes: new(changes)}
+	cfg := peer.Config{Node: a.name, Resolution: c.Resolution, Retention: c.History, Changes: new(changes)}
 	if c.Copies {
 		cfg.Periods = a.ring.periods
 	}
-	a.peer = api.Peer(cfg, a.ring, http.NotFoundHandler(), log, nowhere{})
+	a.peer = peer.Handler(cfg, a.ring, http.NotFoundHandler(), log, nowhere{})
 	if c.Copies {
 		mux := http.NewServeMux()
 		mux.Handle("/", a.peer)

@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// changes is a change log in memory, which never expires. It implements [api.Changes].
+// changes is a change log in memory, which never expires. It implements [peer.Changes].
 type changes struct {
 	mu  sync.Mutex
 	log state.Log

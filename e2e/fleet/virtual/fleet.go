@@ -10,13 +10,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/crowd"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 )
 
 // A Fleet is many agents in this process. It is safe for concurrent use.
@@ -72,7 +72,7 @@ func (f *Fleet) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	now, capabilities := time.Now(), api.Capabilities|roster.CanRecord
+	now, capabilities := time.Now(), peer.Capabilities|roster.CanRecord
 	if f.cfg.Copies {
 		capabilities = holder.Capabilities
 	}

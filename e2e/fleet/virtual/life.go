@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 	// the samples of a block, at most so many are played again, in 0.1 ms.
 	markEvery = 4
 	// fullEvery is how many slots there are for one full answer, as in
-	// agent/sampler.
+	// pkg/sampler.
 	fullEvery = 4
 )
 

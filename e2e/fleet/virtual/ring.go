@@ -6,12 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
-// A ring is one node's history. It implements [api.Ring], and is safe for
+// A ring is one node's history. It implements [peer.Ring], and is safe for
 // concurrent use.
 type ring struct {
 	cast  *cast
@@ -70,7 +70,7 @@ func (r *ring) blocks(q *model.Query) iter.Seq2[int64, int] {
 	}
 }
 
-// Chunks implements [api.Ring]: block by block, by namespace, name and UID. There are no
+// Chunks implements [peer.Ring]: block by block, by namespace, name and UID. There are no
 // volumes.
 func (r *ring) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
@@ -112,7 +112,7 @@ func (r *ring) actors(block int64, q *model.Query) []actor {
 	return r.cast.host(r.node, block)
 }
 
-// Pods implements [api.Ring].
+// Pods implements [peer.Ring].
 func (r *ring) Pods(_ context.Context, q model.Query) ([]model.PodRef, error) {
 	newest := r.newest()
 	from, to := max(q.From, r.oldest(newest)), min(q.To, newest)
@@ -122,7 +122,7 @@ func (r *ring) Pods(_ context.Context, q model.Query) ([]model.PodRef, error) {
 	return r.cast.pods(r.node, model.BlockOf(from), to, &q), nil
 }
 
-// Scrape implements [api.Ring].
+// Scrape implements [peer.Ring].
 func (r *ring) Scrape(to int64) (slot int64, scrape model.Scrape, ok bool) {
 	slot = min(r.newest(), to)
 	block, index := model.BlockOf(slot), r.index(slot)
@@ -142,13 +142,13 @@ func (r *ring) Scrape(to int64) (slot int64, scrape model.Scrape, ok bool) {
 	return slot, scrape, true
 }
 
-// Await implements [api.Ring], as Late does: kubelets answer at once here.
+// Await implements [peer.Ring], as Late does: kubelets answer at once here.
 func (*ring) Await(context.Context, int64) {}
 
-// Late implements [api.Ring].
+// Late implements [peer.Ring].
 func (*ring) Late(int64) bool { return false }
 
-// HasSamples implements [api.Ring].
+// HasSamples implements [peer.Ring].
 func (r *ring) HasSamples(namespace, pod string) (bool, error) {
 	newest := r.newest()
 	q := model.Query{Pods: true, Namespace: namespace, Pod: pod}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/agent/kubelet"
+	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 )
 
 // The judge rejects each kind of wrong result. Node b has no samples from 300 to 600.

@@ -1,4 +1,4 @@
-package api
+package peer
 
 import (
 	"context"
@@ -48,8 +48,8 @@ func TestOperationsOnCopiesQueue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := &slowCopy{steps: tt.steps}
-				cfg := PeerConfig{Node: "holder", Resolution: 15 * time.Second, Copy: func(string) (Copy, bool) { return c, true }}
-				h := Peer(cfg, nil, http.NotFoundHandler(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+				cfg := Config{Node: "holder", Resolution: 15 * time.Second, Copy: func(string) (Copy, bool) { return c, true }}
+				h := Handler(cfg, nil, http.NotFoundHandler(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 				get := func(ctx context.Context) *httptest.ResponseRecorder {
 					w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, wire.ChunksPath+"?from=0&node=gone&to=1", nil)
 					r.Header.Set(wire.ProgressHeader, "1")

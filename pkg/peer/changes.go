@@ -1,4 +1,4 @@
-package api
+package peer
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 )
 
 // Changes stores the change log of the agent's own node, and reads that of any node in
-// [PeerConfig.Copy]. Its arguments are validated. It must be safe for concurrent use.
+// [Config.Copy]. Its arguments are validated. It must be safe for concurrent use.
 type Changes interface {
 	// Apply stores an update of the own node's log. The error may wrap [state.ErrGap].
 	Apply(ctx context.Context, u state.Update) error
@@ -27,7 +27,7 @@ type Changes interface {
 }
 
 // update serves [states.UpdatePath].
-func (p *peer) update(w http.ResponseWriter, r *http.Request) {
+func (p *server) update(w http.ResponseWriter, r *http.Request) {
 	var u state.Update
 	err := readJSON(w, r, &u)
 	if err == nil {
@@ -51,7 +51,7 @@ func (p *peer) update(w http.ResponseWriter, r *http.Request) {
 }
 
 // states serves [states.QueryPath].
-func (p *peer) states(w http.ResponseWriter, r *http.Request) {
+func (p *server) states(w http.ResponseWriter, r *http.Request) {
 	var req states.Request
 	node, _, err := p.cutNode(r.URL)
 	if err == nil {

@@ -1,13 +1,13 @@
-package api
+package peer
 
 import (
 	"context"
 	"slices"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/agent/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -20,23 +20,23 @@ type Restored struct {
 
 // latest writes the newest scrape, and the names of pods that have samples but are not in
 // it.
-func (p *peer) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (known bool, _ error) {
+func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (known bool, _ error) {
 	p.ring.Await(ctx, q.To)
 	from := q.To - model.StaleSlots*int64(p.cfg.Resolution/time.Second)
-	slot, groups, failed := newest(ctx, p.ring, from, q.To)
+	slot, groups, failed := Newest(ctx, p.ring, from, q.To)
 	if slot == q.To && p.ring.Late(slot) { // other aggregators may already have the previous slot
-		earlier, before, err := newest(ctx, p.ring, from, q.To-1)
+		earlier, before, err := Newest(ctx, p.ring, from, q.To-1)
 		if earlier != 0 || !q.Late {
 			slot, groups, failed = earlier, before, err
 		}
 	}
 	if slot < q.To {
-		out.Silent(p.cfg.Silence.until(q.To))
+		out.Silent(p.cfg.Silence.Until(q.To))
 	}
 	b := chunk.Builder{Without: model.Extended}
 	var coded []byte
 	for i := range groups {
-		if !build(&b, slot, p.cfg.Resolution, &groups[i]) {
+		if !Build(&b, slot, p.cfg.Resolution, &groups[i]) {
 			continue
 		}
 		coded = b.AppendChunk(coded[:0])
@@ -52,16 +52,16 @@ func (p *peer) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (kno
 	// unreadable older block makes the list incomplete, but does not invalidate the scrape.
 	pods, err := p.ring.Pods(ctx, model.Query{Pods: true, From: q.Since, To: 1 << 62})
 	out.Unlisted(err)
-	for _, ref := range podNames(pods) {
-		if len(named(groups, ref.Namespace, ref.Name)) == 0 && out.Pod(ref.Namespace, ref.Name) != nil {
+	for _, ref := range PodNames(pods) {
+		if len(Named(groups, ref.Namespace, ref.Name)) == 0 && out.Pod(ref.Namespace, ref.Name) != nil {
 			return known, wire.ErrBroken
 		}
 	}
 	return known, nil
 }
 
-// podNames drops the UIDs from sorted pods, and returns each name once.
-func podNames(pods []model.PodRef) []model.PodRef {
+// PodNames drops the UIDs from sorted pods, and returns each name once.
+func PodNames(pods []model.PodRef) []model.PodRef {
 	names := slices.Clone(pods)
 	for i := range names {
 		names[i].UID = ""
@@ -69,9 +69,9 @@ func podNames(pods []model.PodRef) []model.PodRef {
 	return slices.Compact(names)
 }
 
-// build encodes one group as a chunk. It returns false for an invalid group, which the
+// Build encodes one group as a chunk. It returns false for an invalid group, which the
 // ring has also rejected.
-func build(b *chunk.Builder, slot int64, resolution time.Duration, g *model.PodSamples) bool {
+func Build(b *chunk.Builder, slot int64, resolution time.Duration, g *model.PodSamples) bool {
 	for _, name := range []string{g.Pod.Namespace, g.Pod.Name, g.Pod.UID} {
 		if len(name) > model.MaxName {
 			return false
@@ -84,8 +84,8 @@ func build(b *chunk.Builder, slot int64, resolution time.Duration, g *model.PodS
 	return b.Append(slot, g.Samples) == nil
 }
 
-// named returns the groups of a pod, one for each of its UIDs.
-func named(groups []model.PodSamples, namespace, pod string) []model.PodSamples {
+// Named returns the groups of a pod, one for each of its UIDs.
+func Named(groups []model.PodSamples, namespace, pod string) []model.PodSamples {
 	from, _ := slices.BinarySearchFunc(groups, model.PodRef{Namespace: namespace, Name: pod}, func(g model.PodSamples, ref model.PodRef) int {
 		return model.PodRef{Namespace: g.Pod.Namespace, Name: g.Pod.Name}.Compare(ref)
 	})
@@ -96,10 +96,10 @@ func named(groups []model.PodSamples, namespace, pod string) []model.PodSamples 
 	return groups[from:to]
 }
 
-// newest returns the newest scrape at or before to, sorted by PodRef. The ring holds the
+// Newest returns the newest scrape at or before to, sorted by PodRef. The ring holds the
 // last two scrapes in memory. An older one is decoded from the chunks since from. If
 // there is no scrape, slot is 0.
-func newest(ctx context.Context, ring Ring, from, to int64) (slot int64, groups []model.PodSamples, failed error) {
+func Newest(ctx context.Context, ring Ring, from, to int64) (slot int64, groups []model.PodSamples, failed error) {
 	if slot, scrape, ok := ring.Scrape(to); ok {
 		groups = scrape.Groups
 		if !slices.IsSortedFunc(groups, compareGroups) {

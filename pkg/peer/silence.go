@@ -1,4 +1,4 @@
-package api
+package peer
 
 import (
 	"math"
@@ -10,8 +10,8 @@ import (
 // this type.
 type Silence func(to int64) (newest int64, why error)
 
-// until calls s with to capped at the current time. A nil s reports no failure.
-func (s Silence) until(to int64) (newest int64, why error) {
+// Until calls s with to capped at the current time. A nil s reports no failure.
+func (s Silence) Until(to int64) (newest int64, why error) {
 	if s == nil {
 		return math.MaxInt64, nil
 	}

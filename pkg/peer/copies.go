@@ -1,4 +1,4 @@
-package api
+package peer
 
 import (
 	"context"
@@ -43,7 +43,7 @@ type Copy interface {
 
 // cutNode returns the node that a request selects, and the request's other parameters. In a request
 // with several aggregations, the node may be a parameter of any of them, and applies to all.
-func (p *peer) cutNode(u *url.URL) (node, rest string, err error) {
+func (p *server) cutNode(u *url.URL) (node, rest string, err error) {
 	const prefix = copies.NodeParam + "="
 	if p.cfg.Copy == nil || u.Path == wire.LatestPath || !strings.Contains(u.RawQuery, prefix) {
 		return p.cfg.Node, u.RawQuery, nil
@@ -67,7 +67,7 @@ func (p *peer) cutNode(u *url.URL) (node, rest string, err error) {
 
 // copySource returns the source for another node. Without a copy, it has no periods and its
 // operations fail.
-func (p *peer) copySource(ctx context.Context, node string) *source {
+func (p *server) copySource(ctx context.Context, node string) *source {
 	s := &source{node: node, resolution: p.cfg.Resolution, hasPeriods: true}
 	c, ok := p.cfg.Copy(node)
 	if !ok {

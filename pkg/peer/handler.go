@@ -1,4 +1,4 @@
-package api
+package peer
 
 import (
 	"context"
@@ -23,7 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// Capabilities are the optional parts of the peer API that [Peer] serves. An agent
+// Capabilities are the optional parts of the peer API that [Handler] serves. An agent
 // announces them in the roster.
 const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch
 
@@ -58,9 +58,9 @@ type Ring interface {
 	Late(slot int64) bool
 }
 
-// A peer serves the peer API.
-type peer struct {
-	cfg       PeerConfig
+// A server serves the peer API.
+type server struct {
+	cfg       Config
 	ring      Ring
 	gaps      gaps // of the ring
 	copies    copyReaders
@@ -69,8 +69,8 @@ type peer struct {
 	seconds   prometheus.Histogram
 }
 
-// A PeerConfig describes the agent to aggregators.
-type PeerConfig struct {
+// A Config describes the agent to aggregators.
+type Config struct {
 	Node string
 	// Resolution is the sampling interval. Retention is how long samples are kept.
 	Resolution, Retention time.Duration
@@ -89,11 +89,11 @@ type PeerConfig struct {
 	Changes Changes
 }
 
-// Peer returns the handler of the peer API, which package wire defines. It does not
+// Handler returns the handler of the peer API, which package wire defines. It does not
 // authenticate clients; the server's TLS configuration must do that. debug serves the
 // debug pages, which aggregators may also read.
-func Peer(cfg PeerConfig, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
-	p := &peer{
+func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
+	p := &server{
 		cfg: cfg, ring: r, copies: copyReaders{turns: make(chan struct{}, maxCopyReaders), gaps: map[string]*gaps{}},
 		reading: obs.NewTransitionLog(log, "ring for aggregators"),
 		responses: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -146,8 +146,8 @@ func values[Q any](parse func(url.Values) (Q, error)) func(string) (Q, error) {
 	}
 }
 
-// serve parses a request and writes the response. See [peer.respond] for operation.
-func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(string) (Q, error),
+// serve parses a request and writes the response. See [server.respond] for operation.
+func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(string) (Q, error),
 	operation func(*source, context.Context, *wire.Writer, Q) (known bool, err error),
 ) {
 	node, encoded, err := p.cutNode(r.URL)
@@ -164,14 +164,14 @@ func serve[Q any](p *peer, w http.ResponseWriter, r *http.Request, parse func(st
 }
 
 // reject responds to an invalid query.
-func (p *peer) reject(w http.ResponseWriter, err error) {
+func (p *server) reject(w http.ResponseWriter, err error) {
 	p.responses.WithLabelValues("invalid").Inc()
 	http.Error(w, err.Error(), http.StatusBadRequest)
 }
 
 // respond writes a response of frames. operation writes those between the header and the end. It
 // reports whether the requested object is known, and why the response is incomplete.
-func (p *peer) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(*wire.Writer) (known bool, err error)) {
+func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(*wire.Writer) (known bool, err error)) {
 	began := time.Now()
 	w.Header().Set("Content-Type", wire.ContentType)
 	if s.readers != nil {
@@ -197,7 +197,7 @@ func (p *peer) respond(w http.ResponseWriter, r *http.Request, s *source, operat
 }
 
 // source returns the history of a node: the ring or a copy.
-func (p *peer) source(ctx context.Context, node string) *source {
+func (p *server) source(ctx context.Context, node string) *source {
 	if node != p.cfg.Node {
 		return p.copySource(ctx, node)
 	}
@@ -212,7 +212,7 @@ func (p *peer) source(ctx context.Context, node string) *source {
 }
 
 // end writes the end frame and returns the value of the result label.
-func (p *peer) end(ctx context.Context, out *wire.Writer, known bool, failed error) string {
+func (p *server) end(ctx context.Context, out *wire.Writer, known bool, failed error) string {
 	if ctx.Err() != nil || errors.Is(failed, wire.ErrBroken) {
 		return "broken"
 	}

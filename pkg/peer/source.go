@@ -1,4 +1,4 @@
-package api
+package peer
 
 import (
 	"cmp"
@@ -81,7 +81,7 @@ func (s *source) progress(out *wire.Writer) {
 
 // reportSilence records which slots of q have no samples.
 func (s *source) reportSilence(ctx context.Context, out *wire.Writer, q model.Query) {
-	out.Silent(s.silence.until(q.To))
+	out.Silent(s.silence.Until(q.To))
 	if s.gaps != nil {
 		read := func(own model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, own) }
 		s.gaps.update(read, s.periods, s.expired, q.To)

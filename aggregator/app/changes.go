@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -33,11 +34,16 @@ func (a *Aggregator) wireChanges(recorder *changelog.Recorder, stock *inventory.
 	return changes{handover, changelog.Page(recorder, sender, handover), []func(context.Context){expire, deliver}}
 }
 
-// otherAggregators returns an error until the roster has settled.
+// otherAggregators returns an error until the roster has settled, and for up to settleTime while it
+// lists none. The first snapshot after a join may have only some of the members.
 func (a *Aggregator) otherAggregators() ([]roster.Member, error) {
 	if err := a.members.settled(); err != nil {
 		return nil, err
 	}
 	all := a.members.gossip.snapshot().ByRole(identity.Aggregator)
-	return slices.DeleteFunc(all, func(m roster.Member) bool { return m.Name == a.name }), nil
+	others := slices.DeleteFunc(all, func(m roster.Member) bool { return m.Name == a.name })
+	if len(others) == 0 && !a.members.waited() {
+		return nil, errors.New("no other aggregator is in the roster yet")
+	}
+	return others, nil
 }

@@ -138,7 +138,7 @@ func (m *membership) settled() error {
 		return errors.New("not joined yet")
 	}
 	switch {
-	case time.Since(time.Unix(0, m.since.Load())) > settleTime:
+	case m.waited():
 		return nil
 	case !m.gossip.joined():
 		return errors.New("no other member was reached yet; see --join")
@@ -147,6 +147,9 @@ func (m *membership) settled() error {
 	}
 	return nil
 }
+
+// waited reports whether settleTime has passed since the roster started.
+func (m *membership) waited() bool { return time.Since(time.Unix(0, m.since.Load())) > settleTime }
 
 // inFleet is like settled, but once the roster has started it also returns the error of connected.
 func (m *membership) inFleet(connected func() error) error {

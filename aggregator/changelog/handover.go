@@ -128,6 +128,8 @@ func (h *Handover) Run(ctx context.Context) {
 	h.setStatus(status)
 	if status.From != "" {
 		h.log.Info("change logs were taken over", "from", status.From, "took", status.Finished.Sub(status.Started).Round(time.Millisecond))
+	} else if err == nil && !h.cfg.Recorder.Off() {
+		h.log.Info("no other aggregator has change logs", "aggregators", len(peers))
 	}
 }
 

@@ -67,6 +67,8 @@ type Config struct {
 	Store remotewrite.Config
 
 	flags *pflag.FlagSet
+	// zone is the time zone of the story; nil is the local one.
+	zone *time.Location
 }
 
 // AddFlags adds the fleet's flags.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -122,7 +123,7 @@ func (f *Fleet) prepare() (err error) {
 // prepareNodes makes the nodes, and the list of them.
 func (f *Fleet) prepareNodes() (err error) {
 	if f.cfg.Story {
-		f.story = story.New(f.began)
+		f.story = story.New(f.began.In(cmp.Or(f.cfg.zone, time.Local)))
 		f.cfg.Nodes = len(f.story.Nodes)
 	} else if f.trace, err = standin.LoadTrace(); err != nil {
 		return err

@@ -31,18 +31,24 @@ func TestManual(t *testing.T) {
 	if err := child.Build(t.Context(), filepath.Join(bin, "kubectl-rollcall"), "../../aggregator/kubectl-rollcall"); err != nil {
 		t.Fatal(err)
 	}
-	r := startFleet(t, 61, Config{Nodes: 3, Copies: 2, Pods: podsOfNode, Backfill: time.Hour, Resolution: defaultSlots}, func(f *Fleet) {
+	// It is noon in this zone, so the nightly incidents are not part of the last hour. The sign of these
+	// names is that of POSIX: Etc/GMT+1 is behind UTC.
+	zone, err := time.LoadLocation(fmt.Sprintf("Etc/GMT%+d", time.Now().UTC().Hour()-12))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := startFleet(t, 61, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots, zone: zone}, func(f *Fleet) {
 		// The tutorial shows a dead node, so the aggregator detects failures as in the demo.
 		f.aggregators[0].cfg.Roster.Timing = f.timing()
 		f.aggregators[0].cfg.Fanout.NodeTimeout = 5 * time.Second
 	})
-	r.awaitCopies(6)
+	r.awaitCopies(8)
 	addresses := strings.NewReplacer("http://127.0.0.1:8000", r.url(), "http://127.0.0.1:8090", r.admin, "127.20.", "127.61.")
 	// These functions run curl without a proxy, and the plugin without kubectl and a cluster.
 	prelude := fmt.Sprintf(`set -eo pipefail
 curl() { command curl --noproxy '*' --silent --show-error --max-time 30 $FAIL "$@"; }
-kubectl() { shift; %q --server %s "$@"; }
-`, filepath.Join(bin, "kubectl-rollcall"), r.url())
+kubectl() { shift; TZ=%s %q --server %s "$@"; }
+`, zone, filepath.Join(bin, "kubectl-rollcall"), r.url())
 
 	// The pages that inject faults come last.
 	for _, page := range []string{"docs/api.md", "docs/kubectl.md", "docs/tutorial.md", "README.md"} {
@@ -121,7 +127,8 @@ func (e example) run(ctx context.Context, prelude, home string) error {
 }
 
 // measured matches what differs between runs: amounts, durations, times and graphs.
-var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|Mi|Gi| ?ms| ?s| ?min)\b|[\d-]+T[\d:]+Z|\b\d{10}\b|[▁-█][▁-█ ]*`)
+var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|Mi|Gi| GiB| ?ms| ?s| ?min| times)\b|\d+ ?%|[▁-█][▁-█ ]*|` +
+	`[\d-]+T[\d:]+Z|\b\d{10}\b|\d{4}-\d\d-\d\d|(\b[A-Z][a-z]{2} +\d+ )?\b\d\d:\d\d(:\d\d)?`)
 
 // knownSince matches a field that only the first minutes of a fleet have.
 var knownSince = regexp.MustCompile(`,\s*"knownSince": ?\d+`)

@@ -102,6 +102,7 @@ var switches = map[string]string{
 	"discovery":            "discovery: true",
 	"remote-write":         "remoteWrite: {secret: rollcall-remote-write}",
 	"no-states":            "states: {enabled: false}",
+	"agentless":            "agentless: {enabled: true}",
 	"loopback":             "aggregator: {loopback: true}",
 }
 
@@ -171,6 +172,7 @@ agent:
   serviceAccount: {annotations: {g: h}}
 persistence: {type: hostPath, hostPath: /data/rollcall}
 copies: {count: 3, holders: "pool in (system, infra),!spot", maxDisk: 1Gi}
+agentless: {enabled: true}
 kubelet: {caConfigMap: kubelet-ca}
 aggregator:
   replicas: 3

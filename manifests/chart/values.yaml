@@ -133,7 +133,12 @@ states: &states
   # docs/security.md.
   enabled: true
 
-# How agents verify the kubelet's certificate. By default, they use the cluster's CA.
+# Nodes that cannot run the agent, such as Windows nodes, Fargate and virtual kubelets.
+agentless: &agentless
+  # Aggregators read the kubelets of these nodes, and keep a short history; see docs/platforms.md.
+  enabled: false
+
+# How agents and aggregators verify a kubelet's certificate. By default, they use the cluster's CA.
 kubelet: &kubelet
   # A ConfigMap in the release's namespace, with the kubelets' CA in ca.crt.
   caConfigMap: ""
@@ -305,6 +310,7 @@ defaults:
   persistence: *persistence
   copies: *copies
   states: *states
+  agentless: *agentless
   kubelet: *kubelet
   aggregator: *aggregator
   metricsApi: *metricsApi

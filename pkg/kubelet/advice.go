@@ -24,6 +24,12 @@ func (c *Client) statusError(resp *Response) *Error {
 	line = line[:min(len(line), maxQuote)]
 	failure := &Error{Kind: Failed, Status: resp.Status}
 	switch {
+	case c.route == proxied:
+		return proxyError(resp.Status, resp.Body, line)
+	case c.route == remote && (resp.Status == http.StatusNotFound || resp.Status == http.StatusNotImplemented):
+		failure.Err = fmt.Errorf("response %q: this kubelet has no Summary API", line)
+	case c.route == remote && resp.Status >= 300 && resp.Status < 400:
+		failure.Err = errors.New("redirects are not followed: " + checkEndpoint)
 	case resp.Status == http.StatusUnauthorized:
 		failure.Kind = Unauthorized
 		failure.Err = fmt.Errorf("response %q to %s; the kubelet must accept it (authentication.webhook or an x509 client CA)", line, c.credential())
@@ -45,6 +51,8 @@ func (c *Client) statusError(resp *Response) *Error {
 // credential describes the credentials sent to the kubelet.
 func (c *Client) credential() string {
 	switch {
+	case c.token != nil:
+		return "the token of --kubelet-service-account"
 	case c.cfg.TokenFile != "" && c.cfg.ClientCert != "":
 		return fmt.Sprintf("the token in %s and the certificate in %s", c.cfg.TokenFile, c.cfg.ClientCert)
 	case c.cfg.TokenFile != "":
@@ -57,7 +65,7 @@ func (c *Client) credential() string {
 
 // errRequestTimeout is the cause of a context that ended by Config.Timeout rather than by the
 // caller's deadline.
-var errRequestTimeout = errors.New("--kubelet-request-timeout expired")
+var errRequestTimeout = errors.New("the request timed out")
 
 // timeoutError returns the error for a request that timed out or was canceled.
 func (c *Client) timeoutError(ctx context.Context, status int, where string) *Error {
@@ -65,7 +73,10 @@ func (c *Client) timeoutError(ctx context.Context, status int, where string) *Er
 		return &Error{Kind: Canceled, Status: status, Err: fmt.Errorf("%s: %w", where, ctx.Err())}
 	}
 	advice := "check the load of the kubelet"
-	if ctx.Err() == nil || errors.Is(context.Cause(ctx), errRequestTimeout) { // nil if the dial timed out first
+	if c.route != local && status == 0 {
+		advice = "check that a firewall or network policy does not block the kubelet's port, and " + advice
+	}
+	if c.route != proxied && (ctx.Err() == nil || errors.Is(context.Cause(ctx), errRequestTimeout)) { // nil if the dial timed out first
 		advice += fmt.Sprintf(", or raise --kubelet-request-timeout (%v)", c.cfg.Timeout)
 	}
 	return &Error{Kind: Timeout, Status: status, Err: fmt.Errorf("%s: %w; %s", where, context.DeadlineExceeded, advice)}
@@ -85,6 +96,13 @@ func (c *Client) connectionError(ctx context.Context, err error) *Error {
 
 // connectionAdvice suggests a fix for a failed connection. It returns "" if err needs no addition.
 func (c *Client) connectionAdvice(err error) string {
+	switch c.route {
+	case proxied:
+		return ""
+	case remote:
+		return remoteAdvice(err)
+	case local:
+	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		if c.cfg.CAFile == "" {
 			return "set --kubelet-certificate-authority to the CA that signs the kubelets' serving certificates"

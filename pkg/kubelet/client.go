@@ -76,14 +76,18 @@ type Response struct {
 // Fetch is safe for concurrent use, but the caller should have only one request in flight per
 // kubelet. The caller owns each Response and may modify it.
 type Client struct {
-	cfg       Config
-	base      string // URL without the query
+	cfg   Config
+	route route
+	base  string // URL without the query
+	// sender sends the requests. It is transport, except for a proxied client, which has none.
+	sender    http.RoundTripper
 	transport *http.Transport
+	token     TokenSource // replaces cfg.TokenFile; may be nil
 	stop      context.CancelFunc
 	// lastSize is the size of the last successful body of each form. It predicts the next size,
 	// which the kubelet does not announce.
 	lastSize [Full + 1]atomic.Int64
-	spare    atomic.Pointer[[]byte] // a buffer from Reuse
+	spare    atomic.Pointer[[]byte] // a buffer from Reuse, on the local route
 }
 
 // New returns a client for the kubelet that cfg describes, or an error that names the invalid flag.
@@ -94,7 +98,11 @@ func newClient(cfg Config, serviceAccountDir string) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg = cfg.withDefaults(serviceAccountDir)
+	return dialing(cfg.withDefaults(serviceAccountDir), local), nil
+}
+
+// dialing returns a client that opens its own connections. cfg must be valid and have its defaults.
+func dialing(cfg Config, r route) *Client {
 	closed, stop := context.WithCancel(context.Background())
 	dialer := &dialer{cfg: cfg, target: net.JoinHostPort(cfg.Address, strconv.Itoa(cfg.Port)), closed: closed}
 
@@ -102,30 +110,46 @@ func newClient(cfg Config, serviceAccountDir string) (*Client, error) {
 	onlyHTTP1.SetHTTP1(true)
 	// A zone ("fe80::1%eth0") is needed for dialing, but is not part of a URL's host.
 	host, _, _ := strings.Cut(cfg.Address, "%")
+	transport := &http.Transport{
+		Proxy:                  nil, // the kubelet is in the cluster, so ignore proxy variables
+		DialTLSContext:         dialer.dial,
+		DisableCompression:     true, // costs both sides CPU
+		Protocols:              &onlyHTTP1,
+		MaxIdleConns:           1,
+		IdleConnTimeout:        idleTimeout,
+		MaxResponseHeaderBytes: maxHeader,
+	}
 	return &Client{
-		cfg:  cfg,
+		cfg: cfg, route: r, sender: transport, transport: transport, stop: stop,
 		base: "https://" + net.JoinHostPort(host, strconv.Itoa(cfg.Port)) + "/stats/summary",
-		stop: stop,
-		transport: &http.Transport{
-			Proxy:                  nil, // the kubelet is local, so ignore proxy variables
-			DialTLSContext:         dialer.dial,
-			DisableCompression:     true, // costs both sides CPU, and the bytes never leave the machine
-			Protocols:              &onlyHTTP1,
-			MaxIdleConns:           1,
-			IdleConnTimeout:        idleTimeout,
-			MaxResponseHeaderBytes: maxHeader,
-		},
-	}, nil
+	}
 }
 
 // Reuse gives the client a Response's body as the buffer for a later response. The caller must not
 // use body afterwards. Without reuse, bodies would be most of the agent's allocations.
-func (c *Client) Reuse(body []byte) { c.spare.Store(&body) }
+func (c *Client) Reuse(body []byte) {
+	if c.route == local {
+		c.spare.Store(&body)
+	} else if cap(body) > 0 {
+		sharedBuffers.Put(&body)
+	}
+}
+
+// takeSpare returns a buffer from Reuse, or nil.
+func (c *Client) takeSpare() *[]byte {
+	if c.route == local {
+		return c.spare.Swap(nil)
+	}
+	spare, _ := sharedBuffers.Get().(*[]byte)
+	return spare
+}
 
 // Close closes the connection and cancels pending dials. Call it after the last Fetch.
 func (c *Client) Close() {
-	c.stop()
-	c.transport.CloseIdleConnections()
+	if c.route != proxied {
+		c.stop()
+		c.transport.CloseIdleConnections()
+	}
 }
 
 // Fetch requests one form of the summary and decodes the response, within Config.Timeout. Any error
@@ -143,7 +167,7 @@ func (c *Client) Fetch(ctx context.Context, form Form) (Response, error) {
 		c.lastSize[form].Store(int64(len(resp.Body)))
 		return resp, nil
 	}
-	if failure.Kind == Unauthorized || failure.Kind == Forbidden {
+	if c.route != proxied && (failure.Kind == Unauthorized || failure.Kind == Forbidden) {
 		// The client certificate may have been replaced since the connection was opened, so the
 		// next request must open a new one.
 		c.transport.CloseIdleConnections()
@@ -161,14 +185,20 @@ func (c *Client) do(ctx context.Context, resp *Response) *Error {
 		return &Error{Kind: Unreachable, Err: err}
 	}
 	request.Header.Set("Accept", "application/json")
-	request.Header.Set("User-Agent", "rollcall-agent")
+	switch c.route {
+	case local:
+		request.Header.Set("User-Agent", "rollcall-agent")
+	case remote:
+		request.Header.Set("User-Agent", "rollcall-aggregator")
+	case proxied: // the transport names the program
+	}
 	if failure := c.authorize(request); failure != nil {
 		return failure
 	}
 
 	// RoundTrip follows no redirects. A kubelet sends none, and the token must not reach another
 	// server.
-	httpResp, err := c.transport.RoundTrip(request)
+	httpResp, err := c.sender.RoundTrip(request)
 	if err != nil {
 		return c.connectionError(ctx, err)
 	}
@@ -184,6 +214,14 @@ func (c *Client) do(ctx context.Context, resp *Response) *Error {
 // authorize adds the token. It reads the file for every request, because it is tiny and a projected
 // token is replaced without notice.
 func (c *Client) authorize(request *http.Request) *Error {
+	if c.token != nil {
+		token, err := c.token(request.Context())
+		if err != nil {
+			return &Error{Kind: Unauthorized, Err: err}
+		}
+		request.Header.Set("Authorization", "Bearer "+token)
+		return nil
+	}
 	if c.cfg.TokenFile == "" {
 		return nil
 	}
@@ -206,7 +244,7 @@ func (c *Client) readBody(ctx context.Context, httpResp *http.Response, resp *Re
 		return &Error{Kind: kind, Status: resp.Status, Err: err}
 	}
 	var body bytes.Buffer
-	if spare := c.spare.Swap(nil); spare != nil {
+	if spare := c.takeSpare(); spare != nil {
 		body = *bytes.NewBuffer((*spare)[:0])
 	}
 	// Allow an eighth more than last time, plus the space that ReadFrom needs to detect the end
@@ -216,6 +254,8 @@ func (c *Client) readBody(ctx context.Context, httpResp *http.Response, resp *Re
 	_, err := body.ReadFrom(io.LimitReader(httpResp.Body, c.cfg.MaxBody+1))
 	resp.Body = body.Bytes()
 	switch {
+	case int64(body.Len()) > c.cfg.MaxBody && c.route == proxied:
+		return fail(TooLarge, fmt.Errorf("the body exceeds %d bytes", c.cfg.MaxBody))
 	case int64(body.Len()) > c.cfg.MaxBody:
 		return fail(TooLarge, fmt.Errorf("the body exceeds %d bytes: raise --kubelet-max-body if this node has so many pods", c.cfg.MaxBody))
 	case ctx.Err() != nil:

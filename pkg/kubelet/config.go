@@ -69,6 +69,14 @@ func (c *Config) Validate() error {
 	if c.Port < 1 || c.Port > 65535 {
 		invalid("--kubelet-port must be between 1 and 65535, not %d; kubelets listen on 10250", c.Port)
 	}
+	return errors.Join(append(errs, c.ValidateShared())...)
+}
+
+// ValidateShared is like Validate, but ignores Node, Address and Port, which differ between kubelets.
+func (c *Config) ValidateShared() error {
+	var errs []error
+	invalid := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+
 	if c.InsecureTLS && c.CAFile != "" {
 		invalid("--kubelet-insecure-tls and --kubelet-certificate-authority exclude each other")
 	}

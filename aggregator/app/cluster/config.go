@@ -31,6 +31,8 @@ type Config struct {
 	// The settings of the authenticated port.
 	listen, service, auditPolicy       string
 	roleBindings, onlyAtLists, aliases bool
+
+	agentless agentlessFlags
 }
 
 // AddFlags implements [app.Cluster].
@@ -51,12 +53,13 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.namespace, "own-namespace", cli.Env("POD_NAMESPACE"), "namespace of the agents and of this aggregator; from POD_NAMESPACE")
 	fs.StringVar(&c.daemonSet, "agent-daemonset", nodes.DefaultDaemonSet, "name of the agents' DaemonSet")
 	fs.StringVar(&c.account, "agent-service-account", "rollcall-agent", "name of the agents' service account, the only one that may enrol")
+	c.agentless.addFlags(fs)
 }
 
 // Validate implements [app.Cluster].
 func (c *Config) Validate(a *app.Config) error {
 	a.StatesOff = !c.recordStates
-	return errors.Join(c.validateAuthority(a), c.validateExpected(a))
+	return errors.Join(c.validateAuthority(a), c.validateExpected(a), c.agentless.validate())
 }
 
 func (c *Config) validateAuthority(a *app.Config) error {
@@ -82,6 +85,8 @@ func (c *Config) validateExpected(a *app.Config) error {
 		return errors.New("--resource-metrics needs --expected-nodes=kubernetes")
 	case a.Expected != app.FromKubernetes && c.watchPods:
 		return errors.New("--watch-pods needs --expected-nodes=kubernetes")
+	case a.Expected != app.FromKubernetes && c.agentless.on:
+		return errors.New("--agentless needs --expected-nodes=kubernetes")
 	case a.Expected != app.FromKubernetes:
 		return nil
 	case a.ExpectedFile != "":

@@ -70,11 +70,14 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		}
 		conn.nodes = nodes.New(nodes.Config{
 			Nodes: kube.CoreV1().Nodes(), DaemonSets: kube.AppsV1().DaemonSets(c.namespace), Namespace: c.namespace, DaemonSet: c.daemonSet,
-			Feed: conn.objects.Nodes,
+			AddressTypes: c.agentless.preferredTypes(), Feed: conn.objects.Nodes,
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
 		result.Expected, result.Objects, result.Allocatable = conn.nodes, hardware{conn.nodes}, conn.nodes.Allocatable
 		result.Register = registerstore.New(kube.CoreV1().ConfigMaps(c.namespace))
 		result.Nodes = conn.nodes.Placement()
+		if c.agentless.on {
+			result.Direct = c.agentless.config(conn.nodes, kube.CoreV1().ServiceAccounts(c.namespace))
+		}
 	}
 	return result, nil
 }

@@ -21,6 +21,8 @@ type node struct {
 	reason string          // why the node is unsupported; empty if it is supported
 	state  *kubestate.Node // the hardware; States fills in its labels
 
+	endpoint Endpoint
+
 	// For the placement of copies.
 	created time.Time
 	leaving string

@@ -11,7 +11,10 @@ import (
 // Status returns the time of the last contact with the API server about nodes, and the
 // current problems.
 func (c *Store) Status() expected.Status {
-	s := expected.Status{Source: "the API server's nodes, and DaemonSet " + c.cfg.Namespace + "/" + c.cfg.DaemonSet}
+	s := expected.Status{Source: "the API server's nodes"}
+	if c.cfg.DaemonSets != nil {
+		s.Source += ", and DaemonSet " + c.cfg.Namespace + "/" + c.cfg.DaemonSet
+	}
 	var failed *watcher.Failure
 	s.Contact, failed = c.nodeWatcher.State()
 	switch {

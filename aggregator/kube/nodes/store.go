@@ -31,9 +31,12 @@ const DefaultDaemonSet = "rollcall-agent"
 type Config struct {
 	Nodes watcher.Client[*corev1.NodeList]
 	// DaemonSets is the client for Namespace. Only the agent's DaemonSet is requested; an
-	// empty name means [DefaultDaemonSet]. Namespace is used only in messages.
+	// empty name means [DefaultDaemonSet]. Namespace is used only in messages. If DaemonSets
+	// is nil, all nodes are expected.
 	DaemonSets           watcher.Client[*appsv1.DaemonSetList]
 	Namespace, DaemonSet string
+	// AddressTypes selects the address in [Store.Endpoint], in order of preference.
+	AddressTypes []corev1.NodeAddressType
 	// Feed, if not nil, receives the same Nodes.
 	Feed *objects.Feed[corev1.Node]
 }
@@ -76,13 +79,14 @@ type classification struct {
 	listed      bool // false until the API server has listed the nodes
 	nodes       []string
 	unsupported []coverage.Unsupported
+	agentless   []string // the names in unsupported
 }
 
 // New returns a Store, which is empty until [Store.Run]. It registers the store's metrics
 // with reg, so call it once per registry.
 func New(cfg Config, fallback Fallback, metrics *watcher.Metrics, log *slog.Logger, reg prometheus.Registerer) *Store {
 	cfg.DaemonSet = cmp.Or(cfg.DaemonSet, DefaultDaemonSet)
-	c := &Store{cfg: cfg, fallback: fallback, log: log}
+	c := &Store{cfg: cfg, fallback: fallback, log: log, ruleRequested: cfg.DaemonSets == nil}
 	c.nodeWatcher = watcher.New("nodes", c.nodesImpact, log, metrics)
 	c.daemonSetWatcher = watcher.New("daemonsets", c.daemonSetImpact, log, metrics)
 	c.register(reg)
@@ -93,7 +97,9 @@ func New(cfg Config, fallback Fallback, metrics *watcher.Metrics, log *slog.Logg
 func (c *Store) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { c.watchNodes(ctx) })
-	wg.Go(func() { c.watchDaemonSet(ctx) })
+	if c.cfg.DaemonSets != nil {
+		wg.Go(func() { c.watchDaemonSet(ctx) })
+	}
 	wg.Wait()
 }
 
@@ -109,6 +115,9 @@ func (c *Store) Nodes() []string {
 // Unsupported returns the nodes that cannot run the agent, sorted by name, with the reasons.
 // The caller must not modify the slice.
 func (c *Store) Unsupported() []coverage.Unsupported { return c.latest().unsupported }
+
+// Agentless returns the names in [Store.Unsupported]. The caller must not modify the slice.
+func (c *Store) Agentless() []string { return c.latest().agentless }
 
 // Reason returns why a node cannot run the agent. It returns "" if the node can, or if the
 // API server has not listed it.
@@ -178,6 +187,9 @@ func (c *Store) latest() *classification {
 		}
 		slices.Sort(v.nodes)
 		slices.SortFunc(v.unsupported, func(a, b coverage.Unsupported) int { return strings.Compare(a.Node, b.Node) })
+		for _, u := range v.unsupported {
+			v.agentless = append(v.agentless, u.Node)
+		}
 	}
 	c.current.Store(v)
 	return v

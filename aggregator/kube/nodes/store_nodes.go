@@ -33,7 +33,11 @@ func (c *Store) watchNodes(ctx context.Context) {
 // nodeStore is the [watcher.Store] for Nodes.
 type nodeStore struct{ *Store }
 
-func (nodeStore) Convert(n *corev1.Node) (node, error) { return nodeOf(n), nil }
+func (s nodeStore) Convert(n *corev1.Node) (node, error) {
+	kept := nodeOf(n)
+	kept.endpoint = endpointOf(n, s.cfg.AddressTypes)
+	return kept, nil
+}
 
 func (s nodeStore) Set(n node) {
 	name := n.state.Name
@@ -41,8 +45,8 @@ func (s nodeStore) Set(n node) {
 	s.mu.Lock()
 	old, known := s.nodes[name]
 	same := known && old.same(n)
-	if same && !reflect.DeepEqual(old.state, n.state) {
-		old.state = n.state
+	if same && (old.endpoint != n.endpoint || !reflect.DeepEqual(old.state, n.state)) {
+		old.state, old.endpoint = n.state, n.endpoint
 		s.nodes[name] = old
 	}
 	s.mu.Unlock()

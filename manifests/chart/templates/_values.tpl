@@ -25,11 +25,12 @@ lacked are missing too, so templates must accept nil for every key.
     {{- $_ := set $.Values.copies $key $default }}
   {{- end }}
 {{- end }}
-{{- /* The same holds for states. */}}
+{{- /* The same holds for states and agentless. */}}
 {{- $_ := set .Values "states" (.Values.states | default dict) }}
 {{- if kindIs "invalid" .Values.states.enabled }}
   {{- $_ := set .Values.states "enabled" true }}
 {{- end }}
+{{- $_ := set .Values "agentless" (.Values.agentless | default dict) }}
 {{- /* No NetworkPolicy protects port 8000 in the node's network. */}}
 {{- $_ := set .Values.aggregator "loopback" (or .Values.aggregator.loopback .Values.aggregator.hostNetwork false) }}
 {{- end }}

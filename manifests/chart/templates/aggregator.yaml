@@ -4,6 +4,7 @@
 {{- if and $resources.limits (hasKey $resources.limits "memory") (not $resources.limits.memory) }}
 {{- $_ := set $resources.limits "memory" "1Gi" }}
 {{- end }}
+{{- $kubeletCA := and .Values.agentless.enabled .Values.kubelet.caConfigMap }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -100,6 +101,15 @@ spec:
         - --resource-listen=:{{ .Values.metricsApi.port }}
         {{- end }}
         {{- end }}
+        {{- if .Values.agentless.enabled }}
+        - --agentless
+        {{- end }}
+        {{- if $kubeletCA }}
+        - --kubelet-certificate-authority=/var/run/kubelet-ca/ca.crt
+        {{- end }}
+        {{- if .Values.kubelet.insecureTLS }}
+        - --kubelet-insecure-tls
+        {{- end }}
         {{- if .Values.aggregator.loopback }}
         - --listen=127.0.0.1:8000
         {{- end }}
@@ -180,12 +190,29 @@ spec:
               seconds: 5 # keep serving until the pod is removed from the Services
         securityContext:
           {{- toYaml .Values.aggregator.securityContext | nindent 10 }}
-        {{- with .Values.aggregator.extraVolumeMounts }}
+        {{- if or $kubeletCA .Values.aggregator.extraVolumeMounts }}
         volumeMounts:
+        {{- end }}
+        {{- if $kubeletCA }}
+        - name: kubelet-ca
+          mountPath: /var/run/kubelet-ca
+          readOnly: true
+        {{- end }}
+        {{- with .Values.aggregator.extraVolumeMounts }}
           {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.aggregator.extraVolumes }}
+      {{- if or $kubeletCA .Values.aggregator.extraVolumes }}
       volumes:
+      {{- end }}
+      {{- with $kubeletCA }}
+      - name: kubelet-ca
+        configMap:
+          name: {{ . }}
+          items:
+          - key: ca.crt
+            path: ca.crt
+      {{- end }}
+      {{- with .Values.aggregator.extraVolumes }}
         {{- toYaml . | nindent 6 }}
       {{- end }}
 ---

@@ -9,6 +9,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -30,7 +31,8 @@ type Aggregator struct {
 	members   *membership
 	agents    *agents.Client
 	fleet     *fleet.Fleet
-	callers   *routes // the routes of the authenticated port
+	callers   *routes      // the routes of the authenticated port
+	api       http.Handler // the handler of --listen
 	servers   []obs.Server
 	work      []func(context.Context) // each runs in its own goroutine
 	listeners []net.Listener
@@ -45,6 +47,10 @@ func (a *Aggregator) listen(ctx context.Context, flag, addr string) (net.Listene
 	}
 	return l, err
 }
+
+// Handler returns the handler of Config.Listen, which has no authentication and works while Run does.
+// If Listen is empty, only a standalone aggregator has one.
+func (a *Aggregator) Handler() http.Handler { return a.api }
 
 // Close releases an aggregator that was not run.
 func (a *Aggregator) Close() error {
@@ -62,7 +68,9 @@ func (a *Aggregator) release() {
 // joins the roster as soon as it has a certificate and a gossip key. It returns the error that
 // ended it early, or the errors of the shutdown.
 func (a *Aggregator) Run(ctx context.Context) error {
-	a.members.started = time.Now()
+	if !a.members.alone { // Handler may already be in use
+		a.members.started = time.Now()
+	}
 	a.log.Info("aggregator started", "name", a.name)
 	working, stop := context.WithCancel(ctx)
 	var work sync.WaitGroup
@@ -70,6 +78,10 @@ func (a *Aggregator) Run(ctx context.Context) error {
 		work.Go(func() { do(working) })
 	}
 	err := member.Run(ctx, func(ctx context.Context) (*roster.Roster, error) {
+		if a.members.alone {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
 		r, err := a.members.join(ctx, a.log, a.registry)
 		if err != nil {
 			return nil, err

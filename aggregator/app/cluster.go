@@ -96,7 +96,8 @@ type Backend struct {
 	// server must verify the certificates of clients.
 	Handover http.Handler
 	// Settled returns an error while the aggregator is still waiting for other members. InFleet
-	// also returns one until the first connections to agents have been attempted.
+	// also returns one until the first connections to agents have been attempted, and the kubelets
+	// of Connection.Direct have been read.
 	Settled, InFleet func() error
 	// Ready holds the checks of /readyz.
 	Ready *obs.Probes

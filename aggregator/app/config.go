@@ -116,13 +116,16 @@ func (c *Config) Validate() error {
 	if c.Cluster != nil {
 		errs = append(errs, c.Cluster.Validate(c))
 	}
-	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen), c.validateDashboard())
+	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.validateDashboard())
+	if !c.Standalone {
+		errs = append(errs, c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen))
+	}
 	if c.Expected != fromRoster && c.Expected != FromKubernetes {
 		errs = append(errs, fmt.Errorf("--expected-nodes %q is neither %s nor %s", c.Expected, FromKubernetes, fromRoster))
 	}
 	if c.Name == "" {
 		errs = append(errs, errors.New("--name is required; in Kubernetes set POD_NAME"))
-	} else {
+	} else if !c.Standalone {
 		errs = append(errs, c.Roster.Validate())
 	}
 	if err := model.ValidateResolution(c.Resolution); err != nil {

@@ -18,9 +18,9 @@ import (
 )
 
 // loadIdentity reads the aggregator's certificate from files. With an authority it returns an
-// empty source, which the authority fills later.
+// empty source, which the authority fills later. That of a standalone aggregator stays empty.
 func loadIdentity(cfg Config, log *slog.Logger, reg prometheus.Registerer) (*identity.Source, error) {
-	if cfg.Authority {
+	if cfg.Authority || cfg.Standalone {
 		return identity.New(identity.Peer{Role: identity.Aggregator, Name: cfg.Name}, log, reg), nil
 	}
 	id, err := identity.Load(cfg.Identity, log, reg)

@@ -69,16 +69,19 @@ type membership struct {
 	authority Authority // nil if the certificate comes from files
 	expected  debug.Expected
 	file      *expected.File // nil without --expected-nodes-file
+	alone     bool           // see Config.Standalone
 
-	started time.Time    // when Run began
+	started time.Time    // when Run began; if alone, when New did
 	since   atomic.Int64 // when the roster started, in Unix nanoseconds
 }
 
 // newMembership takes the expected nodes from Kubernetes, a file or the roster, in this order.
 func newMembership(cfg Config, gossip *liveRoster, id *identity.Source, kube Connection, log *slog.Logger) (*membership, error) {
-	m := &membership{cfg: cfg.Roster, gossip: gossip, identity: id, authority: kube.Authority}
+	m := &membership{cfg: cfg.Roster, gossip: gossip, identity: id, authority: kube.Authority, alone: cfg.Standalone, started: time.Now()}
 	m.cfg.Missing = m.missing
 	switch {
+	case cfg.Standalone: // no node should have an agent
+		m.expected = expected.FromRoster(gossip.snapshot)
 	case kube.Expected != nil:
 		m.expected = kube.Expected
 	case cfg.ExpectedFile != "":
@@ -129,6 +132,9 @@ func (m *membership) join(ctx context.Context, log *slog.Logger, reg prometheus.
 // settled returns an error while the roster has not started, and for up to settleTime afterwards
 // while it lacks other members or agents.
 func (m *membership) settled() error {
+	if m.alone {
+		return nil
+	}
 	if m.gossip.Load() == nil {
 		if m.authority != nil {
 			if err := m.authority.Err(); err != nil {
@@ -153,19 +159,22 @@ func (m *membership) waited() bool { return time.Since(time.Unix(0, m.since.Load
 
 // inFleet is like settled, but once the roster has started it also returns the error of connected.
 func (m *membership) inFleet(connected func() error) error {
+	if m.alone {
+		return nil
+	}
 	if m.gossip.Load() == nil {
 		return m.settled()
 	}
 	return errors.Join(m.settled(), connected())
 }
 
-// onceSettled delays requests until the aggregator has settled, at most until settleTime after
-// its start. An aggregator that restarts within a second still receives requests, and would report
+// onceSettled delays requests until the aggregator has settled and read returns nil, at most until
+// settleTime after its start. An aggregator that restarts within a second still receives requests, and would report
 // an empty fleet. Probes are not delayed.
-func (m *membership) onceSettled(h http.Handler) http.Handler {
+func (m *membership) onceSettled(read func() error, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		probe := r.URL.Path == "/healthz" || r.URL.Path == "/readyz"
-		for !probe && time.Since(m.started) < settleTime && m.settled() != nil && r.Context().Err() == nil {
+		for !probe && time.Since(m.started) < settleTime && (m.settled() != nil || read() != nil) && r.Context().Err() == nil {
 			time.Sleep(10 * time.Millisecond)
 		}
 		h.ServeHTTP(w, r)

@@ -57,19 +57,19 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if err != nil {
 		return err
 	}
-	var apiPort net.Listener
+	var apiPort, debugPort, metricsPort net.Listener
 	if cfg.Listen != "" {
 		if apiPort, err = a.listen(ctx, "--listen", cfg.Listen); err != nil {
 			return err
 		}
 	}
-	debugPort, err := a.listen(ctx, "--debug-listen", cfg.DebugListen)
-	if err != nil {
-		return err
-	}
-	metricsPort, err := a.listen(ctx, "--metrics-listen", cfg.MetricsListen)
-	if err != nil {
-		return err
+	if !cfg.Standalone {
+		if debugPort, err = a.listen(ctx, "--debug-listen", cfg.DebugListen); err != nil {
+			return err
+		}
+		if metricsPort, err = a.listen(ctx, "--metrics-listen", cfg.MetricsListen); err != nil {
+			return err
+		}
 	}
 
 	// Kubernetes and membership: the nodes that should respond, and where their agents are.
@@ -86,16 +86,18 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return err
 	}
 
-	// The query path.
+	// The query path. Its nodes are those with an agent and those whose kubelets are read directly.
+	reader := a.newReader(cfg, kube.Direct, members.expected, recorder)
+	cfg.Agents.Local = reader.Handler
 	client := agents.New(cfg.Agents, agents.RosterFunc(gossip.lookup), id, log, reg)
 	fan := fanout.New(cfg.Fanout, client, reg)
-	newest := snapshot.New(cfg.Resolution, client, fan, members.expected, reg)
+	newest := snapshot.New(cfg.Resolution, client, fan, reader, reg)
 	stock := inventory.New(inventory.Config{
 		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.settled,
 		Store: kube.Register, Objects: kube.Objects,
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
-		Expected: members.expected, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest,
+		Expected: reader, Direct: reader, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest,
 		Placements: kube.Placements, Recorder: recorder, Resolution: cfg.Resolution,
 		Inventory: stock, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
 	}
@@ -134,7 +136,12 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
 	ready := new(obs.Probes)
 	ready.Add("roster", members.settled)
-	ready.Add("connections", client.Connected)
+	if !cfg.Standalone {
+		ready.Add("connections", client.Connected)
+	}
+	if kube.Direct != nil {
+		ready.Add("kubelets", reader.Ready)
+	}
 	ready.Add("register", stock.Ready)
 	ready.Add("handover", changes.handover.Ready)
 
@@ -144,7 +151,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if kube.Services != nil {
 		services, err = kube.Services(ctx, Backend{
 			Snapshot: newest, Routes: &callers.ServeMux, Public: public, Survey: survey, Handover: changes.handover, Ready: ready, Listen: a.listen,
-			Settled: members.settled, InFleet: func() error { return members.inFleet(client.Connected) },
+			Settled: members.settled, InFleet: func() error { return errors.Join(members.inFleet(client.Connected), reader.Ready()) },
 		})
 		if err != nil {
 			return err
@@ -153,6 +160,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.servers, a.work = services.Servers, append(services.Work, stock.Run)
 	pages := append(services.Pages, stock.Page(), changes.page)
 	a.work = append(a.work, changes.work...)
+	if kube.Direct != nil {
+		a.work, pages = append(a.work, reader.Run), append(pages, reader.Page())
+	}
 
 	// The placement of copies.
 	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: stock, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
@@ -169,16 +179,22 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 
 	// The plain HTTP servers.
-	if apiPort != nil {
+	if apiPort != nil || cfg.Standalone {
 		open.Handle("/api/v1/", v1(anyone))
+		a.api = members.onceSettled(reader.Ready, apiHandler(open, page, board, ready))
+	}
+	if apiPort != nil {
 		a.servers = append(a.servers, obs.Server{
 			Name: "api", Listener: apiPort, WriteTimeout: cfg.Timeout + apiWrite, MaxHeaderBytes: dashboard.MaxHeaderBytes,
-			Handler: members.onceSettled(apiHandler(open, page, board, ready)),
+			Handler: a.api,
 		})
+	}
+	if cfg.Standalone {
+		return nil
 	}
 	a.servers = append(a.servers,
 		obs.Server{Name: "debug", Listener: debugPort, Handler: debugHandler(site, open, survey, debug.Pages{
-			Expected: members.expected, Roster: gossip.snapshot, Config: cli.Settings(cfg.flags), Node: nodePages(client), More: pages, //nolint:bodyclose // the debug handler closes it
+			Expected: agentNodes{members.expected, reader}, Roster: gossip.snapshot, Config: cli.Settings(cfg.flags), Node: nodePages(client), More: pages, //nolint:bodyclose // the debug handler closes it
 			Fanout: func() any { return fan.Status() }, Snapshot: func() any { return newest.Status() },
 		})},
 		obs.Server{Name: "metrics", Listener: metricsPort, Handler: metricsHandler(reg, services.Metrics, ready, log)},

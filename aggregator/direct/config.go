@@ -36,7 +36,8 @@ type Config struct {
 	MaxNodes int
 	// MaxBytes limits the encoded samples of all nodes. Beyond it, the oldest are dropped early.
 	MaxBytes int
-	// Concurrency limits the requests in flight. A slow request stops counting after a short time, so
-	// that it does not delay the others.
-	Concurrency int
+	// Concurrency limits the requests in flight. A request that takes longer than 250 ms counts against
+	// MaxSlow instead, if there is room, so that it does not delay the others. The default of MaxSlow is
+	// DefaultMaxNodes.
+	Concurrency, MaxSlow int
 }

@@ -95,6 +95,8 @@ type Fleet struct {
 	// [agents.Client.Via]. Without them, only the expected nodes are queried, each at its own agent.
 	Inventory Inventory
 	Via       func(agents.Route) Agents
+	// Direct may be nil.
+	Direct Direct
 
 	lastIndexGaps atomic.Pointer[indexGapCache]
 	revision      revision

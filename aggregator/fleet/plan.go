@@ -120,6 +120,9 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 		}
 		p.describe(known.inventory.Register, s.period())
 	}
+	if s.node == "" && !s.latest {
+		nodes = f.withUnkept(known, nodes, &s)
+	}
 	p.absent = indexed && len(nodes)+len(probes)+len(p.unnamed) == 0
 	p.targets, err = s.targets(ctx, nodes)
 	p.targets = append(p.targets, probes...)
@@ -183,7 +186,7 @@ func (f *Fleet) nodes(known topology, node string) ([]string, error) {
 		return nil, query.Errorf(query.Unavailable, "no other member of the fleet was reached yet; see --join and /debug/roster")
 	case node == "":
 		return nodes, nil
-	case slices.Contains(nodes, node), known.inventory != nil && known.inventory.Register.Node(node) != nil:
+	case slices.Contains(nodes, node), known.inventory != nil && known.inventory.Register.Node(node) != nil, len(known.unkept(node)) > 0:
 		return []string{node}, nil
 	}
 	for _, u := range f.Expected.Unsupported() {

@@ -21,7 +21,8 @@ func (p *plan) coverage() coverage.Coverage {
 // not exist in the target's period. whole reports whether it is counted, and not missing.
 func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	p := t.period()
-	if !t.named && !r.sources.Existed(p) {
+	unkept := r.unkept.Within(p)
+	if !t.named && len(unkept) == 0 && !r.sources.Existed(p) {
 		return false, false
 	}
 	c.Expected++
@@ -40,6 +41,9 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	}
 	rest := r.sources.Rest(p, accounted)
 	c.Lost = append(c.Lost, rest.Lost...)
+	for _, u := range unkept {
+		c.Lost = append(c.Lost, coverage.Lost{Node: r.node, From: u.From, To: u.To, Why: coverage.NoAgent})
+	}
 	if len(rest.Missing) == 0 {
 		c.Answered++
 		return true, true

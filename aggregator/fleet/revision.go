@@ -41,7 +41,7 @@ func (s *Scoped) Revision() uint64 {
 	if f.Inventory == nil {
 		return 0
 	}
-	known, r, now := topology{f.Expected.Nodes(), f.Inventory.View()}, &f.revision, time.Now()
+	known, r, now := topology{f.Expected.Nodes(), f.Inventory.View(), f.Direct}, &f.revision, time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	same := known.inventory == r.of.inventory && slices.Equal(known.expected, r.of.expected)

@@ -30,6 +30,8 @@ type nodeQuery struct {
 	period  period.Period
 	sources sources.Node
 	probe   string // see [Target]
+	// unkept is the time without samples because the node had no agent; see [Direct].
+	unkept period.Set
 	// exempt is the time that counts as served although no agent may have delivered it.
 	exempt period.Set
 
@@ -48,7 +50,7 @@ type nodeQuery struct {
 
 // nodeQuery returns the initial state of a target.
 func (p topology) nodeQuery(t Target) nodeQuery {
-	return nodeQuery{node: t.Node, period: t.period(), sources: p.sources(t.Node), probe: t.probe}
+	return nodeQuery{node: t.Node, period: t.period(), sources: p.sources(t.Node), probe: t.probe, unkept: p.unkept(t.Node)}
 }
 
 // An attemptFunc runs an operation for node i on the given agents. If it fails, it may be called

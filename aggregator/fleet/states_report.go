@@ -30,6 +30,9 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 	if !t.sampled && (delivered || !from.merged) {
 		from.exempt = reply.Watched.Union(period.Of(period.Period{From: -register.Forever, To: start}, period.Period{From: r.elapsed.To, To: register.Forever}))
 	}
+	if !t.sampled {
+		from.unkept = nil
+	}
 	counted, whole := from.report(&r.covered, t.Target)
 	if whole && t.sampled {
 		asked := query.Request{AnyDelay: true}
@@ -41,6 +44,8 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 	switch {
 	case r.recorder.Off():
 		why = "the history of states is not recorded; turn on --record-states"
+	case r.known.direct != nil && r.known.direct.Reads(t.Node):
+		why = "it has no agent that could store them"
 	case reply.Outdated:
 		why = agents.ErrCannotRecord.Error() + "; update it"
 	}

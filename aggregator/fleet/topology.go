@@ -19,10 +19,13 @@ import (
 type topology struct {
 	expected  []string        // sorted
 	inventory *inventory.View // nil if only expected nodes are queried, each at its own agent
+	direct    Direct          // may be nil
 }
 
 // expectedOnly returns a topology without departed nodes and copies.
-func (f *Fleet) expectedOnly() topology { return topology{expected: f.Expected.Nodes()} }
+func (f *Fleet) expectedOnly() topology {
+	return topology{expected: f.Expected.Nodes(), direct: f.Direct}
+}
 
 // topology returns the current topology, and the rest of the timeout. After the start of the process, it
 // waits for the inventory, without which a result would silently lack the departed nodes.
@@ -42,7 +45,7 @@ func (f *Fleet) topology(ctx context.Context, timeout time.Duration) (topology, 
 		}
 		timeout -= time.Since(began)
 	}
-	return topology{f.Expected.Nodes(), f.Inventory.View()}, timeout, nil
+	return topology{f.Expected.Nodes(), f.Inventory.View(), f.Direct}, timeout, nil
 }
 
 func (p topology) expects(node string) bool {

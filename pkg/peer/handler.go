@@ -65,7 +65,7 @@ type server struct {
 	gaps      gaps // of the ring
 	copies    copyReaders
 	reading   *obs.TransitionLog
-	responses *prometheus.CounterVec
+	responses *prometheus.CounterVec // nil in process, as is seconds
 	seconds   prometheus.Histogram
 }
 
@@ -93,40 +93,21 @@ type Config struct {
 // authenticate clients; the server's TLS configuration must do that. debug serves the
 // debug pages, which aggregators may also read.
 func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
-	p := &server{
-		cfg: cfg, ring: r, copies: copyReaders{turns: make(chan struct{}, maxCopyReaders), gaps: map[string]*gaps{}},
-		reading: obs.NewTransitionLog(log, "ring for aggregators"),
-		responses: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "rollcall_peer_answers_total",
-			Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read), broken (the aggregator disconnected).",
-		}, []string{"result"}),
-		seconds: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "rollcall_peer_answer_seconds", Help: "Duration of responses to aggregators.",
-			Buckets: []float64{.0001, .0003, .001, .003, .01, .03, .1, .3, 1, 3},
-		}),
-	}
+	p := newServer(cfg, r, log)
+	p.responses = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "rollcall_peer_answers_total",
+		Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read), broken (the aggregator disconnected).",
+	}, []string{"result"})
+	p.seconds = prometheus.NewHistogram(prometheus.HistogramOpts{
+		Name: "rollcall_peer_answer_seconds", Help: "Duration of responses to aggregators.",
+		Buckets: []float64{.0001, .0003, .001, .003, .01, .03, .1, .3, 1, 3},
+	})
 	reg.MustRegister(p.responses, p.seconds)
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+wire.ChunksPath, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(wire.ParseQuery), (*source).chunks)
-	})
-	mux.HandleFunc("GET "+wire.LatestPath, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(wire.ParseLatest), func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
-			return p.latest(ctx, out, q)
-		})
-	})
-	mux.HandleFunc("GET "+aggregate.Path, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, aggregate.ParseRequests, (*source).aggregateAll)
-	})
-	mux.HandleFunc("GET "+sum.Path, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(sum.ParseQuery), (*source).sums)
-	})
-	mux.HandleFunc("GET "+usage.Path, func(w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(usage.ParseQuery), (*source).usage)
-	})
-	if cfg.Changes != nil {
-		mux.HandleFunc("POST "+states.UpdatePath, p.update)
-		mux.HandleFunc("POST "+states.QueryPath, p.states)
+	for pattern, handle := range routes {
+		if cfg.Changes != nil || !strings.HasPrefix(pattern, http.MethodPost) {
+			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(p, w, r) })
+		}
 	}
 	mux.HandleFunc("GET "+wire.DebugPath, func(w http.ResponseWriter, r *http.Request) {
 		page := r.Clone(r.Context())
@@ -135,6 +116,49 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 		debug.ServeHTTP(w, page)
 	})
 	return mux
+}
+
+// InProcess is like [Handler], but has no metrics and no debug pages, and takes little memory.
+// cfg.Changes must not be nil.
+func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
+	p := newServer(cfg, r, log)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if handle := routes[r.Method+" "+r.URL.Path]; handle != nil {
+			handle(p, w, r)
+		} else {
+			http.NotFound(w, r)
+		}
+	})
+}
+
+func newServer(cfg Config, r Ring, log *slog.Logger) *server {
+	return &server{
+		cfg: cfg, ring: r, copies: copyReaders{turns: make(chan struct{}, maxCopyReaders), gaps: map[string]*gaps{}},
+		reading: obs.NewTransitionLog(log, "ring for aggregators"),
+	}
+}
+
+// routes has the operations by method and path. Those with POST need Config.Changes.
+var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
+	"GET " + wire.ChunksPath: func(p *server, w http.ResponseWriter, r *http.Request) {
+		serve(p, w, r, values(wire.ParseQuery), (*source).chunks)
+	},
+	"GET " + wire.LatestPath: func(p *server, w http.ResponseWriter, r *http.Request) {
+		serve(p, w, r, values(wire.ParseLatest), func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
+			return p.latest(ctx, out, q)
+		})
+	},
+	"GET " + aggregate.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
+		serve(p, w, r, aggregate.ParseRequests, (*source).aggregateAll)
+	},
+	"GET " + sum.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
+		serve(p, w, r, values(sum.ParseQuery), (*source).sums)
+	},
+	"GET " + usage.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
+		serve(p, w, r, values(usage.ParseQuery), (*source).usage)
+	},
+	"POST " + states.UpdatePath: (*server).update,
+	"POST " + states.QueryPath:  (*server).states,
 }
 
 // values adapts a parser of URL parameters to an encoded query. Like net/http, it skips malformed
@@ -165,7 +189,9 @@ func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(
 
 // reject responds to an invalid query.
 func (p *server) reject(w http.ResponseWriter, err error) {
-	p.responses.WithLabelValues("invalid").Inc()
+	if p.responses != nil {
+		p.responses.WithLabelValues("invalid").Inc()
+	}
 	http.Error(w, err.Error(), http.StatusBadRequest)
 }
 
@@ -192,8 +218,10 @@ func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, oper
 		known, failed := s.run(r.Context(), out, func() (bool, error) { return operation(out) })
 		result = p.end(r.Context(), out, known, failed)
 	}
-	p.responses.WithLabelValues(result).Inc()
-	p.seconds.Observe(time.Since(began).Seconds())
+	if p.responses != nil {
+		p.responses.WithLabelValues(result).Inc()
+		p.seconds.Observe(time.Since(began).Seconds())
+	}
 }
 
 // source returns the history of a node: the ring or a copy.

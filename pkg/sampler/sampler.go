@@ -75,7 +75,7 @@ type Sampler struct {
 	latencies [fullEvery]time.Duration // of the last responses, one of which is in the full form
 }
 
-// New returns a sampler that resumes after the ring's last slot.
+// New returns a sampler that resumes after the ring's last slot. If reg is nil, it exports no metrics.
 func New(cfg Config, k Kubelet, r Ring, log *slog.Logger, reg prometheus.Registerer) *Sampler {
 	s := &Sampler{
 		cfg: cfg, kubelet: k, ring: r, log: log,

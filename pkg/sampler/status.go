@@ -3,6 +3,7 @@ package sampler
 import (
 	"bytes"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -70,7 +71,17 @@ type metrics struct {
 	newest       prometheus.Gauge
 }
 
+// unexported are the metrics of all samplers without a registry.
+var unexported = sync.OnceValue(func() *metrics { return registerMetrics(prometheus.NewRegistry()) })
+
 func newMetrics(reg prometheus.Registerer) *metrics {
+	if reg == nil {
+		return unexported()
+	}
+	return registerMetrics(reg)
+}
+
+func registerMetrics(reg prometheus.Registerer) *metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ type Config struct {
 	Resolution time.Duration
 	// Dial opens a connection. The default uses a net.Dialer.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Local returns the handler that serves a node in process, or nil if the node needs an agent. Local
+	// may be nil.
+	Local func(node string) http.Handler
 }
 
 // A Client queries agents and keeps a connection pool for each. It is safe for concurrent
@@ -76,6 +80,7 @@ type Client struct {
 type shared struct {
 	budget     int64
 	roster     Roster
+	local      func(node string) http.Handler
 	dialer     *Dialer
 	transport  *Transport
 	chunks     queryCache[model.Query]
@@ -90,9 +95,13 @@ type shared struct {
 // New returns a Client that authenticates with the certificate of id. It registers
 // metrics with reg, so it can be called only once per registry.
 func New(cfg Config, r Roster, id *identity.Source, log *slog.Logger, reg prometheus.Registerer) *Client {
+	if cfg.Local == nil {
+		cfg.Local = func(string) http.Handler { return nil }
+	}
 	c := &Client{shared: &shared{
 		budget:     cmp.Or(cfg.NodeBudget, DefaultNodeBudget),
-		roster:     r,
+		roster:     withLocal(r, cfg.Local),
+		local:      cfg.Local,
 		resolution: cmp.Or(cfg.Resolution, 15*time.Second),
 		dialer:     NewDialer(cfg.Dial, id, log, reg),
 	}}
@@ -199,7 +208,7 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	if to.Node != node {
 		q.rawQuery = withNode(q.rawQuery, node)
 	}
-	resp, err := c.transport.send(ctx, to.Target, q.path, q.rawQuery, q.body)
+	resp, err := c.send(ctx, to.Target, &q)
 	if err != nil {
 		return nil, nodeError(ctx, to, err)
 	}

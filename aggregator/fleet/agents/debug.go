@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -20,6 +21,9 @@ func (c *Client) Debug(ctx context.Context, node, page, rawQuery string) (*http.
 	to, err := c.locate(node)
 	if err != nil {
 		return nil, err
+	}
+	if c.local(node) != nil {
+		return nil, &Error{Node: node, Outcome: coverage.NotInRoster, Err: errLocal}
 	}
 	conn, err := c.dialer.Connect(ctx, to.Target)
 	if err != nil {

@@ -35,6 +35,8 @@ type Latest struct {
 	// Silent is the kubelet failure that explains an outdated or missing scrape. It is empty
 	// if the agent reports none.
 	Silent string
+	// Local is set if this aggregator has read the kubelet itself. Others have then read other values.
+	Local bool
 }
 
 // A PodName identifies a pod regardless of its UID.
@@ -66,6 +68,7 @@ func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve
 	}
 	reply.Periods, reply.HasPeriods = in.Header.PeriodSet()
 	reply.Unlisted = in.End.GetUnlisted()
+	reply.Local = c.local(node) != nil
 	reply.Silent = silence(in).Why
 	return reply, err
 }

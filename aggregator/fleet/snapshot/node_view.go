@@ -36,6 +36,15 @@ func (n NodeView) Newest() (slot int64, ok bool) {
 	return n.scrape.slot, n.current
 }
 
+// Local returns the slot of the node's values if this aggregator has read its kubelet itself, and
+// otherwise 0. Other aggregators have then read other measurements for that slot.
+func (n NodeView) Local() (slot int64) {
+	if n.scrape == nil || !n.scrape.local {
+		return 0
+	}
+	return n.scrape.slot
+}
+
 // Pending reports whether the node's response for the view's slot is outstanding.
 func (n NodeView) Pending() bool { return n.pending }
 

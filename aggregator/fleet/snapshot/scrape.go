@@ -38,12 +38,13 @@ const (
 
 // A scrape is a node's newest scrape. It is immutable.
 type scrape struct {
-	slot int64         // in Unix seconds; 0 if the node has no sample
-	own  [][]byte      // the chunk of the node itself, empty if there is none
-	pods [][]byte      // the pods' chunks, sorted by namespace, name and UID
-	size int           // bytes of all chunks
-	torn bool          // some chunks have unreadable rows
-	keep time.Duration // the node's retention
+	slot  int64         // in Unix seconds; 0 if the node has no sample
+	own   [][]byte      // the chunk of the node itself, empty if there is none
+	pods  [][]byte      // the pods' chunks, sorted by namespace, name and UID
+	size  int           // bytes of all chunks
+	torn  bool          // some chunks have unreadable rows
+	local bool          // see [agents.Latest.Local]
+	keep  time.Duration // the node's retention
 	// resolution is the node's sampling interval, which is usually that of the snapshot.
 	resolution time.Duration
 	// silent is the kubelet's error, if the scrape is old or missing for that reason. It
@@ -127,7 +128,7 @@ func (q *request) index(a *scrape, resp *agents.Latest) {
 // parse validates a node's response for slots up to to. It returns the scrape and the
 // changes to the index. If the response is not whole, absent pods do not count as ended.
 func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []index.Change, error) {
-	a := &scrape{keep: resp.Retention, pods: resp.Chunks, resolution: resp.Resolution, silent: resp.Silent}
+	a := &scrape{keep: resp.Retention, pods: resp.Chunks, resolution: resp.Resolution, silent: resp.Silent, local: resp.Local}
 	var before [][]byte
 	if q.before != nil {
 		before, a.responded, a.listed, a.tried = q.before.pods, q.before.responded, q.before.listed, q.before.tried

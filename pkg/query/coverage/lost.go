@@ -17,6 +17,9 @@ const (
 	HoldersGone Cause = "holders_gone"
 	// NoRoom means that the holders had no disk space for the samples.
 	NoRoom Cause = "no_room"
+	// NoAgent means that the node had no agent. The aggregator keeps the samples of such a node only in
+	// memory: since its own start, for a short time, and while it reads the node's kubelet.
+	NoAgent Cause = "no_agent"
 )
 
 // Text returns the cause as a clause for messages.
@@ -28,12 +31,14 @@ func (c Cause) Text() string {
 		return "the nodes with its copies are gone"
 	case NoRoom:
 		return "there was no room for its copies"
+	case NoAgent:
+		return "without an agent, only recent samples are kept"
 	}
 	return string(c)
 }
 
-// A Lost is a period that a node sampled and that no agent has any longer. Unlike the samples of
-// a [Missing] node, a retry does not return it.
+// A Lost is a period that a node sampled and that no agent has any longer, or one that was not kept
+// because of [NoAgent]. Unlike the samples of a [Missing] node, a retry does not return it.
 type Lost struct {
 	Node string `json:"node"`
 	// From and To are in Unix seconds. To is not part of the period.

@@ -1,0 +1,61 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// Direct describes the nodes whose kubelets the aggregator reads itself. *direct.Reader implements it.
+type Direct interface {
+	// Reads reports whether a node's kubelet is being read.
+	Reads(node string) bool
+	// Known returns the nodes that are or were read.
+	Known() []string
+	// Unkept returns the time in which a node had no agent, and of which no samples are in memory.
+	Unkept(node string) period.Set
+}
+
+// unkept returns the time of [Direct.Unkept] for which an agent would still have samples.
+func (p topology) unkept(node string) period.Set {
+	if p.direct == nil {
+		return nil
+	}
+	unkept := p.direct.Unkept(node)
+	if len(unkept) == 0 {
+		return nil
+	}
+	retention := register.DefaultRetention
+	if p.inventory != nil {
+		retention = p.inventory.Register.Retention()
+	}
+	return unkept.Within(period.Period{From: time.Now().Unix() - retention, To: register.Forever})
+}
+
+// withUnkept returns nodes and those whose samples of the selection were not kept. The pod index
+// does not cover that time, so only the placements can rule such a node out.
+func (f *Fleet) withUnkept(known topology, nodes []string, s *selection) []string {
+	if known.direct == nil {
+		return nodes
+	}
+	candidates := map[string]int64{}
+	for _, node := range known.direct.Known() {
+		if unkept := known.unkept(node).Within(s.period()); len(unkept) > 0 {
+			candidates[node] = unkept[0].From
+		}
+	}
+	for i := 0; i < len(nodes) && len(candidates) > 0; i++ {
+		delete(candidates, nodes[i])
+	}
+	if f.Placements != nil && s.byNamespace() && len(candidates) > 0 {
+		f.Placements.RuleOut(candidates, s.matches)
+	}
+	nodes, listed := slices.Clip(nodes), len(nodes)
+	for node := range candidates {
+		nodes = append(nodes, node)
+	}
+	slices.Sort(nodes[listed:])
+	return nodes
+}

@@ -33,6 +33,8 @@ BENCH         ?= .
 BENCH_IN      ?= ./...
 # Flags of the cluster: make cluster CLUSTER=--metrics-server.
 CLUSTER       ?=
+# Flags of kubectl rollcall try: make try TRY='--context staging'.
+TRY           ?=
 # Virtual nodes with faults, and real members of gossip: as many as two cores can run in real
 # time. 300x1,1000x10 adds a run of 1000 with all intervals ten times as long, in two hours.
 SCALE_NODES   ?= 5000
@@ -47,14 +49,14 @@ OPENAPI_OF := k8s.io/metrics/pkg/apis/metrics/v1beta1 k8s.io/apimachinery/pkg/ap
 
 ARCHES ?= amd64 arm64
 # For which a release has kubectl rollcall.
-PLUGIN_PLATFORMS ?= linux/amd64 linux/arm64
+PLUGIN_PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 # Prefix of the images' names: make images IMAGE_PREFIX=registry.example.com/rollcall/
 IMAGE_PREFIX ?=
 IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help compile build demo lint test test-race test-smoke test-fleet test-long test-release test-cluster \
+.PHONY: help compile build demo try lint test test-race test-smoke test-fleet test-long test-release test-cluster \
 	soak test-outages test-scale test-random test-fuzz test-reproducible bench microbench cluster images release push reference generate clean
 
 help: ## print this
@@ -82,6 +84,11 @@ demo: ## run a simulated cluster with a day of history and incidents, until Ctrl
 	@$(GOBUILD) -v -o bin/rollcall-fleet ./e2e/fleet 2>&1 | $(PROGRESS)
 	@$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet # fails if the first one did
 	bin/rollcall-fleet --story
+
+try: ## try Rollcall on the cluster of your kubeconfig without installing it, until Ctrl-C; TRY=--help
+	@$(GOBUILD) -v -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall 2>&1 | $(PROGRESS)
+	@$(GOBUILD) -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall # fails if the first one did
+	bin/kubectl-rollcall try $(TRY)
 
 cluster: ## run a real Kubernetes cluster with Rollcall on this machine, as root, until Ctrl-C; CLUSTER=--help
 	cd e2e/cluster && $(GOBUILD) -o ../../bin/rollcall-cluster . && exec ../../bin/rollcall-cluster --tag $(VERSION) $(CLUSTER)

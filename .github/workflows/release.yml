@@ -34,8 +34,7 @@ jobs:
       # As root, for buildah's images.
       run: |
         sudo env "PATH=$PATH" "HOME=$HOME" git config --global --add safe.directory "$PWD"
-        sudo env "PATH=$PATH" "HOME=$HOME" make test-release VERSION="$VERSION" IMAGE_PREFIX="$REGISTRY/" \
-          PLUGIN_PLATFORMS="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64"
+        sudo env "PATH=$PATH" "HOME=$HOME" make test-release VERSION="$VERSION" IMAGE_PREFIX="$REGISTRY/"
         sudo chown -R "$USER" dist bin "$HOME"
     - name: Push the images and the chart
       run: |

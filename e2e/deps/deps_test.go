@@ -43,6 +43,7 @@ func TestDirection(t *testing.T) {
 		{"the demo has no Kubernetes client or server", "e2e/fleet", []string{
 			"k8s.io/api", "k8s.io/apiserver", "k8s.io/client-go/informers", "k8s.io/client-go/kubernetes",
 		}, false},
+		{"the plugin has no API server", "aggregator/kubectl-rollcall", []string{"k8s.io/apiserver"}, false},
 		{"only aggregators evaluate PromQL", "agent", []string{"github.com/prometheus/prometheus"}, false},
 	}
 	for _, layer := range []string{"aggregator/fleet", "aggregator/kube", "aggregator/pki"} {
@@ -72,7 +73,7 @@ func TestDirection(t *testing.T) {
 }
 
 // Each app package wires one binary. Only that binary's main package, the app package's own
-// subpackages and e2e may import it, also in tests.
+// subpackages, the plugin's trial and e2e may import it, also in tests.
 func TestOnlyMainImportsApp(t *testing.T) {
 	noteSources(t)
 	g := load(t, true)
@@ -83,7 +84,7 @@ func TestOnlyMainImportsApp(t *testing.T) {
 			t.Errorf("%s does not import %s: was it moved? Then move the rule", binary, app)
 		}
 		for _, p := range importers {
-			if p = strings.TrimSuffix(p, ".test"); p != module+binary && !under(p, app) {
+			if p = strings.TrimSuffix(p, ".test"); p != module+binary && !under(p, app) && !under(p, "aggregator/kubectl-rollcall/trial") {
 				t.Errorf("%s imports %s", p, app)
 			}
 		}

@@ -29,7 +29,7 @@ type object[O any] interface {
 
 func newFeed[O any, P object[O]](w *Watches, kind state.Kind, resource string, convert func(P) *state.Object) *Feed[O] {
 	return &Feed[O]{
-		status: newStatus(w.cfg.Recorder, kind, resource), all: w,
+		status: newStatus(w.cfg, kind, resource), all: w,
 		convert: func(o *O) (metav1.Object, *state.Object) { return P(o), convert(o) },
 	}
 }

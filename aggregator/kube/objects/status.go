@@ -20,15 +20,23 @@ type status struct {
 	recorder *changelog.Recorder
 	kind     state.Kind
 	resource string // as in kubectl
+	refusal  func(verb, resource string) string
 	// first is closed once the kind has been listed.
 	first   chan struct{}
 	refused time.Time // the start of the current refusals, or zero
 }
 
 // newStatus announces a watch to the recorder, which then expects its list.
-func newStatus(recorder *changelog.Recorder, kind state.Kind, resource string) status {
-	recorder.SetStatus(kind, changelog.Status{})
-	return status{recorder: recorder, kind: kind, resource: resource, first: make(chan struct{})}
+func newStatus(cfg Config, kind state.Kind, resource string) status {
+	cfg.Recorder.SetStatus(kind, changelog.Status{})
+	if cfg.Refusal == nil {
+		cfg.Refusal = accountRefusal
+	}
+	return status{recorder: cfg.Recorder, kind: kind, resource: resource, refusal: cfg.Refusal, first: make(chan struct{})}
+}
+
+func accountRefusal(verb, resource string) string {
+	return fmt.Sprintf("this aggregator may not %s %s: grant its service account list and watch, as the ClusterRole rollcall-states does", verb, resource)
 }
 
 func (s *status) listed() bool { return closed(s.first) }
@@ -60,7 +68,7 @@ func (s *status) report(failed *watcher.Failure) {
 	var refusal string
 	switch {
 	case apierrors.IsForbidden(failed.Err):
-		refusal = fmt.Sprintf("this aggregator may not %s %s: grant its service account list and watch, as the ClusterRole rollcall-states does", failed.Verb, s.resource)
+		refusal = s.refusal(failed.Verb, s.resource)
 	case apierrors.IsNotFound(failed.Err):
 		refusal = "the API server does not serve " + s.resource
 	}

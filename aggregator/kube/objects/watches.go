@@ -32,6 +32,9 @@ type Config struct {
 	Namespaces []string
 	// Off, if not empty, is the reason why nothing but Nodes and Pods is watched, with the remedy.
 	Off string
+	// Refusal returns the reason why a kind is not watched if a verb is forbidden, with the remedy. The
+	// default refers to the aggregator's service account.
+	Refusal func(verb, resource string) string
 }
 
 // Watches records the cluster's objects.
@@ -71,7 +74,7 @@ func New(cfg Config, metrics *watcher.Metrics, log *slog.Logger) *Watches {
 	addKind(w, state.KindClaim, "persistentvolumeclaims", core.PersistentVolumeClaims(""), resources.ConvertClaim)
 	addKind(w, state.KindNamespace, "namespaces", core.Namespaces(), resources.ConvertNamespace)
 
-	events := &eventFeed{newStatus(cfg.Recorder, state.KindEvent, "events"), w}
+	events := &eventFeed{newStatus(cfg, state.KindEvent, "events"), w}
 	warnings := fields.OneTermEqualSelector("type", corev1.EventTypeWarning).String()
 	// The recorder assigns each event to the node and the workload of its subject.
 	addWatch(w, &events.status, watcher.Source[*corev1.EventList]{Client: core.Events(""), Fields: warnings}, events, events.report, w.Nodes.first, w.Pods.first)

@@ -34,6 +34,7 @@ Prometheus. After "kubectl rollcall", type:
   workload deployment/cart -n shop    its revisions, and recommended resources
   missing                             the nodes that do not respond
   page                                all of this in a browser
+  try                                 the page, without installing Rollcall
 
 CPU is in thousandths of a core (m). MEAN, P95 and HIGHEST cover the period set
 by --since. For 95 % of that period, usage was at or below P95. Tables show the
@@ -98,6 +99,11 @@ func run(ctx context.Context, o *options, version string, args []string) int {
 		message = printable(message)
 	}
 	fmt.Fprintln(o.err, "error:", message)
+	if advice, ok := errors.AsType[adviceError](err); ok {
+		for _, command := range advice.commands {
+			fmt.Fprintln(o.err, " ", printable(command))
+		}
+	}
 	return 1
 }
 
@@ -121,7 +127,7 @@ func newRoot(o *options, version string) *cobra.Command {
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newMissing(o), newWhy(o), newPage(o))
+	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
 	// cobra does not wrap the help of flags.
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", pipeWidth)))
 	return root

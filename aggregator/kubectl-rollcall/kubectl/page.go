@@ -29,15 +29,27 @@ func newPage(o *options) *cobra.Command {
 				return err
 			}
 			defer stop()
-			listener, err := new(net.ListenConfig).Listen(c.Context(), "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
+			listener, err := listenLocally(c.Context(), port)
 			if err != nil {
-				return fmt.Errorf("--port: %w", err)
+				return err
 			}
 			fmt.Fprintf(o.out, "Open http://%s/ in a browser.\n", listener.Addr())
 			return servePage(c.Context(), listener, api)
 		}}
-	c.Flags().Uint16Var(&port, "port", 8000, "the port on 127.0.0.1; 0 selects a free port")
+	addPort(c, &port)
 	return c
+}
+
+func addPort(c *cobra.Command, port *uint16) {
+	c.Flags().Uint16Var(port, "port", 8000, "the port on 127.0.0.1; 0 selects a free port")
+}
+
+func listenLocally(ctx context.Context, port uint16) (net.Listener, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
+	if err != nil {
+		return nil, fmt.Errorf("--port: %w", err)
+	}
+	return listener, nil
 }
 
 // servePage proxies a browser's requests to the aggregator until ctx ends.
@@ -53,6 +65,11 @@ func servePage(ctx context.Context, listener net.Listener, c *client.Client) err
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		},
 	}
+	return serveLocally(ctx, listener, proxy)
+}
+
+// serveLocally serves a browser on this machine until ctx ends.
+func serveLocally(ctx context.Context, listener net.Listener, next http.Handler) error {
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Accept only the names of this machine, at any port, which ssh may forward.
 		// A website could point its own name here to read the responses (DNS rebinding).
@@ -60,7 +77,7 @@ func servePage(ctx context.Context, listener net.Listener, c *client.Client) err
 			http.Error(w, "open http://"+listener.Addr().String()+"/", http.StatusForbidden)
 			return
 		}
-		proxy.ServeHTTP(w, r)
+		next.ServeHTTP(w, r)
 	})
 	return obs.Serve(ctx, slog.New(slog.DiscardHandler), obs.Server{
 		Name: "page", Listener: listener, Handler: handler,

@@ -18,7 +18,7 @@ import (
 var othersFlags = map[string][]string{
 	"kubectl": {
 		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "no-headers", "raw", "replicas", "server",
-		"show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "type",
+		"show-labels", "show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "type",
 	},
 	"MariaDB and MySQL": {
 		"auth-root-authentication-method", "bind-address", "datadir", "default-time-zone", "initialize-insecure",

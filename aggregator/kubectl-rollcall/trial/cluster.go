@@ -52,7 +52,10 @@ func (c *cluster) Connect(env app.Env) (app.Connection, error) {
 	c.nodes = nodes.New(nodes.Config{Nodes: core.Nodes(), Feed: others.Nodes}, expected.FromRoster(env.Roster), metrics, env.Log, env.Registry)
 	c.timeout = env.Config.Resolution * 2 / 3
 	return app.Connection{
-		Direct:  &direct.Config{Nodes: c.nodes.Nodes, Kubelet: c.kubelet, Retention: retention, MaxNodes: maxClusterNodes, MaxBytes: maxHistory},
+		Direct: &direct.Config{
+			Nodes: c.nodes.Nodes, Kubelet: c.kubelet, Retention: retention, MaxNodes: maxClusterNodes, MaxBytes: maxHistory,
+			Concurrency: maxInFlight / 2, MaxSlow: maxInFlight / 2,
+		},
 		Objects: hardware{c.nodes}, Allocatable: c.nodes.Allocatable, Placements: c.pods,
 		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
 			b.Ready.Add("pods", c.pods.Synced)

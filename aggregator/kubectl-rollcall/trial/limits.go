@@ -16,6 +16,8 @@ const (
 	// meanRate and peakRate limit the requests to kubelets, per second. The requests of a slot are due
 	// together. At these rates they take a fifth of it, by which a sampler can start early.
 	meanRate, peakRate = 10, 50
+	// maxInFlight limits the open requests to kubelets, including slow ones.
+	maxInFlight = 100
 	// retention is that of an installation.
 	retention = 24 * time.Hour
 	// maxHistory limits the encoded samples, in bytes.

@@ -45,6 +45,8 @@ type size struct {
 	// realAgents is the number of nodes, counted from the last, that run the real agent.
 	// The other agents are virtual.
 	realAgents int
+	// agentless nodes cannot run an agent, real or virtual.
+	agentless bool
 	// copies is the aggregator's --copies.
 	copies int
 	// If lifetime is set, each node has replaced another after that time, throughout the day
@@ -67,6 +69,7 @@ type cluster struct {
 	ca          *identitytest.Authority
 	frontProxy  tls.Certificate // the API server's certificate as a client of metrics.k8s.io
 	kubeconfig  string
+	token       string // the file with the token for kubelets
 	gossipKey   string
 	seeds       []string
 	deployments []virtual.Deployment
@@ -106,8 +109,8 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if c.ca, err = c.newCA("ca"); err != nil {
 		return err
 	}
-	c.gossipKey = filepath.Join(c.dir, "gossip.key")
-	if err := identitytest.WriteGossipKey(c.gossipKey); err != nil {
+	c.gossipKey, c.token = filepath.Join(c.dir, "gossip.key"), filepath.Join(c.dir, "token")
+	if err := errors.Join(identitytest.WriteGossipKey(c.gossipKey), os.WriteFile(c.token, []byte("bench"), 0o600)); err != nil {
 		return err
 	}
 	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime}
@@ -118,7 +121,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if err := errors.Join(c.startAPIServer(ctx, census), c.startKubelets(census)); err != nil {
 		return err
 	}
-	if fleet.Nodes -= c.realAgents; fleet.Nodes == 0 {
+	if fleet.Nodes -= c.realAgents; fleet.Nodes == 0 || c.agentless {
 		return nil
 	}
 	return c.startVirtualAgents(ctx, fleet)
@@ -164,7 +167,7 @@ func (c *cluster) startAPIServer(ctx context.Context, census *virtual.Census) er
 		return err
 	}
 	server := apiserver.New(apiserver.Config{
-		Nodes: c.nodes, Address: c.nodeAddress, Census: census, Deployments: c.deployments, Resolution: resolution, Namespace: ownNamespace,
+		Nodes: c.nodes, Address: c.nodeAddress, Census: census, Deployments: c.deployments, Resolution: resolution, Namespace: ownNamespace, Agentless: c.agentless,
 		ClientCA: string(identity.EncodeCertificate(c.ca.Cert)), FrontProxyCA: string(identity.EncodeCertificate(proxyCA.Cert)),
 	})
 	c.background.Go(func() { server.Run(ctx) })

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/direct"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
@@ -18,6 +19,7 @@ type config struct {
 	bin            string
 	only           []string
 	duration       time.Duration
+	history        time.Duration
 	dashboardNodes int
 	clusterCopies  int
 }
@@ -27,6 +29,7 @@ func (c *config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.bin, "bin", "bin", "directory with rollcall-agent and rollcall-aggregator, of this or another release")
 	fs.StringSliceVar(&c.only, "only", partNames(), "parts to run")
 	timetext.DurationVar(fs, &c.duration, "duration", time.Minute, "how long metrics.k8s.io is measured in each cluster")
+	timetext.DurationVar(fs, &c.history, "agentless-history", direct.DefaultRetention, "how long the aggregator collects the history of nodes without agents before it is measured")
 	fs.IntVar(&c.clusterCopies, "copies", manifestCopies, "copies of each node's history in the sizing and the comparisons, at most 2; use 0 for a release without copies")
 	fs.IntVar(&c.dashboardNodes, "dashboard-nodes", 100, "nodes in the cluster for dashboards; copying their history to the peers takes most of the time")
 }

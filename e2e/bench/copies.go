@@ -90,7 +90,7 @@ func (b *bench) measureCopies(ctx context.Context) error {
 		var agent [2]container.Usage
 		var disk [2]float64 // MiB
 		err := onBoth(sides, func(i int, s *side) error {
-			usage, err := s.measureLists(ctx, []*pod{s.aggregator}, s.agents)
+			usage, err := s.measureLists(ctx, []*pod{s.aggregator}, s.agents, warmUp)
 			if err != nil {
 				return err
 			}

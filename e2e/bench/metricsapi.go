@@ -48,7 +48,7 @@ func (b *bench) measureMetricsAPI(ctx context.Context, s size, withPeer bool) er
 			}
 			servers = append(servers, peer)
 		}
-		usage, err := c.measureLists(ctx, servers, agents)
+		usage, err := c.measureLists(ctx, servers, agents, warmUp)
 		if err != nil {
 			return err
 		}
@@ -85,8 +85,9 @@ func (c *cluster) startMetricsServer(ctx context.Context) (*pod, error) {
 	})
 }
 
-// measureLists waits until the servers list everything, and measures all pods under that load.
-func (c *cluster) measureLists(ctx context.Context, servers, agents []*pod) (map[*container.Container]container.Usage, error) {
+// measureLists waits until the servers list everything, and measures all pods under that load
+// once it has run for warmUp.
+func (c *cluster) measureLists(ctx context.Context, servers, agents []*pod, warmUp time.Duration) (map[*container.Container]container.Usage, error) {
 	// The client stands in for the API server, which proxies requests over one HTTP/2 connection.
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig:    &tls.Config{Certificates: []tls.Certificate{c.frontProxy}, InsecureSkipVerify: true},

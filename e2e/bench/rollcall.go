@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,10 +55,6 @@ func (c *cluster) startAggregator(ctx context.Context, name string, more ...stri
 
 // startAgents starts the real agents, each with a day of history.
 func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
-	token := filepath.Join(c.dir, "token")
-	if err := os.WriteFile(token, []byte("bench"), 0o600); err != nil {
-		return nil, err
-	}
 	var specs []podSpec
 	var writers errgroup.Group
 	defer func() { _ = writers.Wait() }() // on an early return
@@ -71,7 +66,7 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 		}
 		args = append(args, "--node-name", name, "--data-dir", c.dataDir(name),
 			"--peer-listen", hostPort(addr, peerPort), "--local-listen", hostPort(addr, debugPort),
-			"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", token)
+			"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", c.token)
 		if c.lifetime > 0 {
 			writers.Go(func() error { return c.writeGenerations(ctx, i, name) })
 		} else if err := c.generateHistory(ctx, args); err != nil {

@@ -40,6 +40,7 @@ var parts = []part{
 	{"5000", nil, func(ctx context.Context, b *bench) error {
 		return b.measureMetricsAPI(ctx, size{nodes: 5000, pods: 30, realAgents: 1}, false)
 	}},
+	{"agentless", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureAgentless(ctx) }},
 	{"copies", nil, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
 	{"departed", nil, func(ctx context.Context, b *bench) error { return b.measureDeparted(ctx) }},
 	{"turnover", []peer{stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureTurnover(ctx) }},

@@ -45,8 +45,8 @@ func images() (all build.Choice) {
 		return matched && err == nil
 	}
 	selected := func(test string) bool { return matches(run, test) && (skip == "" || !matches(skip, test)) }
-	all.MetricsServer = selected("TestMetricsAPI")
-	all.Clients = selected("TestHelm") || selected("TestChart") || selected("TestThroughAPIServer")
+	all.MetricsServer = selected("TestMetricsAPI") || selected("TestWithoutAgents")
+	all.Clients = selected("TestHelm") || selected("TestChart") || selected("TestThroughAPIServer") || selected("TestWithoutAgents")
 	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") || selected("TestStates") {
 		all.Tags = append(all.Tags, oldTag)
 	}

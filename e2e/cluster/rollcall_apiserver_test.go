@@ -75,10 +75,10 @@ func (f *fleet) versions() {
 
 // An auditEvent is a part of one.
 type auditEvent struct {
-	Verb, RequestURI string
-	ImpersonatedUser struct{ Username string }
-	ObjectRef        struct{ Resource, Namespace string }
-	RequestObject    struct{ Spec struct{ User string } }
+	Verb, RequestURI       string
+	User, ImpersonatedUser struct{ Username string }
+	ObjectRef              struct{ Resource, Subresource, Namespace string }
+	RequestObject          struct{ Spec struct{ User string } }
 }
 
 // audited counts the events in the API server's audit log that match.

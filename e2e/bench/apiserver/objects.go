@@ -168,6 +168,7 @@ func nodeObject(i int, addr netip.Addr) *corev1.Node {
 	n.Status.Addresses = []corev1.NodeAddress{
 		{Type: corev1.NodeInternalIP, Address: addr.String()}, {Type: corev1.NodeHostName, Address: name},
 	}
+	n.Status.DaemonEndpoints.KubeletEndpoint.Port = 10250
 	n.Status.NodeInfo = corev1.NodeSystemInfo{
 		MachineID: strings.Repeat("c", 32), SystemUUID: string(n.UID), BootID: string(n.UID), KernelVersion: "6.12.0", OSImage: "Linux",
 		ContainerRuntimeVersion: "containerd://2.1.0", KubeletVersion: "v1.36.3", OperatingSystem: "linux", Architecture: "amd64",
@@ -190,12 +191,15 @@ func nodeObject(i int, addr netip.Addr) *corev1.Node {
 	return n
 }
 
-// daemonSet is the agents': on all nodes.
-func daemonSet(namespace string) *appsv1.DaemonSet {
+// daemonSet returns the agents' DaemonSet, which selects all nodes or none.
+func daemonSet(namespace string, none bool) *appsv1.DaemonSet {
 	labels := map[string]string{"app.kubernetes.io/name": nodes.DefaultDaemonSet}
 	d := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: nodes.DefaultDaemonSet, UID: "0b2c7d5e-6d2f-4c1e-9d53-0123456789ac", ResourceVersion: "42", CreationTimestamp: created}}
 	d.Spec.Selector = &metav1.LabelSelector{MatchLabels: labels}
 	d.Spec.Template.Labels = labels
 	d.Spec.Template.Spec.Containers = []corev1.Container{container("agent", "rollcall")}
+	if none {
+		d.Spec.Template.Spec.NodeSelector = map[string]string{"example.com/agent": "true"}
+	}
 	return d
 }

@@ -37,6 +37,8 @@ type Config struct {
 	Resolution  time.Duration
 	// Namespace is the namespace of the agents' DaemonSet.
 	Namespace string
+	// Agentless makes that DaemonSet select no node.
+	Agentless bool
 	// ClientCA and FrontProxyCA are the CA certificates of clients and of the front proxy, in PEM.
 	ClientCA, FrontProxyCA string
 }
@@ -56,7 +58,7 @@ func New(cfg Config) *Server {
 	trusted := newResource(func() runtime.Object { return &corev1.ConfigMapList{} }, func() object { return &corev1.ConfigMap{} })
 	trusted.set(1, func(int) object { return trust(cfg.ClientCA, cfg.FrontProxyCA) })
 	agent := newResource(func() runtime.Object { return &appsv1.DaemonSetList{} }, func() object { return &appsv1.DaemonSet{} })
-	agent.set(1, func(int) object { return daemonSet(cfg.Namespace) })
+	agent.set(1, func(int) object { return daemonSet(cfg.Namespace, cfg.Agentless) })
 
 	s.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"major":"1","minor":"36","gitVersion":"v1.36.3"}`)

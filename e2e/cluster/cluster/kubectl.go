@@ -28,6 +28,14 @@ func (c *Cluster) Bash(ctx context.Context, dir, script string) (string, error) 
 	return output(cmd, nil, (*exec.Cmd).Start)
 }
 
+// Plugin returns a command that runs kubectl rollcall with a kubeconfig. [build.Choice] must have
+// the clients.
+func (c *Cluster) Plugin(ctx context.Context, kubeconfig string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(sandbox.StateDir, clientsDir, "kubectl-rollcall"), args...)
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig, "HOME="+c.dir)
+	return cmd
+}
+
 // admin is what makes an admin's environment.
 func (c *Cluster) admin() []string {
 	// HOME of its own: kubectl keeps a cache of what the API server offers.

@@ -19,6 +19,8 @@ type Manifests struct {
 	Tag string
 	// Components are names in Dir/components.
 	Components []string
+	// Patch, if not empty, is a strategic merge patch of one object.
+	Patch string
 	// DryRun has the API server check them, strictly, and apply nothing.
 	DryRun bool
 }
@@ -79,6 +81,9 @@ func (m Manifests) kustomization(dir string) (string, error) {
 	}
 	for _, component := range m.Components {
 		fmt.Fprintf(&b, "- %q\n", filepath.Join(up, "components", component))
+	}
+	if m.Patch != "" {
+		fmt.Fprintf(&b, "patches: [{patch: %q}]\n", m.Patch)
 	}
 	b.WriteString("images:\n")
 	for local, image := range map[string]string{"rollcall-agent": build.AgentImage(m.Tag), "rollcall-aggregator": build.AggregatorImage(m.Tag)} {

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// measureAgentless measures an aggregator that reads all kubelets itself, beside metrics-server.
+func (b *bench) measureAgentless(ctx context.Context) error {
+	// The kubelets report the same pods throughout, so the API server must replace almost none.
+	s := size{nodes: 200, pods: 30, agentless: true, copies: b.clusterCopies, podLifetime: 4 * 24 * time.Hour}
+	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
+		aggregator, err := c.startAggregator(ctx, "aggregator", "--agentless", "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", c.token)
+		if err != nil {
+			return err
+		}
+		peer, err := c.startMetricsServer(ctx)
+		if err != nil {
+			return err
+		}
+		usage, err := c.measureLists(ctx, []*pod{aggregator, peer}, nil, max(warmUp, b.history))
+		if err != nil {
+			return err
+		}
+		b.report.addComparison(comparison{
+			work: fmt.Sprintf("metrics.k8s.io, %d nodes without agents", s.nodes), steady: true,
+			rollcall: rollcallUsage{aggregator: usage[aggregator.Container]}, peers: []peerUsage{{metricsServer, usage[peer.Container]}},
+		})
+		return nil
+	})
+}

@@ -48,9 +48,6 @@ type scrape struct {
 // groupBytes is the memory of a group apart from its chunk: the struct and the names.
 const groupBytes = 200
 
-// derived are the metrics that only the newest values have. [sampler.Recall] restores them.
-var derived = model.MetricsOf(model.CPUWindow, model.CPUMean)
-
 // An encoder is shared by all nodes, because the state of a builder is larger than its chunk.
 type encoder struct {
 	builder chunk.Builder
@@ -62,7 +59,7 @@ var encoders = sync.Pool{New: func() any { return new(encoder) }}
 // extend returns groups with the samples of a slot added. It skips samples that cannot be encoded.
 func (e *encoder) extend(groups []group, slot int64, resolution time.Duration, samples []model.PodSamples) (_ []group, failed error) {
 	b, old := &e.builder, len(groups)
-	b.Without, groups = derived, slices.Clone(groups)
+	b.Without, groups = model.Derived, slices.Clone(groups)
 	for _, s := range samples {
 		b.Reset(chunk.Header{Pod: s.Pod, Block: model.BlockOf(slot), Resolution: resolution})
 		i, found := slices.BinarySearchFunc(groups[:old], s.Pod, func(g group, pod model.PodRef) int { return g.pod.Compare(pod) })

@@ -152,6 +152,8 @@ func (r *nodeQuery) lack(t Target) (final bool, _ error) {
 	switch r.report(&c, t); {
 	case len(c.Missing) > 0:
 		return false, fmt.Errorf("%s: %s", c.Missing[0].Outcome, c.Missing[0].Err)
+	case coverage.OnlyUnkept(c.Lost):
+		return true, errors.New(coverage.NoAgent.Text())
 	case len(c.Lost) > 0:
 		return true, fmt.Errorf("a part of its history is lost: %s", c.Lost[0].Why.Text())
 	}

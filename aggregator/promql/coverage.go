@@ -100,6 +100,9 @@ func describeLost(c *coverage.Coverage) string {
 	if len(some) < len(c.Lost) {
 		some = append(some, "…")
 	}
+	if coverage.OnlyUnkept(c.Lost) {
+		return fmt.Sprintf("the result lacks earlier samples of %d of %d nodes: %s (%s)", c.LostNodes(), c.Expected, coverage.NoAgent.Text(), strings.Join(some, ", "))
+	}
 	return fmt.Sprintf("samples of %d of %d nodes are lost, and are not in the result (%s)", c.LostNodes(), c.Expected, strings.Join(some, ", "))
 }
 

@@ -208,7 +208,9 @@ func (p *params) checkCoverage(c *coverage.Coverage) error {
 		return nil
 	}
 	lost := ""
-	if n := c.LostNodes(); n > 0 {
+	if n := c.LostNodes(); coverage.OnlyUnkept(c.Lost) {
+		lost = " and history of " + obs.Count(n, "node") + " without an agent was not kept"
+	} else if n > 0 {
 		lost = " and history of " + obs.Count(n, "node") + " is lost"
 	}
 	unwatched := c.UnwatchedText()

@@ -222,7 +222,7 @@ func schemas(t *testing.T) object {
 		}, "node", "outcome", "elapsedMs"),
 		"Lost": record(object{
 			"node": text, "from": number, "to": number,
-			"why": object{"type": "string", "enum": []string{string(coverage.NoCopy), string(coverage.HoldersGone), string(coverage.NoRoom)}},
+			"why": object{"type": "string", "enum": []string{string(coverage.NoCopy), string(coverage.HoldersGone), string(coverage.NoRoom), string(coverage.NoAgent)}},
 		}, "node", "from", "to", "why"),
 		"Error": record(object{"error": record(object{"code": text, "message": text}, "code", "message"), "coverage": ref("Coverage")}, "error"),
 	}

@@ -30,10 +30,8 @@ type Snapshot interface {
 	Current(ctx context.Context) *snapshot.View
 }
 
-// Nodes lists the nodes that should respond.
+// Nodes describes the cluster's nodes.
 type Nodes interface {
-	// Nodes returns their names, sorted.
-	Nodes() []string
 	// Reason returns why a node cannot run the agent, or "" if it can.
 	Reason(node string) string
 	// Labels returns a node's labels, or false if the API server has not listed the node.

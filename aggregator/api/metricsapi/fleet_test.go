@@ -54,7 +54,7 @@ func (l nodeLabels) Get(label string) string            { return l[label] }
 func (l nodeLabels) Lookup(label string) (string, bool) { v, ok := l[label]; return v, ok }
 func (l nodeLabels) Map() map[string]string             { return l }
 
-// Nodes implements [Nodes] and [snapshot.Expected].
+// Nodes implements [snapshot.Expected].
 func (f *fleet) Nodes() []string { return f.nodes }
 
 // Reason implements [Nodes], as Labels does.

@@ -49,7 +49,7 @@ func (s nodeStorage) List(ctx context.Context, options *internalversion.ListOpti
 	if err != nil {
 		return nil, err
 	}
-	names := s.fleet.Nodes.Nodes()
+	names := view.Expected()
 	if want.after != nil {
 		names = names[sort.Search(len(names), func(i int) bool { return names[i] > want.after.Name }):]
 	}
@@ -93,13 +93,14 @@ func (s nodeStorage) wanted(c *selection, name string) bool {
 // node returns the metrics of a node, or the reason why it has none.
 func (s nodeStorage) node(r *reader, view *snapshot.View, name string) (m v1beta1.NodeMetrics, err error) {
 	n, ok := view.On(name)
-	if !ok || n.Own() == nil {
+	if !ok || n.Own() == nil || outdated(view, n) {
 		return m, errors.New(s.fleet.whyNode(view, name))
 	}
 	u, err := r.node(n.Own())
 	if err != nil {
 		return m, err
 	}
+	u.begin, u.end = align(n, u.begin, u.end)
 	m.Name = name
 	if l, ok := s.fleet.Nodes.Labels(name); ok {
 		m.Labels = l.Map()

@@ -152,7 +152,7 @@ func (c *selection) most(n int) int {
 // usageOfPod returns the usage of a pod, or the reason why it is unknown.
 func (r *reader) usageOfPod(view *snapshot.View, p *pods.Pod) (u podUsage, err error) {
 	n, ok := view.On(p.Node)
-	if !ok {
+	if !ok || outdated(view, n) {
 		return u, errNotReported
 	}
 	coded := chunkOf(n, p)
@@ -175,5 +175,6 @@ func (r *reader) usageOfPod(view *snapshot.View, p *pods.Pod) (u podUsage, err e
 			u.containers = append(u.containers, containerUsage{c.name, c.amounts})
 		}
 	}
+	u.begin, u.end = align(n, u.begin, u.end)
 	return u, nil
 }

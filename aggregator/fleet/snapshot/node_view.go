@@ -19,6 +19,9 @@ func (v *View) On(node string) (n NodeView, ok bool) {
 	return NodeView{&v.states[i]}, true
 }
 
+// Expected returns the names of the view's nodes, sorted. The caller must not modify them.
+func (v *View) Expected() []string { return v.expected }
+
 // Name returns the node's name.
 func (n NodeView) Name() string { return n.name }
 

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -29,8 +30,16 @@ func isNode(name string) bool { return !strings.Contains(name, " ") }
 
 // lostRemarks describes the first few lost periods, and counts the others.
 func lostRemarks(c client.Coverage, zone *time.Location) (lines []string) {
+	if covered.OnlyUnkept(c.Lost) && len(c.Lost) > 1 {
+		last := slices.MaxFunc(c.Lost, func(a, b client.Lost) int { return cmp.Compare(a.To, b.To) })
+		return []string{fmt.Sprintf("%d of %d nodes lack history before %s: %s.", c.LostNodes, c.Expected, moment(last.To, zone), last.Why.Text())}
+	}
 	for _, l := range c.Lost[:min(len(c.Lost), namedInRemark)] {
-		lines = append(lines, fmt.Sprintf("The history of %s from %s to %s is lost: %s.", l.Node, moment(l.From, zone), moment(l.To, zone), l.Why.Text()))
+		fate := "is lost"
+		if l.Why == covered.NoAgent {
+			fate = "is not available"
+		}
+		lines = append(lines, fmt.Sprintf("The history of %s from %s to %s %s: %s.", l.Node, moment(l.From, zone), moment(l.To, zone), fate, l.Why.Text()))
 	}
 	if len(c.Lost)+c.LostNotListed > len(lines) {
 		lines = append(lines, fmt.Sprintf("In total, %d of %d nodes have lost history in this period.", c.LostNodes, c.Expected))

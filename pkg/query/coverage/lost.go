@@ -69,6 +69,12 @@ func MergeLost(all []Lost) (merged []Lost) {
 // LostNodes returns the number of nodes that have a lost period, also after [Coverage.HideNodes].
 func (c *Coverage) LostNodes() int { return len(c.lostNodes()) }
 
+// OnlyUnkept reports whether there are lost periods, and all have the cause [NoAgent]. Nothing has
+// failed then, so messages avoid the word "lost".
+func OnlyUnkept(all []Lost) bool {
+	return len(all) > 0 && !slices.ContainsFunc(all, func(l Lost) bool { return l.Why != NoAgent })
+}
+
 func (c *Coverage) lostNodes() map[string]bool {
 	nodes := map[string]bool{}
 	for _, l := range cmp.Or(c.named, c).Lost {

@@ -10,7 +10,11 @@ const outcomes = {
   dead: 'agent is dead', over_budget: 'response too large', canceled: 'canceled',
 };
 
-const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', no_room: 'there was no room for its copies' };
+const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', no_room: 'there was no room for its copies', no_agent: 'without an agent, only recent samples are kept' };
+
+// unkept reports whether all listed lost periods are of nodes without an agent.
+// Nothing has failed then, so the texts avoid the word "lost".
+export const unkept = ({ lost = [] }) => lost.length > 0 && lost.every(({ why }) => why === 'no_agent');
 
 export const outcome = name => outcomes[name] ?? name;
 
@@ -87,12 +91,12 @@ export const returned = (before, after) => lacking(before) > lacking(after)
 // claims that there are none while nodes are missing.
 export function counted(number, noun, coverage) {
   if (number || coverage.complete) return count(number, noun) + (absent(coverage) && !(coverage.expected === 1 && coverage.missing[0]?.copyUntil) ? ', not counting missing nodes' : '');
-  const why = allAnswered(coverage) ? `because ${coverage.lostNodes || !coverage.unwatched?.length ? 'history is lost' : 'states were not recorded'}` : `while ${coverage.expected === 1 ? 'the node is' : 'nodes are'} missing`;
+  const why = allAnswered(coverage) ? `because ${unkept(coverage) ? 'earlier samples were not kept' : coverage.lostNodes || !coverage.unwatched?.length ? 'history is lost' : 'states were not recorded'}` : `while ${coverage.expected === 1 ? 'the node is' : 'nodes are'} missing`;
   return `${noun[0].toUpperCase()}${noun.slice(1)}s are unknown ${why}`;
 }
 
 // noSamples explains an empty chart.
-export const noSamples = coverage => coverage.complete ? 'No samples in this time range' : allAnswered(coverage) ? 'History of this time range is lost' : 'Unknown while nodes are missing';
+export const noSamples = coverage => coverage.complete ? 'No samples in this time range' : allAnswered(coverage) ? `History of this time range ${unkept(coverage) ? 'was not kept' : 'is lost'}` : 'Unknown while nodes are missing';
 
 // noEvents explains an empty timeline. filtered is set if it omits some types.
 export const noEvents = (coverage, filtered) => `No events${filtered ? ' of this type' : ''} ${coverage.complete ? 'were recorded in this time range.'
@@ -107,7 +111,7 @@ export const noProblems = (coverage, skipped) => coverage.complete && !skipped ?
 export function without(coverage, from, to) {
   const nodes = lacking(coverage) - coverage.missing.filter(({ copyUntil }) => copyUntil >= to).length;
   if (nodes) return `without ${count(nodes, 'missing node')}`;
-  return coverage.lostNotListed || isLost(coverage, from, to) ? 'some history is lost' : '';
+  return coverage.lostNotListed || isLost(coverage, from, to) ? `some history ${unkept(coverage) ? 'was not kept' : 'is lost'}` : '';
 }
 
 // noNode is the subject of a statement that holds for no node.
@@ -131,7 +135,7 @@ export function showCoverage(box, parts, time, link) {
   const size = (name, entries) => entries.length + (notListed[name] ?? 0);
   const gone = absent(coverage), old = stale(coverage);
   box.className = gone || lostNodes || unwatched.length ? 'incomplete' : old ? 'old' : 'complete';
-  const line = h('p', {}, h('b', {}, `${coverage.expected || !leftOut.length ? verdict(coverage.expected, gone, old, lostNodes, fromCopies) : 'Nothing to show'}, ${moment(time, true)}`), leftOut.length ? h('span', {}, leftOut.join('; ')) : '');
+  const line = h('p', {}, h('b', {}, `${coverage.expected || !leftOut.length ? verdict(coverage.expected, gone, old, lostNodes, fromCopies, unkept(coverage)) : 'Nothing to show'}, ${moment(time, true)}`), leftOut.length ? h('span', {}, leftOut.join('; ')) : '');
   if (fromCopies) line.append(h('span', {}, coverage.expected === 1 ? 'from a copy' : `${count(fromCopies, 'node')} from copies`));
   if (coverage.complete && !silent && !withGaps(coverage) && !unsupported.length) {
     box.replaceChildren(line);
@@ -146,7 +150,7 @@ export function showCoverage(box, parts, time, link) {
   }
   const period = ({ node: name, from, to }) => [isNode(name) ? node(name) : name, ` from ${moment(from, true)} to ${moment(to, true)}`];
   const periods = lost.length + coverage.lostNotListed;
-  if (lost.length) line.append(h('span', {}, 'lost: ', period(lost[0]), periods > 1 ? ` and ${count(periods - 1, 'other period')}` : ''));
+  if (lost.length) line.append(h('span', {}, unkept(coverage) ? 'no samples: ' : 'lost: ', period(lost[0]), periods > 1 ? ` and ${count(periods - 1, 'other period')}` : ''));
   else if (lostNodes && (gone || old)) line.append(h('span', {}, `lost history of ${count(lostNodes, 'node')}`));
   // Current values may be complete while the history is not, or the reverse.
   const affected = [...parts].filter(([, part]) => absent(part)).map(([name]) => name);
@@ -160,8 +164,9 @@ export function showCoverage(box, parts, time, link) {
   box.replaceChildren(line, h('details', { open }, h('summary', {}, 'Why'),
     groups.map(([name, entries]) => section(outcome(name), entries.map(entry), notListed[name])),
     gone ? h('p', {}, `Each node keeps its own history. What no copy has is available again when the node responds.${debug ? '' : ' The debug pages have details: use kubectl port-forward with port 9811 of an aggregator.'}`) : '',
-    section('Lost history', lost.map(one => h('li', {}, period(one), `: ${causes[one.why] ?? one.why}`)), coverage.lostNotListed),
-    lostNodes ? h('p', {}, 'Lost history was sampled, but no node stores it any longer.') : '',
+    section(unkept(coverage) ? 'History that was not kept' : 'Lost history', lost.map(one => h('li', {}, period(one), `: ${causes[one.why] ?? one.why}`)), coverage.lostNotListed),
+    unkept(coverage) ? h('p', {}, 'The samples of a node without an agent are only in memory. They begin when Rollcall starts, and end when the node is deleted.')
+      : lostNodes ? h('p', {}, 'Lost history was sampled, but no node stores it any longer.') : '',
     section('Periods with incomplete states', unwatched.map(({ node: name, kind, from, to, why }) =>
       h('li', {}, kind ? `Kind ${kind}` : name ? node(name) : 'Some nodes', ` from ${moment(from, true)} to ${moment(to, true)}: ${why}`)), coverage.unwatchedNotListed),
     knownSince ? h('p', {}, `Nodes that left the cluster before ${moment(knownSince)} are not counted.`) : '',
@@ -176,8 +181,9 @@ export function showVerdict(box, problems) {
   box.replaceChildren(h('p', {}, h('b', {}, `${problems.length ? count(problems.length, 'problem') : 'No problem'}, ${moment(now(), true)}`)));
 }
 
-function verdict(expected, gone, old, lost, copied) {
+function verdict(expected, gone, old, lost, copied, short) {
   if (expected === 0) return 'No node is expected';
+  if (short && !gone) return expected === 1 ? 'The node has only recent history' : `${lost.toLocaleString('en')} of ${count(expected, 'node')} with only recent history`;
   if (lost && !gone) return expected === 1 ? 'The node has lost history' : `${lost.toLocaleString('en')} of ${count(expected, 'node')} with lost history`;
   if (copied && !gone && !old) return expected === 1 ? 'The history is complete' : `All ${count(expected, 'node')} covered`;
   if (expected === 1) return gone ? 'The node is missing' : old ? 'The node has no new values yet' : 'The node answered';

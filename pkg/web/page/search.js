@@ -1,7 +1,7 @@
 // The search field. It suggests the objects that exist now, and then adds those
 // of the selected period.
 import { APIError, get, now, period, states } from './api.js';
-import { allAnswered, merge, unsearched } from './coverage.js';
+import { allAnswered, merge, unsearched, unkept } from './coverage.js';
 import { Listbox, pause } from './listbox.js';
 import { here, write } from './state.js';
 import { moment } from './units.js';
@@ -96,7 +96,7 @@ class Search {
     const all = [...this.matches.values()].sort((a, b) => exact(b) - exact(a) || kinds.indexOf(a.path[0]) - kinds.indexOf(b.path[0]));
     const groups = [...Map.groupBy(all, ({ path, gone }) => `${path[0]} ${gone}`).values()], coverage = merge(this.coverages);
     const suggestions = groups.flatMap(group => group.slice(0, shown));
-    const notes = [...this.failures, !allAnswered(coverage) && unsearched(coverage), coverage.lostNodes && 'Some history of this period is lost',
+    const notes = [...this.failures, !allAnswered(coverage) && unsearched(coverage), coverage.lostNodes && `Some history of this period ${unkept(coverage) ? 'was not kept' : 'is lost'}`,
       (this.truncated || suggestions.length < all.length) && 'There are more matches. Type more of the name.'];
     return { suggestions, notes: notes.filter(Boolean) };
   }

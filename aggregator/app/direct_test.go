@@ -1,0 +1,297 @@
+package app_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
+	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/direct"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// An agentless is a standalone aggregator and its cluster. Each node uses two cores and 4 GiB, and
+// has a pod with a quarter of a core and 64 MiB. Its name selects the behaviour of its kubelet.
+type agentless struct {
+	t       *testing.T
+	nodes   atomic.Pointer[[]string]
+	down    atomic.Bool  // all kubelets fail
+	lag     atomic.Int64 // the age of measurements, in seconds
+	api     http.Handler
+	storage map[string]rest.Storage
+}
+
+func startAgentless(t *testing.T, nodes ...string) *agentless {
+	t.Helper()
+	c := &agentless{t: t}
+	c.nodes.Store(&nodes)
+	cfg := app.Config{Cluster: c, Standalone: true}
+	cfg.AddFlags(pflag.NewFlagSet("", pflag.ContinueOnError))
+	cfg.Name, cfg.Listen = "alone", ""
+	a, err := app.New(t.Context(), cfg, "test", slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := a.Run(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(running.Wait)
+	c.api = a.Handler()
+	return c
+}
+
+func (*agentless) AddFlags(*pflag.FlagSet)                     {}
+func (*agentless) Validate(*app.Config) error                  { return nil }
+func (*agentless) Reason(string) string                        { return "" }
+func (*agentless) Labels(string) (metricsapi.NodeLabels, bool) { return nil, false }
+func (*agentless) Synced() error                               { return nil }
+func (*agentless) All(string) iter.Seq[*pods.Pod]              { return slices.Values([]*pods.Pod(nil)) }
+
+func (*agentless) Get(namespace, name string) (*pods.Pod, bool) {
+	return &pods.Pod{Namespace: namespace, Name: name, UID: "uid", Node: strings.TrimPrefix(name, "on-"), Containers: "app"}, true
+}
+
+func (c *agentless) Connect(app.Env) (app.Connection, error) {
+	return app.Connection{
+		Direct: &direct.Config{
+			Nodes:    func() []string { return *c.nodes.Load() },
+			Kubelet:  func(node string) (direct.Kubelet, error) { return fakeKubelet{c, node}, nil },
+			MaxNodes: 5,
+		},
+		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
+			c.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: b.Snapshot, Nodes: c, Pods: c, Joined: b.InFleet}, prometheus.NewRegistry())
+			return app.Services{}, nil
+		},
+	}, nil
+}
+
+type fakeKubelet struct {
+	*agentless
+	node string
+}
+
+func (fakeKubelet) Reuse([]byte) {}
+func (fakeKubelet) Close()       {}
+
+func (k fakeKubelet) Fetch(ctx context.Context, form kubelet.Form) (kubelet.Response, error) {
+	latency := 300 * time.Millisecond
+	switch {
+	case k.node == "failing" || k.down.Load():
+		return kubelet.Response{}, errors.New("connection refused")
+	case k.node == "hanging", k.node == "windows" && form == kubelet.Full:
+		latency = time.Hour
+	case k.node == "slow":
+		latency = 4 * time.Second
+	}
+	select {
+	case <-ctx.Done():
+		return kubelet.Response{}, ctx.Err()
+	case <-time.After(latency):
+	}
+	const start = 946_000_000
+	at := uint64(time.Now().Unix() - k.lag.Load())
+	sample := func(name string, cpu, memory uint64) model.Sample {
+		s := model.Sample{Name: name, Start: start}
+		s.Set(model.Measured, at)
+		s.Set(model.CPU, cpu)
+		s.Set(model.CPUTotal, cpu*(at-start))
+		s.Set(model.WorkingSet, memory)
+		return s
+	}
+	return kubelet.Response{Form: form, Scrape: model.Scrape{Groups: []model.PodSamples{
+		{Samples: []model.Sample{sample("", 2e9, 4<<30)}},
+		{Pod: model.PodRef{Namespace: "shop", Name: "on-" + k.node, UID: "uid"}, Samples: []model.Sample{sample("", 25e7, 64<<20), sample("app", 25e7, 64<<20)}},
+	}}}, nil
+}
+
+// expect checks that the response to a request contains some texts, and returns its coverage.
+func (c *agentless) expect(path string, want ...string) (covered struct {
+	Complete    bool
+	Missing     []struct{ Node, Error string }
+	Lost        []coverage.Lost
+	Unsupported []coverage.Unsupported
+},
+) {
+	c.t.Helper()
+	w := httptest.NewRecorder()
+	c.api.ServeHTTP(w, httptest.NewRequestWithContext(c.t.Context(), http.MethodGet, path, nil))
+	for _, text := range want {
+		if !strings.Contains(w.Body.String(), text) {
+			c.t.Errorf("%s lacks %s: %d %.1200s", path, text, w.Code, w.Body)
+		}
+	}
+	var body struct{ Coverage json.RawMessage }
+	if json.Unmarshal(w.Body.Bytes(), &body) == nil && body.Coverage != nil {
+		if err := json.Unmarshal(body.Coverage, &covered); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	return covered
+}
+
+func (c *agentless) resource(kind, name string) (runtime.Object, error) {
+	return c.storage[kind].(rest.Getter).Get(request.WithNamespace(c.t.Context(), "shop"), name, nil)
+}
+
+func TestAgentlessNodesInEveryProtocol(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startAgentless(t, "a", "b")
+		time.Sleep(17 * time.Minute) // into the second block
+		const complete = `"complete":true`
+		c.expect("/api/v1/node?latest=true", complete, `"a"`, `"b"`, "4294967296")
+		c.expect("/api/v1/node?window=15m", complete, `"a"`, `"b"`, "4294967296")
+		c.expect("/api/v1/pod/shop/on-a?window=15m&step=5m", complete, "67108864")
+		c.expect("/api/v1/namespace?window=15m", complete, "134217728")
+		c.expect("/api/v1/top/pod?window=15m", `"on-a"`, `"on-b"`, "67108864")
+		c.expect(`/api/v1/query?query=sum(rate(container_cpu_usage_seconds_total{container="app"}[10m]))`, `"0.5"]}]}}`)
+		c.expect(`/api/v1/query?query=container_memory_working_set_bytes{pod="on-b",container="app"}`, `"67108864"]}]}}`)
+		c.expect("/api/v1/query?query=min(up)", `"1"]}]}}`)
+		c.expect("/api/v1/dashboard/nodes/a/metrics/cpu/usage_rate", `"value":2000`)
+		c.expect("/api/v1/dashboard/namespaces/shop/pod-list/on-a/metrics/memory/usage", `"value":67108864`)
+		list, err := c.storage["nodes"].(rest.Lister).List(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if items := list.(*v1beta1.NodeMetricsList).Items; len(items) != 2 || items[1].Usage.Cpu().MilliValue() != 2000 || items[1].Usage.Memory().Value() != 4<<30 {
+			t.Errorf("metrics.k8s.io has the nodes %v", items)
+		}
+		pod, err := c.resource("pods", "on-a")
+		if err != nil || pod.(*v1beta1.PodMetrics).Containers[0].Usage.Cpu().MilliValue() != 250 {
+			t.Errorf("metrics.k8s.io has the pod %v: %v", pod, err)
+		}
+	})
+}
+
+func TestAgentlessHistoryIsShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now().Unix()
+		c := startAgentless(t, "a", "b")
+		check := func(path string, want ...coverage.Lost) {
+			t.Helper()
+			if got := c.expect(path); !slices.Equal(got.Lost, want) || got.Complete != (len(want) == 0) || len(got.Missing) > 0 {
+				t.Errorf("%s: got %+v, want lost %v", path, got, want)
+			}
+		}
+		unkept := func(node string, from, to int64) coverage.Lost {
+			return coverage.Lost{Node: node, From: began + from, To: began + to, Why: coverage.NoAgent}
+		}
+		span := func(from, to int64) string { return fmt.Sprintf("?start=%d&end=%d", began+from, began+to) }
+		time.Sleep(time.Minute)
+		check("/api/v1/node"+span(-600, 30), unkept("a", -600, -15), unkept("b", -600, -15))
+		time.Sleep(34 * time.Minute)
+		check("/api/v1/node?window=15m")
+		check("/api/v1/node/a"+span(0, 2000), unkept("a", 0, 900))
+		// The pod index does not cover that time.
+		check("/api/v1/pod/shop/ended"+span(0, 600), unkept("a", 0, 601), unkept("b", 0, 601))
+		c.expect("/api/v1/query?query=count_over_time(node_memory_working_set_bytes[1h])", "lacks earlier samples of 2 of 2 nodes")
+
+		c.nodes.Store(&[]string{"a"})
+		time.Sleep(5 * time.Minute)
+		check("/api/v1/node"+span(1800, 2300), unkept("b", 1800, 2100))
+		check("/api/v1/node/b"+span(1800, 2300), unkept("b", 1800, 2100))
+		check("/api/v1/node?window=2m")
+		check("/api/v1/node?latest=true")
+	})
+}
+
+func TestAgentlessFirstValues(t *testing.T) {
+	for offset := time.Duration(0); offset < 15*time.Second; offset += 1400 * time.Millisecond {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(offset)
+			began := time.Now()
+			c := startAgentless(t, "a", "hanging")
+			c.expect("/api/v1/node?latest=true", "4294967296", "first request")
+			if took := time.Since(began); took > 2*time.Second {
+				t.Errorf("offset %v: the first values took %v", offset, took)
+			}
+			for range 20 {
+				time.Sleep(time.Second)
+				c.expect("/api/v1/node/a?latest=true", `"complete":true`)
+			}
+		})
+	}
+}
+
+func TestAgentlessFaults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startAgentless(t, "a", "failing", "hanging", "slow", "windows", "x")
+		time.Sleep(2 * time.Minute)
+		for range 100 {
+			time.Sleep(7 * time.Second)
+			began := time.Now()
+			got := c.expect("/api/v1/node?latest=true")
+			if len(got.Missing) != 2 || got.Missing[0].Error != "connection refused" || got.Missing[1].Node != "hanging" || time.Since(began) > 0 {
+				t.Fatalf("after %v: %+v", time.Since(began), got)
+			}
+			if len(got.Unsupported) != 1 || got.Unsupported[0].Node != "x" || !strings.Contains(got.Unsupported[0].Reason, "5 nodes") {
+				t.Fatalf("unsupported: %+v", got.Unsupported)
+			}
+		}
+		c.expect("/api/v1/node/failing?window=5m", "connection refused")
+	})
+}
+
+// The second aggregator starts later, gets older measurements, and at times none.
+func TestAgentlessTimeNeverGoesBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := startAgentless(t, "a")
+		time.Sleep(41 * time.Second)
+		second := startAgentless(t, "a")
+		second.lag.Store(9)
+		if _, err := second.resource("nodes", "a"); err != nil {
+			t.Fatalf("a new aggregator: %v", err)
+		}
+		var newest time.Time
+		refused := 0
+		for i := range 200 {
+			second.down.Store(i >= 100 && i < 130)
+			for _, c := range []*agentless{first, second} {
+				node, err := c.resource("nodes", "a")
+				pod, podErr := c.resource("pods", "on-a")
+				if err != nil && podErr != nil && c == second && strings.Contains(podErr.Error(), "connection refused") {
+					refused++
+					continue
+				}
+				if err != nil || podErr != nil {
+					t.Fatal(err, podErr)
+				}
+				for _, at := range []time.Time{node.(*v1beta1.NodeMetrics).Timestamp.Time, pod.(*v1beta1.PodMetrics).Timestamp.Time} {
+					if at.Before(newest) || time.Since(at) > 25*time.Second {
+						t.Fatalf("at %v: got %v after %v", time.Now(), at, newest)
+					}
+					newest = at
+				}
+			}
+			time.Sleep(time.Second)
+		}
+		if refused != 30 {
+			t.Errorf("the node was missing for %d s, want 30", refused)
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -116,13 +117,33 @@ func TestQueryReadsOnlyItsBlocks(t *testing.T) {
 	})
 }
 
+// An aggregator sends a change together with the version that it replaces, however old that is.
+func TestUpdateReadsOnlyTheOpenBlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := threeBlocks(t)
+		var older atomic.Int32
+		open := fmt.Sprint("states-", n.open.From)
+		n.inject(func(op errorfs.Op) error {
+			if strings.Contains(op.Path, "states-") && !strings.Contains(op.Path, open) {
+				older.Add(1)
+			}
+			return nil
+		})
+		n.apply(partial(12*hour-1, 12*hour+20, version("cart", 0, "Running"), version("cart", 12*hour+10, "")))
+		if older.Load() > 0 {
+			t.Errorf("%d operations on older blocks", older.Load())
+		}
+		expect(t, n.read(0, 13*hour, noTail), "watched 0-43220", "cart Running 0-43210")
+	})
+}
+
 func TestChangesBeforeTheOpenBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := threeBlocks(t)
 		if n.apply(partial(hour, 12*hour)); len(n.ids()) != 3 {
 			t.Errorf("a repetition began a block: %v", n.ids())
 		}
-		u := partial(12*hour-1, 12*hour, version("job", 100, "Running"), version("job", 200, ""))
+		u := partial(100, 12*hour, version("job", 100, "Running"), version("job", 200, ""))
 		u.Events = []state.Event{{UID: "1", Reason: "BackOff", First: start + 150, Last: start + 150}, {UID: "2", Reason: "Skewed", Last: 1 << 40}}
 		u.Events[1].First = u.Events[1].Last
 		n.apply(u)

@@ -90,13 +90,13 @@ func (s *Store) horizon(now int64) int64 {
 	return max(horizon, 0)
 }
 
-// extent returns the period in which an update may change a log. In a whole update, an object's first
-// version is its state when the watch began, and no change.
+// extent returns the period in which an update may change a log. An object's first version is no
+// change if it precedes the watched time. It may be days old, and all blocks since then would be read.
 func extent(u state.Update) period.Period {
 	p := u.Watched.Bounds()
 	for _, h := range u.Histories {
 		for i, v := range h.Versions {
-			if p.To = max(p.To, v.At+1); u.Partial || i > 0 {
+			if p.To = max(p.To, v.At+1); i > 0 {
 				p.From = min(p.From, v.At)
 			}
 		}

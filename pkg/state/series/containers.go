@@ -54,7 +54,7 @@ func containerFamilies(init bool) []*Family {
 				}
 			}
 		})
-		f.Whole = true // Only a kubelet reports a container's status.
+		f.Whole, f.scheduled = true, true // Only a kubelet reports a container's status.
 		return f
 	}
 	flag := func(suffix, verb string, is func(*state.ContainerStatus) bool) *Family {

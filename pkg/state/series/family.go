@@ -30,6 +30,8 @@ type Family struct {
 	FromPods bool
 
 	identity identity
+	// scheduled is set if only pods on a node have series.
+	scheduled bool
 	// of adds the series of one version of an object.
 	of func(e *emitter, o *state.Object)
 }

@@ -108,6 +108,8 @@ func TestFilter(t *testing.T) {
 		{"kube_namespace_created kube_pod_info", "namespace = shop", `[Namespace Pod] / `},
 		{"kube_pod_info kube_node_info", "node != a", `[Pod Node] / node!="a"`},
 		{"kube_pod_status_phase", "node != a", `[Pod] / `},
+		{"kube_pod_container_status_restarts_total", "node = a", `[Pod] / node!=""`},
+		{"kube_pod_container_status_restarts_total kube_pod_status_phase", "node = a", `[Pod] / `},
 		{"kube_job_info", "pod != a", `[Job] / `},
 	} {
 		s := Selection{Families: strings.Fields(c.families), Matchers: matchers(t, c.condition)}

@@ -90,12 +90,16 @@ func (s *Selection) filter(all []*Family, p period.Period) state.Filter {
 			filter.Kinds = append(filter.Kinds, f.Kind)
 		}
 	}
+	every := func(is func(*Family) bool) bool {
+		return !slices.ContainsFunc(all, func(f *Family) bool { return !is(f) })
+	}
 	var where []model.Matcher
+	if every(func(f *Family) bool { return f.scheduled }) {
+		// Gaps in the log of unscheduled pods must not make the result incomplete.
+		where = append(where, model.Matcher{Label: model.NodeLabel, Op: "!="})
+	}
 	for _, m := range s.Matchers {
 		// A condition selects objects if its label has the same meaning in all families.
-		every := func(is func(*Family) bool) bool {
-			return !slices.ContainsFunc(all, func(f *Family) bool { return !is(f) })
-		}
 		switch label := m.label(); {
 		case label == nodeLabel && every(func(f *Family) bool { return slices.Contains(f.Labels, nodeLabel) }):
 		case every(func(f *Family) bool { return f.identity.namespace == label }):

@@ -72,7 +72,9 @@ func (r *Recorder) attribute(e *state.Event) {
 	found := r.lookup(e.Object.Kind, nameOf(e.Object))
 	switch kind := e.Object.Kind; kind {
 	case state.KindNode:
-		e.Node = e.Object.Name
+		if e.Object.Namespace == "" { // Otherwise, a user of one namespace could fill the log of any node.
+			e.Node = e.Object.Name
+		}
 	case state.KindPod:
 		if found == nil {
 			return

@@ -27,6 +27,7 @@ func TestEventRouting(t *testing.T) {
 		"predecessor":     {predecessor, "", web},
 		"node":            {state.Ref{Kind: state.KindNode, Name: "a", UID: "a"}, "a", state.Owner{}},
 		"ReplicaSet":      {state.Ref{Kind: state.KindReplicaSet, Namespace: "shop", Name: "web-1"}, "", web},
+		"namespaced Node": {state.Ref{Kind: state.KindNode, Namespace: "shop", Name: "a"}, "", state.Owner{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := watching(Config{}, pod("running", "a", "Running", 1), pod("deleted", "a", "Running", 2), pod("pending", "", "Pending", 3))

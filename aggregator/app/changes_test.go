@@ -1,0 +1,40 @@
+package app
+
+import (
+	"log/slog"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+)
+
+// A roster may count as settled before it lists the aggregator whose change logs are needed.
+func TestHandoverWaitsForOtherAggregators(t *testing.T) {
+	r, err := roster.Start(t.Context(), roster.Config{
+		Name: "new", Role: identity.Aggregator, Bind: netip.MustParseAddr("127.98.39.1"), Port: 7946, Timing: roster.LocalTiming(),
+	}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = r.Kill() }()
+	gossip := new(liveRoster)
+	gossip.Store(r)
+	a := &Aggregator{name: "new", members: &membership{gossip: gossip, expected: expected.FromRoster(gossip.snapshot)}}
+
+	a.members.since.Store(time.Now().Add(time.Hour).UnixNano()) // so that settleTime cannot pass
+	if err := a.members.settled(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := a.otherAggregators(); err == nil {
+		t.Error("the handover would end at once, without a peer")
+	}
+	a.members.since.Store(time.Now().Add(-2 * settleTime).UnixNano())
+	if others, err := a.otherAggregators(); len(others) != 0 || err != nil {
+		t.Errorf("after the wait: %v, %v; want no peers and no error", others, err)
+	}
+}

@@ -17,7 +17,7 @@ import (
 // othersFlags are the flags of other programs that our messages and documents name.
 var othersFlags = map[string][]string{
 	"kubectl": {
-		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "no-headers", "raw", "replicas", "server",
+		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "patch-file", "raw", "replicas", "server",
 		"show-labels", "show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "type",
 	},
 	"MariaDB and MySQL": {
@@ -25,11 +25,13 @@ var othersFlags = map[string][]string{
 		"innodb-buffer-pool-size", "innodb-flush-method", "innodb-log-file-size", "innodb-redo-log-capacity", "local-infile", "mysqlx",
 		"no-defaults", "performance-schema", "skip-name-resolve", "skip-test-db", "socket", "tls-version", "tmpdir",
 	},
-	"Prometheus": {"config", "storage", "web"}, // such as --web.enable-remote-write-receiver
-	"Thanos":     {"compact", "tsdb"},
-	"apt-get":    {"no-install-recommends"},
-	"docker":     {"build-arg", "platform"},
-	"helm":       {"create-namespace", "force-conflicts", "logs", "reuse-values", "set", "set-string", "take-ownership"},
+	"Prometheus":         {"config", "storage", "web"}, // such as --web.enable-remote-write-receiver
+	"Thanos":             {"compact", "tsdb"},
+	"apt-get":            {"no-install-recommends"},
+	"curl":               {"data-urlencode"},
+	"kube-state-metrics": {"metric-labels-allowlist"},
+	"docker":             {"build-arg", "platform"},
+	"helm":               {"create-namespace", "force-conflicts", "logs", "reuse-values", "set", "set-string", "take-ownership"},
 	"oauth2-proxy": {
 		"api-route", "client-id", "client-secret-file", "cookie-refresh", "cookie-secret-file", "email-domain", "http-address",
 		"oidc-issuer-url", "pass-authorization-header", "provider", "redirect-url", "skip-provider-button", "upstream",
@@ -140,10 +142,13 @@ func definition(call *ast.CallExpr) (name string, ok bool) {
 	if !ok || len(call.Args) < 3 {
 		return "", false
 	}
-	if set := types.ExprString(method.X); set != "fs" && !strings.HasSuffix(set, ".Flags()") {
+	args := call.Args
+	if set := types.ExprString(method.X); set == "timetext" && method.Sel.Name == "DurationVar" {
+		args = args[1:] // the flag set
+	} else if set != "fs" && !strings.HasSuffix(set, ".Flags()") {
 		return "", false
 	}
-	for _, arg := range call.Args[:2] {
+	for _, arg := range args[:2] {
 		if lit, ok := arg.(*ast.BasicLit); ok && lit.Kind == token.STRING {
 			name, err := strconv.Unquote(lit.Value)
 			return name, err == nil

@@ -91,9 +91,6 @@ func ParseSeconds(text string) (time.Duration, error) {
 func DurationVar(fs *pflag.FlagSet, p *time.Duration, name string, value time.Duration, usage string) {
 	*p = value
 	fs.Var((*durationFlag)(p), name, usage)
-	if value == 0 {
-		fs.Lookup(name).DefValue = "0" // pflag prints "0s" as a default unless the type is its own
-	}
 }
 
 type durationFlag time.Duration

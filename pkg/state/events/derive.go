@@ -42,7 +42,7 @@ func terminations(h *state.History, about Event) (all []Event) {
 		state.Termination
 	}
 	seen := map[run]bool{}
-	for _, o := range h.States() {
+	for during, o := range h.States() {
 		for _, c := range o.Pod.Containers {
 			for _, t := range []*state.Termination{c.Last, c.Terminated} {
 				if t == nil || seen[run{c.Name, *t}] {
@@ -59,7 +59,8 @@ func terminations(h *state.History, about Event) (all []Event) {
 					detail = "memory limit " + strconv.FormatFloat(limit/(1<<20), 'f', 0, 64) + "Mi"
 				}
 				about.Container = c.Name
-				all = append(all, about.with(t.Finished, kind, t.Reason, detail))
+				// The kubelet gives no time for a container that has vanished.
+				all = append(all, about.with(cmp.Or(t.Finished, during.From), kind, t.Reason, detail))
 			}
 		}
 	}

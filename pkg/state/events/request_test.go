@@ -73,6 +73,10 @@ func TestDerivedEvents(t *testing.T) {
 			history(state.KindPod, pod("Always", status{Terminated: done}), pod("Always", status{Last: done})),
 			[]string{"1099 restart Completed exit code 0"},
 		},
+		"termination without a time": {
+			history(state.KindPod, pod("Always", status{}), pod("Always", status{Last: &state.Termination{Reason: "ContainerStatusUnknown", ExitCode: 137}})),
+			[]string{"1100 restart ContainerStatusUnknown exit code 137"},
+		},
 		"Job that succeeds": {history(state.KindPod, pod("Never", status{Terminated: done})), nil},
 		"Job that fails":    {history(state.KindPod, pod("Never", status{Terminated: crash})), []string{"1299 failure Error exit code 2"}},
 		"deleted pod":       {history(state.KindPod, pod("Always", status{Terminated: crash}, deleting), nil), nil},

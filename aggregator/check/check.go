@@ -32,7 +32,8 @@ const about = `
 Checks that every node responds, and reports the missing nodes with the reasons.
 
 It queries an aggregator until all nodes have new samples, and fails if some have
-none after --within. helm test runs it.
+none after --within. It warns if pods run on nodes that Rollcall does not read.
+helm test runs it.
 
   rollcall-aggregator check --server http://rollcall-aggregator.rollcall:8000`
 
@@ -80,6 +81,7 @@ func run(ctx context.Context, c *client.Client, within time.Duration, out io.Wri
 		switch {
 		case err == nil && resp.Coverage.Complete && resp.Coverage.Expected > 0:
 			fmt.Fprintf(out, "all nodes answer: %d\n", resp.Coverage.Expected)
+			warnOfUnserved(ctx, c, resp.Coverage, out)
 			return nil
 		case err == nil:
 			last = incomplete(resp.Coverage)

@@ -165,6 +165,9 @@ func (c *Client) Fetch(ctx context.Context, form Form) (Response, error) {
 	}
 	if failure == nil {
 		c.lastSize[form].Store(int64(len(resp.Body)))
+		if c.route != local {
+			addNode(&resp)
+		}
 		return resp, nil
 	}
 	if c.route != proxied && (failure.Kind == Unauthorized || failure.Kind == Forbidden) {

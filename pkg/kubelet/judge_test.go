@@ -264,7 +264,7 @@ func (e *judgedEntity) network(n *statsapi.NetworkStats) {
 var (
 	hardwareNames = regexp.MustCompile(`^(en[0-9A-Za-hj-z]|(eth|em|ib|wl|ww)[0-9A-Za-z]|p[0-9])[0-9A-Za-z]*$`)
 	softwareNames = regexp.MustCompile(`(?s)^((antrea|bond|br|cbr|cilium|cni|datapath|dummy|flannel|genev|gre|gretap|ifb|ip|kube|macvtap|nodelocaldns|ovn|ovs|` +
-		`podman|sit|tap|team|tun|tunl|virbr|vlan|vnet|vxlan|weave|wg|wireguard)([^a-z].*)?|(azv|cali|eni|gke|lxc).*|.*\..*)$`)
+		`podman|sit|tap|team|tun|tunl|virbr|vlan|vnet|vxlan|weave|wg|wireguard)([^a-z].*)?|(azv|cali|eni|gke|lxc|Hyper-V Virtual ).*|.*\..*)$`)
 )
 
 // hardwareOf leaves the hardware among the interfaces, if any of it is in use, else what

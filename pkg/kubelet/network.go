@@ -92,9 +92,13 @@ func isHardware(name []byte) bool {
 	return hardwareName.Match(name) && !bytes.HasPrefix(name, []byte("eni"))
 }
 
-// isSoftware reports whether name is one that Linux, its tools or a network plugin gives to a
+// isSoftware reports whether name is one that Linux, its tools, a network plugin or Windows gives to a
 // virtual interface.
 func isSoftware(name []byte) bool {
+	// The virtual switch and its ports. A virtual machine's hardware is "Microsoft Hyper-V Network Adapter".
+	if bytes.HasPrefix(name, []byte("Hyper-V Virtual ")) {
+		return true
+	}
 	stem := name[:len(name)-len(bytes.TrimLeft(name, "abcdefghijklmnopqrstuvwxyz"))]
 	switch string(stem) {
 	case "bond", "br", "dummy", "gre", "gretap", "ifb", "ip", "macvtap", "sit", "tap", "team", "tun", "tunl", "virbr", "vlan", "vnet", "vxlan", "wg",

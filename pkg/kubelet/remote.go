@@ -10,8 +10,11 @@ import (
 	"net/http"
 	"net/netip"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A route is the way by which a client reaches its kubelet. It determines which settings an error
@@ -46,7 +49,7 @@ func NewRemote(cfg Config, token TokenSource) (*Client, error) {
 }
 
 func newRemote(cfg Config, token TokenSource, serviceAccountDir string) (*Client, error) {
-	if _, err := netip.ParseAddr(cfg.Address); err != nil && !hostName.MatchString(cfg.Address) {
+	if ip, err := netip.ParseAddr(cfg.Address); (err != nil || ip.Zone() != "") && !hostName.MatchString(cfg.Address) {
 		return nil, fmt.Errorf("the kubelet's address %s is neither an IP address nor a DNS name", sanitize([]byte(cfg.Address)))
 	}
 	if cfg.Port < 1 || cfg.Port > 65535 {
@@ -69,6 +72,18 @@ func newRemote(cfg Config, token TokenSource, serviceAccountDir string) (*Client
 // bounds one request.
 func NewProxied(transport http.RoundTripper, url string, timeout time.Duration) *Client {
 	return &Client{cfg: Config{Timeout: timeout, MaxBody: DefaultMaxBody}, route: proxied, base: url, sender: transport}
+}
+
+// addNode gives a node without values a sample that has only the time of the request. A virtual
+// kubelet has no machine to measure, and may have no pods. The sample records that it responded.
+func addNode(resp *Response) {
+	groups := resp.Scrape.Groups
+	if len(groups) > 0 && groups[0].Pod == (model.PodRef{}) {
+		return
+	}
+	var s model.Sample
+	s.Set(model.Measured, uint64(resp.At.Unix()))
+	resp.Scrape.Groups = slices.Insert(groups, 0, model.PodSamples{Samples: []model.Sample{s}})
 }
 
 // proxyError returns the error for a status other than 200, which the API server or the kubelet

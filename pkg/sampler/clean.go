@@ -54,6 +54,7 @@ func (c *cleaner) clean(slot int64, form kubelet.Form, s *model.Scrape) (n corre
 			g.Samples = nil
 			continue
 		}
+		dropUnmeasuredMemory(g)
 		for j := range g.Samples {
 			v := &g.Samples[j]
 			run := c.runs.of(g.Pod, v)
@@ -85,6 +86,30 @@ func (c *cleaner) clean(slot int64, form kubelet.Form, s *model.Scrape) (n corre
 	maps.DeleteFunc(c.last, func(_ entity, v lastSample) bool { return !current(v.at) })
 	c.runs.expire(current)
 	return n
+}
+
+// dropUnmeasuredMemory removes the zeros that a Windows kubelet reports for memory that it does not
+// measure. Its node has an RSS of 0, and its pods have sums of values that their containers lack.
+func dropUnmeasuredMemory(g *model.PodSamples) {
+	if len(g.Samples) == 0 || g.Samples[0].Name != "" {
+		return
+	}
+	own, containers := &g.Samples[0], g.Samples[1:]
+	if workingSet, _ := own.Get(model.WorkingSet); workingSet == 0 || g.Pod != (model.PodRef{}) && len(containers) == 0 {
+		return
+	}
+	for _, m := range [...]model.Metric{model.RSS, model.Usage} {
+		if value, _ := own.Get(m); value == 0 && !slices.ContainsFunc(containers, func(c model.Sample) bool { return c.Has(m) }) {
+			own.Unset(m)
+		}
+	}
+}
+
+// hasValues reports whether any sample has a value other than its time.
+func hasValues(s *model.Scrape) bool {
+	return slices.ContainsFunc(s.Groups, func(g model.PodSamples) bool {
+		return slices.ContainsFunc(g.Samples, func(v model.Sample) bool { return v.Present()&^(1<<model.Measured) != 0 })
+	})
 }
 
 // replaceOutOfOrder replaces v with the previous sample if v was measured before it, and reports

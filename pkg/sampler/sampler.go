@@ -256,7 +256,7 @@ func (s *Sampler) clean(slot int64, a *kubelet.Response) error {
 	s.metrics.stale.Add(float64(n.stale))
 	s.metrics.fell.Add(float64(n.fell))
 	s.metrics.entities.Set(float64(a.Scrape.Entities()))
-	if len(a.Scrape.Groups) == 0 {
+	if len(a.Scrape.Groups) == 0 || n.stale > 0 && !hasValues(&a.Scrape) {
 		return errors.New("all measurements in the kubelet's response are minutes old or in the future; check that it still measures (its log, cAdvisor), and check the node's clock")
 	}
 	return nil

@@ -43,6 +43,9 @@ func usageOf(s *model.Sample) (u usage, err error) {
 	if !ok || measured > math.MaxInt64/1000 {
 		return u, fmt.Errorf("the kubelet does not report when it was measured")
 	}
+	if s.Present() == 1<<model.Measured { // as for the node of a virtual kubelet
+		return u, fmt.Errorf("the kubelet reports no usage for it")
+	}
 	u.end = int64(measured) * 1000
 	window := int64(longestWindow / time.Millisecond)
 	if w, ok := s.Get(model.CPUWindow); ok && w > 0 && int64(min(w, math.MaxInt64)) < u.end {

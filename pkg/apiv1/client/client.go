@@ -50,6 +50,28 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values) (*Respo
 	return &body.Response, nil
 }
 
+// Labels evaluates an instant PromQL query, and returns the labels of each resulting series. It
+// fails if the result has a warning, because series may then be missing.
+func (c *Client) Labels(ctx context.Context, query string) ([]map[string]string, error) {
+	var body struct {
+		Data struct {
+			Result []struct{ Metric map[string]string }
+		}
+		Warnings []string
+	}
+	if err := c.get(ctx, c.API+"/api/v1/query?query="+url.QueryEscape(query), &body); err != nil {
+		return nil, err
+	}
+	if len(body.Warnings) > 0 {
+		return nil, fmt.Errorf("the result is incomplete: %s", body.Warnings[0])
+	}
+	labels := make([]map[string]string, len(body.Data.Result))
+	for i, series := range body.Data.Result {
+		labels[i] = series.Metric
+	}
+	return labels, nil
+}
+
 // Problems returns the problems that a node's agent reports. If the aggregator
 // cannot reach the agent, it returns an [*Error].
 func (c *Client) Problems(ctx context.Context, node string) ([]string, error) {

@@ -139,9 +139,10 @@ type Coverage struct {
 	// range. GapsNotListed counts the others.
 	Gaps          []Missing
 	GapsNotListed int
-	// Unsupported lists the nodes that cannot run the agent. They are not
-	// expected.
-	Unsupported []Unsupported
+	// Unsupported lists up to 100 nodes that cannot run the agent. They are not
+	// expected. UnsupportedNotListed counts the others.
+	Unsupported          []Unsupported
+	UnsupportedNotListed int
 	// LeftOut describes the data that the caller is not authorized to see.
 	LeftOut []string
 	// FromCopies counts the nodes whose samples came from copies on other nodes.

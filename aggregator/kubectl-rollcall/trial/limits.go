@@ -40,7 +40,7 @@ type throttled struct {
 }
 
 func throttle(next http.RoundTripper) throttled {
-	return throttled{next, flowcontrol.NewTokenBucketRateLimiter(peakRate, peakRate)}
+	return throttled{next, flowcontrol.NewTokenBucketRateLimiter(peakRate, 1)}
 }
 
 // RoundTrip implements [http.RoundTripper].

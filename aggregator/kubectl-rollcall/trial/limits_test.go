@@ -28,8 +28,8 @@ func TestThrottle(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if took := time.Since(start).Round(time.Second); took != 9*time.Second {
-			t.Errorf("%d requests took %v, want 9s", MaxKubelets, took)
+		if took := time.Since(start).Round(time.Second); took != 10*time.Second {
+			t.Errorf("%d requests took %v, want 10s", MaxKubelets, took)
 		}
 	})
 }

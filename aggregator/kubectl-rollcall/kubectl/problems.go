@@ -61,7 +61,9 @@ func (r *problemReport) tables() []table {
 	}}
 	for _, p := range r.Problems {
 		text := strings.TrimSpace(p.Detail + " " + p.Message)
-		if p.Count > 1 {
+		if p.Count > 1 && p.Workload.Name == "" {
+			text += fmt.Sprintf(" (one of %d)", p.Count)
+		} else if p.Count > 1 {
 			text += fmt.Sprintf(" (one of %d in %s)", p.Count, reference(p.Workload.Kind, p.Workload.Name))
 		}
 		t.rows = append(t.rows, []string{

@@ -17,6 +17,8 @@ const (
 	// patience is how long a pod may be pending and a new node not ready, in seconds. An autoscaler
 	// needs a few minutes to add a node.
 	patience = 300
+	// fewMissing is the number of missing nodes that have an entry each. More would bury the other problems.
+	fewMissing = 5
 )
 
 // Facts are the input of the checks. Any of them may be absent.
@@ -101,6 +103,12 @@ func group(all []Problem) []Problem {
 		pod   string
 	}
 	grouped, entries, counted := []Problem{}, map[key]int{}, map[member]bool{}
+	missing := 0
+	for _, p := range all {
+		if p.Type == NodeMissing {
+			missing++
+		}
+	}
 	for _, p := range all {
 		k := key{subject: subject{p.Namespace, p.Workload, p.Container}, Type: p.Type}
 		switch p.Type {
@@ -110,10 +118,11 @@ func group(all []Problem) []Problem {
 			k.reason = p.Reason
 		}
 		i, ok := entries[k]
-		if !ok || p.Kind != state.KindPod {
+		shared := p.Kind == state.KindPod || p.Type == NodeMissing && missing > fewMissing
+		if !ok || !shared {
 			i, grouped = len(grouped), append(grouped, p)
 		}
-		if p.Kind == state.KindPod {
+		if shared {
 			entries[k] = i
 		}
 		if m := (member{i, p.Name}); !counted[m] {

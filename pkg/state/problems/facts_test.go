@@ -181,3 +181,13 @@ func TestCountsPrecedeTheLimit(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestManyMissingNodesShareAnEntry(t *testing.T) {
+	var f Facts
+	for _, node := range []string{"a", "b", "c", "d", "e", "f"} {
+		f.Missing = append(f.Missing, coverage.Missing{Node: node, Outcome: coverage.Dead})
+	}
+	if got := Find(&f, 100).Problems; len(got) != 1 || got[0].Count != 6 {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -59,6 +59,7 @@ export class Problems {
       h('span', { class: 'type' }, label(type), h('span', { class: 'unseen' }, `, ${severity}`)),
       h('div', {}, h('a', { href: path && page.link(...path) }, this.namespace ? problem.name : fullName(problem)),
         pods > 1 && workload ? [` and ${count(pods - 1, 'other pod')} of `, h('a', { href: page.link(...workloadPath(problem)) }, workload.name)] : '',
+        pods > 1 && !workload ? ` and ${count(pods - 1, 'other node')}` : '',
         `: ${detail}`, message ? h('span', { class: 'message' }, message) : ''),
       since ? h('span', { class: 'since' }, `${type === 'oom_kill' ? 'last at' : 'since'} ${moment(since)}`) : '');
   }

@@ -154,6 +154,9 @@ func (r *ranking) run(ctx context.Context, c *client.Client, of top.Level, names
 			return nil, err
 		}
 		list.Items = slices.DeleteFunc(list.Items, func(e entity) bool { return !strings.Contains(e.Name, r.search) })
+		if r.limit > 0 { // A node that was added as lost may only be beyond the limit.
+			list.Items = list.Items[:min(len(list.Items), int(r.limit))]
+		}
 	}
 	if err := list.keep(singular(of), names); err != nil {
 		return nil, err

@@ -122,12 +122,17 @@ func (k fakeKubelet) Fetch(ctx context.Context, form kubelet.Form) (kubelet.Resp
 		s.Set(model.CPU, cpu)
 		s.Set(model.CPUTotal, cpu*(at-start))
 		s.Set(model.WorkingSet, memory)
+		if name == "" {
+			s.Set(model.NetworkRxErrors, 7654321)
+		}
 		return s
 	}
+	var volume model.Sample
+	volume.Set(model.FSUsed, 12345)
 	return kubelet.Response{Form: form, Scrape: model.Scrape{Groups: []model.PodSamples{
 		{Samples: []model.Sample{sample("", 2e9, 4<<30)}},
 		{Pod: model.PodRef{Namespace: "shop", Name: "on-" + k.node, UID: "uid"}, Samples: []model.Sample{sample("", 25e7, 64<<20), sample("app", 25e7, 64<<20)}},
-	}}}, nil
+	}, Volumes: []model.PodSamples{{Pod: model.PodRef{Namespace: "shop", Name: "data-" + k.node}, Samples: []model.Sample{volume}}}}}, nil
 }
 
 // expect checks that the response to a request contains some texts, and returns its coverage.
@@ -168,9 +173,16 @@ func TestAgentlessNodesInEveryProtocol(t *testing.T) {
 		c.expect("/api/v1/node?window=15m", complete, `"a"`, `"b"`, "4294967296")
 		c.expect("/api/v1/pod/shop/on-a?window=15m&step=5m", complete, "67108864")
 		c.expect("/api/v1/namespace?window=15m", complete, "134217728")
-		c.expect("/api/v1/top/pod?window=15m", `"on-a"`, `"on-b"`, "67108864")
+		c.expect("/api/v1/top/pods?window=15m", `"on-a"`, `"on-b"`, "67108864")
 		c.expect(`/api/v1/query?query=sum(rate(container_cpu_usage_seconds_total{container="app"}[10m]))`, `"0.5"]}]}}`)
 		c.expect(`/api/v1/query?query=container_memory_working_set_bytes{pod="on-b",container="app"}`, `"67108864"]}]}}`)
+		c.expect("/api/v1/query?query=sum(kubelet_volume_stats_used_bytes)", `"24690"]}]}}`)
+		c.expect("/api/v1/node?window=17m&metrics=networkRxErrors", "7654321")
+		w := httptest.NewRecorder()
+		c.api.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/api/v1/node?window=1h", nil))
+		if strings.Contains(w.Body.String(), "7654321") {
+			t.Error("a query has an extended metric that it does not name")
+		}
 		c.expect("/api/v1/query?query=min(up)", `"1"]}]}}`)
 		c.expect("/api/v1/dashboard/nodes/a/metrics/cpu/usage_rate", `"value":2000`)
 		c.expect("/api/v1/dashboard/namespaces/shop/pod-list/on-a/metrics/memory/usage", `"value":67108864`)

@@ -521,6 +521,7 @@ components:
           - no_copy
           - holders_gone
           - no_room
+          - no_agent
           type: string
       required:
       - node

@@ -180,32 +180,6 @@ func (b *tab) complete(address string) {
 	}
 }
 
-// rows waits until a view has drawn everything, and its tables have these rows, or any. It
-// returns all: the text of each cell, by that of the first link, or else of the first cell.
-func (b *tab) rows(of ...string) map[string][]string {
-	b.t.Helper()
-	await(b, `performance.getEntriesByName("drawn").length`, 1)
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		rows := eval[map[string][]string](b, `(() => {
-			for (let more; more = document.querySelector("main .more");) more.click();
-			return Object.fromEntries([...document.querySelectorAll("main tbody tr")].map(row =>
-				[(row.querySelector("a") ?? row.cells[0]).textContent, [...row.cells].map(cell => cell.innerText.trim())]));
-		})()`)
-		if len(rows) > 0 && !slices.ContainsFunc(of, func(name string) bool { return rows[name] == nil }) {
-			return rows
-		}
-		if time.Since(began) > patience {
-			b.t.Fatalf("after %v there are not all rows of %q: %v", patience, of, rows)
-		}
-	}
-}
-
-// column returns the index of a table's column.
-func (b *tab) column(key string) int {
-	b.t.Helper()
-	return eval[int](b, `document.querySelector('main [data-column="`+key+`"]').parentNode.cellIndex`)
-}
-
 // accessible checks what the page shows, if there is axe-core.
 func (b *tab) accessible(name string) {
 	b.t.Helper()

@@ -25,6 +25,13 @@ func loseNode(r *http.Response) error {
 			body[list] = slices.DeleteFunc(items, func(item any) bool { return item.(map[string]any)[key] == "node-1" })
 		}
 	}
+	if items, ok := body["items"].([]any); ok {
+		kept := slices.DeleteFunc(items, func(item any) bool {
+			fields := item.(map[string]any)
+			return fields["name"] == "node-1" || fields["node"] == "node-1"
+		})
+		body["items"], body["total"] = kept, body["total"].(float64)-float64(len(items)-len(kept))
+	}
 	expected := body["coverage"].(map[string]any)["expected"].(float64)
 	body["coverage"] = map[string]any{
 		"expected": expected, "answered": expected - 1, "complete": false,
@@ -75,12 +82,16 @@ func testCoverage(b *tab, f *fleet) {
 		}
 	}
 
-	open("sort=", "", "affects: top pods")
+	open("top/namespaces", "", "affects: usage of namespaces")
+	await(b, text(".legend")+`.includes("without 1 missing node")`, true)
 	open("psiCpuSome", "", "affects: pressure")
-	open("step=", "ns/shop", "affects: charts, history")
-	open("latest=", "ns/shop", "pods, not counting missing nodes")
-	open("node=", "node/node-1"+address, "affects: history of pods")
-	open("latest=", "node/node-1", "Pods are unknown while the node is missing")
+	open("/problem", "", "affects: problems")
+	open("/event", "", "affects: events")
+	open("top/pods", "ns/shop", "affects: usage of pods")
+	await(b, text(".table h2")+`.endsWith("pods, not counting missing nodes")`, true)
+	open("top/pods", "node/node-1"+address, "affects: usage of pods")
+	open("top/pods", "node/node-1", "Pods are unknown while the node is missing")
+	open("latest=", "node/node-1", "The node has no current values.")
 	open("networkRx", pod, "affects: pressure and network")
 
 	// The search offers a silent node, and does not deny its pods.
@@ -89,19 +100,22 @@ func testCoverage(b *tab, f *fleet) {
 	b.write("node-1")
 	await(b, `document.getElementById("found").textContent`, "node-1nodeNot searched: 1 missing node")
 
-	// Only the query for the whole range fails. New steps must not clear the warning.
-	const trend = `[...document.querySelectorAll("main tbody tr")].find(row => row.cells[0].textContent === "node-1").querySelector(".trend").childElementCount > 0`
-	open("window=900", "?range=15m", "affects: history")
+	const trend = `[...document.querySelectorAll("#nodes tbody tr")].find(row => row.cells[0].textContent === "node-1").querySelector(".trend").childElementCount > 0`
+	open("top/nodes", "?range=15m", "affects: history of nodes")
 	await(b, trend, false)
 	eval[any](b, `document.querySelector("#coverage summary").click()`)
 	b.pictures("missing-history")
+	failing.Store(never)
+	await(b, status, "complete")
+	await(b, trend, true)
+
+	// Only the query for the charts' whole range fails. New steps must not clear the warning.
+	open("window=900&metrics=", "node/node-1?range=15m", "affects: charts")
 	before := eval[string](b, coverage)
 	await(b, coverage+` !== `+strconv.Quote(before), true) // the next refresh changes the time
 	await(b, status, "incomplete")
 	failing.Store(never)
 	await(b, status, "complete")
-	await(b, trend, true)
-	await(b, `document.querySelector(".chart h2").textContent.startsWith("CPU of all nodes")`, true)
 
 	// Views that are otherwise fetched once, or rarely, recover too.
 	for _, view := range []string{pod + address, "workloads"} {

@@ -20,7 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/harness/child"
 )
 
-// A fleet is one of three nodes with 20 minutes of history.
+// A fleet is a running rollcall-fleet.
 type fleet struct {
 	t           *testing.T
 	page, admin string // URLs
@@ -30,15 +30,21 @@ type fleet struct {
 	tenants      string // where a namespace's name is a token, by which to see its pods
 }
 
-// startFleet runs the demo with additional flags.
+// startFleet runs three nodes with 20 minutes of history.
 func startFleet(t *testing.T, flags ...string) *fleet {
+	t.Helper()
+	return runFleet(t, append([]string{"--nodes=3", "--pods=20", "--backfill=20m"}, flags...)...)
+}
+
+// runFleet runs rollcall-fleet with one aggregator until the test ends.
+func runFleet(t *testing.T, flags ...string) *fleet {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "fleet")
 	if err := child.Build(t.Context(), program, "../../fleet"); err != nil {
 		t.Fatal(err)
 	}
 	f := &fleet{t: t, page: "http://127.50.255.1:8000", admin: "http://127.50.255.1:8090"}
-	cmd := exec.CommandContext(t.Context(), program, "--nodes=3", "--aggregators=1", "--pods=20", "--backfill=20m", "--network=127.50.0.0/16",
+	cmd := exec.CommandContext(t.Context(), program, "--aggregators=1", "--network=127.50.0.0/16",
 		"--listen="+strings.TrimPrefix(f.page, "http://"), "--admin="+strings.TrimPrefix(f.admin, "http://"), "--data="+t.TempDir())
 	cmd.Args = append(cmd.Args, flags...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
@@ -57,8 +63,7 @@ func startFleet(t *testing.T, flags ...string) *fleet {
 				switch line[1] {
 				case "node-1":
 					f.agent = line[2]
-				case "node-2", "node-3":
-				default:
+				case "aggregator-1":
 					f.debug = line[2]
 				}
 			}

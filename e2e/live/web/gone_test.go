@@ -2,7 +2,9 @@ package web
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +29,7 @@ func TestGoneNode(t *testing.T) {
 
 	b.complete(f.page + "/#/" + address)
 	b.reopenUntil(f.page+"/#/"+address, "node-2 gone")
-	b.memory("node-2", cells(b.rows("node-2")["node-2"], 3), last.Entities[0].Values["memory"])
+	b.memory("node-2", b.rows("node-2")["node-2"]["memory"], last.Entities[0].Values["memory"])
 
 	memory := map[string]uint64{}
 	for _, e := range last.Entities {
@@ -38,10 +40,11 @@ func TestGoneNode(t *testing.T) {
 	b.reopenUntil(f.page+"/#/node/node-2"+address, "gone from the cluster")
 	await(b, status, "complete")
 	for pod, used := range memory {
-		b.memory(pod, cells(b.rows(pod)[pod], 3), used)
+		b.memory(pod, b.rows(pod)[pod]["memory"], used)
 	}
 
-	b.reopenUntil(f.page+"/#/node/node-2", "These are the last ones of each pod.")
+	b.reopenUntil(f.page+"/#/node/node-2", "Its last sample is from")
+	b.rows(slices.Collect(maps.Keys(memory))...)
 	b.pictures("gone-node")
 	b.reopenUntil(f.page+"/#/", "node-2 gone")
 	b.pictures("gone-fleet")

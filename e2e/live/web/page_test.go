@@ -19,11 +19,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-const (
-	resolution = 15 // seconds, the length of the fleet's slots
-	mib        = 1 << 20
-	gib        = 1 << 30
-)
+const resolution = 15 // seconds, the length of the fleet's slots
 
 // TestPage looks at one page after the other of one fleet, as a person does.
 func TestPage(t *testing.T) {
@@ -102,8 +98,8 @@ func testValues(b *tab, f *fleet) {
 	for _, node := range names {
 		last := last[node]
 		used := last.Entities[0].Values
-		b.cpu(node, cells(nodes[node], 1), used["cpu"])
-		b.memory(node, cells(nodes[node], 3), used["memory"])
+		b.cpu(node, nodes[node]["cpu"], used["cpu"])
+		b.memory(node, nodes[node]["memory"], used["memory"])
 		for _, e := range last.Entities {
 			if e.Container != "" && e.Namespace == "shop" {
 				inShop += e.Values["memory"]
@@ -118,15 +114,15 @@ func testValues(b *tab, f *fleet) {
 		for name, used := range memory {
 			namespace, pod, _ := strings.Cut(name, "/")
 			if node == "node-1" {
-				b.memory(name, cells(pods[pod], 3), used)
+				b.memory(name, pods[pod]["memory"], used)
 			}
 			if namespace == "shop" {
-				b.memory(name, cells(shop[pod], 3), used)
+				b.memory(name, shop[pod]["memory"], used)
 			}
 		}
 	}
 
-	b.memory("shop", cells(nodes["shop"], 3), inShop)
+	b.memory("shop", nodes["shop"]["memory"], inShop)
 }
 
 // testContainers compares what the views of pods say of a whole time with what the kubelet said.
@@ -152,10 +148,8 @@ func testContainers(b *tab, f *fleet) {
 		b.open(fmt.Sprintf("%s/#/pod/shop/%s?start=%d&end=%d", f.page, pod, from, to))
 		used = slices.Sorted(slices.Values(used))
 		row := b.rows(container)[container]
-		unit := eval[string](b, `document.querySelector('main [data-column="memory"]').textContent.match(/\((.*)\)/)[1]`)
-		// A pod that has ended has no columns for requests and limits.
-		b.bytes(name+", 95 % below", cells(row, b.column("memoryMost")), unit, used[int(math.Ceil(0.95*float64(len(used))))-1])
-		b.bytes(name+", highest", cells(row, b.column("memoryHighest")), unit, used[len(used)-1])
+		b.memory(name+", p95", row["memoryMost"], used[int(math.Ceil(0.95*float64(len(used))))-1])
+		b.memory(name+", peak", row["memoryHighest"], used[len(used)-1])
 	}
 	for name, used := range all {
 		compare(name, to, used)
@@ -163,58 +157,6 @@ func testContainers(b *tab, f *fleet) {
 			compare(name, first[name], used[:1])
 		}
 	}
-}
-
-// bytes compares bytes with what a cell has of them in a unit, to its last digit.
-func (b *tab) bytes(what string, got []string, unit string, want uint64) {
-	b.t.Helper()
-	exact := float64(want) / map[string]float64{"B": 1, "KiB": 1 << 10, "MiB": mib, "GiB": gib}[unit]
-	if len(got) == 1 {
-		shown, err := strconv.ParseFloat(got[0], 64)
-		_, decimals, _ := strings.Cut(got[0], ".")
-		if err == nil && math.Abs(shown-exact) <= 0.51*math.Pow10(-len(decimals)) {
-			return
-		}
-	}
-	b.t.Errorf("%s: %q, want %.2f %s", what, got, exact, unit)
-}
-
-// cells are some of a row's, which is nil if the page lacks it: of "85% 1.70" the latter.
-func cells(row []string, which ...int) (some []string) {
-	for _, i := range which {
-		if i < len(row) {
-			some = append(some, row[i][strings.LastIndex(row[i], " ")+1:])
-		}
-	}
-	return some
-}
-
-// cpu compares nanocores with what a cell has of them: in millicores, or in cores if others
-// of its column are many.
-func (b *tab) cpu(what string, got []string, want uint64) {
-	b.t.Helper()
-	millicores := math.Round(float64(want) / 1e6)
-	b.number(what, got, millicores, millicores/1000)
-}
-
-// memory compares bytes with what a cell has of them: in MiB, or in GiB if others of its
-// column are large.
-func (b *tab) memory(what string, got []string, want uint64) {
-	b.t.Helper()
-	b.number(what, got, float64(want)/mib, float64(want)/gib)
-}
-
-// number compares with what a cell has in a small unit, rounded to ones, or in a large one,
-// to hundredths.
-func (b *tab) number(what string, got []string, small, large float64) {
-	b.t.Helper()
-	if len(got) == 1 {
-		shown, err := strconv.ParseFloat(got[0], 64)
-		if err == nil && (math.Abs(shown-small) <= 0.51 || math.Abs(shown-large) <= 0.0051) {
-			return
-		}
-	}
-	b.t.Errorf("%s: %q, want %.2f or %.2f", what, got, small, large)
 }
 
 func testKeys(b *tab, f *fleet) {
@@ -250,7 +192,7 @@ func testKeys(b *tab, f *fleet) {
 
 func testSearch(b *tab, f *fleet) {
 	b.open(f.page + "/#/")
-	await(b, title, "Nodes")
+	await(b, title, "Cluster")
 	b.press("/")
 	pod := f.pod("batch")
 	b.write(pod + kb.Enter)
@@ -260,7 +202,7 @@ func testSearch(b *tab, f *fleet) {
 	await(b, hash, "#/node/node-2")
 	await(b, title, "node-2")
 	eval[any](b, `history.go(-2)`)
-	await(b, title, "Nodes")
+	await(b, title, "Cluster")
 }
 
 // testLink copies a link to what is shown now, and opens it later.
@@ -273,7 +215,7 @@ func testLink(b *tab, f *fleet) {
 	link := eval[string](b, `copied`)
 	b.open(link)
 	await(b, title, "node-1")
-	await(b, `/ \d\d:\d\d to \d\d:\d\d$/.test(document.getElementById("ranges").innerText)`, true)
+	await(b, `/ \d\d:\d\d(:\d\d)? to .*\d\d:\d\d$/.test(`+timeValue+`)`, true)
 	if u, err := url.Parse(link); err != nil || !strings.HasPrefix(u.Fragment, "/node/node-1?start=") {
 		b.t.Errorf("copied %q", link)
 	}
@@ -321,15 +263,18 @@ func (f *fleet) proxy(modify func(*http.Response) error) *httputil.ReverseProxy 
 	}
 }
 
-// testMarkup renames a node to what would run a script if it were taken as markup.
-func testMarkup(b *tab, f *fleet) {
-	const name = `<img src=x onerror=alert(1)>`
+// markup would run a script if the page parsed it.
+const markup = `<img src=x onerror=alert(1)>`
+
+// replacing returns the URL of a proxy that replaces a text in the fleet's JSON responses.
+func (f *fleet) replacing(text, with string) string {
 	proxy := f.proxy(func(r *http.Response) error {
 		if r.Header.Get("Content-Type") != "application/json" {
 			return nil
 		}
+		defer r.Body.Close()
 		body, err := io.ReadAll(r.Body)
-		body = bytes.ReplaceAll(body, []byte(`"node-1"`), []byte(`"`+name+`"`))
+		body = bytes.ReplaceAll(body, []byte(text), []byte(with))
 		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 		r.Header.Del("Content-Length")
 		return err
@@ -338,9 +283,14 @@ func testMarkup(b *tab, f *fleet) {
 		r.Header.Del("Accept-Encoding")
 		proxy.ServeHTTP(w, r)
 	}))
-	defer server.Close()
-	b.open(server.URL + "/#/")
-	b.rows(name)
+	f.t.Cleanup(server.Close)
+	return server.URL
+}
+
+// testMarkup gives a node a name that contains markup.
+func testMarkup(b *tab, f *fleet) {
+	b.open(f.replacing(`"node-1"`, `"`+markup+`"`) + "/#/")
+	b.rows(markup)
 	await(b, `document.images.length`, 0)
 	b.open("about:blank")
 }
@@ -390,7 +340,7 @@ func testAgent(b *tab, f *fleet) {
 		}
 	}
 	for pod, used := range memory {
-		b.memory(pod, cells(pods[pod], 3), used)
+		b.memory(pod, pods[pod]["memory"], used)
 	}
 	await(b, `document.getElementById("trail").textContent`, "Rollcallnode-1")
 	b.open(f.agent + "/debug/summary")

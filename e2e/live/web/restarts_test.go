@@ -35,7 +35,7 @@ func testRestarts(b *tab, f *fleet) {
 			b.open(f.page + "/#/pod/batch/" + of[0] + "?start=" + strconv.FormatInt(from, 10) + "&end=" + strconv.FormatInt(to, 10))
 			row := b.rows()[of[1]]
 			last := time.Unix(all[len(all)-1], 0).Format("15:04")
-			if n := len(row); n < 2 || !strings.HasSuffix(row[n-2], last) || !strings.HasPrefix(row[n-1], strconv.Itoa(len(all)-1)+", last ") || !strings.Contains(row[n-1], last) {
+			if !strings.HasSuffix(row["started"], last) || !strings.HasPrefix(row["restarts"], strconv.Itoa(len(all)-1)+", last ") || !strings.Contains(row["restarts"], last) {
 				b.t.Errorf("from %d on, %s of %s started at %v: %q", from, of[1], of[0], all, row)
 			}
 		}

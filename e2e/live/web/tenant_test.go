@@ -26,14 +26,14 @@ func testTenant(b *tab, f *fleet) {
 	await(b, `document.querySelector("main [role=alert]")?.innerText ?? ""`, "This token is not accepted. It may have expired.")
 	enter("sh\nop ") // as it is copied from a terminal
 	await(b, heading, "Namespaces")
-	rows := b.rows("shop")
-	for name, cells := range rows {
-		if name != "shop" && !strings.HasSuffix(cells[0], "shop") {
-			b.t.Errorf("a tenant of shop sees %s: %q", name, cells)
-		}
+	if rows := b.rows("shop"); len(rows) != 1 {
+		b.t.Errorf("a tenant of shop sees the namespaces and nodes %v", rows)
 	}
-	if len(rows) < 2 {
-		b.t.Errorf("a tenant sees only %v", rows)
+	b.open(f.tenants + "/#/?of=pods")
+	for name, row := range b.rows(f.pod("shop")) {
+		if !strings.HasPrefix(row["name"], name+"shop") {
+			b.t.Errorf("a tenant of shop sees %s: %q", name, row)
+		}
 	}
 	await(b, coverage+`.includes("All 3 nodes answered")`, true)
 	await(b, coverage+`.includes("2 of 3 namespaces are not yours to see")`, true)

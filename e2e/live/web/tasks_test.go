@@ -59,7 +59,7 @@ func testNight(b *tab, s *story) {
 	died := s.incident("node_died")
 	u := visit(b, s.page)
 	u.goTo(died.typed())
-	if from, to := b.period(); from != died.At-900 || to != min(died.At+900, to) || to < died.To {
+	if from, to := b.period(); from != died.At-900 || to > died.At+900 || to < died.To {
 		b.t.Errorf("the period is %s to %s, want 30 minutes around %s", clock(from), clock(to), clock(died.At))
 	}
 	b.shows(".timeline li[aria-current]", clock(died.At), died.Node, "SystemOOM", died.Container)

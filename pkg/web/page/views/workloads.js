@@ -2,7 +2,7 @@
 import { download, now, period } from '../api.js';
 import { h } from '../dom.js';
 import { Retry, highest } from '../history.js';
-import { write } from '../state.js';
+import { here, write } from '../state.js';
 import { Table } from '../table.js';
 import { brief, bytes, cores, count, duration } from '../units.js';
 
@@ -67,7 +67,9 @@ export class WorkloadsView {
       this.covered < most ? `The samples cover ${duration(this.covered * time.seconds)}. ` : '',
       more ? h('span', { class: 'warm' }, `${count(more, 'container')} used more than requested, or ${near * 100} % of the memory limit. `) : '',
       spare ? `${count(spare, 'container is', 'containers are')} over-provisioned. ` : '',
-      h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'));
+      h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'),
+      time.seconds <= 3600 ? h('span', { class: 'below' }, 'Most recommendations need a longer time range. ',
+        h('a', { href: write({ ...here(), time: { range: '24h' } }) }, 'Show the last 24 hours'), '.') : '');
     this.rule.replaceChildren(h('small', {}, recommendationRule ?? '',
       ` Over-provisioned means that a request is at least ${excess} times the recommended one, which would free ${brief(cores, worth.cpu)} or ${brief(bytes, worth.memory)} in all pods together.`));
     this.table.show(rows, { title: count(rows.length, 'container'), columns: [

@@ -37,7 +37,7 @@ func testTimeField(b *tab, s *story) {
 	}
 	before := eval[string](b, hash)
 	for typed, want := range map[string]string{
-		"25:00":                      "25:00",
+		"25:00":                      "no hour 25",
 		"soon":                       "soon",
 		"3M":                         "minutes or months",
 		"2999-01-01 03:12":           "in the future",

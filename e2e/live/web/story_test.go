@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -92,12 +93,18 @@ func (s *story) usage(metric string, from, to int64, keep func(namespace, pod, n
 	pods := map[string][]uint64{}
 	for _, node := range []string{"node-1", "node-2", "node-3", "node-4", "node-5"} {
 		for _, slot := range s.truth(node, from, to) {
-			sums := map[string]uint64{}
+			// A pod's own value counts only if none of its containers has one.
+			sums, containers := map[string]uint64{}, map[string]uint64{}
 			for _, e := range slot.Entities {
-				if value, ok := e.Values[metric]; ok && e.Container != "" && keep(e.Namespace, e.Pod, node) {
-					sums[e.Pod] += value
+				switch value, ok := e.Values[metric]; {
+				case !ok || e.Pod == "" || !keep(e.Namespace, e.Pod, node):
+				case e.Container == "":
+					sums[e.Pod] = value
+				default:
+					containers[e.Pod] += value
 				}
 			}
+			maps.Copy(sums, containers)
 			for pod, sum := range sums {
 				pods[pod] = append(pods[pod], sum)
 			}

@@ -21,6 +21,7 @@ const (
 func comparePods(b *tab, s *story, keep func(namespace, pod, node string) bool) {
 	b.t.Helper()
 	from, to := b.period()
+	from -= from % resolution // a query with steps begins with a whole step
 	rows, memory := b.rows(), s.usage("memory", from, to, keep)
 	if len(memory) == 0 || len(rows) != len(memory) {
 		b.t.Errorf("the table has %d pods, want %d", len(rows), len(memory))
@@ -37,7 +38,7 @@ func comparePods(b *tab, s *story, keep func(namespace, pod, node string) bool) 
 func testSpike(b *tab, s *story) {
 	spike := s.incident("spike")
 	u := visit(b, s.page)
-	// The margin of five minutes also covers the width of the axis labels.
+	// The margins also cover the width of the axis labels.
 	share := func(second int64) float64 { return 1 - time.Since(time.Unix(second, 0)).Hours() }
 	u.selectPeriod(memoryChart+" canvas", share(spike.From-300), share(spike.To+600))
 	if from, to := b.period(); from > spike.At || to < spike.To {
@@ -51,7 +52,7 @@ func testSpike(b *tab, s *story) {
 	comparePods(b, s, func(namespace, _, _ string) bool { return namespace == spike.Namespace })
 
 	from, to := b.period()
-	used := s.usage("memory", from, to, func(_, pod, _ string) bool { return pod == spike.Pod })[spike.Pod]
+	used := s.usage("memory", from-from%resolution, to, func(_, pod, _ string) bool { return pod == spike.Pod })[spike.Pod]
 	b.memory("the change", b.rows()[spike.Pod]["memoryChange"], slices.Max(used)-slices.Min(used))
 }
 
@@ -144,7 +145,7 @@ func testRollout(b *tab, s *story) {
 	}
 
 	// The pods of a revision share their name up to the last hyphen.
-	current := rollout.Pod[:strings.LastIndex(rollout.Pod, "-")]
+	current := strings.TrimRightFunc(rollout.Pod, func(r rune) bool { return r != '-' })
 	cpu := func(from, to int64, isCurrent bool) (all []uint64) {
 		for _, used := range s.usage("cpu", from, to, func(_, pod, _ string) bool {
 			return strings.HasPrefix(pod, rollout.Workload.Name+"-") && strings.HasPrefix(pod, current) == isCurrent
@@ -220,5 +221,5 @@ func testQuery(b *tab, s *story) {
 	}
 
 	u.navigate(func() { b.write(")" + kb.Enter) })
-	b.shows("main .trouble:not([hidden])", "Line 1, column")
+	b.shows("main .trouble:not([hidden])", "column", "unexpected right parenthesis")
 }

@@ -119,5 +119,6 @@ func (r *statesRun) matches(namespace string) bool {
 // excludesNamespaces reports whether the query selects only the pods of some namespaces, or their events.
 func (r *statesRun) excludesNamespaces() bool {
 	q := &r.query
-	return (q.Namespace != "" || q.Where.Constrains(model.NamespaceLabel)) && !(r.matches("") && slices.ContainsFunc(q.Kinds, outsideNamespaces))
+	clusterScoped := r.matches("") && slices.ContainsFunc(q.Kinds, outsideNamespaces)
+	return (q.Namespace != "" || q.Where.Constrains(model.NamespaceLabel)) && !clusterScoped
 }

@@ -129,10 +129,37 @@ func (k fakeKubelet) Fetch(ctx context.Context, form kubelet.Form) (kubelet.Resp
 	}
 	var volume model.Sample
 	volume.Set(model.FSUsed, 12345)
-	return kubelet.Response{Form: form, Scrape: model.Scrape{Groups: []model.PodSamples{
+	volumes := []model.PodSamples{{Pod: model.PodRef{Namespace: "shop", Name: "data-" + k.node}, Samples: []model.Sample{volume}}}
+	groups := []model.PodSamples{
 		{Samples: []model.Sample{sample("", 2e9, 4<<30)}},
 		{Pod: model.PodRef{Namespace: "shop", Name: "on-" + k.node, UID: "uid"}, Samples: []model.Sample{sample("", 25e7, 64<<20), sample("app", 25e7, 64<<20)}},
-	}, Volumes: []model.PodSamples{{Pod: model.PodRef{Namespace: "shop", Name: "data-" + k.node}, Samples: []model.Sample{volume}}}}}, nil
+	}
+	if strings.HasPrefix(k.node, "virtual") { // the client gives such a node only a time
+		groups[0].Samples[0] = model.Sample{}
+		groups[0].Samples[0].Set(model.Measured, at)
+	}
+	if k.node == "virtual-idle" {
+		groups, volumes = groups[:1], nil
+	}
+	return kubelet.Response{Form: form, Scrape: model.Scrape{Groups: groups, Volumes: volumes}}, nil
+}
+
+func TestVirtualKubeletsAreNotMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startAgentless(t, "virtual", "virtual-idle")
+		time.Sleep(3 * time.Minute)
+		const complete = `"complete":true`
+		c.expect("/api/v1/node?latest=true", complete, `"answered":2`)
+		c.expect("/api/v1/node?window=2m", complete, `"answered":2`)
+		c.expect("/api/v1/pod/shop/on-virtual?window=2m", complete, "67108864")
+		c.expect("/api/v1/query?query=min(up)", `"1"]}]}}`)
+		if _, err := c.resource("pods", "on-virtual"); err != nil {
+			t.Error(err)
+		}
+		if _, err := c.resource("nodes", "virtual"); err == nil || !strings.Contains(err.Error(), "reports no usage") {
+			t.Errorf("a node without values: %v", err)
+		}
+	})
 }
 
 // expect checks that the response to a request contains some texts, and returns its coverage.

@@ -32,7 +32,10 @@ const (
 var sharedBuffers sync.Pool
 
 // hostName matches a DNS name, which cannot change the meaning of a URL.
-var hostName = regexp.MustCompile(`^[[:alnum:]][[:alnum:]._-]{0,252}$`)
+var hostName = regexp.MustCompile(`^[[:alnum:]][[:alnum:]._-]*$`)
+
+// maxHostName is the length of the longest DNS name, in bytes.
+const maxHostName = 253
 
 // checkEndpoint is the advice if a remote kubelet may not be at its address.
 const checkEndpoint = "check the address and port in the Node's status, and --kubelet-preferred-address-types"
@@ -49,7 +52,8 @@ func NewRemote(cfg Config, token TokenSource) (*Client, error) {
 }
 
 func newRemote(cfg Config, token TokenSource, serviceAccountDir string) (*Client, error) {
-	if ip, err := netip.ParseAddr(cfg.Address); (err != nil || ip.Zone() != "") && !hostName.MatchString(cfg.Address) {
+	isName := len(cfg.Address) <= maxHostName && hostName.MatchString(cfg.Address)
+	if ip, err := netip.ParseAddr(cfg.Address); !isName && (err != nil || ip.Zone() != "") {
 		return nil, fmt.Errorf("the kubelet's address %s is neither an IP address nor a DNS name", sanitize([]byte(cfg.Address)))
 	}
 	if cfg.Port < 1 || cfg.Port > 65535 {

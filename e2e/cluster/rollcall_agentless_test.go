@@ -75,7 +75,7 @@ func (u *usage) replaceWithAgentless() {
 	}
 	u.eventually("check passes without a warning", func(context.Context) error {
 		out, err := u.bash(checkCommand + " 2>&1")
-		if err == nil && out != "all nodes answer: 2" {
+		if err == nil && (strings.Contains(out, "warning") || !strings.Contains(out, ": 2\n")) {
 			err = errors.New(out)
 		}
 		return err
@@ -97,7 +97,7 @@ func (u *usage) agentlessServed() {
 	u.eventually("PromQL has the pod", func(ctx context.Context) error { return hasTill(ctx, server) })
 
 	for _, account := range []string{"rollcall-aggregator", "rollcall-kubelet-reader"} {
-		if out, _ := u.bash("kubectl auth can-i get nodes --subresource=proxy --as=system:serviceaccount:rollcall:" + account + " || true"); out != "no" {
+		if out, _ := u.bash("kubectl auth can-i get nodes --subresource=proxy --as=system:serviceaccount:rollcall:" + account + " || true"); out != "no\n" {
 			u.Errorf("may %s get nodes/proxy? %q, want no", account, out)
 		}
 	}

@@ -39,7 +39,7 @@ func (u *usage) kubeconfigOf(account, role string) string {
 	if err != nil {
 		u.Fatal(err)
 	}
-	cfg.AuthInfos[cfg.Contexts[cfg.CurrentContext].AuthInfo] = &api.AuthInfo{Token: u.kubectl(nil, "create", "token", account)}
+	cfg.AuthInfos[cfg.Contexts[cfg.CurrentContext].AuthInfo] = &api.AuthInfo{Token: strings.TrimSpace(u.kubectl(nil, "create", "token", account))}
 	file := filepath.Join(u.TempDir(), "kubeconfig")
 	if err := clientcmd.WriteToFile(*cfg, file); err != nil {
 		u.Fatal(err)
@@ -78,10 +78,12 @@ func (u *usage) trial() {
 	u.eventually("PromQL has the pod", func(ctx context.Context) error { return hasTill(ctx, server) })
 	u.Logf("PromQL has the pod after %v", time.Since(began).Round(10*time.Millisecond))
 
-	for path, text := range map[string]string{"/": "<title>Rollcall", "/api/v1/workload/shop?window=5m": `"till"`} {
-		if err := expect(ctx, plainClient(), server+path, "", http.StatusOK, text); err != nil {
-			u.Error(err)
-		}
+	browser := &http.Client{Transport: asBrowser{plainClient().Transport}}
+	if err := errors.Join(
+		expect(ctx, browser, server+"/", "", http.StatusOK, "<title>Rollcall"),
+		expect(ctx, plainClient(), server+"/api/v1/workload/shop?window=5m", "", http.StatusOK, `"till"`),
+	); err != nil {
+		u.Error(err)
 	}
 	u.equalsMetricsServer(server)
 
@@ -225,7 +227,7 @@ func (u *usage) trialRefused() {
 		u.Fatalf("it ended with %v, want a failure that names kubectl auth can-i", err)
 	}
 	// "get nodes/proxy" would ask about a node called proxy, which this user may get.
-	if got, _ := u.bash(fmt.Sprintf("KUBECONFIG=%s %s 2>/dev/null || true", kubeconfig, canI)); got != "no" {
+	if got, _ := u.bash(fmt.Sprintf("KUBECONFIG=%s %s 2>/dev/null || true", kubeconfig, canI)); got != "no\n" {
 		u.Errorf("%s prints %q, want no", canI, got)
 	}
 }

@@ -17,6 +17,8 @@ type book struct {
 	// change, but for pods with several containers: each is measured at its own time,
 	// of which the pod's is the earliest. metrics-server is not.
 	strict bool
+	// mayDiffer makes a strict book accept other values for the same time.
+	mayDiffer bool
 
 	mu      sync.Mutex
 	answers map[who]map[time.Time]answered // by timestamp
@@ -67,7 +69,7 @@ func (b *book) add(w who, usage corev1.ResourceList, at time.Time, window time.D
 		b.answers[w] = map[time.Time]answered{}
 	}
 	// Memory may be of later in that second: kubelets measure a young container anew for whoever asks.
-	if before, known := b.answers[w][at]; known && (before.cpu != a.cpu || before.window != a.window) && alone && b.strict {
+	if before, known := b.answers[w][at]; known && (before.cpu != a.cpu || before.window != a.window) && alone && b.strict && !b.mayDiffer {
 		b.wrong = append(b.wrong, fmt.Sprintf("%v at %v was %+v and is %+v", w, at, before, a))
 	}
 	if at.Before(b.newest[w]) && b.strict {

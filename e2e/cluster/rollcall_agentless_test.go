@@ -51,7 +51,7 @@ func TestWithoutAgents(t *testing.T) {
 	for name, step := range map[string]func(*usage){
 		"served":           (*usage).agentlessServed,
 		"short history":    (*usage).agentlessHistory,
-		"both aggregators": (*usage).inTurn,
+		"both aggregators": (*usage).agentlessTime,
 		"autoscaler":       (*usage).agentlessScaled,
 	} {
 		run(t, name, func(u *usage) { u.Parallel(); step(u) })
@@ -147,6 +147,17 @@ func (u *usage) agentlessHistory() {
 	u.Logf("PromQL warns: %q", r.Warnings)
 	if err := expect(u.Context(), plainClient(), server+"/api/v1/node?window=1h&partial=deny", "", http.StatusServiceUnavailable); err != nil {
 		u.Error(err)
+	}
+}
+
+// agentlessTime checks that timestamps never go back between the aggregators. Their values may differ,
+// because each reads the kubelet itself.
+func (u *usage) agentlessTime() {
+	b := newBook(true)
+	b.mayDiffer = true
+	u.alternate(b)
+	if times := len(b.answers[who{node: taintedNode}]); times < 2 {
+		u.Errorf("%s had %d timestamps, want at least 2", taintedNode, times)
 	}
 }
 

@@ -37,12 +37,15 @@ func (u *usage) past(p corev1.Pod) *rest.Config {
 
 // inTurn asks both aggregators directly, one after the other: what they say of a time
 // is the same, and time does not go back.
-func (u *usage) inTurn() {
+func (u *usage) inTurn() { u.alternate(newBook(true)) }
+
+// alternate queries the two aggregators in turn for three slots, and reports what b finds wrong.
+func (u *usage) alternate(b *book) {
 	pods, err := u.pods(u.Context(), aggregators)
 	if err != nil || len(pods) != 2 {
 		u.Fatalf("%d aggregators, %v", len(pods), err)
 	}
-	b, asked := newBook(true), 0
+	asked := 0
 	t := time.NewTicker(listEvery)
 	defer t.Stop()
 	for until := time.Now().Add(3 * slot); time.Now().Before(until); asked++ {

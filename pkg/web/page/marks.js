@@ -48,7 +48,7 @@ export class Marks {
     const enter = () => this.explain(time, [some.map(mark => h('p', {}, glyph(mark.type), h('time', {}, moment(mark.time, true)), h('span', {}, mark.text))), more && h('p', { class: 'soft' }, more)]);
     const leave = () => this.explain();
     const element = h('a', { href, tabindex: 0, role: href ? null : 'img', 'data-time': time, 'data-type': type,
-      'aria-label': [...some.map(mark => `${moment(mark.time, true)} ${mark.text}`), more].filter(Boolean).join('; '),
+      'aria-label': (marks.length > 1 ? `${marks.length} events: ` : '') + [...some.map(mark => `${moment(mark.time, true)} ${mark.text}`), more].filter(Boolean).join('; '),
       onpointerenter: enter, onfocus: enter, onpointerleave: leave, onblur: leave, onkeydown: event => event.key === 'Escape' && leave() },
     glyph(type), marks.length > 1 && h('small', {}, marks.length > 9 ? '+' : String(marks.length)));
     element.style.left = `${x}px`;

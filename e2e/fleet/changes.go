@@ -32,6 +32,8 @@ func newFeed(f *Fleet, recorder *changelog.Recorder) *feed {
 	kinds := []state.Kind{state.KindNode, state.KindPod, state.KindEvent}
 	if f.story != nil {
 		d.next, d.placed, kinds = f.story.Begin, map[state.Ref]string{}, append(kinds, storyKinds...)
+	} else { // Events are incomplete unless the kinds that have rollouts are watched.
+		kinds = append(kinds, state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet)
 	}
 	for _, kind := range kinds {
 		recorder.ReplaceAt(kind, d.next, nil)

@@ -126,6 +126,7 @@ type slot struct {
 	Slot     int64
 	Entities []struct {
 		Namespace, Pod, Container string // empty for the node
+		UID                       string
 		Start                     int64
 		Values                    map[string]uint64
 	}

@@ -1,24 +1,30 @@
 package web
 
 import (
+	"fmt"
 	"maps"
+	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
 
-// testRestarts looks at the pods in which the kubelet said that a container started again. In
-// 18 minutes, those of all pods called leaky do.
+// testRestarts checks the containers that the kubelet reported with a new start time. In 18
+// minutes, one pod of each node has such a container.
 func testRestarts(b *tab, f *fleet) {
 	to := time.Now().Unix()/resolution*resolution - 4*resolution
 	from := to - 18*60
-	starts := map[[2]string][]int64{} // by pod and container, each once
-	ended := map[[2]string]int64{}    // the last slot of the first start
+	type container struct{ namespace, pod, name string }
+	starts := map[container][]int64{} // each once
+	ended := map[container]int64{}    // the last slot of the first start
+	uids := map[container]string{}
 	for _, s := range f.truth("node-1", from, to) {
 		for _, e := range s.Entities {
-			of := [2]string{e.Pod, e.Container}
-			if e.Container != "" && e.Namespace == "batch" && !slices.Contains(starts[of], e.Start) {
+			of := container{e.Namespace, e.Pod, e.Container}
+			if uids[of] != e.UID { // a new pod of the same name is not a restart
+				uids[of], starts[of] = e.UID, nil
+			}
+			if e.Container != "" && !slices.Contains(starts[of], e.Start) {
 				starts[of] = append(starts[of], e.Start)
 			}
 			if len(starts[of]) == 1 {
@@ -26,17 +32,35 @@ func testRestarts(b *tab, f *fleet) {
 			}
 		}
 	}
-	maps.DeleteFunc(starts, func(_ [2]string, all []int64) bool { return len(all) < 2 })
+	maps.DeleteFunc(starts, func(_ container, all []int64) bool { return len(all) < 2 })
 	if len(starts) == 0 {
 		b.t.Fatal("no container started again")
 	}
 	for of, all := range starts {
 		for _, from := range []int64{from, ended[of]} {
-			b.open(f.page + "/#/pod/batch/" + of[0] + "?start=" + strconv.FormatInt(from, 10) + "&end=" + strconv.FormatInt(to, 10))
-			row := b.rows()[of[1]]
+			path := fmt.Sprintf("pod/%s/%s?start=%d&end=%d", of.namespace, of.pod, from, to)
+			// Kubernetes also counts the restarts before the period.
+			var response struct {
+				Pods []struct {
+					Containers []struct {
+						Name     string
+						Restarts int
+					}
+				}
+			}
+			f.do(http.MethodGet, f.page+"/api/v1/"+path, &response)
+			var restarts int
+			for _, c := range response.Pods[0].Containers {
+				if c.Name == of.name {
+					restarts = c.Restarts
+				}
+			}
+			b.open(f.page + "/#/" + path)
+			row := b.rows()[of.name]
 			last := time.Unix(all[len(all)-1], 0).Format("15:04")
-			if !strings.HasSuffix(row["started"], last) || !strings.HasPrefix(row["restarts"], strconv.Itoa(len(all)-1)+", last ") || !strings.Contains(row["restarts"], last) {
-				b.t.Errorf("from %d on, %s of %s started at %v: %q", from, of[1], of[0], all, row)
+			if restarts < len(all)-1 || !strings.HasSuffix(row["started"], last) ||
+				!strings.HasPrefix(row["restarts"], fmt.Sprint(restarts, ", last ")) || !strings.Contains(row["restarts"], last) {
+				b.t.Errorf("from %d on, %v started at %v, and the API has %d restarts: %q", from, of, all, restarts, row)
 			}
 		}
 	}

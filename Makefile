@@ -163,7 +163,7 @@ test-reproducible: release ## build a release twice, and compare the checksums
 	@$(MAKE) --no-print-directory release
 	diff bin/SHA256SUMS dist/SHA256SUMS
 
-bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, for 15 minutes or more
+bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, for 30 minutes or more
 	$(GO) run ./e2e/bench $(BENCH_FLAGS)
 
 microbench: ## run the Go benchmarks, or those that match BENCH

@@ -15,7 +15,7 @@ import (
 
 // A rollcallUsage is the usage of the aggregator and of one agent in a cluster.
 type rollcallUsage struct {
-	nodes             int
+	nodes             int // with an agent
 	aggregator, agent container.Usage
 }
 
@@ -89,7 +89,10 @@ func (r *report) comparisonTable() string {
 		}
 		for _, q := range []quantity{cpu, {"memory, MiB", container.Usage.MiB}} {
 			central := q.of(c.rollcall.aggregator)
-			total := central + float64(c.rollcall.nodes)*q.of(c.rollcall.agent)
+			total := central
+			if c.rollcall.nodes > 0 {
+				total += float64(c.rollcall.nodes) * q.of(c.rollcall.agent)
+			}
 			for _, p := range c.peers {
 				theirs := q.of(p.Usage)
 				rows = append(rows, []string{c.work, q.name, number(central), number(total), p.name, number(theirs), number(central / theirs), number(total / theirs)})

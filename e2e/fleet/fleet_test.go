@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -160,8 +161,11 @@ func TestHistoryEqualsTruth(t *testing.T) {
 	if after := body(t, url); after != before {
 		t.Errorf("after its restart the aggregator answers %d bytes, before %d, or others", len(after), len(before))
 	}
-	if other := body(t, strings.Replace(url, r.url(), r.aggregators[1].url(), 1)); other != before {
-		t.Error("the other aggregator answers differently")
+	// Each aggregator's record of the nodes begins at its own start, until they have merged their registers.
+	since := regexp.MustCompile(`,"knownSince":\d+`)
+	before = since.ReplaceAllString(before, "")
+	if other := since.ReplaceAllString(body(t, strings.Replace(url, r.url(), r.aggregators[1].url(), 1)), ""); other != before {
+		t.Errorf("the other aggregator's response differs. It ends with %s, and the first's with %s", other[max(0, len(other)-300):], before[len(before)-300:])
 	}
 }
 

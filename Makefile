@@ -102,8 +102,9 @@ lint: ## check format and code with golangci-lint; the first time it compiles fo
 test: compile ## run the short tests
 	$(TEST) -short -p 4 -parallel 4 ./e2e/fleet ./...
 
+# TestCallersSeeTheirOwn sends thousands of requests in turn, and would take minutes here.
 test-race: ## run the product's short tests with the race detector; needs a C compiler
-	CGO_ENABLED=1 $(TEST) -race -short -p 4 -parallel 4 ./e2e/simulated ./agent/... ./aggregator/... ./pkg/...
+	CGO_ENABLED=1 $(TEST) -race -short -p 4 -parallel 4 -skip '^TestCallersSeeTheirOwn$$' ./e2e/simulated ./agent/... ./aggregator/... ./pkg/...
 
 test-smoke: ## deploy and query Rollcall on a real cluster, as root
 	cd e2e/cluster && $(TEST) -count=1 -run '^TestSmoke$$' .

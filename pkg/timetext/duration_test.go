@@ -31,9 +31,9 @@ func TestDurationVar(t *testing.T) {
 	var a, b time.Duration
 	ours, theirs := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	DurationVar(ours, &a, "a", time.Hour, "help")
-	DurationVar(ours, &b, "b", 0, "help")
+	DurationVar(ours, &b, "b", time.Minute, "help")
 	theirs.Duration("a", time.Hour, "help")
-	theirs.Duration("b", 0, "help")
+	theirs.Duration("b", time.Minute, "help")
 	if got, want := ours.FlagUsages(), theirs.FlagUsages(); got != want {
 		t.Errorf("got the help %q, want %q", got, want)
 	}

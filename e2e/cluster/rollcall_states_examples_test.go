@@ -36,7 +36,8 @@ const webRates = `rate(container_cpu_usage_seconds_total{namespace="shop",contai
 
 // webMean returns bounds for the mean CPU usage of web, without a join. A busy machine gives the
 // pods less than they request, so the rates are Rollcall's. A pod counts while Prometheus has it.
-func (w *witness) webMean() (low, high float64) {
+// slots is the number of slots with a rate.
+func (w *witness) webMean() (low, high float64, slots int) {
 	rates, err := w.slots(webRates, w.end)
 	if err != nil {
 		w.Fatal(err)
@@ -58,20 +59,21 @@ func (w *witness) webMean() (low, high float64) {
 			}
 		}
 	}
-	return low / float64(len(steps)), high / float64(len(steps))
+	return low / float64(len(steps)), high / float64(len(steps)), len(steps)
 }
 
 // meanCPU checks that a join with the owner, as in dashboards, includes the pod from before the
 // rollout.
 func (w *witness) meanCPU() {
 	const rounding = 1e-6 // cores
-	low, high := w.webMean()
+	low, high, slots := w.webMean()
 	for _, join := range []string{
 		` * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel{namespace="shop",workload="web",workload_type="deployment"}`,
 		` * on (namespace, pod) group_left () kube_pod_owner{namespace="shop",owner_kind="ReplicaSet",owner_name=~"web-.*"}`,
 	} {
 		steps := fmt.Sprintf("[%s:%v]", w.whole(), slot)
-		got := w.value(w.url, "avg_over_time(sum("+webRates+join+")"+steps+")")
+		// avg_over_time would skip a slot in which the old pod is gone and the new one has no rate yet.
+		got := w.value(w.url, "sum_over_time(sum("+webRates+join+")"+steps+")") / float64(slots)
 		w.Logf("%.1fm joined with the owner, want %.1fm to %.1fm", got*1000, low*1000, high*1000)
 		if !(low > 0 && got >= low-rounding && got <= high+rounding) {
 			w.Errorf("%s: %v cores, want %v to %v", join, got, low, high)

@@ -83,10 +83,14 @@ func (n *node) run(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(wait):
+		case <-after(wait):
 		}
 	}
 }
+
+// after is like [time.After], but its timer is never due at once. Several such timers crash the race
+// detector under synctest.
+func after(d time.Duration) <-chan time.Time { return time.After(max(d, time.Nanosecond)) }
 
 // earlySlots is the number of slots for which a slow kubelet is read early.
 const earlySlots = 40
@@ -184,7 +188,7 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-n.current:
 		case <-r.Context().Done():
-		case <-time.After(firstWait - time.Since(n.started)):
+		case <-after(firstWait - time.Since(n.started)):
 		}
 	}
 	if !n.isCurrent() && n.history.since() == 0 {

@@ -125,8 +125,8 @@ func Serve(ctx context.Context, log *slog.Logger, s Server) error {
 	unused.close()
 	if err := srv.Shutdown(grace); err != nil {
 		log.Warn("requests cut off", "handlers", handlers.count.Load(), "err", err)
-		cutOff()
 		_ = srv.Close() // Shutdown closed the listener, so only connections can fail here.
+		cutOff()        // Afterwards, or an aborted handler could still send an empty 200.
 	}
 	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
 		log.Debug("listener failed while stopping", "err", err)

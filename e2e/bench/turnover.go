@@ -61,8 +61,12 @@ func (r stateReader) read(ctx context.Context) error {
 
 // measureStates returns the usage of the aggregator, and optionally that of kube-state-metrics.
 func (c *cluster) measureStates(ctx context.Context, withPeer bool) ([]container.Usage, error) {
-	aggregator, err := c.startAggregator(ctx, "aggregator")
+	aggregator, err := c.startAggregator(ctx, "aggregator", "--request-timeout", stateInterval.String())
 	if err != nil {
+		return nil, err
+	}
+	// Until Pods are listed, kube_pod_info is inferred from samples.
+	if err := aggregator.await(ctx, aggregator.readiness.run); err != nil {
 		return nil, err
 	}
 	least := int(minListed * float64(c.nodes*c.pods))

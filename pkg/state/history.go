@@ -24,7 +24,7 @@ type Version struct {
 	// At is the time at which an aggregator first saw the version.
 	At int64 `json:"at"`
 	// Object is nil if the object has left the log: it was deleted or, in the log of unscheduled
-	// pods, scheduled. If nobody saw that happen, Serial is that of the previous version.
+	// pods, scheduled. If no aggregator saw that happen, Serial is that of the previous version.
 	Object *Object `json:"object,omitempty"`
 }
 

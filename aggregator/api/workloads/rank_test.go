@@ -130,7 +130,7 @@ func TestRankWithoutStatesOrMemory(t *testing.T) {
 		want   string
 	}{
 		{unwatched.source(), "pods?partial=deny", http.StatusOK, `"statesError":"the states of Kubernetes objects are incomplete`},
-		{unwatched.source(), "pods?partial=deny&labelSelector=tier", http.StatusServiceUnavailable, "nobody watched"},
+		{unwatched.source(), "pods?partial=deny&labelSelector=tier", http.StatusServiceUnavailable, "no aggregator watched"},
 		{unwatched.source(), "workloads?limit=1", http.StatusOK, `"complete":false`},
 		{unrecorded.source(), "namespaces?limit=1", http.StatusOK, `"peakStep":60`},
 		{unrecorded.source(), "workloads?limit=1", http.StatusServiceUnavailable, "no API server"},

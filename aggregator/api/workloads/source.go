@@ -61,7 +61,7 @@ func scheduled(f state.Filter) state.Filter {
 }
 
 // An attempt runs a query with a filter, and counts its memory. It reports whether the result lacks
-// pods because nobody watched the end of the period.
+// pods because no aggregator watched the end of the period.
 type attempt func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (seenLater bool, err error)
 
 // run makes an attempt within the memory budget. If pods may have been seen only after the period, it

@@ -100,7 +100,7 @@ func TestWorkloads(t *testing.T) {
 			f.start(t0, "odd", web).uses(t, "app", t0, 2, 10)
 			f.start(t0+3*hour, "later", "")
 		}, []string{"Deployment web: pods=1; app mean=10 p95=10 max=10"}},
-		"pods that nobody saw": {func(t *testing.T, f *fleet) {
+		"pods that no aggregator saw": {func(t *testing.T, f *fleet) {
 			f.since = t0 + hour
 			f.start(t0, "web-5d7bc94f68-x7k2p", web)
 			f.unseen("web-77777b4c5d-bbbbb").uses(t, "app", t0, 20, 30).uses(t, "proxy", t0, 1, 1)

@@ -36,7 +36,7 @@ type Record struct {
 	// Spec is that of the newest pod. It is nil if no pod is in the log.
 	Spec       *Spec        `json:"spec,omitempty"`
 	Containers []*Container `json:"containers,omitempty"`
-	// SeenLater is set if the pods may be in a later part of the log, because nobody watched the end
+	// SeenLater is set if the pods may be in a later part of the log, because no aggregator watched the end
 	// of the period.
 	SeenLater bool `json:"seenLater,omitempty"`
 }

@@ -62,9 +62,6 @@ func (c *Collector) Page() obs.Page {
 	return obs.Page{Name: "sources", Title: "The last reading of each source of labelled series", Data: c.page}
 }
 
-// namedMetrics is how many of the dropped metrics a problem names.
-const namedMetrics = 3
-
 func (c *Collector) page() any {
 	p := page{Problems: obs.Problems{}, MaxSeries: c.cfg.MaxSeries, Sources: []status{}}
 	for _, l := range c.loops {
@@ -78,7 +75,7 @@ func (c *Collector) page() any {
 		}
 		if n := len(s.Dropped); n > 0 {
 			p.Problems = append(p.Problems, fmt.Sprintf("The source %s exceeds its budget, so it lacks %s. Raise --max-series.",
-				s.Source, obs.Some(s.Dropped[:min(n, namedMetrics)], n)))
+				s.Source, obs.Some(s.Dropped, n)))
 		}
 	}
 	return p

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/rollcall-metrics/rollcall/agent/collect"
+	"github.com/rollcall-metrics/rollcall/agent/collect/node"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
@@ -37,6 +39,10 @@ type Config struct {
 	// MaxCopiesDisk limits the copies of other nodes' history in DataDir, in bytes. It is in addition
 	// to MaxDisk.
 	MaxCopiesDisk int64
+	// Collect chooses the sources of labelled series. Its Node and Namespaces are set from those above.
+	Collect collect.Config
+	// NodeFiles names the directories of the sources proc and host.
+	NodeFiles node.Dirs
 	// Kubelet configures the kubelet client. Its Node is set from Node.
 	Kubelet kubelet.Config
 	// RemoteWrite configures remote write, which is on if its URL is set. Validate ignores it,
@@ -56,6 +62,9 @@ type Config struct {
 
 	// WrapListener, if not nil, wraps each listener. Tests use it to inject network faults.
 	WrapListener func(net.Listener) net.Listener
+	// ExtraSources are read whatever Collect lists. Each replaces the built-in source of its name. Test
+	// fleets use them.
+	ExtraSources []collect.Source
 
 	flags *pflag.FlagSet // for /debug/config
 }
@@ -72,6 +81,8 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.Var((*cli.Bytes)(&c.MaxDisk), "max-disk", "size limit of the node's samples; its change log may take a quarter of this in addition; the oldest history is deleted to stay within the limits")
 	c.MaxCopiesDisk = holder.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
+	c.Collect.AddFlags(fs)
+	c.NodeFiles.AddFlags(fs)
 
 	fs.StringVar(&c.Kubelet.Address, "kubelet-address", cli.Env("HOST_IP"), "IP address of the kubelet; from HOST_IP")
 	fs.IntVar(&c.Kubelet.Port, "kubelet-port", 10250, "port of the kubelet")
@@ -97,7 +108,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 // Validate reports all invalid settings by their flag names.
 func (c *Config) Validate() error {
 	c.complete("")
-	errs := []error{c.validateIdentity(), c.Kubelet.Validate(), obs.RequireLoopback("--local-listen", c.LocalListen)}
+	errs := []error{c.validateIdentity(), c.Kubelet.Validate(), c.Collect.Validate(), obs.RequireLoopback("--local-listen", c.LocalListen)}
 	if c.Node != "" && !identity.ValidName(c.Node) {
 		errs = append(errs, fmt.Errorf("--node-name %q is not a valid node name", c.Node))
 	}
@@ -141,6 +152,7 @@ func (c *Config) validateIdentity() error {
 func (c *Config) complete(version string) {
 	c.Namespaces = cli.TrimItems(c.Namespaces)
 	c.Kubelet.Node = c.Node
+	c.Collect.Node, c.Collect.Namespaces = c.Node, c.Namespaces
 	c.Enrol.CAFile = c.Identity.CA
 	c.Roster.Name, c.Roster.Role, c.Roster.Version = c.Node, identity.Agent, version
 	c.Roster.Capabilities = holder.Capabilities

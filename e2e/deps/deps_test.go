@@ -44,7 +44,14 @@ func TestDirection(t *testing.T) {
 			"k8s.io/api", "k8s.io/apiserver", "k8s.io/client-go/informers", "k8s.io/client-go/kubernetes",
 		}, false},
 		{"the plugin has no API server", "aggregator/kubectl-rollcall", []string{"k8s.io/apiserver"}, false},
-		{"only aggregators evaluate PromQL", "agent", []string{"github.com/prometheus/prometheus"}, false},
+		// The agent needs only Prometheus' labels, chunks and parser. These have hundreds of dependencies.
+		{"the agent has no Prometheus server", "agent", []string{
+			"github.com/prometheus/prometheus/config",
+			"github.com/prometheus/prometheus/promql",
+			"github.com/prometheus/prometheus/rules",
+			"github.com/prometheus/prometheus/scrape",
+			"github.com/prometheus/prometheus/storage", // which tsdb imports, unlike tsdb/chunkenc
+		}, false},
 	}
 	for _, layer := range []string{"aggregator/fleet", "aggregator/kube", "aggregator/pki"} {
 		rules = append(rules, rule{layer + " is below the protocols", layer, []string{"aggregator/api", "aggregator/promql", "aggregator/sink"}, true})

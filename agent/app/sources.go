@@ -1,0 +1,26 @@
+package app
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/agent/collect"
+	"github.com/rollcall-metrics/rollcall/agent/collect/node"
+)
+
+// sources returns the sources of labelled series that are on.
+func (a *Agent) sources() []collect.Source {
+	cfg := &a.cfg
+	builtIn := []collect.Source{
+		node.NewProc(cfg.NodeFiles, cfg.Node, cfg.Resolution),
+		node.NewHost(cfg.NodeFiles, cfg.Node, cfg.Resolution),
+	}
+	on := slices.Clone(cfg.ExtraSources)
+	for _, source := range builtIn {
+		name := source.Spec().Name
+		replaced := slices.ContainsFunc(cfg.ExtraSources, func(s collect.Source) bool { return s.Spec().Name == name })
+		if cfg.Collect.Enabled(name) && !replaced {
+			on = append(on, source)
+		}
+	}
+	return on
+}

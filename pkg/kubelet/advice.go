@@ -18,10 +18,15 @@ import (
 // user and verb in one line.
 const maxQuote = 200
 
+// firstLine returns the part of a response body that an error quotes.
+func firstLine(body []byte) []byte {
+	line, _, _ := bytes.Cut(bytes.TrimSpace(body), []byte{'\n'})
+	return line[:min(len(line), maxQuote)]
+}
+
 // statusError returns the error for a status other than 200.
 func (c *Client) statusError(resp *Response) *Error {
-	line, _, _ := bytes.Cut(bytes.TrimSpace(resp.Body), []byte{'\n'})
-	line = line[:min(len(line), maxQuote)]
+	line := firstLine(resp.Body)
 	failure := &Error{Kind: Failed, Status: resp.Status}
 	switch {
 	case c.route == proxied:

@@ -17,6 +17,7 @@ import (
 )
 
 const (
+	summaryPath = "/stats/summary"
 	// maxErrorBody limits the bytes of a failed response's body that are kept for the debug page.
 	maxErrorBody = 64 << 10
 	// maxHeader limits the response header, in bytes. The kubelet's has about 200.
@@ -71,7 +72,8 @@ type Response struct {
 	Skipped []string
 }
 
-// A Client queries one kubelet. It keeps one connection alive between requests.
+// A Client queries one kubelet. It keeps one connection alive between requests for the summary, and
+// another between those for metrics.
 //
 // Fetch is safe for concurrent use, but the caller should have only one request in flight per
 // kubelet. The caller owns each Response and may modify it.
@@ -82,8 +84,10 @@ type Client struct {
 	// sender sends the requests. It is transport, except for a proxied client, which has none.
 	sender    http.RoundTripper
 	transport *http.Transport
-	token     TokenSource // replaces cfg.TokenFile; may be nil
-	stop      context.CancelFunc
+	// metrics has the connection for ReadMetrics. It is nil except on the local route.
+	metrics *http.Transport
+	token   TokenSource // replaces cfg.TokenFile; may be nil
+	stop    context.CancelFunc
 	// lastSize is the size of the last successful body of each form. It predicts the next size,
 	// which the kubelet does not announce.
 	lastSize [Full + 1]atomic.Int64
@@ -98,7 +102,9 @@ func newClient(cfg Config, serviceAccountDir string) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	return dialing(cfg.withDefaults(serviceAccountDir), local), nil
+	c := dialing(cfg.withDefaults(serviceAccountDir), local)
+	c.metrics = c.transport.Clone()
+	return c, nil
 }
 
 // dialing returns a client that opens its own connections. cfg must be valid and have its defaults.
@@ -121,7 +127,7 @@ func dialing(cfg Config, r route) *Client {
 	}
 	return &Client{
 		cfg: cfg, route: r, sender: transport, transport: transport, stop: stop,
-		base: "https://" + net.JoinHostPort(host, strconv.Itoa(cfg.Port)) + "/stats/summary",
+		base: "https://" + net.JoinHostPort(host, strconv.Itoa(cfg.Port)) + summaryPath,
 	}
 }
 
@@ -144,11 +150,14 @@ func (c *Client) takeSpare() *[]byte {
 	return spare
 }
 
-// Close closes the connection and cancels pending dials. Call it after the last Fetch.
+// Close closes the connections and cancels pending dials. Call it after the last request.
 func (c *Client) Close() {
 	if c.route != proxied {
 		c.stop()
 		c.transport.CloseIdleConnections()
+	}
+	if c.metrics != nil {
+		c.metrics.CloseIdleConnections()
 	}
 }
 

@@ -11,4 +11,5 @@
 // Every failure is an [*Error]. Its [Kind] serves as a metric label, and its text suggests a fix.
 //
 // The agent's only required permission is the verb get on the resource nodes/stats.
+// [Client.ReadMetrics] streams the kubelet's Prometheus endpoints, and needs nodes/metrics.
 package kubelet

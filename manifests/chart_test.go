@@ -103,6 +103,9 @@ var switches = map[string]string{
 	"remote-write":         "remoteWrite: {secret: rollcall-remote-write}",
 	"no-states":            "states: {enabled: false}",
 	"agentless":            "agentless: {enabled: true}",
+	"no-node-proc":         "sources: {proc: false}",
+	"node-host":            "sources: {host: true}",
+	"kubelet-metrics":      "sources: {kubeletMetrics: true}",
 	"loopback":             "aggregator: {loopback: true}",
 }
 
@@ -172,6 +175,7 @@ agent:
   serviceAccount: {annotations: {g: h}}
 persistence: {type: hostPath, hostPath: /data/rollcall}
 copies: {count: 3, holders: "pool in (system, infra),!spot", maxDisk: 1Gi}
+sources: {proc: false, host: true, kubeletMetrics: true, maxDisk: 64Mi}
 agentless: {enabled: true}
 kubelet: {caConfigMap: kubelet-ca}
 aggregator:
@@ -196,7 +200,7 @@ aggregator:
   service: {annotations: {i: j}}
 metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
 dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api]}
-prometheus: {enabled: true, podMonitor: {enabled: true, interval: 1m, additionalLabels: {release: prometheus}}}
+prometheus: {enabled: true, podMonitor: {enabled: true, interval: 1m, sources: [cadvisor], additionalLabels: {release: prometheus}}}
 database: {secret: my-database, dashboard: true}
 remoteWrite: {secret: my-store}
 grafana: {enabled: true}

@@ -84,11 +84,12 @@ func TestUpdateStrategy(t *testing.T) {
 
 func TestSizeLimit(t *testing.T) {
 	for values, want := range map[string]string{
-		"copies: {count: 0}":                   "512Mi",
-		"copies: {maxDisk: 1Gi}":               "1280Mi",
-		"persistence: {sizeLimit: 1.5Gi}":      "1792Mi",
-		"persistence: {sizeLimit: 500M}":       "733Mi",
-		"persistence: {sizeLimit: 1073741824}": "1280Mi",
+		"copies: {count: 0}":                   "544Mi",
+		"copies: {maxDisk: 1Gi}":               "1312Mi",
+		"sources: {maxDisk: 64Mi}":             "576Mi",
+		"persistence: {sizeLimit: 1.5Gi}":      "1824Mi",
+		"persistence: {sizeLimit: 500M}":       "765Mi",
+		"persistence: {sizeLimit: 1073741824}": "1312Mi",
 	} {
 		if got := text(t, rendered(t, values)[agents]); !strings.Contains(got, "sizeLimit: "+want+"\n") {
 			t.Errorf("%s: want the limit %s in\n%s", values, want, got)

@@ -233,7 +233,7 @@ func (f *fleet) metric(p corev1.Pod, line string) float64 {
 func (f *fleet) schema() {
 	f.kubectl(nil, "create", "namespace", rollcall)
 	f.kubectl(nil, "create", "namespace", board)
-	for _, components := range [][]string{nil, {"persistent"}, {"hand-over"}, {"kubelet-insecure-tls"}, {"persistent", "kubelet-insecure-tls"}, {"metrics-api-standby"}, {"metrics-api"}, {"dashboard"}, {"no-states"}, {"metrics-api", "no-states"}} {
+	for _, components := range [][]string{nil, {"persistent"}, {"hand-over"}, {"kubelet-insecure-tls"}, {"persistent", "kubelet-insecure-tls"}, {"metrics-api-standby"}, {"metrics-api"}, {"dashboard"}, {"no-states"}, {"node-host", "kubelet-metrics", "no-node-proc"}, {"metrics-api", "no-states"}} {
 		err := f.c.Apply(f.Context(), cluster.Manifests{Dir: f.manifests(), Tag: oldTag, Components: components, DryRun: true})
 		if err != nil {
 			f.Errorf("with components %v: %v", components, err)

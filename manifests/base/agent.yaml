@@ -67,6 +67,7 @@ spec:
         - --enrol=rollcall-members:9810
         - --enrol-token-file=/var/run/rollcall/token
         - --tls-ca-file=/var/run/rollcall/ca.crt
+        - --sources=proc # see docs/sources.md
         env:
         - name: NODE_NAME
           valueFrom:
@@ -142,11 +143,12 @@ spec:
           readOnly: true
       volumes:
       # Survives a container restart, but not the deletion of the pod: see the component
-      # persistent. The limit is twice --max-disk (128Mi) plus --max-copies-disk (256Mi).
-      # Kubelets do not evict pods of this priority, so it only matters if you lower that.
+      # persistent. The limit is twice --max-disk (128Mi), plus --max-copies-disk (256Mi) and
+      # --max-series-disk (32Mi). Kubelets do not evict pods of this priority, so it only
+      # matters if you lower that.
       - name: data
         emptyDir:
-          sizeLimit: 512Mi
+          sizeLimit: 544Mi
       # Optional, so that the agent can start sampling before an aggregator has written
       # them.
       - name: identity

@@ -114,7 +114,7 @@ persistence: &persistence
   # The directory on the node, for the type hostPath.
   hostPath: /var/lib/rollcall
   # The size limit of the emptyDir, for the node's own history. It must be twice the agents'
-  # --max-disk. The chart adds copies.maxDisk.
+  # --max-disk. The chart adds copies.maxDisk and sources.maxDisk.
   sizeLimit: 256Mi
 
 # Copies of each node's history on other nodes, so that it outlives the node.
@@ -126,6 +126,19 @@ copies: &copies
   holders: ""
   # The disk space for copies on each node, in Mi or Gi.
   maxDisk: 256Mi
+
+# What agents read beside the kubelet's summary. See docs/sources.md.
+sources: &sources
+  # The node's CPU modes, memory, load and disks, from /proc. This needs no rights.
+  proc: true
+  # The node's network interfaces, connections and file systems. Agents mount the node's root
+  # directory, which Pod Security allows in privileged namespaces only.
+  host: false
+  # CPU throttling, disk I/O and packets from cAdvisor, and the kubelet's own metrics. Agents may
+  # then get nodes/metrics.
+  kubeletMetrics: false
+  # The disk space for these series on each node, in Mi or Gi.
+  maxDisk: 32Mi
 
 # The history of pods, workloads and events, for /api/v1/workload, /api/v1/event and kube_* series.
 states: &states
@@ -270,6 +283,9 @@ prometheus: &prometheus
     enabled: false
     # The scrape interval.
     interval: 30s
+    # The sources whose series are scraped too, such as [cadvisor, kubelet]. Omit those that your
+    # Prometheus already has from node_exporter or the kubelets.
+    sources: []
     # Labels of the PodMonitors, such as release: kube-prometheus-stack.
     additionalLabels: {}
 
@@ -309,6 +325,7 @@ defaults:
   agent: *agent
   persistence: *persistence
   copies: *copies
+  sources: *sources
   states: *states
   agentless: *agentless
   kubelet: *kubelet

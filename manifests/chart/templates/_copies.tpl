@@ -60,7 +60,7 @@ its lookup. Without a cluster, this only detects that copies are off.
 {{/* The size limit of the agents' emptyDir. Agents keep their copies for a while after copies are turned off. */}}
 {{- define "rollcall.sizeLimit" -}}
 {{- if .Values.persistence.sizeLimit -}}
-{{ add (include "rollcall.mebibytes" .Values.persistence.sizeLimit) (include "rollcall.mebibytes" .Values.copies.maxDisk) }}Mi
+{{ add (include "rollcall.mebibytes" .Values.persistence.sizeLimit) (include "rollcall.mebibytes" .Values.copies.maxDisk) (include "rollcall.mebibytes" .Values.sources.maxDisk) }}Mi
 {{- else -}}
 {{ .Values.persistence.sizeLimit }}
 {{- end }}

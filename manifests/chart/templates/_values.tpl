@@ -25,7 +25,13 @@ lacked are missing too, so templates must accept nil for every key.
     {{- $_ := set $.Values.copies $key $default }}
   {{- end }}
 {{- end }}
-{{- /* The same holds for states and agentless. */}}
+{{- /* The same holds for sources, states and agentless. */}}
+{{- $_ := set .Values "sources" (.Values.sources | default dict) }}
+{{- range $key, $default := dict "proc" true "host" false "kubeletMetrics" false "maxDisk" "32Mi" }}
+  {{- if kindIs "invalid" (index $.Values.sources $key) }}
+    {{- $_ := set $.Values.sources $key $default }}
+  {{- end }}
+{{- end }}
 {{- $_ := set .Values "states" (.Values.states | default dict) }}
 {{- if kindIs "invalid" .Values.states.enabled }}
   {{- $_ := set .Values.states "enabled" true }}

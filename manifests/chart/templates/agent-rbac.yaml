@@ -21,7 +21,7 @@ metadata:
     {{- include "rollcall.labels" (list . "agent") | nindent 4 }}
 rules:
 - apiGroups: [""]
-  resources: [nodes/stats]
+  resources: [nodes/stats{{ if .Values.sources.kubeletMetrics }}, nodes/metrics{{ end }}]
   verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -99,6 +99,18 @@ spec:
         - --enrol=rollcall-members:9810
         - --enrol-token-file=/var/run/rollcall/token
         - --tls-ca-file=/var/run/rollcall/ca.crt
+        {{- if .Values.sources.proc }}
+        - --sources=proc
+        {{- end }}
+        {{- if .Values.sources.host }}
+        - --sources=host
+        {{- end }}
+        {{- if .Values.sources.kubeletMetrics }}
+        - --sources=cadvisor,kubelet
+        {{- end }}
+        {{- if ne .Values.sources.maxDisk "32Mi" }}
+        - --max-series-disk={{ .Values.sources.maxDisk }}
+        {{- end }}
         {{- if ne .Values.copies.maxDisk "256Mi" }}
         - --max-copies-disk={{ .Values.copies.maxDisk }}
         {{- end }}
@@ -178,6 +190,12 @@ spec:
         - name: identity
           mountPath: /var/run/rollcall
           readOnly: true
+        {{- if .Values.sources.host }}
+        - name: host
+          mountPath: /host
+          readOnly: true
+          mountPropagation: HostToContainer
+        {{- end }}
         {{- if .Values.kubelet.caConfigMap }}
         - name: kubelet-ca
           mountPath: /var/run/kubelet-ca
@@ -221,6 +239,12 @@ spec:
               audience: rollcall
               expirationSeconds: 3600
               path: token
+      {{- if .Values.sources.host }}
+      - name: host
+        hostPath:
+          path: /
+          type: Directory
+      {{- end }}
       {{- with .Values.kubelet.caConfigMap }}
       - name: kubelet-ca
         configMap:

@@ -9,7 +9,7 @@ metadata:
   name: {{ .Release.Namespace }}
   labels:
     {{- include "rollcall.labels" (list . "") | nindent 4 }}
-    pod-security.kubernetes.io/enforce: {{ or .Values.aggregator.hostNetwork (eq .Values.persistence.type "hostPath") | ternary "privileged" "restricted" }}
+    pod-security.kubernetes.io/enforce: {{ or .Values.aggregator.hostNetwork .Values.sources.host (eq .Values.persistence.type "hostPath") | ternary "privileged" "restricted" }}
     pod-security.kubernetes.io/audit: restricted
     pod-security.kubernetes.io/warn: restricted
 ---

@@ -72,4 +72,17 @@ spec:
     # Do not label the node's own series with the agent's pod.
     - action: labeldrop
       regex: namespace|pod|container
+  {{- with .Values.prometheus.podMonitor.sources }}
+  # These series have their own job and instance.
+  - port: metrics
+    path: /metrics/series
+    params:
+      source: {{ toJson . }}
+    interval: {{ $.Values.prometheus.podMonitor.interval }}
+    honorLabels: true
+    trackTimestampsStaleness: true
+    relabelings:
+    - action: labeldrop
+      regex: namespace|pod|container
+  {{- end }}
 {{- end }}

@@ -1,0 +1,21 @@
+# Agents read CPU throttling, disk I/O and packets from cAdvisor, and the kubelet's own
+# metrics. This costs the kubelet CPU: see docs/sources.md.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+
+patches:
+- target:
+    group: apps
+    kind: DaemonSet
+    name: rollcall-agent
+  patch: |-
+    - op: add
+      path: /spec/template/spec/containers/0/args/-
+      value: --sources=cadvisor,kubelet
+- target:
+    kind: ClusterRole
+    name: rollcall-agent
+  patch: |-
+    - op: add
+      path: /rules/0/resources/-
+      value: nodes/metrics

@@ -31,6 +31,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -166,6 +167,10 @@ func (c *cluster) States(ctx context.Context, node string, q *states.Query, tail
 		}
 	}
 	return agents.StatesReply{Watched: source.Log.Watched}, q.Run(&source, each)
+}
+
+func (*cluster) Series(context.Context, string, *eval.Request, func(int) bool, func(int, []byte) error) (agents.SeriesReply, error) {
+	return agents.SeriesReply{}, nil
 }
 
 func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {

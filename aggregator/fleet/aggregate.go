@@ -30,7 +30,7 @@ func (s *Scoped) Aggregate(ctx context.Context, mergers []*aggregate.Merger, tim
 		sel.from, sel.to = aggregate.Span(q.Metric, q.Start-q.Window.Milliseconds(), q.End, s.fleet.Resolution)
 		q.Where = g.Narrow(q.Where.Without(model.NodeLabel))
 		shorten(&q, m)
-		ops[i], requests[i] = operation{g, sel}, q
+		ops[i], requests[i] = operation{grant: g, selection: sel}, q
 	}
 	var tooMuch error
 	ctx, stop := context.WithCancel(ctx)

@@ -2,7 +2,7 @@
 //
 // Every query takes the same three steps. Its [query.Scope] limits it to the data that the
 // request may read. The planner turns its selection and time range into a list of [Target]s.
-// The fan-out then runs an operation (select, aggregate, sum or states) on each target, and reports
+// The fan-out then runs an operation (select, aggregate, sum, states or series) on each target, and reports
 // the coverage. Several aggregations share one request to each node. A query for the newest
 // values skips the fan-out and reads the snapshot.
 //
@@ -24,6 +24,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -52,6 +53,7 @@ type Agents interface {
 	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
 	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
 	States(ctx context.Context, node string, q *states.Query, tail agents.Tail, take func(bytes int) bool, each func([]byte) error) (agents.StatesReply, error)
+	Series(ctx context.Context, node string, r *eval.Request, take func(bytes int) bool, each func(int, []byte) error) (agents.SeriesReply, error)
 }
 
 // A Snapshot holds the newest values of all nodes, and the index of their pods.

@@ -15,6 +15,10 @@ import (
 type operation struct {
 	grant query.Grant
 	selection
+	// idle is set if no node has data for the operation, whatever the caller's rights.
+	idle bool
+	// report, if not nil, adds to the coverage of each counted node before its name is redacted.
+	report func(*coverage.Coverage, *nodeQuery)
 }
 
 // A task is the part of an operation that concerns one node.
@@ -94,14 +98,20 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		asked := query.Request{AnyDelay: ops[i].anyDelay}
 		for _, t := range p.targets {
 			at := index[t.Node]
-			if _, whole := all[at].report(&covered[i], t); whole {
+			counted, whole := all[at].report(&covered[i], t)
+			if counted && ops[i].report != nil {
+				ops[i].report(&covered[i], &all[at])
+			}
+			if whole {
 				asked.From, asked.To = t.From, t.To
 				silence := silences[at]
 				silence.Gaps = all[at].sources.Gaps(t.period(), f.Resolution, silence.Gaps)
 				silence.Record(&covered[i], t.Node, &asked)
 			}
 		}
-		ops[i].grant.Redact(&covered[i])
+		if !ops[i].idle {
+			ops[i].grant.Redact(&covered[i])
+		}
 	}
 	return covered, nil
 }

@@ -25,7 +25,7 @@ func (s *Scoped) Sum(ctx context.Context, q query.Request, add func([]byte) erro
 	if narrowed := g.Narrow(q.Where); len(narrowed.String()) <= maxWhere {
 		q.Where = narrowed
 	}
-	covered, err := s.fleet.merge(ctx, []operation{{g, sel}}, q.Timeout,
+	covered, err := s.fleet.merge(ctx, []operation{{grant: g, selection: sel}}, q.Timeout,
 		func(ctx context.Context, via Agents, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
 			sent := q.Query
 			sent.From, sent.To = tasks[0].From, tasks[0].To

@@ -49,7 +49,7 @@ func (u *sharedUnion) coverage() *coverage.Coverage {
 func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
 	q.covered.add(c)
 	q.session.covered.add(c)
-	if len(c.Lacking()) == 0 && len(c.Lost)+len(c.Unwatched) == 0 {
+	if len(c.Lacking()) == 0 && len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 {
 		return nil
 	}
 	own := q.session.newUnion()
@@ -68,7 +68,7 @@ func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Anno
 		return nil
 	}
 	lacking := len(c.Lacking())
-	if !s.instant {
+	if !s.instant || len(c.Uncollected) > 0 {
 		lacking = c.Incomplete()
 	}
 	if float64(c.Expected-lacking)/float64(c.Expected) < s.opts.MinShare || s.opts.MinShare == 1 && len(c.Unwatched) > 0 {
@@ -84,7 +84,7 @@ func (s *Session) Warning() string { return describe(s.covered.coverage()) }
 
 // describe returns the text for all that a coverage lacks, or "" if it lacks nothing.
 func describe(c *coverage.Coverage) string {
-	return strings.Join(slices.DeleteFunc([]string{describeLacking(c), describeLost(c), c.UnwatchedText()}, func(s string) bool { return s == "" }), "; ")
+	return strings.Join(slices.DeleteFunc([]string{describeLacking(c), describeLost(c), c.UnwatchedText(), c.UncollectedText()}, func(s string) bool { return s == "" }), "; ")
 }
 
 // describeLost counts the nodes with lost samples, and names the first three periods.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -87,6 +89,9 @@ type Config struct {
 	// Changes enables the routes of package states. The agent then announces [roster.CanRecord]. It
 	// may be nil.
 	Changes Changes
+	// Series returns the labelled series of the own node or of a node in Copy, or nil if there are none.
+	// It enables the route of package eval, and the agent then announces [roster.CanServeSeries]. It may be nil.
+	Series func(node string) labelled.Reader
 }
 
 // Handler returns the handler of the peer API, which package wire defines. It does not
@@ -105,7 +110,7 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 	reg.MustRegister(p.responses, p.seconds)
 	mux := http.NewServeMux()
 	for pattern, handle := range routes {
-		if cfg.Changes != nil || !strings.HasPrefix(pattern, http.MethodPost) {
+		if cfg.serves(pattern) {
 			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(p, w, r) })
 		}
 	}
@@ -119,12 +124,11 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 }
 
 // InProcess is like [Handler], but has no metrics and no debug pages, and takes little memory.
-// cfg.Changes must not be nil.
 func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 	p := newServer(cfg, r, log)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if handle := routes[r.Method+" "+r.URL.Path]; handle != nil {
-			handle(p, w, r)
+		if pattern := r.Method + " " + r.URL.Path; cfg.serves(pattern) {
+			routes[pattern](p, w, r)
 		} else {
 			http.NotFound(w, r)
 		}
@@ -138,7 +142,7 @@ func newServer(cfg Config, r Ring, log *slog.Logger) *server {
 	}
 }
 
-// routes has the operations by method and path. Those with POST need Config.Changes.
+// routes has the operations by method and path.
 var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
 	"GET " + wire.ChunksPath: func(p *server, w http.ResponseWriter, r *http.Request) {
 		serve(p, w, r, values(wire.ParseQuery), (*source).chunks)
@@ -159,6 +163,18 @@ var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
 	},
 	"POST " + states.UpdatePath: (*server).update,
 	"POST " + states.QueryPath:  (*server).states,
+	"POST " + eval.Path:         (*server).series,
+}
+
+// serves reports whether a route exists, and the configuration has what it needs.
+func (cfg *Config) serves(pattern string) bool {
+	switch pattern {
+	case "POST " + states.UpdatePath, "POST " + states.QueryPath:
+		return cfg.Changes != nil
+	case "POST " + eval.Path:
+		return cfg.Series != nil
+	}
+	return routes[pattern] != nil
 }
 
 // values adapts a parser of URL parameters to an encoded query. Like net/http, it skips malformed

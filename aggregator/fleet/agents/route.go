@@ -33,7 +33,7 @@ type Route struct {
 	Check func(agent string, stored period.Set) error
 }
 
-// Via returns a client whose Select, Aggregate, Sum and States read a node's history along r. The
+// Via returns a client whose Select, Aggregate, Sum, States and Series read a node's history along r. The
 // Node of an [*Error] is the agent that failed. The result shares the connections of c.
 func (c *Client) Via(r Route) *Client { return &Client{c.shared, r} }
 

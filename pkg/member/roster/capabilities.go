@@ -4,9 +4,9 @@ package roster
 //
 // The empty set means that the member announces nothing, not that it serves nothing.
 // Released agents predate capabilities, and some of them serve the first four below.
-type Capabilities uint8
+type Capabilities uint16
 
-// The values are bits of the flags byte in the gossip metadata, so they must not change.
+// The values are bits in the gossip metadata, so they must not change.
 // Bit 0 is flagLeaving.
 const (
 	// CanAggregate means that the agent evaluates aggregations (package aggregate).
@@ -28,6 +28,9 @@ const (
 	// CanRecord means that the agent stores its node's change log, and serves queries of logs (package
 	// states).
 	CanRecord
+	// CanServeSeries means that the agent runs operations on labelled series (package eval), including
+	// those of its copies. Its own sources may all be off.
+	CanServeSeries
 )
 
 // Has reports whether c includes every capability in want.

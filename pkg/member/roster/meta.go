@@ -18,7 +18,10 @@ import (
 //	bytes 3-4  peer port, big endian
 //	bytes 5-8  start, Unix seconds, big endian
 //	byte 9     length of the version
-//	bytes 10-  version; further bytes are reserved and ignored
+//	bytes 10-  version
+//	then       optionally the byte 1, and capability bits 8-15 (ignored by releases)
+//
+// Further bytes are reserved and ignored.
 type meta struct {
 	role     identity.Role
 	leaving  bool
@@ -37,15 +40,17 @@ const (
 	versionMax = 24
 
 	flagLeaving = 1 << 0
+	// tagCapabilities precedes the second byte of capabilities. Both take moreBytes.
+	tagCapabilities, moreBytes = 1, 2
 )
 
 // This fails to compile if the metadata can exceed metaMax. Otherwise members would
 // reject it at run time, and memberlist panics beyond 512 bytes.
-const _ = uint(metaMax - metaFixed - versionMax)
+const _ = uint(metaMax - metaFixed - versionMax - moreBytes)
 
 // encode shortens the version to 24 bytes of printable ASCII.
 func (m meta) encode() []byte {
-	b := make([]byte, metaFixed, metaFixed+versionMax)
+	b := make([]byte, metaFixed, metaFixed+versionMax+moreBytes)
 	b[0] = metaFormat
 	switch m.role {
 	case identity.Agent:
@@ -67,6 +72,9 @@ func (m meta) encode() []byte {
 		b = append(b, c)
 	}
 	b[9] = byte(len(b) - metaFixed)
+	if more := byte(m.can >> 8); more != 0 {
+		b = append(b, tagCapabilities, more)
+	}
 	return b
 }
 
@@ -109,6 +117,9 @@ func decodeMeta(b []byte) (meta, error) {
 		}
 	}
 	m.version = string(version)
+	if rest := b[metaFixed+n:]; len(rest) >= moreBytes && rest[0] == tagCapabilities {
+		m.can |= Capabilities(rest[1]) << 8
+	}
 	return m, nil
 }
 

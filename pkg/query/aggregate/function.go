@@ -1,7 +1,6 @@
 package aggregate
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -60,6 +59,12 @@ func (f Function) OfSamples() bool { return f != "changes" && f != "resets" }
 // its window is (t-length, t]. All times are in milliseconds. The points must be sorted by time.
 // A stale marker ends the value of a plain selector, and the other functions ignore it.
 func (f Function) Steps(values []float64, points []Point, start, step, length int64) {
+	f.StepsOr(math.NaN(), values, points, start, step, length)
+}
+
+// StepsOr is like [Function.Steps], but sets a step without a value to none. It is for series in which
+// NaN is a value.
+func (f Function) StepsOr(none float64, values []float64, points []Point, start, step, length int64) {
 	value := functions[f]
 	if f != "" && slices.ContainsFunc(points, Point.IsStale) {
 		points = slices.DeleteFunc(slices.Clone(points), Point.IsStale)
@@ -84,7 +89,7 @@ func (f Function) Steps(values []float64, points []Point, start, step, length in
 		for from < to && points[from].T <= end-length {
 			from++
 		}
-		values[i] = math.NaN()
+		values[i] = none
 		if from == to {
 			continue
 		}
@@ -110,14 +115,20 @@ func present(*window) (float64, bool) { return 1, true }
 
 func count(w *window) (float64, bool) { return float64(len(w.points)), true }
 
-func minimum(w *window) (float64, bool) { return slices.MinFunc(w.points, byValue).V, true }
+func minimum(w *window) (float64, bool) { return w.combine(Min), true }
 
-func maximum(w *window) (float64, bool) { return slices.MaxFunc(w.points, byValue).V, true }
+func maximum(w *window) (float64, bool) { return w.combine(Max), true }
 
-func byValue(a, b Point) int { return cmp.Compare(a.V, b.V) }
+func (w *window) combine(o Operator) float64 {
+	v := w.points[0].V
+	for _, p := range w.points[1:] {
+		v = o.Combine(v, p.V)
+	}
+	return v
+}
 
 func changes(w *window) (float64, bool) {
-	return w.countPairs(func(before, after float64) bool { return after != before }), true
+	return w.countPairs(func(before, after float64) bool { return after != before && (after == after || before == before) }), true
 }
 
 func resets(w *window) (float64, bool) {
@@ -146,6 +157,9 @@ func sum(w *window) (float64, bool) {
 		}
 		total = t
 	}
+	if math.IsInf(total, 0) { // The compensation is NaN.
+		return total, true
+	}
 	return total + lost, true
 }
 
@@ -160,9 +174,9 @@ func irate(w *window) (float64, bool) {
 		return 0, false
 	}
 	before, last := w.points[n-2], w.points[n-1]
-	grown := last.V
-	if grown >= before.V { // Otherwise the counter was reset.
-		grown -= before.V
+	grown := last.V - before.V
+	if last.V < before.V { // The counter was reset.
+		grown = last.V
 	}
 	return grown / (float64(last.T-before.T) / 1000), true
 }

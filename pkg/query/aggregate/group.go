@@ -59,6 +59,18 @@ func (g *group) value(step int) float64 {
 
 func absent(steps int) []float64 { return slices.Repeat([]float64{math.NaN()}, steps) }
 
+// Combine aggregates two values, of which either may be NaN. As in PromQL, [Min] and [Max] prefer a
+// number. For [Count] and [Avg], it adds the counts or sums.
+func (o Operator) Combine(a, b float64) float64 {
+	switch {
+	case o == Sum, o == Count, o == Avg:
+		return a + b
+	case a != a, o == Min && b < a, o == Max && b > a:
+		return b
+	}
+	return a
+}
+
 // Join aggregates values into the values of a group, step by step. NaN means no value. For [Avg],
 // it adds the sums.
 func (o Operator) Join(into, values []float64) {

@@ -108,9 +108,25 @@ func Points(dst []Point, s *query.Series, m model.Metric, resolution time.Durati
 	if Rare&(1<<m) == 0 {
 		return dst
 	}
-	fill := filler{slot: resolution.Milliseconds(), counter: m.Describe().Counter}
+	fill := Fill{Slot: resolution, Gap: rareSlots*resolution + resolution/2, After: rareSlots * resolution, Counter: m.Describe().Counter}
 	end := len(dst)
-	for _, next := range dst[begin:end] { // The result follows the measurements, and then replaces them.
+	return slices.Delete(fill.Append(dst, dst[begin:end]), begin, end) // The result follows the measurements, and then replaces them.
+}
+
+// A Fill describes the additional points of a series that is not measured in every slot.
+type Fill struct {
+	// Slot is the distance between the points. It must be at least a millisecond.
+	Slot time.Duration
+	// Gap is the longest time between two measurements that is filled, and After is the time that is
+	// filled after the last.
+	Gap, After time.Duration
+	Counter    bool
+}
+
+// Append appends the measurements and the additional points to dst.
+func (f Fill) Append(dst, measurements []Point) []Point {
+	fill := filler{slot: f.Slot.Milliseconds(), gap: f.Gap.Milliseconds(), reach: f.After.Milliseconds(), counter: f.Counter}
+	for _, next := range measurements {
 		if next.IsStale() {
 			dst = fill.after(dst, next.T)
 			fill.last = Point{}
@@ -120,19 +136,19 @@ func Points(dst []Point, s *query.Series, m model.Metric, resolution time.Durati
 		}
 		dst = append(dst, next)
 	}
-	return slices.Delete(fill.after(dst, math.MaxInt64), begin, end)
+	return fill.after(dst, math.MaxInt64)
 }
 
-// A filler creates the points that a rare metric lacks.
+// A filler creates the points of a [Fill].
 type filler struct {
-	slot         int64 // milliseconds
-	counter      bool
-	last, before Point // the last two measured points since a stale marker, or zero
+	slot, gap, reach int64 // milliseconds
+	counter          bool
+	last, before     Point // the last two measured points since a stale marker, or zero
 }
 
 // between appends the points between the last one and the next.
 func (f *filler) between(dst []Point, next Point) []Point {
-	if f.last.T == 0 || next.T-f.last.T > rareSlots*f.slot+f.slot/2 {
+	if f.last.T == 0 || next.T-f.last.T > f.gap {
 		return dst // a gap
 	}
 	rise := 0.0 // per millisecond
@@ -151,7 +167,7 @@ func (f *filler) after(dst []Point, end int64) []Point {
 	if f.counter {
 		rise = (f.last.V - f.before.V) / float64(f.last.T-f.before.T)
 	}
-	return f.fill(dst, rise, min(end, f.last.T+rareSlots*f.slot+1))
+	return f.fill(dst, rise, min(end, f.last.T+f.reach+1))
 }
 
 // fill appends a point for each slot after the last point and before end.

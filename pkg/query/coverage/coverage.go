@@ -108,6 +108,10 @@ type Coverage struct {
 	// objects are unknown. It is set only for queries that read states, and makes
 	// the coverage incomplete.
 	Unwatched []Unwatched
+	// Uncollected lists the periods of the queried range in which nodes that
+	// responded lack a source of labelled series that the query needs. It makes
+	// the coverage incomplete.
+	Uncollected []Uncollected
 	// KnownSince is the time since which the aggregator has a record of the
 	// cluster's nodes, in Unix seconds. A node that left earlier is not counted.
 	// It is set only if the queried range starts before it, and does not make the
@@ -126,8 +130,8 @@ type Coverage struct {
 }
 
 // HideNodes removes node names and per-node details, for a caller who may not see
-// nodes. The number of missing nodes, their outcomes, and the lost and unwatched periods
-// remain. It also applies to nodes that [Coverage.MarkMissing] adds later.
+// nodes. The number of missing nodes, their outcomes, and the lost, unwatched and uncollected
+// periods remain. It also applies to nodes that [Coverage.MarkMissing] adds later.
 func (c *Coverage) HideNodes() {
 	c.Unsupported = nil
 	if c.named != nil {
@@ -151,19 +155,24 @@ func (c *Coverage) HideNodes() {
 		c.Unwatched[i].Node = ""
 	}
 	c.Unwatched = MergeUnwatched(c.Unwatched)
+	c.Uncollected = slices.Clone(c.Uncollected)
+	for i := range c.Uncollected {
+		c.Uncollected[i].Node, c.Uncollected[i].Err = "", ""
+	}
+	c.Uncollected = MergeUncollected(c.Uncollected)
 }
 
 // Lacking returns the nodes that lack samples for some or all of the queried
 // range, except for those in Lost. A node may occur twice.
 func (c *Coverage) Lacking() []Missing { return slices.Concat(c.Missing, c.Behind, c.Gaps) }
 
-// Complete reports whether every expected node responded and nothing is lost or unwatched.
+// Complete reports whether every expected node responded and nothing is lost, unwatched or uncollected.
 func (c *Coverage) Complete() bool {
-	return len(c.Missing) == 0 && len(c.Lost) == 0 && len(c.Unwatched) == 0 && c.Answered >= c.Expected
+	return len(c.Missing) == 0 && len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 && c.Answered >= c.Expected
 }
 
-// Share returns the share of the expected nodes that responded and have no lost
-// or unwatched period, from 0 to 1.
+// Share returns the share of the expected nodes that responded and have no lost,
+// unwatched or uncollected period, from 0 to 1.
 func (c *Coverage) Share() float64 {
 	if c.Expected == 0 {
 		return 1
@@ -200,6 +209,8 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 	lostListed := min(len(lost), limit)
 	unwatched := MergeUnwatched(c.Unwatched)
 	unwatchedListed := min(len(unwatched), MaxListed)
+	uncollected := MergeUncollected(c.Uncollected)
+	uncollectedListed := min(len(uncollected), MaxListed)
 	out := struct {
 		Expected             int             `json:"expected"`
 		Asked                int             `json:"asked"`
@@ -221,11 +232,14 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		KnownSince           int64           `json:"knownSince,omitempty"`
 		Unwatched            []Unwatched     `json:"unwatched,omitempty"`
 		UnwatchedNotListed   int             `json:"unwatchedNotListed,omitempty"`
+		Uncollected          []Uncollected   `json:"uncollected,omitempty"`
+		UncollectedNotListed int             `json:"uncollectedNotListed,omitempty"`
 	}{
 		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps),
 		c.Unsupported[:min(len(c.Unsupported), MaxListed)], max(0, len(c.Unsupported)-MaxListed), c.LeftOut,
 		c.FromCopies, lost[:lostListed], len(lost) - lostListed, c.LostNodes(), c.KnownSince,
 		unwatched[:unwatchedListed], len(unwatched) - unwatchedListed,
+		uncollected[:uncollectedListed], len(uncollected) - uncollectedListed,
 	}
 	if len(rest) > 0 {
 		out.NotListed = map[Outcome]int{}

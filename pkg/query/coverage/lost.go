@@ -83,20 +83,23 @@ func (c *Coverage) lostNodes() map[string]bool {
 	return nodes
 }
 
-// Incomplete returns the number of nodes that lack samples or have a lost period, also after
-// [Coverage.HideNodes].
+// Incomplete returns the number of nodes that lack samples or have a lost or uncollected period, also
+// after [Coverage.HideNodes].
 func (c *Coverage) Incomplete() int {
 	nodes := c.lostNodes()
+	for _, u := range cmp.Or(c.named, c).Uncollected {
+		nodes[u.Node] = true
+	}
 	for _, m := range cmp.Or(c.named, c).Lacking() {
 		nodes[m.Node] = true
 	}
 	return len(nodes)
 }
 
-// Covered returns the number of expected nodes that responded in full and have no lost or
-// unwatched period.
+// Covered returns the number of expected nodes that responded in full and have no lost,
+// unwatched or uncollected period.
 func (c *Coverage) Covered() int {
-	if len(c.Lost)+len(c.Unwatched) == 0 {
+	if len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 {
 		return c.Answered
 	}
 	lost := c.lostNodes()
@@ -104,6 +107,9 @@ func (c *Coverage) Covered() int {
 		if u.Node != "" {
 			lost[u.Node] = true
 		}
+	}
+	for _, u := range cmp.Or(c.named, c).Uncollected {
+		lost[u.Node] = true
 	}
 	for _, m := range cmp.Or(c.named, c).Missing {
 		delete(lost, m.Node)

@@ -19,6 +19,7 @@ type Union struct {
 	missing, behind, gaps map[string]Missing
 	lost                  []Lost
 	unwatched             []Unwatched
+	uncollected           []Uncollected
 	fromCopies            int // the largest count
 	knownSince            int64
 	hidden                bool
@@ -39,6 +40,7 @@ func (u *Union) Add(c *Coverage) {
 		u.nodes[l.Node], u.lost = true, append(u.lost, l)
 	}
 	u.unwatched = append(u.unwatched, c.Unwatched...)
+	u.uncollected = append(u.uncollected, c.Uncollected...)
 	for _, node := range c.Nodes {
 		u.nodes[node] = true
 	}
@@ -56,8 +58,8 @@ func (u *Union) Add(c *Coverage) {
 }
 
 // Coverage returns the union, without Asked. The nodes that lack samples are sorted by name.
-// Each is in the first of Missing, Behind and Gaps that applies to it. Lost and unwatched periods
-// are merged.
+// Each is in the first of Missing, Behind and Gaps that applies to it. Lost, unwatched and
+// uncollected periods are merged.
 func (u *Union) Coverage() Coverage {
 	listed := map[string]bool{}
 	list := func(nodes map[string]Missing) (all []Missing) {
@@ -71,7 +73,7 @@ func (u *Union) Coverage() Coverage {
 	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
 	c.Answered, c.Nodes = c.Expected-len(c.Missing), slices.Collect(maps.Keys(u.nodes))
 	c.Lost, c.FromCopies, c.KnownSince = MergeLost(u.lost), u.fromCopies, u.knownSince
-	c.Unwatched = MergeUnwatched(u.unwatched)
+	c.Unwatched, c.Uncollected = MergeUnwatched(u.unwatched), MergeUncollected(u.uncollected)
 	if u.hidden {
 		c.HideNodes()
 	}

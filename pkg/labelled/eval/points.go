@@ -1,0 +1,69 @@
+package eval
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+// maxInterval is the longest interval of a source that is accepted from the network.
+const maxInterval = 24 * time.Hour
+
+// lifetime returns how long a point stands for a series that has no later one. It spans one failed reading.
+func lifetime(interval time.Duration) time.Duration { return interval * 5 / 2 }
+
+// Reach returns the longest time for which a point stands for its series, on a node with the given
+// sampling interval. Sources are read at least once a minute, or in every fourth slot.
+func Reach(resolution time.Duration) time.Duration { return lifetime(max(time.Minute, 4*resolution)) }
+
+// held returns the points with which a plain selector finds a series for the lifetime of each
+// measurement. If the lookback is shorter, it repeats the measurements. It may overwrite *buffer.
+func held(buffer *[]aggregate.Point, s *labelled.Series, lookback time.Duration) []aggregate.Point {
+	if lookback < time.Second || lookback >= lifetime(s.Interval) {
+		return s.Points
+	}
+	points, every := (*buffer)[:0], lookback.Milliseconds()
+	for i, p := range s.Points {
+		if points = append(points, p); p.IsStale() {
+			continue
+		}
+		end := p.T + lifetime(s.Interval).Milliseconds()
+		continues := i+1 < len(s.Points) && s.Points[i+1].T <= end
+		if continues {
+			end = s.Points[i+1].T
+		}
+		for t := p.T + every; t < end; t += every {
+			points = append(points, aggregate.Point{T: t, V: p.V})
+		}
+		if !continues {
+			points = aggregate.EndAt(points, end)
+		}
+	}
+	*buffer = points
+	return points
+}
+
+// filled returns the points for a range selector. If the window may hold fewer than two measurements,
+// the series gets a point in each slot, as by [aggregate.Points]. It may overwrite *buffer.
+func filled(buffer *[]aggregate.Point, s *labelled.Series, window, resolution time.Duration) []aggregate.Point {
+	if window >= lifetime(s.Interval) || s.Interval <= resolution || resolution < time.Millisecond {
+		return s.Points
+	}
+	family := labelled.FamilyOf(s.Labels.Get(nameLabel))
+	*buffer = aggregate.Fill{
+		Slot: resolution, Gap: lifetime(s.Interval), After: s.Interval + max(resolution, s.Interval/4),
+		Counter: family != nil && family.Type != labelled.Gauge,
+	}.Append((*buffer)[:0], s.Points)
+	return *buffer
+}
+
+// between returns the points from start through end.
+func between(points []aggregate.Point, start, end int64) []aggregate.Point {
+	byTime := func(p aggregate.Point, t int64) int { return cmp.Compare(p.T, t) }
+	from, _ := slices.BinarySearchFunc(points, start, byTime)
+	to, _ := slices.BinarySearchFunc(points, end+1, byTime)
+	return points[from:max(from, to)]
+}

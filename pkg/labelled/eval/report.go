@@ -1,0 +1,141 @@
+package eval
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// maxSources limits the sources of an operation or a report. It leaves room for later versions.
+const maxSources = 32
+
+// A Report describes the input from which a node computed its records.
+type Report struct {
+	// Period is the time that the report describes. It is a few minutes wider than the operations.
+	Period      period.Period         `json:"period"`
+	Collections []labelled.Collection `json:"collections,omitempty"`
+	// Sampled, Resolution and Copy are those of the [Node].
+	Sampled    period.Set    `json:"sampled,omitempty"`
+	Resolution time.Duration `json:"resolution"`
+	Copy       bool          `json:"copy,omitempty"`
+	// Skipped has the indexes of the operations that did not run, because of [Operation.OnlyEnabled].
+	Skipped []int `json:"skipped,omitempty"`
+}
+
+// An Outcome describes how the nodes have run an operation.
+type Outcome struct {
+	Coverage coverage.Coverage
+	// Disabled has the result of [Report.Disabled] for each node that has responded, unless it is empty.
+	// It names nodes even if the caller may not see them, and so does Skipped.
+	Disabled map[string]map[labelled.Source]period.Set
+	// Skipped lists the nodes that returned nothing because of [Operation.OnlyEnabled], sorted by name.
+	Skipped []string
+}
+
+// ParseReport decodes and validates a report from the network.
+func ParseReport(b []byte) (r Report, _ error) {
+	if err := json.Unmarshal(b, &r); err != nil {
+		return Report{}, fmt.Errorf("malformed report on its sources: %w", err)
+	}
+	valid := len(r.Collections) <= maxSources && r.Resolution >= 0 && r.Resolution <= maxInterval
+	r.Sampled = period.Of(r.Sampled...)
+	for i := range r.Collections {
+		c := &r.Collections[i]
+		valid = valid && c.Interval >= 0 && c.Interval <= maxInterval
+		c.Enabled, c.Stored = period.Of(c.Enabled...), period.Of(c.Stored...)
+		for metric, periods := range c.Dropped {
+			c.Dropped[metric] = period.Of(periods...)
+		}
+	}
+	if !valid {
+		return Report{}, errors.New("its report has too many sources, or an interval out of range")
+	}
+	return r, nil
+}
+
+func (r *Report) collection(source labelled.Source) labelled.Collection {
+	if i := slices.IndexFunc(r.Collections, func(c labelled.Collection) bool { return c.Source == source }); i >= 0 {
+		return r.Collections[i]
+	}
+	return labelled.Collection{}
+}
+
+// holes divides the time in p that a collection does not describe. uncopied is the end of a copy, whose
+// series arrive later than its other samples. In disabled, the source was off. Neither includes a hole
+// without samples, or one as short as a restart of the agent or as the wait for the next reading.
+func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncopied period.Set) {
+	for _, hole := range period.Of(r.Period).Subtract(c.Enabled) {
+		switch sampled := r.Sampled.Within(hole).Seconds(); {
+		case sampled == 0:
+		case len(c.Enabled) > 0 && sampled <= seconds(c.Interval*3/2+r.Resolution):
+		case len(c.Enabled) > 0 && r.Copy && hole.To == r.Period.To && sampled <= seconds(Reach(r.Resolution)):
+			uncopied = append(uncopied, hole)
+		default:
+			disabled = append(disabled, hole)
+		}
+	}
+	return disabled.Within(p), uncopied.Within(p)
+}
+
+// Disabled returns the time of an operation in which each of its sources was not enabled. It omits the
+// sources that were enabled whenever the node took samples.
+func (r *Report) Disabled(o *Operation) (all map[labelled.Source]period.Set) {
+	for _, source := range o.Sources {
+		if disabled, _ := r.holes(new(r.collection(source)), o.Period()); len(disabled) > 0 {
+			if all == nil {
+				all = map[labelled.Source]period.Set{}
+			}
+			all[source] = disabled
+		}
+	}
+	return all
+}
+
+// Uncollected returns the periods within served for which an operation lacks series of a node. whyOff
+// replaces the usual reason for a source that was not enabled, unless it is empty.
+func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOff string) (all []coverage.Uncollected) {
+	p := o.Period()
+	served = served.Within(p)
+	for _, source := range o.Sources {
+		add := func(periods period.Set, why, detail string) {
+			for _, q := range periods.Intersect(served) {
+				all = append(all, coverage.Uncollected{Source: string(source), Node: node, From: q.From, To: q.To, Why: why, Err: detail})
+			}
+		}
+		c := r.collection(source)
+		disabled, uncopied := r.holes(&c, p)
+		switch {
+		case o.Optional || len(disabled) == 0:
+		case whyOff != "":
+			add(disabled.Intersect(r.Sampled), whyOff, "")
+		default:
+			add(disabled.Intersect(r.Sampled), "the source was off, or its series were not kept; "+remedy(source), "")
+		}
+		add(uncopied.Intersect(r.Sampled), "the copy of the node's series ends earlier", "")
+		add(c.Enabled.Subtract(c.Stored), "the agent could not read or store the source", c.Why)
+		for _, metric := range slices.Sorted(maps.Keys(c.Dropped)) {
+			if labelled.FamilyOf(metric) != nil && o.Matchers.Match(nameLabel, metric) {
+				add(c.Dropped[metric], metric+" exceeded the agent's budget; see --max-series", "")
+			}
+		}
+	}
+	return all
+}
+
+// remedy returns how to turn on a source.
+func remedy(source labelled.Source) string {
+	switch source {
+	case labelled.Host:
+		return "turn on the component node-host"
+	case labelled.Cadvisor, labelled.Kubelet:
+		return "turn on the component kubelet-metrics"
+	}
+	return "start the agents with --sources=" + string(source)
+}

@@ -78,6 +78,10 @@ func (h *Holder) give(w http.ResponseWriter, r *http.Request, holder string) {
 	_ = control.SetReadDeadline(time.Time{})
 	if holder != h.cfg.Node {
 		h.managed.Store(true)
+	} else if want.Kind == store.KindSeries { // The next agent requests them only once.
+		flushing, cancel := context.WithTimeout(ctx, flushTimeout)
+		_ = h.series.Flush(flushing) // after a failure, the earlier version is still of use
+		cancel()
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set(resolutionHeader, strconv.Itoa(int(h.cfg.Resolution/time.Second)))

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/changelog"
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -41,7 +42,9 @@ type Config struct {
 	FS  vfs.FS
 	// Budget is the disk space for copies, in bytes.
 	Budget int64
-	Ring   *ring.Ring
+	// SeriesBudget is the disk space for the own node's labelled series, in bytes.
+	SeriesBudget int64
+	Ring         *ring.Ring
 	// Silence reports kubelet failures. It may be nil.
 	Silence peer.Silence
 	ID      *identity.Source
@@ -58,9 +61,10 @@ type Holder struct {
 	reg     prometheus.Registerer
 	metrics metrics
 	store   *store.Store
-	// own has the blocks of the own node's change log.
-	own     *store.Store
-	changes *changelog.Store
+	// own has the blocks of the own node's change log, and ownSeries those of its labelled series.
+	own, ownSeries *store.Store
+	changes        *changelog.Store
+	series         *series.Store
 
 	// transfers and follows have an element for each running transfer and each followed node.
 	transfers, follows chan struct{}
@@ -81,7 +85,7 @@ type Holder struct {
 	keptUntil map[string]time.Time // by node
 }
 
-// New opens the copies and the change log in the data directory. The caller must call [Holder.Close].
+// New opens the copies, the change log and the series in the data directory. The caller must call [Holder.Close].
 func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default
@@ -94,17 +98,22 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 		Dir: cfg.FS.PathJoin(cfg.Dir, "changes"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
 		Budget: changelog.Budget(cfg.Ring.MaxDisk()), Kind: changelog.Kind,
 	}, log)
+	ownSeries := store.Start(store.Config{
+		Dir: cfg.FS.PathJoin(cfg.Dir, "series"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
+		Budget: cfg.SeriesBudget, Kind: store.KindSeries,
+	}, log)
 	h := &Holder{
-		cfg: cfg, log: log, reg: reg, own: own,
+		cfg: cfg, log: log, reg: reg, own: own, ownSeries: ownSeries,
 		store: store.Open(store.Config{
 			Dir: cfg.FS.PathJoin(cfg.Dir, "copies"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
-			Budget: cfg.Budget, Own: own,
+			Budget: cfg.Budget, Own: []*store.Store{own, ownSeries},
 		}, log),
 		transfers: make(chan struct{}, maxTransfers), follows: make(chan struct{}, maxFollowed),
 		changed: make(chan struct{}, 1), released: make(chan struct{}),
 		tasks: map[string]*task{}, failures: map[string]string{}, followed: map[string]bool{}, keptUntil: map[string]time.Time{},
 	}
 	h.changes = changelog.New(changelog.Config{Node: cfg.Node, Retention: cfg.Retention, Sampled: cfg.Ring.Periods, Own: own, Copies: h.store}, log, reg)
+	h.series = series.New(series.Config{Node: cfg.Node, Retention: cfg.Retention, Sampled: cfg.Ring.Periods, Own: ownSeries, Copies: h.store}, log, reg)
 	h.release = sync.OnceFunc(func() { close(h.released) })
 	h.metrics = newMetrics(h, reg)
 	return h
@@ -118,6 +127,9 @@ func (h *Holder) History() peer.Ring {
 
 // Changes returns the change logs of the agent's own node and of its copies.
 func (h *Holder) Changes() *changelog.Store { return h.changes }
+
+// Series returns the labelled series of the agent's own node and of its copies.
+func (h *Holder) Series() *series.Store { return h.series }
 
 // Handler returns the peer API, which must be served with [identity.Source.MemberConfig]. debug
 // serves the debug pages. Handler registers metrics, so it can be called only once.
@@ -177,11 +189,16 @@ func (h *Holder) Run(ctx context.Context) {
 	}
 }
 
-// Close closes the copies and the change log. Call it after Run has returned and the server has stopped.
+// Close closes the copies, the change log and the series. Call it after Run has returned and the server has
+// stopped.
 func (h *Holder) Close() error {
-	closed := make(chan error, 1)
-	go func() { closed <- h.own.Close() }() // a hanging disk delays both
-	return errors.Join(h.store.Close(), <-closed)
+	closed := make(chan error, 2) // a hanging disk delays all three
+	go func() { closed <- h.own.Close() }()
+	go func() {
+		h.stopSeries(context.Background())
+		closed <- h.ownSeries.Close()
+	}()
+	return errors.Join(h.store.Close(), <-closed, <-closed)
 }
 
 // signal puts a token into a channel of capacity 1, unless there is one.

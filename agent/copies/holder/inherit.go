@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
 
@@ -26,8 +27,8 @@ func (h *Holder) serveHeld(w http.ResponseWriter) {
 	writeJSON(w, held)
 }
 
-// Inherit takes over the change log, the copies and the orders of the node's previous agent at address
-// ("host:port"). Call it after the handover of the ring, so that a restored copy fetches only what that
+// Inherit takes over the change log, the series, the copies and the orders of the node's previous agent at
+// address ("host:port"). Call it after the handover of the ring, so that a restored copy fetches only what that
 // lacks. It continues after a failed transfer and returns the first error. Aggregators repair missing
 // copies, and send the changes of the last minutes again.
 func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
@@ -43,11 +44,13 @@ func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
 	if err != nil {
 		return fmt.Errorf("list the copies: %w", err)
 	}
-	if err = h.own.Hold(h.cfg.Node, ""); err == nil {
-		err = h.fetch(ctx, h.own, predecessor, h.cfg.Node, "", nil)
-	}
-	if err != nil {
+	if err := h.inheritOwn(ctx, h.own, predecessor); err != nil {
 		failed = fmt.Errorf("take over the change log: %w", err)
+	}
+	if h.cfg.SeriesBudget > 0 { // before the copies, which aggregators repair
+		if err := h.inheritOwn(ctx, h.ownSeries, predecessor); err != nil && failed == nil {
+			failed = fmt.Errorf("take over the series: %w", err)
+		}
 	}
 	for _, order := range held {
 		if err := h.inherit(ctx, predecessor, order); err != nil && failed == nil {
@@ -55,6 +58,13 @@ func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
 		}
 	}
 	return failed
+}
+
+func (h *Holder) inheritOwn(ctx context.Context, into *store.Store, predecessor remote) error {
+	if err := into.Hold(h.cfg.Node, ""); err != nil {
+		return err
+	}
+	return h.fetch(ctx, into, predecessor, h.cfg.Node, "", nil)
 }
 
 func (h *Holder) inherit(ctx context.Context, predecessor remote, order copies.Hold) error {

@@ -11,6 +11,8 @@ const (
 	releaseTimeout = 18 * time.Second
 	// finishTimeout limits the time to send the last slot.
 	finishTimeout = time.Second
+	// flushTimeout limits the wait for the open block of series to be written.
+	flushTimeout = time.Second
 )
 
 // Managed reports whether aggregators place copies, as far as this agent can tell: it has received
@@ -36,10 +38,18 @@ func (h *Holder) AwaitRelease(ctx context.Context) {
 	}
 }
 
-// Finish closes the change log to updates, sends the last slot and the last changes to the followers,
-// and ends their streams. Call it after the sampler has stopped. It returns after a second or when ctx
-// is done at the latest.
+// stopSeries writes the last series. A failure does not delay or fail the shutdown, and the store logs it.
+func (h *Holder) stopSeries(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	_ = h.series.Stop(ctx)
+}
+
+// Finish closes the change log and the series to updates, sends the last slot, changes and series to the
+// followers, and ends their streams. Call it after the sampler and the collector have stopped. It returns
+// after two seconds or when ctx is done at the latest.
 func (h *Holder) Finish(ctx context.Context) {
+	h.stopSeries(ctx)
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
 	h.changes.Stop(ctx)

@@ -27,6 +27,8 @@ const (
 type state struct {
 	Grant         copies.Grant `json:"grant"`
 	EvictedBefore int64        `json:"evictedBefore,omitempty"`
+	// SeriesEvictedBefore applies only to [KindSeries], in addition to EvictedBefore.
+	SeriesEvictedBefore int64 `json:"seriesEvictedBefore,omitempty"`
 }
 
 // A nodeCopy lists the files of one node. Store.mu guards its variable fields.

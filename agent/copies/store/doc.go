@@ -4,8 +4,8 @@
 // # Files
 //
 // A copy is a directory of immutable files, one per block. Each has a kind. The kind "samples"
-// holds a [ring.Table]. The store keeps, sends and expires other kinds without decoding them. A second
-// store has the blocks of such a kind that the agent writes itself; see [Config.Own].
+// holds a [ring.Table]. The store keeps, sends and expires other kinds without decoding them. Further
+// stores have the blocks of such kinds that the agent writes itself; see [Config.Own].
 //
 //	.lock                  held by the process that uses the directory
 //	.tmp-N                 a file that is being written
@@ -30,6 +30,8 @@
 // limit. To make room, the store evicts the oldest blocks of all copies. The restored copy of the
 // agent's own node comes last. Evicted blocks are not fetched again until half of the budget is
 // free.
+//
+// Blocks of [KindSeries] are evicted before all others, and never displace another kind.
 //
 // # Concurrency
 //

@@ -29,7 +29,7 @@ func (s *Store) Put(ctx context.Context, id ID, payload []byte) error {
 		if c == nil {
 			return ErrNotHeld
 		}
-		if !s.makeRoom(c, id.To, diskSpace(f.size)) {
+		if !s.makeRoom(c, id, diskSpace(f.size)) {
 			return ErrNoRoom
 		}
 		s.sweep()
@@ -77,6 +77,41 @@ func (s *Store) Blocks(node, kind string) []ID {
 	return slices.DeleteFunc(s.ids(s.copyOf(node)), func(id ID) bool { return id.Kind != kind })
 }
 
+// Read calls read with the contents of a block, or of a later version of it, unless the block has expired.
+// It does not verify them. If read returns an error that wraps [ring.ErrDamaged], the block is deleted.
+func (s *Store) Read(node string, id ID, read func(in io.ReaderAt, size int64) error) error {
+	c := s.copyOf(node)
+	if c == nil {
+		return errDeleted
+	}
+	in, f, err := s.open(c, id)
+	if in == nil {
+		return err
+	}
+	defer in.Close()
+	watched := &watchedReader{in: in}
+	err = read(io.NewSectionReader(watched, headerSize, f.size-headerSize), f.size-headerSize)
+	if watched.failed || isDamage(err) || err == nil && !f.failing.IsZero() {
+		s.noteRead(c, f.path, err)
+	}
+	return err
+}
+
+// A watchedReader distinguishes the errors of a file from those of the code that reads it.
+type watchedReader struct {
+	in     io.ReaderAt
+	failed bool
+}
+
+func (r *watchedReader) ReadAt(b []byte, at int64) (int, error) {
+	n, err := r.in.ReadAt(b, at)
+	r.failed = r.failed || n < len(b)
+	return n, err
+}
+
+// IsGone reports whether an error of [Store.Read] means that the store no longer has the block.
+func IsGone(err error) bool { return isDamage(err) || errors.Is(err, errDeleted) }
+
 // Payload returns the contents of a block, or of a later version of it. It returns nil without an
 // error if the block is gone or damaged.
 func (s *Store) Payload(node string, id ID) ([]byte, error) {
@@ -86,7 +121,7 @@ func (s *Store) Payload(node string, id ID) ([]byte, error) {
 	}
 	var frame bytes.Buffer
 	switch err := s.sendFile(&frame, c, id); {
-	case isDamage(err) || errors.Is(err, errDeleted):
+	case IsGone(err):
 		return nil, nil
 	case err != nil || frame.Len() == 0:
 		return nil, err

@@ -120,7 +120,7 @@ func (in *receiver) wanted(id ID) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return id.To > max(s.horizon, c.EvictedBefore) && c.find(id) == nil
+	return id.To > max(s.horizon, c.EvictedBefore) && (!id.isSeries() || id.To > c.SeriesEvictedBefore) && c.find(id) == nil
 }
 
 // block stores a closed block, or skips it. It holds neither the block in memory, nor a lock while
@@ -128,16 +128,19 @@ func (in *receiver) wanted(id ID) bool {
 func (in *receiver) block(ctx context.Context, h *header) error {
 	s, c := in.store, in.copy
 	f := &file{ID: h.ID, size: headerSize + h.size}
-	var reserved int64
+	reserved, incoming := int64(0), &s.incoming
+	if f.isSeries() {
+		incoming = &s.incomingSeries
+	}
 	reserve := func(n int64) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.incoming += n - reserved
+		*incoming += n - reserved
 		reserved = n
 	}
 	defer reserve(0)
 	err := s.change(ctx, func() error {
-		if in.wanted(f.ID) && s.makeRoom(c, f.To, diskSpace(f.size)) {
+		if in.wanted(f.ID) && s.makeRoom(c, f.ID, diskSpace(f.size)) {
 			reserve(diskSpace(f.size))
 			s.sweep()
 		}
@@ -227,7 +230,7 @@ func (in *receiver) writeRecord(id ID, frame []byte) (err error) {
 		return fmt.Errorf("the open block is larger than %d MiB", maxPayload>>20)
 	}
 	need := diskSpace(size) - diskSpace(f.size)
-	if need > 0 && !s.makeRoom(c, id.To, need) {
+	if need > 0 && !s.makeRoom(c, id, need) {
 		return ErrNoRoom
 	}
 	s.sweep()

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxHave limits the files in a Want. It allows for 170 days of samples.
+	// maxHave limits the files in a Want. It allows for 170 days of samples, or 85 days with series.
 	maxHave = 1 << 14
 	// MaxWant is an upper bound on the size of a [Want] as JSON, in bytes.
 	MaxWant = maxHave * 128
@@ -27,6 +27,8 @@ type Want struct {
 	// After excludes the blocks that end at or before this time, in Unix seconds. The holder has
 	// expired or evicted them.
 	After int64 `json:"after,omitempty"`
+	// SeriesAfter is like After, but applies only to [KindSeries]. Older agents ignore it.
+	SeriesAfter int64 `json:"seriesAfter,omitempty"`
 	// Kind, if not empty, excludes the blocks of other kinds. Older agents ignore it.
 	Kind string `json:"kind,omitempty"`
 }
@@ -46,12 +48,12 @@ func ParseWant(text []byte) (w Want, err error) {
 // the blocks of the ring and of [Config.Own].
 func (s *Store) Want(node string) Want {
 	w := Want{Have: slices.Concat(s.ids(s.copyOf(node)), s.ringIDs(node), s.ownIDs(node)), Kind: s.cfg.Kind}
-	w.Have = w.Have[max(0, len(w.Have)-maxHave):]
+	w.limit()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.After = s.horizon
 	if c := s.copies[node]; c != nil {
-		w.After = max(w.After, c.EvictedBefore)
+		w.After, w.SeriesAfter = max(w.After, c.EvictedBefore), max(w.SeriesAfter, c.SeriesEvictedBefore)
 	}
 	return w
 }
@@ -80,11 +82,18 @@ func (s *Store) ringIDs(node string) (ids []ID) {
 }
 
 // ownIDs lists the blocks of [Config.Own] if node is the agent's own.
-func (s *Store) ownIDs(node string) []ID {
-	if own := s.cfg.Own; own != nil && node == s.cfg.Node {
-		return own.ids(own.copyOf(node))
+func (s *Store) ownIDs(node string) (ids []ID) {
+	for _, own := range s.ownStores(node) {
+		ids = append(ids, own.ids(own.copyOf(node))...)
 	}
-	return nil
+	return ids
+}
+
+func (s *Store) ownStores(node string) []*Store {
+	if node != s.cfg.Node {
+		return nil
+	}
+	return s.cfg.Own
 }
 
 // Send writes the wanted part of a node's history to w, for [Store.Receive]. The history of the
@@ -99,7 +108,7 @@ func (s *Store) Send(ctx context.Context, w io.Writer, node string, want Want, f
 	if node != s.cfg.Node && s.copyOf(node) == nil {
 		return ErrNotHeld
 	}
-	out := &sender{store: s, w: w, node: node, after: want.After, kind: want.Kind, has: map[ID]int64{}}
+	out := &sender{store: s, w: w, node: node, after: want.After, seriesAfter: want.SeriesAfter, kind: want.Kind, has: map[ID]int64{}}
 	for _, id := range want.Have {
 		out.sent(id)
 	}
@@ -114,14 +123,14 @@ func (s *Store) Send(ctx context.Context, w io.Writer, node string, want Want, f
 
 // A sender is the state of one call of Send.
 type sender struct {
-	store    *Store
-	w        io.Writer
-	node     string
-	after    int64
-	kind     string
-	has      map[ID]int64   // the end of each block that the holder has, by its ID without the end
-	follower *ring.Follower // nil unless the holder follows
-	wake     <-chan struct{}
+	store              *Store
+	w                  io.Writer
+	node               string
+	after, seriesAfter int64
+	kind               string
+	has                map[ID]int64   // the end of each block that the holder has, by its ID without the end
+	follower           *ring.Follower // nil unless the holder follows
+	wake               <-chan struct{}
 }
 
 func (o *sender) sent(id ID) {
@@ -133,7 +142,7 @@ func (o *sender) sent(id ID) {
 func (o *sender) wanted(id ID) bool {
 	to := id.To
 	id.To = 0
-	return to > o.after && to > o.has[id] && (o.kind == "" || o.kind == id.Kind)
+	return to > o.after && (!id.isSeries() || to > o.seriesAfter) && to > o.has[id] && (o.kind == "" || o.kind == id.Kind)
 }
 
 func (o *sender) run(ctx context.Context) error {
@@ -160,12 +169,12 @@ func (o *sender) run(ctx context.Context) error {
 	}
 }
 
-// files writes the wanted blocks among own and those of the copy, newest first. New records take
-// precedence.
+// files writes the wanted blocks among own and those of the copy, newest first and series last. New
+// records take precedence.
 func (o *sender) files(ctx context.Context, own []ID) error {
 	c := o.store.copyOf(o.node)
 	ids := slices.DeleteFunc(append(o.store.ids(c), own...), func(id ID) bool { return !o.wanted(id) })
-	slices.SortStableFunc(ids, func(a, b ID) int { return cmp.Compare(b.To, a.To) })
+	slices.SortStableFunc(ids, func(a, b ID) int { return cmp.Or(seriesLast(a, b), cmp.Compare(b.To, a.To)) })
 	for _, id := range ids {
 		if err := cmp.Or(ctx.Err(), o.records()); err != nil {
 			return err
@@ -190,8 +199,17 @@ func (o *sender) files(ctx context.Context, own []ID) error {
 // ownFiles writes the wanted blocks of [Config.Own], newest first. It skips a block that cannot be
 // read until its next call, so that a failing disk does not interrupt the samples.
 func (o *sender) ownFiles() error {
-	own := o.store.cfg.Own
-	for _, id := range slices.Backward(o.store.ownIDs(o.node)) {
+	for _, own := range o.store.ownStores(o.node) {
+		if err := o.filesOf(own); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *sender) filesOf(own *Store) error {
+	c := own.copyOf(o.node)
+	for _, id := range slices.Backward(own.ids(c)) {
 		if !o.wanted(id) {
 			continue
 		}
@@ -199,7 +217,7 @@ func (o *sender) ownFiles() error {
 			return err
 		}
 		var frame bytes.Buffer
-		if c := own.copyOf(o.node); c == nil || own.sendFile(&frame, c, id) != nil {
+		if own.sendFile(&frame, c, id) != nil {
 			continue
 		}
 		if _, err := o.w.Write(frame.Bytes()); err != nil {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
@@ -29,6 +30,13 @@ func (s *Store) Expire(before int64) {
 	s.expire()
 }
 
+// Horizon returns the time at or before which blocks have expired, in Unix seconds.
+func (s *Store) Horizon() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.horizon
+}
+
 // expire deletes expired blocks, and the copies that are no longer needed. It measures time with
 // the monotonic clock, so a jump of the wall clock deletes nothing. The caller holds s.mu.
 func (s *Store) expire() {
@@ -39,6 +47,9 @@ func (s *Store) expire() {
 		expired := s.remove(c, func(f *file) bool { return f.To <= s.horizon && !f.receiving })
 		if c.EvictedBefore != 0 && c.EvictedBefore <= s.horizon {
 			c.EvictedBefore, c.unsaved = 0, true
+		}
+		if c.SeriesEvictedBefore != 0 && c.SeriesEvictedBefore <= s.horizon {
+			c.SeriesEvictedBefore, c.unsaved = 0, true
 		}
 		if len(c.files) == 0 && c.receivers == 0 && c.EvictedBefore == 0 && (expired || time.Since(c.heldAt) > copies.FetchFor) {
 			s.drop(c)
@@ -66,30 +77,37 @@ func (s *Store) measure() {
 	}
 }
 
-// makeRoom evicts blocks until need more bytes fit, for a block of c that ends at the time to. It
-// returns false if that block is the one to evict. The caller runs in change.
-func (s *Store) makeRoom(c *nodeCopy, to, need int64) bool {
+// makeRoom evicts blocks until need more bytes fit, for the block id of c. It returns false if that block is
+// the one to evict. The caller runs in change.
+func (s *Store) makeRoom(c *nodeCopy, id ID, need int64) bool {
 	s.measure()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// No ring is larger than this. So a faulty source cannot displace all other copies.
+	perCopy, incoming := s.cfg.Ring.MaxDisk(), s.incoming
+	if s.cfg.Kind != "" {
+		perCopy = s.cfg.Budget
+	}
+	if id.isSeries() {
+		incoming += s.incomingSeries
+	}
 	for {
 		var from *nodeCopy
-		var oldest *file
+		var first *file
 		switch {
-		case need > min(s.limit, s.cfg.Ring.MaxDisk()):
-		case c.bytes+need > s.cfg.Ring.MaxDisk():
-			// No ring is that large. So a faulty source cannot displace all other copies.
-			from, oldest = c, c.oldest()
-		case s.used()+s.incoming+need > s.limit:
-			from, oldest = s.victim()
+		case need > min(s.limit, perCopy):
+		case c.bytes+need > perCopy:
+			from, first = c, c.victim()
+		case s.used()+incoming+need > s.limit:
+			from, first = s.victim()
 		default:
 			return true
 		}
-		if oldest == nil || s.evictsFirst(c, to, from, oldest.To) {
-			s.evict(c, to)
+		if first == nil || s.evictsFirst(c, id, from, first.ID) {
+			s.evict(c, id)
 			return false
 		}
-		s.evict(from, oldest.To)
+		s.evict(from, first.ID)
 	}
 }
 
@@ -104,56 +122,69 @@ func (s *Store) enforceLimit() {
 		if f == nil {
 			return
 		}
-		s.evict(c, f.To)
+		s.evict(c, f.ID)
 	}
-	if s.limit-s.used() <= s.cfg.Budget/2 {
-		return
+	free, series := s.limit-s.used(), int64(0)
+	for _, c := range s.copies {
+		series += c.seriesBytes()
 	}
 	for _, c := range s.copies {
-		if c.EvictedBefore != 0 && c.bytes < s.cfg.Ring.MaxDisk()/2 && time.Since(c.evictedAt) >= refetchAfter {
-			c.EvictedBefore, c.unsaved = 0, true
-			c.losses++
+		refetch := func(before *int64, free, size int64) {
+			if *before != 0 && free > s.cfg.Budget/2 && size < s.cfg.Ring.MaxDisk()/2 && time.Since(c.evictedAt) >= refetchAfter {
+				*before, c.unsaved = 0, true
+				c.losses++
+			}
+		}
+		refetch(&c.EvictedBefore, free+series, c.bytes-c.seriesBytes())
+		if s.cfg.Kind == "" { // The agent's own blocks do not come back.
+			refetch(&c.SeriesEvictedBefore, free, c.bytes)
 		}
 	}
 }
 
-// oldest returns the file that ends first, or nil.
-func (c *nodeCopy) oldest() (oldest *file) {
+// victim returns the next file of c to evict, or nil: the series or else the file that ends first.
+func (c *nodeCopy) victim() (first *file) {
 	for _, f := range c.files {
-		if oldest != nil && f.From >= oldest.To {
-			break
-		}
-		if oldest == nil || f.To < oldest.To {
-			oldest = f
+		if first == nil || cmp.Or(seriesLast(first.ID, f.ID), cmp.Compare(f.To, first.To)) < 0 {
+			first = f
 		}
 	}
-	return oldest
+	return first
 }
 
 // victim returns the next file to evict, or nil. The caller holds s.mu.
-func (s *Store) victim() (from *nodeCopy, oldest *file) {
+func (s *Store) victim() (from *nodeCopy, first *file) {
 	for _, c := range s.copies {
-		if f := c.oldest(); f != nil && (oldest == nil || s.evictsFirst(c, f.To, from, oldest.To)) {
-			from, oldest = c, f
+		if f := c.victim(); f != nil && (first == nil || s.evictsFirst(c, f.ID, from, first.ID)) {
+			from, first = c, f
 		}
 	}
-	return from, oldest
+	return from, first
 }
 
-// evictsFirst reports whether a block of a is evicted before a block of b, given their ends.
-func (s *Store) evictsFirst(a *nodeCopy, aTo int64, b *nodeCopy, bTo int64) bool {
+// evictsFirst reports whether the block aID of a is evicted before the block bID of b.
+func (s *Store) evictsFirst(a *nodeCopy, aID ID, b *nodeCopy, bID ID) bool {
+	if aID.isSeries() != bID.isSeries() {
+		return aID.isSeries()
+	}
 	if own := s.cfg.Node; (a.node == own) != (b.node == own) {
 		return b.node == own
 	}
-	return aTo < bTo || aTo == bTo && a.node <= b.node
+	return aID.To < bID.To || aID.To == bID.To && a.node <= b.node
 }
 
-// evict deletes the blocks of c that end at or before the time to. The caller holds s.mu.
-func (s *Store) evict(c *nodeCopy, to int64) {
+// evict deletes the blocks of c that end no later than id. If that is a block of series, it deletes only
+// series. The caller holds s.mu.
+func (s *Store) evict(c *nodeCopy, id ID) {
+	c.evictedAt, c.unsaved = time.Now(), true
+	s.wakeUp()
+	if id.isSeries() {
+		s.evictSeries(c, id.To)
+		return
+	}
 	if c.EvictedBefore == 0 {
 		s.log.Warn("no room: the oldest blocks are evicted", "dir", s.cfg.Dir, "node", c.node, "budget", s.cfg.Budget, "usable", s.limit)
 	}
-	c.EvictedBefore, c.evictedAt, c.unsaved = max(c.EvictedBefore, to), time.Now(), true
-	s.remove(c, func(f *file) bool { return f.To <= to })
-	s.wakeUp()
+	c.EvictedBefore = max(c.EvictedBefore, id.To)
+	s.remove(c, func(f *file) bool { return f.To <= id.To })
 }

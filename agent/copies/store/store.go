@@ -52,9 +52,9 @@ type Config struct {
 	Retention time.Duration
 	// Kind, if not empty, is the only kind of block that the store fetches.
 	Kind string
-	// Own is a second store, for the blocks that the agent writes itself; see [Store.Put]. They are sent
-	// with the ring's, and are not restored. It may be nil.
-	Own *Store
+	// Own lists the stores of the blocks that the agent writes itself; see [Store.Put]. Those blocks are sent
+	// after the ring's, in this order, and are not restored.
+	Own []*Store
 }
 
 // A Store holds copies. Its own goroutine reads the directory, and then deletes files and saves
@@ -70,12 +70,13 @@ type Store struct {
 	disk   chan struct{}
 	serial atomic.Uint64 // the last number in the name of a log or a temporary file
 
-	mu       sync.Mutex
-	err      error // the reason why the directory is not in use
-	copies   map[string]*nodeCopy
-	garbage  []string // paths to delete
-	limit    int64    // the budget, or less if the file system is nearly full
-	incoming int64    // bytes reserved for files that are being received
+	mu      sync.Mutex
+	err     error // the reason why the directory is not in use
+	copies  map[string]*nodeCopy
+	garbage []string // paths to delete
+	limit   int64    // the budget, or less if the file system is nearly full
+	// incoming and incomingSeries are the bytes reserved for files that are being received.
+	incoming, incomingSeries int64
 	// expireBefore is the last argument of Expire, in Unix seconds, and expireAt the time of that call.
 	expireBefore int64
 	expireAt     time.Time
@@ -90,7 +91,7 @@ type Store struct {
 func Open(cfg Config, log *slog.Logger) *Store {
 	s := Start(cfg, log)
 	deadline := time.After(diskWait)
-	for next := s; next != nil; next = next.cfg.Own {
+	for _, next := range append([]*Store{s}, cfg.Own...) {
 		select {
 		case <-next.ready:
 		case <-deadline:
@@ -202,7 +203,8 @@ func (s *Store) drop(c *nodeCopy) {
 	s.wakeUp()
 }
 
-// Copies describes the copies, sorted by node. It leaves Following, Kept and Error unset.
+// Copies describes the copies, sorted by node. It leaves Following, Kept and Error unset. The sizes omit
+// series, because their room is available for other copies.
 func (s *Store) Copies() []copies.Copy {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -210,7 +212,7 @@ func (s *Store) Copies() []copies.Copy {
 	for _, node := range slices.Sorted(maps.Keys(s.copies)) {
 		c := s.copies[node]
 		all = append(all, copies.Copy{
-			Node: node, History: copies.History{Periods: ring.PeriodsOf(c.blocks()), Bytes: c.bytes},
+			Node: node, History: copies.History{Periods: ring.PeriodsOf(c.blocks()), Bytes: c.bytes - c.seriesBytes()},
 			Grant: c.Grant, Namespaces: slices.Sorted(maps.Keys(c.namespaces)), EvictedBefore: c.EvictedBefore,
 		})
 	}

@@ -1,0 +1,232 @@
+package series
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+const (
+	// margin is how far the contents of a block may lie outside the period of its ID, in seconds.
+	margin = maxLate + block.MaxSkew
+	// maxPeriods limits the periods in the records that one query holds in memory. A block without failures
+	// has two for each source.
+	maxPeriods = 1 << 19
+
+	whyPaused = "the agent was restarting, or stopped before it had stored the series"
+	whyLost   = "the series were damaged, or deleted for lack of room; see --max-series-disk and --max-copies-disk"
+)
+
+var errTooLong = errors.New("the period has too many blocks of series; select a shorter one")
+
+// Reader returns the series of a node: the agent's own, including restored blocks, or one of which it has a
+// copy. Any other node has no series and no collections. The reader always has the store's current contents.
+func (s *Store) Reader(node string) labelled.Reader {
+	return &reader{store: s, node: node, maxGathered: maxGathered}
+}
+
+type reader struct {
+	store       *Store
+	node        string
+	maxGathered int
+}
+
+// A location is where a version of a block is. Only one of open, payload and files is set.
+type location struct {
+	id      store.ID
+	open    *block.Builder
+	payload []byte
+	files   *store.Store
+}
+
+// contents is an open or an encoded block.
+type contents interface {
+	Records() []block.Record
+	Select(*block.Filter, func(block.Series)) error
+}
+
+// blocks lists the longest version of each block, sorted by start.
+func (r *reader) blocks() (all []location) {
+	s, stores := r.store, []*store.Store{r.store.cfg.Copies}
+	if r.node == s.cfg.Node { // Other nodes in the own store came with the disk.
+		stores = []*store.Store{s.cfg.Own, s.cfg.Copies}
+		s.mu.RLock() // Memory comes first, because blocks move from there to the disk.
+		if s.open != nil {
+			all = append(all, location{id: s.open.id, open: s.open.Builder})
+		}
+		for _, b := range s.waiting {
+			all = append(all, location{id: b.id, payload: b.payload})
+		}
+		s.mu.RUnlock()
+	}
+	for _, files := range stores {
+		for _, id := range files.Blocks(r.node, store.KindSeries) {
+			all = append(all, location{id: id, files: files})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b location) int {
+		return cmp.Or(cmp.Compare(a.id.From, b.id.From), cmp.Compare(a.id.Seq, b.id.Seq), cmp.Compare(b.id.To, a.id.To))
+	})
+	return slices.CompactFunc(all, func(a, b location) bool { return a.id.From == b.id.From && a.id.Seq == b.id.Seq })
+}
+
+// read calls f with a block, unless that has expired or has an unknown format. The error wraps
+// [ring.ErrDamaged] if the block was damaged, and is now deleted.
+func (r *reader) read(ctx context.Context, at location, f func(contents) error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	decode := func(in io.ReaderAt, size int64) error {
+		b, err := block.Open(in, size)
+		if err == nil {
+			err = f(b)
+		}
+		switch {
+		case errors.Is(err, block.ErrFormat):
+			r.store.metrics.invalid.Inc()
+			return nil
+		case errors.Is(err, block.ErrInvalid):
+			r.store.metrics.invalid.Inc()
+			return fmt.Errorf("%w: %w", ring.ErrDamaged, err)
+		}
+		return err
+	}
+	switch {
+	case at.files != nil:
+		return at.files.Read(r.node, at.id, decode)
+	case at.open == nil:
+		return decode(bytes.NewReader(at.payload), int64(len(at.payload)))
+	}
+	r.store.mu.RLock()
+	defer r.store.mu.RUnlock()
+	return f(at.open)
+}
+
+// A record is that of one source in one block.
+type record struct {
+	block.Record
+	id store.ID
+	// hidden is the part of Stored that a later block has too. It is set by hideOverlaps.
+	hidden period.Set
+}
+
+// records holds the records that a query has read.
+type records struct {
+	bySource map[labelled.Source][]*record
+	periods  int
+}
+
+// add adds the records of a block, and returns them.
+func (rs *records) add(id store.ID, c contents) (added []*record, err error) {
+	if rs.bySource == nil {
+		rs.bySource = map[labelled.Source][]*record{}
+	}
+	for _, r := range c.Records() {
+		rs.periods += len(r.Enabled) + len(r.Stored) + len(r.Dropped)
+		for _, set := range r.Dropped {
+			rs.periods += len(set)
+		}
+		added = append(added, &record{Record: r, id: id})
+		rs.bySource[r.Source] = append(rs.bySource[r.Source], added[len(added)-1])
+	}
+	if rs.periods > maxPeriods {
+		return nil, errTooLong
+	}
+	return added, nil
+}
+
+// hideOverlaps leaves each interval of a source to the last block that has it. It sorts the records, with
+// the last one first.
+func (rs *records) hideOverlaps() {
+	for _, all := range rs.bySource {
+		slices.SortStableFunc(all, func(a, b *record) int { return cmp.Compare(b.id.Seq, a.id.Seq) })
+		var later period.Set
+		for _, r := range all {
+			r.hidden, later = r.Stored.Intersect(later), later.Union(r.Stored)
+		}
+	}
+}
+
+// Collections implements [labelled.Reader].
+func (r *reader) Collections(ctx context.Context, p period.Period) (all []labelled.Collection, err error) {
+	var rs records
+	for _, at := range r.blocks() {
+		if at.id.To+margin+maxPause <= p.From {
+			continue
+		}
+		err := r.read(ctx, at, func(c contents) error {
+			_, err := rs.add(at.id, c)
+			return err
+		})
+		if err != nil && !store.IsGone(err) {
+			return nil, fmt.Errorf("read the series of %s: %w", r.node, err)
+		}
+		if at.id.From-margin-maxPause >= p.To { // The first block after p reports whether earlier ones are lost.
+			break
+		}
+	}
+	rs.hideOverlaps()
+	horizon := r.store.cfg.Copies.Horizon()
+	if r.node == r.store.cfg.Node {
+		horizon = r.store.cfg.Own.Horizon()
+	}
+	for _, source := range slices.Sorted(maps.Keys(rs.bySource)) {
+		if c := collection(rs.bySource[source], p, horizon); len(c.Enabled) > 0 {
+			all = append(all, c)
+		}
+	}
+	return all, nil
+}
+
+// collection merges the records of a source. Blocks that end before horizon have expired, and are not lost.
+func collection(all []*record, p period.Period, horizon int64) labelled.Collection {
+	c := labelled.Collection{Source: all[0].Source}
+	var running period.Set
+	for _, r := range all {
+		c.Stored = c.Stored.Union(r.Stored.Within(p))
+		running = running.Union(r.Enabled).Union(period.Set{{From: max(r.Since, horizon), To: r.Enabled.Bounds().To}})
+		if c.Interval == 0 && len(r.Enabled.Within(p)) > 0 {
+			c.Interval = r.Interval
+		}
+		for metric, set := range r.Dropped {
+			if set = set.Subtract(r.hidden).Within(p); len(set) == 0 {
+				continue
+			}
+			if c.Dropped == nil {
+				c.Dropped = map[string]period.Set{}
+			}
+			c.Dropped[metric] = c.Dropped[metric].Union(set)
+		}
+	}
+	var pauses period.Set
+	for i := 1; i < len(running); i++ {
+		if pause := (period.Period{From: running[i-1].To, To: running[i].From}); pause.To-pause.From <= maxPause {
+			pauses = append(pauses, pause)
+		}
+	}
+	c.Interval, c.Enabled = cmp.Or(c.Interval, all[0].Interval), running.Union(pauses).Within(p)
+
+	if missing := c.Enabled.Subtract(c.Stored); len(missing) > 0 {
+		last := period.Set{{From: missing.Bounds().To - 1, To: missing.Bounds().To}}
+		switch i := slices.IndexFunc(all, func(r *record) bool { return r.Enabled.Contains(last) }); {
+		case i >= 0:
+			c.Why = all[i].Why
+		case pauses.Contains(last):
+			c.Why = whyPaused
+		case !slices.ContainsFunc(all, func(r *record) bool { return period.Of(r.Enabled.Bounds()).Contains(last) }):
+			c.Why = whyLost
+		}
+	}
+	return c
+}

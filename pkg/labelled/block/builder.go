@@ -1,0 +1,202 @@
+package block
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+const (
+	// MaxSkew is how far the time of a sample may lie outside the period of its batch, in seconds. cAdvisor's
+	// samples are usually less than 20 s old.
+	MaxSkew = 120
+	// maxLabelBytes limits the names and values of a series' labels.
+	maxLabelBytes = 4 << 10
+	// A block is full with maxChunkBytes of points, which is half the limit of a file, or with maxEnded series
+	// that have ended. The collector's budget limits the other series.
+	maxChunkBytes, maxEnded = 8 << 20, 5000
+
+	metricLabel = "__name__"
+)
+
+// A Builder is an open block. The zero value is empty. Only its methods that do not add may run
+// concurrently.
+type Builder struct {
+	records    []Record
+	sections   map[sectionKey]map[labels.Labels]*openSeries
+	batches    int // the number of the current batch
+	series     int
+	ended      int
+	chunkBytes int
+}
+
+type sectionKey struct {
+	metric string
+	source labelled.Source
+}
+
+type openSeries struct {
+	chunk    *chunkenc.XORChunk
+	appender chunkenc.Appender
+	last     int64 // the time of the last point, in Unix milliseconds
+	seen     int   // the number of the last batch that had the series; 0 if it has ended
+}
+
+// Accepts reports whether a batch can be added: the block is not full, and the batch follows the previous
+// one of its source and has the same interval.
+func (b *Builder) Accepts(batch *labelled.Batch) bool {
+	if b.chunkBytes >= maxChunkBytes || b.ended >= maxEnded {
+		return false
+	}
+	r := b.record(batch.Source)
+	return r == nil || r.Interval == intervalOf(batch) && r.Enabled.Bounds().To <= batch.Period.From
+}
+
+func intervalOf(batch *labelled.Batch) time.Duration {
+	return time.Duration(batch.Period.To-batch.Period.From) * time.Second
+}
+
+func (b *Builder) record(source labelled.Source) *Record {
+	if i := slices.IndexFunc(b.records, func(r Record) bool { return r.Source == source }); i >= 0 {
+		return &b.records[i]
+	}
+	return nil
+}
+
+// Add adds a batch that the block accepts. since is the value of [Record.Since]. A sample adds no point if it
+// is not newer than the last one of its series, or if it exceeds [MaxSkew]. A metric with labels that are too
+// long counts as dropped.
+func (b *Builder) Add(batch *labelled.Batch, since int64) {
+	r, during := b.record(batch.Source), period.Set{batch.Period}
+	if r == nil {
+		b.records = append(b.records, Record{Collection: labelled.Collection{Source: batch.Source, Interval: intervalOf(batch)}, Since: since})
+		r = b.record(batch.Source)
+	}
+	r.Enabled = r.Enabled.Union(during)
+	if batch.Err != nil {
+		r.Why = shorten(batch.Err.Error())
+		return
+	}
+	now, dropped := inspect(batch)
+	b.batches++
+	for _, sample := range batch.Samples {
+		key := sectionKey{sample.Labels.Get(metricLabel), batch.Source}
+		if dropped[key.metric] {
+			continue
+		}
+		s := b.sections[key][sample.Labels]
+		if s == nil {
+			s = b.newSeries(key, sample.Labels)
+			if end, ok := r.EndOf(key.metric); ok && end < sample.T { // it may have begun in an earlier block
+				b.add(s, Stale(end))
+			}
+		}
+		s.seen = b.batches
+		if sample.T >= (batch.Period.From-MaxSkew)*1000 && sample.T < (batch.Period.To+MaxSkew)*1000 {
+			b.add(s, aggregate.Point{T: sample.T, V: sample.V})
+		}
+	}
+	b.endMissing(batch.Source, dropped, now)
+
+	if len(r.Stored) == 0 {
+		r.First = now
+	}
+	r.Stored = r.Stored.Union(during)
+	for metric := range dropped {
+		if r.Dropped == nil {
+			r.Dropped = map[string]period.Set{}
+		}
+		r.Dropped[metric] = r.Dropped[metric].Union(during)
+	}
+}
+
+// inspect returns the time of a batch, which is that of its newest sample, and the metrics to leave out.
+func inspect(batch *labelled.Batch) (now int64, dropped map[string]bool) {
+	now, dropped = batch.Period.From*1000, map[string]bool{}
+	for _, metric := range batch.Dropped {
+		dropped[metric] = true
+	}
+	for _, sample := range batch.Samples {
+		now = max(now, sample.T)
+		if sample.Labels.ByteSize() > maxLabelBytes {
+			dropped[sample.Labels.Get(metricLabel)] = true
+		}
+	}
+	return min(now, batch.Period.To*1000-1), dropped
+}
+
+func (b *Builder) newSeries(key sectionKey, ls labels.Labels) *openSeries {
+	if b.sections == nil {
+		b.sections = map[sectionKey]map[labels.Labels]*openSeries{}
+	}
+	if b.sections[key] == nil {
+		b.sections[key] = map[labels.Labels]*openSeries{}
+	}
+	s := &openSeries{chunk: chunkenc.NewXORChunk(), last: math.MinInt64}
+	s.appender, _ = s.chunk.Appender() // cannot fail for an empty chunk
+	b.sections[key][ls] = s
+	b.series++
+	return s
+}
+
+func (b *Builder) add(s *openSeries, p aggregate.Point) {
+	if p.T <= s.last {
+		return
+	}
+	before := len(s.chunk.Bytes())
+	s.appender.Append(0, p.T, p.V)
+	s.last = p.T
+	b.chunkBytes += len(s.chunk.Bytes()) - before
+}
+
+// endMissing ends the series of a source that the current batch lacks.
+func (b *Builder) endMissing(source labelled.Source, dropped map[string]bool, now int64) {
+	for key, section := range b.sections {
+		if key.source != source || dropped[key.metric] {
+			continue
+		}
+		for _, s := range section {
+			if s.seen != 0 && s.seen != b.batches {
+				b.add(s, Stale(max(now, s.last+1)))
+				s.seen = 0
+				b.ended++
+			}
+		}
+	}
+}
+
+// Len returns the number of series.
+func (b *Builder) Len() int { return b.series }
+
+// Records returns a copy of the records.
+func (b *Builder) Records() []Record {
+	records := slices.Clone(b.records)
+	for i := range records {
+		records[i].Dropped = maps.Clone(records[i].Dropped)
+	}
+	return records
+}
+
+// Select calls yield for each series that f selects, in no particular order. The chunk is valid during the
+// call. The error is always nil.
+func (b *Builder) Select(f *Filter, yield func(Series)) error {
+	for key, section := range b.sections {
+		if !f.matchesMetric(key.metric) {
+			continue
+		}
+		for ls, s := range section {
+			if f.matches(ls.Get) {
+				yield(Series{Metric: key.metric, Labels: ls, Source: key.source, Chunk: s.chunk.Bytes()})
+			}
+		}
+	}
+	return nil
+}

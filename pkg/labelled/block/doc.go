@@ -1,0 +1,27 @@
+// Package block encodes the labelled series that a node collected in up to 15 minutes.
+//
+// A [Builder] holds an open block in memory, and a [Block] reads an encoded one. A block depends on no
+// other block.
+//
+// # Format 1
+//
+//	block   = byte(format) part(head) part(index) part(section)…
+//	part(x) = uint32(length) uint32(CRC-32C) snappy(x)
+//	head    = a JSON list of [Record], one for each source
+//	index   = uvarint(count) string… entry…
+//	entry   = symbol(metric) symbol(source) uvarint(length of the section's part)
+//	section = series…
+//	series  = uvarint(count) (symbol(name) symbol(value))… string(chunk)
+//	symbol  = uvarint(position among the strings of the index)
+//	string  = uvarint(length) bytes
+//
+// Numbers of fixed size are big-endian. The length and the checksum of a part are those of its compressed
+// bytes. A section has the series of one metric, so a query reads only the metrics that it matches. Labels
+// are sorted by name. A chunk has Prometheus' XOR encoding.
+//
+// # The end of a series
+//
+// A series has a stale marker at each reading of its source from which it is missing, unless it has
+// already ended. That includes the block's first reading, if the series appears later. A series that is
+// missing from the whole block has ended at [Record.EndOf]. The reader of several blocks adds that marker.
+package block

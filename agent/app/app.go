@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/api"
 	"github.com/rollcall-metrics/rollcall/agent/changelog"
+	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/handover"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
@@ -49,17 +50,18 @@ const (
 
 // An Agent samples one node and serves its history.
 type Agent struct {
-	cfg     Config
-	log     *slog.Logger
-	reg     *prometheus.Registry
-	id      *identity.Source
-	enrol   *enrol.Client // nil if the certificate comes from files
-	kubelet *kubelet.Client
-	ring    *ring.Ring
-	sampler *sampler.Sampler
-	holder  *holder.Holder
-	remote  *remotewrite.Sender           // nil if remote write is off
-	roster  atomic.Pointer[roster.Roster] // nil until Run
+	cfg       Config
+	log       *slog.Logger
+	reg       *prometheus.Registry
+	id        *identity.Source
+	enrol     *enrol.Client // nil if the certificate comes from files
+	kubelet   *kubelet.Client
+	ring      *ring.Ring
+	sampler   *sampler.Sampler
+	holder    *holder.Holder
+	collector *collect.Collector
+	remote    *remotewrite.Sender           // nil if remote write is off
+	roster    atomic.Pointer[roster.Roster] // nil until Run
 
 	started       time.Time
 	inheritUntil  time.Time     // deadline of the handover; zero if there is none
@@ -101,11 +103,12 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	}, a.kubelet, a.ring, log, a.reg)
 	a.holder = holder.New(holder.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Budget: cfg.MaxCopiesDisk,
-		Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
+		SeriesBudget: cfg.MaxSeriesDisk, Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
 		Lookup: func(role identity.Role, name string) (roster.Departure, roster.State) {
 			return a.snapshot().Lookup(role, name)
 		},
 	}, log, a.reg)
+	a.collector = collect.New(cfg.Collect, a.sources(), a.holder.Series(), log, a.reg)
 	if cfg.RemoteWrite.Enabled() {
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{
 			Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Version: version,
@@ -246,7 +249,7 @@ func (a *Agent) debug() http.Handler {
 		Waiting: a.joinErr,
 		Keys:    a.gossipKeys,
 		Config:  cli.Settings(a.cfg.flags),
-		More:    []obs.Page{a.holder.Page(), a.holder.Changes().Page(), a.remote.Page()},
+		More:    []obs.Page{a.holder.Page(), a.holder.Changes().Page(), a.collector.Page(), a.holder.Series().Page(), a.remote.Page()},
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/member/enrol"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -23,6 +24,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
+
+// minSeriesDisk is the smallest --max-series-disk, in bytes. It holds a few blocks of a full node.
+const minSeriesDisk = 1 << 20
 
 // A Config holds the agent's settings. [Config.AddFlags] binds them to flags.
 type Config struct {
@@ -39,6 +43,8 @@ type Config struct {
 	// MaxCopiesDisk limits the copies of other nodes' history in DataDir, in bytes. It is in addition
 	// to MaxDisk.
 	MaxCopiesDisk int64
+	// MaxSeriesDisk limits the node's labelled series in DataDir, in bytes. It is in addition to MaxDisk.
+	MaxSeriesDisk int64
 	// Collect chooses the sources of labelled series. Its Node and Namespaces are set from those above.
 	Collect collect.Config
 	// NodeFiles names the directories of the sources proc and host.
@@ -81,6 +87,8 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.Var((*cli.Bytes)(&c.MaxDisk), "max-disk", "size limit of the node's samples; its change log may take a quarter of this in addition; the oldest history is deleted to stay within the limits")
 	c.MaxCopiesDisk = holder.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
+	c.MaxSeriesDisk = series.DefaultBudget
+	fs.Var((*cli.Bytes)(&c.MaxSeriesDisk), "max-series-disk", "size limit of the series from --sources, in addition to --max-disk; the oldest are deleted to stay within it")
 	c.Collect.AddFlags(fs)
 	c.NodeFiles.AddFlags(fs)
 
@@ -123,6 +131,9 @@ func (c *Config) Validate() error {
 	}
 	if c.MaxDisk < ring.MinMaxDisk {
 		errs = append(errs, fmt.Errorf("--max-disk %v is less than %v", cli.Bytes(c.MaxDisk), cli.Bytes(ring.MinMaxDisk)))
+	}
+	if len(c.Collect.Sources) > 0 && c.MaxSeriesDisk < minSeriesDisk {
+		errs = append(errs, fmt.Errorf("--max-series-disk %v is less than %v", cli.Bytes(c.MaxSeriesDisk), cli.Bytes(minSeriesDisk)))
 	}
 	if c.Roster.PeerPort == 0 {
 		errs = append(errs, fmt.Errorf("--peer-listen %q has no port to advertise to other members", c.PeerListen))

@@ -34,6 +34,8 @@ func TestFlags(t *testing.T) {
 		"--data-dir=":                        "--data-dir",
 		"--max-disk 1Mi":                     "--max-disk 1Mi",
 		"--max-disk 12parsec":                "--max-disk",
+		"--sources proc,disk":                `--sources: "disk"`,
+		"--sources proc --max-series-disk 1": "--max-series-disk",
 		"--local-listen :9811":               "--local-listen",
 		"--local-listen 10.0.0.1:9811":       "--local-listen",
 		"--peer-listen nowhere":              "--peer-listen",

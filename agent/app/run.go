@@ -30,6 +30,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	defer stopSampling()
 	var done, sampled sync.WaitGroup
 	sampled.Go(func() { a.sampler.Run(sampling) })
+	sampled.Go(func() { a.collector.Run(sampling) })
 	done.Go(func() { a.holder.Run(working) })
 	if a.enrol != nil {
 		done.Go(func() { a.enrol.Run(working) })

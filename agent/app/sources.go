@@ -5,6 +5,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/collect/node"
+	"github.com/rollcall-metrics/rollcall/agent/collect/scrape"
+	"github.com/rollcall-metrics/rollcall/agent/series"
 )
 
 // sources returns the sources of labelled series that are on.
@@ -13,6 +15,8 @@ func (a *Agent) sources() []collect.Source {
 	builtIn := []collect.Source{
 		node.NewProc(cfg.NodeFiles, cfg.Node, cfg.Resolution),
 		node.NewHost(cfg.NodeFiles, cfg.Node, cfg.Resolution),
+		scrape.NewCadvisor(a.kubelet, cfg.Node, cfg.Resolution),
+		scrape.NewKubelet(a.kubelet, cfg.Node, cfg.Resolution),
 	}
 	on := slices.Clone(cfg.ExtraSources)
 	for _, source := range builtIn {
@@ -24,3 +28,9 @@ func (a *Agent) sources() []collect.Source {
 	}
 	return on
 }
+
+// Collector returns the agent's collector. A test fleet uses it to generate history before Run.
+func (a *Agent) Collector() *collect.Collector { return a.collector }
+
+// Series returns the store of the agent's labelled series.
+func (a *Agent) Series() *series.Store { return a.holder.Series() }

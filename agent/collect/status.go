@@ -15,17 +15,22 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	gauge := func(opts prometheus.GaugeOpts) *prometheus.GaugeVec {
-		g := prometheus.NewGaugeVec(opts, []string{"source"})
-		reg.MustRegister(g)
-		return g
+	m := &metrics{
+		success: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "rollcall_source_success", Help: "1 if the last reading of a source succeeded, else 0.",
+		}, []string{"source"}),
+		duration: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "rollcall_source_duration_seconds", Help: "Duration of the last reading of a source.",
+		}, []string{"source"}),
+		series: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "rollcall_source_series", Help: "Series that were kept from the last reading of a source.",
+		}, []string{"source"}),
+		dropped: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "rollcall_source_dropped_metrics", Help: "Metrics that were dropped from the last reading of a source, because of --max-series.",
+		}, []string{"source"}),
 	}
-	return &metrics{
-		success:  gauge(prometheus.GaugeOpts{Name: "rollcall_source_success", Help: "1 if the last reading of a source succeeded, else 0."}),
-		duration: gauge(prometheus.GaugeOpts{Name: "rollcall_source_duration_seconds", Help: "Duration of the last reading of a source."}),
-		series:   gauge(prometheus.GaugeOpts{Name: "rollcall_source_series", Help: "Series that were kept from the last reading of a source."}),
-		dropped:  gauge(prometheus.GaugeOpts{Name: "rollcall_source_dropped_metrics", Help: "Metrics that were dropped from the last reading of a source, because of --max-series."}),
-	}
+	reg.MustRegister(m.success, m.duration, m.series, m.dropped)
+	return m
 }
 
 func (m *metrics) observe(b labelled.Batch, took time.Duration) {

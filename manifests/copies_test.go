@@ -110,7 +110,7 @@ func TestValuesOfRelease(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(chart, "values.yaml"), []byte(released), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, values := range []string{"", "copies: {count: 0}", "copies: {holders: pool=system}", "states: {enabled: false}"} {
+	for _, values := range []string{"", "copies: {count: 0}", "copies: {holders: pool=system}", "states: {enabled: false}", "sources: {kubeletMetrics: true}"} {
 		out, err := tool(t, []byte(values), "helm", "template", "rollcall", chart, "--namespace", "rollcall", "--values", "-")
 		if err != nil {
 			t.Fatal(err)

@@ -38,14 +38,16 @@ helm test runs it.
   rollcall-aggregator check --server http://rollcall-aggregator.rollcall:8000`
 
 type config struct {
-	server string
-	within time.Duration
+	server  string
+	within  time.Duration
+	sources []string
 }
 
 // AddFlags implements [cli.Config].
 func (c *config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.server, "server", "http://127.0.0.1:8000", "URL of the aggregator")
 	timetext.DurationVar(fs, &c.within, "within", time.Minute, "how long to wait for all nodes")
+	fs.StringSliceVar(&c.sources, "sources", nil, "sources of the agents to report on: proc, host, cadvisor, kubelet; missing series cause a warning")
 }
 
 // Validate implements [cli.Config].
@@ -56,6 +58,11 @@ func (c *config) Validate() error {
 	if c.within <= 0 {
 		return errors.New("--within must be positive")
 	}
+	for _, source := range c.sources {
+		if probeOf(source) == "" {
+			return fmt.Errorf("--sources: %q is not proc, host, cadvisor or kubelet", source)
+		}
+	}
 	return nil
 }
 
@@ -65,7 +72,11 @@ func Command() cli.Command {
 	return cli.Command{Name: "check", About: about, Config: c,
 		Run: func(ctx context.Context, _ *slog.Logger) error {
 			api := &client.Client{HTTP: &http.Client{Timeout: timeout}, API: strings.TrimSuffix(c.server, "/")}
-			return run(ctx, api, c.within, os.Stdout)
+			if err := run(ctx, api, c.within, os.Stdout); err != nil {
+				return err
+			}
+			reportSources(ctx, api, c.sources, os.Stdout)
+			return nil
 		}}
 }
 

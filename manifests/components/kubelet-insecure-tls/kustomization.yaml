@@ -1,5 +1,5 @@
 # Turns off the verification of kubelet certificates, which kubeadm self-signs by default.
-# An attacker on the network can then impersonate a kubelet and capture a token for nodes/stats.
+# An attacker on the network can then impersonate a kubelet and capture an agent's token.
 # Prefer serverTLSBootstrap or --kubelet-certificate-authority: see docs/install.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -36,7 +36,16 @@ spec:
   - name: check
     image: {{ include "rollcall.image" (list . .Values.aggregator.image) }}
     imagePullPolicy: {{ .Values.image.pullPolicy }}
-    args: [check, --server=http://rollcall-aggregator:8000, --within=1m]
+    args:
+    - check
+    - --server=http://rollcall-aggregator:8000
+    - --within=1m
+    {{- if .Values.sources.host }}
+    - --sources=host
+    {{- end }}
+    {{- if .Values.sources.kubeletMetrics }}
+    - --sources=cadvisor,kubelet
+    {{- end }}
     resources:
       requests:
         cpu: 10m

@@ -30,6 +30,7 @@ func startExporter(t *testing.T, dirs Dirs) func() values {
 	args := []string{
 		"--web.listen-address=" + exporterAddress, "--path.procfs=" + dirs.Proc, "--path.sysfs=" + dirs.Sys, "--collector.disable-defaults",
 		"--collector.filesystem.mount-points-exclude=" + ignoredMounts.String(), "--collector.filesystem.fs-types-exclude=" + ignoredTypes.String(),
+		"--collector.diskstats.device-exclude=" + ignoredDisks.String(),
 		"--collector.netdev.device-exclude=" + podInterfaces.String(), "--collector.netclass.ignored-devices=" + podInterfaces.String(),
 	}
 	for name := range strings.FieldsSeq("bonding conntrack cpu diskstats filefd filesystem loadavg mdadm meminfo netclass netdev netstat pressure stat time timex vmstat") {

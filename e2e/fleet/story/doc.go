@@ -10,5 +10,6 @@
 //	outage.go     the node that dies
 //	load.go       usage as a function of time
 //	scrape.go     the samples of a node; summary.go has them in the kubelet's format
+//	series.go     the labelled series of a node
 //	changes.go    the changes of objects; pod.go, node.go and workload.go have their states
 package story

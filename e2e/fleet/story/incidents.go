@@ -15,6 +15,7 @@ func (s *Story) addIncidents() {
 	s.addNightlyJob()
 	s.addCrashLoop()
 	s.addPending()
+	s.addThrottling()
 
 	p := s.deploy(state.KindDeployment, "shop", "recommender", []int{1, 3},
 		template{"recommender", "v0.9.4", size{1, 3 * gi}, size{2, 4 * gi}, s.serving(0.04, 310*mi)}).pods[0]
@@ -117,6 +118,15 @@ func (s *Story) addCrashLoop() {
 	}
 	s.warn(p.Ref, c.name, "BackOff", fmt.Sprintf("Back-off restarting failed container %s in pod %s_%s(%s)", c.name, p.Name, p.Namespace, p.UID), times[1:]...)
 	s.report(p, Incident{Name: "crash_loop", At: first, From: first, Summary: "mailer exits with an error 30 s after each start."})
+}
+
+// addThrottling adds a container whose demand has outgrown its CPU limit.
+func (s *Story) addThrottling() {
+	p := s.deploy(state.KindDeployment, "media", "thumbnailer", []int{3},
+		template{"thumbnailer", "v1.2.0", size{0.1, 128 * mi}, size{0.2, 256 * mi}, steady(0.03, 90*mi)}).pods[0]
+	from := s.Now - 200*minute
+	p.burst(burst{from: from, full: from + 5*minute, until: never, end: never, cores: 0.16, throttled: 0.76})
+	s.report(p, Incident{Name: "throttled", At: from, From: from, Summary: "thumbnailer reaches its CPU limit of 200m in 80 % of the scheduler's periods."})
 }
 
 // addPending adds a pod that fits on no node.

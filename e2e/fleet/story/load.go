@@ -29,6 +29,13 @@ type load struct {
 type burst struct {
 	from, full, until, end int64
 	cores, bytes           float64
+	// throttled is the additional share of the scheduler's periods in which the CPU limit is reached.
+	throttled float64
+}
+
+// integral returns the seconds that the burst has lasted at t, weighted by its height.
+func (b burst) integral(t int64) float64 {
+	return rampIntegral(t, b.from, b.full) - rampIntegral(t, b.until, b.end)
 }
 
 // cpuSeconds is the integral of CPU usage. Only differences of its values have a meaning. Because rates
@@ -42,7 +49,7 @@ func (l *load) cpuSeconds(t int64) float64 {
 	}
 	total := l.cores * usual
 	for _, b := range l.bursts {
-		total += b.cores * (rampIntegral(t, b.from, b.full) - rampIntegral(t, b.until, b.end))
+		total += b.cores * b.integral(t)
 	}
 	return total
 }
@@ -52,6 +59,16 @@ func (l *load) cpuSeconds(t int64) float64 {
 func (l *load) spent(from, to int64) uint64 {
 	const unit = 1000 * slot
 	return uint64(max(0, l.cpuSeconds(to)-l.cpuSeconds(from))*1e9/unit) * unit
+}
+
+// throttled returns the length of the scheduler's periods between two times in which a limit of so many
+// cores was reached, in seconds. Short peaks reach any limit now and then.
+func (l *load) throttled(from, to int64, limit float64) float64 {
+	total := 0.04 * float64(l.spent(from, to)) / 1e9 / limit
+	for _, b := range l.bursts {
+		total += b.throttled * (b.integral(to) - b.integral(from))
+	}
+	return total
 }
 
 // memory returns the working set at t of a run that began at start, in bytes.

@@ -16,6 +16,8 @@ func (u *usage) add(o usage) {
 	u.total, u.recent, u.memory = u.total+o.total, u.recent+o.recent, u.memory+o.memory
 }
 
+func (u usage) rss() uint64 { return u.memory / page * 15 / 16 * page }
+
 // usage returns the usage at t of a run that began at start.
 func (l *load) usage(start, t int64) usage {
 	total := l.spent(start, t)
@@ -110,14 +112,17 @@ func (u usage) sample(name string, start, t int64) model.Sample {
 	s.Set(model.CPUTotal, u.total)
 	s.Set(model.WorkingSet, u.memory)
 	s.Set(model.Usage, u.memory)
-	s.Set(model.RSS, u.memory/page*15/16*page)
+	s.Set(model.RSS, u.rss())
 	return s
 }
 
-// setNetwork sets traffic in proportion to CPU time: a busy core receives 2 MB/s, and sends 1.25 MB/s.
+// transferred returns bytes in proportion to CPU time: a busy core receives 2 MB/s, and sends 1.25 MB/s.
+func transferred(u usage) (received, sent uint64) { return u.total / 500, u.total / 800 }
+
 func setNetwork(s *model.Sample, u usage) {
-	s.Set(model.NetworkRx, u.total/500)
-	s.Set(model.NetworkTx, u.total/800)
+	received, sent := transferred(u)
+	s.Set(model.NetworkRx, received)
+	s.Set(model.NetworkTx, sent)
 	s.Set(model.NetworkRxErrors, 0)
 	s.Set(model.NetworkTxErrors, 0)
 }

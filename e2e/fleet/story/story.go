@@ -41,7 +41,7 @@ type Story struct {
 // An Incident is something that a user of the demo can find out.
 type Incident struct {
 	// Name is one of leak, rollout, nightly_job, overprovisioned, node_died, spike, crash_loop, pending,
-	// near_limit, volume_full and hot_node.
+	// near_limit, volume_full, hot_node and throttled.
 	Name    string `json:"name"`
 	Summary string `json:"summary"`
 	// At is the time of the incident, or its last time before the demo started. From and To are the

@@ -55,6 +55,8 @@ type size struct {
 	historyEnd time.Time
 	// podLifetime is that of [virtual.Config].
 	podLifetime time.Duration
+	// kubeletMetrics lets the first kubelet serve /metrics and /metrics/cadvisor.
+	kubeletMetrics bool
 }
 
 // A cluster is the surroundings of the measured programs: an API server, kubelets and virtual
@@ -192,7 +194,13 @@ func (c *cluster) startKubelets(census *virtual.Census) error {
 	}
 	c.residents = slices.Collect(census.At(slot()))
 	for i := range c.nodes {
-		kubelet := kubelets.New(i, c.residents[i*c.pods:(i+1)*c.pods], c.recording, slot)
+		pods := c.residents[i*c.pods : (i+1)*c.pods]
+		kubelet := kubelets.New(i, pods, c.recording, slot)
+		if i == 0 && c.kubeletMetrics {
+			if err := kubelet.AddMetrics(pods); err != nil {
+				return err
+			}
+		}
 		if err := c.serve(c.nodeAddress(i), kubeletPort, kubelet); err != nil {
 			return err
 		}

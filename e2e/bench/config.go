@@ -16,7 +16,7 @@ import (
 
 // A config holds the flags.
 type config struct {
-	bin            string
+	bin, baseline  string
 	only           []string
 	duration       time.Duration
 	history        time.Duration
@@ -27,6 +27,7 @@ type config struct {
 // AddFlags implements [cli.Config].
 func (c *config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.bin, "bin", "bin", "directory with rollcall-agent and rollcall-aggregator, of this or another release")
+	fs.StringVar(&c.baseline, "baseline", "", "directory with another rollcall-agent, which the part sources compares with the agent without sources")
 	fs.StringSliceVar(&c.only, "only", partNames(), "parts to run")
 	timetext.DurationVar(fs, &c.duration, "duration", time.Minute, "how long metrics.k8s.io is measured in each cluster")
 	timetext.DurationVar(fs, &c.history, "agentless-history", direct.DefaultRetention, "how long the aggregator collects the history of nodes without agents before it is measured")

@@ -59,24 +59,16 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 	var writers errgroup.Group
 	defer func() { _ = writers.Wait() }() // on an early return
 	for i := c.nodes - c.realAgents; i < c.nodes; i++ {
-		name, addr := fmt.Sprint("node-", i+1), c.nodeAddress(i)
-		args, err := c.memberFlags(identity.Peer{Role: identity.Agent, Name: name}, addr)
+		spec, err := c.agentSpec(i, c.bin)
 		if err != nil {
 			return nil, err
 		}
-		args = append(args, "--node-name", name, "--data-dir", c.dataDir(name),
-			"--peer-listen", hostPort(addr, peerPort), "--local-listen", hostPort(addr, debugPort),
-			"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", c.token)
 		if c.lifetime > 0 {
-			writers.Go(func() error { return c.writeGenerations(ctx, i, name) })
-		} else if err := c.generateHistory(ctx, args); err != nil {
-			return nil, fmt.Errorf("generate the history of %s: %w", name, err)
+			writers.Go(func() error { return c.writeGenerations(ctx, i, spec.name) })
+		} else if err := c.generateHistory(ctx, spec.args); err != nil {
+			return nil, fmt.Errorf("generate the history of %s: %w", spec.name, err)
 		}
-		url := "http://" + hostPort(addr, metricsPort)
-		specs = append(specs, podSpec{
-			name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-agent"), args: args, memoryLimit: agentMemoryLimit,
-			readiness: probe{url + "/readyz", 5 * time.Second}, liveness: probe{url + "/livez", 10 * time.Second},
-		})
+		specs = append(specs, spec)
 	}
 	if err := writers.Wait(); err != nil {
 		return nil, fmt.Errorf("write the history: %w", err)
@@ -90,6 +82,20 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 		agents = append(agents, agent)
 	}
 	return agents, nil
+}
+
+// agentSpec describes the agent of the i-th node, whose program is in the directory bin.
+func (c *cluster) agentSpec(i int, bin string) (podSpec, error) {
+	name, addr := fmt.Sprint("node-", i+1), c.nodeAddress(i)
+	args, err := c.memberFlags(identity.Peer{Role: identity.Agent, Name: name}, addr)
+	args = append(args, "--node-name", name, "--data-dir", c.dataDir(name),
+		"--peer-listen", hostPort(addr, peerPort), "--local-listen", hostPort(addr, debugPort),
+		"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", c.token)
+	url := "http://" + hostPort(addr, metricsPort)
+	return podSpec{
+		name: name, addr: addr, program: filepath.Join(bin, "rollcall-agent"), args: args, memoryLimit: agentMemoryLimit,
+		readiness: probe{url + "/readyz", 5 * time.Second}, liveness: probe{url + "/livez", 10 * time.Second},
+	}, err
 }
 
 // memberFlags returns the flags that agents and aggregators have in common.

@@ -42,6 +42,7 @@ var parts = []part{
 	}},
 	{"agentless", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureAgentless(ctx) }},
 	{"copies", nil, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
+	{"sources", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureSources(ctx) }},
 	{"departed", nil, func(ctx context.Context, b *bench) error { return b.measureDeparted(ctx) }},
 	{"turnover", []peer{stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureTurnover(ctx) }},
 	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {

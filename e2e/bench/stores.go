@@ -27,15 +27,11 @@ func (c *cluster) startStores(ctx context.Context) ([]*store, error) {
 	}
 	var stores []*store
 	for _, p := range []peer{prometheusServer, victoriaMetrics} {
-		addr := c.newAddress()
-		listen := hostPort(addr, apiPort)
-		s := &store{peer: p, url: "http://" + listen}
-		spec := podSpec{
-			name: p.name, addr: addr, program: p.binary(),
-			readiness: probe{s.url + "/-/ready", 5 * time.Second}, liveness: probe{s.url + "/-/healthy", 10 * time.Second},
-		}
+		s, spec := &store{peer: p}, c.storeSpec(p)
+		listen := hostPort(spec.addr, apiPort)
+		s.url = "http://" + listen
 		if p == prometheusServer {
-			spec.args = []string{"--config.file", config, "--storage.tsdb.path", c.dataDir(p.name), "--web.listen-address", listen, "--web.enable-remote-write-receiver"}
+			spec.args = append(c.prometheusFlags(spec, config), "--web.enable-remote-write-receiver")
 		} else {
 			// By default, VictoriaMetrics hides the last 30 s.
 			spec.args = []string{"-storageDataPath", c.dataDir(p.name), "-httpListenAddr", listen, "-search.latencyOffset", "0s"}
@@ -47,6 +43,21 @@ func (c *cluster) startStores(ctx context.Context) ([]*store, error) {
 		stores = append(stores, s)
 	}
 	return stores, nil
+}
+
+// storeSpec describes a store at a new address, without its flags.
+func (c *cluster) storeSpec(p peer) podSpec {
+	addr := c.newAddress()
+	url := "http://" + hostPort(addr, apiPort)
+	return podSpec{
+		name: p.name, addr: addr, program: p.binary(),
+		readiness: probe{url + "/-/ready", 5 * time.Second}, liveness: probe{url + "/-/healthy", 10 * time.Second},
+	}
+}
+
+// prometheusFlags returns the flags of a Prometheus with a configuration file.
+func (c *cluster) prometheusFlags(spec podSpec, config string) []string {
+	return []string{"--config.file", config, "--storage.tsdb.path", c.dataDir(spec.name), "--web.listen-address", hostPort(spec.addr, apiPort)}
 }
 
 func (s *store) start(ctx context.Context, c *cluster, spec podSpec) (err error) {

@@ -47,7 +47,7 @@ func images() (all build.Choice) {
 	selected := func(test string) bool { return matches(run, test) && (skip == "" || !matches(skip, test)) }
 	all.MetricsServer = selected("TestMetricsAPI") || selected("TestWithoutAgents")
 	all.Clients = selected("TestHelm") || selected("TestChart") || selected("TestThroughAPIServer") || selected("TestWithoutAgents")
-	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") || selected("TestStates") {
+	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") || selected("TestStates") || selected("TestSources") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if selected("TestHelm") || selected("TestUpgrade") || selected("TestPastStays") {

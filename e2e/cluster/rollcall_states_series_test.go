@@ -30,13 +30,13 @@ type promResult struct {
 type promPoint struct{ at, value float64 }
 
 func (p *promPoint) UnmarshalJSON(text []byte) error {
-	var pair [2]json.Number
+	var pair [2]json.RawMessage
 	err := json.Unmarshal(text, &pair)
 	if err == nil {
-		p.at, err = pair[0].Float64()
+		p.at, err = strconv.ParseFloat(string(pair[0]), 64)
 	}
 	if err == nil {
-		p.value, err = pair[1].Float64()
+		p.value, err = strconv.ParseFloat(strings.Trim(string(pair[1]), `"`), 64) // It may be NaN.
 	}
 	return err
 }

@@ -25,10 +25,7 @@ import (
 // kube-state-metrics, scraped by Prometheus. It repeats that after the pods' node and both
 // aggregators are gone.
 func TestStates(t *testing.T) {
-	program := os.Getenv("ROLLCALL_KUBE_STATE_METRICS")
-	if program == "" {
-		testenv.Missing(t, "set ROLLCALL_KUBE_STATE_METRICS to the path of a kube-state-metrics")
-	}
+	program := stateMetricsProgram(t)
 	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
 	s := &story{fleet: &fleet{env: &env{T: t, c: c}}}
 	// The component opens the tenants' port, but does not register metrics.k8s.io.
@@ -77,22 +74,36 @@ const (
 	crashes = 3
 )
 
-// startReference starts kube-state-metrics and Prometheus.
-func (s *story) startReference(program string) {
-	log, err := os.Create(filepath.Join(s.c.Logs, "kube-state-metrics.log"))
+// stateMetricsProgram returns the path of kube-state-metrics.
+func stateMetricsProgram(t *testing.T) string {
+	t.Helper()
+	program := os.Getenv("ROLLCALL_KUBE_STATE_METRICS")
+	if program == "" {
+		testenv.Missing(t, "set ROLLCALL_KUBE_STATE_METRICS to the path of a kube-state-metrics")
+	}
+	return program
+}
+
+// startStateMetrics runs kube-state-metrics until the test ends.
+func (e *env) startStateMetrics(program string) {
+	log, err := os.Create(filepath.Join(e.c.Logs, "kube-state-metrics.log"))
 	if err != nil {
-		s.Fatal(err)
+		e.Fatal(err)
 	}
 	defer log.Close()
 	host, port, _ := net.SplitHostPort(referenceAddress)
-	cmd := exec.CommandContext(s.Context(), program, "--kubeconfig="+s.c.Kubeconfig, "--host="+host, "--port="+port,
+	cmd := exec.CommandContext(e.Context(), program, "--kubeconfig="+e.c.Kubeconfig, "--host="+host, "--port="+port,
 		"--telemetry-host="+host, "--telemetry-port=18081", "--metric-labels-allowlist=*=[*]")
 	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
-		s.Fatal(err)
+		e.Fatal(err)
 	}
-	s.Cleanup(func() { _ = cmd.Wait() }) // The end of the context has killed it.
+	e.Cleanup(func() { _ = cmd.Wait() }) // The end of the context has killed it.
+}
 
+// startReference starts kube-state-metrics and Prometheus.
+func (s *story) startReference(program string) {
+	s.startStateMetrics(program)
 	s.prometheus = promtest.Run(s.T, "127.0.0.1:19090", fmt.Sprintf(
 		"scrape_configs: [{job_name: kube-state-metrics, scrape_interval: %v, static_configs: [{targets: [%q]}]}]",
 		scrapeInterval, referenceAddress)).URL

@@ -1,0 +1,188 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+)
+
+const (
+	// sourcesWarmUp and sourcesDuration are whole numbers of the longest interval, so that each program
+	// reads the kubelet equally often.
+	sourcesWarmUp, sourcesDuration = 2 * time.Minute, 4 * time.Minute
+	// nodeInterval and kubeletInterval are the intervals at which agents read their sources.
+	nodeInterval, kubeletInterval = 2 * resolution, time.Minute
+	// seriesTolerance is the share by which the numbers of series may differ.
+	seriesTolerance = 0.03
+
+	nodeExporter     = "prometheus-node-exporter"
+	nodeExporterPort = 9100
+)
+
+// nodeCollectors are the collectors of node_exporter that have metrics of the catalogue.
+var nodeCollectors = []string{
+	"conntrack", "cpu", "diskstats", "filefd", "filesystem", "loadavg", "meminfo", "netclass", "netdev", "netstat", "pressure",
+	"stat", "time", "timex", "uname", "vmstat",
+}
+
+// measureSources measures an agent with all sources, beside node_exporter and a Prometheus that read the same
+// node. The next node's agent has no sources, and that of a third node is from --baseline.
+func (b *bench) measureSources(ctx context.Context) error {
+	exporter, err := exec.LookPath(nodeExporter)
+	if err != nil {
+		return fmt.Errorf("%w; run apt-get install --no-install-recommends %s", err, nodeExporter)
+	}
+	bins := []string{b.bin, b.bin}
+	if b.baseline != "" {
+		bins = append(bins, b.baseline)
+	}
+	s := size{nodes: len(bins), pods: 110, realAgents: len(bins), podLifetime: 4 * retention, kubeletMetrics: true}
+	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
+		aggregator, err := c.startAggregator(ctx, "aggregator")
+		if err != nil {
+			return err
+		}
+		var agents []*pod
+		for i, bin := range bins {
+			spec, err := c.agentSpec(i, bin)
+			if err != nil {
+				return err
+			}
+			if i == 0 {
+				spec.args = append(spec.args, "--sources", "proc,host,cadvisor,kubelet", "--host-root", "/")
+			}
+			agent, err := c.startPod(ctx, spec)
+			if err != nil {
+				return err
+			}
+			agents = append(agents, agent)
+		}
+		peers, err := c.startScraping(ctx, exporter)
+		if err != nil {
+			return err
+		}
+		if err := sleep(ctx, sourcesWarmUp); err != nil {
+			return err
+		}
+		usage, err := container.Measure(func() error { return sleep(ctx, sourcesDuration) }, containers(agents, peers)...)
+		if err != nil {
+			return err
+		}
+		on, off, node, server := usage[agents[0].Container], usage[agents[1].Container], usage[peers[0].Container], usage[peers[1].Container]
+		var rows, baseline [][]string
+		for _, q := range []quantity{{"CPU, millicores", container.Usage.Millicores}, {"memory, MiB", container.Usage.MiB}} {
+			both := q.of(node) + q.of(server)
+			rows = append(rows, []string{q.name, number(q.of(node)), number(q.of(server)), number(both), number(q.of(on)), number(q.of(on) / both), number(q.of(off))})
+			if b.baseline != "" {
+				baseline = append(baseline, ratioRow(q.name, q.of(usage[agents[2].Container]), q.of(off)))
+			}
+		}
+		b.report.addTable([]string{"110 pods", "node_exporter", "Prometheus", "both", "agent with all sources", "agent ÷ both", "agent without sources"}, rows)
+		b.report.addTable([]string{"110 pods", "agent of --baseline", "agent without sources", "ratio"}, baseline)
+		return b.compareSeriesCounts(ctx, strictURL(aggregator), "http://"+hostPort(peers[1].addr, apiPort))
+	})
+}
+
+// metricsOf returns a regular expression for the names of a source's metrics.
+func metricsOf(sources ...labelled.Source) string {
+	var names []string
+	for _, source := range sources {
+		for _, f := range labelled.Families() {
+			if f.Source == source {
+				names = append(names, f.Metrics()...)
+			}
+		}
+	}
+	return strings.Join(names, "|")
+}
+
+// startScraping starts node_exporter, and a Prometheus that stores the series which the agent of the
+// first node stores. It reads /metrics/resource in place of the summary.
+func (c *cluster) startScraping(ctx context.Context, program string) ([]*pod, error) {
+	listen := hostPort(c.nodeAddress(0), nodeExporterPort)
+	home := probe{"http://" + listen + "/", 10 * time.Second}
+	spec := podSpec{
+		name: "node_exporter", program: program, readiness: home, liveness: home,
+		args: []string{"--web.listen-address", listen, "--web.disable-exporter-metrics", "--collector.disable-defaults"},
+	}
+	for _, name := range nodeCollectors {
+		spec.args = append(spec.args, "--collector."+name)
+	}
+	exporter, err := c.startPod(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+
+	keep := func(sources ...labelled.Source) string {
+		return fmt.Sprintf("{action: keep, source_labels: [__name__], regex: %q}", metricsOf(sources...))
+	}
+	config := fmt.Sprintf("scrape_configs:\n- {job_name: node, scrape_interval: %v, static_configs: [{targets: [%q], labels: {node: node-1}}], metric_relabel_configs: [%s]}\n",
+		model.Duration(nodeInterval), listen, keep(labelled.Proc, labelled.Host))
+	const withoutSandboxes = `, {action: drop, source_labels: [__name__, container, name], regex: "container_(cpu|fs|memory|oom)_.*;;.+"}, {action: labeldrop, regex: id|name}`
+	for _, job := range []struct {
+		path     string
+		interval time.Duration
+		relabel  string
+	}{
+		{"/metrics/resource", resolution, ""},
+		{"/metrics/cadvisor", kubeletInterval, keep(labelled.Cadvisor) + withoutSandboxes},
+		{"/metrics", kubeletInterval, keep(labelled.Kubelet)},
+	} {
+		config += fmt.Sprintf(`- {job_name: %[1]s, metrics_path: %[1]s, scrape_interval: %v, scheme: https, tls_config: {ca_file: %q}, authorization: {credentials_file: %q},
+   static_configs: [{targets: [%q], labels: {node: node-1}}], metric_relabel_configs: [%s]}
+`, job.path, model.Duration(job.interval), c.ca.CA(), c.token, hostPort(c.nodeAddress(0), kubeletPort), job.relabel)
+	}
+	file := filepath.Join(c.dir, "prometheus.yml")
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		return nil, err
+	}
+	spec = c.storeSpec(prometheusServer)
+	spec.args = c.prometheusFlags(spec, file)
+	server, err := c.startPod(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	return []*pod{exporter, server}, server.await(ctx, server.readiness.run)
+}
+
+// compareSeriesCounts reports the series of each source in Rollcall and in Prometheus. It returns an
+// error if their totals differ.
+func (b *bench) compareSeriesCounts(ctx context.Context, ours, theirs string) error {
+	var rows [][]string
+	var totals [2]float64
+	for _, source := range labelled.Sources() {
+		row := []string{string(source)}
+		for i, server := range []string{theirs, ours} {
+			query := fmt.Sprintf(`count({__name__=~%q,node="node-1"})`, metricsOf(source))
+			body, err := postForm(ctx, http.DefaultClient, server+"/api/v1/query", url.Values{"query": {query}})
+			if err != nil {
+				return err
+			}
+			var r struct{ Data struct{ Result model.Vector } }
+			if err := json.Unmarshal(body, &r); err != nil || len(r.Data.Result) != 1 {
+				return fmt.Errorf("%s has no series of %s: %.500s", server, source, body)
+			}
+			totals[i] += float64(r.Data.Result[0].Value)
+			row = append(row, r.Data.Result[0].Value.String())
+		}
+		rows = append(rows, row)
+	}
+	b.report.addTable([]string{"series", "Prometheus", "agent"}, rows)
+	if math.Abs(totals[1]-totals[0]) > seriesTolerance*totals[0] {
+		return fmt.Errorf("the agent has %g series, and Prometheus has %g", totals[1], totals[0])
+	}
+	return nil
+}

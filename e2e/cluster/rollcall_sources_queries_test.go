@@ -1,0 +1,144 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/url"
+	"os"
+	"slices"
+	"testing"
+	"time"
+)
+
+// Rollcall reads the kubelet once a minute, so its result is compared with the range of Prometheus'
+// results in the last queryLag. It may lie outside by valueTolerance of its value, or by
+// resultTolerance of the largest value in the result.
+const (
+	queryLag        = 75 * time.Second
+	valueTolerance  = 0.1
+	resultTolerance = 0.02
+)
+
+// errEmpty reports that a query has no result on either side.
+var errEmpty = errors.New("both results are empty")
+
+// compareOwnQueries compares queries in the forms that dashboards use.
+func (s *sources) compareOwnQueries() {
+	queries := []string{
+		`sum by (namespace, pod, container) (increase(container_cpu_cfs_throttled_periods_total{namespace="shop",container!=""}[3m]))
+			/ sum by (namespace, pod, container) (increase(container_cpu_cfs_periods_total{namespace="shop",container!=""}[3m]))`,
+		`sum by (pod) (rate(container_cpu_cfs_throttled_seconds_total{namespace="shop",image!="",container!=""}[3m]))`,
+		`sum by (pod) (rate(container_fs_writes_bytes_total{job="kubelet",metrics_path="/metrics/cadvisor",namespace="shop",container!="",device=~"/dev/.+"}[3m]))`,
+		`ceil(sum(rate(container_fs_reads_total{namespace="shop",container!=""}[3m]) + rate(container_fs_writes_total{namespace="shop",container!=""}[3m])))`,
+		`sum by (pod) (rate(container_network_receive_packets_total{namespace="kube-system"}[3m]))`,
+		`sum by (namespace) (irate(container_network_transmit_packets_dropped_total{namespace!=""}[3m]))`,
+		`sum by (pod) (container_memory_cache{namespace="shop",container!=""})`,
+		`count by (instance) (node_cpu_seconds_total{mode="idle"})`,
+		`sum by (instance, cpu) (rate(node_cpu_seconds_total[3m]))`,
+		`sum by (mode) (rate(node_cpu_seconds_total{job="node-exporter"}[3m]))`,
+		`node_load5 / on (instance) count by (instance) (node_cpu_seconds_total{mode="user"})`,
+		`1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes`,
+		`node_time_seconds - node_boot_time_seconds`,
+		`sum by (instance) (rate(node_disk_written_bytes_total[3m]))`,
+		`rate(node_context_switches_total[3m]) * on (instance) group_left (nodename) node_uname_info`,
+		`sum by (instance) (rate(node_network_transmit_bytes_total{device="eth0"}[3m]))`,
+		`max by (instance) (1 - node_filesystem_avail_bytes{mountpoint="/"} / node_filesystem_size_bytes{mountpoint="/"})`,
+		`sum(kubelet_running_pods)`,
+		`sum by (instance) (rate(kubelet_pleg_relist_duration_seconds_count[3m]))`,
+		`histogram_quantile(0.5, sum by (instance, le) (rate(kubelet_pleg_relist_interval_seconds_bucket[3m])))`,
+		`histogram_quantile(0.5, sum by (le) (rate(kubelet_pleg_relist_duration_seconds_bucket[3m])))`,
+		`histogram_quantile(0.9, sum by (operation_type, le) (kubelet_runtime_operations_duration_seconds_bucket{operation_type="list_containers"}))`,
+		`sum by (instance) (rate(kubelet_runtime_operations_total{operation_type=~"list_.+"}[3m]))`,
+		`rate(process_cpu_seconds_total{job="kubelet",metrics_path="/metrics"}[3m])`,
+	}
+	for _, query := range queries {
+		if err := s.compareQuery(s.url+"/strict", query); err != nil {
+			s.Errorf("%s: %v", query, err)
+		}
+	}
+	s.Logf("compared %d queries", len(queries))
+}
+
+// compareQuery returns the first difference between the results of a query at a server and in Prometheus.
+func (s *sources) compareQuery(server, query string, ignored ...string) error {
+	ours, err := queryAt(s.Context(), server, query, s.end)
+	if err != nil {
+		return err
+	}
+	var reference promResult
+	if err := getJSON(s.Context(), plainClient(), fmt.Sprintf("%s/api/v1/query_range?start=%d&end=%d&step=%v&query=%s",
+		s.prometheus, s.end.Add(-queryLag).Unix(), s.end.Add(slot).Unix(), referenceInterval, url.QueryEscape(query)), "", &reference); err != nil {
+		return fmt.Errorf("in Prometheus: %w", err)
+	}
+	theirs, largest := map[string][]promPoint{}, 0.0
+	for _, series := range reference.Data.Result {
+		key := seriesKey(series.Metric, ignored...)
+		theirs[key] = append(theirs[key], series.Values...)
+		if low, high := bounds(series.Values); !math.IsInf(low, 0) && !math.IsInf(high, 0) {
+			largest = max(largest, -low, high)
+		}
+	}
+	missing := maps.Clone(theirs)
+	for _, series := range ours.Data.Result {
+		key, v := seriesKey(series.Metric, ignored...), series.Value.value
+		delete(missing, key)
+		low, high := bounds(theirs[key])
+		slack := max(valueTolerance*math.Abs(v), resultTolerance*largest)
+		switch {
+		case theirs[key] == nil:
+			return fmt.Errorf("%s is not in Prometheus", key)
+		case slices.ContainsFunc(theirs[key], func(p promPoint) bool { return p.value == v || math.IsNaN(p.value) && math.IsNaN(v) }):
+		case !(v >= low-slack && v <= high+slack):
+			return fmt.Errorf("%s is %g, and from %g to %g in Prometheus", key, v, low, high)
+		}
+	}
+	// A series that Prometheus has only at some steps may be missing.
+	const steps = int((queryLag+slot)/referenceInterval) + 1
+	for _, key := range slices.Sorted(maps.Keys(missing)) {
+		if len(missing[key]) >= steps {
+			return fmt.Errorf("%s is missing; warnings %q", key, ours.Warnings)
+		}
+	}
+	if len(ours.Data.Result) == 0 {
+		return errEmpty
+	}
+	return nil
+}
+
+// A furtherQuery is a query of a dashboard, with its variables substituted.
+type furtherQuery struct{ Dashboard, Expr string }
+
+func readFurtherQueries(t *testing.T) (all []furtherQuery) {
+	file := os.Getenv("ROLLCALL_QUERIES")
+	if file == "" {
+		return nil
+	}
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(text, &all)
+	}
+	if err != nil {
+		t.Fatalf("ROLLCALL_QUERIES: %v", err)
+	}
+	return all
+}
+
+// countAgreeing logs the queries that differ, and how many agree. It ignores the labels of targets, because
+// kube-state-metrics has no counterpart in Rollcall.
+func (s *sources) countAgreeing(queries []furtherQuery) {
+	var agree, empty int
+	for _, q := range queries {
+		switch err := s.compareQuery(s.url, q.Expr, "job", "instance", "metrics_path", "kubernetes_node"); {
+		case err == nil:
+			agree++
+		case errors.Is(err, errEmpty):
+			empty++
+		default:
+			s.Logf("differs: %s: %q: %v", q.Dashboard, q.Expr, err)
+		}
+	}
+	s.Logf("of %d queries, %d agree, %d are empty on both sides, and %d differ", len(queries), agree, empty, len(queries)-agree-empty)
+}

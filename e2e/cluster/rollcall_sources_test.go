@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/sandbox"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
+)
+
+const (
+	nodeExporter = "prometheus-node-exporter"
+	// referenceInterval is short, so that each of Rollcall's samples has one of Prometheus close by.
+	referenceInterval = 5 * time.Second
+	// sourcesWindow is the window of the test's own queries. It has three readings of the kubelet.
+	sourcesWindow = 3 * time.Minute
+)
+
+// TestSources compares labelled series with those of a Prometheus that scrapes the kubelets and
+// node_exporter: first those of the default install, and then those of all sources.
+//
+// If ROLLCALL_QUERIES names a JSON file with a list of {"dashboard": …, "expr": …}, the test also reports
+// how many of these queries agree. Their windows may be 5 minutes long. Prometheus then scrapes
+// kube-state-metrics too, and evaluates the rule file that ROLLCALL_QUERY_RULES names.
+func TestSources(t *testing.T) {
+	if _, err := exec.LookPath(nodeExporter); err != nil {
+		testenv.Missing(t, err)
+	}
+	further := readFurtherQueries(t)
+	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
+	s := &sources{fleet: &fleet{env: &env{T: t, c: c}}}
+	if err := sandbox.CountDiskIO(c.Nodes[1].Name); err != nil {
+		t.Fatal(err)
+	}
+	s.kubectl(nil, "create", "namespace", "shop")
+	s.kubectl(nil, "wait", "--for=create", "--namespace=shop", "serviceaccount/default", "--timeout=2m") // pods need it
+	s.kubectl([]byte(s.readFile("testdata/sources.yaml")), "apply", "-f", "-")
+	s.startNodeExporters()
+	s.startPrometheus(len(further) > 0)
+
+	s.install(3 * slot)
+	s.step("default install", func(s *sources) {
+		s.compareFamilies(labelled.Proc)
+		r, err := queryAt(s.Context(), s.url, "container_cpu_cfs_periods_total", s.end)
+		if err != nil || len(r.Data.Result) > 0 || !strings.Contains(strings.Join(r.Warnings, ""), "cadvisor") {
+			s.Errorf("a source that is off: %+v, %v", r, err)
+		}
+	})
+
+	window := sourcesWindow
+	if len(further) > 0 {
+		window = 5 * time.Minute
+	}
+	s.install(window, "kubelet-metrics", "node-host")
+	for _, source := range labelled.Sources() {
+		s.step(string(source), func(s *sources) { s.compareFamilies(source) })
+	}
+	s.step("queries", (*sources).compareOwnQueries)
+	s.step("workloads", (*sources).checkWorkloads)
+	if len(further) > 0 {
+		s.step("further queries", func(s *sources) { s.countAgreeing(further) })
+	}
+}
+
+// A sources is an install of Rollcall beside a Prometheus.
+type sources struct {
+	*fleet
+	url, prometheus string
+	// start and end bound the time in which all agents of the install ran.
+	start, end time.Time
+}
+
+func (s *sources) step(name string, run func(*sources)) {
+	s.Run(name, func(t *testing.T) {
+		own := *s
+		own.fleet = &fleet{&env{T: t, c: s.c}, s.service}
+		run(&own)
+	})
+}
+
+// install applies the manifests with some components, and lets the agents collect for a while.
+func (s *sources) install(collect time.Duration, components ...string) {
+	s.apply(cluster.Manifests{Tag: oldTag, Components: components})
+	s.service = s.address()
+	s.url = "http://" + s.aggregator().Status.PodIP + ":8000"
+	s.start = time.Now().Add(slot).Truncate(slot)
+	s.end = s.start.Add(collect)
+	time.Sleep(time.Until(s.end.Add(slot)))
+	s.complete("all nodes respond", time.Time{})
+}
+
+// startNodeExporters runs node_exporter on each node, as root and with the node's namespaces.
+func (s *sources) startNodeExporters() {
+	var running sync.WaitGroup
+	s.Cleanup(running.Wait) // The end of the context has killed them.
+	for _, n := range s.c.Nodes {
+		running.Go(func() {
+			if _, err := n.Run(s.Context(), nodeExporter, "--web.listen-address="+n.IP.String()+":9100"); s.Context().Err() == nil {
+				s.Errorf("node_exporter has ended: %v", err)
+			}
+		})
+	}
+}
+
+// startPrometheus starts a Prometheus whose targets have the labels that Rollcall gives them.
+func (s *sources) startPrometheus(withStates bool) {
+	token := strings.TrimSpace(s.kubectl(nil, "create", "token", "prometheus", "--namespace=shop"))
+	config := fmt.Sprintf("global: {scrape_interval: %v, evaluation_interval: %v}\nscrape_configs:\n", referenceInterval, slot)
+	for _, n := range s.c.Nodes {
+		config += fmt.Sprintf(`- job_name: %[1]s
+  static_configs: [{targets: ["%[2]v:9100"], labels: {job: node-exporter, instance: %[1]s, node: %[1]s, kubernetes_node: %[1]s}}]
+`, n.Name, n.IP)
+		for _, path := range []string{"/metrics", "/metrics/cadvisor"} {
+			config += fmt.Sprintf(`- job_name: %[1]s%[3]s
+  scheme: https
+  metrics_path: %[3]s
+  honor_labels: true
+  track_timestamps_staleness: true
+  authorization: {credentials: %[4]q}
+  tls_config: {ca: %[5]q}
+  static_configs: [{targets: ["%[2]v:10250"], labels: {job: kubelet, instance: %[1]s, node: %[1]s, metrics_path: %[3]s}}]
+`, n.Name, n.IP, path, token, s.c.REST.CAData)
+		}
+	}
+	if withStates {
+		s.startStateMetrics(stateMetricsProgram(s.T))
+		config += fmt.Sprintf("- {job_name: kube-state-metrics, honor_labels: true, static_configs: [{targets: [%q]}]}\n", referenceAddress)
+		if rules := os.Getenv("ROLLCALL_QUERY_RULES"); rules != "" {
+			config += fmt.Sprintf("rule_files: [%q]\n", rules)
+		}
+	}
+	s.prometheus = promtest.Run(s.T, "127.0.0.1:19090", config).URL
+	s.eventually("Prometheus has scraped all targets", func(ctx context.Context) error {
+		r, err := queryAt(ctx, s.prometheus, `up{node!=""} == 1`, time.Now())
+		if err == nil && len(r.Data.Result) < 3*len(s.c.Nodes) {
+			err = errors.New("some are down")
+		}
+		return err
+	})
+}
+
+// checkWorkloads checks the values that the pods of testdata/sources.yaml must cause.
+func (s *sources) checkWorkloads() {
+	ratio := func(container string) string {
+		return fmt.Sprintf(`rate(container_cpu_cfs_throttled_periods_total{container=%[1]q}[3m]) / rate(container_cpu_cfs_periods_total{container=%[1]q}[3m])`, container)
+	}
+	for _, c := range []struct {
+		query       string
+		least, most float64
+	}{
+		{ratio("throttled"), 0.5, 1},
+		{ratio("roomy"), 0, 0.1},
+		{`sum(rate(container_fs_writes_bytes_total{container="write"}[3m])) / 262144`, 0.8, 1.25},
+	} {
+		r, err := queryAt(s.Context(), s.url+"/strict", c.query, s.end)
+		if err != nil || len(r.Data.Result) != 1 {
+			s.Errorf("%s: %+v, %v", c.query, r, err)
+			continue
+		}
+		v := r.Data.Result[0].Value.value
+		if s.Logf("%s is %.3f", c.query, v); !(v >= c.least && v <= c.most) {
+			s.Errorf("want %g to %g", c.least, c.most)
+		}
+	}
+
+	var list struct {
+		Problems []struct{ Type, Name, Container, Detail string }
+	}
+	if err := getJSON(s.Context(), plainClient(), s.url+"/api/v1/problem/shop", "", &list); err != nil {
+		s.Fatal(err)
+	}
+	s.Logf("the problems of shop: %+v", list.Problems)
+	if p := list.Problems; len(p) != 1 || p[0].Type != "throttled" || p[0].Name != "busy" || p[0].Container != "throttled" {
+		s.Error("want only the throttled container")
+	}
+}

@@ -24,7 +24,7 @@ const (
 	// reads the kubelet equally often.
 	sourcesWarmUp, sourcesDuration = 2 * time.Minute, 4 * time.Minute
 	// nodeInterval and kubeletInterval are the intervals at which agents read their sources.
-	nodeInterval, kubeletInterval = 2 * resolution, time.Minute
+	nodeInterval, kubeletInterval = resolution, time.Minute
 	// seriesTolerance is the share by which the numbers of series may differ.
 	seriesTolerance = 0.03
 
@@ -34,7 +34,7 @@ const (
 
 // nodeCollectors are the collectors of node_exporter that have metrics of the catalogue.
 var nodeCollectors = []string{
-	"conntrack", "cpu", "diskstats", "filefd", "filesystem", "loadavg", "meminfo", "netclass", "netdev", "netstat", "pressure",
+	"bonding", "conntrack", "cpu", "diskstats", "filefd", "filesystem", "loadavg", "mdadm", "meminfo", "netclass", "netdev", "netstat", "pressure",
 	"stat", "time", "timex", "uname", "vmstat",
 }
 

@@ -65,7 +65,7 @@ func (s *sources) compareFamilies(source labelled.Source) {
 	var families, series, points int
 	var empty []string
 	for _, f := range labelled.Families() {
-		if f.Source != source {
+		if f.Source != source || strings.Contains(f.Name, "_scrape_collector_") { // These describe the program.
 			continue
 		}
 		before := points

@@ -95,6 +95,9 @@ func (f *Fleet) newNode(i int) (*node, error) {
 		},
 		WrapListener: n.host.Wrap,
 	}
+	if n.role != nil {
+		n.cfg.ExtraSources = storySources(n.role)
+	}
 	n.begin = func(ctx context.Context) (func(context.Context) error, error) { return n.newAgent(ctx, f) }
 	return n, nil
 }
@@ -148,6 +151,9 @@ func (n *node) backfill(ctx context.Context, a *app.Agent, f *Fleet) error {
 		}
 		if err != nil && !errors.Is(err, ring.ErrNotStored) { // a slow disk gets the sample later
 			return fmt.Errorf("%s: replay slot %d: %w", n.name, slot, err)
+		}
+		if n.role != nil {
+			a.Collector().Collect(ctx, time.Unix(slot, 0))
 		}
 		f.replayed.Add(1)
 	}

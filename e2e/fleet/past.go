@@ -13,8 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -31,6 +33,8 @@ type disk struct {
 	fs     vfs.FS
 	ring   *ring.Ring
 	copies *store.Store
+	// ownSeries has the blocks of the labelled series.
+	ownSeries *store.Store
 }
 
 // writePast writes the story's history into the data directories. The node that has died gets none:
@@ -97,11 +101,16 @@ func (n *node) past(begin int64) period.Period {
 func openDisk(n *node) disk {
 	d, c := disk{node: n, fs: vfs.NewMem()}, &n.cfg
 	d.ring = ring.Open(ring.Config{Dir: c.DataDir, FS: d.fs, Node: n.name, Resolution: c.Resolution, Retention: c.Duration, DiskTimeout: time.Minute}, n.log, prometheus.NewRegistry())
-	d.copies = store.Open(store.Config{Dir: filepath.Join(c.DataDir, "copies"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: c.MaxCopiesDisk, Retention: c.Duration}, n.log)
+	d.ownSeries = store.Open(store.Config{
+		Dir: filepath.Join(c.DataDir, "series"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: series.DefaultBudget, Retention: c.Duration, Kind: store.KindSeries,
+	}, n.log)
+	d.copies = store.Open(store.Config{
+		Dir: filepath.Join(c.DataDir, "copies"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: c.MaxCopiesDisk, Retention: c.Duration, Own: []*store.Store{d.ownSeries},
+	}, n.log)
 	return d
 }
 
-func (d disk) close() error { return errors.Join(d.copies.Close(), d.ring.Close()) }
+func (d disk) close() error { return errors.Join(d.copies.Close(), d.ownSeries.Close(), d.ring.Close()) }
 
 // write appends the node's past.
 func (d disk) write(ctx context.Context, f *Fleet) error {
@@ -114,7 +123,18 @@ func (d disk) write(ctx context.Context, f *Fleet) error {
 		n.kubelet.MarkServed(slot, full)
 		f.replayed.Add(1)
 	}
-	return nil
+	return d.writeSeries(ctx, past)
+}
+
+// writeSeries stores the node's labelled series of a period.
+func (d disk) writeSeries(ctx context.Context, past period.Period) error {
+	n, reg := d.node, prometheus.NewRegistry()
+	stored := series.New(series.Config{Node: n.name, Retention: n.cfg.Duration, Sampled: d.ring.Periods, Own: d.ownSeries, Copies: d.copies}, n.log, reg)
+	collector := collect.New(collect.Config{Node: n.name}, n.cfg.ExtraSources, stored, n.log, reg)
+	for slot := past.From; slot < past.To && ctx.Err() == nil; slot += storySlot {
+		collector.Collect(ctx, time.Unix(slot, 0))
+	}
+	return errors.Join(ctx.Err(), stored.Stop(ctx))
 }
 
 // fetch stores a copy of another node's history, as a holder does with an aggregator's grant.

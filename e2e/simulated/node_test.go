@@ -22,8 +22,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -59,6 +61,10 @@ type node struct {
 	every time.Duration
 	// lacks are the capabilities that the agent does not announce, from its next start on.
 	lacks roster.Capabilities
+	// sources are the agent's sources of labelled series, from its next start on.
+	sources []collect.Source
+	// sourceError, if not nil, is the error of each source.
+	sourceError atomic.Pointer[error]
 
 	*agent // nil: it does not run
 }
@@ -75,7 +81,7 @@ type agent struct {
 	holder   *holder.Holder // nil if the agent lacks roster.CanHold
 	link     *link
 	stop     context.CancelFunc
-	// stopSampling returns when the sampler has stopped.
+	// stopSampling returns when the sampler and the collector have stopped.
 	stopSampling func()
 	running      sync.WaitGroup
 }
@@ -97,7 +103,7 @@ func (n *node) start() {
 	} else {
 		a.holder = holder.New(holder.Config{
 			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
-			Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
+			SeriesBudget: series.DefaultBudget, Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
 		}, silent, reg)
 		handler = a.holder.Handler(http.NotFoundHandler())
 		a.running.Go(func() { a.holder.Run(ctx) })
@@ -119,14 +125,19 @@ func (n *node) start() {
 		handler.ServeHTTP(w, r)
 	})}
 	sampling, cancel := context.WithCancel(ctx)
-	sampled := make(chan struct{})
+	sampled, sources := make(chan struct{}), n.sources
 	a.stop, a.stopSampling = stop, func() {
 		cancel()
 		<-sampled
 	}
 	a.running.Go(func() {
 		defer close(sampled)
+		var collecting sync.WaitGroup
+		if sources != nil {
+			collecting.Go(func() { collect.New(collect.Config{Node: n.name}, sources, a.holder.Series(), silent, reg).Run(sampling) })
+		}
 		n.sample(sampling, s)
+		collecting.Wait()
 	})
 	a.running.Go(func() { _ = a.server.Serve(tls.NewListener(a.listener, secure)) })
 	n.agent = a

@@ -18,12 +18,12 @@ type storySource struct {
 	read func(slot int64, add story.AddFunc)
 }
 
-// storySources returns the sources of a story's node. They read /proc half as often as an agent does,
-// which shortens the demo's start.
+// storySources returns the sources of a story's node. Unlike an agent, it reads /proc only once a
+// minute, which shortens the demo's start.
 func storySources(n *story.Node) []collect.Source {
 	return []collect.Source{
 		storySource{collect.Spec{
-			Name: labelled.Proc, Interval: 2 * story.Resolution, Phase: time.Second,
+			Name: labelled.Proc, Interval: time.Minute, Phase: time.Second,
 			Target: labels.FromStrings("job", "node-exporter", "kubernetes_node", n.Name),
 		}, n.Proc},
 		storySource{collect.Spec{

@@ -97,7 +97,7 @@ func (n *node) start() {
 	var handler http.Handler
 	secure := id.MemberConfig()
 	if n.lacks.Has(roster.CanHold) {
-		n.lacks |= roster.CanRecord
+		n.lacks |= roster.CanRecord | roster.CanServeSeries
 		secure = id.ServerConfig(identity.Aggregator)
 		handler = peer.Handler(peer.Config{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
 	} else {

@@ -26,7 +26,7 @@ import (
 
 const (
 	// Capabilities are those of an agent that serves [Holder.Handler].
-	Capabilities = peer.Capabilities | roster.CanHold | roster.CanRecord
+	Capabilities = peer.Capabilities | roster.CanHold | roster.CanRecord | roster.CanServeSeries
 	// DefaultBudget is the default disk space for copies, in bytes. After a scale-down from 100
 	// nodes to 5, each remaining node needs room for the history of 20 nodes.
 	DefaultBudget = 256 << 20
@@ -143,6 +143,7 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 		Periods: own.Periods,
 		Copy:    func(node string) (peer.Copy, bool) { return h.store.History(node) },
 		Changes: h.changes,
+		Series:  h.series.Reader,
 	}, h.History(), debug, h.log, h.reg))
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

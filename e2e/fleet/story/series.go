@@ -62,8 +62,6 @@ func (p *pod) addContainer(i int, start, t int64, add AddFunc) {
 	io := trafficOf(u, p.volume != nil)
 	add("container_fs_reads_bytes_total", io.read, onDisk...)
 	add("container_fs_writes_bytes_total", io.written, onDisk...)
-	add("container_fs_reads_total", math.Floor(io.read/diskRequest), onDisk...)
-	add("container_fs_writes_total", math.Floor(io.written/diskRequest), onDisk...)
 	if limit := p.revision.templates[i].limits.cores; limit > 0 {
 		throttled := c.load.throttled(start, t, limit)
 		add("container_cpu_cfs_periods_total", float64((t-start)*periodsPerSecond), own...)

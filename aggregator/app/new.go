@@ -103,7 +103,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}
 	all, restricted := a.fleet.Scoped(anyone), a.fleet.Scoped(callersOnly)
-	board := dashboard.New(dashboard.Config{Resolution: cfg.Resolution, Window: cfg.DashboardWindow, Namespaces: cfg.Namespaces}, newest, all.Reserve(), reg)
+	board := dashboard.New(dashboard.Config{Resolution: cfg.Resolution, Window: cfg.DashboardWindow, Namespaces: cfg.Namespaces, NoDebug: cfg.Standalone}, newest, all.Reserve(), reg)
 	a.members, a.agents = members, client
 	a.closers = []func(){client.Close, fan.Close, newest.Close, board.Close}
 

@@ -3,8 +3,6 @@ package apiv1
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -54,24 +52,13 @@ func (h *handler) events(c *gin.Context) {
 		return
 	}
 	list, covered, err := h.cfg.Events.Select(c.Request.Context(), q)
-	if err != nil {
-		writeError(c.Writer, err, nil)
-		return
-	}
-	if err := p.checkCoverage(&covered); err != nil {
-		writeError(c.Writer, err, &covered)
+	if !p.accept(c, &covered, err) {
 		return
 	}
 	if list.Events == nil {
 		list.Events = []events.Event{}
 	}
-	defer h.compressing.Enter(c.Writer.Header(), c.Request)()
-	c.Header("Cache-Control", "no-store")
-	body, _ := json.Marshal(struct { // cannot fail for this type
-		events.List
-		Coverage json.RawMessage `json:"coverage"`
-	}{list, covered.AppendJSON(nil)})
-	c.Data(http.StatusOK, "application/json", append(body, '\n'))
+	writeJSON(h, c, list, &covered)
 }
 
 func parseEvents(namespace string, v url.Values, cfg Config) (q EventRequest, p params, err error) {

@@ -209,7 +209,7 @@ func (p *params) checkCoverage(c *coverage.Coverage) error {
 	}
 	lost := ""
 	if n := c.LostNodes(); coverage.OnlyUnkept(c.Lost) {
-		lost = " and history of " + obs.Count(n, "node") + " without an agent was not kept"
+		lost = " and earlier history of " + obs.Count(n, "node") + " was not kept"
 	} else if n > 0 {
 		lost = " and history of " + obs.Count(n, "node") + " is lost"
 	}

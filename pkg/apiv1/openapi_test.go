@@ -193,7 +193,7 @@ func schemas(t *testing.T) object {
 	}
 	pods, workloads := list("pods", "Pod"), list("workloads", "Workload")
 	pods["properties"].(object)["stateError"] = described(text, "Why the state of a single pod is missing or may be outdated.")
-	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text})
+	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text, "throttlingUnknown": text})
 	ranking := schemaOf(reflect.TypeFor[top.Result]())["properties"].(object)
 	ranking["coverage"] = ref("Coverage")
 	wrong := schemaOf(reflect.TypeFor[problems.List]())["properties"].(object)

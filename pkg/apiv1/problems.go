@@ -3,8 +3,6 @@ package apiv1
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -44,21 +42,9 @@ func (h *handler) problems(c *gin.Context) {
 	}
 	q := ProblemRequest{Namespace: c.Param("namespace"), Limit: cmp.Or(p.choice.limit, defaultLimit), Timeout: p.timeout}
 	list, covered, err := h.cfg.Problems.Select(c.Request.Context(), q)
-	if err != nil {
-		writeError(c.Writer, err, nil)
-		return
+	if p.accept(c, &covered, err) {
+		writeJSON(h, c, list, &covered)
 	}
-	if err := p.checkCoverage(&covered); err != nil {
-		writeError(c.Writer, err, &covered)
-		return
-	}
-	defer h.compressing.Enter(c.Writer.Header(), c.Request)()
-	c.Header("Cache-Control", "no-store")
-	body, _ := json.Marshal(struct { // cannot fail for this type
-		problems.List
-		Coverage json.RawMessage `json:"coverage"`
-	}{list, covered.AppendJSON(nil)})
-	c.Data(http.StatusOK, "application/json", append(body, '\n'))
 }
 
 func parseProblems(c *gin.Context, cfg Config) (params, error) {

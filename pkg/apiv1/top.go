@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -58,11 +57,9 @@ func (h *handler) top(c *gin.Context) {
 		err = query.Errorf(query.NotFound, "this server does not serve rankings")
 	default:
 		err = h.cfg.Rankings.Rank(c.Request.Context(), q, func(r *top.Ranking, covered *coverage.Coverage) {
-			if err := p.checkCoverage(covered); err != nil {
-				writeError(c.Writer, err, covered)
-				return
+			if p.accept(c, covered, nil) {
+				h.writeRanking(c, q.Of, r, covered)
 			}
-			h.writeRanking(c, q.Of, r, covered)
 		})
 	}
 	if err != nil {
@@ -72,10 +69,7 @@ func (h *handler) top(c *gin.Context) {
 
 // writeRanking encodes one item at a time.
 func (h *handler) writeRanking(c *gin.Context, of top.Level, r *top.Ranking, covered *coverage.Coverage) {
-	defer h.compressing.Enter(c.Writer.Header(), c.Request)()
-	c.Header("Cache-Control", "no-store")
-	c.Header("Content-Type", "application/json")
-	c.Status(http.StatusOK)
+	defer h.begin(c, "application/json")()
 	out, separator := bufio.NewWriter(c.Writer), ""
 	_, _ = out.WriteString(`{"items":[`) // out keeps its first error
 	for item := range r.All() {
@@ -90,12 +84,11 @@ func (h *handler) writeRanking(c *gin.Context, of top.Level, r *top.Ranking, cov
 		}
 		separator = ","
 	}
-	rest, _ := json.Marshal(struct {
+	rest := withCoverage(struct {
 		top.Result
-		Items    []top.Item      `json:"items,omitempty"` // hides that of the result
-		Coverage json.RawMessage `json:"coverage"`
-	}{Result: r.Result, Coverage: covered.AppendJSON(nil)})
-	_, _ = out.WriteString("]," + string(rest[1:]) + "\n")
+		Items []top.Item `json:"items,omitempty"` // hides that of the result
+	}{Result: r.Result}, covered)
+	_, _ = out.WriteString("]," + string(rest[1:]))
 	_ = out.Flush() // fails only if the client is gone
 }
 

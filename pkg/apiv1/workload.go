@@ -33,8 +33,10 @@ type WorkloadResult struct {
 	// assigned to a workload by their names, and those that could not be.
 	Guessed, Unassigned int
 	// Rule states how the recommendations are computed.
-	Rule     string
-	Coverage coverage.Coverage
+	Rule string
+	// ThrottlingUnknown explains why the recommendations may not reflect throttling. It is empty if they do.
+	ThrottlingUnknown string
+	Coverage          coverage.Coverage
 }
 
 // A Workload is the top-level owner of a set of pods, such as a Deployment.
@@ -106,6 +108,9 @@ type Recommendation struct {
 	Seconds int64  `json:"seconds"`
 	// KilledAt is the highest memory limit at which the container was OOM-killed, in bytes.
 	KilledAt uint64 `json:"oomKilledAt,omitempty"`
+	// Throttled is the highest share of throttled periods in a revision, if that share kept the CPU
+	// request from being lowered.
+	Throttled float64 `json:"throttled,omitempty"`
 	// Position is the container's index in its pod. A strategic merge patch must list containers in that
 	// order, or it reorders them.
 	Position int `json:"position,omitempty"`

@@ -2,8 +2,6 @@ package apiv1
 
 import (
 	"cmp"
-	"encoding/json"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -52,8 +50,7 @@ func (h *handler) workloads(c *gin.Context) {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	if err := p.checkCoverage(&a.Coverage); err != nil {
-		writeError(c.Writer, err, &a.Coverage)
+	if !p.accept(c, &a.Coverage, nil) {
 		return
 	}
 	if q.Namespace != "" && len(a.Workloads) == 0 && a.Coverage.Complete() {
@@ -65,22 +62,20 @@ func (h *handler) workloads(c *gin.Context) {
 		return
 	}
 	total := p.choice.chooseWorkloads(a)
-	defer h.compressing.Enter(c.Writer.Header(), c.Request)()
-	c.Header("Cache-Control", "no-store")
 	c.Header("Vary", "Accept")
 	if obs.Prefers(c.Request, "csv", "text/csv") {
+		defer h.begin(c, "text/csv; charset=utf-8")()
 		a.writeCSV(c)
 		return
 	}
-	body, _ := json.Marshal(struct { // cannot fail for this type
-		Workloads  []Workload      `json:"workloads"`
-		Total      int             `json:"total"`
-		Guessed    int             `json:"podsGuessed,omitempty"`
-		Unassigned int             `json:"podsUnassigned,omitempty"`
-		Rule       string          `json:"recommendationRule,omitempty"`
-		Coverage   json.RawMessage `json:"coverage"`
-	}{a.Workloads, total, a.Guessed, a.Unassigned, a.Rule, a.Coverage.AppendJSON(nil)})
-	c.Data(http.StatusOK, "application/json", append(body, '\n'))
+	writeJSON(h, c, struct {
+		Workloads  []Workload `json:"workloads"`
+		Total      int        `json:"total"`
+		Guessed    int        `json:"podsGuessed,omitempty"`
+		Unassigned int        `json:"podsUnassigned,omitempty"`
+		Rule       string     `json:"recommendationRule,omitempty"`
+		Throttling string     `json:"throttlingUnknown,omitempty"`
+	}{a.Workloads, total, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown}, &a.Coverage)
 }
 
 func parseWorkloads(v url.Values, cfg Config) (params, error) {
@@ -131,7 +126,6 @@ func (c *choice) chooseWorkloads(a *WorkloadResult) (total int) {
 // so each line includes the numbers of missing nodes, of nodes with a lost
 // period, and of unwatched periods.
 func (a *WorkloadResult) writeCSV(c *gin.Context) {
-	c.Header("Content-Type", "text/csv; charset=utf-8")
 	c.Header("Content-Disposition", `attachment; filename="workloads.csv"`)
 	rows := [][]string{{
 		"namespace", "kind", "name", "pods", "podsMissing", "container", "cpuRequest", "cpuLimit", "cpuP95", "cpuMax",

@@ -39,6 +39,8 @@ type Config struct {
 	// Namespaces lists the served namespaces on the status page. The planner enforces
 	// them.
 	Namespaces []string
+	// NoDebug is set if the aggregator has no debug port, which the status text then does not mention.
+	NoDebug bool
 }
 
 // A Snapshot provides the newest values and the pod index. [*snapshot.Snapshot] implements

@@ -585,7 +585,7 @@ func TestPage(t *testing.T) {
 				}
 			}
 		}
-		see("/", "URL: /\n", "Agents: 3 are expected. None was queried yet")
+		see("/", "URL: /\n", "Nodes: 3 are expected. None was queried yet")
 		see("/<b>?x=%3Ch", "URL: /%3Cb%3E?x=%3Ch\n", "the last 15m of nodes and pods, every 15s", "(--namespaces): shop.")
 		see("/"+strings.Repeat("x", 1<<20), "xxx…\n")
 		see(Prefix+"nodes/n1/metrics/cpu", "URL: "+Prefix)
@@ -593,8 +593,8 @@ func TestPage(t *testing.T) {
 		_, _ = ask(t, h, cartAndDesk)
 		time.Sleep(2 * time.Second)
 		_, _ = ask(t, h, cartAndDesk)
-		see("/", "Agents: 3 are expected. In the last query, for 2000-01-01T01:00:00Z (15s ago), 1 responded in full and 2 did not.", "Oldest: n2 last had values for 2000-01-01T00:59:30Z, 30s before that.", "n2: stale, 30 s older: it has no newer sample", "n3: timeout: ")
+		see("/", "Nodes: 3 are expected. In the last query, for 2000-01-01T01:00:00Z (15s ago), 1 responded in full and 2 did not.", "Oldest: n2 last had values for 2000-01-01T00:59:30Z, 30s before that.", "n2: stale, 30 s older: it has no newer sample", "n3: timeout: ")
 		f.change(func() { f.expected = nil })
-		see("/", "No agent is expected")
+		see("/", "No node is expected")
 	})
 }

@@ -38,11 +38,11 @@ func (h *Handler) text(url string) string {
 	}
 	switch {
 	case s.Expected == 0:
-		b.WriteString("No agent is expected: no node of the cluster can run one, or none has been discovered yet.\n")
+		b.WriteString("No node is expected: no node of the cluster can be sampled, or none has been discovered yet.\n")
 	case s.Slot == nil:
-		fmt.Fprintf(&b, "Agents: %d are expected. None was queried yet, because this aggregator has had no request since it started.\n", s.Expected)
+		fmt.Fprintf(&b, "Nodes: %d are expected. None was queried yet, because this aggregator has had no request since it started.\n", s.Expected)
 	default:
-		fmt.Fprintf(&b, "Agents: %d are expected. In the last query, for %s (%v ago), %d responded in full and %d did not.\n",
+		fmt.Fprintf(&b, "Nodes: %d are expected. In the last query, for %s (%v ago), %d responded in full and %d did not.\n",
 			s.Expected, s.Slot.Format(time.RFC3339), obs.Duration(time.Since(*s.Slot).Round(time.Second)), answered, queried-answered)
 	}
 	if s.Oldest != nil && s.Oldest.Slot.Before(*s.Slot) {
@@ -69,7 +69,11 @@ func (h *Handler) text(url string) string {
 	if len(h.cfg.Namespaces) > 0 {
 		fmt.Fprintf(&b, "\nOnly pods in these namespaces are served (--namespaces): %s.\n", strings.Join(h.cfg.Namespaces, ", "))
 	}
-	b.WriteString("\nMore: /debug/ at port 9811 of this aggregator (kubectl port-forward), and /api/v1/node.\n")
+	b.WriteString("\nMore: /api/v1/node")
+	if !h.cfg.NoDebug {
+		b.WriteString(", and /debug/ at port 9811 of this aggregator (kubectl port-forward)")
+	}
+	b.WriteString(".\n")
 	return b.String()
 }
 

@@ -176,14 +176,14 @@ func aggregator(t *testing.T) string {
 	}, "pod/batch/"+importer)
 	const workload = `{"namespace":"shop","kind":"Deployment","name":"cart","pods":3,"containers":[
 		{"name":"app","requests":{"cpu":100,"memory":268435456},"limits":{"memory":536870912},"p95":{"cpu":11,"memory":134217728},"max":{"cpu":250,"memory":150000000},
-		"covered":1,"oomKills":2,"recommended":{"requests":{"cpu":13,"memory":536870912},"limits":{"memory":805306368}}},
+		"covered":1,"oomKills":2,"recommended":{"requests":{"cpu":13,"memory":536870912},"limits":{"memory":805306368},"throttled":0.8}},
 		{"name":"proxy","role":"sidecar","p95":{"cpu":8},"covered":1,"recommended":{"requests":{"cpu":10}}}]`
 	fixed(`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","pods":9,"containers":[{"name":"log","p95":{"cpu":1},"max":{"cpu":2},"covered":0.5}]},`+
 		workload+`}],`+partial, "workload", "workload/shop")
 	fixed(fmt.Sprintf(`"workloads":[%s,"revisions":[
 		{"name":"qgwjms4hr9","first":%d,"containers":[{"name":"app","image":"example.com:5000/cart:v1","mean":{"cpu":5,"memory":90000000},"p95":{"cpu":6},"max":{"cpu":9,"memory":99000000}}]},
 		{"name":"5dc9c6f44c","current":true,"first":%d,"pods":3,"containers":[{"name":"app","image":"cart:v2","mean":{"cpu":10,"memory":120000000},"p95":{"cpu":11},
-		"max":{"cpu":250,"memory":150000000},"restarts":2,"oomKills":2}]}]}],"recommendationRule":"The rule.",%s`,
+		"max":{"cpu":250,"memory":150000000},"restarts":2,"oomKills":2}]}]}],"recommendationRule":"The rule.","throttlingUnknown":"the source cadvisor is off on 1 node",%s`,
 		workload, now.Unix()-24*3600, now.Unix()-12*3600, complete), "workload/shop/Deployment/cart")
 	fixed(`"workloads":[{"namespace":"shop","kind":"CronJob","name":"report","containers":[{"name":"app","recommended":{"limits":{"memory":1073741824}}}]}],`+complete, "workload/shop/CronJob/report")
 	fixed(`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","containers":[{"name":"log"}]}],`+complete, "workload/shop/DaemonSet/log")
@@ -192,6 +192,25 @@ func aggregator(t *testing.T) string {
 		"detail":"The container app has restarted 8 times, most recently after an OOM kill."},
 		{"type":"volume_full","severity":"warning","kind":"PersistentVolumeClaim","namespace":"data","name":"data-postgres-0","count":1,"detail":"The volume is 96 %% full."},
 		{"type":"node_hot","severity":"warning","kind":"Node","name":"node-2","count":1,"detail":"It uses 95 %% of its CPU."}],"total":4,%s`, cart, now.Unix()-1200, partial), "problem")
+	serve(func(r *http.Request) string {
+		query := r.FormValue("query")
+		result := func(label, name string, value float64) string {
+			return fmt.Sprintf(`"data":{"result":[{"metric":{%q:%q},"value":[0,"%g"]}]}`, label, name, value)
+		}
+		switch {
+		case strings.Contains(query, importer):
+			return `"data":{"result":[]},"warnings":["PromQL warning: the source cadvisor is off on 1 node"]`
+		case strings.Contains(query, "node-4"): // as from an earlier release
+			return `"data":{"result":[]}`
+		case strings.Contains(query, "throttled"):
+			return result("container", "app", 0.8)
+		case strings.Contains(query, "container_fs"):
+			return result("container", "app", 3<<20)
+		case strings.Contains(query, "io_time"):
+			return result("device", "sda", 0.25)
+		}
+		return result("device", "sda", 5<<30)
+	}, "query")
 	fixed(`"problems":[],`+complete, "problem/batch")
 	fixed(`"problems":[],"unchecked":[{"types":["crash_loop","pending"],"why":"Pods are not watched."}],`+complete, "problem/data")
 	mux.HandleFunc("GET /debug/nodes/node-1/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"problems":[]}`) })

@@ -56,6 +56,7 @@ func newNode(o *options) *cobra.Command {
 type nodeReport struct {
 	*usages
 	happened
+	collected
 
 	// title explains a period that ends with the node's last sample.
 	title      string
@@ -105,12 +106,15 @@ func (o *options) describeNode(ctx context.Context, c *client.Client, name strin
 	pods.namespaces, node.where = true, "the node "+name
 	r.usages, r.node, r.pods = node, *node, *pods
 	node.Items, node.StatesError = slices.Concat(node.Items, pods.Items), pods.StatesError
+	r.readDisks(ctx, c, name, p)
 	node.cover(node.coverage.merge(pods.coverage).merge(o.readEvents(ctx, c, &r.happened, "event", p, "node", name)))
 	return r, nil
 }
 
 func (r *nodeReport) tables() []table {
-	return []table{{title: r.title}, r.node.table(), r.pods.table(), eventTable(r.Events, r.now, true, true)}
+	return []table{{title: r.title}, r.node.table(), r.collectedTable("DISK", r.Since), r.pods.table(), eventTable(r.Events, r.now, true, true)}
 }
 
-func (r *nodeReport) remarks() []string { return append(r.notes(), r.usages.remarks()...) }
+func (r *nodeReport) remarks() []string {
+	return slices.Concat(r.collectedNotes(), r.notes(), r.usages.remarks())
+}

@@ -44,6 +44,7 @@ type podReport struct {
 	// State is nil if none is recorded.
 	State *podState `json:"state,omitempty"`
 	happened
+	collected
 
 	name string
 	// moved is set if the period ends with the pod.
@@ -111,6 +112,7 @@ func (o *options) describePod(ctx context.Context, c *client.Client, namespace, 
 			r.State.Containers = append(r.State.Containers, container.Container)
 		}
 	}
+	r.readContainers(ctx, c, namespace, name, p)
 	events := o.readEvents(ctx, c, &r.happened, "event/"+url.PathEscape(namespace), p, "pod", name)
 	list.cover(list.coverage.merge(coverage{history: found.Coverage}).merge(events))
 	return r, nil
@@ -175,7 +177,9 @@ func (r *podReport) tables() []table {
 			states.rows = append(states.rows, []string{c.Name, status, strconv.Itoa(c.Restarts), strconv.Itoa(kills), limit, last, c.Image})
 		}
 	}
-	return []table{{title: r.title()}, usage, states, eventTable(r.Events, r.now, false, false)}
+	return []table{{title: r.title()}, usage, r.collectedTable("NAME", r.Since), states, eventTable(r.Events, r.now, false, false)}
 }
 
-func (r *podReport) remarks() []string { return append(r.notes(), r.usages.remarks()...) }
+func (r *podReport) remarks() []string {
+	return slices.Concat(r.collectedNotes(), r.notes(), r.usages.remarks())
+}

@@ -20,7 +20,7 @@ func newProblems(o *options) *cobra.Command {
 	var all bool
 	c := &cobra.Command{Use: "problems", Aliases: []string{"problem"}, Short: "List what is wrong now, worst first", Args: cobra.NoArgs,
 		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops, OOM kills,\n" +
-			"pending pods, full volumes, and containers near their memory limit. Without -n,\nthe list covers the cluster.",
+			"pending pods, full volumes, and containers that are throttled or near their\nmemory limit. Without -n, the list covers the cluster.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			namespace := o.connection.overrides.Context.Namespace
 			if all {

@@ -57,6 +57,7 @@ func newWorkloads(o *options) *cobra.Command {
 				}
 				covered := coverage{history: resp.Coverage}
 				r := &workloads{Since: obs.Duration(p.since), Items: resp.Workloads, verdict: covered.verdict(), coverage: covered, namespace: namespace, period: p, now: o.now()}
+				r.ThrottlingUnknown = resp.ThrottlingUnknown
 				if len(args) > 0 {
 					return &revisions{r, resp.RecommendationRule}, nil
 				}
@@ -75,6 +76,8 @@ type workloads struct {
 	Since string `json:"since"`
 	// Items have CPU in millicores and memory in bytes.
 	Items []client.Workload `json:"items"`
+	// ThrottlingUnknown explains why the recommendations may not reflect throttling.
+	ThrottlingUnknown string `json:"throttlingUnknown,omitempty"`
 	verdict
 
 	coverage coverage
@@ -104,6 +107,22 @@ func (r *workloads) order(by string) {
 func (r *workloads) remarks() (lines []string) {
 	if len(r.Items) == 0 {
 		lines = append(lines, r.coverage.empty(scope(r.namespace), r.period.text(r.now)))
+	}
+	var throttled []string
+	for _, w := range r.Items {
+		for _, c := range w.Containers {
+			if share := c.Recommended.Throttled; share > 0 {
+				throttled = append(throttled, fmt.Sprintf("The container %s of %s was throttled in %.0f%% of its CPU periods, so its CPU request is not lowered.",
+					c.Name, reference(state.Kind(w.Kind), w.Name), 100*share))
+			}
+		}
+	}
+	lines = append(lines, throttled[:min(len(throttled), namedInRemark)]...)
+	if more := len(throttled) - namedInRemark; more > 0 {
+		lines = append(lines, "The same holds for "+obs.Count(more, "other container")+"; -o json has them all.")
+	}
+	if r.ThrottlingUnknown != "" {
+		lines = append(lines, "Throttling may hide a higher need for CPU: "+r.ThrottlingUnknown+".")
 	}
 	return append(lines, r.coverage.remarks(r.now.Location())...)
 }

@@ -8,7 +8,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // maxError limits the bytes of a non-JSON error response that are shown.
@@ -50,24 +52,54 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values) (*Respo
 	return &body.Response, nil
 }
 
-// Labels evaluates an instant PromQL query, and returns the labels of each resulting series. It
-// fails if the result has a warning, because series may then be missing.
-func (c *Client) Labels(ctx context.Context, query string) ([]map[string]string, error) {
+// A Sample is a series in the result of an instant PromQL query.
+type Sample struct {
+	Labels map[string]string
+	Value  float64
+}
+
+// Query evaluates an instant PromQL query at a time, or now if that is zero. The warnings describe
+// what the result lacks.
+func (c *Client) Query(ctx context.Context, query string, at time.Time) (result []Sample, warnings []string, err error) {
 	var body struct {
 		Data struct {
-			Result []struct{ Metric map[string]string }
+			Result []struct {
+				Metric map[string]string
+				Value  [2]json.RawMessage // the time, and the value as a string
+			}
 		}
 		Warnings []string
 	}
-	if err := c.get(ctx, c.API+"/api/v1/query?query="+url.QueryEscape(query), &body); err != nil {
+	parameters := url.Values{"query": {query}}
+	if !at.IsZero() {
+		parameters.Set("time", strconv.FormatInt(at.Unix(), 10))
+	}
+	if err := c.get(ctx, c.API+"/api/v1/query?"+parameters.Encode(), &body); err != nil {
+		return nil, nil, err
+	}
+	for _, series := range body.Data.Result {
+		value, err := strconv.ParseFloat(strings.Trim(string(series.Value[1]), `"`), 64)
+		if err != nil {
+			return nil, nil, fmt.Errorf("read the result of a PromQL query: %w", err)
+		}
+		result = append(result, Sample{series.Metric, value})
+	}
+	return result, body.Warnings, nil
+}
+
+// Labels evaluates an instant PromQL query, and returns the labels of each resulting series. It
+// fails if the result has a warning, because series may then be missing.
+func (c *Client) Labels(ctx context.Context, query string) ([]map[string]string, error) {
+	result, warnings, err := c.Query(ctx, query, time.Time{})
+	if err != nil {
 		return nil, err
 	}
-	if len(body.Warnings) > 0 {
-		return nil, fmt.Errorf("the result is incomplete: %s", body.Warnings[0])
+	if len(warnings) > 0 {
+		return nil, fmt.Errorf("the result is incomplete: %s", warnings[0])
 	}
-	labels := make([]map[string]string, len(body.Data.Result))
-	for i, series := range body.Data.Result {
-		labels[i] = series.Metric
+	labels := make([]map[string]string, len(result))
+	for i, series := range result {
+		labels[i] = series.Labels
 	}
 	return labels, nil
 }
@@ -109,6 +141,10 @@ func parseError(response *http.Response) error {
 	}
 	if json.Unmarshal(text, &body) == nil && body.Error.Message != "" {
 		return &Error{Status: response.StatusCode, Code: body.Error.Code, Message: body.Error.Message}
+	}
+	var prometheus struct{ Error string }
+	if json.Unmarshal(text, &prometheus) == nil && prometheus.Error != "" {
+		return &Error{Status: response.StatusCode, Message: prometheus.Error}
 	}
 	message := strings.TrimSpace(string(text[:min(len(text), maxError)]))
 	if message == "" {

@@ -20,6 +20,8 @@ type Response struct {
 	Workloads []Workload
 	// RecommendationRule states how the recommendations of the workloads are computed.
 	RecommendationRule string
+	// ThrottlingUnknown explains why they may not reflect throttling.
+	ThrottlingUnknown string
 
 	// Items, PeakStep and StatesError are those of [top.Result].
 	Items       []top.Item
@@ -114,6 +116,8 @@ type WorkloadContainer struct {
 type Recommendation struct {
 	Requests Resources `json:"requests,omitzero"`
 	Limits   Resources `json:"limits,omitzero"`
+	// Throttled is the share of throttled periods, if it kept the CPU request from being lowered.
+	Throttled float64 `json:"throttled,omitempty"`
 }
 
 // Resources holds CPU in millicores and memory in bytes. A nil value is

@@ -32,7 +32,7 @@ func (c Cause) Text() string {
 	case NoRoom:
 		return "there was no room for its copies"
 	case NoAgent:
-		return "without an agent, only recent samples are kept"
+		return "the kubelet is read directly, and only recent samples are kept"
 	}
 	return string(c)
 }

@@ -36,13 +36,15 @@ type Facts struct {
 	Loads   []Load
 	Memory  []Memory
 	Volumes []Volume
+	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
+	Throttling []Throttling
 }
 
 // A Name identifies a pod or a claim.
 type Name struct{ Namespace, Name string }
 
 // checks lists the functions that find problems. Each returns one problem per object or container.
-var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, oomKills, fullVolumes, nearLimits, hotNodes}
+var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, oomKills, fullVolumes, nearLimits, throttled, hotNodes}
 
 // Find runs all checks, and returns the worst problems up to a limit. The pods of a workload that have
 // the same problem share an entry.

@@ -24,12 +24,14 @@ const (
 	VolumeFull Type = "volume_full"
 	// NearMemoryLimit means that a container or a pod uses nearly all the memory that it may.
 	NearMemoryLimit Type = "near_memory_limit"
+	// Throttled means that a container often waits because it has reached its CPU limit.
+	Throttled Type = "throttled"
 	// NodeHot means that a node uses nearly all of its allocatable CPU or memory.
 	NodeHot Type = "node_hot"
 )
 
 // Types lists all types, the worst first.
-var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, NodeHot}
+var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, Throttled, NodeHot}
 
 // A Severity ranks a problem.
 type Severity string

@@ -10,7 +10,7 @@ const outcomes = {
   dead: 'agent is dead', over_budget: 'response too large', canceled: 'canceled',
 };
 
-const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', no_room: 'there was no room for its copies', no_agent: 'without an agent, only recent samples are kept' };
+const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', no_room: 'there was no room for its copies', no_agent: 'the kubelet is read directly, and only recent samples are kept' };
 
 // unkept reports whether all listed lost periods are of nodes without an agent.
 // Nothing has failed then, so the texts avoid the word "lost".
@@ -165,7 +165,7 @@ export function showCoverage(box, parts, time, link) {
     groups.map(([name, entries]) => section(outcome(name), entries.map(entry), notListed[name])),
     gone ? h('p', {}, `Each node keeps its own history. What no copy has is available again when the node responds.${debug ? '' : ' The debug pages have details: use kubectl port-forward with port 9811 of an aggregator.'}`) : '',
     section(unkept(coverage) ? 'History that was not kept' : 'Lost history', lost.map(one => h('li', {}, period(one), `: ${causes[one.why] ?? one.why}`)), coverage.lostNotListed),
-    unkept(coverage) ? h('p', {}, 'The samples of a node without an agent are only in memory. They begin when Rollcall starts, and end when the node is deleted.')
+    unkept(coverage) ? h('p', {}, 'The samples of a kubelet that is read directly are only in memory. They begin when Rollcall starts, and end when the node is deleted.')
       : lostNodes ? h('p', {}, 'Lost history was sampled, but no node stores it any longer.') : '',
     section('Periods with incomplete states', unwatched.map(({ node: name, kind, from, to, why }) =>
       h('li', {}, kind ? `Kind ${kind}` : name ? node(name) : 'Some nodes', ` from ${moment(from, true)} to ${moment(to, true)}: ${why}`)), coverage.unwatchedNotListed),

@@ -27,6 +27,22 @@ const steps = [1, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200];
 export const stepFor = (seconds, points) => steps.find(step => step % resolution === 0 && seconds / step <= points)
   ?? 7200 * Math.ceil(seconds / 7200 / points);
 
+// stepsOf returns the times at which a PromQL query is evaluated for a time
+// range. Those of a live range are multiples of the step, so that the aggregator
+// can use its cache.
+export function stepsOf({ end, seconds }, points) {
+  const step = Math.max(stepFor(seconds, points), Math.floor(seconds / points / 7200) * 7200), size = Math.floor(seconds / step) + 1;
+  const last = end ?? Math.floor(newestSlot() / step) * step;
+  return { first: last - (size - 1) * step, last, step, size };
+}
+
+// readSteps returns the finite values of a PromQL series by step.
+export function readSteps(samples, { first, step, size }) {
+  const values = new Float64Array(size).fill(NaN);
+  for (const [time, text] of samples) values[Math.round((time - first) / step)] = Number(text);
+  return values;
+}
+
 // A Retry schedules the repetition of a query whose response lacked nodes. The
 // delay doubles from 1 slot to 16, because a node may be down for days and the
 // query may be expensive.
@@ -145,6 +161,16 @@ export class History {
       }
       before = i;
     }
+    return rates;
+  }
+
+  // networkRate is rate for a counter that is read every fourth slot. Its last
+  // value in a step is then older than the step's last measurement, by the same
+  // time in all whole steps. The last step with samples may be partial, so it has
+  // no rate.
+  networkRate(key, name) {
+    const rates = this.rate(key, name), last = this.values(key, 'measured').findLastIndex(value => !Number.isNaN(value));
+    if (this.step > resolution && last >= 0) rates[last] = NaN;
     return rates;
   }
 

@@ -2,6 +2,7 @@
 import { APIError, TokenError, debug, node as own } from '../api.js';
 import { Breakdown, points } from '../breakdown.js';
 import { Chart } from '../chart.js';
+import { ofNode } from '../collected.js';
 import { allAnswered, merge } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, newest, pressures } from '../history.js';
@@ -24,18 +25,20 @@ export class NodeView {
     this.timeline = new Timeline(page, { node: name });
     this.pressure = new Chart(page, 'Pressure: time in which work waited', percent);
     this.network = new Chart(page, 'Network', bytesPerSecond);
+    this.disks = ofNode(page, name);
     this.problems = h('div');
     this.kind = h('span', {}, 'node', debug ? [', ', h('a', { href: page.link('debug', ...this.pages) }, 'its debug pages')] : '');
     this.goneMark = h('span', { hidden: true }, 'node, gone from the cluster');
     this.fate = h('p', { class: 'fate', hidden: true });
     this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.fate, this.problems, this.breakdown.charts, this.breakdown.table,
-      this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element));
+      this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element), this.disks.element);
   }
 
   async update(report) {
     const { breakdown, timeline } = this;
-    await Promise.all([this.updateHistory(report).then(() => this.updateStatus(report)), breakdown.update(report), timeline.update(report)]);
+    await Promise.all([this.updateHistory(report).then(() => this.updateStatus(report)), breakdown.update(report), timeline.update(report), this.disks.update()]);
     breakdown.mark(timeline.marks);
+    this.disks.mark(timeline.marks);
     this.showRates();
   }
 
@@ -99,6 +102,6 @@ export class NodeView {
   showRates() {
     const { history, name, timeline: { marks } } = this;
     this.pressure.show({ history, marks, lines: Object.entries(pressures).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric).map(rate => rate / 1e6) })) });
-    this.network.show({ history, marks, lines: [['networkRx', 'received'], ['networkTx', 'sent']].map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric) })) });
+    this.network.show({ history, marks, lines: [['networkRx', 'received'], ['networkTx', 'sent']].map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.networkRate(name, metric) })) });
   }
 }

@@ -1,6 +1,7 @@
 // One pod: its state, its containers over time, and what happened to them.
 import { states } from '../api.js';
 import { Chart } from '../chart.js';
+import { ofPod } from '../collected.js';
 import { h } from '../dom.js';
 import { History, newest, pressures, quantile, resolution } from '../history.js';
 import { write } from '../state.js';
@@ -45,14 +46,16 @@ export class PodView {
     this.memory = new Chart(page, 'Memory', bytes);
     this.pressure = new Chart(page, 'Pressure: time in which work waited', percent);
     this.network = new Chart(page, 'Network', bytesPerSecond);
+    this.collected = ofPod(page, namespace, name);
     this.table = new Table({ title: `Containers over ${duration(time.seconds)}`, sort: 'memory', some: 20 });
     this.table.element.classList.add('cards');
     this.terminations = new Table({ title: 'Terminations', sort: 'finished', option: 'terminations', some: 5 });
     this.where = h('span');
     this.verdict = h('p', { id: 'verdict' });
-    this.charts = [h('div', { class: 'pair' }, this.cpu.element, this.memory.element), h('div', { class: 'pair' }, this.pressure.element, this.network.element)];
+    this.charts = [h('div', { class: 'pair' }, this.cpu.element, this.memory.element), h('div', { class: 'pair' }, this.pressure.element, this.network.element),
+      this.collected.element];
     this.labels = h('p', { class: 'labels' });
-    this.content = h('div', { class: 'pod' }, this.charts[0], this.table.element, this.timeline.element, this.terminations.element, this.charts[1], this.labels);
+    this.content = h('div', { class: 'pod' }, this.charts[0], this.collected.element, this.table.element, this.timeline.element, this.terminations.element, this.charts[1], this.labels);
     this.element = h('div', {}, h('h1', {}, name, h('small', {}, 'pod in ', h('a', { href: page.link('ns', namespace) }, namespace), this.where)), this.verdict, this.content);
   }
 
@@ -73,7 +76,8 @@ export class PodView {
       report('pressure and network', pod.coverage);
       this.showPod();
     }
-    await this.timeline.update(report);
+    await Promise.all([this.timeline.update(report), this.collected.update()]);
+    this.collected.mark(this.timeline.marks);
     this.showCharts();
   }
 
@@ -193,8 +197,8 @@ export class PodView {
 
   showPod() {
     const { pod: history, name } = this;
-    const lines = (metrics, scale) => Object.entries(metrics).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric).map(rate => rate / scale) }));
-    this.pressure.show({ history, lines: lines(pressures, 1e6) });
-    this.network.show({ history, lines: lines({ networkRx: 'received', networkTx: 'sent' }, 1) });
+    const lines = (metrics, rate) => Object.entries(metrics).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: rate(metric) }));
+    this.pressure.show({ history, lines: lines(pressures, metric => history.rate(name, metric).map(rate => rate / 1e6)) });
+    this.network.show({ history, lines: lines({ networkRx: 'received', networkTx: 'sent' }, metric => history.networkRate(name, metric)) });
   }
 }

@@ -3,7 +3,7 @@ import { APIError, now } from '../api.js';
 import { Chart } from '../chart.js';
 import { Completer } from '../complete.js';
 import { h } from '../dom.js';
-import { mean, newestSlot, stepFor } from '../history.js';
+import { mean, readSteps, stepsOf } from '../history.js';
 import { here, write } from '../state.js';
 import { Table } from '../table.js';
 import { count, duration, moment, plain } from '../units.js';
@@ -70,7 +70,7 @@ export class QueryView {
   async update() {
     const { page, query } = this;
     if (!query) return page.showStatus('Type a query, or choose an example');
-    const steps = stepsOf(page.state.time), began = now();
+    const steps = stepsOf(page.state.time, points), began = now();
     if (began < this.next || steps.last === this.last) return;
     let response;
     try {
@@ -124,21 +124,12 @@ function key({ color }) {
   return element;
 }
 
-// stepsOf returns the times at which the query is evaluated. Those of a live
-// range are multiples of the step, so that the aggregator can use its cache.
-function stepsOf({ end, seconds }) {
-  const step = Math.max(stepFor(seconds, points), Math.floor(seconds / points / 7200) * 7200), size = Math.floor(seconds / step) + 1;
-  const last = end ?? Math.floor(newestSlot() / step) * step;
-  return { first: last - (size - 1) * step, last, step, size };
-}
-
 // readSeries returns a series' finite values by step, and its statistics.
-function readSeries(samples, { first, last, step, size }) {
-  const values = new Float64Array(size).fill(NaN), parse = text => Number(text.replace('Inf', 'Infinity'));
-  for (const [time, text] of samples) values[Math.round((time - first) / step)] = Number(text);
+function readSeries(samples, steps) {
+  const values = readSteps(samples, steps), parse = text => Number(text.replace('Inf', 'Infinity'));
   const known = samples.map(([, text]) => parse(text)).filter(value => !Number.isNaN(value)), [time, text] = samples.at(-1) ?? [];
   return {
-    values, size: values.reduce((top, value) => Math.max(top, Math.abs(value) || 0), 0), last: time === last ? parse(text) : undefined,
+    values, size: values.reduce((top, value) => Math.max(top, Math.abs(value) || 0), 0), last: time === steps.last ? parse(text) : undefined,
     ...known.length && { lowest: Math.min(...known), mean: mean(known), peak: Math.max(...known) },
   };
 }

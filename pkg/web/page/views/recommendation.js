@@ -1,6 +1,6 @@
 // The recommended resources of a workload, as a table and as YAML.
 import { h } from '../dom.js';
-import { count, duration } from '../units.js';
+import { count, duration, percent, withUnit } from '../units.js';
 import { amount, metrics } from './revisions.js';
 
 const template = ['spec', 'template', 'spec'];
@@ -31,7 +31,7 @@ function toYAML(kind, containers) {
 
 // recommendation returns the content of the section. longer is a link to a longer
 // time range, or ''.
-export function recommendation(workload, rule, coverage, longer) {
+export function recommendation(workload, { recommendationRule: rule, throttlingUnknown, coverage }, longer) {
   const { namespace, kind, name, containers } = workload;
   // A patch in another order would change the order in which init containers run.
   const advised = containers.filter(({ recommended }) => recommended).sort((a, b) => (a.recommended.position ?? 0) - (b.recommended.position ?? 0));
@@ -45,6 +45,9 @@ export function recommendation(workload, rule, coverage, longer) {
       advised.map(container => rows(container, containers.length > 1))),
     h('p', {}, least ? `The samples span ${duration(least) === duration(Math.max(...spans)) ? '' : 'at least '}${duration(least)}. ` : '',
       advised.some(({ recommended }) => recommended.oomKilledAt) ? 'The memory is raised because of OOM kills; that does not cure a leak. ' : '',
+      advised.filter(({ recommended }) => recommended.throttled).map(({ name, recommended }) => h('span', { class: 'warm' },
+        `Container ${name} was throttled in ${withUnit(percent, recommended.throttled)} of its CPU periods, so it needs more than it used, and its CPU request is not lowered. `)),
+      throttlingUnknown ? h('span', { class: 'soft' }, `Throttling may hide a higher need for CPU: ${throttlingUnknown}. `) : '',
       others.length ? `There is no recommendation for ${others.length > 1 ? count(others.length, 'container') + ':' : 'container'} ${others.join(', ')}. ` : '',
       coverage.complete ? '' : h('span', { class: 'bad' }, 'The data is incomplete, so a peak may be missing. '),
       longer ? ['A short time range may miss the daily peak.', longer] : ''),

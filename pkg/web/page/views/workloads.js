@@ -56,7 +56,7 @@ export class WorkloadsView {
   async update(report) {
     const response = await this.query.next();
     if (!response) return;
-    const { workloads, coverage, recommendationRule } = response, { path, when } = this.query, { time } = this.page.state;
+    const { workloads, coverage, recommendationRule, throttlingUnknown } = response, { path, when } = this.query, { time } = this.page.state;
     report('history', coverage);
     const rows = workloads.flatMap(({ containers, ...workload }) => containers.map(container => row(workload, container, containers.length > 1)));
     const more = rows.filter(({ cpu, memory }) => cpu.state || memory.state).length;
@@ -71,7 +71,8 @@ export class WorkloadsView {
       time.seconds <= 3600 ? h('span', { class: 'below' }, 'Most recommendations need a longer time range. ',
         h('a', { href: write({ ...here(), time: { range: '24h' } }) }, 'Show the last 24 hours'), '.') : '');
     this.rule.replaceChildren(h('small', {}, recommendationRule ?? '',
-      ` Over-provisioned means that a request is at least ${excess} times the recommended one, which would free ${brief(cores, worth.cpu)} or ${brief(bytes, worth.memory)} in all pods together.`));
+      ` Over-provisioned means that a request is at least ${excess} times the recommended one, which would free ${brief(cores, worth.cpu)} or ${brief(bytes, worth.memory)} in all pods together.`,
+      throttlingUnknown ? ` Throttling may hide a higher need for CPU: ${throttlingUnknown}.` : ''));
     this.table.show(rows, { title: count(rows.length, 'container'), columns: [
       { key: 'name', title: 'Workload', value: ({ name, container }) => `${name}/${container}`, cell: row => this.name(row) },
       { key: 'pods', title: 'Pods', number: true, class: 'minor', value: ({ pods }) => pods, cell: ({ pods, podsMissing }) => [podsMissing ? h('small', { class: 'bad' }, `${podsMissing} missing `) : '', pods.toLocaleString('en')] },
@@ -79,12 +80,13 @@ export class WorkloadsView {
     ] });
   }
 
-  name({ namespace, kind, name, container, several, covered, oomKills, spare }) {
+  name({ namespace, kind, name, container, several, covered, oomKills, throttled, spare }) {
     const { page } = this, { seconds } = page.state.time;
     const note = covered === 0 ? 'no samples' : covered < most * this.covered ? `only ${duration(covered * seconds)}` : '';
     return [h('a', { href: page.link('workload', namespace, kind, name) }, name), several ? h('b', {}, ` ${container}`) : '', ' ',
       h('small', {}, kind, this.namespace ? '' : [' in ', h('a', { href: workloadsLink(page, namespace) }, namespace)], note ? `, ${note}` : ''),
       oomKills ? [' ', h('span', { class: 'tag warm' }, count(oomKills, 'OOM kill'))] : '',
+      throttled ? [' ', h('span', { class: 'tag warm' }, 'throttled')] : '',
       spare ? [' ', h('span', { class: 'tag soft' }, 'over-provisioned')] : ''];
   }
 }
@@ -105,7 +107,8 @@ function row(workload, { name, role, requests, limits, p95, max, covered, oomKil
     // An init container holds its request only while its pod starts.
     return { request, limit, usual, top, state, advice, unused: role === 'init' ? NaN : Math.max(0, request - usual) * workload.pods };
   };
-  return { ...workload, container: name, several, covered, oomKills, spare: overProvisioned(workload, { role, requests, recommended }), cpu: resource('cpu'), memory: resource('memory') };
+  return { ...workload, container: name, several, covered, oomKills, throttled: recommended?.throttled,
+    spare: overProvisioned(workload, { role, requests, recommended }), cpu: resource('cpu'), memory: resource('memory') };
 }
 
 // columns returns the columns for CPU or memory.

@@ -1,0 +1,64 @@
+package workloads
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
+)
+
+// Throttling reads the scheduler periods of containers. throttling.Reader implements it.
+type Throttling interface {
+	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration, visit func(problems.Throttling)) (lacks string, err error)
+}
+
+// A revisionOf identifies a revision of a workload.
+type revisionOf struct {
+	group *group
+	name  string
+}
+
+// A containerOf identifies a container in all pods of a revision.
+type containerOf struct{ revision, container string }
+
+// noteLimited moves the pods with a CPU limit from a record to m, and returns the memory that this
+// took, in bytes.
+func (m *merger) noteLimited(g *group, r *workload.Record) (grown int) {
+	for _, pod := range r.Limited {
+		name := problems.Name{Namespace: r.Namespace, Name: pod}
+		if m.limited[name] == nil {
+			m.limited[name] = map[revisionOf]bool{}
+		}
+		m.limited[name][revisionOf{g, r.Revision}] = true
+		grown += limitedBytes + len(pod)
+	}
+	r.Limited = nil
+	return grown
+}
+
+// readThrottling adds the scheduler periods of pods to their revisions. Pods of one name, as in a
+// StatefulSet, count in each of their revisions. It returns what the counts lack.
+func (m *merger) readThrottling(ctx context.Context, from Throttling, namespace string, p period.Period, timeout time.Duration) (lacks string) {
+	if from == nil || len(m.limited) == 0 {
+		return ""
+	}
+	lacks, err := from.Read(ctx, namespace, p, timeout, func(t problems.Throttling) {
+		for r := range m.limited[t.Pod] {
+			key := containerOf{r.name, t.Container}
+			sum := r.group.throttling[key]
+			sum.Periods, sum.Throttled = sum.Periods+t.Periods, sum.Throttled+t.Throttled
+			r.group.throttling[key] = sum
+		}
+	})
+	if e, ok := errors.AsType[*query.Error](err); ok {
+		return e.Message
+	}
+	if err != nil { // Only a query.Error may be shown to clients.
+		return "the query to the agents failed"
+	}
+	return lacks
+}

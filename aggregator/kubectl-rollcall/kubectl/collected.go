@@ -1,0 +1,128 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+// physical excludes the devices that pass their I/O on to others, so that nothing counts twice.
+const physical = `device!~"(/dev/)?(dm-|md|loop).*"`
+
+// collected holds the throttling and the disk I/O of a report. Their sources are optional, so a
+// failure only adds a remark.
+type collected struct {
+	// Activity is by the name of a pod's container, or of a node's disk.
+	Activity map[string]*activity `json:"activity,omitempty"`
+	// ActivityNote explains what Activity lacks.
+	ActivityNote string `json:"activityNote,omitempty"`
+}
+
+// An activity summarizes a container or a disk over a period. A nil field is unknown.
+type activity struct {
+	// Throttled is the share of the CPU periods in which a container reached its limit.
+	Throttled *float64 `json:"throttled,omitempty"`
+	// Read and Written are in bytes.
+	Read    *float64 `json:"read,omitempty"`
+	Written *float64 `json:"written,omitempty"`
+	// Busy is the share of the time in which a disk had requests in progress.
+	Busy *float64 `json:"busy,omitempty"`
+}
+
+// A measure is a PromQL query for one field of activities.
+type measure struct {
+	query string
+	set   func(a *activity, value *float64)
+}
+
+func (d *collected) readContainers(ctx context.Context, c *client.Client, namespace, pod string, p period) {
+	increase := func(metric, more string) string {
+		return fmt.Sprintf(`sum by (container) (increase(%s{namespace=%q, pod=%q, container!=""%s}[%s]))`, metric, namespace, pod, more, seconds(p.since))
+	}
+	d.read(ctx, c, p.end, "container", "CPU throttling or disk I/O", "the source cadvisor (component kubelet-metrics)", []measure{
+		{increase("container_cpu_cfs_throttled_periods_total", "") + " / " + increase("container_cpu_cfs_periods_total", ""), func(a *activity, v *float64) { a.Throttled = v }},
+		{increase("container_fs_reads_bytes_total", ", "+physical), func(a *activity, v *float64) { a.Read = v }},
+		{increase("container_fs_writes_bytes_total", ", "+physical), func(a *activity, v *float64) { a.Written = v }},
+	})
+}
+
+func (d *collected) readDisks(ctx context.Context, c *client.Client, node string, p period) {
+	of := func(function, metric string) string {
+		return fmt.Sprintf(`sum by (device) (%s(%s{node=%q, %s}[%s]))`, function, metric, node, physical, seconds(p.since))
+	}
+	d.read(ctx, c, p.end, "device", "disk I/O", "the source proc", []measure{
+		{of("increase", "node_disk_read_bytes_total"), func(a *activity, v *float64) { a.Read = v }},
+		{of("increase", "node_disk_written_bytes_total"), func(a *activity, v *float64) { a.Written = v }},
+		{of("rate", "node_disk_io_time_seconds_total"), func(a *activity, v *float64) { a.Busy = v }},
+	})
+}
+
+// read runs queries whose series are named by a label. subject and source are for the note.
+func (d *collected) read(ctx context.Context, c *client.Client, at time.Time, label, subject, source string, measures []measure) {
+	d.Activity = map[string]*activity{}
+	var lacks string
+	for _, m := range measures {
+		result, warnings, err := c.Query(ctx, m.query, at)
+		if err != nil {
+			lacks = cmp.Or(lacks, err.Error())
+			break
+		}
+		if len(warnings) > 0 {
+			lacks = cmp.Or(lacks, strings.TrimPrefix(warnings[0], "PromQL warning: "))
+		}
+		for _, s := range result {
+			if name := s.Labels[label]; !math.IsNaN(s.Value) && !math.IsInf(s.Value, 0) {
+				d.Activity[name] = cmp.Or(d.Activity[name], new(activity))
+				m.set(d.Activity[name], &s.Value)
+			}
+		}
+	}
+	switch {
+	case lacks != "" && len(d.Activity) > 0:
+		d.ActivityNote = fmt.Sprintf("Some data on %s is missing: %s.", subject, lacks)
+	case lacks != "":
+		d.ActivityNote = fmt.Sprintf("No data on %s: %s.", subject, lacks)
+	case len(d.Activity) == 0:
+		d.ActivityNote = fmt.Sprintf("No data on %s in this period from %s.", subject, source)
+	}
+}
+
+// collectedTable returns the activities, without the columns that none of them has.
+func (d *collected) collectedTable(title, since string) table {
+	t := table{columns: []column{
+		{title: title, name: true}, {title: "CPU THROTTLED, " + since, rank: never}, {title: "DISK READ, " + since, rank: never}, {title: "WRITTEN", rank: never}, {title: "BUSY", rank: never},
+	}}
+	share := func(v float64) string { return fmt.Sprintf("%.0f%%", 100*v) }
+	size := func(v float64) string { return obs.Bytes(int64(v)) }
+	for _, name := range slices.Sorted(maps.Keys(d.Activity)) {
+		a, row := d.Activity[name], []string{name}
+		add := func(v *float64, format func(float64) string) {
+			cell := "-"
+			if v != nil {
+				cell, t.columns[len(row)].rank = format(*v), 0
+			}
+			row = append(row, cell)
+		}
+		add(a.Throttled, share)
+		add(a.Read, size)
+		add(a.Written, size)
+		add(a.Busy, share)
+		t.rows = append(t.rows, row)
+	}
+	return t
+}
+
+func (d *collected) collectedNotes() []string {
+	if d.ActivityNote == "" {
+		return nil
+	}
+	return []string{d.ActivityNote}
+}

@@ -1,0 +1,61 @@
+package problems
+
+import "fmt"
+
+const (
+	// ThrottlingWindow is the time over which throttling is measured, in seconds.
+	ThrottlingWindow = 300
+	// throttledShare is the share of throttled periods above which throttling is a problem. The alert
+	// CPUThrottlingHigh of kubernetes-mixin has the same.
+	throttledShare = 0.25
+	// fewThrottled is the number of throttled periods below which their share does not matter. Periods
+	// are counted only while a container has work, so a short burst of an idle one has a high share.
+	fewThrottled = 100
+)
+
+// A Throttling counts the scheduler periods of a container with a CPU limit: those in which it had
+// work, and those of them in which it reached the limit.
+type Throttling struct {
+	Pod                Name
+	Container          string
+	Periods, Throttled float64
+}
+
+// Share returns the share of the periods that were throttled.
+func (t *Throttling) Share() float64 {
+	if t.Periods <= 0 {
+		return 0
+	}
+	return min(1, t.Throttled/t.Periods)
+}
+
+// Exceeds reports whether more than a share of the periods were throttled, and enough to matter.
+func (t *Throttling) Exceeds(share float64) bool {
+	return t.Throttled >= fewThrottled && t.Share() > share
+}
+
+// High reports whether the counts of [ThrottlingWindow] are a problem.
+func (t *Throttling) High() bool { return t.Exceeds(throttledShare) }
+
+// throttled finds the containers that their CPU limit slows down.
+func throttled(f *Facts) (all []Problem) {
+	for _, t := range f.Throttling {
+		o := f.Pods[t.Pod]
+		if o == nil || !f.active(o) || !t.High() {
+			continue
+		}
+		limit := specOf(o, t.Container).Limits.Of("cpu")
+		if limit == 0 {
+			limit = o.Pod.Spec.Limits.Of("cpu")
+		}
+		if limit == 0 { // The counts are those of an earlier pod of this name.
+			continue
+		}
+		p := aboutPod(t.Pod, o, t.Container, Throttled, Warning)
+		p.weight = t.Share()
+		p.Detail = fmt.Sprintf("Container %s was throttled in %s of its CPU periods in the last %d minutes: raise or remove its CPU limit of %.0fm.",
+			t.Container, percent(p.weight), ThrottlingWindow/60, 1000*limit)
+		all = append(all, p)
+	}
+	return all
+}

@@ -26,7 +26,7 @@ func (s *someWorkloads) Select(_ context.Context, q WorkloadRequest) (*WorkloadR
 			{
 				Name: "app", Image: "cart:2", Requests: Amounts{CPU: 100, Memory: 1 << 20}, Limits: Amounts{Memory: 2 << 20},
 				Mean: Used{new(uint64(1)), new(uint64(400))}, P95: Used{new(uint64(0)), new(uint64(500))}, Max: Used{new(uint64(20)), new(uint64(900))},
-				Covered: 0.5, Restarts: 8, OOMKills: 7, Recommended: Recommendation{Amounts{10, 2 << 20}, Amounts{Memory: 3 << 20}, 240, 3600, 2 << 20, 1},
+				Covered: 0.5, Restarts: 8, OOMKills: 7, Recommended: Recommendation{Amounts{10, 2 << 20}, Amounts{Memory: 3 << 20}, 240, 3600, 2 << 20, 0.8, 1},
 			},
 			{Name: "proxy", Role: state.Sidecar},
 		}}

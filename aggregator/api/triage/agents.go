@@ -1,9 +1,11 @@
 package triage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,39 +24,45 @@ const (
 	// volumeSlots is how far back a volume's newest sample may be. Agents read volumes every fourth slot,
 	// so one reading may fail.
 	volumeSlots = 10
-	// maxVolumes limits the full volumes of a result.
-	maxVolumes = 1000
+	// maxVolumes and maxThrottled limit the full volumes and the throttled containers of a result.
+	maxVolumes, maxThrottled = 1000, 1000
 )
 
 // fetched holds the facts that only agents have. Callers with the same namespaces share it, so its
 // notes name no node.
 type fetched struct {
-	kills   []events.Event
-	volumes []problems.Volume
-	// noKills and noVolumes explain what is missing, or are empty.
-	noKills, noVolumes string
+	kills     []events.Event
+	volumes   []problems.Volume
+	throttled []problems.Throttling
+	// These explain what is missing, or are empty.
+	noKills, noVolumes, noThrottling string
 }
 
-// readAgents reads the full volumes and the past OOM kills. A failure leaves the other checks intact.
+// readAgents reads the full volumes, the throttling and the past OOM kills. A failure leaves the other checks intact.
 func (r *run) readAgents(ctx context.Context) error {
 	if r.pods.Empty() {
 		return nil
 	}
 	f, err := r.cache.get(ctx, r.pods.Key(), r.deadline, func() (f fetched, keep bool) {
 		var wg sync.WaitGroup
-		var killsErr, volumesErr error
+		var killsErr, volumesErr, throttlingErr error
 		wg.Go(func() { f.kills, f.noKills, killsErr = r.fetchKills(ctx) })
+		wg.Go(func() { f.throttled, f.noThrottling, throttlingErr = r.fetchThrottling(ctx) })
 		f.volumes, f.noVolumes, volumesErr = r.fetchVolumes(ctx)
 		wg.Wait()
 		f.noKills, f.noVolumes = describe(f.noKills, killsErr), describe(f.noVolumes, volumesErr)
-		return f, killsErr == nil && volumesErr == nil && r.request.Timeout >= r.Timeout
+		f.noThrottling = describe(f.noThrottling, throttlingErr)
+		return f, cmp.Or(killsErr, volumesErr, throttlingErr) == nil && r.request.Timeout >= r.Timeout
 	})
-	r.facts.Kills, r.facts.Volumes = f.kills, f.volumes
+	r.facts.Kills, r.facts.Volumes, r.facts.Throttling = f.kills, f.volumes, f.throttled
 	if f.noKills != "" {
 		r.skip(f.noKills, problems.OOMKill)
 	}
 	if f.noVolumes != "" {
 		r.skip(f.noVolumes, problems.VolumeFull)
+	}
+	if f.noThrottling != "" {
+		r.skip(f.noThrottling, problems.Throttled)
 	}
 	return err
 }
@@ -127,4 +135,29 @@ func (r *run) fetchVolumes(ctx context.Context) (full []problems.Volume, note st
 		note = "the volumes of " + obs.Count(len(covered.Missing), "node") + " could not be read"
 	}
 	return full, note, err
+}
+
+// fetchThrottling returns the containers that are throttled most.
+func (r *run) fetchThrottling(ctx context.Context) (high []problems.Throttling, note string, err error) {
+	if r.Fleet.Unrecorded(state.KindPod) != nil {
+		return nil, "", nil // readStates has reported it
+	}
+	total := 0
+	keepWorst := func() {
+		slices.SortFunc(high, func(a, b problems.Throttling) int { return cmp.Compare(b.Share(), a.Share()) })
+		high = high[:min(len(high), maxThrottled)]
+	}
+	during := period.Period{From: r.facts.Now - problems.ThrottlingWindow, To: r.facts.Now}
+	note, err = r.Throttling.Read(ctx, r.request.Namespace, during, time.Until(r.deadline), func(t problems.Throttling) {
+		if !t.High() {
+			return
+		}
+		if total, high = total+1, append(high, t); len(high) == 2*maxThrottled {
+			keepWorst()
+		}
+	})
+	if keepWorst(); total > len(high) {
+		note = fmt.Sprintf("only the worst %d of %d throttled containers were read", len(high), total)
+	}
+	return high, note, err
 }

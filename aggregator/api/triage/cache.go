@@ -44,7 +44,7 @@ func (c *cache) get(ctx context.Context, key string, deadline time.Time, fetch f
 			return fetched{}, ctx.Err()
 		case <-time.After(max(time.Until(deadline), time.Millisecond)):
 			const why = "the agents did not respond within the timeout"
-			return fetched{noKills: why, noVolumes: why}, nil
+			return fetched{noKills: why, noVolumes: why, noThrottling: why}, nil
 		case <-e.done:
 			if e.valid {
 				return e.value, nil

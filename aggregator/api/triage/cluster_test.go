@@ -17,10 +17,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -36,6 +38,8 @@ type cluster struct {
 	index        map[string]int
 	each         int // pods per node and namespace
 	down         string
+	throttling   []problems.Throttling
+	noThrottling string
 	selects      atomic.Int32
 }
 
@@ -57,7 +61,7 @@ func newCluster(t testing.TB, nodes, each int) (*cluster, *Source) {
 	}
 	c.fleet.Recorder.Replace(state.KindNode, objects)
 	return c, &Source{
-		Fleet: c.fleet.Scoped(query.Policy{Anonymous: true}), Resolution: resolution,
+		Fleet: c.fleet.Scoped(query.Policy{Anonymous: true}), Throttling: c, Resolution: resolution,
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 100, Memory: 100} },
 	}
 }
@@ -84,7 +88,7 @@ func troubled(t *testing.T, nodes int) (*cluster, *Source) {
 }
 
 func pod(namespace, suffix, node string) changelog.Change {
-	app := state.Container{Name: "app", Resources: state.Resources{Limits: state.Amounts{{Resource: "memory", Value: 100}}}}
+	app := state.Container{Name: "app", Resources: state.Resources{Limits: state.Amounts{{Resource: "cpu", Value: 0.2}, {Resource: "memory", Value: 100}}}}
 	return changelog.Change{
 		Ref:     state.Ref{Kind: state.KindPod, Namespace: namespace, Name: namespace + "-" + suffix, UID: namespace + suffix},
 		Version: state.Version{Object: &state.Object{Pod: &state.Pod{Node: node, Phase: "Running", Spec: &state.PodSpec{Containers: []state.Container{app}}}}},
@@ -160,4 +164,12 @@ func (c *cluster) States(_ context.Context, node string, q *states.Query, tail a
 	log := tail(true).Log
 	source := state.Source{Node: node, Log: log.Select(&q.Filter)}
 	return agents.StatesReply{Watched: source.Log.Watched}, q.Run(&source, each)
+}
+
+// Read implements [Throttling].
+func (c *cluster) Read(_ context.Context, _ string, _ period.Period, _ time.Duration, visit func(problems.Throttling)) (string, error) {
+	for _, t := range c.throttling {
+		visit(t)
+	}
+	return c.noThrottling, nil
 }

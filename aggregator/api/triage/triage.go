@@ -1,7 +1,7 @@
 // Package triage serves /api/v1/problem. It gathers the facts that package problems checks.
 //
-// The current states and the newest samples are in memory. Only volumes and past OOM kills need requests
-// to agents, and their results are cached.
+// The current states and the newest samples are in memory. Only volumes, throttling and past OOM kills need
+// requests to agents, and their results are cached.
 package triage
 
 import (
@@ -35,9 +35,15 @@ type Fleet interface {
 	Policy() query.Policy
 }
 
+// Throttling reads the scheduler periods of containers. throttling.Reader implements it.
+type Throttling interface {
+	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration, visit func(problems.Throttling)) (lacks string, err error)
+}
+
 // A Source serves queries for problems. It is safe for concurrent use, and must not be copied.
 type Source struct {
-	Fleet Fleet
+	Fleet      Fleet
+	Throttling Throttling
 	// Resolution is the sampling interval.
 	Resolution time.Duration
 	// Timeout is the default timeout. The result of a query with a shorter one is not cached.
@@ -88,7 +94,7 @@ func (r *run) authorize(ctx context.Context) (err error) {
 		return err
 	}
 	if r.pods.Empty() {
-		r.skip("you may not see the pods of any namespace", append(slices.Clone(ofPodStates), problems.VolumeFull)...)
+		r.skip("you may not see the pods of any namespace", append(slices.Clone(ofPodStates), problems.VolumeFull, problems.Throttled)...)
 	}
 	if r.nodes, err = scope.Samples(ctx, query.Subject{}); r.nodes.Empty() {
 		r.skip("you may not see nodes", ofNodes...)
@@ -125,7 +131,7 @@ func (r *run) readStates(ctx context.Context) (err error) {
 		if u.Kind == string(state.KindNode) {
 			r.skip(u.Why, problems.NodeNotReady)
 		} else {
-			r.skip(u.Why, ofPodStates...)
+			r.skip(u.Why, append(slices.Clone(ofPodStates), problems.Throttled)...)
 		}
 	}
 	return err

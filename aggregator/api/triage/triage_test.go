@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
 )
 
 // report summarizes a response: its problems, then what it leaves unchecked.
@@ -53,7 +54,7 @@ func TestCallersSeeTheirOwnProblems(t *testing.T) {
 	const (
 		shop     = "oom_kill shop-gone, pending shop-big%s, volume_full shop-data, near_memory_limit shop-0"
 		noNodes  = ", not [node_not_ready node_missing node_hot]"
-		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit volume_full]"
+		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit volume_full throttled]"
 		together = "oom_kill shop-gone, oom_kill vault-gone, pending shop-big no room, pending vault-big no room, volume_full shop-data, " +
 			"volume_full vault-data, near_memory_limit shop-0, near_memory_limit vault-0, node_hot node-0"
 	)
@@ -100,12 +101,53 @@ func TestMissingFactsAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := troubled(t, 2)
 		c.down, c.fleet.Recorder, s.Allocatable = "node-1", nil, nil
-		want := "node_missing node-1, volume_full shop-data, volume_full vault-data, not [crash_loop oom_kill cannot_start pending near_memory_limit], " +
+		want := "node_missing node-1, volume_full shop-data, volume_full vault-data, not [crash_loop oom_kill cannot_start pending near_memory_limit throttled], " +
 			"not [node_not_ready], not [node_hot], not [volume_full]"
 		if got := report(t.Context(), s, ""); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	})
+}
+
+func TestThrottling(t *testing.T) {
+	counts := func(pod string, throttled, periods float64) problems.Throttling {
+		return problems.Throttling{Pod: problems.Name{Namespace: "shop", Name: pod}, Container: "app", Throttled: throttled, Periods: periods}
+	}
+	const found = "shop-1: Container app was throttled in 80 % of its CPU periods in the last 5 minutes: raise or remove its CPU limit of 200m."
+	for name, tt := range map[string]struct {
+		counts      []problems.Throttling
+		lacks, want string
+	}{
+		"throttled":     {counts: []problems.Throttling{counts("shop-1", 2400, 3000)}, want: found},
+		"a quarter":     {counts: []problems.Throttling{counts("shop-1", 750, 3000)}},
+		"a short burst": {counts: []problems.Throttling{counts("shop-1", 40, 50)}},
+		"a deleted pod": {counts: []problems.Throttling{counts("shop-gone", 2400, 3000)}},
+		"source off":    {lacks: "it is off", want: "[throttled]: it is off"},
+		"too many": {
+			counts: append(slices.Repeat([]problems.Throttling{counts("other", 1000, 3000)}, 2500), counts("shop-1", 2400, 3000)),
+			want:   found + "[throttled]: only the worst 1000 of 2501 throttled containers were read",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, s := troubled(t, 2)
+				c.throttling, c.noThrottling = tt.counts, tt.lacks
+				list, covered, err := s.Select(t.Context(), apiv1.ProblemRequest{Limit: 100, Timeout: 5 * time.Second})
+				var got strings.Builder
+				for _, p := range list.Problems {
+					if p.Type == problems.Throttled {
+						fmt.Fprint(&got, p.Name, ": ", p.Detail)
+					}
+				}
+				for _, u := range list.Unchecked {
+					fmt.Fprint(&got, u.Types, ": ", u.Why)
+				}
+				if err != nil || !covered.Complete() || got.String() != tt.want {
+					t.Errorf("got %q, %v and %+v, want %q", &got, err, covered, tt.want)
+				}
+			})
+		})
+	}
 }
 
 func TestCacheSharesOnlyWholeResults(t *testing.T) {

@@ -2,6 +2,7 @@ package workloads
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
@@ -11,7 +12,8 @@ import (
 
 // Rule states how recommendations are computed. docs/api.md quotes it.
 const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request. " +
-	"A CPU limit is never added or lowered. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
+	"A CPU limit is never added or lowered. If a revision was throttled in more than 5 % of its periods, the CPU request is not lowered, " +
+	"and the CPU limit is at least 25 % above that revision's. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
 	"is at least 50 % more. Only the revisions with the container's current image count. They must have 20 samples, which span an hour " +
 	"or include a completed pod. With less data, only an OOM kill at the current limit or above gives a recommendation, for memory."
 
@@ -24,6 +26,9 @@ const (
 	// minSamples is the fewest samples whose 95th percentile is not their maximum. minSpan, in seconds,
 	// keeps the start-up of a new image from deciding alone.
 	minSamples, minSpan = 20, 3600
+
+	// cappedShare is the share of throttled periods above which the limit may have capped the 95th percentile.
+	cappedShare = 1 - quantile
 
 	mebibyte = 1 << 20
 )
@@ -38,9 +43,15 @@ func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Rec
 	}
 	var used workload.Container
 	completed := false
-	for _, revision := range g.revisions {
-		if then := revision.Spec.Container(container); then.Name == "" || then.Image != spec.Image {
+	var throttled float64 // the highest share in a revision that was capped
+	var cappedAt uint64   // the highest CPU limit of such a revision
+	for name, revision := range g.revisions {
+		then := revision.Spec.Container(container)
+		if then.Name == "" || then.Image != spec.Image {
 			continue
+		}
+		if t := g.throttling[containerKey{name, container}]; t.Exceeds(cappedShare) {
+			throttled, cappedAt = max(throttled, t.Share()), max(cappedAt, amounts(then.Limits).CPU)
 		}
 		completed = completed || revision.Completed > 0
 		for _, c := range revision.Containers {
@@ -53,9 +64,12 @@ func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Rec
 	longEnough := span >= minSpan || completed
 	if longEnough && cpu.Len() >= minSamples {
 		r.Requests.CPU = max(minCPU, plus(cpu.Quantile(quantile), requestMargin, 1))
+		if throttled > 0 {
+			r.Requests.CPU, r.Throttled = max(r.Requests.CPU, amounts(spec.Requests).CPU), math.Round(100*throttled)/100
+		}
 		// A sample is a mean over seconds, so it does not show the bursts that a lower limit would throttle.
 		if limit := amounts(spec.Limits).CPU; limit > 0 {
-			r.Limits.CPU = max(limit, r.Requests.CPU, plus(cpu.Highest, limitMargin, 1))
+			r.Limits.CPU = max(limit, r.Requests.CPU, plus(max(cpu.Highest, cappedAt), limitMargin, 1))
 		}
 	}
 	limit := cmp.Or(amounts(spec.Limits).Memory, amounts(current.Limits).Memory)

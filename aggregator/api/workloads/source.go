@@ -34,6 +34,8 @@ type Source struct {
 	Policy query.Policy
 	// Memory is the budget that queries share.
 	Memory *budget.Memory
+	// Throttling, if not nil, keeps recommendations from trusting usage that a limit has capped.
+	Throttling Throttling
 }
 
 // check returns an error if the caller may not read a namespace, or if Pods are not watched.

@@ -3,6 +3,7 @@ package workloads
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -22,19 +23,18 @@ type revisionOf struct {
 	name  string
 }
 
-// A containerOf identifies a container in all pods of a revision.
-type containerOf struct{ revision, container string }
+// A containerKey identifies a container in all pods of a revision.
+type containerKey struct{ revision, container string }
 
 // noteLimited moves the pods with a CPU limit from a record to m, and returns the memory that this
 // took, in bytes.
 func (m *merger) noteLimited(g *group, r *workload.Record) (grown int) {
 	for _, pod := range r.Limited {
 		name := problems.Name{Namespace: r.Namespace, Name: pod}
-		if m.limited[name] == nil {
-			m.limited[name] = map[revisionOf]bool{}
+		if of := (revisionOf{g, r.Revision}); !slices.Contains(m.limited[name], of) {
+			m.limited[name] = append(m.limited[name], of)
+			grown += limitedBytes + len(pod)
 		}
-		m.limited[name][revisionOf{g, r.Revision}] = true
-		grown += limitedBytes + len(pod)
 	}
 	r.Limited = nil
 	return grown
@@ -47,8 +47,8 @@ func (m *merger) readThrottling(ctx context.Context, from Throttling, namespace 
 		return ""
 	}
 	lacks, err := from.Read(ctx, namespace, p, timeout, func(t problems.Throttling) {
-		for r := range m.limited[t.Pod] {
-			key := containerOf{r.name, t.Container}
+		for _, r := range m.limited[t.Pod] {
+			key := containerKey{r.name, t.Container}
 			sum := r.group.throttling[key]
 			sum.Periods, sum.Throttled = sum.Periods+t.Periods, sum.Throttled+t.Throttled
 			r.group.throttling[key] = sum

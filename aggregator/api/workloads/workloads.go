@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
@@ -20,8 +21,8 @@ import (
 const maxContainers = 10_000
 
 // The memory of a query besides the histograms, in bytes: per revision, per container of a revision
-// with its part of the response, and per running pod.
-const revisionBytes, containerBytes, podBytes = 1 << 10, 2 << 10, 32
+// with its part of the response, per running pod, and per pod with a CPU limit.
+const revisionBytes, containerBytes, podBytes, limitedBytes = 1 << 10, 2 << 10, 32, 128
 
 // Select implements [apiv1.Workloads].
 func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.WorkloadResult, error) {
@@ -36,7 +37,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	pending.Where = model.Select(model.Matcher{Label: model.NodeLabel, Op: "="})
 	var result *apiv1.WorkloadResult
 	err := s.run(ctx, scheduled(f), q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (bool, error) {
-		m := merger{only: q.Workload, groups: map[name]*group{}, unseen: map[workload.Key]*workload.Record{}}
+		m := merger{only: q.Workload, groups: map[name]*group{}, unseen: map[workload.Key]*workload.Record{}, limited: map[problems.Name][]revisionOf{}}
 		add := func(node string, b []byte) error {
 			r, err := workload.ReadRecord(b)
 			if err != nil {
@@ -54,7 +55,10 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 			return false, err
 		}
 		covered.Unwatched = coverage.MergeUnwatched(append(covered.Unwatched, waiting.Unwatched...))
-		result, err = m.result(new(op.Samples(&f)), covered)
+		lacks := m.readThrottling(ctx, s.Throttling, q.Namespace, op.Period, timeout-time.Since(began))
+		if result, err = m.result(new(op.Samples(&f)), covered); err == nil {
+			result.ThrottlingUnknown = lacks
+		}
 		return m.seenLater, err
 	})
 	return result, err
@@ -74,6 +78,8 @@ type merger struct {
 	groups    map[name]*group
 	unseen    map[workload.Key]*workload.Record
 	seenLater bool
+	// limited has the revisions of the pods with a CPU limit.
+	limited map[problems.Name][]revisionOf
 }
 
 func (m *merger) wants(w state.Owner) bool {
@@ -89,7 +95,7 @@ func (m *merger) add(node string, r *workload.Record) (grown int) {
 	n := name{r.Namespace, r.Workload}
 	g := m.groups[n]
 	if g == nil {
-		g, grown = &group{name: n, revisions: map[string]*workload.Record{}}, revisionBytes
+		g, grown = &group{name: n, revisions: map[string]*workload.Record{}, throttling: map[containerKey]problems.Throttling{}}, revisionBytes
 		m.groups[n] = g
 	}
 	if !m.wants(r.Workload) {
@@ -98,6 +104,7 @@ func (m *merger) add(node string, r *workload.Record) (grown int) {
 	if r.Pods > 0 && node != "" {
 		g.running, grown = append(g.running, running{node, r.Pods}), grown+podBytes
 	}
+	grown += m.noteLimited(g, r)
 	return grown + mergeInto(g.revisions, r.Revision, r)
 }
 

@@ -36,6 +36,8 @@ type Record struct {
 	// Spec is that of the newest pod. It is nil if no pod is in the log.
 	Spec       *Spec        `json:"spec,omitempty"`
 	Containers []*Container `json:"containers,omitempty"`
+	// Limited names the pods that have a CPU limit, and so may be throttled. Merge ignores it.
+	Limited []string `json:"limited,omitempty"`
 	// SeenLater is set if the pods may be in a later part of the log, because no aggregator watched the end
 	// of the period.
 	SeenLater bool `json:"seenLater,omitempty"`

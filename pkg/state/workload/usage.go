@@ -19,6 +19,10 @@ import (
 // maxTime bounds the period of an operation, in Unix seconds, so that no arithmetic on it overflows.
 const maxTime = 1 << 40
 
+// minThrottledLife is the shortest life of a pod whose throttling can be known, in seconds. That takes
+// two readings of cAdvisor, which agents read once a minute.
+const minThrottledLife = 60
+
 // Usage is the operation that summarizes the pods of a period by workload and revision. The query's
 // filter may end later than the period, to find the owners of pods that were first seen afterwards.
 type Usage struct {
@@ -124,6 +128,10 @@ func (j *join) count(p *pod) {
 	spec := &Spec{Containers: p.Pod.Spec.Containers, Resources: p.Pod.Spec.Resources, Pod: p.Name, Created: p.Created, Ended: p.End != 0}
 	if spec.Newer(r.Spec) {
 		r.Spec = spec
+	}
+	limited := spec.Limits.Of("cpu") > 0 || slices.ContainsFunc(spec.Containers, func(c state.Container) bool { return c.Limits.Of("cpu") > 0 })
+	if limited && p.Overlaps() && (p.End == 0 || p.End-p.Began >= minThrottledLife) {
+		r.Limited = append(r.Limited, p.Name)
 	}
 	for _, of := range spec.Containers {
 		c := r.container(of.Name)

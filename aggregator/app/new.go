@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/prometheus"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/throttling"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/timeline"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/triage"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/workloads"
@@ -113,11 +114,12 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.callers = callers
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
-		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory()}
+		throttled := throttling.Reader{Fleet: source}
+		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled}
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
-			Problems: &triage.Source{Fleet: source, Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable},
+			Problems: &triage.Source{Fleet: source, Throttling: throttled, Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

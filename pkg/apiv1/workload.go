@@ -108,7 +108,7 @@ type Recommendation struct {
 	Seconds int64  `json:"seconds"`
 	// KilledAt is the highest memory limit at which the container was OOM-killed, in bytes.
 	KilledAt uint64 `json:"oomKilledAt,omitempty"`
-	// Throttled is the highest share of throttled periods in a revision, if that share kept the CPU
+	// Throttled is the highest share of throttled periods in a pod, if that share kept the CPU
 	// request from being lowered.
 	Throttled float64 `json:"throttled,omitempty"`
 	// Position is the container's index in its pod. A strategic merge patch must list containers in that

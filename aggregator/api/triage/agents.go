@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -24,8 +23,8 @@ const (
 	// volumeSlots is how far back a volume's newest sample may be. Agents read volumes every fourth slot,
 	// so one reading may fail.
 	volumeSlots = 10
-	// maxVolumes and maxThrottled limit the full volumes and the throttled containers of a result.
-	maxVolumes, maxThrottled = 1000, 1000
+	// maxVolumes limits the full volumes of a result.
+	maxVolumes = 1000
 )
 
 // fetched holds the facts that only agents have. Callers with the same namespaces share it, so its
@@ -137,27 +136,10 @@ func (r *run) fetchVolumes(ctx context.Context) (full []problems.Volume, note st
 	return full, note, err
 }
 
-// fetchThrottling returns the containers that are throttled most.
-func (r *run) fetchThrottling(ctx context.Context) (high []problems.Throttling, note string, err error) {
+func (r *run) fetchThrottling(ctx context.Context) (all []problems.Throttling, note string, err error) {
 	if r.Fleet.Unrecorded(state.KindPod) != nil {
 		return nil, "", nil // readStates has reported it
 	}
-	total := 0
-	keepWorst := func() {
-		slices.SortFunc(high, func(a, b problems.Throttling) int { return cmp.Compare(b.Share(), a.Share()) })
-		high = high[:min(len(high), maxThrottled)]
-	}
 	during := period.Period{From: r.facts.Now - problems.ThrottlingWindow, To: r.facts.Now}
-	note, err = r.Throttling.Read(ctx, r.request.Namespace, during, time.Until(r.deadline), func(t problems.Throttling) {
-		if !t.High() {
-			return
-		}
-		if total, high = total+1, append(high, t); len(high) == 2*maxThrottled {
-			keepWorst()
-		}
-	})
-	if keepWorst(); total > len(high) {
-		note = fmt.Sprintf("only the worst %d of %d throttled containers were read", len(high), total)
-	}
-	return high, note, err
+	return r.Throttling.Read(ctx, r.request.Namespace, during, time.Until(r.deadline))
 }

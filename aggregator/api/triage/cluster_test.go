@@ -167,9 +167,6 @@ func (c *cluster) States(_ context.Context, node string, q *states.Query, tail a
 }
 
 // Read implements [Throttling].
-func (c *cluster) Read(_ context.Context, _ string, _ period.Period, _ time.Duration, visit func(problems.Throttling)) (string, error) {
-	for _, t := range c.throttling {
-		visit(t)
-	}
-	return c.noThrottling, nil
+func (c *cluster) Read(context.Context, string, period.Period, time.Duration) ([]problems.Throttling, string, error) {
+	return c.throttling, c.noThrottling, nil
 }

@@ -35,9 +35,9 @@ type Fleet interface {
 	Policy() query.Policy
 }
 
-// Throttling reads the scheduler periods of containers. throttling.Reader implements it.
+// Throttling finds throttled containers. throttling.Reader implements it.
 type Throttling interface {
-	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration, visit func(problems.Throttling)) (lacks string, err error)
+	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration) (all []problems.Throttling, lacks string, err error)
 }
 
 // A Source serves queries for problems. It is safe for concurrent use, and must not be copied.

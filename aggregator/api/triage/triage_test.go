@@ -123,10 +123,6 @@ func TestThrottling(t *testing.T) {
 		"a short burst": {counts: []problems.Throttling{counts("shop-1", 40, 50)}},
 		"a deleted pod": {counts: []problems.Throttling{counts("shop-gone", 2400, 3000)}},
 		"source off":    {lacks: "it is off", want: "[throttled]: it is off"},
-		"too many": {
-			counts: append(slices.Repeat([]problems.Throttling{counts("other", 1000, 3000)}, 2500), counts("shop-1", 2400, 3000)),
-			want:   found + "[throttled]: only the worst 1000 of 2501 throttled containers were read",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
-	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
@@ -27,8 +26,8 @@ type group struct {
 	// revisions has the pods that were assigned by their names under "".
 	revisions map[string]*workload.Record
 	running   []running
-	// throttling has the scheduler periods of the containers with a CPU limit.
-	throttling map[containerKey]problems.Throttling
+	// throttled has the highest share of throttled periods in a pod, if it exceeds cappedShare.
+	throttled map[containerKey]float64
 }
 
 // running is a number of pods on one node.

@@ -12,8 +12,8 @@ import (
 
 // Rule states how recommendations are computed. docs/api.md quotes it.
 const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request. " +
-	"A CPU limit is never added or lowered. If a revision was throttled in more than 5 % of its periods, the CPU request is not lowered, " +
-	"and the CPU limit is at least 25 % above that revision's. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
+	"A CPU limit is never added or lowered. If a pod was throttled in more than 5 % of its periods, the CPU request is not lowered, " +
+	"and the CPU limit is at least 25 % above that pod's. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
 	"is at least 50 % more. Only the revisions with the container's current image count. They must have 20 samples, which span an hour " +
 	"or include a completed pod. With less data, only an OOM kill at the current limit or above gives a recommendation, for memory."
 
@@ -50,8 +50,8 @@ func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Rec
 		if then.Name == "" || then.Image != spec.Image {
 			continue
 		}
-		if t := g.throttling[containerKey{name, container}]; t.Exceeds(cappedShare) {
-			throttled, cappedAt = max(throttled, t.Share()), max(cappedAt, amounts(then.Limits).CPU)
+		if share := g.throttled[containerKey{name, container}]; share > 0 {
+			throttled, cappedAt = max(throttled, share), max(cappedAt, amounts(then.Limits).CPU)
 		}
 		completed = completed || revision.Completed > 0
 		for _, c := range revision.Containers {

@@ -12,9 +12,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
-// Throttling reads the scheduler periods of containers. throttling.Reader implements it.
+// Throttling finds throttled containers. throttling.Reader implements it.
 type Throttling interface {
-	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration, visit func(problems.Throttling)) (lacks string, err error)
+	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration) (all []problems.Throttling, lacks string, err error)
 }
 
 // A revisionOf identifies a revision of a workload.
@@ -40,20 +40,20 @@ func (m *merger) noteLimited(g *group, r *workload.Record) (grown int) {
 	return grown
 }
 
-// readThrottling adds the scheduler periods of pods to their revisions. Pods of one name, as in a
-// StatefulSet, count in each of their revisions. It returns what the counts lack.
+// readThrottling notes the capped containers of each revision. Pods of one name, as in a
+// StatefulSet, count in each of their revisions. It returns what is unknown.
 func (m *merger) readThrottling(ctx context.Context, from Throttling, namespace string, p period.Period, timeout time.Duration) (lacks string) {
 	if from == nil || len(m.limited) == 0 {
 		return ""
 	}
-	lacks, err := from.Read(ctx, namespace, p, timeout, func(t problems.Throttling) {
+	all, lacks, err := from.Read(ctx, namespace, p, timeout)
+	for _, t := range all {
 		for _, r := range m.limited[t.Pod] {
-			key := containerKey{r.name, t.Container}
-			sum := r.group.throttling[key]
-			sum.Periods, sum.Throttled = sum.Periods+t.Periods, sum.Throttled+t.Throttled
-			r.group.throttling[key] = sum
+			if key := (containerKey{r.name, t.Container}); t.Exceeds(cappedShare) {
+				r.group.throttled[key] = max(r.group.throttled[key], t.Share())
+			}
 		}
-	})
+	}
 	if e, ok := errors.AsType[*query.Error](err); ok {
 		return e.Message
 	}

@@ -18,11 +18,11 @@ type periods struct {
 	err       error
 }
 
-func (p periods) Read(_ context.Context, _ string, _ period.Period, _ time.Duration, visit func(problems.Throttling)) (string, error) {
+func (p periods) Read(_ context.Context, _ string, _ period.Period, _ time.Duration) (all []problems.Throttling, lacks string, err error) {
 	for pod, n := range p.throttled {
-		visit(problems.Throttling{Pod: problems.Name{Namespace: "shop", Name: pod}, Container: "app", Periods: 10_000, Throttled: n})
+		all = append(all, problems.Throttling{Pod: problems.Name{Namespace: "shop", Name: pod}, Container: "app", Periods: 10_000, Throttled: n})
 	}
-	return p.lacks, p.err
+	return all, p.lacks, p.err
 }
 
 func TestThrottlingKeepsTheRequest(t *testing.T) {

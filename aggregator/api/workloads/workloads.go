@@ -95,7 +95,7 @@ func (m *merger) add(node string, r *workload.Record) (grown int) {
 	n := name{r.Namespace, r.Workload}
 	g := m.groups[n]
 	if g == nil {
-		g, grown = &group{name: n, revisions: map[string]*workload.Record{}, throttling: map[containerKey]problems.Throttling{}}, revisionBytes
+		g, grown = &group{name: n, revisions: map[string]*workload.Record{}, throttled: map[containerKey]float64{}}, revisionBytes
 		m.groups[n] = g
 	}
 	if !m.wants(r.Workload) {

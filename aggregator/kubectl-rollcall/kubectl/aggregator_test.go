@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/events"
 	"github.com/rollcall-metrics/rollcall/pkg/state/top"
@@ -199,7 +200,8 @@ func aggregator(t *testing.T) string {
 		}
 		switch {
 		case strings.Contains(query, importer):
-			return `"data":{"result":[]},"warnings":["PromQL warning: the source cadvisor is off on 1 node"]`
+			off := covered.Coverage{Uncollected: []covered.Uncollected{{Source: "cadvisor", Node: "node-4", From: 1, To: 2, Why: "turn on the component kubelet-metrics"}}}
+			return fmt.Sprintf(`"data":{"result":[]},"warnings":[%q]`, "PromQL warning: "+off.UncollectedText())
 		case strings.Contains(query, "node-4"): // as from an earlier release
 			return `"data":{"result":[]}`
 		case strings.Contains(query, "throttled"):

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,10 @@ import (
 
 // physical excludes the devices that pass their I/O on to others, so that nothing counts twice.
 const physical = `device!~"(/dev/)?(dm-|md|loop).*"`
+
+// whereAndWhen matches the start of a warning about a source. If there is no data at all, only the
+// reason after it matters.
+var whereAndWhen = regexp.MustCompile(`^the result lacks series of source \w+ on .+? between \S+ and \S+: `)
 
 // collected holds the throttling and the disk I/O of a report. Their sources are optional, so a
 // failure only adds a remark.
@@ -89,7 +94,7 @@ func (d *collected) read(ctx context.Context, c *client.Client, at time.Time, la
 	case lacks != "" && len(d.Activity) > 0:
 		d.ActivityNote = fmt.Sprintf("Some data on %s is missing: %s.", subject, lacks)
 	case lacks != "":
-		d.ActivityNote = fmt.Sprintf("No data on %s: %s.", subject, lacks)
+		d.ActivityNote = fmt.Sprintf("No data on %s: %s.", subject, whereAndWhen.ReplaceAllString(lacks, ""))
 	case len(d.Activity) == 0:
 		d.ActivityNote = fmt.Sprintf("No data on %s in this period from %s.", subject, source)
 	}

@@ -64,7 +64,7 @@ func (g *group) evaluate(o *Operation, points, current []aggregate.Point) (found
 		if IsAbsent(v) {
 			continue
 		}
-		found = true
+		found = found || o.AtLeast <= 0 || v >= o.AtLeast
 		switch o.Operator {
 		case aggregate.Count, aggregate.Group:
 			g.Values[i] = 1

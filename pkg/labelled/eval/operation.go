@@ -56,6 +56,8 @@ type Operation struct {
 	// Grouping names the labels of a group or, with Without, those that it omits besides the metric name.
 	Grouping []string `json:"grouping,omitempty"`
 	Without  bool     `json:"without,omitempty"`
+	// AtLeast, if positive, makes an aggregate omit each series whose values are all below it.
+	AtLeast float64 `json:"atLeast,omitempty"`
 
 	// Optional keeps the time in which a source was not enabled out of the coverage.
 	Optional bool `json:"-"`

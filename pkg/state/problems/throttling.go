@@ -8,9 +8,9 @@ const (
 	// throttledShare is the share of throttled periods above which throttling is a problem. The alert
 	// CPUThrottlingHigh of kubernetes-mixin has the same.
 	throttledShare = 0.25
-	// fewThrottled is the number of throttled periods below which their share does not matter. Periods
+	// FewThrottled is the number of throttled periods below which their share does not matter. Periods
 	// are counted only while a container has work, so a short burst of an idle one has a high share.
-	fewThrottled = 100
+	FewThrottled = 100
 )
 
 // A Throttling counts the scheduler periods of a container with a CPU limit: those in which it had
@@ -31,7 +31,7 @@ func (t *Throttling) Share() float64 {
 
 // Exceeds reports whether more than a share of the periods were throttled, and enough to matter.
 func (t *Throttling) Exceeds(share float64) bool {
-	return t.Throttled >= fewThrottled && t.Share() > share
+	return t.Throttled >= FewThrottled && t.Share() > share
 }
 
 // High reports whether the counts of [ThrottlingWindow] are a problem.

@@ -20,6 +20,10 @@ const pause = 60;
 // nothing counts twice.
 const physical = 'device!~"(/dev/)?(dm-|md|loop).*"';
 
+// whereAndWhen matches the start of a warning about a source. If there is no data
+// at all, only the reason after it matters.
+const whereAndWhen = /^the result lacks series of source \w+ on .+? between \S+ and \S+: /;
+
 const equals = (label, value) => `${label}=${JSON.stringify(value)}`;
 const oneOf = (label, values) => `${label}=~${JSON.stringify(values.map(value => value.replace(/[^\w-]/g, '\\$&')).join('|'))}`;
 
@@ -114,7 +118,9 @@ class Collected {
   // summary explains the panels without data, and what the others lack.
   summary(empty, warnings) {
     const subjects = [...new Set(empty.map(({ subject }) => subject))].join(' or ');
-    if (warnings.length) return `${empty.length ? `No data on ${subjects}` : 'These charts are incomplete'}: ${warnings[0].replace(/\.?$/, '.')}`;
+    const why = warnings[0]?.replace(/\.?$/, '.');
+    if (why && empty.length === this.panels.length) return `No data on ${subjects}: ${why.replace(whereAndWhen, '')}`;
+    if (why) return `The data is incomplete: ${why}`;
     if (empty.length === this.panels.length) return `No data on ${subjects} in this time range from ${this.source}.`;
     return empty.length ? `No data on ${subjects} in this time range${empty[0].absent ? `: ${empty[0].absent}` : ''}.` : '';
   }

@@ -1290,6 +1290,8 @@ components:
                   seconds:
                     format: int64
                     type: integer
+                  throttled:
+                    type: number
                 required:
                 - samples
                 - seconds
@@ -1432,6 +1434,8 @@ components:
                         seconds:
                           format: int64
                           type: integer
+                        throttled:
+                          type: number
                       required:
                       - samples
                       - seconds
@@ -1519,6 +1523,8 @@ components:
           format: int64
           type: integer
         recommendationRule:
+          type: string
+        throttlingUnknown:
           type: string
         total:
           format: int64

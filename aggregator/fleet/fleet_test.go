@@ -16,7 +16,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -75,10 +74,6 @@ func (f *fakeAgents) Sum(ctx context.Context, node string, _ model.Query, _ func
 func (f *fakeAgents) States(ctx context.Context, node string, q *states.Query, _ agents.Tail, _ func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	return agents.StatesReply{Watched: period.Of(q.Period)}, each([]byte("{}"))
-}
-
-func (*fakeAgents) Series(context.Context, string, *eval.Request, func(int) bool, func(int, []byte) error) (agents.SeriesReply, error) {
-	return agents.SeriesReply{}, nil
 }
 
 // aggregated is a group without labels, and with one step whose value is 2.

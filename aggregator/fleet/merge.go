@@ -17,8 +17,9 @@ type operation struct {
 	selection
 	// idle is set if no node has data for the operation, whatever the caller's rights.
 	idle bool
-	// report, if not nil, adds to the coverage of each counted node before its name is redacted.
-	report func(*coverage.Coverage, *nodeQuery)
+	// report, if not nil, adds to the coverage of each counted node before its name is redacted. It may
+	// remove the parts of the silence that do not concern the operation.
+	report func(*coverage.Coverage, *nodeQuery, *query.Silence)
 }
 
 // A task is the part of an operation that concerns one node.
@@ -99,13 +100,13 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		for _, t := range p.targets {
 			at := index[t.Node]
 			counted, whole := all[at].report(&covered[i], t)
+			silence := silences[at]
+			silence.Gaps = all[at].sources.Gaps(t.period(), f.Resolution, silence.Gaps)
 			if counted && ops[i].report != nil {
-				ops[i].report(&covered[i], &all[at])
+				ops[i].report(&covered[i], &all[at], &silence)
 			}
 			if whole {
 				asked.From, asked.To = t.From, t.To
-				silence := silences[at]
-				silence.Gaps = all[at].sources.Gaps(t.period(), f.Resolution, silence.Gaps)
 				silence.Record(&covered[i], t.Node, &asked)
 			}
 		}

@@ -27,10 +27,9 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 	}
 	run := seriesRun{outcomes: make([]eval.Outcome, len(mergers)), replies: map[string]seriesReply{}}
 	for _, m := range mergers {
-		run.operations = append(run.operations, m.Operation())
-	}
-	for i := range run.operations {
-		run.operations[i].Scope, run.operations[i].Sources = eval.Scope{}, nil
+		o := m.Operation()
+		o.Scope, o.Sources = eval.Scope{}, nil
+		run.operations = append(run.operations, o)
 	}
 	if err := (&eval.Request{Operations: run.operations}).Validate(); err != nil {
 		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
@@ -41,7 +40,9 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 		if ops[i], leftOut[i], err = s.scopeSeries(ctx, &run.operations[i]); err != nil {
 			return nil, err
 		}
-		ops[i].report = func(c *coverage.Coverage, from *nodeQuery) { run.report(i, ops[i].where, c, from) }
+		ops[i].report = func(c *coverage.Coverage, from *nodeQuery, silence *query.Silence) {
+			run.report(i, ops[i].where, c, from, silence)
+		}
 	}
 	var fatal error
 	ctx, stop := context.WithCancel(ctx)
@@ -103,12 +104,16 @@ func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, take 
 
 // report adds the sources of a node to the outcome of an operation. The coverage also describes the
 // nodes that where excludes; see [query.Grant.Routing].
-func (r *seriesRun) report(operation int, where *model.Selector, c *coverage.Coverage, from *nodeQuery) {
+func (r *seriesRun) report(operation int, where *model.Selector, c *coverage.Coverage, from *nodeQuery, silence *query.Silence) {
 	reply, ok := r.replies[from.node]
 	if !ok || len(from.pieces) == 0 {
 		return
 	}
 	o, outcome := &r.operations[operation], &r.outcomes[operation]
+	// The series of /proc go on while the kubelet is down.
+	if reply.Complete(o) {
+		*silence = query.Silence{}
+	}
 	// Sampled time that was not served is already reported as missing or lost.
 	served := from.sources.Needed(o.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
 	c.Uncollected = append(c.Uncollected, reply.Uncollected(o, from.node, served, reply.Unable)...)

@@ -213,12 +213,14 @@ func (p *params) checkCoverage(c *coverage.Coverage) error {
 	} else if n > 0 {
 		lost = " and history of " + obs.Count(n, "node") + " is lost"
 	}
-	unwatched := c.UnwatchedText()
-	if unwatched != "" {
-		unwatched = "; " + unwatched
+	others := ""
+	for _, text := range []string{c.UnwatchedText(), c.UncollectedText()} {
+		if text != "" {
+			others += "; " + text
+		}
 	}
 	return query.Errorf(query.Incomplete, "%d of %s answered%s, but the request requires a share of %s%s",
-		c.Answered, obs.Count(c.Expected, "node"), lost, fmt.Sprint(p.partial), unwatched)
+		c.Answered, obs.Count(c.Expected, "node"), lost, fmt.Sprint(p.partial), others)
 }
 
 // respond sends a response, or 304 if the client's copy is current.

@@ -216,6 +216,7 @@ func schemas(t *testing.T) object {
 			"unsupported": schemaOf(reflect.TypeFor[[]coverage.Unsupported]()), "unsupportedNotListed": number, "leftOut": array(text),
 			"fromCopies": number, "lost": array(ref("Lost")), "lostNotListed": number, "lostNodes": number, "knownSince": number,
 			"unwatched": schemaOf(reflect.TypeFor[[]coverage.Unwatched]()), "unwatchedNotListed": number,
+			"uncollected": schemaOf(reflect.TypeFor[[]coverage.Uncollected]()), "uncollectedNotListed": number,
 		}, "expected", "asked", "answered", "complete", "missing"),
 		"Missing": record(object{
 			"node": text, "outcome": object{"type": "string", "enum": names}, "elapsedMs": number, "ageSeconds": number, "copyUntil": number, "error": text,

@@ -162,6 +162,10 @@ type Coverage struct {
 	// UnwatchedNotListed counts the others.
 	Unwatched          []Unwatched
 	UnwatchedNotListed int
+	// Uncollected lists up to 100 periods in which nodes lack a source of labelled series.
+	// UncollectedNotListed counts the others.
+	Uncollected          []coverage.Uncollected
+	UncollectedNotListed int
 }
 
 // An Unwatched is a period for which the states of some objects are unknown.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"math"
 	"math/bits"
+	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -35,6 +35,7 @@ func appendText(b []byte, s string) []byte {
 }
 
 func appendLabels(b []byte, all labels.Labels) []byte {
+	all = all.WithoutEmpty()
 	b = binary.AppendUvarint(b, uint64(all.Len()))
 	all.Range(func(l labels.Label) { b = appendText(appendText(b, l.Name), l.Value) })
 	return b
@@ -119,9 +120,7 @@ func (d *decoder) bytes(n int) (b []byte) {
 }
 
 func (d *decoder) text() string {
-	b := d.bytes(d.number(maxText))
-	d.require(utf8.Valid(b))
-	return string(b)
+	return strings.ToValidUTF8(string(d.bytes(d.number(maxText))), "\uFFFD")
 }
 
 func (d *decoder) labels() labels.Labels {

@@ -98,6 +98,18 @@ func (r *Report) Disabled(o *Operation) (all map[labelled.Source]period.Set) {
 	return all
 }
 
+// Complete reports whether all sources of an operation are stored throughout its period, apart from the
+// wait for the next reading.
+func (r *Report) Complete(o *Operation) bool {
+	p := o.Period()
+	return !slices.ContainsFunc(o.Sources, func(source labelled.Source) bool {
+		c := r.collection(source)
+		due := period.Period{From: p.From, To: min(p.To, time.Now().Add(-c.Interval*3/2).Unix())}
+		due.From = min(due.From, due.To-1)
+		return !c.Stored.Contains(period.Of(due))
+	})
+}
+
 // Uncollected returns the periods within served for which an operation lacks series of a node. whyOff
 // replaces the usual reason for a source that was not enabled, unless it is empty.
 func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOff string) (all []coverage.Uncollected) {

@@ -20,8 +20,8 @@ const (
 	MaxBody = 1 << 20
 	// MaxOperations limits the operations of a request.
 	MaxOperations = 256
-	// maxPatternSize limits the regular expressions of a request, in characters and operators after
-	// repetitions are expanded. That bounds the memory of their programs, and allows a list of 2000 pods.
+	// maxPatternSize limits the distinct regular expressions of a request, in characters and operators
+	// after repetitions are expanded. That bounds the memory of their programs, and allows a list of 2000 pods.
 	maxPatternSize = 128 << 10
 
 	nameLabel = model.MetricNameLabel
@@ -43,15 +43,16 @@ func (r *Request) Validate() error {
 	if r.Ended < 0 || r.Ended > maxTime/1000 {
 		return fmt.Errorf("the end of the node, %d, is out of range", r.Ended)
 	}
-	size := 0
+	size, counted := 0, map[string]bool{}
 	for i := range r.Operations {
 		if err := r.Operations[i].Validate(); err != nil {
 			return err
 		}
 		for _, m := range r.Operations[i].Matchers {
-			if m.Type != labels.MatchRegexp && m.Type != labels.MatchNotRegexp {
+			if m.Type != labels.MatchRegexp && m.Type != labels.MatchNotRegexp || counted[m.String()] {
 				continue
 			}
+			counted[m.String()] = true
 			parsed, err := syntax.Parse(m.Value, syntax.Perl)
 			if err != nil {
 				return fmt.Errorf("the matcher of %.64q: %w", m.Name, err)
@@ -86,12 +87,17 @@ func ParseRequest(body []byte) (*Request, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
+	compiled := map[string]*labels.Matcher{}
 	for _, o := range r.Operations {
 		for i, m := range o.Matchers {
-			var err error
-			if o.Matchers[i], err = labels.NewMatcher(m.Type, m.Name, m.Value); err != nil {
-				return nil, fmt.Errorf("the matcher of %.64q: %w", m.Name, err)
+			key := m.String()
+			if compiled[key] == nil {
+				var err error
+				if compiled[key], err = labels.NewMatcher(m.Type, m.Name, m.Value); err != nil {
+					return nil, fmt.Errorf("the matcher of %.64q: %w", m.Name, err)
+				}
 			}
+			o.Matchers[i] = compiled[key]
 		}
 	}
 	return &r, nil

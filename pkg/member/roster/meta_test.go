@@ -20,6 +20,10 @@ func TestMetaRoundTrip(t *testing.T) {
 			meta{role: identity.Aggregator, leaving: true, start: start},
 			meta{role: identity.Aggregator, leaving: true, start: start},
 		},
+		"capabilities after the longest version": {
+			meta{role: identity.Agent, peerPort: 1, start: start, version: strings.Repeat("v", 24), can: CanRecord | CanServeSeries},
+			meta{role: identity.Agent, peerPort: 1, start: start, version: strings.Repeat("v", 24), can: CanRecord | CanServeSeries},
+		},
 		"long version": {
 			meta{role: identity.Agent, peerPort: 65535, start: start, version: strings.Repeat("v", 1000)},
 			meta{role: identity.Agent, peerPort: 65535, start: start, version: strings.Repeat("v", 24)},
@@ -73,6 +77,15 @@ func TestReleasedMetaWithCapabilities(t *testing.T) {
 				t.Errorf("got %+v, %v; want %+v", got, err, m)
 			}
 		}
+	}
+}
+
+// Releases ignore the bytes after the version.
+func TestReleasedMetaWithMoreCapabilities(t *testing.T) {
+	m := meta{role: identity.Agent, peerPort: 9810, start: time.Unix(1, 0), version: "v1"}
+	want := append(m.encode(), 1, 1)
+	if m.can = CanServeSeries; !bytes.Equal(m.encode(), want) {
+		t.Errorf("got %x, want %x", m.encode(), want)
 	}
 }
 

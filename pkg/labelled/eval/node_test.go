@@ -1,0 +1,153 @@
+package eval
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+const (
+	counter       = "container_cpu_cfs_periods_total"
+	begin   int64 = 1_800_000_000_000
+	slot          = 15 * time.Second
+)
+
+var everything = Scope{AllNamespaces: true, Nodes: true}
+
+func matching(name string) Matchers {
+	return Matchers{labels.MustNewMatcher(labels.MatchEqual, nameLabel, name)}
+}
+
+// run sends an operation through its encoding to the nodes, and merges their records.
+func run(t *testing.T, o Operation, nodes ...*Node) *Merger {
+	t.Helper()
+	body, _ := json.Marshal(Request{Operations: []Operation{o}})
+	r, err := ParseRequest(body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := NewMerger(o, 1e8)
+	for _, n := range nodes {
+		if _, err := n.Run(t.Context(), r, func(_ int, record []byte) error {
+			if !o.Permits(record) {
+				t.Errorf("the record %q is outside the scope", record)
+			}
+			return m.Add(record)
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return m
+}
+
+// minutely returns a node with a counter in each namespace, which is 0, 60 and 120 at those seconds.
+func minutely(namespaces ...string) *Node {
+	var m Memory
+	for _, namespace := range namespaces {
+		m.AddSeries(labelled.Series{
+			Labels: labels.FromStrings(nameLabel, counter, "namespace", namespace).WithoutEmpty(), Source: labelled.Cadvisor, Interval: time.Minute,
+			Points: []aggregate.Point{{T: begin, V: 0}, {T: begin + 60_000, V: 60}, {T: begin + 120_000, V: 120}},
+		})
+	}
+	return &Node{Reader: &m, Resolution: slot}
+}
+
+func TestPointsOfSelectors(t *testing.T) {
+	for name, c := range map[string]struct {
+		window, lookback time.Duration
+		ended            int64
+		want             string // seconds=value
+	}{
+		"measurements":   {want: "120=120"},
+		"long window":    {window: 150 * time.Second, want: "120=120"},
+		"short window":   {window: time.Minute, want: "90=90 105=105 120=120 135=135 150=150 165=165 180=180 195=195"},
+		"long lookback":  {lookback: 5 * time.Minute, want: "120=120"},
+		"short lookback": {lookback: time.Minute, want: "120=120 180=120 240=120 270=NaN"},
+		"departed node":  {lookback: time.Minute, ended: begin/1000 + 135, want: "120=120 135=NaN"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := Operation{Kind: Select, Scope: everything, Start: begin + 90_000, End: begin + 600_000, Window: c.window, Lookback: c.lookback}
+			m := NewMerger(o, 100)
+			if _, err := minutely("shop").Run(t.Context(), &Request{[]Operation{o}, c.ended}, func(_ int, b []byte) error { return m.Add(b) }); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, p := range m.Series()[0].Points {
+				got = append(got, fmt.Sprint((p.T-begin)/1000, "=", p.V))
+			}
+			if strings.Join(got, " ") != c.want {
+				t.Errorf("got %v, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestScope(t *testing.T) {
+	n := minutely("", "shop", "vault")
+	for name, c := range map[string]struct {
+		scope Scope
+		want  int
+	}{
+		"everything":       {everything, 3},
+		"pods":             {Scope{AllNamespaces: true}, 2},
+		"tenant":           {Scope{Namespaces: []string{"shop"}}, 1},
+		"tenant and nodes": {Scope{Namespaces: []string{"shop"}, Nodes: true}, 2},
+		"nodes":            {Scope{Nodes: true}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			listed := run(t, Operation{Kind: List, Scope: c.scope, Start: begin, End: begin}, n).Series()
+			groups := run(t, Operation{Kind: Aggregate, Scope: c.scope, Start: begin, End: begin, Lookback: time.Minute, Operator: aggregate.Count}, n).Groups()
+			if len(listed) != c.want || len(groups) != 1 || !groups[0].Labels.IsEmpty() || groups[0].Values[0] != float64(c.want) {
+				t.Errorf("listed %v and counted %v, want %d", listed, groups, c.want)
+			}
+		})
+	}
+}
+
+func TestGroupsBeyondTheMemoryOfANode(t *testing.T) {
+	var m Memory
+	const groups = maxHeldValues/aggregate.MaxSteps + 5
+	for i := range 2 * groups {
+		m.AddSeries(labelled.Series{
+			Labels: labels.FromStrings("a", strconv.Itoa(i/groups), "b", strconv.Itoa(i%groups)), Points: []aggregate.Point{{T: begin, V: float64(i / groups)}},
+		})
+	}
+	all := run(t, Operation{
+		Kind: Aggregate, Scope: everything, Start: begin, End: begin + (aggregate.MaxSteps-1)*1000, Step: time.Second,
+		Lookback: time.Minute, Operator: aggregate.Avg, Grouping: []string{"b"},
+	}, &Node{Reader: &m}).Groups()
+	if len(all) != groups {
+		t.Fatalf("%d groups, want %d", len(all), groups)
+	}
+	for _, g := range all {
+		if g.Values[59] != 0.5 || !IsAbsent(g.Values[60]) {
+			t.Errorf("%v has %v", g.Labels, g.Values[59:61])
+		}
+	}
+}
+
+func TestMergerLimits(t *testing.T) {
+	o := Operation{Kind: Aggregate, Start: begin, End: begin + 1000, Step: time.Second, Lookback: time.Minute}
+	add := func(m *Merger) (err error) {
+		for i := range 3 {
+			err = m.AddPoints(labels.FromStrings("a", strconv.Itoa(i)), []aggregate.Point{{T: begin, V: 1}})
+		}
+		return err
+	}
+	if _, ok := errors.AsType[*aggregate.TooMuchError](add(NewMerger(o, 5))); !ok {
+		t.Error("six values fit a limit of five")
+	}
+	m, full := NewMerger(o, 6), errors.New("full")
+	if m.Charge(func(int64) error { return full }); add(m) != full || m.Err() != full {
+		t.Errorf("got %v", m.Err())
+	}
+}

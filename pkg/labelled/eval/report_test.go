@@ -1,0 +1,56 @@
+package eval
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+func TestReport(t *testing.T) {
+	span := func(from, to int64) period.Set { return period.Set{{From: from, To: to}} }
+	whole := span(0, 2000)
+	for name, c := range map[string]struct {
+		enabled, failed, dropped, sampled period.Set
+		copy, optional                    bool
+		disabled, uncollected             string
+	}{
+		"throughout":        {enabled: whole, sampled: whole},
+		"off":               {sampled: whole, disabled: "[{1000 2000}]", uncollected: "1000-2000 the source was off"},
+		"off and optional":  {sampled: whole, optional: true, disabled: "[{1000 2000}]"},
+		"turned on":         {enabled: span(1500, 2000), sampled: whole, disabled: "[{1000 1500}]", uncollected: "1000-1500 the source was off"},
+		"turned off":        {enabled: span(0, 1860), sampled: whole, disabled: "[{1860 2000}]", uncollected: "1860-2000 the source was off"},
+		"new node":          {enabled: span(1560, 2000), sampled: span(1515, 2000)},
+		"not yet due":       {enabled: span(0, 1920), sampled: whole},
+		"agent was down":    {enabled: span(0, 1200).Union(span(1800, 2000)), sampled: span(0, 1200).Union(span(1800, 2000))},
+		"copy ends earlier": {enabled: span(0, 1860), sampled: whole, copy: true, optional: true, uncollected: "1860-2000 the copy"},
+		"failed":            {enabled: whole, failed: span(900, 1200), sampled: whole, optional: true, uncollected: "1000-1200 the agent could not"},
+		"dropped":           {enabled: whole, dropped: span(1200, 1260), sampled: whole, uncollected: "1200-1260 " + counter},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var m Memory
+			m.AddCollection(labelled.Collection{
+				Source: labelled.Cadvisor, Interval: time.Minute, Enabled: c.enabled, Stored: c.enabled.Subtract(c.failed),
+				Dropped: map[string]period.Set{counter: c.dropped, "container_cpu_cfs_throttled_periods_total": whole},
+			})
+			o := Operation{
+				Kind: Select, Matchers: matching(counter), Start: 1000_000, End: 1999_999, Sources: []labelled.Source{labelled.Cadvisor},
+				Optional: c.optional, OnlyEnabled: true,
+			}
+			r, err := (&Node{Reader: &m, Resolution: slot, Sampled: c.sampled, Copy: c.copy}).Run(t.Context(), &Request{Operations: []Operation{o}}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := r.Disabled(&o); (len(got) > 0 || c.disabled != "") && fmt.Sprint(got[labelled.Cadvisor]) != c.disabled || len(r.Skipped) != len(got) {
+				t.Errorf("disabled %v and skipped %v, want %s", got, r.Skipped, c.disabled)
+			}
+			got := r.Uncollected(&o, "a", whole, "")
+			if len(got) != min(1, len(c.uncollected)) || len(got) > 0 && !strings.HasPrefix(fmt.Sprint(got[0].From, "-", got[0].To, " ", got[0].Why), c.uncollected) {
+				t.Errorf("uncollected %v, want %s", got, c.uncollected)
+			}
+		})
+	}
+}

@@ -383,6 +383,33 @@ components:
             format: int64
             type: integer
           type: object
+        uncollected:
+          items:
+            properties:
+              error:
+                type: string
+              from:
+                format: int64
+                type: integer
+              node:
+                type: string
+              source:
+                type: string
+              to:
+                format: int64
+                type: integer
+              why:
+                type: string
+            required:
+            - source
+            - from
+            - to
+            - why
+            type: object
+          type: array
+        uncollectedNotListed:
+          format: int64
+          type: integer
         unsupported:
           items:
             properties:

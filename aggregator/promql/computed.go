@@ -3,16 +3,15 @@ package promql
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -32,12 +31,14 @@ func rulesOf(ctx context.Context, ms []*labels.Matcher) []*rule {
 }
 
 // onlyRules returns the rules that match, or nil if any other metric does.
-func onlyRules(ctx context.Context, ms []*labels.Matcher) []*rule {
-	found := rulesOf(ctx, ms)
-	if len(found) == 0 || len(selections(ctx, ms)) > 0 || len(hardwareFamilies(ms)) > 0 || len(stateFamilies(ctx, ms)) > 0 {
+func (e *Evaluator) onlyRules(ctx context.Context, ms []*labels.Matcher) []*rule {
+	if len(rulesOf(ctx, ms)) == 0 {
 		return nil
 	}
-	return found
+	if m := e.newSelector(ctx, ms); len(m.rules) > 0 && len(m.rules) == m.families() {
+		return m.rules
+	}
+	return nil
 }
 
 // definition returns the expression of a rule, limited to the entities that match.
@@ -87,13 +88,7 @@ func (q *querier) fetchRule(ctx context.Context, r *rule, ms []*labels.Matcher, 
 		return err
 	}
 	defer result.evaluation.release()
-	matrix, _ := result.Value.(promql.Matrix)
-	if vector, ok := result.Value.(promql.Vector); ok {
-		for _, s := range vector {
-			matrix = append(matrix, promql.Series{Metric: s.Metric, Floats: []promql.FPoint{{T: s.T, F: s.F}}})
-		}
-	}
-	for _, s := range matrix {
+	for _, s := range result.matrix() {
 		points := recordedPoints(s.Floats, at)
 		if err := set.take(int64(cap(points)) * pointBytes); err != nil {
 			return err
@@ -117,7 +112,7 @@ func (q *querier) firstInput(ctx context.Context, expr parser.Expr, at steps, mo
 	const windows = 100 // per query
 	var inputs []*parser.VectorSelector
 	eachSelector(expr, func(v *parser.VectorSelector) {
-		if len(selections(ctx, v.LabelMatchers)) > 0 { // Samples begin later than objects.
+		if m := q.newSelector(ctx, v.LabelMatchers); len(m.samples)+len(m.collected) > 0 { // Samples begin later than objects.
 			inputs = slices.Insert(inputs, 0, v)
 		} else {
 			inputs = append(inputs, v)
@@ -184,7 +179,7 @@ func recordedPoints(values []promql.FPoint, at steps) []aggregate.Point {
 	for i, p := range values {
 		points = append(points, aggregate.Point{T: p.T, V: p.F})
 		if next := p.T + at.every; at.every > 0 && next <= at.end && (i == len(values)-1 || values[i+1].T > next) {
-			points = append(points, aggregate.Point{T: next, V: math.Float64frombits(value.StaleNaN)})
+			points = append(points, aggregate.Point{T: next, V: eval.Absent()})
 		}
 	}
 	return points
@@ -197,7 +192,7 @@ func (p *planner) inline(a *parser.AggregateExpr) {
 	if !ok || a.Param != nil || v.Anchored || v.Smoothed || slices.Contains(a.Grouping, nameLabel) {
 		return
 	}
-	found := onlyRules(p.ctx, v.LabelMatchers)
+	found := p.onlyRules(p.ctx, v.LabelMatchers)
 	if len(found) != 1 {
 		return
 	}

@@ -20,9 +20,11 @@
 //	cache.go       caches the aggregations that nodes have computed
 //	states.go      reads the kube_* series from the change logs, and spans.go gives them points
 //	inferred.go    builds the series about hardware, and some kube_* series if nothing is watched
+//	collected.go   reads the series of the agents' sources, and collected_plan.go aggregates them
+//	imitation.go   adds the approximations of those series where a source was off
 //	computed.go    evaluates rules, each as a query of its own
 //	listing.go     finds the series of a period without their samples, for labels.go
 //
 // The metric families are listed in family.go, derived.go and rules.go, and in the packages
-// state/series and kubestate.
+// labelled, state/series and kubestate.
 package promql

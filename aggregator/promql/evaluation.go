@@ -24,8 +24,9 @@ type evaluation struct {
 	*querier
 	query promql.Query
 	plans []*plan
-	// aggregated waits for the results of all plans. The first call queries the nodes.
-	aggregated func() error
+	// aggregated waits for the results of all plans with parts, and aggregatedCollected for those over
+	// collected metrics. The first call of each queries the nodes.
+	aggregated, aggregatedCollected func() error
 
 	statement *parser.EvalStmt
 	selectors []*parser.VectorSelector // in the order in which the engine selects them
@@ -42,6 +43,7 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 	ctx, e.abort = context.WithCancelCause(ctx)
 	defer e.abort(nil)
 	e.aggregated = sync.OnceValue(func() error { return e.aggregate(ctx, e.plans) })
+	e.aggregatedCollected = sync.OnceValue(func() error { return e.aggregateCollected(ctx, e.plans) })
 	e.fetches.SetLimit(maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
 	e.sets, e.nested = map[parser.Expr]*seriesSet{}, map[parser.Expr]bool{}
@@ -86,6 +88,9 @@ func (e *evaluation) release() {
 		set.release()
 	}
 	for _, p := range e.plans {
+		if p.collected != nil && p.collected.memory != nil {
+			p.collected.memory.release()
+		}
 		for i := range p.parts {
 			if memory := p.parts[i].memory; memory != nil {
 				memory.release()

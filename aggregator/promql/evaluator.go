@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/util/features"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -36,6 +37,8 @@ type Fleet interface {
 	// Kubernetes objects and cached results.
 	Policy() query.Policy
 	Aggregate(ctx context.Context, mergers []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error)
+	// Series runs operations on the series that agents collect from their sources.
+	Series(ctx context.Context, mergers []*eval.Merger, timeout time.Duration) ([]eval.Outcome, error)
 	// States runs a query on the change logs. Unrecorded returns why a kind is not watched, or nil.
 	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
 	Unrecorded(kind state.Kind) error
@@ -51,6 +54,7 @@ type Evaluator struct {
 	parser   parser.Parser
 	cache    *resultCache
 	features features.Collector
+	view     view
 }
 
 // New returns an evaluator. cfg.Resolution, cfg.Timeout and cfg.Memory must be set.

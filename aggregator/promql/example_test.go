@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -28,6 +29,10 @@ func (twoNodes) Unrecorded(state.Kind) error { return errors.New("there is no AP
 
 func (twoNodes) States(context.Context, states.Query, time.Duration, func(string, []byte) error) (coverage.Coverage, error) {
 	return coverage.Coverage{}, nil
+}
+
+func (twoNodes) Series(_ context.Context, all []*eval.Merger, _ time.Duration) ([]eval.Outcome, error) {
+	return make([]eval.Outcome, len(all)), nil
 }
 
 func (twoNodes) Policy() query.Policy { return query.Policy{Anonymous: true} }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
@@ -98,6 +99,8 @@ type Description struct {
 	Type string `json:"type"`
 	Help string `json:"help"`
 	Unit string `json:"unit"`
+	// Family is the name of a collected metric's family. It lacks the suffix of a histogram's metrics.
+	Family string `json:"-"`
 }
 
 // Metadata returns the descriptions of all metrics by name.
@@ -119,6 +122,11 @@ func Metadata() map[string]Description {
 			d.Type = "counter"
 		}
 		all[f.Name] = d
+	}
+	for _, f := range labelled.Families() { // last, because imitations have the same names
+		for _, name := range f.Metrics() {
+			all[name] = Description{Type: string(f.Type), Help: f.Help, Family: f.Name}
+		}
 	}
 	return all
 }

@@ -23,8 +23,8 @@ type querier struct {
 	*Evaluator
 	session *Session
 	memory  *budget.Account
-	period  Period       // the default time range; see [Session.Querier]
-	points  atomic.Int64 // raw samples read so far
+	period  Period        // the default time range; see [Session.Querier]
+	points  *atomic.Int64 // raw samples read so far
 	// measured is set if another system stores the samples. It gets no interpolated or extrapolated
 	// points, because a later measurement may contradict them.
 	measured bool
@@ -37,20 +37,24 @@ type querier struct {
 }
 
 func (s *Session) querier() *querier {
-	return &querier{Evaluator: s.evaluator, session: s, memory: s.opts.Account, covered: s.newUnion()}
+	return &querier{Evaluator: s.evaluator, session: s, memory: s.opts.Account, points: new(atomic.Int64), covered: s.newUnion()}
 }
 
 func (q *querier) newSet() *seriesSet { return &seriesSet{memory: q.memory} }
 
 // fetchAll adds the series that match to the set.
 func (q *querier) fetchAll(ctx context.Context, ms []*labels.Matcher, hints *storage.SelectHints, set *seriesSet) error {
-	m := q.available(newSelector(ctx, ms))
+	m := q.available(q.newSelector(ctx, ms))
+	q = q.reading(m)
 	for _, s := range m.samples {
 		if err := q.fetch(ctx, s, hints, set); err != nil {
 			return err
 		}
 	}
 	if err := q.fetchObjects(ctx, m, hints, set); err != nil {
+		return err
+	}
+	if err := q.fetchCollected(ctx, m, hints, set); err != nil {
 		return err
 	}
 	for _, r := range m.rules {

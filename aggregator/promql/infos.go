@@ -1,13 +1,18 @@
 package promql
 
 import (
+	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
+
+// counterName matches the names that the engine accepts as those of counters.
+var counterName = regexp.MustCompile(`_(total|sum|count|bucket)$`)
 
 // ratesOfGauges returns the engine's info for each rate or increase of a gauge. The engine itself
 // does not see the functions that nodes compute.
@@ -18,7 +23,7 @@ func ratesOfGauges(expr parser.Expr) (infos annotations.Annotations) {
 			return nil
 		}
 		if m, ok := unwrap(call.Args[0]).(*parser.MatrixSelector); ok {
-			if v, ok := m.VectorSelector.(*parser.VectorSelector); ok && hasFamily(v.Name) && !strings.HasSuffix(v.Name, "_total") {
+			if v, ok := m.VectorSelector.(*parser.VectorSelector); ok && hasFamily(v.Name) && !counterName.MatchString(v.Name) {
 				infos.Add(annotations.NewPossibleNonCounterInfo(v.Name, m.PositionRange()))
 			}
 		}
@@ -29,7 +34,7 @@ func ratesOfGauges(expr parser.Expr) (infos annotations.Annotations) {
 
 // hasFamily reports whether nodes store a metric.
 func hasFamily(name string) bool {
-	return slices.ContainsFunc(families, func(f family) bool { return f.name == name })
+	return labelled.FamilyOf(name) != nil || slices.ContainsFunc(families, func(f family) bool { return f.name == name })
 }
 
 // isEmpty reports whether a result has no series.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
@@ -28,15 +29,27 @@ type Selector struct {
 	hardware []*kubestate.Family
 	states   []*kubeseries.Family
 	rules    []*rule
+	// collected names the metrics of package labelled, and imitated those of them whose imitation
+	// can match. The other fields have no imitations, except in the view of imitations.
+	collected, imitated []string
 }
 
-func newSelector(ctx context.Context, ms []*labels.Matcher) Selector {
-	return Selector{matchers: ms, samples: selections(ctx, ms), hardware: hardwareFamilies(ms), states: stateFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
+// newSelector returns the selector with the given matchers, in the evaluator's view.
+func (e *Evaluator) newSelector(ctx context.Context, ms []*labels.Matcher) Selector {
+	if e.view.nodes != nil {
+		ms = append(slices.Clip(ms), e.view.nodes)
+	}
+	m := Selector{matchers: ms, samples: selections(ctx, ms), hardware: hardwareFamilies(ms), states: stateFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
+	if !e.view.imitations {
+		m.imitated = m.removeImitations()
+		m.collected = slices.Compact(slices.Sorted(slices.Values(append(collectedMetrics(ctx, ms), m.imitated...))))
+	}
+	return m
 }
 
 // families returns the number of selections, families and rules that match.
 func (m Selector) families() int {
-	return len(m.samples) + len(m.hardware) + len(m.states) + len(m.rules)
+	return len(m.samples) + len(m.hardware) + len(m.states) + len(m.rules) + len(m.collected)
 }
 
 // MatchesEmpty reports whether the selector matches a series without labels.
@@ -76,7 +89,7 @@ func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]Selecto
 
 // resolve returns the selector with the given matchers.
 func (s *Session) resolve(ctx context.Context, ms []*labels.Matcher) (Selector, error) {
-	m := newSelector(ctx, ms)
+	m := s.evaluator.newSelector(ctx, ms)
 	return m, cmp.Or(ctx.Err(), s.opts.Account.Take(int64(len(m.samples)*(selectionBytes+len(ms)*matcherBytes))))
 }
 
@@ -89,7 +102,7 @@ type Period struct{ Start, End int64 }
 func (s *Session) Series(ctx context.Context, all []Selector, p Period, limit int) (found []labels.Labels, _ annotations.Annotations, err error) {
 	most := s.evaluator.cfg.MaxSamples / 10 // A label set takes the memory of several samples.
 	seen := map[uint64]bool{}               // Selectors may overlap.
-	l := s.listing(p, allEntityLabels)
+	l := s.listing(p, grouping{all: true})
 	err = l.list(ctx, all, func(series labels.Labels) error {
 		hash := series.Hash()
 		switch {
@@ -115,7 +128,7 @@ func (s *Session) Series(ctx context.Context, all []Selector, p Period, limit in
 // in the period. Without a selector, all series match.
 func (s *Session) LabelNames(ctx context.Context, all []Selector, p Period) ([]string, annotations.Annotations, error) {
 	if len(all) == 0 {
-		all = []Selector{newSelector(ctx, nil)}
+		all = []Selector{s.evaluator.newSelector(ctx, nil)}
 	}
 	names, l := map[string]bool{}, s.listing(p, grouping{})
 	l.form.NamesOnly = true
@@ -151,6 +164,13 @@ func KnownLabels() []string {
 			names[name] = true
 		}
 	}
+	for _, f := range labelled.Families() {
+		for _, metric := range f.Metrics() {
+			for _, name := range labelsOfCollected(metric) {
+				names[name] = true
+			}
+		}
+	}
 	delete(names, kubeseries.ObjectLabels)
 	return sortedKeys(names)
 }
@@ -167,7 +187,7 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []Selector, 
 		if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return !slices.Contains(entityLabels, m.Name) }) {
 			ms = append(ms, ofEveryEntity)
 		}
-		all[i] = newSelector(ctx, ms)
+		all[i] = s.evaluator.newSelector(ctx, ms)
 	}
 	values, l := map[string]bool{}, s.listing(p, groupingBy(name))
 	l.form.Label = name

@@ -33,20 +33,38 @@ const (
 // errEnough ends a listing early.
 var errEnough = errors.New("enough series are listed")
 
-// A grouping selects the entity labels whose values a listing tells apart.
-type grouping struct{ node, namespace, pod, container bool }
-
-var allEntityLabels = grouping{true, true, true, true}
+// A grouping selects the labels whose values a listing tells apart.
+type grouping struct {
+	all    bool
+	labels []string // with node for all labels that hold the node name
+}
 
 // groupingBy returns the grouping that preserves the values of one label.
 func groupingBy(name string) grouping {
-	return grouping{isNode(name), name == "namespace", name == "pod" || name == claimLabel, name == "container"}
+	if name == nameLabel { // Every listing preserves it.
+		return grouping{}
+	}
+	return grouping{labels: []string{sourceLabel(name)}}
 }
+
+// keeps reports whether the grouping preserves the values of a label.
+func (g grouping) keeps(name string) bool {
+	return g.all || slices.Contains(g.labels, sourceLabel(name))
+}
+
+// keepsEntities reports whether the grouping tells any nodes, pods, containers or volumes apart.
+func (g grouping) keepsEntities() bool { return slices.ContainsFunc(entityLabels, g.keeps) }
 
 // only returns the one label that the grouping needs, or "" if it needs several. Any series has the
 // metric name.
 func (g grouping) only() string {
-	return map[grouping]string{{}: nameLabel, {node: true}: "node", {namespace: true}: "namespace", {pod: true}: "pod", {container: true}: "container"}[g]
+	switch {
+	case g.all || len(g.labels) > 1:
+		return ""
+	case len(g.labels) == 1:
+		return g.labels[0]
+	}
+	return nameLabel
 }
 
 // A listing finds the series that have a sample in a period, without transferring samples. Each
@@ -69,6 +87,13 @@ func (s *Session) listing(p Period, by grouping) *listing {
 	return &listing{querier: q, period: p, by: by, form: kubeseries.Select{LabelsOnly: true}, set: q.newSet(), found: map[string][]aggregate.Key{}}
 }
 
+// reading returns the listing for a selector; see [querier.reading].
+func (l *listing) reading(m Selector) *listing {
+	other := *l
+	other.querier = l.querier.reading(m)
+	return &other
+}
+
 // list calls each with the labels of the matching series, some of them repeatedly. Entity labels
 // outside the grouping may have [anyValue]. It returns the first error of each.
 func (l *listing) list(ctx context.Context, all []Selector, each func(labels.Labels) error) error {
@@ -77,12 +102,16 @@ func (l *listing) list(ctx context.Context, all []Selector, each func(labels.Lab
 	}
 	for _, m := range all {
 		m = l.available(m)
+		l := l.reading(m)
 		for batch := range slices.Chunk(l.probesOf(m), maxFetches) {
 			if err := l.listStored(ctx, batch, m.matchers, each); err != nil {
 				return err
 			}
 		}
 		if err := l.listObjects(ctx, m, each); err != nil {
+			return err
+		}
+		if err := l.listCollected(ctx, m, each); err != nil {
 			return err
 		}
 		for _, r := range m.rules {
@@ -108,11 +137,12 @@ func (l *listing) probesOf(m Selector) (all []probe) {
 			if s.of&kind == 0 {
 				continue
 			}
-			p := probe{family: s.family, byNode: l.by.node || s.family.isPerCore(), request: aggregate.Request{
+			p := probe{family: s.family, byNode: l.by.keeps("node") || s.family.isPerCore(), request: aggregate.Request{
 				Of: kind, Namespace: s.Namespace, Pod: s.Pod, Container: s.Container, Where: s.Where, Metric: s.family.metric,
 				Function: "present_over_time", Operator: aggregate.Group,
 				By: aggregate.Labels{
-					Namespace: l.by.namespace && kind != model.Nodes, Pod: l.by.pod && kind != model.Nodes, Container: l.by.container && kind == model.Containers,
+					Namespace: l.by.keeps("namespace") && kind != model.Nodes, Pod: l.by.keeps(podLabel(kind)) && kind != model.Nodes,
+					Container: l.by.keeps("container") && kind == model.Containers,
 				},
 			}}
 			sum := sha256.Sum256(fmt.Append(nil, aggregate.Values(p.request).Encode(), p.byNode)) // Conditions can be long.
@@ -133,7 +163,7 @@ func (l *listing) listStored(ctx context.Context, probes []probe, ms []*labels.M
 			l.found[p.key], open = nil, append(open, p)
 		}
 	}
-	if recent := l.period.End - lastPart.Milliseconds(); l.by == (grouping{}) && recent > l.period.Start {
+	if recent := l.period.End - lastPart.Milliseconds(); !l.by.keepsEntities() && recent > l.period.Start {
 		if err := l.send(ctx, open, recent); err != nil {
 			return err
 		}
@@ -225,24 +255,29 @@ func (l *listing) listObjects(ctx context.Context, m Selector, each func(labels.
 // series if it has one for every selector of the definition.
 func (l *listing) listComputed(ctx context.Context, r *rule, ms []*labels.Matcher, each func(labels.Labels) error) error {
 	var inputs []Selector
-	eachSelector(l.definition(r, ms), func(v *parser.VectorSelector) { inputs = append(inputs, newSelector(ctx, v.LabelMatchers)) })
-	inner, has := *l, func(name string) bool { return slices.Contains(r.entity, name) }
-	inner.by = grouping{l.by.node && has("node"), l.by.namespace && has("namespace"), l.by.pod && has("pod"), l.by.container && has("container")}
-	inner.form = kubeseries.Select{LabelsOnly: true, Label: inner.by.only()}
-	value := func(series labels.Labels, name string, kept bool) string {
-		if kept {
-			return series.Get(name)
+	eachSelector(l.definition(r, ms), func(v *parser.VectorSelector) { inputs = append(inputs, l.newSelector(ctx, v.LabelMatchers)) })
+	inner := *l
+	inner.by = grouping{}
+	for _, name := range r.entity {
+		if l.by.keeps(name) {
+			inner.by.labels = append(inner.by.labels, sourceLabel(name))
 		}
-		return anyValue
 	}
-	matched, memory := map[aggregate.Key]int{}, l.newSet() // the number of selectors, by entity
+	inner.by.labels = slices.Compact(slices.Sorted(slices.Values(inner.by.labels)))
+	inner.form = kubeseries.Select{LabelsOnly: true, Label: inner.by.only()}
+	matched, memory := map[labels.Labels]int{}, l.newSet() // the number of selectors, by entity
 	defer memory.release()
+	b := labels.NewBuilder(labels.EmptyLabels())
 	for i, input := range inputs {
 		err := inner.list(ctx, []Selector{input}, func(s labels.Labels) error {
-			key := aggregate.Key{
-				Node: value(s, "node", inner.by.node), Namespace: value(s, "namespace", inner.by.namespace),
-				Pod: value(s, "pod", inner.by.pod), Container: value(s, "container", inner.by.container),
+			for _, name := range r.entity {
+				if name = sourceLabel(name); inner.by.keeps(name) {
+					b.Set(name, s.Get(name))
+				} else {
+					b.Set(name, anyValue)
+				}
 			}
+			key := b.Labels()
 			if matched[key] != i {
 				return nil
 			}
@@ -255,11 +290,11 @@ func (l *listing) listComputed(ctx context.Context, r *rule, ms []*labels.Matche
 			return err
 		}
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(matched), aggregate.Key.Compare) {
+	for _, key := range slices.SortedFunc(maps.Keys(matched), labels.Compare) {
 		if matched[key] < len(inputs) {
 			continue
 		}
-		if err := each(r.labelsOf(labels.FromStrings("container", key.Container, "namespace", key.Namespace, "node", key.Node, "pod", key.Pod))); err != nil {
+		if err := each(r.labelsOf(key)); err != nil {
 			return err
 		}
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/state/join"
@@ -26,12 +28,24 @@ const (
 // one step.
 type steps struct{ start, end, every int64 }
 
+func (s steps) count() int { return int((s.end-s.start)/max(1, s.every)) + 1 }
+
+// at returns the time of step i.
+func (s steps) at(i int) int64 { return s.start + int64(i)*s.every }
+
+// before returns the number of steps before t.
+func (s steps) before(t int64) int {
+	return sort.Search(s.count(), func(i int) bool { return s.at(i) >= t })
+}
+
 // A plan is an aggregation that nodes compute.
 type plan struct {
 	steps steps
 	parts []part
 	// objects replaces parts in an aggregation over Kubernetes objects.
 	objects *objectPlan
+	// collected replaces parts in an aggregation over a collected metric.
+	collected *collectedPlan
 }
 
 // A part is a plan's request for one kind of series.
@@ -81,6 +95,9 @@ func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 		}
 	case *parser.AggregateExpr:
 		if plan := p.planOf(p.simplify(x), at); plan != nil {
+			if plan.needsCounts() {
+				return p.rewrite(asQuotient(x), at)
+			}
 			return p.selector(plan)
 		}
 		if joined := p.planWorkloads(x, at); joined != nil {
@@ -201,9 +218,12 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if !ok || !isPlain(v) {
 		return nil
 	}
-	selected := newSelector(p.ctx, v.LabelMatchers)
+	selected := p.newSelector(p.ctx, v.LabelMatchers)
 	if selected.families() == 1 && len(selected.hardware)+len(selected.states) == 1 && lookback == 0 {
 		return p.planObjects(a, v, selected, function, window, at)
+	}
+	if selected.families() == 1 && len(selected.collected) == 1 {
+		return p.planCollected(a, v, selected, eval.Operation{Function: function, Window: window, Lookback: lookback}, at)
 	}
 	found := selected.samples
 	if len(found) == 0 || selected.families() > len(found) || !function.OfSamples() || (at.every > 0 && (at.end-at.start)/at.every >= aggregate.MaxSteps) {
@@ -279,6 +299,12 @@ func (p *plan) fetch(ctx context.Context, e *evaluation, set *seriesSet) error {
 	q := e.querier
 	if p.objects != nil {
 		return p.objects.fetch(ctx, q, p.steps, set)
+	}
+	if p.collected != nil {
+		if err := e.aggregatedCollected(); err != nil {
+			return err
+		}
+		return p.collected.fetch(ctx, q, p.steps, set)
 	}
 	if err := e.aggregated(); err != nil {
 		return err

@@ -34,6 +34,16 @@ func (r *Result) Close() { r.evaluation.query.Close() }
 // count as the values that they returned.
 func (r *Result) Stats() stats.QueryStats { return stats.NewQueryStats(r.evaluation.query.Stats()) }
 
+// matrix returns the series of a vector or a matrix.
+func (r *Result) matrix() promql.Matrix {
+	matrix, _ := r.Value.(promql.Matrix)
+	vector, _ := r.Value.(promql.Vector)
+	for _, s := range vector {
+		matrix = append(matrix, promql.Series{Metric: s.Metric, Floats: []promql.FPoint{{T: s.T, F: s.F}}})
+	}
+	return matrix
+}
+
 // Instant evaluates a query at one time.
 func (s *Session) Instant(ctx context.Context, text string, t time.Time) (*Result, error) {
 	s.instant = true

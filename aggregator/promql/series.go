@@ -54,6 +54,15 @@ func (s *series) values(yield func(float64) bool) {
 	}
 }
 
+// points returns a copy of all points.
+func (s *series) points() []aggregate.Point {
+	all := make([]aggregate.Point, s.len)
+	for i := range all {
+		all[i] = s.at(i)
+	}
+	return all
+}
+
 func (s *series) Labels() labels.Labels { return s.labels }
 
 func (s *series) Iterator(chunkenc.Iterator) chunkenc.Iterator { return &iterator{series: s, i: -1} }

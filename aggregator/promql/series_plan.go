@@ -2,6 +2,7 @@ package promql
 
 import (
 	"maps"
+	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
@@ -22,9 +23,15 @@ func (p *planner) planSeries(e parser.Expr, at steps) *plan {
 	if found == nil {
 		return nil
 	}
+	fewSamples := func(window time.Duration) bool {
+		return (at.end-at.start+window.Milliseconds())/p.cfg.Resolution.Milliseconds() < int64(at.count())*slotsPerStep
+	}
+	if c := found.collected; c != nil && fewSamples(max(c.op.Window, c.op.Lookback)) {
+		return nil
+	}
 	for i := range found.parts {
 		q := &found.parts[i].request
-		if slots := (q.End - q.Start + q.Window.Milliseconds()) / p.cfg.Resolution.Milliseconds(); slots < int64(q.Steps())*slotsPerStep {
+		if fewSamples(q.Window) {
 			return nil
 		}
 		q.PerSeries = true
@@ -38,6 +45,9 @@ func (p *planner) planEach(e parser.Expr, at steps) *plan {
 	found := p.planOf(&parser.AggregateExpr{Op: parser.MAX, Without: true, Expr: e}, at)
 	if found == nil {
 		return nil
+	}
+	if c := found.collected; c != nil {
+		c.op.Operator, c.op.Without, c.text = "", false, e.String()
 	}
 	if objects := found.objects; objects != nil {
 		if objects.op.Function == "" { // The spans of a series are smaller than its steps.

@@ -69,7 +69,7 @@ func (p *objectPlan) fetch(ctx context.Context, q *querier, at steps, set *serie
 
 // fetchLocal aggregates the series in the aggregator, one at a time.
 func (p *objectPlan) fetchLocal(ctx context.Context, q *querier, at steps, set *seriesSet) error {
-	n := int((at.end-at.start)/max(1, at.every)) + 1
+	n := at.count()
 	if err := set.take(int64(n) * valueBytes); err != nil {
 		return err
 	}

@@ -47,13 +47,13 @@ func rangeHints(start, end int64) *storage.SelectHints {
 
 // LabelNames implements [storage.LabelQuerier].
 func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	names, warnings, err := q.session.LabelNames(ctx, []Selector{newSelector(ctx, ms)}, q.period)
+	names, warnings, err := q.session.LabelNames(ctx, []Selector{q.newSelector(ctx, ms)}, q.period)
 	return truncate(names, hints), warnings, err
 }
 
 // LabelValues implements [storage.LabelQuerier].
 func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	values, warnings, err := q.session.LabelValues(ctx, name, []Selector{newSelector(ctx, ms)}, q.period)
+	values, warnings, err := q.session.LabelValues(ctx, name, []Selector{q.newSelector(ctx, ms)}, q.period)
 	return truncate(values, hints), warnings, err
 }
 
@@ -76,6 +76,7 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 	fetches := map[string][]func(*seriesSet) error{} // by metric name
 	for _, m := range all {
 		m = q.available(m)
+		q := q.reading(m)
 		for _, s := range m.samples {
 			fetches[s.family.name] = append(fetches[s.family.name], func(set *seriesSet) error { return q.fetch(ctx, s, hints, set) })
 		}
@@ -87,6 +88,9 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 		}
 		for i, f := range m.states {
 			objects(f.Name, Selector{matchers: m.matchers, states: m.states[i : i+1]})
+		}
+		for _, name := range m.collected {
+			fetches[name] = append(fetches[name], func(set *seriesSet) error { return q.fetchCollected(ctx, m.ofMetric(name), hints, set) })
 		}
 		for _, r := range m.rules {
 			fetches[r.name] = append(fetches[r.name], func(set *seriesSet) error { return q.fetchRule(ctx, r, m.matchers, hints, set) })

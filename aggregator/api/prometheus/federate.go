@@ -1,6 +1,7 @@
 package prometheus
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -21,9 +22,9 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 	metadata, out, current := promql.Metadata(), &writer{w: c.w}, ""
 	c.w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	err = s.Latest(ctx, selectors, func(name string, l labels.Labels, p aggregate.Point) {
-		if name != current {
-			current = name
-			out.text("# HELP " + name + " " + metadata[name].Help + "\n# TYPE " + name + " " + metadata[name].Type + "\n")
+		if d := metadata[name]; cmp.Or(d.Family, name) != current {
+			current = cmp.Or(d.Family, name)
+			out.text("# HELP " + current + " " + d.Help + "\n# TYPE " + current + " " + d.Type + "\n")
 		}
 		out.sample(name, l, p)
 	})

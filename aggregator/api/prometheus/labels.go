@@ -146,8 +146,8 @@ func (c *call) metadata(context.Context, *promql.Session) error {
 	wanted, known := c.r.FormValue("metric"), promql.Metadata()
 	all := map[string][]promql.Description{}
 	for _, name := range slices.Sorted(maps.Keys(known)) {
-		if (wanted == "" || wanted == name) && (limit <= 0 || len(all) < limit) {
-			all[name] = []promql.Description{known[name]}
+		if family := cmp.Or(known[name].Family, name); (wanted == "" || wanted == family) && (limit <= 0 || len(all) < limit) {
+			all[family] = []promql.Description{known[name]}
 		}
 	}
 	succeed(c.w, all, nil)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"slices"
 	"time"
 
 	engine "github.com/prometheus/prometheus/promql"
@@ -12,8 +14,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
@@ -31,8 +35,10 @@ func (twoNodes) States(context.Context, states.Query, time.Duration, func(string
 	return coverage.Coverage{}, nil
 }
 
+// Series reports that the first node has never had the source proc.
 func (twoNodes) Series(_ context.Context, all []*eval.Merger, _ time.Duration) ([]eval.Outcome, error) {
-	return make([]eval.Outcome, len(all)), nil
+	off := map[labelled.Source]period.Set{labelled.Proc: {{From: 0, To: math.MaxInt64}}}
+	return slices.Repeat([]eval.Outcome{{Disabled: map[string]map[labelled.Source]period.Set{"node-1": off}}}, len(all)), nil
 }
 
 func (twoNodes) Policy() query.Policy { return query.Policy{Anonymous: true} }

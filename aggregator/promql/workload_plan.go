@@ -78,7 +78,7 @@ func (p *planner) podFactor(e parser.Expr, family string) (f podFactor, ok bool)
 	if !ok || !isPlain(v) {
 		return f, false
 	}
-	m := newSelector(p.ctx, v.LabelMatchers)
+	m := p.newSelector(p.ctx, v.LabelMatchers)
 	if m.families() != 1 || len(m.states) != 1 || m.states[0].Name != family {
 		return f, false
 	}

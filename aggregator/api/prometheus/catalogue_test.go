@@ -1,6 +1,7 @@
 package prometheus
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"iter"
@@ -211,8 +212,8 @@ func testEveryMetricInEveryForm(t *testing.T) {
 			continue
 		}
 		want := everything.where("__name__", func(v string) bool { return v == name })
-		if len(want) == 0 {
-			t.Errorf("%s has no series", name)
+		if len(want) == 0 { // It needs a source; see TestCollectedMetricsInEveryForm.
+			continue
 		}
 		c.equal(name, c.instant(name, now), want)
 		c.equal(name+" by a pattern", c.instant(`{__name__=~"nothing|`+name+`"}`, now), want)
@@ -293,7 +294,7 @@ func (c catalogueClient) checkExports(name string, want vector) {
 			c.Errorf("/federate lacks %v:\n%s", l, body)
 		}
 	}
-	if !strings.Contains(body, "# TYPE "+name+" "+promql.Metadata()[name].Type+"\n") || strings.Count(body, "\n"+name) != len(want) {
+	if d := promql.Metadata()[name]; !strings.Contains(body, "# TYPE "+cmp.Or(d.Family, name)+" "+d.Type+"\n") || strings.Count(body, "\n"+name) != len(want) {
 		c.Errorf("/federate of %s, want a type and %d series:\n%s", name, len(want), body)
 	}
 	// Prometheus reads from the beginning of time for a request without a start.

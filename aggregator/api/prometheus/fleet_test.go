@@ -23,6 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -38,6 +39,10 @@ type fakeFleet struct {
 	volumes map[string][][]byte // of nodes
 	missing []coverage.Missing
 	pulled  atomic.Int32 // questions for samples
+	// collected has the series of the nodes' sources. seriesCalls counts the requests for them, and
+	// selected their operations that return samples.
+	collected             map[string]*eval.Memory
+	seriesCalls, selected atomic.Int32
 }
 
 func (*fakeFleet) Revision() uint64 { return 0 }

@@ -1,6 +1,7 @@
 package prometheus
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/state/series"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
@@ -17,17 +19,24 @@ const referenceIntro = `# PromQL's metrics
 
 You can query these metrics with [PromQL](../prometheus.md). An unknown value has no series; it is never 0.
 A series has only the labels that apply to it: a pod's series has no container, for example.
+The metrics of a [source](../sources.md) need that source, unless they have an [approximation](../prometheus.md#approximations).
+A histogram has the suffixes ` + "`_bucket`, `_count` and `_sum`" + `, and only the first has the label ` + "`le`" + `.
 `
 
 // The page takes the labels from the series of a fleet that has every metric.
 func TestReferenceMetrics(t *testing.T) {
 	var everything vector
 	still(t, func(t *testing.T) {
-		c, _ := newCatalogueClient(t)
+		c, f := newCatalogueClient(t)
+		f.collectAll()
 		everything = c.instant(`{__name__=~".+"}`, time.Now().Unix())
 	})
 	described := promql.Metadata()
 	var samples, objects, recorded string
+	collected := map[labelled.Source]*string{}
+	for _, source := range labelled.Sources() {
+		collected[source] = new(string)
+	}
 	for _, name := range slices.Sorted(maps.Keys(described)) {
 		labels := map[string]bool{}
 		for label := range everything.where("__name__", func(v string) bool { return v == name }).labelValues() {
@@ -41,7 +50,15 @@ func TestReferenceMetrics(t *testing.T) {
 		if strings.Contains(name, ":") {
 			table = &recorded
 		}
-		if f := series.Lookup(name); f != nil {
+		if f := labelled.FamilyOf(name); f != nil {
+			if name != f.Metrics()[0] { // A histogram has one row.
+				continue
+			}
+			table = collected[f.Source]
+			for _, label := range f.Labels {
+				labels[label] = true
+			}
+		} else if f := series.Lookup(name); f != nil {
 			if !strings.Contains(name, ":") {
 				table = &objects
 			}
@@ -57,9 +74,12 @@ func TestReferenceMetrics(t *testing.T) {
 				labels[label] = true
 			}
 		}
-		*table += golden.Row(golden.Code(name), described[name].Type, golden.Code(slices.Sorted(maps.Keys(labels))...), golden.Text(described[name].Help))
+		*table += golden.Row(golden.Code(cmp.Or(described[name].Family, name)), described[name].Type, golden.Code(slices.Sorted(maps.Keys(labels))...), golden.Text(described[name].Help))
 	}
 	header := "\n\n" + golden.Header("metric", "type", "labels", "meaning")
+	for _, source := range labelled.Sources() {
+		samples += "\n## Source " + golden.Code(string(source)) + header + *collected[source]
+	}
 	golden.Reference(t, "promql.md", referenceIntro+
 		"\n## Usage\n\nThese are named as in cAdvisor, the kubelet and node_exporter."+header+samples+
 		"\n## Kubernetes objects\n\nThese come from the API server. Most are named as in kube-state-metrics."+header+objects+

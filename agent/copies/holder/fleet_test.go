@@ -137,7 +137,7 @@ func (f *fleet) startOn(name string, disk vfs.FS, resolution time.Duration) *age
 	reg, id := prometheus.NewRegistry(), f.identity(identity.Agent, name)
 	r := ring.Open(ring.Config{Dir: "data", Node: name, FS: disk, Resolution: resolution, Retention: 24 * time.Hour}, quiet, reg)
 	a := &agent{f: f, name: name, address: at.String(), disk: disk, Holder: New(Config{
-		Node: name, Resolution: resolution, Retention: 24 * time.Hour, Dir: "data", FS: disk, Budget: DefaultBudget,
+		Node: name, Resolution: resolution, Retention: 24 * time.Hour, Dir: "data", FS: disk, Budget: DefaultBudget, SeriesBudget: 1 << 20,
 		Ring: r, ID: id, Lookup: f.lookup, Dial: f.dial,
 	}, quiet, reg)}
 	server := obs.Server{Name: "peer", Listener: listener, TLS: id.MemberConfig(), Handler: a.Handler(http.NotFoundHandler()), WriteTimeout: time.Minute}

@@ -46,15 +46,26 @@ func (s *Store) run() {
 	tick := time.NewTicker(tidyEvery)
 	defer tick.Stop()
 	for {
+		due := tick.C
+		if s.isIdle() {
+			due = nil
+		}
 		select {
 		case <-s.wake:
-		case <-tick.C:
+		case <-due:
 		case <-s.stop:
 			s.tidy()
 			return
 		}
 		s.tidy()
 	}
+}
+
+// isIdle reports whether this is a store of the agent's own blocks that has nothing to expire or delete.
+func (s *Store) isIdle() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cfg.Kind != "" && len(s.copies) == 0 && len(s.garbage) == 0
 }
 
 // change calls f while no other goroutine changes the copies' directories. It first deletes the

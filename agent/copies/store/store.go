@@ -177,6 +177,7 @@ func (s *Store) Hold(node string, grant copies.Grant) error {
 	case c == nil:
 		c = s.newCopy(node)
 		s.copies[node] = c
+		s.wakeUp()
 	}
 	c.heldAt = time.Now()
 	if c.Grant != grant {

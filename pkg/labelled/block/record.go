@@ -44,7 +44,8 @@ func (r *Record) EndOf(metric string) (t int64, ok bool) {
 	if len(complete) == 0 {
 		return 0, false
 	}
-	return max(r.First, complete[0].From*1000), true
+	// A source is read at the same offset in each interval.
+	return r.First + (complete[0].From-r.Stored[0].From)*1000, true
 }
 
 // normalize repairs the sets of a decoded record, and reports whether the rest is valid.

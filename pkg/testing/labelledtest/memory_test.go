@@ -1,0 +1,8 @@
+package labelledtest
+
+import "testing"
+
+func TestMemory(t *testing.T) {
+	m := &Memory{}
+	TestReader(t, m, m.Append, 946684800)
+}

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/chunk"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
@@ -126,14 +124,6 @@ func (s *Sender) skip(from, to int64, reason string) {
 // firstSlot returns a time in the range from from to to before which the range has no samples.
 // It returns to+1 if the range has none.
 func (s *Sender) firstSlot(ctx context.Context, from, to int64) (int64, error) {
-	first := to + 1
-	var failed error
-	for b, err := range s.builder.history.Chunks(ctx, model.Query{From: from, To: to}) {
-		if err != nil {
-			failed = err
-		} else if slot, ok := chunk.First(b); ok {
-			first = min(first, slot)
-		}
-	}
-	return max(first, from), s.checkRead(ctx, failed)
+	first, err := s.feed.first(ctx, from, to)
+	return max(first, from), s.checkRead(ctx, err)
 }

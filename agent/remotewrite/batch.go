@@ -38,6 +38,7 @@ func (l *sizeLimit) reduce(size int) {
 }
 
 // A part is the samples of some pods in the slots from from to to. The zero PodRef is the node.
+// A source has metrics in place of pods.
 type part struct {
 	pods     []model.PodRef
 	from, to int64
@@ -65,7 +66,7 @@ type batch struct {
 func (s *Sender) send(ctx context.Context) (samples int, err error) {
 	all := part{from: s.mark.Sent + 1, to: s.mark.To}
 	readFailures := s.readFailures
-	all.pods, err = s.builder.groups(ctx, all.from, all.to)
+	all.pods, err = s.feed.groups(ctx, all.from, all.to)
 	if err := s.checkRead(ctx, err); err != nil {
 		return 0, err
 	}
@@ -94,7 +95,7 @@ func (s *Sender) sendPart(ctx context.Context, p part, b *batch) error {
 		s.request.reset(s.version)
 		n := 0
 		for ; n < len(p.pods) && (s.request.samples == 0 || s.request.Size() < s.size.bytes()); n++ {
-			if err := s.checkRead(ctx, s.builder.add(ctx, &s.request, p.pods[n], p.from, p.to)); err != nil {
+			if err := s.checkRead(ctx, s.feed.add(ctx, &s.request, p.pods[n], p.from, p.to)); err != nil {
 				return err
 			}
 		}
@@ -124,7 +125,7 @@ func (s *Sender) flush(ctx context.Context, p part, b *batch) error {
 		if a, ok := errors.AsType[*responseError](err); ok && a.status == http.StatusTooManyRequests {
 			s.pacer.throttle()
 		}
-		s.recordAttempt(err)
+		s.recordAttempt(ctx, err)
 		s.retried = true
 		return true
 	})

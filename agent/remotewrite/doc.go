@@ -14,12 +14,19 @@
 // Stale markers are derived from the ring, too. They are the same in a backfill, in a repeated
 // request and after a restart.
 //
+// Each source of labelled series has a follower, which is a Sender with its own mark. The store of
+// labelled series is its queue, and already has the stale markers. Followers pause while the summary
+// cannot be sent, and backfill at the minimum speed while it is behind.
+//
+//	new.go      constructing a sender and its followers
 //	config.go   flags and their validation
 //	pairs.go    lists of headers and labels
 //	sender.go   the send loop
 //	backfill.go the limits of a backfill
 //	pace.go     the rate of a backfill
 //	batch.go    splitting slots into requests
+//	feed.go     what a sender reads
+//	source.go   the feed of a source of labelled series
 //	series.go   reading samples from the history, by entity
 //	entity.go   an entity's samples as series of pkg/exposition
 //	samples.go  the samples and stale markers of one series

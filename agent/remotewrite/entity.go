@@ -25,6 +25,13 @@ type family struct {
 	style      exposition.Style
 }
 
+func (f *family) metadata() metadata {
+	if f.counter {
+		return metadata{typeCounter, f.help}
+	}
+	return metadata{typeGauge, f.help}
+}
+
 // An encoder adds one kind of entities to requests, with the names and labels of the exposition.
 type encoder struct {
 	target   exposition.Target
@@ -77,23 +84,28 @@ func (e *encoder) addSeries(r *request, pod model.PodRef, s *series.Series, tick
 		var n int
 		if e.samples, n = f.appendSamples(e.samples[:0], s, e.observations, from); n > 0 {
 			name.Value = f.name
-			r.add(f, e.labels, e.samples)
+			r.add(f.metadata(), e.labels, e.samples)
 			r.samples += n
 		}
 	}
 }
 
 // setLabels sets the sorted labels of an entity, and returns the one for the family's name.
-// The protocol forbids empty values and repeated names. As in Prometheus, an empty value means
-// no label, and a series' own label takes precedence over an external one.
 func (e *encoder) setLabels(pod model.PodRef, container string, style exposition.Style) (name *exposition.Label) {
 	e.labels = e.target.AppendLabels(e.labels[:0], e.kind, pod, container, style)
-	for name, value := range e.external {
-		if value != "" && !slices.ContainsFunc(e.labels, func(l exposition.Label) bool { return l.Name == name }) {
-			e.labels = append(e.labels, exposition.Label{Name: name, Value: value})
+	e.labels = withExternal(append(e.labels, exposition.Label{Name: nameLabel}), e.external)
+	return &e.labels[slices.Index(e.labels, exposition.Label{Name: nameLabel})]
+}
+
+// withExternal adds the external labels to those of a series, and sorts them. The protocol forbids
+// empty values and repeated names. As in Prometheus, an empty value means no label, and a series' own
+// label takes precedence over an external one.
+func withExternal(labels []exposition.Label, external map[string]string) []exposition.Label {
+	for name, value := range external {
+		if value != "" && !slices.ContainsFunc(labels, func(l exposition.Label) bool { return l.Name == name }) {
+			labels = append(labels, exposition.Label{Name: name, Value: value})
 		}
 	}
-	e.labels = append(e.labels, exposition.Label{Name: nameLabel})
-	slices.SortFunc(e.labels, exposition.Label.Compare)
-	return &e.labels[slices.Index(e.labels, exposition.Label{Name: nameLabel})]
+	slices.SortFunc(labels, exposition.Label.Compare)
+	return labels
 }

@@ -20,7 +20,7 @@ func TestLargeNode(t *testing.T) {
 	labels := map[string]string{"Zone": "a", "cluster": "test", "origin": "b", "team": "c"}
 	n, store := newBenched(t, pods), newReceiver()
 	n.slot, n.scrape = 1_800_000_000, func(slot int64) *model.Scrape { return restless(fullScrape(pods, slot), slot) }
-	n.sender.builder, n.sender.store.transport = newSeriesBuilder(n.ring, n.sender.agent, labels), store
+	n.sender.feed, n.sender.store.transport = newSeriesBuilder(n.ring, n.sender.agent, labels), store
 	for range slots {
 		n.sample(1)
 		n.send()
@@ -68,7 +68,7 @@ func TestExternalLabels(t *testing.T) {
 		n, store := newNode(t, 0), newReceiver()
 		_, stop := n.start(t.TempDir(), store, io.Discard, func(s *Sender) {
 			s.agent.KubePrometheus = true
-			s.builder = newSeriesBuilder(n.ring, s.agent, map[string]string{"cluster": "test", "job": "other", "zone": ""})
+			s.feed = newSeriesBuilder(n.ring, s.agent, map[string]string{"cluster": "test", "job": "other", "zone": ""})
 		})
 		defer stop()
 		n.live(time.Minute)

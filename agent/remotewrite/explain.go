@@ -50,7 +50,7 @@ func remedy(err error) string {
 func (e *responseError) remedy() string {
 	switch {
 	case e.tooLarge():
-		return "Even one slot of one pod is too large, so it is dropped. Let the store and its proxies accept requests of 1 MB."
+		return "Even one slot of one pod or metric is too large, so it is dropped. Let the store and its proxies accept requests of 1 MB."
 	case e.status/100 == 2:
 		return "The other samples are not sent again. See the store's log for the reason."
 	case e.final():

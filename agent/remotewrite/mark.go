@@ -13,11 +13,15 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// markName is the mark's file, in the ring's directory.
+// markName is the file of the summary's mark, in the ring's directory.
 const markName = "remote-write.json"
+
+// sourceMarkName returns the file of a source's mark.
+func sourceMarkName(source labelled.Source) string { return "remote-write-" + string(source) + ".json" }
 
 // markSize is the fixed size of the file in bytes, enough for any pod's names. A new mark therefore
 // overwrites the old one in place, and a power loss leaves one of the two without the cost of a
@@ -64,8 +68,8 @@ type markFile struct {
 	busy chan struct{} // a lock, held during disk I/O
 }
 
-func newMarkFile(dir string) *markFile {
-	return &markFile{filepath.Join(dir, markName), make(chan struct{}, 1)}
+func newMarkFile(dir, name string) *markFile {
+	return &markFile{filepath.Join(dir, name), make(chan struct{}, 1)}
 }
 
 // load returns the saved mark of a store, or an empty mark if there is none.
@@ -107,6 +111,13 @@ func (f *markFile) save(m mark) error {
 	return nil
 }
 
+// A position is the marks that an agent hands to its successor. Released agents read only the
+// embedded one, which is the summary's.
+type position struct {
+	mark
+	Sources map[labelled.Source]mark `json:"sources,omitempty"`
+}
+
 // Mark returns the sender's saved position, for the node's next agent, or "" if it is unknown. s
 // may be nil.
 func (s *Sender) Mark() string {
@@ -117,20 +128,33 @@ func (s *Sender) Mark() string {
 	if err != nil || m.Sent == 0 {
 		return ""
 	}
-	return string(m.encode())
+	p := position{m, map[labelled.Source]mark{}}
+	for source, follower := range s.followers {
+		if m, err := follower.file.load(s.id); err == nil && m.Sent != 0 {
+			p.Sources[source] = m
+		}
+	}
+	b, _ := json.Marshal(p) // strings and integers cannot fail
+	return string(b)
 }
 
 // Resume sets the position at which Run starts to the previous agent's [Sender.Mark]. It must be
 // called before Run. Run ignores the mark of another store. s may be nil.
 func (s *Sender) Resume(text string) error {
-	var m mark
+	var p position
 	if s == nil || text == "" {
 		return nil
 	}
-	if err := json.Unmarshal([]byte(text), &m); err != nil {
+	if err := json.Unmarshal([]byte(text), &p); err != nil {
 		return fmt.Errorf("parse the remote write position: %w", err)
 	}
-	return s.file.save(m)
+	err := s.file.save(p.mark)
+	for source, m := range p.Sources {
+		if follower := s.followers[source]; follower != nil && err == nil {
+			err = follower.file.save(m)
+		}
+	}
+	return err
 }
 
 var errDiskTimeout = fmt.Errorf("the disk took more than %v", markTimeout)

@@ -14,6 +14,8 @@ const (
 type pacer struct {
 	rate   float64    // samples per second, for all agents
 	agents func() int // see Agent.Agents
+	// yields reports whether another sender of this agent is using the rate. Nil means never.
+	yields func() bool
 
 	density   float64 // samples per second of the history that was sent last
 	throttled time.Time
@@ -35,7 +37,7 @@ func (p *pacer) speed() float64 {
 	if p.agents != nil {
 		agents = p.agents()
 	}
-	if agents == 0 || p.density == 0 || time.Since(p.throttled) < throttledFor {
+	if agents == 0 || p.density == 0 || time.Since(p.throttled) < throttledFor || p.yields != nil && p.yields() {
 		return minSpeed
 	}
 	return min(max(p.rate/float64(agents)/p.density, minSpeed), maxSpeed)

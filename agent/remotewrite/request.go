@@ -41,12 +41,21 @@ func (v version) other() version { return v1 - v }
 
 // Protobuf field numbers. Both versions use the same for a series' labels and samples.
 const (
-	v1Series, v2Symbols, v2Series                      = 1, 4, 5
-	seriesLabels, seriesSamples, seriesMetadata        = 1, 2, 5
-	sampleValue, sampleTime                            = 1, 2
-	labelName, labelValue                              = 1, 2
-	metadataType, metadataHelp, typeCounter, typeGauge = 1, 3, 1, 2
+	v1Series, v2Symbols, v2Series               = 1, 4, 5
+	seriesLabels, seriesSamples, seriesMetadata = 1, 2, 5
+	sampleValue, sampleTime                     = 1, 2
+	labelName, labelValue                       = 1, 2
+	metadataType, metadataHelp                  = 1, 3
 )
+
+// The types of metrics in 2.0.
+const typeCounter, typeGauge, typeHistogram = 1, 2, 3
+
+// A metadata describes a metric family.
+type metadata struct {
+	kind uint64
+	help string
+}
 
 // tag returns the tag of one of these fields, which all fit into a byte.
 func tag(field protowire.Number, t protowire.Type) byte { return byte(protowire.EncodeTag(field, t)) }
@@ -123,14 +132,14 @@ func (r *request) appendLabels(b []byte, labels []exposition.Label) []byte {
 
 // add adds a series of a family. The labels must be sorted by name, and the samples
 // encoded by appendSample.
-func (r *request) add(f *family, labels []exposition.Label, samples []byte) {
+func (r *request) add(m metadata, labels []exposition.Label, samples []byte) {
 	b := r.appendLabels(r.scratch[:0], labels)
 	size := len(b)
 	b = append(b, samples...)
 	if r.version == v1 {
 		r.series = appendFieldHeader(r.series, v1Series, len(b))
 	} else { // the references to labels are one packed field
-		b = r.appendMetadata(b, f)
+		b = r.appendMetadata(b, m)
 		r.series = appendFieldHeader(r.series, v2Series, 1+protowire.SizeVarint(uint64(size))+len(b))
 		r.series = appendFieldHeader(r.series, seriesLabels, size)
 	}
@@ -138,12 +147,8 @@ func (r *request) add(f *family, labels []exposition.Label, samples []byte) {
 }
 
 // appendMetadata appends a family's metadata, which series have in 2.0 only.
-func (r *request) appendMetadata(b []byte, f *family) []byte {
-	kind := uint64(typeGauge)
-	if f.counter {
-		kind = typeCounter
-	}
-	help := r.ref(f.help)
+func (r *request) appendMetadata(b []byte, m metadata) []byte {
+	kind, help := m.kind, r.ref(m.help)
 	b = appendFieldHeader(b, seriesMetadata, 2+protowire.SizeVarint(kind)+protowire.SizeVarint(help))
 	b = protowire.AppendVarint(append(b, tag(metadataType, protowire.VarintType)), kind)
 	return protowire.AppendVarint(append(b, tag(metadataHelp, protowire.VarintType)), help)

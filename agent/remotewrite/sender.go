@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
@@ -36,27 +35,11 @@ const (
 // errRead is wrapped by errors of the history.
 var errRead = errors.New("read the history")
 
-// An Agent describes the agent whose samples are sent.
-type Agent struct {
-	Node       string
-	Resolution time.Duration
-	// Retention is how long the history keeps samples; 0 if that is unknown.
-	Retention time.Duration
-	// Dir is the directory of the mark's file.
-	Dir string
-	// Version is the agent's version, for the User-Agent header.
-	Version string
-	// KubePrometheus adds the labels that the rules of kube-prometheus select.
-	KubePrometheus bool
-	// Relieved reports whether another agent of this node has taken over sending. Nil means never.
-	Relieved func() bool
-	// Agents returns the number of agents that share the backfill rate, or 0 while that is
-	// unknown. If it is nil, this agent is the only one.
-	Agents func() int
-}
-
 // A Sender sends the samples of one node. Run must be called only once. Page may be called at any
 // time.
+//
+// The Sender that [New] returns sends the kubelet's summary. It has a follower for each source of
+// labelled series: a Sender with its own feed and mark.
 type Sender struct {
 	agent   Agent
 	id      string   // of the store
@@ -68,7 +51,12 @@ type Sender struct {
 	markLog *obs.TransitionLog
 	metrics *metrics
 
-	builder      *seriesBuilder
+	followers map[labelled.Source]*Sender
+	leader    *Sender     // of a follower
+	failing   atomic.Bool // the last attempt failed
+	behind    atomic.Bool // a backfill is in progress
+
+	feed         feed
 	pacer        pacer
 	size         sizeLimit
 	store        *store
@@ -87,27 +75,6 @@ type Sender struct {
 	status status
 }
 
-// New returns a Sender, which does nothing until Run. If the settings are invalid, the Sender
-// only reports that.
-func New(cfg Config, a Agent, h History, log *slog.Logger, reg prometheus.Registerer) *Sender {
-	limits, _ := cfg.Backfill.parse() // Validate reports the error
-	s := &Sender{
-		agent: a, id: cfg.id(a.Node), invalid: cfg.Validate(), unknown: cfg.unknown, limits: limits,
-		logger:  log,
-		log:     obs.NewTransitionLog(log, "remote write"),
-		markLog: obs.NewTransitionLog(log, "mark of remote write"),
-		metrics: newMetrics(reg),
-		pacer:   pacer{rate: limits.rate, agents: a.Agents},
-		size:    sizeLimit{usual: maxRequest},
-		builder: newSeriesBuilder(h, a, cfg.Labels.Values),
-		store:   newStore(&cfg, userAgent(a.Version)),
-		file:    newMarkFile(a.Dir), singleSlots: singleSlots,
-		status: status{URL: cli.Redact(cfg.URL)},
-	}
-	s.logSettings()
-	return s
-}
-
 // Run sends samples until ctx is done. It then returns within a few seconds, even if the disk or
 // the store hangs.
 func (s *Sender) Run(ctx context.Context) {
@@ -117,6 +84,11 @@ func (s *Sender) Run(ctx context.Context) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		var followers sync.WaitGroup
+		defer followers.Wait()
+		for _, follower := range s.followers {
+			followers.Go(func() { follower.run(ctx) })
+		}
 		s.run(ctx)
 	}()
 	<-ctx.Done()
@@ -135,7 +107,7 @@ func (s *Sender) restore() {
 
 func (s *Sender) run(ctx context.Context) {
 	s.restore()
-	defer s.store.reset()
+	defer s.store.close()
 	defer s.save()
 	for wait := s.untilTurn(); ; {
 		select {
@@ -143,13 +115,18 @@ func (s *Sender) run(ctx context.Context) {
 			return
 		case <-time.After(wait):
 		}
+		if s.leader != nil && s.leader.failing.Load() { // the summary has the first claim on the store
+			wait = s.untilTurn()
+			continue
+		}
 		began := time.Now()
 		s.retried = false
 		sent, err := s.step(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		s.recordAttempt(err)
+		s.behind.Store(sent > 0)
+		s.recordAttempt(ctx, err)
 		switch {
 		case errors.Is(err, errVersion):
 			wait = maxRetry
@@ -164,13 +141,16 @@ func (s *Sender) run(ctx context.Context) {
 	}
 }
 
-func (s *Sender) slotSeconds() int64 { return int64(s.agent.Resolution / time.Second) }
+func (s *Sender) slotSeconds() int64 { return s.feed.slotSeconds() }
 
 // untilTurn returns the time until this node's offset in the slot. The offsets spread the nodes'
 // requests evenly over the slot, although all nodes are sampled at almost the same time.
 func (s *Sender) untilTurn() time.Duration {
 	slot := s.agent.Resolution
 	moment := sampler.Moment(s.agent.Node, slot)
+	if s.leader != nil { // apart from the summary's request
+		moment = (moment + slot/2) % slot
+	}
 	now := time.Duration(time.Now().UnixNano()) % slot
 	return (moment-now+2*slot-1)%slot + 1
 }
@@ -180,7 +160,10 @@ func (s *Sender) relieved() bool { return s.agent.Relieved != nil && s.agent.Rel
 // step sends the next slots. It returns the seconds of history that they cover, or 0 once the
 // sender has caught up.
 func (s *Sender) step(ctx context.Context) (sent int64, err error) {
-	newest, ok := s.builder.newest()
+	newest, ok, err := s.feed.newest(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", errRead, err)
+	}
 	if !ok {
 		return 0, nil
 	}

@@ -25,7 +25,7 @@ type History interface {
 // maxAge is the maximum age of a measurement at its slot, in seconds. The sampler drops older ones.
 const maxAge = 120
 
-// A seriesBuilder converts the history's samples into series.
+// A seriesBuilder is the [feed] of the ring. It converts the history's samples into series.
 type seriesBuilder struct {
 	history    History
 	resolution time.Duration

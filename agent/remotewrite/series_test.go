@@ -26,7 +26,7 @@ func TestUnreadableHistoryDoesNotDelayNewSamples(t *testing.T) {
 	n := newBenched(t, 2)
 	n.sample(2)
 	n.send()
-	n.sender.builder.history = failedDisk{n.ring, n.sender.mark.Sent + 1}
+	n.sender.feed.(*seriesBuilder).history = failedDisk{n.ring, n.sender.mark.Sent + 1}
 	before := n.sender.status.Written
 	n.sample(1)
 	n.send()

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -22,6 +24,10 @@ type metrics struct {
 	newest   prometheus.Gauge
 	skipped  *prometheus.CounterVec
 	valid    prometheus.Gauge
+
+	// The followers have these in place of newest and skipped.
+	sourceNewest  *prometheus.GaugeVec
+	sourceSkipped *prometheus.CounterVec
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -41,20 +47,46 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		valid: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "rollcall_remote_write_settings_valid", Help: "1 if the settings of remote write are valid, 0 if they keep it from running.",
 		}),
+		sourceNewest: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "rollcall_remote_write_source_newest_seconds", Help: "Time up to which the series of a source were sent to the store, in Unix seconds.",
+		}, []string{"source"}),
+		sourceSkipped: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "rollcall_remote_write_source_skipped_seconds_total", Help: "Seconds of a source's history that were not sent, or only in part, by reason.",
+		}, []string{"source", "reason"}),
 	}
+	m.zeroSkipped()
+	m.samples.WithLabelValues("written")
+	m.samples.WithLabelValues("refused")
+	reg.MustRegister(m.samples, m.failures, m.newest, m.skipped, m.valid, m.sourceNewest, m.sourceSkipped)
+	return m
+}
+
+// of returns the metrics of a source's follower.
+func (m *metrics) of(source labelled.Source) *metrics {
+	own := *m
+	own.newest = m.sourceNewest.WithLabelValues(string(source))
+	own.skipped = m.sourceSkipped.MustCurryWith(prometheus.Labels{"source": string(source)})
+	own.zeroSkipped()
+	return &own
+}
+
+func (m *metrics) zeroSkipped() {
 	for _, reason := range []string{skipInitial, skipMax, skipExpired, skipTooOld, skipUnreadable} {
 		m.skipped.WithLabelValues(reason)
 	}
-	m.samples.WithLabelValues("written")
-	m.samples.WithLabelValues("refused")
-	reg.MustRegister(m.samples, m.failures, m.newest, m.skipped, m.valid)
-	return m
 }
 
 // A status holds the data of /debug/remotewrite.
 type status struct {
 	obs.Problems `json:"problems"`
 	URL          string `json:"url"`
+	progress
+	// Sources has the progress of each source whose series are sent.
+	Sources map[labelled.Source]progress `json:"sources,omitempty"`
+}
+
+// A progress describes how far one Sender is.
+type progress struct {
 	// Protocol is the protocol version currently in use.
 	Protocol string `json:"protocol"`
 	// SentUntil is the last slot that was sent completely. Newest is the newest slot in the
@@ -127,7 +159,8 @@ func (s *Sender) recordSkipped(from, to int64, reason string) {
 }
 
 // recordAttempt records the result of an attempt.
-func (s *Sender) recordAttempt(err error) {
+func (s *Sender) recordAttempt(ctx context.Context, err error) {
+	s.failing.Store(err != nil)
 	if err != nil {
 		s.metrics.failures.Inc()
 	}
@@ -138,7 +171,7 @@ func (s *Sender) recordAttempt(err error) {
 	}
 	s.log.SetKind(kind, err)
 	s.metrics.newest.Set(float64(s.mark.Sent))
-	newest, _, _ := s.builder.history.Latest()
+	newest, _, _ := s.feed.newest(ctx) // step reports the error
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.Protocol = s.version.String()
@@ -155,11 +188,8 @@ func (s *Sender) data() any {
 	if s == nil {
 		return map[string]string{"state": "off: --remote-write-url (REMOTE_WRITE_URL) is empty"}
 	}
-	s.mu.Lock()
-	p := s.status
-	p.Skipped = maps.Clone(p.Skipped)
-	s.mu.Unlock()
-	p.Problems = []string{}
+	p := status{URL: s.status.URL, Problems: []string{}}
+	p.progress = s.report("Sending", &p.Problems)
 	if s.invalid != nil {
 		p.Error = joined(s.invalid)
 		p.Problems = append(p.Problems, fmt.Sprintf("Nothing is sent: %s. Correct this and restart the agents.", p.Error))
@@ -167,16 +197,30 @@ func (s *Sender) data() any {
 	if len(s.unknown) > 0 {
 		p.Problems = append(p.Problems, fmt.Sprintf("Unknown environment variables are ignored: %s. The agent's --help lists the known ones.", strings.Join(s.unknown, ", ")))
 	}
+	p.Sources = map[labelled.Source]progress{}
+	for _, source := range slices.Sorted(maps.Keys(s.followers)) {
+		p.Sources[source] = s.followers[source].report("Sending the series of "+string(source), &p.Problems)
+	}
+	return p
+}
+
+// report returns the sender's progress, and appends its problems. activity names what the sender does.
+func (s *Sender) report(activity string, problems *obs.Problems) progress {
+	s.mu.Lock()
+	p := s.status.progress
+	p.Skipped = maps.Clone(p.Skipped)
+	s.mu.Unlock()
 	if err := s.log.Err(); err != nil {
 		p.Error = err.Error()
-		problem := fmt.Sprintf("Sending has failed since %s: %v.", s.log.Since().UTC().Format(time.RFC3339), err)
+		problem := fmt.Sprintf("%s has failed since %s: %v.", activity, s.log.Since().UTC().Format(time.RFC3339), err)
 		if r := remedy(err); r != "" {
 			problem += " " + r
 		}
-		p.Problems = append(p.Problems, problem)
+		*problems = append(*problems, problem)
 	}
 	if err := s.markLog.Err(); err != nil {
-		p.Problems = append(p.Problems, fmt.Sprintf("After a restart, the agent will resend samples that the store already has: %v. See /debug/ring.", err))
+		problem := fmt.Sprintf("After a restart, the agent will resend samples that the store already has: %v. See /debug/ring.", err)
+		*problems = append(*problems, problem)
 	}
 	return p
 }

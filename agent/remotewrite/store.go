@@ -30,11 +30,12 @@ const (
 	idleTimeout = 5 * time.Minute
 )
 
-// A store is the client for the remote write endpoint. It is not safe for concurrent use.
+// A store is the client for the remote write endpoint. It sends one message at a time.
 //
 // Its api implements the protocol and the retries. The store is also the api's transport, because
 // the api omits the status from its errors and would read a response of any length.
 type store struct {
+	busy      chan struct{} // a lock, held by write and close
 	cfg       *Config
 	userAgent string // User-Agent
 	api       *remote.API
@@ -47,7 +48,7 @@ type store struct {
 }
 
 func newStore(cfg *Config, agent string) *store {
-	s := &store{cfg: cfg, userAgent: agent}
+	s := &store{busy: make(chan struct{}, 1), cfg: cfg, userAgent: agent}
 	// The URL is omitted, because the api would change its path. Without one, this cannot fail.
 	s.api, _ = remote.NewAPI("",
 		remote.WithAPIHTTPClient(&http.Client{Transport: s}),
@@ -59,6 +60,12 @@ func newStore(cfg *Config, agent string) *store {
 // version; see [checkResponse]. It passes other failures to retry, which reports whether to
 // continue.
 func (s *store) write(ctx context.Context, r *request, retry func(error) bool) error {
+	select {
+	case s.busy <- struct{}{}:
+		defer func() { <-s.busy }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s.message, s.failure = r, nil
@@ -185,6 +192,13 @@ func (s *store) disconnect() {
 func (s *store) reset() {
 	s.disconnect()
 	s.authorize = nil
+}
+
+// close waits for the current message, and then disconnects.
+func (s *store) close() {
+	s.busy <- struct{}{}
+	defer func() { <-s.busy }()
+	s.reset()
 }
 
 // withGrace returns a context that is canceled the given duration after ctx.

@@ -29,13 +29,27 @@ func staleAfter(resolution time.Duration) int64 {
 
 // newest returns the newest slot to send. That is the ring's newest slot or, after a
 // silence, the slot in which all series end.
-func (m *seriesBuilder) newest() (slot int64, ok bool) {
+func (m *seriesBuilder) newest(context.Context) (slot int64, ok bool, err error) {
 	slot, _, ok = m.history.Latest()
 	// The sampler is done with a slot before the next one is over.
 	if end := slot + staleAfter(m.resolution); ok && time.Since(time.Unix(end, 0)) >= 2*m.resolution {
-		return end, true
+		return end, true, nil
 	}
-	return slot, ok
+	return slot, ok, nil
+}
+
+func (m *seriesBuilder) slotSeconds() int64 { return int64(m.resolution / time.Second) }
+
+func (m *seriesBuilder) first(ctx context.Context, from, to int64) (first int64, failed error) {
+	first = to + 1
+	for b, err := range m.history.Chunks(ctx, model.Query{From: from, To: to}) {
+		if err != nil {
+			failed = err
+		} else if slot, ok := chunk.First(b); ok {
+			first = min(first, slot)
+		}
+	}
+	return first, failed
 }
 
 // ticksUntil returns the ticks up to the slot to.

@@ -8,4 +8,5 @@
 //	labels.go    the labels of a series
 //	newest.go    the newest values of one node, for a scrape
 //	gather.go    those values in the data model of the Prometheus client library
+//	stored.go    the newest values of labelled series, in the same data model
 package exposition

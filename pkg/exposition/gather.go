@@ -37,7 +37,7 @@ func (n *Newest) Gather() ([]*dto.MetricFamily, error) {
 			if v.at == 0 || e.kind()&f.Of == 0 {
 				continue
 			}
-			points = append(points, point{labels: labelsOf(i, f.Style), x: float64(v.x) / per, at: v.at})
+			points = append(points, point{labels: labelsOf(i, f.Style), x: float64(v.x) / per, at: v.at * 1000})
 		}
 		add(f.Name, f.Help, points, f.Metric.Counter())
 	}
@@ -66,8 +66,8 @@ func pairs(labels []Label) []*dto.LabelPair {
 	return all
 }
 
-// A point is one sample of a family. x is in base units. at is in Unix seconds, or 0 for the time
-// of the scrape.
+// A point is one sample of a family. x is in base units. at is in Unix milliseconds, or 0 for the
+// time of the scrape.
 type point struct {
 	labels []*dto.LabelPair
 	x      float64
@@ -98,7 +98,7 @@ func newFamily(name, help string, points []point, counter bool) *dto.MetricFamil
 			c.metric.Gauge = &c.gauge
 		}
 		if p.at != 0 {
-			c.ms = p.at * 1000
+			c.ms = p.at
 			c.metric.TimestampMs = &c.ms
 		}
 		family.Metric[i] = &c.metric

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -70,5 +72,22 @@ func (t Target) AppendConstantLabels(all []Label, kind model.Kinds, style Style)
 			all = append(all, Label{"image", "unknown"})
 		}
 	}
+	return all
+}
+
+// AppendStoredLabels appends the labels that a labelled series has outside PromQL, sorted by name and
+// without the metric name. They match those of [Target.AppendLabels], so that both kinds of series join.
+func (t Target) AppendStoredLabels(all []Label, stored labels.Labels) []Label {
+	stored.Range(func(l labels.Label) {
+		switch l.Name {
+		case labels.MetricName, "kubernetes_node":
+			return
+		case "job", "instance", "metrics_path", "image":
+			if !t.KubePrometheus {
+				return
+			}
+		}
+		all = append(all, Label{l.Name, l.Value})
+	})
 	return all
 }

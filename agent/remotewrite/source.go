@@ -1,0 +1,148 @@
+package remotewrite
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/exposition"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// maxAhead limits how far the current sampling interval of a source may end in the future, in seconds.
+const maxAhead = 600
+
+// A sourceFeed is the [feed] of one source's labelled series. Its groups are the source's metrics,
+// each with its name in PodRef.Name.
+type sourceFeed struct {
+	reader   labelled.Reader
+	source   labelled.Source
+	target   exposition.Target
+	external map[string]string
+	metrics  []model.PodRef
+
+	interval int64 // seconds
+	// since is the time from which newest looks for readings. It begins at the sender's start: after a
+	// crash, the stored readings may end before the mark, which would look like a clock that was set back.
+	since int64
+
+	// Buffers for one series.
+	labels  []exposition.Label
+	samples []byte
+}
+
+func newSourceFeed(source labelled.Source, a Agent, external map[string]string) *sourceFeed {
+	f := &sourceFeed{
+		reader: a.Series, source: source, external: external, since: time.Now().Unix(),
+		target: exposition.Target{Node: a.Node, KubePrometheus: a.KubePrometheus},
+	}
+	for _, family := range labelled.Families() {
+		if family.Source == source {
+			for _, name := range family.Metrics() {
+				f.metrics = append(f.metrics, model.PodRef{Name: name})
+			}
+		}
+	}
+	slices.SortFunc(f.metrics, model.PodRef.Compare)
+	return f
+}
+
+func (f *sourceFeed) slotSeconds() int64 { return f.interval }
+
+// lag returns by how many seconds a sample may precede the interval in which it was read. cAdvisor
+// sets its own timestamps, and a measurement that is new follows the previous reading.
+func (f *sourceFeed) lag() int64 {
+	if f.source == labelled.Cadvisor {
+		return f.interval
+	}
+	return 0
+}
+
+// collection returns the source's collection in a period. It is zero if the source was off.
+func (f *sourceFeed) collection(ctx context.Context, p period.Period) (labelled.Collection, error) {
+	all, err := f.reader.Collections(ctx, p)
+	if i := slices.IndexFunc(all, func(c labelled.Collection) bool { return c.Source == f.source }); i >= 0 {
+		return all[i], err
+	}
+	return labelled.Collection{}, err
+}
+
+func (f *sourceFeed) newest(ctx context.Context) (slot int64, ok bool, err error) {
+	now := time.Now().Unix()
+	c, err := f.collection(ctx, period.Period{From: min(f.since, now), To: now + maxAhead})
+	if err != nil || len(c.Enabled) == 0 {
+		return 0, false, err
+	}
+	f.interval, f.since = max(int64(c.Interval/time.Second), 1), c.Enabled.Bounds().To-1
+	return f.since - f.lag(), true, nil
+}
+
+func (f *sourceFeed) first(ctx context.Context, from, to int64) (int64, error) {
+	c, err := f.collection(ctx, period.Period{From: from, To: to + 1 + f.lag()})
+	if len(c.Stored) == 0 {
+		return to + 1, err
+	}
+	return c.Stored.Bounds().From - f.lag(), err
+}
+
+func (f *sourceFeed) groups(context.Context, int64, int64) ([]model.PodRef, error) {
+	return slices.Clone(f.metrics), nil
+}
+
+func (f *sourceFeed) add(ctx context.Context, r *request, metric model.PodRef, from, to int64) error {
+	described := labelled.FamilyOf(metric.Name)
+	meta := metadata{help: described.Help, kind: metricType(described.Type)}
+	name := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, metric.Name)}
+	for s, err := range f.reader.Select(ctx, from*1000, to*1000+999, name) {
+		if err != nil {
+			return err
+		}
+		f.samples = f.samples[:0]
+		for _, p := range s.Points {
+			f.samples = appendSample(f.samples, p.T, p.V)
+		}
+		f.labels = f.target.AppendStoredLabels(f.labels[:0], s.Labels)
+		f.labels = withExternal(append(f.labels, exposition.Label{Name: nameLabel, Value: metric.Name}), f.external)
+		r.add(meta, f.labels, f.samples)
+		r.samples += len(s.Points)
+	}
+	return nil
+}
+
+func metricType(t labelled.Type) uint64 {
+	switch t {
+	case labelled.Counter:
+		return typeCounter
+	case labelled.Histogram:
+		return typeHistogram
+	default:
+		return typeGauge
+	}
+}
+
+// noSources is the value of [Config.Sources] that selects no source.
+const noSources = "none"
+
+// parseSources returns the sources whose series may be sent.
+func parseSources(text string) ([]labelled.Source, error) {
+	names := strings.Fields(strings.ReplaceAll(text, ",", " "))
+	if len(names) == 0 {
+		return labelled.Sources(), nil
+	}
+	if slices.Equal(names, []string{noSources}) {
+		return nil, nil
+	}
+	var sources []labelled.Source
+	for _, name := range names {
+		if !slices.Contains(labelled.Sources(), labelled.Source(name)) {
+			return nil, invalid("sources", "has the unknown source %q: use some of %v, or only %s", name, labelled.Sources(), noSources)
+		}
+		sources = append(sources, labelled.Source(name))
+	}
+	return sources, nil
+}

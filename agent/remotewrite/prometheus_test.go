@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
+	"math"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -17,6 +19,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 )
 
@@ -59,7 +62,7 @@ func TestPrometheus(t *testing.T) {
 	n.sampleUntil(now)
 	sendAll(t, s)
 
-	got := &receiver{got: askPrometheus(t)}
+	got := &receiver{got: askPrometheus(t, `{cluster!=""}[3h]`)}
 	got.check(t, n.want)
 	if s.status.Refused > 0 || s.version != v1 {
 		t.Errorf("%d samples were refused, version %v", s.status.Refused, s.version)
@@ -87,6 +90,39 @@ func TestPrometheusRejectsOldHistory(t *testing.T) {
 	}
 }
 
+// Prometheus accepts the series of all sources, and ends those with a stale marker.
+func TestPrometheusAcceptsSources(t *testing.T) {
+	store := promtest.Run(t, promAddress, "", "--web.enable-remote-write-receiver")
+	cfg, dir, n, now := testConfig, t.TempDir(), newCollectingNode(t, 40*time.Minute), time.Now()
+	cfg.URL = store.URL + "/api/v1/write"
+	for _, until := range []time.Time{now.Add(-20 * time.Minute), now} { // the agent restarts in between
+		n.collectUntil(until)
+		s := n.sender(cfg, dir, nil, nil)
+		for _, f := range s.followers {
+			f.feed.(*sourceFeed).since = 0 // the readings are from before the sender's start
+			f.restore()
+			sendAll(t, f)
+			f.save()
+			f.store.close()
+			if f.status.Refused > 0 {
+				t.Errorf("%+v", f.status)
+			}
+		}
+	}
+	n.want = points{} // the summary was not sent
+	want := n.expected(labelled.Sources()...)
+	for _, series := range want { // range selectors omit stale markers
+		maps.DeleteFunc(series, func(_ int64, x float64) bool { return math.IsNaN(x) })
+	}
+	(&receiver{got: askPrometheus(t, `{cluster!=""}[3h]`)}).check(t, want)
+	// Without the markers, the lookback would find two of these pods at most times.
+	for _, series := range askPrometheus(t, `count(container_cpu_cfs_throttled_periods_total{pod=~"job-.*"})[30m:10s]`) {
+		if counts := slices.Compact(slices.Sorted(maps.Values(series))); !slices.Equal(counts, []float64{1}) {
+			t.Errorf("the numbers of current pods are %v, want only 1", counts)
+		}
+	}
+}
+
 // sendAll sends without waiting for turns.
 func sendAll(t *testing.T, s *Sender) {
 	t.Helper()
@@ -101,11 +137,11 @@ func sendAll(t *testing.T, s *Sender) {
 	}
 }
 
-// askPrometheus returns all that it has.
-func askPrometheus(t *testing.T) points {
+// askPrometheus returns the result of a query for a range vector.
+func askPrometheus(t *testing.T, query string) points {
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
-	resp, err := client.PostForm("http://"+promAddress+"/api/v1/query", url.Values{"query": {`{cluster!=""}[3h]`}})
+	resp, err := client.PostForm("http://"+promAddress+"/api/v1/query", url.Values{"query": {query}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +169,7 @@ func askPrometheus(t *testing.T) points {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got.set(strings.Join(labels, ","), int64(v[0].(float64)*1000), x)
+			got.set(strings.Join(labels, ","), int64(math.Round(v[0].(float64)*1000)), x)
 		}
 	}
 	return got

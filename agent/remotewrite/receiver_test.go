@@ -156,7 +156,7 @@ func (r *receiver) check(t *testing.T, want points) {
 		t.Errorf("%d requests were refused", r.refused)
 	}
 	for _, series := range slices.Sorted(maps.Keys(want)) {
-		if !maps.Equal(r.got[series], want[series]) {
+		if !maps.EqualFunc(r.got[series], want[series], func(a, b float64) bool { return math.Float64bits(a) == math.Float64bits(b) }) {
 			t.Errorf("%s has %d samples, want %d", series, len(r.got[series]), len(want[series]))
 		}
 	}

@@ -1,0 +1,244 @@
+package remotewrite
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
+)
+
+// A collectingNode also has labelled series: of proc every 30 s, and of the kubelet's two sources
+// every minute.
+type collectingNode struct {
+	*node
+	series *labelledtest.Memory
+	next   int64 // the first slot in which the sources were not read yet
+}
+
+func newCollectingNode(t *testing.T, ago time.Duration) *collectingNode {
+	t.Helper()
+	n := newNode(t, ago)
+	return &collectingNode{n, &labelledtest.Memory{}, n.slot}
+}
+
+// collectUntil samples the node and reads its sources, up to a time.
+func (n *collectingNode) collectUntil(end time.Time) {
+	n.sampleUntil(end)
+	sample := func(job, name string, at int64, pairs ...string) labelled.Sample {
+		s := labelledtest.Sample(name, float64(at%100000)/4, append(pairs, "node", "node-1", "instance", "node-1", "job", job)...)
+		s.T = at*1000 + 250
+		return s
+	}
+	for ; n.next <= end.Unix(); n.next += slotSeconds {
+		at := n.next
+		if at%30 == 0 {
+			n.series.Append(labelledtest.Batch(labelled.Proc, at, 30*time.Second, sample("node-exporter", "node_load1", at, "kubernetes_node", "node-1")))
+		}
+		if at%60 != 15 {
+			continue
+		}
+		// One measurement is from the previous interval, and one pod is replaced every five minutes.
+		const throttled = "container_cpu_cfs_throttled_periods_total"
+		n.series.Append(labelledtest.Batch(labelled.Cadvisor, at, time.Minute,
+			sample("kubelet", throttled, at-50, "namespace", "shop", "pod", "pay", "container", "app", "image", "unknown", "metrics_path", "/metrics/cadvisor"),
+			sample("kubelet", throttled, at-2, "namespace", "shop", "pod", fmt.Sprint("job-", at/300), "container", "app", "image", "unknown", "metrics_path", "/metrics/cadvisor")))
+		const relist = "kubelet_pleg_relist_duration_seconds"
+		n.series.Append(labelledtest.Batch(labelled.Kubelet, at, time.Minute,
+			sample("kubelet", relist+"_bucket", at, "le", "+Inf", "metrics_path", "/metrics"), sample("kubelet", relist+"_count", at, "metrics_path", "/metrics")))
+	}
+}
+
+func (n *collectingNode) live(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		n.collectUntil(time.Now())
+		time.Sleep(slotSeconds * time.Second)
+	}
+	synctest.Wait()
+}
+
+// sender returns a Sender of all sources that the configuration selects. A nil transport is the network.
+func (n *collectingNode) sender(cfg Config, dir string, to http.RoundTripper, relieved func() bool) *Sender {
+	s := New(cfg, Agent{
+		Node: "node-1", Resolution: slotSeconds * time.Second, Dir: dir, Relieved: relieved,
+		Sources: []labelled.Source{labelled.Proc, labelled.Cadvisor, labelled.Kubelet}, Series: n.series,
+	}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	s.store.transport = to
+	for _, f := range s.followers {
+		f.store.transport, f.size.usual = to, 100 // so that a histogram needs several requests
+	}
+	return s
+}
+
+func runSender(t *testing.T, s *Sender) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() { defer close(done); s.Run(ctx) }()
+	return func() { cancel(); <-done }
+}
+
+// expected returns the summary's samples, and those of the sources that are due.
+func (n *collectingNode) expected(sources ...labelled.Source) points {
+	want := maps.Clone(n.want)
+	for _, s := range n.series.Series {
+		if !slices.Contains(sources, s.Source) {
+			continue
+		}
+		due := int64(math.MaxInt64)
+		if s.Source == labelled.Cadvisor { // up to the interval that was read last
+			due = (n.next - slotSeconds - 15) / 60 * 60 * 1000
+		}
+		all := []string{`cluster="test"`}
+		s.Labels.Range(func(l labels.Label) {
+			if !slices.Contains([]string{"job", "instance", "metrics_path", "image", "kubernetes_node"}, l.Name) {
+				all = append(all, fmt.Sprintf("%s=%q", l.Name, l.Value))
+			}
+		})
+		slices.Sort(all)
+		for _, p := range s.Points {
+			if p.T < due {
+				want.set(strings.Join(all, ","), p.T, p.V)
+			}
+		}
+	}
+	return want
+}
+
+// staleMarkers counts the stale markers.
+func (p points) staleMarkers() (n int) {
+	for _, series := range p {
+		for x := range maps.Values(series) {
+			if math.Float64bits(x) == staleMarker {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+func TestSourcesAreBackfilled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store, dir := newCollectingNode(t, 20*time.Minute), newReceiver(), t.TempDir()
+		n.collectUntil(time.Now())
+		stop := runSender(t, n.sender(testConfig, dir, store, nil))
+		n.live(5 * time.Minute)
+		store.check(t, n.expected(labelled.Sources()...))
+
+		store.setFault(func(*http.Request) (*http.Response, error) { return nil, errAway })
+		n.live(5 * time.Minute)
+		stop()
+		n.live(5 * time.Minute)
+		s := n.sender(testConfig, dir, store, nil)
+		defer runSender(t, s)()
+		n.live(time.Minute)
+		store.setFault(nil)
+		n.live(6 * time.Minute)
+		store.check(t, n.expected(labelled.Sources()...))
+		if got := store.got.staleMarkers(); got < 7 {
+			t.Errorf("%d stale markers for the pods that ended", got)
+		}
+		if p := s.data().(status); len(p.Problems) > 0 || len(p.Sources) != 3 || p.Sources[labelled.Proc].Written == 0 {
+			t.Errorf("status %+v", p)
+		}
+	})
+}
+
+func TestSourcesContinueAtTheNextAgent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store := newCollectingNode(t, 10*time.Minute), newReceiver()
+		n.collectUntil(time.Now())
+		var relieved atomic.Bool
+		old := n.sender(testConfig, t.TempDir(), store, relieved.Load)
+		defer runSender(t, old)()
+		n.live(5 * time.Minute)
+
+		relieved.Store(true)
+		next := n.sender(testConfig, t.TempDir(), store, nil)
+		if err := next.Resume(old.Mark()); err != nil {
+			t.Fatal(err)
+		}
+		var released mark
+		if err := json.Unmarshal([]byte(old.Mark()), &released); err != nil || released.Sent == 0 || released.Store != old.id {
+			t.Errorf("a released agent reads the mark %+v: %v", released, err)
+		}
+		defer runSender(t, next)()
+		n.live(5 * time.Minute)
+		store.check(t, n.expected(labelled.Sources()...))
+	})
+}
+
+// A crash loses the newest labelled samples, which the store already has.
+func TestSourcesAfterCrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store, dir := newCollectingNode(t, 10*time.Minute), newReceiver(), t.TempDir()
+		n.collectUntil(time.Now())
+		stop := runSender(t, n.sender(testConfig, dir, store, nil))
+		n.live(3 * time.Minute)
+		saved := slices.Clone(n.series.Collected)
+		n.live(2 * time.Minute)
+		stop()
+		n.series.Collected = saved
+		defer runSender(t, n.sender(testConfig, dir, store, nil))()
+		n.live(5 * time.Minute)
+		store.check(t, n.expected(labelled.Sources()...))
+	})
+}
+
+func TestSourcesDoNotDelayTheSummary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store, hanging := newCollectingNode(t, time.Minute), newReceiver(), newReceiver()
+		hanging.setFault(func(r *http.Request) (*http.Response, error) {
+			<-r.Context().Done()
+			return nil, r.Context().Err()
+		})
+		s := n.sender(testConfig, t.TempDir(), store, nil)
+		s.followers[labelled.Proc].store.transport = hanging
+		defer runSender(t, s)()
+		n.live(2 * time.Minute)
+		for range 8 {
+			n.live(slotSeconds * time.Second)
+			store.check(t, n.want)
+		}
+		if p := s.data().(status).Problems; len(p) != 1 || !strings.HasPrefix(p[0], "Sending the series of ") {
+			t.Errorf("problems %q", p)
+		}
+	})
+}
+
+func TestSelectedSources(t *testing.T) {
+	for text, want := range map[string][]labelled.Source{
+		"cadvisor, kubelet": {labelled.Cadvisor, labelled.Kubelet},
+		"host":              nil, // is not collected
+		"none":              nil,
+	} {
+		t.Run(text, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, store, cfg := newCollectingNode(t, time.Minute), newReceiver(), testConfig
+				cfg.Sources = text
+				defer runSender(t, n.sender(cfg, t.TempDir(), store, nil))()
+				n.live(4 * time.Minute)
+				store.check(t, n.expected(want...))
+			})
+		})
+	}
+	for _, text := range []string{"cpu", "none,proc"} {
+		cfg := Config{URL: testConfig.URL, Sources: text}
+		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), "REMOTE_WRITE_SOURCES") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -80,9 +81,11 @@ var (
 )
 
 const (
-	cacheHelp    = "Memory in use that is not anonymous memory."
-	receiveHelp  = "Bytes per second that the node received, over five minutes."
-	transmitHelp = "Bytes per second that the node sent, over five minutes."
+	cacheHelp        = "Memory in use that is not anonymous memory."
+	receiveHelp      = "Bytes per second that the node received, over five minutes."
+	transmitHelp     = "Bytes per second that the node sent, over five minutes."
+	receiveDropHelp  = "Incoming packets per second that the node dropped, over five minutes."
+	transmitDropHelp = "Outgoing packets per second that the node dropped, over five minutes."
 	// perContainer is a sum that nodes compute, and that can be merged with an enclosing one.
 	perContainer = "sum by (namespace, pod, container, node) "
 )
@@ -93,6 +96,34 @@ const (
 func containerRate(function string) string {
 	const x = `container_cpu_usage_seconds_total{image!=""}`
 	return perContainer + "(" + function + "(" + x + "[5m]) and " + x + ")"
+}
+
+// networkRule returns the rule for the rate of a counter, summed over some of a node's interfaces.
+// The counter's name lacks _total. interfaces is excluding_lo or physical.
+func networkRule(counter, interfaces, help string) rule {
+	excluded := "lo"
+	if interfaces == "physical" {
+		excluded = "lo|veth.+"
+	}
+	return rule{"instance:" + counter + "_" + interfaces + ":rate5m", ofExporter, help, fmt.Sprintf(`sum by (node) (rate(%s_total{device!~%q}[5m]))`, counter, excluded)}
+}
+
+// diskRule returns the rule for the rate of a counter, for each disk that kube-prometheus selects.
+// The counter's name lacks _total.
+func diskRule(counter, help string) rule {
+	const disks = `(/dev/)?(dasd|dm-|md|mmcblk.p|nvme|rbd|sd|vd|xvd).+`
+	ofDisk := labelSet{entity: append([]string{"device"}, nodeLabels...), constant: ofExporter.constant}
+	return rule{"instance_device:" + counter + ":rate5m", ofDisk, help, fmt.Sprintf(`sum by (node, device) (rate(%s_total{device=~%q}[5m]))`, counter, disks)}
+}
+
+// relistQuantile returns the rule for a quantile of the time that kubelets take to list their pods.
+func relistQuantile(q string) rule {
+	return rule{
+		"node_quantile:kubelet_pleg_relist_duration_seconds:histogram_quantile",
+		labelSet{entity: []string{"node", "instance"}, constant: map[string]string{"quantile": q}},
+		"Quantile of the seconds that the kubelet takes to list the pods of the container runtime, over five minutes.",
+		"histogram_quantile(" + q + ", sum by (node, le) (rate(kubelet_pleg_relist_duration_seconds_bucket[5m])))",
+	}
 }
 
 // rules lists the series that well-known dashboards expect from recording rules, and others that
@@ -113,7 +144,7 @@ var rules = []rule{
 	},
 	{"node_namespace_pod_container:container_memory_rss", ofCadvisor, "Anonymous memory of the container.", perContainer + `(container_memory_rss{image!=""})`},
 	{"node_namespace_pod_container:container_memory_swap", ofCadvisor, "Swap that the container uses.", perContainer + `(container_memory_swap{image!=""})`},
-	{"node_namespace_pod_container:container_memory_cache", ofCadvisor, cacheHelp, `container_memory_usage_bytes{image!=""} - container_memory_rss{image!=""}`},
+	{"node_namespace_pod_container:container_memory_cache", ofCadvisor, "Page cache of the container.", perContainer + `(container_memory_cache{image!=""})`},
 
 	{"container_memory_cache", ofCadvisor, cacheHelp, `container_memory_usage_bytes{image!=""} - container_memory_rss{image!=""}`},
 	{
@@ -157,7 +188,8 @@ var rules = []rule{
 		"kubelet_running_containers", fromKubelet(map[string]string{"container_state": "running"}), "Containers that have samples.",
 		`count by (node) (container_memory_working_set_bytes{container!=""})`,
 	},
-	{"kubelet_node_name", fromKubelet(nil), "1 for each node that has samples.", `group by (node) (node_time_seconds)`},
+	{"kubelet_node_name", fromKubelet(nil), "1 for each node that has samples.", `group by (node) (node_memory_working_set_bytes)`},
+	relistQuantile("0.5"), relistQuantile("0.9"), relistQuantile("0.99"),
 
 	// Cached is the usage outside the working set, and MemFree is the unused memory, so that
 	// MemTotal - MemFree - Buffers - Cached is the working set.
@@ -169,19 +201,28 @@ var rules = []rule{
 	},
 	{"node_memory_Buffers_bytes", ofExporter, "0, because node_memory_Cached_bytes includes the buffers.", `node_memory_MemTotal_bytes * 0`},
 	{":node_memory_MemAvailable_bytes:sum", grouped(), "Available memory of all nodes.", `sum(node_memory_MemAvailable_bytes)`},
-	{"instance:node_memory_utilisation:ratio", ofExporter, "Share of the node's memory in its working set.", `node_memory_working_set_bytes / on (node) node_memory_MemTotal_bytes`},
+	{"instance:node_memory_utilisation:ratio", ofExporter, "Share of the node's memory that is not available.", `1 - node_memory_MemAvailable_bytes / on (node) node_memory_MemTotal_bytes`},
+	{"instance:node_vmstat_pgmajfault:rate5m", ofExporter, "Major page faults per second, over five minutes.", `sum by (node) (rate(node_vmstat_pgmajfault[5m]))`},
 
 	{"instance:node_num_cpu:sum", ofExporter, "Cores of the node.", `sum by (node) (machine_cpu_cores)`},
 	{"node:node_num_cpu:sum", grouped("node"), "Cores of the node.", `sum by (node) (machine_cpu_cores)`},
 	{"instance:node_cpu_utilisation:rate5m", ofExporter, "Share of the node's cores in use, over five minutes.", `node:node_cpu_utilization:ratio_rate5m`},
 	{
 		"node:node_cpu_utilization:ratio_rate5m", grouped("node"), "Share of the node's cores in use, over five minutes.",
-		`sum by (node) (rate(node_cpu_usage_seconds_total[5m])) / on (node) machine_cpu_cores`,
+		`sum by (node) (rate(node_cpu_seconds_total{mode!~"idle|iowait|steal"}[5m])) / on (node) machine_cpu_cores`,
 	},
 	{"cluster:node_cpu:ratio_rate5m", grouped(), "Mean share of the nodes' cores in use, over five minutes.", `avg(node:node_cpu_utilization:ratio_rate5m)`},
+	{"instance:node_load1_per_cpu:ratio", ofExporter, "Load average over one minute, per core.", `sum by (node) (node_load1) / on (node) machine_cpu_cores`},
 
-	{"instance:node_network_receive_bytes_excluding_lo:rate5m", ofExporter, receiveHelp, `sum by (node) (rate(node_network_receive_bytes_total[5m]))`},
-	{"instance:node_network_receive_bytes_physical:rate5m", ofExporter, receiveHelp, `sum by (node) (rate(node_network_receive_bytes_total[5m]))`},
-	{"instance:node_network_transmit_bytes_excluding_lo:rate5m", ofExporter, transmitHelp, `sum by (node) (rate(node_network_transmit_bytes_total[5m]))`},
-	{"instance:node_network_transmit_bytes_physical:rate5m", ofExporter, transmitHelp, `sum by (node) (rate(node_network_transmit_bytes_total[5m]))`},
+	diskRule("node_disk_io_time_seconds", "Share of the time in which the disk had a request in progress, over five minutes."),
+	diskRule("node_disk_io_time_weighted_seconds", "Mean number of the disk's requests in progress, over five minutes."),
+
+	networkRule("node_network_receive_bytes", "excluding_lo", receiveHelp),
+	networkRule("node_network_receive_bytes", "physical", receiveHelp),
+	networkRule("node_network_transmit_bytes", "excluding_lo", transmitHelp),
+	networkRule("node_network_transmit_bytes", "physical", transmitHelp),
+	networkRule("node_network_receive_drop", "excluding_lo", receiveDropHelp),
+	networkRule("node_network_receive_drop", "physical", receiveDropHelp),
+	networkRule("node_network_transmit_drop", "excluding_lo", transmitDropHelp),
+	networkRule("node_network_transmit_drop", "physical", transmitDropHelp),
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/member"
 	"github.com/rollcall-metrics/rollcall/pkg/member/enrol"
@@ -108,11 +109,13 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 			return a.snapshot().Lookup(role, name)
 		},
 	}, log, a.reg)
-	a.collector = collect.New(cfg.Collect, a.sources(), a.holder.Series(), log, a.reg)
+	sources := a.sources()
+	a.collector = collect.New(cfg.Collect, sources, a.holder.Series(), log, a.reg)
 	if cfg.RemoteWrite.Enabled() {
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{
 			Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Version: version,
 			Relieved: a.isRelieved, Agents: a.agents, KubePrometheus: cfg.KubePrometheusLabels,
+			Sources: sourceNames(sources), Series: a.Series().Reader(cfg.Node),
 		}, a.ring, log, a.reg)
 	}
 	return a, nil
@@ -279,6 +282,8 @@ func (a *Agent) metricsHandler() http.Handler {
 	mux.Handle("GET /metrics/resource", api.Resource(api.ResourceConfig{
 		Node: a.cfg.Node, Resolution: a.cfg.Resolution, KubePrometheus: a.cfg.KubePrometheusLabels, Silence: a.sampler.Silence,
 	}, a.ring, a.log))
+	target := exposition.Target{Node: a.cfg.Node, KubePrometheus: a.cfg.KubePrometheusLabels}
+	mux.Handle("GET /metrics/series", api.Series(target, a.Series().Reader(a.cfg.Node), a.log))
 	mux.Handle("GET /livez", obs.Alive())
 	mux.Handle("GET /readyz", ready.Ready())
 	mux.Handle("POST "+obs.HealthPath, ready.Health())

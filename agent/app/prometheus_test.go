@@ -81,6 +81,28 @@ func TestPrometheus(t *testing.T) {
 	}
 }
 
+// The node's own metrics reach a real Prometheus, as a receiver and as a scraper.
+func TestPrometheusGetsSources(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
+	for role, host := range map[string]string{"receiver": "127.98.3.3", "scraper": "127.98.3.4"} {
+		t.Run(role, func(t *testing.T) {
+			t.Parallel()
+			config, flags := "", []string{"--kube-prometheus-labels", "--sources=proc"}
+			if role == "scraper" {
+				config = strings.ReplaceAll(documentedScrapeConfig(t, host+":9812"), "/metrics/resource", "/metrics/series")
+			} else {
+				flags = append(flags, "--remote-write-url=http://"+host+":19090/api/v1/write")
+			}
+			p := promtest.Run(t, host+":19090", config, "--web.enable-remote-write-receiver")
+			runAgent(t, host, func() string { return "cart" }, flags...)
+			awaitValue(t, p, `count(node_load1{job="node-exporter", node!=""}) == 1`)
+			awaitValue(t, p, `sum(rate(node_cpu_seconds_total[1m])) > 0`)
+		})
+	}
+}
+
 // The PodMonitor ends series in the same way as the configuration in the manual.
 func TestPodMonitorTracksStaleness(t *testing.T) {
 	b, err := os.ReadFile("../../manifests/components/monitoring/podmonitors.yaml")

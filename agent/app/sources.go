@@ -7,6 +7,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/collect/node"
 	"github.com/rollcall-metrics/rollcall/agent/collect/scrape"
 	"github.com/rollcall-metrics/rollcall/agent/series"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
 // sources returns the sources of labelled series that are on.
@@ -27,6 +28,14 @@ func (a *Agent) sources() []collect.Source {
 		}
 	}
 	return on
+}
+
+func sourceNames(sources []collect.Source) []labelled.Source {
+	var names []labelled.Source
+	for _, source := range sources {
+		names = append(names, source.Spec().Name)
+	}
+	return names
 }
 
 // Collector returns the agent's collector. A test fleet uses it to generate history before Run.

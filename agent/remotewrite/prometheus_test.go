@@ -92,6 +92,9 @@ func TestPrometheusRejectsOldHistory(t *testing.T) {
 
 // Prometheus accepts the series of all sources, and ends those with a stale marker.
 func TestPrometheusAcceptsSources(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts Prometheus")
+	}
 	store := promtest.Run(t, promAddress, "", "--web.enable-remote-write-receiver")
 	cfg, dir, n, now := testConfig, t.TempDir(), newCollectingNode(t, 40*time.Minute), time.Now()
 	cfg.URL = store.URL + "/api/v1/write"

@@ -140,8 +140,10 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
         {{- with .Values.remoteWrite.secret }}
-        # Optional, so that agents also start without the Secret.
         envFrom:
+        - configMapRef:
+            name: rollcall-remote-write-defaults
+        # Optional, so that agents also start without the Secret.
         - secretRef:
             name: {{ . }}
             optional: true

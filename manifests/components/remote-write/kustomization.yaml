@@ -7,6 +7,9 @@
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
+resources:
+- defaults.yaml
+
 patches:
 - target:
     group: apps
@@ -16,6 +19,8 @@ patches:
     - op: add
       path: /spec/template/spec/containers/0/envFrom
       value:
+      - configMapRef:
+          name: rollcall-remote-write-defaults
       - secretRef:
           name: rollcall-remote-write
           optional: true

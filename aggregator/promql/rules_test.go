@@ -13,3 +13,11 @@ func TestRulesParse(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesHaveTheirMetrics(t *testing.T) {
+	for _, rule := range rules {
+		if missing, err := MissingMetrics(rule.expr); len(missing) > 0 || err != nil {
+			t.Errorf("%s lacks %q: %v", rule.name, missing, err)
+		}
+	}
+}

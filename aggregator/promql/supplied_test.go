@@ -11,29 +11,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
-// notSupplied are names of testdata/dashboards.txt, or how they begin (with a * at the end),
-// of which there are no series, by why.
+// notSupplied are the names in testdata/dashboards.txt and queries.txt that have no series, by the
+// reason. A * at the end matches any suffix.
 var notSupplied = map[string][]string{
-	"the kubelet's summary lacks them": {
-		"container_cpu_cfs_*", "container_cpu_load_average_10s", "container_fs_reads_*", "container_fs_writes_*", "container_last_seen",
-		"container_memory_failcnt", "container_oom_events_total", "container_network_receive_packets_*", "container_network_transmit_packets_*",
-	},
-	"agents do not store them": {
-		"node_memory_Swap*",
-	},
-	"only node_exporter has them": {
-		"instance:node_load1_per_cpu:ratio", "instance:node_network_receive_drop_*", "instance:node_network_transmit_drop_*",
-		"instance:node_vmstat_pgmajfault:rate5m", "instance_device:node_disk_*", "node_context_switches_total", "node_cpu_core_throttles_total",
-		"node_disk_*", "node_filefd_*", "node_filesystem_device_error", "node_intr_total", "node_load*", "node_netstat_*", "node_network_receive_drop_total", "node_network_receive_packets_total",
-		"node_network_transmit_drop_total", "node_network_transmit_packets_total", "node_nf_conntrack_*", "node_timex_*",
-	},
 	"aggregators do not watch these kinds": {
 		"kube_configmap_info", "kube_endpoint_info", "kube_ingress_info", "kube_networkpolicy_*", "kube_secret_info", "kube_service_info",
 	},
 	"kube-state-metrics 2 has renamed them to `kube_horizontalpodautoscaler_*`": {"kube_hpa_*"},
-	"they are about the kubelet or Prometheus itself": {
-		"kubelet_cgroup_*", "kubelet_node_config_error", "kubelet_pleg_*", "kubelet_pod_*", "kubelet_runtime_*", "prometheus_*",
-	},
+	"agents do not keep them from cAdvisor":                                     {"container_cpu_load_average_10s", "container_last_seen", "container_memory_failcnt"},
+	"current kubelets no longer have them":                                      {"kubelet_node_config_error", "storage_operation_errors_total"},
+	"they are about other programs, such as Prometheus itself":                  {"keda_*", "nginx_*", "prometheus_*"},
 }
 
 // All metrics that well-known dashboards and clients ask for are supplied, or known not to
@@ -49,7 +36,15 @@ func TestSupplied(t *testing.T) {
 		t.Fatal(err)
 	}
 	used := map[string]bool{}
-	for name := range strings.FieldsSeq(string(asked)) {
+	needed := strings.Fields(string(asked))
+	for _, q := range dashboardQueries(t) {
+		for _, names := range q.needs {
+			if !slices.ContainsFunc(names, known) {
+				needed = append(needed, names...)
+			}
+		}
+	}
+	for _, name := range needed {
 		lacks := ""
 		for _, names := range notSupplied {
 			for _, n := range names {

@@ -74,7 +74,7 @@ func (f *Fleet) Start(ctx context.Context) error {
 	}
 	now, capabilities := time.Now(), peer.Capabilities|roster.CanRecord
 	if f.cfg.Copies {
-		capabilities = holder.Capabilities
+		capabilities = holder.Capabilities &^ roster.CanServeSeries // Virtual agents have no sources.
 	}
 	who := make([]crowd.Member, len(f.agents))
 	for i, a := range f.agents {

@@ -13,9 +13,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 )
 
-// BenchmarkDay stores and queries a day of 4000 series at one minute: 25 metrics of 160 containers. Each
+// BenchmarkFullNode stores and queries 3 h of 4000 series at one minute: 25 metrics of 160 containers. Each
 // container has its own times, as in cAdvisor, and two metrics in five change.
-func BenchmarkDay(b *testing.B) {
+func BenchmarkFullNode(b *testing.B) {
 	n, rnd := newNode(b), rand.New(rand.NewPCG(1, 2))
 	n.close()
 	n.budget = 1 << 30
@@ -26,7 +26,7 @@ func BenchmarkDay(b *testing.B) {
 			"job", "kubelet", "metrics_path", "/metrics/cadvisor", "namespace", "shop", "node", "node-1", "pod", fmt.Sprint("web-5d8f7c9b6-", i/25))
 	}
 	began := time.Now()
-	for at := int64(start); at < start+24*3600; at += 60 {
+	for at := int64(start); at < start+3*3600; at += 60 {
 		var age int64
 		for i := range samples {
 			if i%25 == 0 {
@@ -39,17 +39,17 @@ func BenchmarkDay(b *testing.B) {
 		n.Append(labelledtest.Batch(labelled.Cadvisor, at, time.Minute, samples...))
 		must(b, n.Flush(b.Context()))
 	}
-	b.Logf("%v per minute, %d KiB on disk", time.Since(began)/(24*60), n.Status().UsedBytes>>10)
+	b.Logf("%v per minute, %d KiB on disk", time.Since(began)/(3*60), n.Status().UsedBytes>>10)
 
 	one := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, "__name__", "container_metric_total_0")}
 	for _, q := range []struct {
 		name     string
 		seconds  int64
 		matchers []*labels.Matcher
-	}{{"metric/5m", 300, one}, {"metric/24h", 24 * 3600, one}, {"all/24h", 24 * 3600, nil}} {
+	}{{"metric/5m", 300, one}, {"metric/3h", 3 * 3600, one}, {"all/3h", 3 * 3600, nil}} {
 		b.Run(q.name, func(b *testing.B) {
 			b.ReportAllocs()
-			p := period.Period{From: start + 24*3600 - q.seconds, To: start + 24*3600}
+			p := period.Period{From: start + 3*3600 - q.seconds, To: start + 3*3600}
 			for b.Loop() {
 				_, err := n.Reader("a").Collections(b.Context(), p)
 				must(b, err)

@@ -35,11 +35,18 @@ type view struct {
 	nodes *labels.Matcher
 }
 
+// withView returns an evaluator with another view.
+func (e *Evaluator) withView(v view) *Evaluator {
+	other := *e
+	other.view = v
+	return &other
+}
+
 // in returns a querier with another view. It shares the limits and the coverage with q.
 func (q *querier) in(v view) *querier {
-	evaluator, session, other := *q.Evaluator, *q.session, *q
-	evaluator.view, session.evaluator = v, &evaluator
-	other.Evaluator, other.session = &evaluator, &session
+	session, other := *q.session, *q
+	session.evaluator = q.withView(v)
+	other.Evaluator, other.session = session.evaluator, &session
 	return &other
 }
 
@@ -163,9 +170,12 @@ func (q *querier) imitate(ctx context.Context, name string, ms []*labels.Matcher
 			}
 		}
 	}
-	reach, counter := eval.Reach(q.cfg.Resolution).Milliseconds(), labelled.FamilyOf(name).Type != labelled.Gauge
+	join := stitcher{reach: eval.Reach(q.cfg.Resolution).Milliseconds(), counter: labelled.FamilyOf(name).Type != labelled.Gauge}
+	if readsDifferences[hints.Func] {
+		join.window = hints.Range
+	}
 	for _, node := range slices.Sorted(maps.Keys(off.sometimes)) {
-		stitched := stitch(measured[node], imitation[node], off.sometimes[node], reach, counter)
+		stitched := join.stitch(measured[node], imitation[node], off.sometimes[node])
 		for _, l := range slices.SortedFunc(maps.Keys(stitched), labels.Compare) {
 			points := slices.DeleteFunc(stitched[l], func(p aggregate.Point) bool { return p.T > hints.End })
 			if len(points) == 0 {

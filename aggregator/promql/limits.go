@@ -228,7 +228,8 @@ func (s *Session) parse(ctx context.Context, text string) (parser.Expr, error) {
 	if err != nil {
 		return nil, Invalidf(`invalid parameter "query": %w`, err)
 	}
-	if err := s.evaluator.addExpanded(ctx, &expanded, expr, 0); err != nil {
+	// Any imitation may be needed, so its definition counts.
+	if err := s.evaluator.withView(view{imitations: true}).addExpanded(ctx, &expanded, expr, 0); err != nil {
 		return nil, Invalidf(`invalid parameter "query": %w (recorded names count as their definitions)`, err)
 	}
 	if err := s.opts.Account.Take(max(0, expanded.memory-written.memory)); err != nil {

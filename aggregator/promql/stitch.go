@@ -14,14 +14,25 @@ import (
 // pointsByLabels holds the series of one metric on one node.
 type pointsByLabels map[labels.Labels][]aggregate.Point
 
+// readsDifferences lists the functions whose result does not change if a constant is added to a counter.
+var readsDifferences = map[string]bool{"rate": true, "irate": true, "increase": true, "delta": true, "idelta": true, "deriv": true}
+
+// A stitcher joins collected series and their imitations. Times are in milliseconds.
+type stitcher struct {
+	// reach is how long one side may last beyond a switch, until the other has its first point.
+	reach   int64
+	counter bool
+	// window is the range of a function that reads only differences, or 0 if the values matter.
+	window int64
+}
+
 // stitch returns the series of a metric on a node whose source was switched on or off. They have the
-// points of the imitation while the source was off, and the collected points otherwise. Times are in
-// Unix milliseconds. off is as in [offNodes].
-func stitch(collected, imitation pointsByLabels, off period.Set, reach int64, counter bool) pointsByLabels {
-	// Each side lasts until the other has its first point, for at most reach, so that a sum has no gap.
+// points of the imitation while the source was off, and the collected points otherwise.
+// off is as in [offNodes].
+func (s stitcher) stitch(collected, imitation pointsByLabels, off period.Set) pointsByLabels {
 	moved := make([]period.Period, len(off))
 	for i, p := range off {
-		moved[i] = period.Period{From: imitation.firstTime(p.From, reach), To: collected.firstTime(p.To, reach)}
+		moved[i] = period.Period{From: imitation.firstTime(p.From, s.reach), To: collected.firstTime(p.To, s.reach)}
 	}
 	off = period.Of(moved...)
 	on := period.Set{{From: 0, To: never}}.Subtract(off)
@@ -29,8 +40,8 @@ func stitch(collected, imitation pointsByLabels, off period.Set, reach int64, co
 	maps.Copy(all, collected)
 	for l := range all {
 		measured, imitated := within(collected[l], on), imitation[l]
-		if counter {
-			imitated = meet(imitated, measured, off)
+		if s.counter {
+			imitated = s.meet(imitated, measured, off)
 		}
 		all[l] = interleave(measured, within(imitated, off))
 	}
@@ -80,9 +91,12 @@ func interleave(a, b []aggregate.Point) []aggregate.Point {
 // meet returns a copy of an imitated counter whose values in each period of off continue the
 // measured value before it, and lead to the one after it. The two counters have unrelated totals,
 // and a rate would take their difference for usage or for a reset.
-func meet(imitated, measured []aggregate.Point, off period.Set) []aggregate.Point {
+//
+// Between two measured values, the imitation is scaled to the true growth. If no window spans both, it
+// keeps its own growth, and meet shifts the later measured values instead. The imitated mode user has
+// all CPU usage, and scaling would lose that of the other modes.
+func (s stitcher) meet(imitated, measured []aggregate.Point, off period.Set) []aggregate.Point {
 	imitated = slices.DeleteFunc(slices.Clone(imitated), aggregate.Point.IsStale)
-	measured = slices.DeleteFunc(slices.Clone(measured), aggregate.Point.IsStale)
 	result := slices.Clone(imitated)
 	for begin, end := 0, 0; begin < len(imitated); begin = end { // each run between resets
 		for end++; end < len(imitated) && imitated[end].V >= imitated[end-1].V; {
@@ -90,19 +104,21 @@ func meet(imitated, measured []aggregate.Point, off period.Set) []aggregate.Poin
 		}
 		run := imitated[begin:end]
 		for _, p := range off {
-			var anchors []aggregate.Point
-			next := indexAt(measured, p.From)
-			for _, m := range measured[max(0, next-1):min(len(measured), next+1)] {
-				if run[0].T-maxDelay <= m.T && m.T <= run[len(run)-1].T+maxDelay {
-					anchors = append(anchors, m)
-				}
-			}
+			anchors := slices.DeleteFunc(around(measured, p), func(m aggregate.Point) bool {
+				return m.T < run[0].T-maxDelay || m.T > run[len(run)-1].T+maxDelay
+			})
 			if len(anchors) == 0 {
 				continue
 			}
 			first, last := anchors[0], anchors[len(anchors)-1]
 			base, scale := valueAt(run, first.T), 1.0
-			if grown := valueAt(run, last.T) - base; grown > 0 && last.V >= first.V {
+			switch grown := valueAt(run, last.T) - base; {
+			case last.V < first.V: // a reset
+			case s.window > 0 && last.T-first.T > s.window:
+				later := measured[indexAt(measured, last.T):]
+				shift(later, first.V+grown-last.V)
+				last = later[0]
+			case grown > 0:
 				scale = (last.V - first.V) / grown
 			}
 			for i := indexAt(run, p.From); i < indexAt(run, p.To); i++ {
@@ -115,6 +131,35 @@ func meet(imitated, measured []aggregate.Point, off period.Set) []aggregate.Poin
 		}
 	}
 	return result
+}
+
+// around returns the last value before a period and the first after it, if they exist.
+func around(points []aggregate.Point, p period.Period) (found []aggregate.Point) {
+	for _, before := range slices.Backward(points[:indexAt(points, p.From)]) {
+		if !before.IsStale() {
+			found = append(found, before)
+			break
+		}
+	}
+	for _, after := range points[indexAt(points, p.To):] {
+		if !after.IsStale() {
+			return append(found, after)
+		}
+	}
+	return found
+}
+
+// shift adds a constant to the values of a counter until its first reset.
+func shift(points []aggregate.Point, by float64) {
+	previous := points[0].V
+	for i, p := range points {
+		if p.V < previous {
+			return
+		}
+		if !p.IsStale() {
+			previous, points[i].V = p.V, p.V+by
+		}
+	}
 }
 
 // valueAt returns the value of a counter at t, by linear interpolation or extrapolation.

@@ -42,7 +42,7 @@ func (s source) Read(_ context.Context, out *collect.Samples) error {
 		return *err
 	}
 	for _, e := range k.entities {
-		age := float64(out.Time().Unix() - e.born)
+		age := out.Time().Sub(time.Unix(e.born, 0)).Seconds()
 		switch {
 		case e.gone:
 		case e.pod.Name == "":
@@ -64,7 +64,7 @@ func (s source) Read(_ context.Context, out *collect.Samples) error {
 }
 
 // withSources runs a test at second 400 of a fleet with three nodes and two copies. Each node has a pod
-// in shop and one in vault. The agents of the nodes in without read no source.
+// in shop and one in vault. The agent of the node named without reads no source.
 func withSources(t *testing.T, without string, test func(c *churn)) {
 	withChurn(t, 0, 1, func(c *churn) {
 		for _, name := range c.expected.Nodes() {
@@ -175,7 +175,7 @@ func TestTenantsSeeOnlyTheirLabelledSeries(t *testing.T) {
 			{instantPath, "query", `container_cpu_cfs_periods_total`, "web-node-1"},
 			{instantPath, "query", `sum by (pod) (rate(container_cpu_cfs_periods_total[3m]))`, "web-node-2"},
 			{instantPath, "query", throttledRate, `,"16"]`},
-			{instantPath, "query", `{__name__=~"node_.+|container_cpu_cfs_.+",job!=""}`, "web-node-1"},
+			{instantPath, "query", `{__name__=~"node_(cpu|load).+|container_cpu_cfs_.+",job!=""}`, "web-node-1"},
 			{instantPath, "query", `container_cpu_cfs_periods_total{namespace!="shop"}`, `"result":[]`},
 			{instantPath, "query", `sum(node_load1)`, `"result":[]`},
 			{instantPath, "query", busyCores, `"result":[]`},
@@ -215,9 +215,12 @@ func TestMixedFleetCountsNothingTwice(t *testing.T) {
 			// A rate extrapolates a mode that begins or ends in its window.
 			c.wantValue(`abs(`+busyCores+` - 4.5) < bool 0.25`, second, "1")
 		}
-		for second, nodes := range map[int64]int{330: 2, 600: 3, 930: 2} {
+		const system = `count(node_cpu_seconds_total{mode="system"})` // The imitation lacks this mode.
+		c.wantValue(system, 600, fmt.Sprint(3*nodeCores))
+		c.wantValue(busyCores, 600, "4.5")
+		for _, second := range []int64{330, 930} {
 			c.wantValue(busyCores, second, "4.5")
-			c.wantValue(`count(node_cpu_seconds_total{mode="system"})`, second, fmt.Sprint(nodes*nodeCores))
+			c.wantResponse(http.StatusServiceUnavailable, "proc on node node-3", strictInstantPath, "query", system, "time", c.at(second))
 		}
 		// One query spans both switches.
 		c.wantResponse(http.StatusOK, `,"0"]`, strictInstantPath, "time", c.at(930), "query",

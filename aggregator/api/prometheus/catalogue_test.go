@@ -325,7 +325,7 @@ func testComputedMetrics(t *testing.T) {
 		`sum(container_spec_cpu_quota / container_spec_cpu_period)`:                                                          `vector(3)`,
 		`sum(node_memory_MemTotal_bytes - node_memory_MemAvailable_bytes)`:                                                   `sum(node_memory_working_set_bytes)`,
 		`sum(node_memory_MemTotal_bytes - node_memory_MemFree_bytes - node_memory_Buffers_bytes - node_memory_Cached_bytes)`: `sum(node_memory_working_set_bytes)`,
-		`sum(instance:node_cpu_utilisation:rate5m * instance:node_num_cpu:sum)`:                                              `sum(rate(node_cpu_usage_seconds_total[5m]))`,
+		`sum(instance:node_cpu_utilisation:rate5m * instance:node_num_cpu:sum)`:                                              `sum(rate(node_cpu_seconds_total{mode="user"}[5m]))`,
 	} {
 		want := c.instant(same, now)
 		if len(want) == 0 {

@@ -108,7 +108,7 @@ func (f *fakeFleet) collect(node, metric string, enabled period.Set, value func(
 // collectAll gives node-1 of a full fleet a growing series of every collected metric, for the last hour.
 func (f *fakeFleet) collectAll() {
 	start := time.Now().Unix()/60*60 - 3600
-	values := map[string]string{"namespace": "shop", "pod": "pod-1", "container": "app", "image": "unknown", "id": "", "cpu": "0", "mode": "idle"}
+	values := map[string]string{"namespace": "shop", "pod": "pod-1", "container": "app", "image": "unknown", "id": "", "cpu": "0", "mode": "idle", "device": "vda"}
 	for _, family := range labelled.Families() {
 		var pairs []string
 		for _, name := range family.Labels {

@@ -61,8 +61,10 @@ func TestGrafana(t *testing.T) {
 		var dashboard struct {
 			Title  string
 			Panels []struct {
-				Title   string
-				Targets []struct {
+				Title string
+				// NoValue is set in a panel that needs a source, which this fleet lacks. The simulated fleet checks those.
+				FieldConfig struct{ Defaults struct{ NoValue string } }
+				Targets     []struct {
 					Expr    string
 					Instant bool
 				}
@@ -78,7 +80,7 @@ func TestGrafana(t *testing.T) {
 				if !target.Instant {
 					route, parameters = "query_range", url.Values{"query": parameters["query"], "start": {fmt.Sprint(now - 240)}, "end": {fmt.Sprint(now)}, "step": {"15"}}
 				}
-				if len(ask(route, parameters)) == 0 {
+				if len(ask(route, parameters)) == 0 && !strings.HasPrefix(p.FieldConfig.Defaults.NoValue, "Needs the source") {
 					t.Errorf("%s, %s: no data for %s", dashboard.Title, p.Title, parameters.Get("query"))
 				}
 			}

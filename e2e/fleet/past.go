@@ -110,7 +110,9 @@ func openDisk(n *node) disk {
 	return d
 }
 
-func (d disk) close() error { return errors.Join(d.copies.Close(), d.ownSeries.Close(), d.ring.Close()) }
+func (d disk) close() error {
+	return errors.Join(d.copies.Close(), d.ownSeries.Close(), d.ring.Close())
+}
 
 // write appends the node's past.
 func (d disk) write(ctx context.Context, f *Fleet) error {

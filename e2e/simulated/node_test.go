@@ -134,7 +134,9 @@ func (n *node) start() {
 		defer close(sampled)
 		var collecting sync.WaitGroup
 		if sources != nil {
-			collecting.Go(func() { collect.New(collect.Config{Node: n.name}, sources, a.holder.Series(), silent, reg).Run(sampling) })
+			collecting.Go(func() {
+				collect.New(collect.Config{Node: n.name}, sources, a.holder.Series(), silent, reg).Run(sampling)
+			})
 		}
 		n.sample(sampling, s)
 		collecting.Wait()

@@ -23,15 +23,18 @@ import (
 // variables are the values of Grafana's variables.
 var variables = strings.NewReplacer("$namespace", "shop", "$pod", "web-1", "$node", "node-1", "$__rate_interval", "2m", "$__range", "4m")
 
+// lostNode is the node whose agent ends.
+const lostNode = "node-4"
+
 // Every query in the manual and in the Grafana dashboards returns what it promises. Usage is
 // constant while they run, so that a rate has one right value.
 func TestDocumentedQueries(t *testing.T) {
 	queries := documentedQueries(t)
 	inFleet(t, nil, func(f *fleet) {
-		r := f.play(steadyCluster(f.epoch))
+		r := f.play(steadyCluster(f.epoch), f.steadySources)
 		r.advance(60)
 		r.describePods()
-		r.lose("node-4")
+		r.lose(lostNode)
 		r.advance(15*60 + 12)
 		j, facts, unused := r.judge(nil), r.facts(), maps.Clone(meanings)
 		for _, q := range queries {
@@ -197,11 +200,20 @@ func (r *replay) facts() (all truth.Database) {
 		for _, n := range r.scenario.Nodes {
 			add("capacity_cpu", truth.Entity{Node: n.Name}, at, nodeCores)
 			add("capacity_memory", truth.Entity{Node: n.Name}, at, nodeMemory)
+			add("disk_read", truth.Entity{Node: n.Name}, at, diskRead)
+			add("disk_written", truth.Entity{Node: n.Name}, at, diskWritten)
+			add("disk_busy", truth.Entity{Node: n.Name}, at, diskBusy)
 		}
 		for _, p := range r.scenario.Pods {
 			for _, c := range p.Containers {
 				if e := (truth.Entity{Node: p.Node, Namespace: p.Namespace, Pod: p.Name, Container: c.Name}); p.Contains(at) {
 					add("restarts", e, at, float64(len(c.Runs)-1))
+					if p.Node != lostNode {
+						throttled, read, written := containerRates(c)
+						add("container_throttled", e, at, throttled)
+						add("container_read", e, at, read)
+						add("container_written", e, at, written)
+					}
 					for name, x := range resources(p, c) {
 						add(name, e, at, x)
 					}

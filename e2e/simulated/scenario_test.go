@@ -42,10 +42,13 @@ type replay struct {
 }
 
 // play adds the nodes of a scenario to an empty fleet, and starts it.
-func (f *fleet) play(s *truth.Scenario) *replay {
+func (f *fleet) play(s *truth.Scenario, prepare ...func(*node, *truth.Scenario)) *replay {
 	r := &replay{fleet: f, scenario: s, history: &truth.History{}, next: f.epoch}
 	for _, n := range s.Nodes {
 		f.join(n.Name).asks = &truth.Kubelet{Scenario: s, Node: n, History: r.history, Now: time.Now}
+		for _, do := range prepare {
+			do(f.nodes[n.Name], s)
+		}
 	}
 	f.begin()
 	return r

@@ -97,7 +97,7 @@ func testDeadNode(b *tab, s *story) {
 func testProblems(b *tab, s *story) {
 	u := visit(b, s.page)
 	await(b, `document.querySelector("main h1").nextElementSibling.id`, "problems")
-	await(b, text("#problems h2"), "6 problems now")
+	await(b, text("#problems h2"), "7 problems now")
 	for name, kind := range map[string]string{"crash_loop": "crash_loop", "leak": "oom_kill", "pending": "pending", "near_limit": "near_memory_limit"} {
 		i := s.incident(name)
 		b.shows("#problems li[data-type="+kind+"]", i.Namespace+"/"+i.Pod)
@@ -110,6 +110,23 @@ func testProblems(b *tab, s *story) {
 	u.follow("#problems li[data-type=node_hot] a", hot.Node)
 	u.click(`main [data-column=cpu]`, "")
 	await(b, text(firstRow), hot.Pod)
+}
+
+func testThrottled(b *tab, s *story) {
+	slow := s.incident("throttled")
+	u := visit(b, s.page)
+	b.shows("#problems li[data-type=throttled]", "% of its CPU periods", "limit of 200m")
+	u.follow("#problems li[data-type=throttled] a", slow.Pod)
+	b.shows(".collected", "CPU throttling", slow.Container, "Disk I/O", "written")
+	await(b, `Math.abs(document.querySelector(".collected .legend b").innerText - 80) < 5`, true)
+	await(b, status, "complete")
+
+	visit(b, s.page+slow.workloadPath()+"?range=6h")
+	b.shows(".collected", "CPU throttling", slow.Pod)
+	b.shows("#recommendation", "was throttled in", "its CPU request is not lowered")
+
+	visit(b, s.page+"/#/node/"+slow.Node)
+	b.shows(".collected", "Disk I/O", "written", "vda")
 }
 
 // revisions returns the cells of a row in the table of revisions, oldest first.

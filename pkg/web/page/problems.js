@@ -17,7 +17,7 @@ const nodesPerSecond = 100;
 // Problems lists the current problems of a namespace or the cluster, worst
 // first. It is hidden on an agent, and for a time range in the past.
 export class Problems {
-  some = 6;
+  some = 8;
 
   constructor(page, namespace) {
     Object.assign(this, { page, namespace, off: Boolean(agent || page.state.time.start) });

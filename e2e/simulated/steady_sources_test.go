@@ -33,6 +33,11 @@ func (s steadySource) Read(_ context.Context, out *collect.Samples) error {
 		out.AddAt(now.UnixMilli(), metric, rate*float64(now.Unix()-s.begin), pairs...)
 	}
 	if s.name == labelled.Proc {
+		for _, n := range s.scenario.Nodes {
+			if n.Name == s.node.name {
+				out.Add("node_boot_time_seconds", float64(n.Boot))
+			}
+		}
 		for _, device := range []string{"dm-0", "sda"} {
 			add("node_disk_read_bytes_total", diskRead, "device", device)
 			add("node_disk_written_bytes_total", diskWritten, "device", device)

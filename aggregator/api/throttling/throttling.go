@@ -128,9 +128,9 @@ func pair(throttled, totals []eval.Group) (all []problems.Throttling) {
 func describe(c *coverage.Coverage) string {
 	switch {
 	case len(c.Uncollected) > 0:
-		return fmt.Sprintf("cAdvisor's metrics are missing for %d of %s: %s", c.Incomplete(), obs.Count(c.Expected, "node"), c.Uncollected[0].Why)
+		return fmt.Sprintf("the metrics of cAdvisor are missing for %d of %s: %s", c.Incomplete(), obs.Count(c.Expected, "node"), c.Uncollected[0].Why)
 	case c.Incomplete() > 0:
-		return fmt.Sprintf("cAdvisor's metrics of %d of %s could not be read in full", c.Incomplete(), obs.Count(c.Expected, "node"))
+		return fmt.Sprintf("the metrics of cAdvisor on %d of %s could not be read in full", c.Incomplete(), obs.Count(c.Expected, "node"))
 	}
 	return ""
 }

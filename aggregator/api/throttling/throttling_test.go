@@ -66,7 +66,7 @@ func TestRead(t *testing.T) {
 		"one of three":      {newFleet(0, 480, 10), "", "web.1 app 2400 of 3000", 2},
 		"none":              {newFleet(0, 10), "", "", 0},
 		"another namespace": {newFleet(480), "vault", "", 0},
-		"the source is off": {off, "", "cAdvisor's metrics are missing for 1 of 2 nodes: turn it on", 0},
+		"the source is off": {off, "", "the metrics of cAdvisor are missing for 1 of 2 nodes: turn it on", 0},
 	} {
 		all, got, err := Reader{c.fleet}.Read(t.Context(), c.namespace, period.Period{From: t0 + 70, To: t0 + 370}, time.Minute)
 		for _, one := range all {

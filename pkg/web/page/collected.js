@@ -9,12 +9,10 @@ import { bytesPerSecond, percent } from './units.js';
 const points = 150; // of each series
 const colors = 6; // line1 to line6 in the style sheet
 
-// minWindow is the shortest window of a rate, in seconds. It holds two readings
-// of a source that is read once a minute.
-const minWindow = 150;
-
-// pause is the shortest time between two refreshes, in seconds.
-const pause = 60;
+// interval is the longest time between two readings of a source, in seconds. A
+// rate's window holds at least four. The charts omit the last interval, because
+// a reading that is still due would make a rate look too low.
+const interval = 60;
 
 // physical excludes the devices that pass their I/O on to others, so that
 // nothing counts twice.
@@ -85,7 +83,7 @@ class Collected {
     if (now() < this.next) return;
     const steps = stepsOf(this.page.state.time, points);
     const results = await Promise.all(this.panels.map(panel => this.fetch(panel, steps)));
-    this.next = now() + Math.max(pause, steps.step / 2);
+    this.next = now() + Math.max(interval, steps.step / 2);
     const warnings = [...new Set(results.flatMap(result => result.warnings))], empty = this.panels.filter((_, i) => !results[i].lines.length);
     this.panels.forEach(({ chart }, i) => { chart.element.hidden = !results[i].lines.length; });
     this.charts.hidden = empty.length === this.panels.length;
@@ -101,8 +99,9 @@ class Collected {
 
   // fetch returns the lines of a panel, and what they lack.
   async fetch({ queries }, steps) {
-    const { first: start, last: end, step } = steps, lines = [], warnings = [];
-    const rate = (metric, ...more) => `rate(${metric}{${[...this.matchers, ...more].join(', ')}}[${Math.max(step, minWindow)}s])`;
+    const { first: start, last, step } = steps, end = Math.max(start, Math.min(last, Math.floor((now() - interval) / step) * step));
+    const lines = [], warnings = [];
+    const rate = (metric, ...more) => `rate(${metric}{${[...this.matchers, ...more].join(', ')}}[${Math.max(step, 4 * interval)}s])`;
     const failed = error => error instanceof APIError && !(error instanceof TokenError) ? { warnings: [error.message] } : Promise.reject(error);
     const responses = await Promise.all(queries(rate).map(async ([label, query]) => ({ label, ...await this.page.get('query_range', { query, start, end, step }).catch(failed) })));
     for (const response of responses) {

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/direct"
@@ -47,6 +48,8 @@ type Env struct {
 	Roster func() *roster.Snapshot
 	// Recorder takes the changes of the watched objects.
 	Recorder *changelog.Recorder
+	// Rules takes the PrometheusRule objects. It is nil if alerts are off.
+	Rules *rule.Loader
 }
 
 // A Connection holds the data sources of a [Cluster]. Each field may be nil.
@@ -63,6 +66,9 @@ type Connection struct {
 	Nodes *placement.Nodes
 	// Register stores the register of nodes for all aggregators.
 	Register register.Store
+	// AlertStates stores the pending and firing alerts for all aggregators, and Notifications stores
+	// which messages they have sent.
+	AlertStates, Notifications register.Store
 	// Placements records where the pods of each namespace have run.
 	Placements fleet.Placements
 	// Allocatable returns the resources that a node offers to pods.

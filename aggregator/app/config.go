@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
@@ -72,6 +73,7 @@ type Config struct {
 	PromQL  promql.Config
 	Compat  promcompat.Config
 	SQL     sqlsink.Config
+	Alerts  alert.Config
 
 	flags   *pflag.FlagSet // for /debug/config
 	scraper scraperFlags
@@ -104,6 +106,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	c.PromQL.AddFlags(fs)
 	c.Compat.AddFlags(fs)
 	c.SQL.AddFlags(fs)
+	c.Alerts.AddFlags(fs)
 	c.Identity.AddFlags(fs)
 	c.Roster.AddFlags(fs)
 	c.scraper.addFlags(fs)
@@ -116,7 +119,7 @@ func (c *Config) Validate() error {
 	if c.Cluster != nil {
 		errs = append(errs, c.Cluster.Validate(c))
 	}
-	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.validateDashboard())
+	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.Alerts.Validate(), c.validateDashboard())
 	if !c.Standalone {
 		errs = append(errs, c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen))
 	}

@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
@@ -76,9 +78,13 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	// Kubernetes and membership: the nodes that should respond, and where their agents are.
 	gossip := new(liveRoster)
 	recorder := changelog.New(changelog.Config{Off: cfg.StatesOff, Namespaces: cfg.Namespaces})
+	var rules *rule.Loader
+	if cfg.Alerts.Enabled() {
+		rules = rule.NewLoader(cfg.Alerts.Rules, log)
+	}
 	var kube Connection
 	if cfg.Cluster != nil {
-		if kube, err = cfg.Cluster.Connect(Env{Config: cfg, Version: version, Log: log, Registry: reg, Identity: id, Roster: gossip.snapshot, Recorder: recorder}); err != nil {
+		if kube, err = cfg.Cluster.Connect(Env{Config: cfg, Version: version, Log: log, Registry: reg, Identity: id, Roster: gossip.snapshot, Recorder: recorder, Rules: rules}); err != nil {
 			return err
 		}
 	}
@@ -108,6 +114,12 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.members, a.agents = members, client
 	a.closers = []func(){client.Close, fan.Close, newest.Close, board.Close}
 
+	// PromQL and the alerts, whose manager is nil if they are off.
+	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, stock.Objects(kube.Objects), fan.Memory()
+	evaluator := promql.New(cfg.PromQL, all, log)
+	var alerts *alert.Manager
+	_ = alerts
+
 	// The protocols. The open routes have no authentication. The callers' routes return only the
 	// data that the authenticated caller may see.
 	open, callers, public := http.NewServeMux(), new(routes), http.NewServeMux()
@@ -123,8 +135,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))
-	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, stock.Objects(kube.Objects), fan.Memory()
-	prom := prometheus.New(promql.New(cfg.PromQL, all, log), reg)
+	prom := prometheus.New(evaluator, reg)
 	prom.AddTo(open)
 	prom.WithFleet(restricted).AddTo(callers)
 	site := web.Config{Resolution: cfg.Resolution, States: kube.Objects != nil}

@@ -1,0 +1,120 @@
+package alert
+
+import (
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+)
+
+// A State is the state of an alert or a rule, by its name in Prometheus' API.
+type State string
+
+const (
+	// Inactive is the state of a resolved alert, and of a rule without pending or firing alerts.
+	Inactive State = "inactive"
+	// Pending means that the condition has held for less than the rule's duration.
+	Pending State = "pending"
+	// Firing means that the condition has held for at least the rule's duration.
+	Firing State = "firing"
+)
+
+// An Alert is one label set of an alerting rule. Its times are those of evaluations, so
+// aggregators agree on them.
+type Alert struct {
+	// Labels identify the alert, and include alertname.
+	Labels, Annotations labels.Labels
+	State               State
+	// Value is the result of the last evaluation that returned the alert.
+	Value float64
+	// ActiveAt is when the condition began to hold.
+	ActiveAt time.Time
+	// FiredAt is Alertmanager's startsAt. It is zero while the alert is pending.
+	FiredAt time.Time
+	// ResolvedAt is zero unless the alert is inactive.
+	ResolvedAt time.Time
+	// KeepFiringSince is set while the alert fires only because of keep_firing_for.
+	KeepFiringSince time.Time
+	// Held is the reason why the alert keeps its state although the last evaluation did not
+	// return it, or empty. It names no node.
+	Held string
+
+	// Expr and Interval are those of the rule.
+	Expr     string
+	Interval time.Duration
+}
+
+// Name returns the name of the alert's rule.
+func (a *Alert) Name() string { return a.Labels.Get(labels.AlertName) }
+
+// Namespace returns the label namespace, which is empty for an alert about the cluster or a node.
+func (a *Alert) Namespace() string { return a.Labels.Get(namespaceLabel) }
+
+// The labels that name the subject of an alert.
+const (
+	namespaceLabel = "namespace"
+	podLabel       = "pod"
+	nodeLabel      = "node"
+	instanceLabel  = "instance"
+)
+
+// A Notifier delivers alerts.
+type Notifier interface {
+	// Notify is called after each evaluation with the firing alerts of all rules, and with those
+	// that were resolved in the last 15 minutes. Their labels include [Config.Labels], and are unique.
+	// Notify must not block or modify the slice, but may keep it.
+	Notify(alerts []Alert)
+}
+
+// A Health is the outcome of a rule's last evaluation.
+type Health string
+
+const (
+	// Unknown is the health of a rule that has not been evaluated yet.
+	Unknown Health = "unknown"
+	// OK means that the evaluation succeeded.
+	OK Health = "ok"
+	// Failing means that the evaluation failed. The rule keeps its alerts.
+	Failing Health = "err"
+	// Unavailable means that the rule needs a metric that Rollcall does not have or collect.
+	Unavailable Health = "unavailable"
+)
+
+// A RuleStatus is a rule and the outcome of its last evaluation. Recording rules are not evaluated,
+// and are either OK or Unavailable.
+type RuleStatus struct {
+	rule.Rule
+	Health Health
+	// Error is the reason why the rule is Failing or Unavailable, with the remedy if there is one.
+	Error string
+	// Missing lists the metrics or sources that an Unavailable rule lacks.
+	Missing []string
+	// Warning describes the data that the last evaluation lacked. It names no node.
+	Warning string
+	// State is the most advanced state of Alerts.
+	State State
+	// Alerts holds the pending and firing alerts, sorted by labels.
+	Alerts []Alert
+	// Evaluated is the time of the last evaluation, or zero.
+	Evaluated time.Time
+	// Took is the duration of the batch that included the rule.
+	Took time.Duration
+}
+
+// A GroupStatus is a group of rules with their outcomes. Its slices and maps must not be modified.
+type GroupStatus struct {
+	Name, Origin, Namespace string
+	Source                  rule.Source
+	// Interval is the effective interval, and never 0.
+	Interval, Offset time.Duration
+	Limit            int
+	Rules            []RuleStatus
+	// Evaluated and Took are as in [RuleStatus].
+	Evaluated time.Time
+	Took      time.Duration
+}
+
+// A Visible reports whether a caller may see the alerts of a namespace. The empty namespace stands
+// for the whole cluster, with its nodes. A nil Visible allows everything.
+type Visible func(namespace string) bool

@@ -1,5 +1,7 @@
 package query
 
+import "context"
+
 // A Restriction confines a request to the list of metrics.k8s.io through which it arrived: to
 // nodes, to the pods of one namespace or, if it is zero, to pods.
 type Restriction struct {
@@ -33,4 +35,23 @@ func (r *Restriction) String() string {
 		return "this request lists only pods in namespace " + r.Namespace
 	}
 	return "this request lists only pods"
+}
+
+// Within returns a context whose queries read only the objects of a namespace, and no nodes. Their
+// coverage does name nodes. It replaces any caller of ctx, so it is only for the aggregator's own queries.
+func Within(ctx context.Context, namespace string) context.Context {
+	return WithCaller(ctx, NewCallerWithin(namespaceRights(namespace), &Restriction{Namespace: namespace}))
+}
+
+// namespaceRights are the [Rights] of [Within]. The restriction excludes the nodes.
+type namespaceRights string
+
+func (namespaceRights) Nodes(context.Context) (bool, error) { return true, nil }
+
+func (r namespaceRights) Pods(context.Context, string) (Namespaces, error) {
+	return Namespaces{Names: []string{string(r)}}, nil
+}
+
+func (r namespaceRights) Events(context.Context, []string) (Namespaces, error) {
+	return Namespaces{Names: []string{string(r)}}, nil
 }

@@ -55,3 +55,18 @@ func (r namespaceRights) Pods(context.Context, string) (Namespaces, error) {
 func (r namespaceRights) Events(context.Context, []string) (Namespaces, error) {
 	return Namespaces{Names: []string{string(r)}}, nil
 }
+
+// Confine returns a context whose queries read only what the scope has of one namespace. Unlike
+// [Within], it never grants a right. It fails if the scope lacks the namespace.
+func (s Scope) Confine(ctx context.Context, namespace string) (context.Context, error) {
+	g, err := s.Samples(ctx, Subject{Pods: true, Namespace: namespace})
+	switch {
+	case err != nil:
+		return nil, err
+	case g.Refusal != nil:
+		return nil, g.Refusal
+	case s.caller == nil: // The policy is anonymous.
+		return Within(ctx, namespace), nil
+	}
+	return WithCaller(ctx, NewCallerWithin(s.caller.rights, &Restriction{Namespace: namespace})), nil
+}

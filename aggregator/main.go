@@ -8,6 +8,7 @@ import (
 
 	_ "golang.org/x/crypto/x509roots/fallback" // public CAs; the image has no CA file
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/app/cluster"
 	"github.com/rollcall-metrics/rollcall/aggregator/check"
@@ -38,7 +39,7 @@ Missing agents:          curl http://127.0.0.1:9811/debug/roster`
 func main() {
 	cfg, version := &app.Config{Cluster: new(cluster.Config)}, cli.Version(version)
 	c := cli.Command{Name: "rollcall-aggregator", About: about, Version: version, Config: cfg,
-		Subcommands: []cli.Command{cluster.RotateGossipKey(version), app.ForwardDashboard(version), check.Command()},
+		Subcommands: []cli.Command{cluster.RotateGossipKey(version), app.ForwardDashboard(version), check.Command(), notify.Command()},
 		Run: func(ctx context.Context, log *slog.Logger) error {
 			cli.TuneMemory(app.GCPercent, log)
 			cluster.LogKubernetes(log)

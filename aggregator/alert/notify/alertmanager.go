@@ -1,0 +1,196 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+)
+
+const (
+	alertsPath = "/api/v2/alerts"
+	// batchSize is the number of alerts in a request, as in Prometheus.
+	batchSize = 256
+	// resendAfter is the least time between posts of the same alerts. Prometheus waits a minute. This
+	// is shorter, so that an evaluation that ends a little early is not skipped.
+	resendAfter = 50 * time.Second
+	// lifetimes is the number of intervals after which Alertmanager resolves an alert that is not
+	// posted again, as in Prometheus.
+	lifetimes = 4
+	// maxInstances bounds the addresses of one name. An Alertmanager cluster has about three.
+	maxInstances = 16
+)
+
+// A postedAlert is an alert in Alertmanager's API.
+type postedAlert struct {
+	Labels       map[string]string `json:"labels"`
+	Annotations  map[string]string `json:"annotations"`
+	StartsAt     time.Time         `json:"startsAt"`
+	EndsAt       time.Time         `json:"endsAt"`
+	GeneratorURL string            `json:"generatorURL,omitempty"`
+}
+
+// An alertmanager posts alerts to all instances behind one URL. Instances do not pass alerts to
+// each other, so each needs its own copy.
+type alertmanager struct {
+	name string
+	url  *url.URL
+	// public is url without credentials.
+	public      string
+	externalURL string
+	lookup      func(ctx context.Context, host string) ([]string, error)
+	dial        dialFunc
+	outcomes    *prometheus.CounterVec
+	log         *slog.Logger
+
+	inbox  inbox
+	status atomic.Pointer[Status]
+}
+
+func newAlertmanager(position int, text, externalURL string, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) (*alertmanager, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return nil, errors.New("not an http or https URL")
+	}
+	u.Path, u.RawPath = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), alertsPath)+alertsPath, ""
+	a := &alertmanager{
+		name: fmt.Sprintf("alertmanager-%d", position), url: u, externalURL: externalURL,
+		public: (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String(),
+		lookup: net.DefaultResolver.LookupHost, dial: dial, outcomes: outcomes, log: log, inbox: make(inbox, 1),
+	}
+	a.status.Store(&Status{Name: a.name})
+	return a, nil
+}
+
+// run posts each view, and retries the newest until it succeeds.
+func (a *alertmanager) run(ctx context.Context) {
+	var (
+		v, sent  *view
+		retry    <-chan time.Time
+		failures int
+	)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case v = <-a.inbox:
+		case <-retry:
+		}
+		retry = nil
+		if len(v.alerts) == 0 || sent != nil && v.at.Sub(sent.at) < resendAfter && slices.EqualFunc(v.alerts, sent.alerts, sameAlert) {
+			continue
+		}
+		err := a.post(ctx, v)
+		if ctx.Err() != nil {
+			return
+		}
+		status, outcome := &Status{Name: a.name}, "sent"
+		if err == nil {
+			sent, failures = v, 0
+		} else {
+			if failures++; failures == 1 {
+				a.log.Warn("cannot post alerts; retrying", "alertmanager", a.public, "error", err)
+			}
+			sent, retry = nil, time.After(backoff(failures))
+			status.Error, outcome = err.Error(), "failed"
+		}
+		a.status.Store(status)
+		a.outcomes.WithLabelValues("alertmanager", outcome).Inc()
+	}
+}
+
+func sameAlert(a, b alert.Alert) bool {
+	return a.State == b.State && a.FiredAt.Equal(b.FiredAt) && a.Labels.Hash() == b.Labels.Hash()
+}
+
+// post sends v to all instances. It succeeds if one of them accepts it: that one notifies, and a
+// name may have addresses that this pod cannot reach, such as those of IPv6.
+func (a *alertmanager) post(ctx context.Context, v *view) error {
+	clients, err := a.instances(ctx)
+	if err != nil {
+		return err
+	}
+	errs := make([]error, len(clients))
+	var wg sync.WaitGroup
+	for i, client := range clients {
+		wg.Go(func() {
+			for batch := range slices.Chunk(v.alerts, batchSize) {
+				err := postJSON(ctx, client, a.url, a.convert(batch, v.at))
+				errs[i] = cmp.Or(err, errs[i])
+				// After an invalid alert, the instance still accepts the others.
+				if err != nil && !errors.Is(err, errRejected) {
+					return
+				}
+			}
+		})
+	}
+	wg.Wait()
+	if slices.Contains(errs, nil) {
+		return nil
+	}
+	return errs[0]
+}
+
+// instances returns a client for each address of the URL's host.
+func (a *alertmanager) instances(ctx context.Context) ([]*http.Client, error) {
+	if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: a.url}); proxy != nil {
+		return []*http.Client{newClient(a.dial)}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	addresses, err := a.lookup(ctx, a.url.Hostname())
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(addresses)
+	var clients []*http.Client
+	for _, address := range addresses[:min(len(addresses), maxInstances)] {
+		clients = append(clients, newClient(func(ctx context.Context, network, hostPort string) (net.Conn, error) {
+			_, port, _ := net.SplitHostPort(hostPort)
+			return a.dial(ctx, network, net.JoinHostPort(address, port))
+		}))
+	}
+	return clients, nil
+}
+
+func (a *alertmanager) convert(alerts []alert.Alert, at time.Time) []postedAlert {
+	posted := make([]postedAlert, len(alerts))
+	for i, al := range alerts {
+		end := al.ResolvedAt
+		if end.IsZero() {
+			end = at.Add(lifetimes * max(al.Interval, time.Minute))
+		}
+		posted[i] = postedAlert{
+			Labels: al.Labels.Map(), Annotations: al.Annotations.Map(), StartsAt: al.FiredAt.UTC(), EndsAt: end.UTC(),
+			GeneratorURL: pageLink(&al, a.externalURL),
+		}
+	}
+	return posted
+}
+
+// pageLink returns the alert's link if it leads to Rollcall's page, or else the page's URL. It is
+// empty without an external URL.
+func pageLink(a *alert.Alert, externalURL string) string {
+	if externalURL == "" {
+		return ""
+	}
+	page := strings.TrimRight(externalURL, "/") + "/"
+	link := a.Annotations.Get("link")
+	if _, err := url.Parse(link); err == nil && strings.HasPrefix(link, page) && len(link) <= maxValue && !strings.Contains(link, " ") {
+		return link
+	}
+	return page
+}

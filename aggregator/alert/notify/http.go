@@ -1,0 +1,99 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+)
+
+// errRejected means that a receiver refused the content of a request, so that a retry is useless.
+var errRejected = errors.New("the receiver rejected the message")
+
+// maxReason is the length in bytes of the longest error code that is quoted from a response.
+const maxReason = 40
+
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// newClient returns a client that keeps no connections, since requests are a minute or more apart.
+// It follows no redirect, which would turn a POST into a GET and seem to succeed.
+func newClient(dial dialFunc) *http.Client {
+	return &http.Client{
+		Timeout:       sendTimeout,
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dial, DisableKeepAlives: true, TLSHandshakeTimeout: sendTimeout},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+// postJSON posts payload to u. Its errors contain no part of u.
+func postJSON[T any](ctx context.Context, client *http.Client, u *url.URL, payload T) error {
+	body, err := json.Marshal(payload)
+	if err != nil {
+		return fmt.Errorf("encode the message: %w", err)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(body))
+	if err != nil {
+		return errors.New("the URL is invalid")
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("User-Agent", "Rollcall")
+	resp, err := client.Do(req)
+	if err != nil {
+		return withoutAddress(err)
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode/100 == 2 {
+		return nil
+	}
+	status := fmt.Sprintf("HTTP %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+	// An error page may repeat the URL. Only codes such as Slack's channel_not_found are quoted.
+	reason, _ := io.ReadAll(io.LimitReader(resp.Body, maxReason+1))
+	if code := string(reason); len(code) <= maxReason && strings.Trim(code, "abcdefghijklmnopqrstuvwxyz_") == "" && !strings.Contains(u.String(), code) {
+		status += " (" + code + ")"
+	}
+	switch code := resp.StatusCode; {
+	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge, code == http.StatusUnprocessableEntity:
+		return fmt.Errorf("%w: %s", errRejected, status)
+	case code/100 == 3:
+		return fmt.Errorf("%s; redirects are not followed, so use the final URL", status)
+	case code/100 == 4 && code != http.StatusTooManyRequests:
+		return fmt.Errorf("%s; check the URL and its credentials", status)
+	}
+	return errors.New(status)
+}
+
+// withoutAddress describes a network error. The error's own text is not used, because it may
+// contain the URL, or a host name that is itself the secret.
+func withoutAddress(err error) error {
+	var (
+		dns         *net.DNSError
+		certificate *tls.CertificateVerificationError
+		system      *os.SyscallError
+		network     net.Error
+	)
+	switch {
+	case errors.As(err, &dns) && dns.IsNotFound:
+		return errors.New("the host name does not exist")
+	case dns != nil:
+		return errors.New("the lookup of the host name failed")
+	case errors.As(err, &certificate):
+		return errors.New("the server's certificate is expired, for another name, or from an unknown CA; SSL_CERT_FILE sets the trusted CAs")
+	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
+		return errors.New("the server does not use TLS on this port")
+	case errors.As(err, &network) && network.Timeout():
+		return fmt.Errorf("no response within %v", sendTimeout)
+	case errors.As(err, &system):
+		return system
+	case errors.Is(err, io.EOF):
+		return errors.New("the server closed the connection")
+	}
+	return errors.New("the connection failed, or the server uses another protocol")
+}

@@ -1,0 +1,126 @@
+package notify
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+)
+
+// The limits keep a ledger within the 1 MiB of a ConfigMap.
+const (
+	// maxGroups and maxRecords bound the groups and the alerts that the ledger tracks.
+	maxGroups, maxRecords = 2000, 10_000
+	// maxMessages bounds the outbox.
+	maxMessages = 2000
+	// maxDetailBytes bounds the alerts that the messages of the outbox list, as JSON.
+	maxDetailBytes = 256 << 10
+	// maxLedgerBytes bounds a ledger after decompression.
+	maxLedgerBytes = 16 << 20
+	// maxAge is how long a message is retried. It matches the default history.
+	maxAge = 24 * time.Hour
+)
+
+// A ledger is what the aggregators share about direct messages.
+type ledger struct {
+	// Groups holds the groups with firing or recently resolved alerts, by their key.
+	Groups map[string]*group `json:"groups"`
+	// Outbox holds the messages that some receiver lacks, oldest first.
+	Outbox []*message `json:"outbox"`
+	// Receivers is keyed by the receiver's ID.
+	Receivers map[string]*delivery `json:"receivers"`
+}
+
+// A delivery is the state of a receiver. Its times are Unix seconds.
+type delivery struct {
+	// Sender is the only aggregator that may send until Until.
+	Sender string `json:"sender,omitempty"`
+	Until  int64  `json:"until,omitempty"`
+	// Count is the number of messages sent in the minute that began at Window.
+	Window int64 `json:"window,omitempty"`
+	Count  int   `json:"count,omitempty"`
+	// Error is the cause of the last failure, until a message is sent.
+	Error string `json:"error,omitempty"`
+}
+
+func newLedger() *ledger {
+	return &ledger{Groups: map[string]*group{}, Receivers: map[string]*delivery{}}
+}
+
+func (l *ledger) delivery(id string) *delivery {
+	if l.Receivers[id] == nil {
+		l.Receivers[id] = &delivery{}
+	}
+	return l.Receivers[id]
+}
+
+// waiting returns the messages that a receiver lacks, oldest first.
+func (l *ledger) waiting(id string) []*message {
+	return slices.DeleteFunc(slices.Clone(l.Outbox), func(m *message) bool { return !slices.Contains(m.To, id) })
+}
+
+// trim enforces the limits of the outbox, and returns the number of undelivered messages that it
+// dropped. Old messages lose their details first.
+func (l *ledger) trim(receivers []*receiver, now time.Time) (dropped int) {
+	before := len(l.Outbox)
+	l.Outbox = slices.DeleteFunc(l.Outbox[max(0, before-maxMessages):], func(m *message) bool { return now.Sub(m.At) > maxAge })
+	size := 0
+	for _, m := range slices.Backward(l.Outbox) {
+		if size <= maxDetailBytes {
+			details, _ := json.Marshal(m.Alerts) // strings and times
+			size += len(details)
+		}
+		if size > maxDetailBytes {
+			m.Alerts = nil
+		}
+	}
+	// Another aggregator may already have a receiver that this one has not read yet.
+	maps.DeleteFunc(l.Receivers, func(id string, d *delivery) bool {
+		known := slices.ContainsFunc(receivers, func(r *receiver) bool { return r.id == id })
+		return !known && now.Unix() > max(d.Until, d.Window)+seconds(maxAge)
+	})
+	return before - len(l.Outbox)
+}
+
+func seconds(d time.Duration) int64 { return int64(d / time.Second) }
+
+func (l *ledger) marshal() []byte {
+	text, _ := json.Marshal(l) // strings, numbers and times
+	return text
+}
+
+func compress(text []byte) []byte {
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	_, _ = w.Write(text) // a Buffer does not fail
+	_ = w.Close()
+	return b.Bytes()
+}
+
+// decodeLedger decodes the content of the store, which is empty at first.
+func decodeLedger(content []byte) (*ledger, error) {
+	l := newLedger()
+	if len(content) == 0 {
+		return l, nil
+	}
+	r, err := gzip.NewReader(bytes.NewReader(content))
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(r, maxLedgerBytes)).Decode(l)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("decode the ledger: %w", err)
+	}
+	valid := l.Groups != nil && l.Receivers != nil && !slices.Contains(l.Outbox, nil) && !slices.Contains(slices.Collect(maps.Values(l.Receivers)), nil)
+	for _, g := range l.Groups {
+		valid = valid && g != nil && g.Firing != nil && g.Ended != nil
+	}
+	if !valid {
+		return nil, errors.New("decode the ledger: a field is missing")
+	}
+	return l, nil
+}

@@ -1,0 +1,184 @@
+package notify
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"mime/quotedprintable"
+	"net"
+	"net/mail"
+	"net/smtp"
+	"net/textproto"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A mailbox is an SMTP server with a sender and recipients.
+type mailbox struct {
+	host, port     string
+	user, password string
+	// implicitTLS starts with TLS. Otherwise, startTLS switches to it if the server offers that.
+	implicitTLS, startTLS bool
+	from                  *mail.Address
+	to                    []*mail.Address
+}
+
+func parseMailbox(u *url.URL) (*mailbox, error) {
+	// A plus sign is part of an address, and not a space.
+	query, err := url.ParseQuery(strings.ReplaceAll(u.RawQuery, "+", "%2B"))
+	if err != nil {
+		return nil, errors.New("the parameters are malformed; use ?from=ADDRESS&to=ADDRESS,ADDRESS")
+	}
+	for name := range query {
+		if !slices.Contains([]string{"from", "to", "starttls"}, name) {
+			return nil, errors.New("unknown parameter; e-mail has from, to and starttls")
+		}
+	}
+	b := &mailbox{host: u.Hostname(), port: u.Port(), user: u.User.Username(), startTLS: query.Get("starttls") != "false"}
+	b.password, _ = u.User.Password()
+	b.implicitTLS = u.Scheme == "smtps" || b.port == "465"
+	switch {
+	case b.port != "":
+	case b.implicitTLS:
+		b.port = "465"
+	case b.user != "":
+		b.port = "587"
+	default:
+		b.port = "25"
+	}
+	if b.from, err = mail.ParseAddress(query.Get("from")); err != nil {
+		return nil, errors.New("the parameter from is missing or not an e-mail address")
+	}
+	if b.to, err = mail.ParseAddressList(strings.Join(query["to"], ",")); err != nil || len(b.to) == 0 {
+		return nil, errors.New("the parameter to is missing or not a list of e-mail addresses")
+	}
+	return b, nil
+}
+
+func (b *mailbox) send(ctx context.Context, dial dialFunc, m *message) error {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	raw, err := dial(ctx, "tcp", net.JoinHostPort(b.host, b.port))
+	if err != nil {
+		return withoutAddress(err)
+	}
+	defer raw.Close()
+	defer context.AfterFunc(ctx, func() { _ = raw.SetDeadline(time.Now()) })()
+
+	conn, tlsConfig := raw, &tls.Config{ServerName: b.host}
+	if b.implicitTLS {
+		conn = tls.Client(raw, tlsConfig)
+	}
+	client, err := smtp.NewClient(conn, b.host)
+	if err != nil {
+		return smtpError("connect", err)
+	}
+	_, domain, _ := strings.Cut(b.from.Address, "@")
+	if err := client.Hello(domain); err != nil {
+		return smtpError("greet the server", err)
+	}
+	if offered, _ := client.Extension("STARTTLS"); offered && b.startTLS && !b.implicitTLS {
+		if err := client.StartTLS(tlsConfig); err != nil {
+			return smtpError("start TLS", err)
+		}
+	}
+	if b.user != "" {
+		if _, encrypted := client.TLSConnectionState(); !encrypted {
+			return errors.New("the connection has no TLS, so the password is not sent")
+		}
+		auth := smtp.PlainAuth("", b.user, b.password, b.host)
+		if _, mechanisms := client.Extension("AUTH"); !slices.Contains(strings.Fields(mechanisms), "PLAIN") {
+			auth = &loginAuth{responses: []string{b.user, b.password}}
+		}
+		if err := client.Auth(auth); err != nil {
+			return smtpError("log in", err)
+		}
+	}
+	if err := client.Mail(b.from.Address); err != nil {
+		return smtpError("set the sender", err)
+	}
+	// A closed mailbox must not keep the message from the others.
+	var refused []error
+	for i, to := range b.to {
+		if err := client.Rcpt(to.Address); err != nil {
+			refused = append(refused, smtpError(fmt.Sprintf("add recipient %d", i+1), err))
+		}
+	}
+	if len(refused) == len(b.to) {
+		return refused[0]
+	}
+	w, err := client.Data()
+	if err == nil {
+		_, err = io.WriteString(w, b.compose(m, domain))
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	if err != nil {
+		return smtpError("send the message", err)
+	}
+	_ = client.Quit() // the server has accepted the message
+	if len(refused) > 0 {
+		return fmt.Errorf("%w for some recipients: %w", errRejected, refused[0])
+	}
+	return nil
+}
+
+// compose returns m as a plain-text e-mail.
+func (b *mailbox) compose(m *message, domain string) string {
+	var to []string
+	for _, address := range b.to {
+		to = append(to, address.String())
+	}
+	var s strings.Builder
+	for _, header := range [][2]string{
+		{"From", b.from.String()},
+		{"To", strings.Join(to, ",\r\n ")},
+		// Folding keeps a subject of many encoded words within the limit of a line.
+		{"Subject", strings.ReplaceAll(mime.QEncoding.Encode("utf-8", m.title()), "?= =?", "?=\r\n =?")},
+		{"Date", time.Now().Format(time.RFC1123Z)},
+		{"Message-ID", "<" + rand.Text() + "@" + domain + ">"},
+		{"Auto-Submitted", "auto-generated"},
+		{"MIME-Version", "1.0"},
+		{"Content-Type", "text/plain; charset=utf-8"},
+		{"Content-Transfer-Encoding", "quoted-printable"},
+	} {
+		s.WriteString(header[0] + ": " + header[1] + "\r\n")
+	}
+	s.WriteString("\r\n")
+	body := quotedprintable.NewWriter(&s)
+	_, _ = io.WriteString(body, m.text()+"\n") // a Builder does not fail
+	_ = body.Close()
+	return s.String()
+}
+
+// smtpError omits the server's text, which may repeat the user's name.
+func smtpError(step string, err error) error {
+	if reply, ok := errors.AsType[*textproto.Error](err); ok {
+		return fmt.Errorf("%s: SMTP status %d", step, reply.Code)
+	}
+	return fmt.Errorf("%s: %w", step, withoutAddress(err))
+}
+
+// loginAuth is the mechanism LOGIN, for servers such as Exchange that do not offer PLAIN.
+type loginAuth struct{ responses []string }
+
+func (*loginAuth) Start(*smtp.ServerInfo) (string, []byte, error) { return "LOGIN", nil, nil }
+
+func (a *loginAuth) Next(_ []byte, more bool) ([]byte, error) {
+	if !more {
+		return nil, nil
+	}
+	if len(a.responses) == 0 {
+		return nil, errors.New("unexpected challenge")
+	}
+	response := a.responses[0]
+	a.responses = a.responses[1:]
+	return []byte(response), nil
+}

@@ -1,0 +1,235 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+)
+
+// The limits of a message. Teams, the strictest service, accepts 28 KB.
+const (
+	// maxListed is the number of alerts in a message. The others are counted.
+	maxListed = 20
+	// maxListedBytes bounds the labels and annotations of the listed alerts.
+	maxListedBytes = 16 << 10
+	// maxSetBytes bounds the labels of an alert, and also its annotations.
+	maxSetBytes = 4 << 10
+	// maxValue bounds a label or an annotation, in bytes.
+	maxValue = 1000
+	// maxLine bounds a title or an alert's line, in bytes.
+	maxLine = 300
+	// maxLines is the number of alerts that a text lists.
+	maxLines = 10
+	// maxDigestLines is the number of messages that a digest lists.
+	maxDigestLines = 30
+)
+
+const timeFormat = "2006-01-02 15:04 UTC"
+
+// A message reports a change of the alerts of one rule in one namespace.
+type message struct {
+	ID string `json:"id"`
+	// To holds the IDs of the receivers that still lack the message.
+	To []string  `json:"to"`
+	At time.Time `json:"at"`
+	subject
+	// Firing counts the alerts that fire after the change. Ended counts those that it ends.
+	Firing int `json:"firing,omitempty"`
+	Ended  int `json:"ended,omitempty"`
+	// Alerts lists some of the alerts, the changed ones first.
+	Alerts []listedAlert `json:"alerts,omitempty"`
+
+	// digest holds the messages that this one stands for. A digest has no other fields.
+	digest []*message
+}
+
+// A subject names a group of alerts.
+type subject struct {
+	// Key is a hash of Labels, and PagerDuty's key of the incident.
+	Key string `json:"key"`
+	// Labels are alertname, namespace, and those of --alert-labels.
+	Labels map[string]string `json:"labels"`
+	// Severity is the highest of the alerts.
+	Severity string `json:"severity,omitempty"`
+}
+
+// A listedAlert is an alert in the format of Alertmanager's webhook.
+type listedAlert struct {
+	Status       string            `json:"status"`
+	Labels       map[string]string `json:"labels"`
+	Annotations  map[string]string `json:"annotations"`
+	StartsAt     time.Time         `json:"startsAt"`
+	EndsAt       time.Time         `json:"endsAt"`
+	GeneratorURL string            `json:"generatorURL"`
+	Fingerprint  string            `json:"fingerprint"`
+}
+
+func status(firing bool) string {
+	if firing {
+		return "firing"
+	}
+	return "resolved"
+}
+
+func fingerprint(set labels.Labels) string { return fmt.Sprintf("%016x", labels.StableHash(set)) }
+
+// list returns as many of the alerts as a message may have.
+func list(alerts []*alert.Alert, externalURL string) []listedAlert {
+	var listed []listedAlert
+	size := 0
+	for _, a := range alerts[:min(len(alerts), maxListed)] {
+		set, setBytes := bounded(a.Labels, "alertname", "namespace", "severity")
+		annotations, annotationBytes := bounded(a.Annotations, "summary", "description", "action")
+		if size += setBytes + annotationBytes; size > maxListedBytes {
+			break
+		}
+		listed = append(listed, listedAlert{
+			Status: status(a.State == alert.Firing), Labels: set, Annotations: annotations,
+			StartsAt: a.FiredAt.UTC(), EndsAt: a.ResolvedAt.UTC(),
+			GeneratorURL: pageLink(a, externalURL), Fingerprint: fingerprint(a.Labels),
+		})
+	}
+	return listed
+}
+
+// bounded returns at most maxSetBytes of set, which include the names in first, and their size.
+func bounded(set labels.Labels, first ...string) (map[string]string, int) {
+	kept, size := map[string]string{}, 0
+	add := func(l labels.Label) {
+		const punctuation = len(`"":"",`)
+		value := clip(l.Value, maxValue)
+		if n := len(l.Name) + len(value) + punctuation; value != "" && kept[l.Name] == "" && size+n <= maxSetBytes {
+			kept[l.Name] = value
+			size += n
+		}
+	}
+	for _, name := range first {
+		add(labels.Label{Name: name, Value: set.Get(name)})
+	}
+	set.Range(add)
+	return kept, size
+}
+
+// clip shortens s to at most limit bytes.
+func clip(s string, limit int) string {
+	const ellipsis = "…"
+	if len(s) <= limit {
+		return s
+	}
+	return strings.ToValidUTF8(s[:limit-len(ellipsis)], "") + ellipsis
+}
+
+// oneLine removes line breaks and other invisible characters, so that a value cannot add a line to
+// a message or a header to an e-mail.
+func oneLine(s string, limit int) string {
+	return clip(strings.Join(strings.FieldsFunc(s, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " "), limit)
+}
+
+// pairs formats the labels of set for which omit is false.
+func pairs(set map[string]string, omit func(name string) bool) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if !omit(name) {
+			all = append(all, name+"="+set[name])
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+// title returns a line such as "[FIRING:2] PodCrashLooping in shop (cluster=prod)".
+func (m *message) title() string {
+	if m.digest != nil {
+		return fmt.Sprintf("%d changes of alerts", len(m.digest))
+	}
+	title := "[RESOLVED] "
+	if m.Firing > 0 {
+		title = fmt.Sprintf("[FIRING:%d] ", m.Firing)
+	}
+	title += m.Labels["alertname"]
+	if namespace := m.Labels["namespace"]; namespace != "" {
+		title += " in " + namespace
+	}
+	if others := pairs(m.Labels, func(name string) bool { return name == "alertname" || name == "namespace" }); others != "" {
+		title += " (" + others + ")"
+	}
+	return oneLine(title, maxLine)
+}
+
+// lines returns the body of the message as plain text, without the link.
+func (m *message) lines() []string {
+	var lines []string
+	if m.digest != nil {
+		// The most severe come first, and the changes of one group stay in order.
+		ranks := map[string]int{}
+		for _, part := range m.digest {
+			ranks[part.Key] = max(ranks[part.Key], rank(part.Severity))
+		}
+		parts := slices.SortedStableFunc(slices.Values(m.digest), func(a, b *message) int { return ranks[b.Key] - ranks[a.Key] })
+		for _, part := range parts[:min(len(parts), maxDigestLines)] {
+			lines = append(lines, part.At.UTC().Format(timeFormat)+" "+part.title())
+		}
+		if n := len(parts) - len(lines); n > 0 {
+			lines = append(lines, fmt.Sprintf("and %d more", n))
+		}
+		return append(lines, "For the current state, run kubectl rollcall alerts.")
+	}
+	for _, a := range m.Alerts[:min(len(m.Alerts), maxLines)] {
+		when := "Since " + a.StartsAt.Format(timeFormat)
+		if !a.EndsAt.IsZero() {
+			when = "Resolved at " + a.EndsAt.Format(timeFormat)
+		}
+		line := when + ": " + oneLine(cmp.Or(a.Annotations["summary"], a.Annotations["message"], a.Labels["alertname"]), maxLine)
+		if others := pairs(a.Labels, func(name string) bool { return m.Labels[name] != "" }); others != "" {
+			line += " (" + oneLine(others, maxLine) + ")"
+		}
+		lines = append(lines, line)
+	}
+	if len(lines) == 0 {
+		return []string{"As of " + m.At.UTC().Format(timeFormat) + ". The details were not kept."}
+	}
+	if n := m.Firing + m.Ended - len(lines); n > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more", n))
+	}
+	if first := m.Alerts[0]; first.EndsAt.IsZero() {
+		for _, name := range []string{"description", "action", "runbook_url"} {
+			if text := oneLine(first.Annotations[name], maxValue); text != "" {
+				lines = append(lines, text)
+			}
+		}
+	}
+	return lines
+}
+
+// link returns the address of the first alert on Rollcall's page, or "".
+func (m *message) link() string {
+	if len(m.Alerts) == 0 {
+		return ""
+	}
+	return m.Alerts[0].GeneratorURL
+}
+
+// text returns the body with the link.
+func (m *message) text() string {
+	return strings.TrimSpace(strings.Join(m.lines(), "\n") + "\n" + m.link())
+}
+
+// rank orders severities. An unknown one ranks as a warning.
+func rank(severity string) int {
+	switch severity {
+	case "info":
+		return 1
+	case "error":
+		return 3
+	case "critical":
+		return 4
+	}
+	return 2
+}

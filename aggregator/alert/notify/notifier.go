@@ -1,0 +1,170 @@
+// Package notify delivers alerts to Alertmanagers, and directly to Slack, Teams, PagerDuty, e-mail
+// and webhooks.
+//
+// Every aggregator posts all alerts to every Alertmanager, which removes the duplicates. For direct
+// messages, the aggregators share a ledger. The first that sees an alert start or end adds a message
+// to the ledger's outbox. An aggregator claims a receiver before it sends, and removes the message
+// afterwards. A message is therefore repeated only if its sender dies between those steps, or if
+// the ledger's store is unreachable.
+//
+// The URLs of receivers are secrets. No error, log or page contains any part of one.
+package notify
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+const (
+	// sendTimeout bounds one request, like the default of Prometheus for Alertmanagers.
+	sendTimeout = 10 * time.Second
+	// The wait after a failure doubles from minBackoff to maxBackoff. The maximum is the longest
+	// delay of a message after its receiver is back.
+	minBackoff, maxBackoff = 5 * time.Second, time.Minute
+)
+
+// A Notifier implements [alert.Notifier].
+type Notifier struct {
+	alertmanagers []*alertmanager
+	direct        *direct // nil without a file of receivers
+}
+
+// New returns a Notifier for the destinations in cfg. The aggregators of a cluster share store. If
+// it is nil, this aggregator sends all direct messages.
+func New(cfg alert.Config, store register.Store, log *slog.Logger, reg prometheus.Registerer) (*Notifier, error) {
+	outcomes := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
+		Name: "rollcall_notifications_total",
+		Help: "Notifications by the kind of receiver and the outcome: sent, failed, or dropped without another attempt.",
+	}, []string{"kind", "outcome"})
+	dial := new(net.Dialer).DialContext
+	n := &Notifier{}
+	for i, text := range cfg.Alertmanagers {
+		a, err := newAlertmanager(i+1, text, cfg.ExternalURL, dial, outcomes, log)
+		if err != nil {
+			return nil, fmt.Errorf("--alertmanager: entry %d: %w", i+1, err)
+		}
+		n.alertmanagers = append(n.alertmanagers, a)
+	}
+	if err := checkPath(cfg.NotifyFile); err != nil {
+		return nil, err
+	}
+	if cfg.NotifyFile != "" {
+		n.direct = newDirect(cfg, store, dial, outcomes, log)
+	}
+	return n, nil
+}
+
+// Notify implements [alert.Notifier].
+func (n *Notifier) Notify(alerts []alert.Alert) {
+	v := &view{alerts: alerts, at: time.Now()}
+	for _, a := range n.alertmanagers {
+		a.inbox.put(v)
+	}
+	if n.direct != nil {
+		n.direct.inbox.put(v)
+	}
+}
+
+// Run delivers alerts until ctx ends.
+func (n *Notifier) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	for _, a := range n.alertmanagers {
+		wg.Go(func() { a.run(ctx) })
+	}
+	if n.direct != nil {
+		wg.Go(func() { n.direct.run(ctx) })
+	}
+	wg.Wait()
+}
+
+// Alertmanagers returns the URLs to which alerts are posted, without credentials.
+func (n *Notifier) Alertmanagers() []string {
+	var urls []string
+	for _, a := range n.alertmanagers {
+		urls = append(urls, a.public)
+	}
+	return urls
+}
+
+// A Status describes a destination.
+type Status struct {
+	// Name is the kind and position of the destination, such as slack-1 or alertmanager-2. The file
+	// of receivers is named receivers.
+	Name string `json:"name"`
+	// Waiting is the number of direct messages that are not sent yet.
+	Waiting int `json:"waiting"`
+	// Error is the cause of the last failure. It is empty after a success.
+	Error string `json:"error,omitempty"`
+}
+
+// Destinations returns the status of all Alertmanagers and receivers.
+func (n *Notifier) Destinations() []Status {
+	all := []Status{}
+	for _, a := range n.alertmanagers {
+		all = append(all, *a.status.Load())
+	}
+	if n.direct != nil {
+		all = append(all, n.direct.report.Load().destinations...)
+	}
+	return all
+}
+
+// Page returns the debug page /debug/notifications.
+func (n *Notifier) Page() obs.Page {
+	type page struct {
+		obs.Problems `json:"problems"`
+		Destinations []Status `json:"destinations"`
+	}
+	return obs.Page{Name: "notifications", Title: "Alertmanagers and receivers of messages", Data: func() any {
+		p := page{Problems: obs.Problems{}, Destinations: n.Destinations()}
+		for _, s := range p.Destinations {
+			if s.Error != "" {
+				p.Problems = append(p.Problems, s.Name+": "+s.Error)
+			}
+		}
+		if n.direct != nil {
+			p.Problems = append(p.Problems, n.direct.report.Load().problems...)
+		}
+		return p
+	}}
+}
+
+// A view is the firing and recently resolved alerts after an evaluation.
+type view struct {
+	alerts []alert.Alert
+	at     time.Time
+}
+
+// An inbox holds the newest view that has not been received. It has a capacity of one.
+type inbox chan *view
+
+// put replaces the content of the inbox. It never blocks.
+func (in inbox) put(v *view) {
+	for {
+		select {
+		case in <- v:
+			return
+		default:
+		}
+		select {
+		case <-in:
+		default:
+		}
+	}
+}
+
+// backoff returns the wait after a number of consecutive failures, which must be positive.
+func backoff(failures int) time.Duration {
+	return min(minBackoff<<min(failures-1, 10), maxBackoff)
+}

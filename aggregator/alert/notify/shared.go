@@ -1,0 +1,102 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+)
+
+const (
+	// storeTimeout bounds an update of the store, with its retries after conflicts.
+	storeTimeout = 5 * time.Second
+	// maxConflicts bounds those retries. Each conflict means that another aggregator made progress.
+	maxConflicts = 5
+	// aloneAfter is how long the store may fail before an aggregator sends without it. An outage of the
+	// API server is when alerts matter most, so duplicates are better than silence.
+	aloneAfter = time.Minute
+)
+
+// A sharedLedger keeps a ledger in a store, and in memory while the store fails.
+type sharedLedger struct {
+	store register.Store // may be nil
+	log   *slog.Logger
+
+	// content is the ledger after the last update.
+	content []byte
+	// stored is what the store held after the last successful update. It differs from content while
+	// the store fails.
+	stored []byte
+	// err is the store's last error, and failingSince the time of the first in a row.
+	err          error
+	failingSince time.Time
+}
+
+// update applies change to the newest ledger, and stores the result. It may call change several
+// times. It returns nil if the change did not take effect.
+func (s *sharedLedger) update(ctx context.Context, change func(*ledger)) *ledger {
+	if s.store != nil {
+		l, err := s.updateStore(ctx, change)
+		switch {
+		case err == nil:
+			s.err = nil
+			return l
+		case errors.Is(err, register.ErrConflict):
+			return nil
+		case s.err == nil:
+			s.failingSince = time.Now()
+			s.log.Warn("cannot share the state of notifications; messages may be late or repeated", "error", err)
+		}
+		s.err = err
+		if !errors.Is(err, register.ErrNoStore) && time.Since(s.failingSince) < aloneAfter {
+			return nil
+		}
+	}
+	l, content := s.apply(s.content, change)
+	s.content = content
+	return l
+}
+
+func (s *sharedLedger) updateStore(ctx context.Context, change func(*ledger)) (*ledger, error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	for range maxConflicts {
+		stored, version, err := s.store.Load(ctx)
+		if err != nil {
+			return nil, err
+		}
+		// The work done during an outage is kept, unless another aggregator has stored its own.
+		if !bytes.Equal(stored, s.stored) {
+			s.content, s.stored = stored, stored
+		}
+		l, content := s.apply(s.content, change)
+		if !bytes.Equal(content, stored) {
+			err = s.store.Save(ctx, content, version)
+		}
+		if err == nil {
+			s.content, s.stored = content, content
+		}
+		if !errors.Is(err, register.ErrConflict) {
+			return l, err
+		}
+	}
+	return nil, register.ErrConflict
+}
+
+// apply returns the changed ledger and its encoding, which is content if nothing changed.
+func (s *sharedLedger) apply(content []byte, change func(*ledger)) (*ledger, []byte) {
+	l, err := decodeLedger(content)
+	if err != nil {
+		s.log.Warn("the state of notifications is damaged; firing alerts are reported again", "error", err)
+		l, content = newLedger(), nil
+	}
+	before := l.marshal()
+	change(l)
+	if after := l.marshal(); !bytes.Equal(before, after) {
+		content = compress(after)
+	}
+	return l, content
+}

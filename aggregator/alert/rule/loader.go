@@ -2,44 +2,158 @@ package rule
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
 )
 
-// Watchdog is the name of the built-in alert that always fires.
-const Watchdog = "Watchdog"
+// reloadEvery is how often files are read. The kubelet takes up to a minute to update a mounted ConfigMap.
+const reloadEvery = 10 * time.Second
 
 // Config selects the sources of rules.
 type Config struct {
-	Builtin           bool
-	Disabled          []string
-	Paths             []string
-	Objects           bool
+	// Builtin loads the built-in alerts, except those named in Disabled.
+	Builtin  bool
+	Disabled []string
+	// Paths are files and directories.
+	Paths []string
+	// Objects announces that a watch will supply PrometheusRule objects.
+	Objects bool
+	// TrustedNamespaces are those whose objects may see everything.
 	TrustedNamespaces []string
 }
 
-// Validate reports an unknown name in Disabled.
-func (c Config) Validate() error { return nil }
+// Validate reports a name in Disabled that is not that of a built-in alert.
+func (c Config) Validate() error {
+	if len(c.Disabled) == 0 {
+		return nil
+	}
+	known := map[string]bool{}
+	for _, g := range Builtin() {
+		for _, r := range g.Rules {
+			known[r.Alert] = true
+		}
+	}
+	for _, name := range c.Disabled {
+		if !known[name] {
+			return fmt.Errorf("%q is not a built-in alert; these are %v", name, slices.Sorted(maps.Keys(known)))
+		}
+	}
+	return nil
+}
 
-// A Loader holds the current rules of all sources.
-type Loader struct{}
+// A version is the state of one file or object.
+type version struct {
+	// groups are those of the last valid content, and loaded is set if there was any.
+	groups []Group
+	size   size
+	loaded bool
+	// err is the problem of the current content, or nil.
+	err error
+}
+
+// updated returns the version after new content was parsed.
+func (v version) updated(groups []Group, err error) version {
+	if err != nil {
+		v.err = err
+		return v
+	}
+	return version{groups: groups, size: sizeOf(groups), loaded: true}
+}
+
+// A set is what one source contributes.
+type set struct {
+	groups     []Group
+	errors     []Error
+	incomplete bool
+}
+
+func (s *set) add(origin, namespace string, v version) {
+	s.groups = append(s.groups, v.groups...)
+	if v.err != nil {
+		s.errors = append(s.errors, Error{Origin: origin, Namespace: namespace, Stale: v.loaded, Err: v.err})
+	}
+}
+
+// A Loader holds the current rules of all sources. A file or object that becomes invalid keeps its last
+// valid rules, and does not affect the others. A Loader is safe for concurrent use.
+type Loader struct {
+	cfg     Config
+	log     *slog.Logger
+	builtin []Group
+	files   files   // Only Run uses it after NewLoader.
+	objects objects // has its own lock, so that parsing does not block readers
+
+	mu                     sync.Mutex
+	fromFiles, fromObjects set
+}
 
 // NewLoader returns a Loader that has read the files once.
-func NewLoader(cfg Config, log *slog.Logger) *Loader { return &Loader{} }
+func NewLoader(cfg Config, log *slog.Logger) *Loader {
+	l := &Loader{cfg: cfg, log: log, fromObjects: set{incomplete: cfg.Objects}}
+	if cfg.Builtin {
+		for _, g := range Builtin() {
+			if g.Rules = slices.DeleteFunc(g.Rules, func(r Rule) bool { return slices.Contains(cfg.Disabled, r.Alert) }); len(g.Rules) > 0 {
+				l.builtin = append(l.builtin, g)
+			}
+		}
+	}
+	l.publish(&l.fromFiles, l.files.read(cfg.Paths))
+	return l
+}
 
-// Run reloads the files until ctx ends.
-func (l *Loader) Run(ctx context.Context) error { <-ctx.Done(); return nil }
+// Run reloads the files until ctx ends, and then returns nil. It must be called only once.
+func (l *Loader) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(reloadEvery):
+			l.publish(&l.fromFiles, l.files.read(l.cfg.Paths))
+		}
+	}
+}
 
-// Groups returns the current groups.
-func (l *Loader) Groups() []Group { return nil }
+// publish replaces the set of one source, and logs its new errors.
+func (l *Loader) publish(current *set, next set) {
+	l.mu.Lock()
+	before := *current
+	*current = next
+	l.mu.Unlock()
+	logged := map[string]bool{}
+	for _, e := range before.errors {
+		logged[e.Error()] = true
+	}
+	for _, e := range next.errors {
+		if !logged[e.Error()] && e.Origin != objectKind { // The watch logs its own failures.
+			l.log.Warn("rules failed to load", "origin", e.Origin, "err", e.Err, "keeps_earlier_version", e.Stale)
+		}
+	}
+}
 
-// Errors returns what failed to load.
-func (l *Loader) Errors() []Error { return nil }
+// Groups returns the built-in groups, then those of files, then those of objects.
+func (l *Loader) Groups() []Group {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Concat(l.builtin, l.fromFiles.groups, l.fromObjects.groups)
+}
 
-// Complete reports whether Groups has the rules of all sources.
-func (l *Loader) Complete() bool { return true }
+// Errors returns what currently fails to load.
+func (l *Loader) Errors() []Error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Concat(l.fromFiles.errors, l.fromObjects.errors)
+}
 
-// Parse returns the groups of a file.
-func Parse(origin string, content []byte) ([]Group, error) { return nil, nil }
-
-// Builtin returns the built-in groups.
-func Builtin() []Group { return nil }
+// Complete reports whether all files have been loaded once, and the objects have been listed. Until
+// then, a rule that Groups lacks may still exist, so its alerts must not be resolved. Call it before Groups.
+//
+// An invalid object does not count, because any tenant could keep the result false.
+func (l *Loader) Complete() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.fromFiles.incomplete && !l.fromObjects.incomplete
+}

@@ -1,0 +1,28 @@
+package rule
+
+import _ "embed"
+
+// Watchdog is the name of the built-in alert that always fires. Its severity is none.
+const Watchdog = "Watchdog"
+
+//go:embed builtin.yaml
+var builtinFile []byte
+
+// lastHour is the query of a link to the hour before an evaluation.
+const lastHour = `?start={{ ((now | toTime).Add (toDuration -3600)).Unix }}&end={{ (now | toTime).Unix }}`
+
+// Builtin returns the built-in groups, which the caller owns. Each alert has the label severity, and the
+// annotations summary, description, action and link. The link is empty without an external URL.
+func Builtin() []Group {
+	groups, err := Parse(string(FromBuiltin), builtinFile)
+	if err != nil {
+		panic(err) // The file is embedded, and tests parse it.
+	}
+	for i := range groups {
+		groups[i].Source = FromBuiltin
+		for _, r := range groups[i].Rules {
+			r.Annotations["link"] = `{{ with $externalURL }}{{ reReplaceAll "/+$" "" . }}/#` + r.Annotations["link"] + lastHour + `{{ end }}`
+		}
+	}
+	return groups
+}

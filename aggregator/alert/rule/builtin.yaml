@@ -1,0 +1,489 @@
+# The built-in alerts. A link is a path of the page, to which builtin.go adds the address and the time.
+#
+# - Compare with a number directly on a selector, a function or an aggregation, so that only the offenders are returned.
+# - Read kube_* series of pods only at the present, which needs no request to a node. These alerts have no label node,
+#   because that join would read a series for each pod.
+# - Keep the label node on alerts from samples, so that they keep their state while that node is missing.
+# - Aggregate away the labels that can change while an alert fires, such as uid and reason.
+groups:
+- name: pods
+  rules:
+  # One restart matches for 90 s, which is less than "for". The kubelet ends its back-off after a run of 10 minutes.
+  - alert: ContainerCrashLooping
+    expr: |
+      max by (namespace, pod, container) (
+        kube_pod_container_status_restarts_total >= 3
+        or kube_pod_init_container_status_restarts_total >= 3
+      )
+      and on (namespace, pod, container) (
+        kube_pod_container_status_waiting_reason{reason="CrashLoopBackOff"}
+        or kube_pod_container_status_terminated_reason
+        or kube_pod_container_status_last_terminated_timestamp > time() - 90
+        or kube_pod_init_container_status_waiting_reason{reason="CrashLoopBackOff"}
+        or kube_pod_init_container_status_terminated_reason{reason!="Completed"}
+        or kube_pod_init_container_status_last_terminated_timestamp > time() - 90
+      )
+      unless on (namespace, pod) (kube_pod_status_phase{phase=~"Succeeded|Failed"} == 1 or kube_pod_deletion_timestamp)
+    for: 2m
+    keep_firing_for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: A container keeps exiting.
+      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} keeps exiting, and has been restarted {{ $value }} times.
+      action: Read the log of its last run with kubectl logs --previous. If a rollout preceded the restarts, undo it.
+      link: &pod /pod/{{ $labels.namespace }}/{{ $labels.pod }}
+
+  # The window covers the longest back-off and the longest run of a crash loop.
+  - alert: ContainerOOMKilled
+    expr: |
+      group by (namespace, pod, container) (
+        (
+          kube_pod_container_status_last_terminated_reason{reason="OOMKilled"}
+          and on (namespace, pod, container) kube_pod_container_status_last_terminated_timestamp > time() - 900
+        ) or (
+          kube_pod_init_container_status_last_terminated_reason{reason="OOMKilled"}
+          and on (namespace, pod, container) kube_pod_init_container_status_last_terminated_timestamp > time() - 900
+        ) or (
+          kube_pod_container_status_terminated_reason{reason="OOMKilled"}
+          and on (namespace, pod) kube_pod_completion_time > time() - 900
+        )
+      )
+    labels: {severity: warning}
+    annotations:
+      summary: A container was killed for lack of memory in the last 15 minutes.
+      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} was killed for lack of memory.
+      action: Look at its memory before the kill. Steady growth suggests a leak. Otherwise, raise its memory limit.
+      link: *pod
+
+  - alert: ContainerCannotStart
+    expr: |
+      group by (namespace, pod, container) (
+        kube_pod_container_status_waiting_reason{reason=~".*Image.*|CreateContainer.*|RegistryUnavailable|SignatureValidationFailed"}
+        or kube_pod_init_container_status_waiting_reason{reason=~".*Image.*|CreateContainer.*|RegistryUnavailable|SignatureValidationFailed"}
+      )
+      unless on (namespace, pod) kube_pod_deletion_timestamp
+    for: 5m
+    keep_firing_for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: The kubelet cannot pull an image or create a container.
+      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} cannot be created.
+      action: Read the pod's events. Check the name of the image, the pull secret, and the ConfigMaps and Secrets that the container uses.
+      link: *pod
+
+  # Other alerts report an init container that fails.
+  - alert: PodStuckStarting
+    expr: |
+      group by (namespace, pod) (kube_pod_container_status_waiting_reason{reason=~"ContainerCreating|PodInitializing"})
+      unless on (namespace, pod) (
+        kube_pod_init_container_status_waiting_reason{reason!="PodInitializing"}
+        or kube_pod_init_container_status_restarts_total >= 3
+        or kube_pod_status_phase{phase=~"Succeeded|Failed"} == 1
+        or kube_pod_deletion_timestamp
+      )
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: A pod has a node, but does not start.
+      description: The containers of pod {{ $labels.namespace }}/{{ $labels.pod }} have not started for 30 minutes.
+      action: Read the pod's events for a volume that cannot be mounted or a network that cannot be set up, and the logs of its init containers.
+      link: *pod
+
+  # One alert per namespace, because a full cluster or a lost node affects many pods.
+  - alert: PodsUnschedulable
+    expr: |
+      count by (namespace) (
+        kube_pod_status_unscheduled_time < time() - 600
+        unless on (namespace, pod) (kube_pod_status_reason{reason="SchedulingGated"} or kube_pod_deletion_timestamp)
+      )
+    for: 2m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Pods have waited more than 10 minutes for a node.
+      description: The scheduler finds no node for {{ $value }} of the pods in namespace {{ $labels.namespace }}.
+      action: Read the scheduler's message in their events. Add nodes, or correct the pods' requests, affinities, tolerations or volume claims.
+      link: &namespace /ns/{{ $labels.namespace }}
+
+  # A second has ten scheduler periods. Dividing by the container's own periods would read a series for each container.
+  - alert: ContainerCPUThrottled
+    expr: |
+      sum by (namespace, pod, container, node) (rate(container_cpu_cfs_throttled_periods_total{container!=""}[5m])) > 5
+    for: 15m
+    keep_firing_for: 10m
+    labels: {severity: info}
+    annotations:
+      summary: A container reaches its CPU limit more than half of the time.
+      description: The CPU limit stops container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} {{ printf "%.1f" $value }} times a second.
+      action: If it is too slow, raise or remove its CPU limit, or add replicas.
+      link: *pod
+
+- name: workloads
+  rules:
+  - alert: DeploymentRolloutStuck
+    expr: |
+      max by (namespace, deployment) (
+        kube_deployment_status_condition{condition="Progressing", status="false", reason="ProgressDeadlineExceeded"} == 1
+      )
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: The rollout of a Deployment has passed its progress deadline.
+      description: The rollout of Deployment {{ $labels.namespace }}/{{ $labels.deployment }} makes no progress.
+      action: Find out why the new pods are not ready, or go back with kubectl rollout undo.
+      link: &deployment /workload/{{ $labels.namespace }}/Deployment/{{ $labels.deployment }}
+
+  - alert: DeploymentReplicasMissing
+    expr: |
+      max by (namespace, deployment) (kube_deployment_status_replicas_available)
+      / max by (namespace, deployment) (kube_deployment_spec_replicas) < 0.9
+      unless on (namespace, deployment)
+      kube_deployment_status_condition{condition="Progressing", reason=~"NewReplicaSetCreated|FoundNewReplicaSet|ReplicaSetUpdated|ProgressDeadlineExceeded"} == 1
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A Deployment lacks more than a tenth of its pods, outside a rollout.
+      description: Only {{ humanizePercentage $value }} of the pods of Deployment {{ $labels.namespace }}/{{ $labels.deployment }} are available.
+      action: Check the readiness of its pods. If pods do not exist, read the events of its ReplicaSet.
+      link: *deployment
+
+  # A rollout that a partition or OnDelete holds back has all its pods ready.
+  - alert: StatefulSetRolloutStuck
+    expr: |
+      max by (namespace, statefulset) (kube_statefulset_replicas)
+      - max by (namespace, statefulset) (kube_statefulset_status_replicas_ready) > 0
+      and max by (namespace, statefulset) (changes(kube_statefulset_status_replicas_updated[5m])) == 0
+      and on (namespace, statefulset) (kube_statefulset_status_update_revision unless kube_statefulset_status_current_revision)
+    for: 10m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The rollout of a StatefulSet waits for a pod that is not ready.
+      description: The rollout of StatefulSet {{ $labels.namespace }}/{{ $labels.statefulset }} makes no progress, and it lacks {{ $value }} of its pods.
+      action: Find out why the newest pod is not ready. After you correct the template, delete that pod so that it is replaced.
+      link: &statefulset /workload/{{ $labels.namespace }}/StatefulSet/{{ $labels.statefulset }}
+
+  - alert: StatefulSetReplicasMissing
+    expr: |
+      max by (namespace, statefulset) (kube_statefulset_replicas)
+      - max by (namespace, statefulset) (kube_statefulset_status_replicas_ready) > 0
+      and max by (namespace, statefulset) (changes(kube_statefulset_status_replicas_updated[5m])) == 0
+      and on (namespace, statefulset) (kube_statefulset_status_update_revision and kube_statefulset_status_current_revision)
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A StatefulSet lacks ready pods, outside a rollout.
+      description: StatefulSet {{ $labels.namespace }}/{{ $labels.statefulset }} lacks {{ $value }} of its pods.
+      action: Check its pods and their volumes. A pod on a dead node is replaced only after you delete that Node.
+      link: *statefulset
+
+  # Each node that is new or not ready explains one unavailable pod.
+  - alert: DaemonSetRolloutStuck
+    expr: |
+      max by (namespace, daemonset) (kube_daemonset_status_number_unavailable)
+      > scalar(count(kube_node_status_condition{condition="Ready", status="true"} == 0 or on (node) kube_node_created > time() - 600) or vector(0))
+      and on (namespace, daemonset) kube_daemonset_status_updated_number_scheduled < kube_daemonset_status_desired_number_scheduled
+      and max by (namespace, daemonset) (changes(kube_daemonset_status_updated_number_scheduled[5m])) == 0
+    for: 10m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The rollout of a DaemonSet waits for pods that are not available.
+      description: The rollout of DaemonSet {{ $labels.namespace }}/{{ $labels.daemonset }} makes no progress, and it lacks {{ $value }} of its pods.
+      action: Find out why the new pods are not ready, or go back with kubectl rollout undo.
+      link: &daemonset /workload/{{ $labels.namespace }}/DaemonSet/{{ $labels.daemonset }}
+
+  - alert: DaemonSetPodsMissing
+    expr: |
+      max by (namespace, daemonset) (kube_daemonset_status_number_unavailable)
+      > scalar(count(kube_node_status_condition{condition="Ready", status="true"} == 0 or on (node) kube_node_created > time() - 600) or vector(0))
+      and on (namespace, daemonset) kube_daemonset_status_updated_number_scheduled >= kube_daemonset_status_desired_number_scheduled
+    for: 15m
+    keep_firing_for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A DaemonSet lacks pods on nodes that are ready.
+      description: DaemonSet {{ $labels.namespace }}/{{ $labels.daemonset }} lacks {{ $value }} of its pods.
+      action: Check the pods that are not ready, and whether their nodes have room for them.
+      link: *daemonset
+
+  - alert: JobFailed
+    expr: |
+      max by (namespace, job_name) (kube_job_failed{condition="true"} == 1)
+      unless on (namespace, job_name) kube_job_owner{owner_kind="CronJob"}
+    labels: {severity: warning}
+    annotations:
+      summary: A Job that belongs to no CronJob has failed.
+      description: Job {{ $labels.namespace }}/{{ $labels.job_name }} has failed, and is not retried.
+      action: Read the logs of its pods. The alert ends when you delete the Job.
+      link: /workload/{{ $labels.namespace }}/Job/{{ $labels.job_name }}
+
+  - alert: CronJobFailing
+    expr: |
+      max by (namespace, cronjob) (
+        label_replace(kube_job_owner{owner_kind="CronJob"}, "cronjob", "$1", "owner_name", "(.+)")
+        * on (namespace, job_name) group_left ()
+        (kube_job_created and on (namespace, job_name) kube_job_failed{condition="true"} == 1)
+      )
+      >= max by (namespace, cronjob) (kube_cronjob_status_last_successful_time or kube_cronjob_created)
+      unless on (namespace, cronjob) kube_cronjob_spec_suspend == 1
+    keep_firing_for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: A Job of a CronJob has failed, and none has succeeded since.
+      description: CronJob {{ $labels.namespace }}/{{ $labels.cronjob }} has not succeeded since its run of {{ humanizeTimestamp $value }} failed.
+      action: Read the logs of the failed Job's pods. The alert ends when a run succeeds, or when you suspend the CronJob.
+      link: /workload/{{ $labels.namespace }}/CronJob/{{ $labels.cronjob }}
+
+  - alert: AutoscalerAtMaximum
+    expr: |
+      max by (namespace, horizontalpodautoscaler) (
+        kube_horizontalpodautoscaler_status_desired_replicas
+        >= (kube_horizontalpodautoscaler_spec_max_replicas > kube_horizontalpodautoscaler_spec_min_replicas)
+      )
+      and on (namespace, horizontalpodautoscaler)
+      kube_horizontalpodautoscaler_status_condition{condition="ScalingLimited", status="true"} == 1
+    for: 15m
+    keep_firing_for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: An autoscaler needs more pods than its maximum allows.
+      description: HorizontalPodAutoscaler {{ $labels.namespace }}/{{ $labels.horizontalpodautoscaler }} needs more than its maximum of {{ $value }} pods.
+      action: If the load is expected, raise maxReplicas.
+      link: *namespace
+
+  # Quotas on the number of other objects are often used up on purpose.
+  - alert: QuotaAlmostUsed
+    expr: |
+      max by (namespace, resourcequota, resource) (kube_resourcequota{type="used", resource=~".*(cpu|memory|storage|pods)"})
+      / (max by (namespace, resourcequota, resource) (kube_resourcequota{type="hard", resource=~".*(cpu|memory|storage|pods)"}) > 0)
+      >= 0.95
+    for: 15m
+    keep_firing_for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A namespace uses 95 % of its quota of CPU, memory, storage or pods.
+      description: Namespace {{ $labels.namespace }} uses {{ humanizePercentage $value }} of {{ $labels.resource }} in quota {{ $labels.resourcequota }}.
+      action: Raise the quota, or lower the usage. At the quota, rollouts and autoscalers cannot create pods.
+      link: *namespace
+
+- name: nodes
+  rules:
+  # A new node reports false while it starts. The status is unknown if the kubelet has stopped reporting.
+  - alert: NodeNotReady
+    expr: |
+      max by (node) (
+        kube_node_status_condition{condition="Ready", status="unknown"} == 1
+        or (kube_node_status_condition{condition="Ready", status="false"} == 1 unless on (node) kube_node_created > time() - 600)
+      )
+      unless on (node) (
+        kube_node_spec_unschedulable == 1
+        or kube_node_spec_taint{key=~"ToBeDeletedByClusterAutoscaler|karpenter.sh/disrupted"}
+        or kube_node_deletion_timestamp
+      )
+    for: 2m
+    keep_firing_for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: A node is not ready, and is neither cordoned nor being removed.
+      description: Node {{ $labels.node }} is not ready.
+      action: Look at its last minutes, and check the machine, its network and its kubelet. If it will not return, delete the Node.
+      link: &node /node/{{ $labels.node }}
+
+  - alert: NodeUnderPressure
+    expr: |
+      max by (node, condition) (kube_node_status_condition{condition=~"MemoryPressure|DiskPressure|PIDPressure", status="true"} == 1)
+    for: 2m
+    keep_firing_for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A node is short of memory, disk space or process IDs, and may evict pods.
+      description: Node {{ $labels.node }} reports {{ $labels.condition }}.
+      action: Find the pods that use the most, and give them limits or move them.
+      link: *node
+
+  - alert: NodeMemorySaturated
+    expr: |
+      max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes) < 0.05
+    for: 15m
+    keep_firing_for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Less than 5 % of a node's memory is available.
+      description: Only {{ humanizePercentage $value }} of the memory of node {{ $labels.node }} is available.
+      action: Find the pods that use more than they request, and raise their requests so that the scheduler spreads them.
+      link: *node
+
+  - alert: NodeCPUSaturated
+    expr: |
+      sum by (node) (rate(node_cpu_usage_seconds_total[5m])) / max by (node) (machine_cpu_cores) > 0.95
+    for: 30m
+    keep_firing_for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A node uses more than 95 % of its CPU.
+      description: Node {{ $labels.node }} uses {{ humanizePercentage $value }} of its cores.
+      action: Find the pods that use more than they request, and raise their requests or add nodes.
+      link: *node
+
+  # Kubelets rotate a certificate by 90 % of its lifetime, so one that lasts 20 days or more never gets this old.
+  - alert: KubeletCertificateExpiring
+    expr: |
+      min by (node) (kubelet_certificate_manager_client_ttl_seconds) < 172800
+      or min by (node) (kubelet_certificate_manager_server_ttl_seconds) < 172800
+    for: 15m
+    labels: {severity: critical}
+    annotations:
+      summary: A certificate of a kubelet expires within two days.
+      description: A certificate of the kubelet on node {{ $labels.node }} expires in {{ humanizeDuration $value }}.
+      action: Look for pending requests with kubectl get csr, and for errors of the rotation in the kubelet's log.
+      link: *node
+
+- name: storage
+  rules:
+  - alert: VolumeAlmostFull
+    expr: |
+      max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_available_bytes)
+      / max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_capacity_bytes) < 0.05
+      unless on (namespace, persistentvolumeclaim)
+      min by (namespace, persistentvolumeclaim) (kube_pod_spec_volumes_persistentvolumeclaims_readonly) == 1
+    for: 5m
+    keep_firing_for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Less than 5 % of a writable volume is available.
+      description: Only {{ humanizePercentage $value }} of volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is available.
+      action: &growVolume Delete data, or raise the storage request of the claim.
+      link: *namespace
+
+  - alert: VolumeAlmostOutOfInodes
+    expr: |
+      max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes_free)
+      / max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes) < 0.05
+      unless on (namespace, persistentvolumeclaim)
+      min by (namespace, persistentvolumeclaim) (kube_pod_spec_volumes_persistentvolumeclaims_readonly) == 1
+    for: 5m
+    keep_firing_for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Less than 5 % of a writable volume's inodes are free.
+      description: Only {{ humanizePercentage $value }} of the inodes of volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} are free.
+      action: &moreInodes Delete small files, or raise the storage request of the claim.
+      link: *namespace
+
+  # The matcher leaves out images, which are always full, and file systems in memory. By default, kubelets evict pods at 10 %.
+  - alert: NodeDiskAlmostFull
+    expr: |
+      max by (node, mountpoint) (node_filesystem_avail_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
+      / max by (node, mountpoint) (node_filesystem_size_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.1
+    for: 5m
+    keep_firing_for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Less than 10 % of a node's file system is available.
+      description: Only {{ humanizePercentage $value }} of {{ $labels.mountpoint }} on node {{ $labels.node }} is available.
+      action: &growDisk Find the pods with large logs or ephemeral storage, remove unused images, or enlarge the disk.
+      link: *node
+
+  - alert: NodeDiskAlmostOutOfInodes
+    expr: |
+      max by (node, mountpoint) (node_filesystem_files_free{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
+      / max by (node, mountpoint) (node_filesystem_files{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.05
+    for: 5m
+    keep_firing_for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Less than 5 % of the inodes of a node's file system are free.
+      description: Only {{ humanizePercentage $value }} of the inodes of {{ $labels.mountpoint }} on node {{ $labels.node }} are free.
+      action: &findFiles Find the directory with the most files with du --inodes, and remove unused images.
+      link: *node
+
+# These rules read the most, and what they report changes slowly.
+- name: trends
+  interval: 5m
+  rules:
+  # Usage and limit are joined in the aggregator. Leaving out small containers makes that cheaper.
+  - alert: ContainerNearMemoryLimit
+    expr: |
+      (max by (namespace, pod, container, node) (container_memory_working_set_bytes{container!=""}) > 100e6)
+      / (max by (namespace, pod, container, node) (kube_pod_container_resource_limits{resource="memory"}) > 100e6)
+      > 0.95
+    for: 15m
+    keep_firing_for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: A container uses more than 100 MB, and more than 95 % of its memory limit.
+      description: Container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} uses {{ humanizePercentage $value }} of its memory limit.
+      action: Raise the limit before the container is killed, or find out why its memory grows.
+      link: *pod
+
+  # "for" is twice the window, so that a single large write, such as the first load of a new volume, does not fire.
+  - alert: VolumeFillingUp
+    expr: |
+      max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_available_bytes)
+      / max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_capacity_bytes) < 0.4
+      and max by (namespace, persistentvolumeclaim, node) (predict_linear(kubelet_volume_stats_available_bytes[30m], 43200)) < 0
+    for: 1h
+    keep_firing_for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: A volume will be full within 12 hours at its current rate.
+      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is filling up, and {{ humanizePercentage $value }} of it is available.
+      action: *growVolume
+      link: *namespace
+
+  - alert: VolumeRunningOutOfInodes
+    expr: |
+      max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes_free)
+      / max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes) < 0.4
+      and max by (namespace, persistentvolumeclaim, node) (predict_linear(kubelet_volume_stats_inodes_free[30m], 43200)) < 0
+    for: 1h
+    keep_firing_for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: A volume will have no free inodes within 12 hours at its current rate.
+      description: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is running out of inodes, and {{ humanizePercentage $value }} of them are free.
+      action: *moreInodes
+      link: *namespace
+
+  # By default, kubelets let images accumulate until 15 % of the disk is left.
+  - alert: NodeDiskFillingUp
+    expr: |
+      max by (node, mountpoint) (node_filesystem_avail_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
+      / max by (node, mountpoint) (node_filesystem_size_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.25
+      and max by (node, mountpoint) (predict_linear(node_filesystem_avail_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}[30m], 21600)) < 0
+    for: 1h
+    keep_firing_for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: A node's file system will be full within 6 hours at its current rate.
+      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} is filling up, and {{ humanizePercentage $value }} of it is available.
+      action: *growDisk
+      link: *node
+
+  - alert: NodeDiskRunningOutOfInodes
+    expr: |
+      max by (node, mountpoint) (node_filesystem_files_free{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
+      / max by (node, mountpoint) (node_filesystem_files{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.25
+      and max by (node, mountpoint) (predict_linear(node_filesystem_files_free{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}[30m], 21600)) < 0
+    for: 1h
+    keep_firing_for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: A node's file system will have no free inodes within 6 hours at its current rate.
+      description: File system {{ $labels.mountpoint }} on node {{ $labels.node }} is running out of inodes, and {{ humanizePercentage $value }} of them are free.
+      action: *findFiles
+      link: *node
+
+- name: rollcall
+  rules:
+  - alert: Watchdog
+    expr: vector(1)
+    labels: {severity: none}
+    annotations:
+      summary: This alert always fires, and is sent only to Alertmanager.
+      description: Rollcall evaluates its rules and sends their alerts.
+      action: In Alertmanager, route it to a service that notifies you when it stops arriving.
+      link: /

@@ -1,0 +1,131 @@
+package rule
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// An Object is a PrometheusRule.
+type Object struct {
+	Namespace, Name string
+	Created         time.Time
+	// Spec is JSON.
+	Spec []byte
+}
+
+func (o Object) origin() string { return objectKind + "/" + o.Namespace + "/" + o.Name }
+
+// objects holds what the watch has reported.
+type objects struct {
+	mu       sync.Mutex
+	byOrigin map[string]*object // nil until the first list
+	failure  error              // of the watch
+}
+
+type object struct {
+	origin, namespace string
+	created           time.Time
+	version
+}
+
+// Trusts reports whether the objects of a namespace may see everything.
+func (l *Loader) Trusts(namespace string) bool {
+	return slices.Contains(l.cfg.TrustedNamespaces, namespace)
+}
+
+// ReplaceObjects replaces all objects. It must be called before SetObject.
+func (l *Loader) ReplaceObjects(list []Object) {
+	l.changeObjects(func(all *objects) {
+		next := make(map[string]*object, len(list))
+		for _, o := range list {
+			next[o.origin()] = l.parseObject(o, all.byOrigin[o.origin()])
+		}
+		all.byOrigin = next
+	})
+}
+
+// SetObject adds or updates an object.
+func (l *Loader) SetObject(o Object) {
+	l.changeObjects(func(all *objects) { all.byOrigin[o.origin()] = l.parseObject(o, all.byOrigin[o.origin()]) })
+}
+
+// DeleteObject removes an object.
+func (l *Loader) DeleteObject(o Object) {
+	l.changeObjects(func(all *objects) { delete(all.byOrigin, o.origin()) })
+}
+
+// SetWatchError records why the objects may be missing or outdated, or nil if they are current.
+func (l *Loader) SetWatchError(err error) {
+	l.changeObjects(func(all *objects) { all.failure = err })
+}
+
+func (l *Loader) changeObjects(change func(*objects)) {
+	l.objects.mu.Lock()
+	defer l.objects.mu.Unlock()
+	change(&l.objects)
+	l.publish(&l.fromObjects, l.admitObjects())
+}
+
+// scopeOf returns the Namespace of a namespace's groups, and their limit.
+func (l *Loader) scopeOf(namespace string) (string, size) {
+	if l.Trusts(namespace) {
+		return "", trustedLimit()
+	}
+	return namespace, tenantLimit()
+}
+
+// parseObject returns the state of an object. before is its previous state, or nil.
+func (l *Loader) parseObject(o Object, before *object) *object {
+	next := &object{origin: o.origin(), namespace: o.Namespace, created: o.Created}
+	if before != nil && before.created.Equal(o.Created) {
+		next.version = before.version
+	}
+	scope, limit := l.scopeOf(o.Namespace)
+	groups, err := parseSpec(next.origin, o.Spec, limit)
+	for i := range groups {
+		groups[i].Namespace = scope
+	}
+	next.version = next.updated(groups, err)
+	return next
+}
+
+// admitObjects returns the objects that are within the limits. Older objects take precedence, so that
+// a new one displaces none, and all aggregators choose the same.
+//
+// An object beyond a limit is admitted once there is room. For that, a namespace's limit applies a
+// second time to the objects that wait. The rules of any others are discarded.
+func (l *Loader) admitObjects() set {
+	result := set{incomplete: l.objects.byOrigin == nil}
+	result.add(objectKind, "", version{loaded: !result.incomplete, err: l.objects.failure})
+	oldestFirst := slices.SortedFunc(maps.Values(l.objects.byOrigin), func(a, b *object) int {
+		return cmp.Or(a.created.Compare(b.created), cmp.Compare(a.origin, b.origin))
+	})
+	var tenants size
+	used, waiting := map[string]size{}, map[string]size{}
+	for _, o := range oldestFirst {
+		scope, limit := l.scopeOf(o.namespace)
+		var err error
+		switch {
+		case used[o.namespace].plus(o.size).exceeds(limit):
+			err = fmt.Errorf("the objects of this namespace exceed the limit of %v", limit)
+		case scope != "" && tenants.plus(o.size).exceeds(totalLimit()):
+			err = fmt.Errorf("the objects of all untrusted namespaces exceed the limit of %v", totalLimit())
+		default:
+			if used[o.namespace] = used[o.namespace].plus(o.size); scope != "" {
+				tenants = tenants.plus(o.size)
+			}
+			result.add(o.origin, scope, o.version)
+			continue
+		}
+		if waiting[o.namespace] = waiting[o.namespace].plus(o.size); waiting[o.namespace].exceeds(limit) {
+			err = fmt.Errorf("%w; make room, and then create this object again", err)
+			o.version = version{err: err}
+		}
+		result.add(o.origin, scope, version{err: err})
+	}
+	return result
+}

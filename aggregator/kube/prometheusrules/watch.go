@@ -1,0 +1,91 @@
+// Package prometheusrules watches the PrometheusRule objects of the Prometheus operator. Their
+// definition need not be installed, and may be added or removed at any time.
+package prometheusrules
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+)
+
+// pageSize is the number of objects in one list request. It is small, because one may have a megabyte.
+const pageSize = 20
+
+// Watch keeps the loader's objects current until ctx ends. It passes on those of the served and the
+// trusted namespaces. If served is empty, all are served.
+func Watch(ctx context.Context, client dynamic.Interface, served []string, into *rule.Loader, metrics *watcher.Metrics, log *slog.Logger) {
+	resource := schema.GroupVersionResource{Group: "monitoring.coreos.com", Version: "v1", Resource: "prometheusrules"}
+	s := store{loader: into, served: served}
+	w := watcher.New(resource.Resource, func() string { return "changes to their rules are not loaded" }, log, metrics)
+	w.Notify(s.report)
+	watcher.Run(ctx, w, watcher.Source[*unstructured.UnstructuredList]{
+		Client: client.Resource(resource), PageSize: pageSize, Optional: true,
+		Check: func(page *unstructured.UnstructuredList, _ bool, err error) error {
+			if err == nil && page.GetResourceVersion() == "" { // An empty list would resolve all alerts.
+				return errors.New("the list is not the API server's: it has no resource version")
+			}
+			return err
+		},
+	}, s)
+}
+
+// A store implements [watcher.Store]. The item of an object that is not served is nil.
+type store struct {
+	loader *rule.Loader
+	served []string
+}
+
+// report receives a failure of the watch, or nil if it works.
+func (s store) report(failed *watcher.Failure) {
+	switch {
+	case failed == nil:
+		s.loader.SetWatchError(nil)
+	case apierrors.IsNotFound(failed.Err): // Without the definition, there are no objects.
+		s.loader.ReplaceObjects(nil)
+		s.loader.SetWatchError(nil)
+	default:
+		s.loader.SetWatchError(fmt.Errorf("%s: %w.%s", failed.Verb, failed.Err, failed.Hint("prometheusrules.monitoring.coreos.com")))
+	}
+}
+
+func (s store) Convert(u *unstructured.Unstructured) (*rule.Object, error) {
+	namespace := u.GetNamespace()
+	if namespace == "" || len(s.served) > 0 && !slices.Contains(s.served, namespace) && !s.loader.Trusts(namespace) {
+		return nil, nil // Rules without a namespace would see everything.
+	}
+	spec, err := json.Marshal(u.Object["spec"])
+	return &rule.Object{Namespace: namespace, Name: u.GetName(), Created: u.GetCreationTimestamp().Time, Spec: spec}, err
+}
+
+func (s store) Set(o *rule.Object) {
+	if o != nil {
+		s.loader.SetObject(*o)
+	}
+}
+
+func (s store) Delete(o *rule.Object) {
+	if o != nil {
+		s.loader.DeleteObject(*o)
+	}
+}
+
+func (s store) Replace(items []*rule.Object) {
+	var list []rule.Object
+	for _, o := range items {
+		if o != nil {
+			list = append(list, *o)
+		}
+	}
+	s.loader.ReplaceObjects(list)
+}

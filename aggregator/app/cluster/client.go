@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -17,6 +18,7 @@ import (
 type client struct {
 	kubernetes.Interface
 	services *apiregistration.ApiregistrationV1Client
+	custom   *dynamic.DynamicClient
 
 	clock clock
 }
@@ -66,6 +68,9 @@ func newClient(kubeconfig, version string) (*client, error) {
 		return nil, err
 	}
 	if c.Interface, err = kubernetes.NewForConfigAndClient(cfg, shared); err != nil {
+		return nil, err
+	}
+	if c.custom, err = dynamic.NewForConfigAndClient(cfg, shared); err != nil {
 		return nil, err
 	}
 	c.services, err = apiregistration.NewForConfigAndClient(cfg, shared)

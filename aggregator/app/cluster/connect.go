@@ -7,6 +7,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"iter"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
@@ -16,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/prometheusrules"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/registerstore"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
@@ -39,15 +41,23 @@ type connection struct {
 func (c *Config) Connect(env app.Env) (app.Connection, error) {
 	watches := watcher.NewMetrics(env.Registry)
 	watchNodes := env.Config.Expected == app.FromKubernetes
-	if !c.authority && !watchNodes && !c.servesPort() {
+	if !c.authority && !watchNodes && !c.servesPort() && !env.Config.Alerts.Rules.Objects {
 		return app.Connection{}, nil
 	}
 	kube, err := newClient(c.kubeconfig, env.Version)
 	if err != nil {
+		if env.Config.Alerts.Rules.Objects {
+			err = fmt.Errorf("--alert-prometheus-rules needs an API server: %w", err)
+		}
 		return app.Connection{}, err
 	}
 	conn := &connection{flags: c, env: env, kube: kube, watches: watches}
 	result := app.Connection{Services: conn.services}
+	if env.Rules != nil {
+		configMaps := kube.CoreV1().ConfigMaps(c.namespace)
+		result.AlertStates = registerstore.NewState(configMaps, registerstore.Alerts)
+		result.Notifications = registerstore.NewState(configMaps, registerstore.Notifications)
+	}
 	if c.authority {
 		var names []string
 		if c.servesPort() {
@@ -98,6 +108,11 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 	}
 	if c.nodes != nil {
 		s.Work = append(s.Work, c.nodes.Run, c.objects.Run)
+	}
+	if c.env.Rules != nil && c.env.Config.Alerts.Rules.Objects {
+		s.Work = append(s.Work, func(ctx context.Context) {
+			prometheusrules.Watch(ctx, c.kube.custom, c.env.Config.Namespaces, c.env.Rules, c.watches, c.env.Log)
+		})
 	}
 	if c.pods != nil {
 		s.Work = append(s.Work, c.pods.Run)

@@ -53,7 +53,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 	}
 	conn := &connection{flags: c, env: env, kube: kube, watches: watches}
 	result := app.Connection{Services: conn.services}
-	if env.Rules != nil {
+	if env.Rules != nil && c.namespace != "" {
 		configMaps := kube.CoreV1().ConfigMaps(c.namespace)
 		result.AlertStates = registerstore.NewState(configMaps, registerstore.Alerts)
 		result.Notifications = registerstore.NewState(configMaps, registerstore.Notifications)

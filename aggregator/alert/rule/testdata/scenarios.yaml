@@ -1,0 +1,282 @@
+# Each scenario runs all built-in alerts for 180 minutes, and lists every period in which one fires.
+# Series have one sample a minute, in the notation of promtool. Minute 0 is the Unix time 60000.
+# $c stands for the labels of a container, $p of its pod, $v of a volume and $fs of a file system.
+- name: a crash loop fires once, although the container runs for 8 minutes in between
+  series: |
+    kube_pod_container_status_restarts_total{$c} 0 3 4 5x9 6x12 7x160
+    kube_pod_container_status_waiting_reason{$c, reason="CrashLoopBackOff"} _ 1x6 _x8 1x4
+    kube_pod_container_status_last_terminated_timestamp{$c} _ 60050x14 60950x165
+  fires: ['ContainerCrashLooping{container="app", namespace="shop", pod="web"} 3-32']
+- name: a crash loop whose status stays terminated during the back-off
+  series: |
+    kube_pod_container_status_restarts_total{$c} 4x9
+    kube_pod_container_status_terminated_reason{$c, reason="Error"} 1x2 _x3 1x3
+    kube_pod_container_status_terminated_reason{$c, reason="OOMKilled"} _x3 1x2
+  fires: ['ContainerCrashLooping{container="app", namespace="shop", pod="web"} 2-20']
+- name: a crash loop of an init container is one alert
+  series: |
+    kube_pod_init_container_status_restarts_total{$c} 3+1x59
+    kube_pod_init_container_status_waiting_reason{$c, reason="CrashLoopBackOff"} 1x59
+    kube_pod_container_status_waiting_reason{$p, container="main", reason="PodInitializing"} 1x59
+  fires: ['ContainerCrashLooping{container="app", namespace="shop", pod="web"} 2-70']
+- name: a container restarts three times while its database starts, and once more later
+  series: |
+    kube_pod_container_status_restarts_total{$c} 2 3x59 4x119
+    kube_pod_container_status_waiting_reason{$c, reason="CrashLoopBackOff"} 1
+    kube_pod_container_status_last_terminated_timestamp{$c} 59990x60 63660x119
+- name: a Job succeeded after restarts
+  series: |
+    kube_pod_container_status_restarts_total{$c} 4x180
+    kube_pod_container_status_terminated_reason{$c, reason="Completed"} 1x180
+    kube_pod_status_phase{$p, phase="Succeeded"} 1x180
+    kube_pod_completion_time{$p} 60000x180
+    kube_job_failed{namespace="shop", job_name="load", condition="true"} 0x180
+    kube_job_failed{namespace="shop", job_name="load", condition="false"} 1x180
+
+- name: an OOM kill is one alert before and after the restart
+  series: |
+    kube_pod_container_status_terminated_reason{$c, reason="OOMKilled"} _x5 1
+    kube_pod_completion_time{$p} _x5 60290
+    kube_pod_container_status_last_terminated_reason{$c, reason="OOMKilled"} _x6 1x174
+    kube_pod_container_status_last_terminated_timestamp{$c} _x6 60290x174
+  fires: ['ContainerOOMKilled{container="app", namespace="shop", pod="web"} 5-20']
+- name: an OOM kill of a sidecar
+  series: |
+    kube_pod_init_container_status_last_terminated_reason{$c, reason="OOMKilled"} 1x180
+    kube_pod_init_container_status_last_terminated_timestamp{$c} 60000x180
+  fires: ['ContainerOOMKilled{container="app", namespace="shop", pod="web"} 0-15']
+- name: an old OOM kill
+  series: |
+    kube_pod_container_status_last_terminated_reason{$c, reason="OOMKilled"} 1x180
+    kube_pod_container_status_last_terminated_timestamp{$c} 50000x180
+
+- name: an image cannot be pulled, for changing reasons
+  series: |
+    kube_pod_container_status_waiting_reason{$c, reason="ErrImagePull"} 1 _x6 1
+    kube_pod_container_status_waiting_reason{$c, reason="ImagePullBackOff"} _ 1x5 _ 1x51
+  fires: ['ContainerCannotStart{container="app", namespace="shop", pod="web"} 5-62']
+- name: a pull fails briefly, and then takes long
+  series: |
+    kube_pod_container_status_waiting_reason{$c, reason="ImagePullBackOff"} 1x2
+    kube_pod_container_status_waiting_reason{$c, reason="ContainerCreating"} _x3 1x15
+- name: a volume cannot be mounted
+  series: |
+    kube_pod_container_status_waiting_reason{$c, reason="ContainerCreating"} 1x59
+  fires: ['PodStuckStarting{namespace="shop", pod="web"} 30-60']
+- name: two pods find no node
+  series: |
+    kube_pod_status_unscheduled_time{$p} 60000x59
+    kube_pod_status_unscheduled_time{namespace="shop", pod="db"} 60000x29
+  fires: ['PodsUnschedulable{namespace="shop"} 13-65']
+- name: one pod waits for a new node, and another at a gate
+  series: |
+    kube_pod_status_unscheduled_time{namespace="shop", pod="db"} 60000x8
+    kube_pod_status_unscheduled_time{$p} 60000x180
+    kube_pod_status_reason{$p, reason="SchedulingGated"} 1x180
+
+- name: a container is throttled in 8 of 10 periods, and another in 2
+  series: |
+    container_cpu_cfs_throttled_periods_total{$c, node="n1"} 0+480x180
+    container_cpu_cfs_throttled_periods_total{$p, node="n1"} 0+480x180
+    container_cpu_cfs_throttled_periods_total{$p, container="proxy", node="n1"} 0+120x180
+  fires: ['ContainerCPUThrottled{container="app", namespace="shop", node="n1", pod="web"} 19-']
+- name: one container is near its memory limit, and another is not
+  series: |
+    container_memory_working_set_bytes{$c, node="n1"} 990e6x59 500e6x120
+    container_memory_working_set_bytes{$p, container="proxy", node="n1"} 900e6x180
+    kube_pod_container_resource_limits{$c, node="n1", resource="memory"} 1e9x180
+    kube_pod_container_resource_limits{$p, container="proxy", node="n1", resource="memory"} 1e9x180
+  fires: ['ContainerNearMemoryLimit{container="app", namespace="shop", node="n1", pod="web"} 15-75']
+
+- name: a stuck rollout of a Deployment is one alert
+  series: |
+    kube_deployment_spec_replicas{namespace="shop", deployment="web"} 4x180
+    kube_deployment_status_replicas_available{namespace="shop", deployment="web"} 3x59 4x120
+    kube_deployment_status_condition{namespace="shop", deployment="web", condition="Progressing", status="true", reason="ReplicaSetUpdated"} 1x9
+    kube_deployment_status_condition{namespace="shop", deployment="web", condition="Progressing", status="false", reason="ProgressDeadlineExceeded"} _x10 1x49
+  fires: ['DeploymentRolloutStuck{deployment="web", namespace="shop"} 11-60']
+- name: a long rollout, a scale-up, and a Deployment without replicas
+  series: |
+    kube_deployment_spec_replicas{namespace="shop", deployment="web"} 4x99 20x80
+    kube_deployment_status_replicas_available{namespace="shop", deployment="web"} 3x59 4x39 4+2x8 20x71
+    kube_deployment_status_condition{namespace="shop", deployment="web", condition="Progressing", status="true", reason="ReplicaSetUpdated"} 1x59
+    kube_deployment_spec_replicas{namespace="shop", deployment="off"} 0x180
+    kube_deployment_status_replicas_available{namespace="shop", deployment="off"} 0x180
+- name: a Deployment lacks a pod
+  series: |
+    kube_deployment_spec_replicas{namespace="shop", deployment="web"} 2x180
+    kube_deployment_status_replicas_available{namespace="shop", deployment="web"} 1x29 2 1x28 2x120
+    kube_deployment_status_condition{namespace="shop", deployment="web", condition="Progressing", status="true", reason="NewReplicaSetAvailable"} 1x180
+  fires: ['DeploymentReplicasMissing{deployment="web", namespace="shop"} 15-65']
+
+- name: a stuck rollout of a StatefulSet
+  series: |
+    kube_statefulset_replicas{namespace="shop", statefulset="db"} 3x180
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 2x59 3x120
+    kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 0 1x179
+    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
+    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} 1x180
+  fires: ['StatefulSetRolloutStuck{namespace="shop", statefulset="db"} 15-65']
+- name: a slow rollout of a StatefulSet ends at its partition
+  series: |
+    kube_statefulset_replicas{namespace="shop", statefulset="db"} 9x180
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 8x39 9x140
+    kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 1x9 2x9 3x9 4x150
+    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
+    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} 1x180
+- name: a StatefulSet starts its pods in turn, and later loses one
+  series: |
+    kube_statefulset_replicas{namespace="shop", statefulset="db"} 4x180
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 0x9 1x9 2x9 3x9 4x59 3x80
+    kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 1x9 2x9 3x9 4x150
+    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
+    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="a"} 1x180
+  fires: ['StatefulSetReplicasMissing{namespace="shop", statefulset="db"} 115-']
+
+- name: a rollout of a DaemonSet progresses for 40 minutes, and then stops
+  series: |
+    kube_daemonset_status_desired_number_scheduled{namespace="shop", daemonset="log"} 50x180
+    kube_daemonset_status_updated_number_scheduled{namespace="shop", daemonset="log"} 0+1x40 40x139
+    kube_daemonset_status_number_unavailable{namespace="shop", daemonset="log"} 1x180
+  fires: ['DaemonSetRolloutStuck{daemonset="log", namespace="shop"} 54-']
+- name: a DaemonSet lacks a pod
+  series: |
+    kube_daemonset_status_desired_number_scheduled{namespace="shop", daemonset="log"} 3x180
+    kube_daemonset_status_updated_number_scheduled{namespace="shop", daemonset="log"} 3x180
+    kube_daemonset_status_number_unavailable{namespace="shop", daemonset="log"} 1x59 0x120
+  fires: ['DaemonSetPodsMissing{daemonset="log", namespace="shop"} 15-70']
+- name: nodes are added one after another
+  series: |
+    kube_node_created{node="n1"} 60000x180
+    kube_node_created{node="n2"} _x9 60540x171
+    kube_node_status_condition{node="n1", condition="Ready", status="false"} 1x4 0x175
+    kube_daemonset_status_desired_number_scheduled{namespace="shop", daemonset="log"} 3x180
+    kube_daemonset_status_updated_number_scheduled{namespace="shop", daemonset="log"} 3x180
+    kube_daemonset_status_number_unavailable{namespace="shop", daemonset="log"} 1x17 0x162
+
+- name: a Job fails
+  series: |
+    kube_job_failed{namespace="shop", job_name="load", condition="true"} _x5 1x54
+    kube_job_owner{namespace="shop", job_name="load"} 1x59
+  fires: ['JobFailed{job_name="load", namespace="shop"} 5-60']
+- name: two runs of a CronJob fail, and the third succeeds
+  series: |
+    kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
+    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} _x60 63600x120
+    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x180
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x180
+    kube_job_failed{namespace="shop", job_name="report-1", condition="true"} _x5 1x175
+    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} _x30 1x150
+    kube_job_created{namespace="shop", job_name="report-2"} _x30 61800x150
+    kube_job_failed{namespace="shop", job_name="report-2", condition="true"} _x35 1x145
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 5-62']
+- name: an autoscaler is limited by its minimum, then content at its maximum, then limited by it
+  series: |
+    kube_horizontalpodautoscaler_spec_min_replicas{namespace="shop", horizontalpodautoscaler="web"} 2x180
+    kube_horizontalpodautoscaler_spec_max_replicas{namespace="shop", horizontalpodautoscaler="web"} 9x180
+    kube_horizontalpodautoscaler_status_desired_replicas{namespace="shop", horizontalpodautoscaler="web"} 2x59 9x120
+    kube_horizontalpodautoscaler_status_condition{namespace="shop", horizontalpodautoscaler="web", condition="ScalingLimited", status="true"} 1x59 0x59 1x60
+  fires: ['AutoscalerAtMaximum{horizontalpodautoscaler="web", namespace="shop"} 135-']
+- name: quotas that are used up, zero, and for other objects
+  series: |
+    kube_resourcequota{namespace="shop", resourcequota="q", resource="requests.cpu", type="hard"} 10x180
+    kube_resourcequota{namespace="shop", resourcequota="q", resource="requests.cpu", type="used"} 9x59 10x120
+    kube_resourcequota{namespace="shop", resourcequota="q", resource="requests.storage", type="hard"} 0x180
+    kube_resourcequota{namespace="shop", resourcequota="q", resource="requests.storage", type="used"} 1x180
+    kube_resourcequota{namespace="shop", resourcequota="q", resource="services.loadbalancers", type="hard"} 1x180
+    kube_resourcequota{namespace="shop", resourcequota="q", resource="services.loadbalancers", type="used"} 1x180
+  fires: ['QuotaAlmostUsed{namespace="shop", resource="requests.cpu", resourcequota="q"} 75-']
+
+- name: a dead node is one alert
+  series: |
+    kube_node_created{node="n1"} 59900x180
+    kube_node_status_condition{node="n1", condition="Ready", status="true"} 0x59 1x120
+    kube_node_status_condition{node="n1", condition="Ready", status="unknown"} 1x57 0x122
+    kube_node_status_condition{node="n1", condition="Ready", status="false"} 0x57 1x1 0x120
+    kube_node_status_condition{node="n1", condition="MemoryPressure", status="unknown"} 1x57
+    up{node="n1", job="kubelet", metrics_path="/metrics"} 0x59 1x120
+    kube_pod_container_status_waiting_reason{$c, reason="ContainerCreating"} 1x59
+    kube_pod_deletion_timestamp{$p} _x5 60300x54
+    kube_deployment_spec_replicas{namespace="shop", deployment="web"} 2x180
+    kube_deployment_status_replicas_available{namespace="shop", deployment="web"} 1x6 2x173
+    kube_daemonset_status_desired_number_scheduled{namespace="shop", daemonset="log"} 3x180
+    kube_daemonset_status_updated_number_scheduled{namespace="shop", daemonset="log"} 3x180
+    kube_daemonset_status_number_unavailable{namespace="shop", daemonset="log"} 1x60 0x119
+  fires: ['NodeNotReady{node="n1"} 2-62']
+- name: one node is drained and rebooted, and an autoscaler removes another
+  series: |
+    kube_node_spec_unschedulable{node="n1"} 1x29 0x150
+    kube_node_status_condition{node="n1", condition="Ready", status="unknown"} 0x4 1x14 0x160
+    kube_node_spec_taint{node="n2", key="ToBeDeletedByClusterAutoscaler"} 1x19
+    kube_node_status_condition{node="n2", condition="Ready", status="unknown"} 0x4 1x14
+- name: disk pressure comes and goes
+  series: |
+    kube_node_status_condition{node="n1", condition="DiskPressure", status="true"} 1x4 0x4 1x4 0x165
+    kube_node_status_condition{node="n1", condition="MemoryPressure", status="true"} 0x180
+    kube_node_status_condition{node="n1", condition="MemoryPressure", status="false"} 1x180
+  fires: ['NodeUnderPressure{condition="DiskPressure", node="n1"} 2-25']
+- name: one node is saturated, and another is busy
+  series: |
+    node_memory_MemTotal_bytes{node="n1"} 100x180
+    node_memory_MemAvailable_bytes{node="n1"} 3x180
+    machine_cpu_cores{node="n1"} 4x180
+    node_cpu_usage_seconds_total{node="n1"} 0+238x180
+    node_memory_MemTotal_bytes{node="n2"} 100x180
+    node_memory_MemAvailable_bytes{node="n2"} 10x180
+    machine_cpu_cores{node="n2"} 4x180
+    node_cpu_usage_seconds_total{node="n2"} 0+215x180
+  fires: ['NodeCPUSaturated{node="n1"} 35-', 'NodeMemorySaturated{node="n1"} 15-']
+- name: one certificate expires, and the others do not
+  series: |
+    kubelet_certificate_manager_client_ttl_seconds{node="n1"} 3e6x180
+    kubelet_certificate_manager_server_ttl_seconds{node="n1"} 86400-60x180
+    kubelet_certificate_manager_server_ttl_seconds{node="n2"} Inf Inf
+    kubelet_certificate_manager_client_ttl_seconds{node="n2"} 3e6x180
+  fires: ['KubeletCertificateExpiring{node="n1"} 15-']
+
+- name: a volume fills steadily
+  series: |
+    kubelet_volume_stats_capacity_bytes{$v} 1000x180
+    kubelet_volume_stats_available_bytes{$v} 300-2x149 2x30
+    kubelet_volume_stats_inodes{$v} 1000x180
+    kubelet_volume_stats_inodes_free{$v} 300-2x149 2x30
+    kube_pod_spec_volumes_persistentvolumeclaims_readonly{$p, persistentvolumeclaim="data"} 0x180
+  fires:
+  - 'VolumeAlmostFull{namespace="shop", node="n1", persistentvolumeclaim="data"} 131-'
+  - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 131-'
+  - 'VolumeFillingUp{namespace="shop", node="n1", persistentvolumeclaim="data"} 65-'
+  - 'VolumeRunningOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 65-'
+- name: a new volume is loaded in 20 minutes
+  series: |
+    kubelet_volume_stats_capacity_bytes{$v} 1000x180
+    kubelet_volume_stats_available_bytes{$v} 1000-40x20 200x159
+    kubelet_volume_stats_inodes{$v} 1000x180
+    kubelet_volume_stats_inodes_free{$v} 1000-40x20 200x159
+- name: a full volume is read-only, and has no inodes
+  series: |
+    kubelet_volume_stats_capacity_bytes{$v} 1000x180
+    kubelet_volume_stats_available_bytes{$v} 0x180
+    kubelet_volume_stats_inodes{$v} 0x180
+    kubelet_volume_stats_inodes_free{$v} 0x180
+    kube_pod_spec_volumes_persistentvolumeclaims_readonly{$p, persistentvolumeclaim="data"} 1x180
+- name: a node's disk fills steadily
+  series: |
+    node_filesystem_size_bytes{$fs} 1000x180
+    node_filesystem_avail_bytes{$fs} 200-1x180
+    node_filesystem_files{$fs} 1000x180
+    node_filesystem_files_free{$fs} 200-1x180
+  fires:
+  - 'NodeDiskAlmostFull{mountpoint="/", node="n1"} 106-'
+  - 'NodeDiskAlmostOutOfInodes{mountpoint="/", node="n1"} 156-'
+  - 'NodeDiskFillingUp{mountpoint="/", node="n1"} 65-'
+  - 'NodeDiskRunningOutOfInodes{mountpoint="/", node="n1"} 65-'
+- name: a node pulls images, and has a full snap
+  series: |
+    node_filesystem_size_bytes{$fs} 1000x180
+    node_filesystem_avail_bytes{$fs} 900-70x10 200x169
+    node_filesystem_files{$fs} 1000x180
+    node_filesystem_files_free{$fs} 900-70x10 200x169
+    node_filesystem_size_bytes{node="n1", mountpoint="/snap/core", fstype="squashfs"} 1000x180
+    node_filesystem_avail_bytes{node="n1", mountpoint="/snap/core", fstype="squashfs"} 0x180
+    node_filesystem_files{node="n1", mountpoint="/snap/core", fstype="squashfs"} 1000x180
+    node_filesystem_files_free{node="n1", mountpoint="/snap/core", fstype="squashfs"} 0x180

@@ -1,6 +1,7 @@
 # The built-in alerts. A link is a path of the page, to which builtin.go adds the address and the time.
 #
 # - Compare with a number directly on a selector, a function or an aggregation, so that only the offenders are returned.
+#   Put the rare condition on the left of "and" and "unless": the right side is then read only for its results.
 # - Read kube_* series of pods only at the present, which needs no request to a node. These alerts have no label node,
 #   because that join would read a series for each pod.
 # - Keep the label node on alerts from samples, so that they keep their state while that node is missing.
@@ -38,13 +39,13 @@ groups:
     expr: |
       group by (namespace, pod, container) (
         (
-          kube_pod_container_status_last_terminated_reason{reason="OOMKilled"}
+          kube_pod_container_status_last_terminated_reason{reason="OOMKilled"} == 1
           and on (namespace, pod, container) kube_pod_container_status_last_terminated_timestamp > time() - 900
         ) or (
-          kube_pod_init_container_status_last_terminated_reason{reason="OOMKilled"}
+          kube_pod_init_container_status_last_terminated_reason{reason="OOMKilled"} == 1
           and on (namespace, pod, container) kube_pod_init_container_status_last_terminated_timestamp > time() - 900
         ) or (
-          kube_pod_container_status_terminated_reason{reason="OOMKilled"}
+          kube_pod_container_status_terminated_reason{reason="OOMKilled"} == 1
           and on (namespace, pod) kube_pod_completion_time > time() - 900
         )
       )
@@ -74,7 +75,7 @@ groups:
   # Other alerts report an init container that fails.
   - alert: PodStuckStarting
     expr: |
-      group by (namespace, pod) (kube_pod_container_status_waiting_reason{reason=~"ContainerCreating|PodInitializing"})
+      group by (namespace, pod) (kube_pod_container_status_waiting_reason{reason=~"ContainerCreating|PodInitializing"} == 1)
       unless on (namespace, pod) (
         kube_pod_init_container_status_waiting_reason{reason!="PodInitializing"}
         or kube_pod_init_container_status_restarts_total >= 3
@@ -479,6 +480,77 @@ groups:
 
 - name: rollcall
   rules:
+  # NodeNotReady reports the other nodes without samples.
+  - alert: RollcallNodesMissing
+    expr: |
+      count(
+        up{job="kubelet", metrics_path="/metrics"} == 0
+        and on (node) kube_node_status_condition{condition="Ready", status="true"} == 1
+        unless on (node) kube_node_created > time() - 600
+      )
+    for: 10m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Nodes are ready, but Rollcall has no samples of them.
+      description: Rollcall has no samples of {{ $value }} of the ready nodes. Alerts about their usage can neither start nor end.
+      action: Check the agents on the missing nodes. The line at the top of the page names them, and the cause.
+      link: /
+
+  - alert: RollcallHistoryLost
+    expr: count(rollcall_history_lost_seconds > 300)
+    for: 10m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: More than 5 minutes of a node's last hour are lost.
+      description: No agent has the recent history of {{ $value }} of the nodes.
+      action: Check on the aggregator's debug pages that each node has a copy, and that the agents have enough disk space.
+      link: /
+
+  - alert: RollcallSinkFailing
+    expr: max by (sink) (rollcall_sink_failing) == 1
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A sink does not accept samples.
+      description: Rollcall cannot write to the sink {{ $labels.sink }}.
+      action: Read the error in the aggregator's log. Repair the sink while the nodes still have the samples to backfill.
+      link: /
+
+  - alert: RollcallRulesFailing
+    expr: max(rollcall_rules_failing) > 0
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: Rules cannot be evaluated.
+      description: The evaluation of {{ $value }} of the rules fails. Their alerts can neither start nor end.
+      action: Read the errors with kubectl rollcall alerts --rules.
+      link: /
+
+  - alert: RollcallRulesNotLoaded
+    expr: max(rollcall_rule_sources_failing) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: Rule files or PrometheusRule objects cannot be loaded.
+      description: Rollcall cannot load {{ $value }} of the sources of rules. It uses their last valid version until it restarts.
+      action: Read the errors with kubectl rollcall alerts --rules.
+      link: /
+
+  - alert: RollcallNotificationsFailing
+    expr: max by (receiver) (rollcall_notifications_failing) == 1
+    for: 10m
+    keep_firing_for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: A receiver or an Alertmanager does not accept notifications.
+      description: Rollcall cannot send notifications to {{ $labels.receiver }}.
+      action: Read the error in the aggregator's log, and check the URL and the network policies.
+      link: /
+
   - alert: Watchdog
     expr: vector(1)
     labels: {severity: none}

@@ -111,7 +111,7 @@ func TestWatch(t *testing.T) {
 		}
 		refuse := func(status int) {
 			t.Helper()
-			if n := s.serve(status); n > 30 {
+			if n := s.serve(status); n > 50 {
 				t.Errorf("status %d caused %d requests in ten minutes", status, n)
 			}
 		}

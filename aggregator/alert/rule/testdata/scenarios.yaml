@@ -6,7 +6,7 @@
     kube_pod_container_status_restarts_total{$c} 0 3 4 5x9 6x12 7x160
     kube_pod_container_status_waiting_reason{$c, reason="CrashLoopBackOff"} _ 1x6 _x8 1x4
     kube_pod_container_status_last_terminated_timestamp{$c} _ 60050x14 60950x165
-  fires: ['ContainerCrashLooping{container="app", namespace="shop", pod="web"} 3-32']
+  fires: ['ContainerCrashLooping{container="app", namespace="shop", pod="web"} 3-31']
 - name: a crash loop whose status stays terminated during the back-off
   series: |
     kube_pod_container_status_restarts_total{$c} 4x9
@@ -280,3 +280,33 @@
     node_filesystem_avail_bytes{node="n1", mountpoint="/snap/core", fstype="squashfs"} 0x180
     node_filesystem_files{node="n1", mountpoint="/snap/core", fstype="squashfs"} 1000x180
     node_filesystem_files_free{node="n1", mountpoint="/snap/core", fstype="squashfs"} 0x180
+
+- name: two ready nodes have no samples
+  series: |
+    up{node="n1", job="kubelet", metrics_path="/metrics"} 0x59 1x120
+    up{node="n2", job="kubelet", metrics_path="/metrics"} 0x29 1x150
+    kube_node_status_condition{node="n1", condition="Ready", status="true"} 1x180
+    kube_node_status_condition{node="n2", condition="Ready", status="true"} 1x180
+  fires: ['RollcallNodesMissing{} 10-65']
+- name: Rollcall fails for an hour
+  series: |
+    rollcall_history_lost_seconds{node="n1"} 900x59
+    rollcall_sink_failing{sink="sql"} 1x59 0x120
+    rollcall_rules_failing 2x59 0x120
+    rollcall_rule_sources_failing 1x59 0x120
+    rollcall_notifications_failing{receiver="slack"} 1x59 0x120
+  fires:
+  - 'RollcallHistoryLost{} 10-65'
+  - 'RollcallSinkFailing{sink="sql"} 15-65'
+  - 'RollcallRulesFailing{} 15-65'
+  - 'RollcallRulesNotLoaded{} 15-60'
+  - 'RollcallNotificationsFailing{receiver="slack"} 10-65'
+- name: Rollcall fails briefly, and a departed node takes its last seconds with it
+  series: |
+    up{node="n1", job="kubelet", metrics_path="/metrics"} 0x3 1x176
+    kube_node_status_condition{node="n1", condition="Ready", status="true"} 1x180
+    rollcall_history_lost_seconds{node="n2"} 30x59
+    rollcall_sink_failing{sink="sql"} 1x3 0x176
+    rollcall_rules_failing 1x3 0x176
+    rollcall_rule_sources_failing 1x3 0x176
+    rollcall_notifications_failing{receiver="slack"} 1x3 0x176

@@ -10,6 +10,8 @@
 // chooses the agents that serve each target: its own, the holder of a copy, or several. If one fails,
 // the fan-out runs again with the next choice. The newest values never come from a copy.
 //
+// The queries of a batch share one request to each node; see [RunBatch].
+//
 // A query of states reads the change logs of objects. It goes only to the nodes for which it needs
 // samples, or changes that are no longer in memory.
 package fleet
@@ -97,11 +99,14 @@ type Fleet struct {
 	// [agents.Client.Via]. Without them, only the expected nodes are queried, each at its own agent.
 	Inventory Inventory
 	Via       func(agents.Route) Agents
+	// Bundles lets the queries of a batch share requests. It may be nil, and needs Via.
+	Bundles Bundles
 	// Direct may be nil.
 	Direct Direct
 
 	lastIndexGaps atomic.Pointer[indexGapCache]
 	revision      revision
+	batchShares   batchShares
 }
 
 // Scoped is the fleet as one port serves it. Each query is limited to the scope of its request.

@@ -61,13 +61,21 @@ type attemptFunc func(ctx context.Context, i int, via Agents, take func(bytes in
 // and repeats until each is delivered or has no source left. It fails only if the query is not admitted.
 // release returns the bytes of the responses to the budget, and must be called.
 func (f *Fleet) run(ctx context.Context, share admission, all []nodeQuery, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
-	q, err := share.Begin(ctx, len(all), timeout)
-	if err != nil {
-		return nil, err
-	}
 	pending := make([]int, len(all))
 	for i := range pending {
 		pending[i] = i
+	}
+	if m := memberOf(ctx); m != nil && len(all) > 0 {
+		return f.runInBatch(ctx, m, all, pending, attempt)
+	}
+	return f.runPending(ctx, share, all, pending, timeout, attempt)
+}
+
+// runPending is like [Fleet.run] for some of the nodes. It overwrites pending.
+func (f *Fleet) runPending(ctx context.Context, share admission, all []nodeQuery, pending []int, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
+	q, err := share.Begin(ctx, len(pending), timeout)
+	if err != nil {
+		return nil, err
 	}
 	for {
 		order, own := chooseAll(all, pending)
@@ -79,7 +87,7 @@ func (f *Fleet) run(ctx context.Context, share admission, all []nodeQuery, timeo
 			to[j] = all[i].addressee()
 		}
 		results := q.DoWithCopies(ctx, to, own, func(ctx context.Context, j int, take func(int) bool) error {
-			return f.try(ctx, order[j], &all[order[j]], attempt, take)
+			return f.try(ctx, order[j], &all[order[j]], nil, attempt, take)
 		})
 		pending = nil
 		for j, i := range order {
@@ -129,12 +137,13 @@ func (r *nodeQuery) addressee() string {
 func (r *nodeQuery) fromCopy() bool { return r.addressee() != r.node }
 
 // try makes one attempt. A response that overturns the choice of sources is no failure of its agent.
-func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFunc, take func(int) bool) error {
+// part may be nil.
+func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part, attempt attemptFunc, take func(int) bool) error {
 	if f.Via == nil {
 		return attempt(ctx, i, f.Agents, take)
 	}
 	held := 0
-	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Check: r.check}), func(bytes int) bool { held += bytes; return take(bytes) })
+	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Check: r.check, Part: part}), func(bytes int) bool { held += bytes; return take(bytes) })
 	if r.corrected {
 		take(-held)
 		return nil

@@ -27,7 +27,7 @@ import (
 
 // Capabilities are the optional parts of the peer API that [Handler] serves. An agent
 // announces them in the roster.
-const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch
+const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch | roster.CanBundle
 
 // A History provides the stored samples of one node. It must be safe for concurrent use.
 type History interface {
@@ -114,6 +114,7 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(p, w, r) })
 		}
 	}
+	mux.HandleFunc("POST "+wire.BundlePath, p.bundle)
 	mux.HandleFunc("GET "+wire.DebugPath, func(w http.ResponseWriter, r *http.Request) {
 		page := r.Clone(r.Context())
 		page.URL.Path = "/debug/" + strings.TrimPrefix(r.URL.Path, wire.DebugPath)
@@ -123,7 +124,7 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 	return mux
 }
 
-// InProcess is like [Handler], but has no metrics and no debug pages, and takes little memory.
+// InProcess is like [Handler], but has no metrics, no bundles and no debug pages, and takes little memory.
 func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 	p := newServer(cfg, r, log)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -205,7 +206,7 @@ func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(
 
 // reject responds to an invalid query.
 func (p *server) reject(w http.ResponseWriter, err error) {
-	if p.responses != nil {
+	if p.responses != nil && !isPart(w) {
 		p.responses.WithLabelValues("invalid").Inc()
 	}
 	http.Error(w, err.Error(), http.StatusBadRequest)
@@ -214,7 +215,7 @@ func (p *server) reject(w http.ResponseWriter, err error) {
 // respond writes a response of frames. operation writes those between the header and the end. It
 // reports whether the requested object is known, and why the response is incomplete.
 func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(*wire.Writer) (known bool, err error)) {
-	began := time.Now()
+	began, counted := time.Now(), !isPart(w)
 	w.Header().Set("Content-Type", wire.ContentType)
 	if s.readers != nil {
 		w = impatient{w}
@@ -234,6 +235,13 @@ func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, oper
 		known, failed := s.run(r.Context(), out, func() (bool, error) { return operation(out) })
 		result = p.end(r.Context(), out, known, failed)
 	}
+	if counted {
+		p.count(result, began)
+	}
+}
+
+// count adds a response to the metrics.
+func (p *server) count(result string, began time.Time) {
 	if p.responses != nil {
 		p.responses.WithLabelValues(result).Inc()
 		p.seconds.Observe(time.Since(began).Seconds())

@@ -188,7 +188,7 @@ func (e *queryCache[Q]) of(values func(Q) url.Values, queries ...Q) string {
 // A request is a call of one node's peer API.
 type request struct {
 	path, rawQuery string
-	body           []byte // JSON; nil for GET
+	body           []byte // nil for GET
 	// limit is the maximum size of the response in bytes. hint is appended to the error if
 	// the response is larger.
 	limit   int64
@@ -215,7 +215,9 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	defer func() { _ = resp.Body.Close() }()
 	body := &limitedBody{r: resp.Body, request: q, left: q.limit}
 	in, err := read(node, resp, body, each)
-	c.dialer.metrics.received.Add(float64(q.limit - body.left))
+	if c.route.Part == nil {
+		c.dialer.metrics.received.Add(float64(q.limit - body.left))
+	}
 	if in != nil && c.route.Check != nil {
 		if stored, ok := in.Header.PeriodSet(); ok {
 			if err := c.route.Check(to.Node, stored); err != nil {

@@ -31,6 +31,8 @@ type Route struct {
 	// its data is used. If Check returns an error, the operation fails with it. Released agents
 	// list no periods.
 	Check func(agent string, stored period.Set) error
+	// Part, if not nil, takes the place of the agent. The route must have the node's own agent only.
+	Part *Part
 }
 
 // Via returns a client whose Select, Aggregate, Sum, States and Series read a node's history along r. The
@@ -65,7 +67,7 @@ func (c *Client) selectJoined(ctx context.Context, node string, q model.Query, r
 		if part.From, part.To = max(q.From, piece.From), min(q.To, piece.To-1); part.From > part.To {
 			continue
 		}
-		one := c.Via(Route{c.route.Pieces[i : i+1], c.route.Check})
+		one := c.Via(Route{Pieces: c.route.Pieces[i : i+1], Check: c.route.Check})
 		reply, err := one.selectFrom(ctx, node, part, joinedBudgets*c.budget, reserve)
 		if err != nil {
 			return query.Reply{Node: node}, err

@@ -143,7 +143,7 @@ func (c *Client) seriesLocally(ctx context.Context, node string, r *eval.Request
 		if slices.ContainsFunc(pieces[:i], func(p Piece) bool { return p.Agent == piece.Agent }) {
 			continue
 		}
-		part, points, err := c.Via(Route{pieces[i : i+1], c.route.Check}).fetchSeries(ctx, node, &input, joinedBudgets*c.budget, reserve)
+		part, points, err := c.Via(Route{Pieces: pieces[i : i+1], Check: c.route.Check}).fetchSeries(ctx, node, &input, joinedBudgets*c.budget, reserve)
 		if err != nil {
 			return reply, nil, err
 		}

@@ -140,7 +140,7 @@ func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query
 			reply.Outdated = true
 			continue
 		}
-		log, err := c.Via(Route{[]Piece{{holder, q.Period}}, c.route.Check}).fetchLog(ctx, node, q.Filter, reserve)
+		log, err := c.Via(Route{Pieces: []Piece{{holder, q.Period}}, Check: c.route.Check}).fetchLog(ctx, node, q.Filter, reserve)
 		if err != nil {
 			return reply, nil, err
 		}

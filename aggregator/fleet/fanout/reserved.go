@@ -3,6 +3,8 @@ package fanout
 import (
 	"context"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 )
 
 // reservedFull is the number of concurrent queries to all nodes in a [Reserved]. One can
@@ -25,8 +27,9 @@ func (f *Fanout) Reserve() *Reserved {
 // r. It may also use half of the bytes that are set aside for queries to few nodes.
 func (r *Reserved) Begin(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
 	f := r.fanout
-	if nodes <= fewNodes {
-		return f.newQuery(timeout), nil
+	q := f.newQuery(timeout)
+	if q.account = budget.AccountOf(ctx); nodes <= fewNodes {
+		return q, nil
 	}
-	return f.begin(ctx, f.newQuery(timeout), r.admission, f.processBudget-f.processBudget/reservePart/2, nodes, timeout)
+	return f.begin(ctx, q, r.admission, f.processBudget-f.processBudget/reservePart/2, nodes, timeout)
 }

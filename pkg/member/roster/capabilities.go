@@ -31,6 +31,8 @@ const (
 	// CanServeSeries means that the agent runs operations on labelled series (package eval), including
 	// those of its copies. Its own sources may all be off.
 	CanServeSeries
+	// CanBundle means that the agent serves several queries of any kind in one request (wire.BundlePath).
+	CanBundle
 )
 
 // Has reports whether c includes every capability in want.

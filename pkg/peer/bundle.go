@@ -1,0 +1,103 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
+)
+
+const (
+	// partTimeout limits one query of a bundle. Progress is reported only between queries, and the
+	// aggregator waits a second for it.
+	partTimeout = 500 * time.Millisecond
+	// bundleTimeout is the time after which no further query of a bundle starts.
+	bundleTimeout = 5 * time.Second
+)
+
+// bundle serves [wire.BundlePath]. It runs one query at a time, so a bundle needs no more memory than
+// its largest query.
+func (p *server) bundle(w http.ResponseWriter, r *http.Request) {
+	var parts []wire.Part
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, wire.MaxBundle))
+	if err == nil {
+		parts, err = wire.ParseBundle(body)
+	}
+	if err != nil {
+		p.reject(w, fmt.Errorf("invalid bundle: %w", err))
+		return
+	}
+	began, result := time.Now(), "broken"
+	defer func() { p.count(result, began) }()
+	w.Header().Set("Content-Type", wire.ContentType)
+	out, err := wire.NewWriter(w, &wire.Header{Node: p.cfg.Node})
+	if err != nil {
+		return
+	}
+	out.EnableProgress()
+	left, buffer := wire.MaxBundle, &partResponse{header: http.Header{}}
+	for _, part := range parts {
+		var response []byte
+		if time.Since(began) < bundleTimeout {
+			response = p.servePart(r.Context(), part, buffer, min(left, wire.MaxPart))
+		}
+		if left -= len(response); out.Group(response) != nil || r.Context().Err() != nil {
+			return
+		}
+		out.Progress()
+	}
+	if out.End(true, nil) == nil {
+		result = "ok"
+	}
+}
+
+// servePart returns the response to a query, or nil if it fails or has more than limit bytes. The result
+// is valid until w is used again.
+func (p *server) servePart(ctx context.Context, part wire.Part, w *partResponse, limit int) []byte {
+	r := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: part.Path, RawQuery: part.RawQuery}, Body: io.NopCloser(strings.NewReader(part.Body))}
+	if part.Body != "" {
+		r.Method = http.MethodPost
+	}
+	pattern := r.Method + " " + part.Path
+	if !p.cfg.serves(pattern) || part.Path == states.UpdatePath {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	defer cancel()
+	w.body, w.limit, w.failed = w.body[:0], limit, false
+	if routes[pattern](p, w, r.WithContext(ctx)); w.failed || ctx.Err() != nil {
+		return nil
+	}
+	return w.body
+}
+
+// A partResponse buffers the response to a query of a bundle.
+type partResponse struct {
+	header http.Header
+	body   []byte
+	limit  int
+	failed bool
+}
+
+func (w *partResponse) Header() http.Header    { return w.header }
+func (w *partResponse) WriteHeader(status int) { w.failed = w.failed || status != http.StatusOK }
+
+func (w *partResponse) Write(b []byte) (int, error) {
+	if w.failed = w.failed || len(w.body)+len(b) > w.limit; w.failed {
+		return 0, io.ErrShortWrite
+	}
+	w.body = append(w.body, b...)
+	return len(b), nil
+}
+
+// isPart reports whether w belongs to a query of a bundle. The metrics count only the bundle.
+func isPart(w http.ResponseWriter) bool {
+	_, ok := w.(*partResponse)
+	return ok
+}

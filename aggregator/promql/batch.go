@@ -2,38 +2,84 @@ package promql
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
+
+// A query within a namespace may select 1/namespacePart of [Config.MaxSamples].
+const namespacePart = 10
 
 // A Query is an instant query in a batch.
 type Query struct {
 	Text string
 	Time time.Time
-	// Namespace, if set, confines the query; see [query.Within].
+	// Namespace, if set, confines the query; see [query.Within]. If the context has a caller, its
+	// rights apply instead.
 	Namespace string
 }
 
 // A BatchResult is the outcome of a [Query]. Exactly one of its fields is set.
 type BatchResult struct {
-	// Result may be shared by equal queries, so the caller must not modify or close it.
+	// Result may be shared by equal queries, so the caller must not modify it. It has no statistics.
 	Result *Result
 	Err    error
 }
 
-// Batch evaluates instant queries, and returns their results in order. Missing nodes never fail a
-// query, whatever [Config.Partial] is. The coverage of each result names them.
+// Batch evaluates instant queries, and returns their results in order. The queries share one request to
+// each node; see [fleet.RunBatch]. Equal queries are evaluated once.
+//
+// A query fails alone. Missing nodes never fail it, whatever [Config.Partial] is, and the coverage of its
+// result names them. Queries with a namespace start last, and have lower limits on samples and time.
 func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
-	lenient := *e
-	lenient.cfg.Partial = "allow"
+	outcomes := map[Query]*BatchResult{}
+	var trusted, confined []fleet.Member
+	for _, q := range queries {
+		if outcomes[q] != nil {
+			continue
+		}
+		outcome := new(BatchResult)
+		outcomes[q] = outcome
+		m := fleet.Member{Run: func(ctx context.Context) { outcome.Result, outcome.Err = e.evaluateInBatch(ctx, q) }}
+		if q.Namespace == "" {
+			trusted = append(trusted, m)
+		} else {
+			m.Timeout = e.cfg.Timeout
+			confined = append(confined, m)
+		}
+	}
+	fleet.RunBatch(ctx, append(trusted, confined...))
 	results := make([]BatchResult, len(queries))
 	for i, q := range queries {
-		ctx := ctx
-		if q.Namespace != "" {
-			ctx = query.Within(ctx, q.Namespace)
-		}
-		results[i].Result, results[i].Err = lenient.Instant(ctx, q.Text, q.Time, Options{})
+		results[i] = *outcomes[q]
 	}
 	return results
+}
+
+func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (_ *Result, err error) {
+	defer func() { // as net/http does for other queries
+		if bug := recover(); bug != nil {
+			err = fmt.Errorf("unexpected error: %v", bug)
+		}
+	}()
+	own := *e
+	own.cfg.Partial = "allow"
+	if q.Namespace != "" {
+		own.cfg.MaxSamples = max(1, e.cfg.MaxSamples/namespacePart)
+		if query.CallerOf(ctx) == nil {
+			ctx = query.Within(ctx, q.Namespace)
+		}
+	}
+	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.MaxTimeout()})
+	if err != nil {
+		if slow, ok := errors.AsType[*fleet.SlowError](context.Cause(ctx)); ok {
+			return nil, slow
+		}
+		return nil, err
+	}
+	r.evaluation = nil // It holds the series of all selectors, which no account counts any more.
+	return r, nil
 }

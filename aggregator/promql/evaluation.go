@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
-	"golang.org/x/sync/errgroup"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 )
 
 // maxFetches is how many selectors of a query are read at a time. Each has its own goroutines
@@ -33,7 +33,7 @@ type evaluation struct {
 	nested    map[parser.Expr]bool     // the selectors within subqueries
 	sets      map[parser.Expr]*seriesSet
 	reserved  int64 // bytes taken for the engine
-	fetches   errgroup.Group
+	fetches   *fleet.Group
 	// abort stops the engine and the fetches with an error.
 	abort context.CancelCauseFunc
 }
@@ -42,9 +42,9 @@ type evaluation struct {
 func (e *evaluation) run(ctx context.Context) *promql.Result {
 	ctx, e.abort = context.WithCancelCause(ctx)
 	defer e.abort(nil)
-	e.aggregated = sync.OnceValue(func() error { return e.aggregate(ctx, e.plans) })
-	e.aggregatedCollected = sync.OnceValue(func() error { return e.aggregateCollected(ctx, e.plans) })
-	e.fetches.SetLimit(maxFetches)
+	e.aggregated = fleet.Once(ctx, func() error { return e.aggregate(ctx, e.plans) })
+	e.aggregatedCollected = fleet.Once(ctx, func() error { return e.aggregateCollected(ctx, e.plans) })
+	e.fetches = fleet.NewGroup(ctx, maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
 	e.sets, e.nested = map[parser.Expr]*seriesSet{}, map[parser.Expr]bool{}
 	parser.Inspect(e.statement.Expr, func(n parser.Node, path []parser.Node) error {
@@ -62,13 +62,13 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 		result.Err = context.Cause(ctx)
 	}
 	e.abort(nil)
-	_ = e.fetches.Wait() // Errors go to abort.
+	e.fetches.Wait()
 	return result
 }
 
 // reserve waits for the selectors, and takes the memory that the engine needs for them.
 func (e *evaluation) reserve(ctx context.Context) {
-	if _ = e.fetches.Wait(); ctx.Err() != nil {
+	if e.fetches.Wait(); ctx.Err() != nil {
 		return
 	}
 	bytes, err := estimate(ctx, e.statement, e.sets, e.cfg.Resolution)
@@ -110,7 +110,7 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 	if hints.Range == 0 && hints.Step > 0 {
 		hints.End = e.lastStep(v, e.nested[v], hints)
 	}
-	e.fetches.Go(func() error {
+	e.fetches.Go(func() {
 		defer func() { // as the engine and net/http do in their goroutines
 			if bug := recover(); bug != nil {
 				e.abort(fmt.Errorf("unexpected error: %v", bug))
@@ -125,7 +125,6 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 		if err != nil && ctx.Err() == nil {
 			e.abort(err)
 		}
-		return nil
 	})
 	if len(e.sets) == len(e.selectors) {
 		e.reserve(ctx)

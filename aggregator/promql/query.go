@@ -28,7 +28,11 @@ type Result struct {
 }
 
 // Close lets the engine reuse the memory of Value, which becomes invalid. Calling it is optional.
-func (r *Result) Close() { r.evaluation.query.Close() }
+func (r *Result) Close() {
+	if r.evaluation != nil {
+		r.evaluation.query.Close()
+	}
+}
 
 // Stats returns the engine's timings and sample counts. The samples that nodes have aggregated
 // count as the values that they returned.

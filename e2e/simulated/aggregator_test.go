@@ -61,6 +61,8 @@ type aggregator struct {
 	fanout  *fanout.Fanout
 	stock   *inventory.Inventory
 	source  *allnodes.Scoped
+	// evaluator is that of prom.
+	evaluator *promql.Evaluator
 	// handover is nil while the aggregator does not run.
 	handover atomic.Pointer[changelog.Handover]
 	close    func()
@@ -105,14 +107,15 @@ func (a *aggregator) start() {
 	a.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: newest, Nodes: &f.expected, Pods: running, Joined: func() error { return nil }}, reg)
 	all := (&allnodes.Fleet{
 		Expected: &f.expected, Joined: func() bool { return true }, Fanout: questions, Agents: client, Snapshot: newest,
-		Placements: running, Recorder: recorder, Resolution: a.every, Inventory: stock, Via: func(r agents.Route) allnodes.Agents { return client.Via(r) },
+		Placements: running, Recorder: recorder, Resolution: a.every, Inventory: stock, Bundles: client, Via: func(r agents.Route) allnodes.Agents { return client.Via(r) },
 	}).Scoped(query.Policy{Anonymous: true})
 	a.source = all
 	a.board = dashboard.New(dashboard.Config{Resolution: a.every}, newest, all.Reserve(), reg)
 	a.prom = http.NewServeMux()
-	promapi.New(promql.New(promql.Config{
+	a.evaluator = promql.New(promql.Config{
 		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: stock.Objects(objects{f}),
-	}, all, silent), reg).AddTo(a.prom)
+	}, all, silent)
+	promapi.New(a.evaluator, reg).AddTo(a.prom)
 	byWorkload := &workloads.Source{Policy: all.Policy(), Fleet: all, Memory: questions.Memory()}
 	a.v1 = apiv1.New(apiv1.Config{
 		Resolution: a.every, Timeout: 5 * time.Second, States: byWorkload, Workloads: byWorkload, Rankings: byWorkload, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()},

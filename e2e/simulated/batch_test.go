@@ -1,0 +1,154 @@
+package simulated
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	core "k8s.io/api/core/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
+)
+
+// requestsDuring returns the paths of the queries for history that each running agent receives during do.
+func (f *fleet) requestsDuring(do func()) map[string][]string {
+	var mu sync.Mutex
+	paths := map[string][]string{}
+	for name, n := range f.nodes {
+		if n.agent == nil || n.answers.Load() != nil {
+			continue
+		}
+		handler := n.handler
+		n.answering(func(w http.ResponseWriter, r *http.Request) {
+			if slices.Contains([]string{wire.BundlePath, wire.ChunksPath, aggregate.Path, eval.Path, states.QueryPath}, r.URL.Path) {
+				mu.Lock()
+				paths[name] = append(paths[name], r.URL.Path)
+				mu.Unlock()
+			}
+			handler.ServeHTTP(w, r)
+		})
+		defer n.answering(nil)
+	}
+	do()
+	mu.Lock()
+	defer mu.Unlock()
+	return maps.Clone(paths)
+}
+
+// describeResult returns the sorted series and the coverage of a result, or the error.
+func describeResult(r *promql.Result, err error) string {
+	if err != nil {
+		return "error: " + err.Error()
+	}
+	lines := strings.Split(r.Value.String(), "\n")
+	slices.Sort(lines)
+	c := &r.Coverage
+	for _, m := range c.Lacking() {
+		lines = append(lines, fmt.Sprint("lacks ", m.Node, " ", m.Outcome))
+	}
+	return fmt.Sprint(lines, c.Expected, c.Answered, c.FromCopies, c.Lost, c.Unwatched, c.Uncollected)
+}
+
+// wantBatch checks that a batch returns what single queries do. It returns the results and the requests.
+func (f *fleet) wantBatch(queries []promql.Query) (results []promql.BatchResult, requests map[string][]string) {
+	f.t.Helper()
+	e := f.all[0].evaluator
+	requests = f.requestsDuring(func() { results = e.Batch(f.t.Context(), queries) })
+	for i, q := range queries {
+		ctx := f.t.Context()
+		if q.Namespace != "" {
+			ctx = query.Within(ctx, q.Namespace)
+		}
+		if got, want := describeResult(results[i].Result, results[i].Err), describeResult(e.Instant(ctx, q.Text, q.Time, promql.Options{})); got != want {
+			f.t.Errorf("%s in %q:\n\t%s\nalone:\n\t%s", q.Text, q.Namespace, got, want)
+		}
+	}
+	if status := f.all[0].fanout.Status(); status.HeldBytes != 0 || f.all[0].fanout.Memory().Reserved() != 0 {
+		f.t.Errorf("the budgets are still in use: %d bytes of responses", status.HeldBytes)
+	}
+	return results, requests
+}
+
+func (f *fleet) wantOneBundleEach(requests map[string][]string) {
+	f.t.Helper()
+	for name := range f.nodes {
+		if !slices.Equal(requests[name], []string{wire.BundlePath}) {
+			f.t.Errorf("%s received %q, want one bundle", name, requests[name])
+		}
+	}
+}
+
+func TestBatchSharesOneRequestPerNode(t *testing.T) {
+	withSources(t, "", func(c *churn) {
+		c.edit("shop/web-node-1", func(p *core.Pod) { p.Status.ContainerStatuses[0].RestartCount = 3 })
+		c.advance(600)
+		var queries []promql.Query
+		for _, namespace := range []string{"", "shop"} {
+			for _, text := range []string{
+				throttledRate, busyCores, throttledRate,
+				`sum by (pod) (container_memory_working_set_bytes{container="app"}) / on (pod) sum by (pod) (container_cpu_cfs_periods_total)`,
+				`sum by (pod) (changes(kube_pod_container_status_restarts_total[8m]))`,
+				`quantile_over_time(0.5, container_memory_working_set_bytes{container="app"}[2m])`,
+				`node_load1`, `kube_pod_info`, `vector(1)`, `syntax(`, `kube_pod_info * on () kube_pod_info`,
+			} {
+				queries = append(queries, promql.Query{Text: text, Time: time.Unix(c.epoch+570, 0), Namespace: namespace})
+			}
+		}
+		results, requests := c.wantBatch(queries)
+		c.wantOneBundleEach(requests)
+		for i, r := range results {
+			got := describeResult(r.Result, r.Err)
+			if i == 0 && !strings.Contains(got, "=> 48 @") || queries[i].Namespace != "" && r.Err == nil && strings.Contains(got, "secret") {
+				t.Errorf("%s in %q: %s", queries[i].Text, queries[i].Namespace, got)
+			}
+		}
+		if r := results[len(queries)/2+1]; r.Err != nil || r.Result.Value.String() != "" {
+			t.Errorf("a query within a namespace sees nodes: %s", describeResult(r.Result, r.Err))
+		}
+
+		c.log("an agent without bundles", "node-2")
+		c.nodes["node-2"].lacks = roster.CanBundle
+		c.nodes["node-2"].restart(true)
+		c.wait(30 * time.Second)
+		if _, requests = c.wantBatch(queries); len(requests["node-1"]) != 1 || slices.Contains(requests["node-2"], wire.BundlePath) {
+			t.Errorf("requests: %q", requests)
+		}
+
+		c.log("an agent that hangs", "node-3")
+		c.nodes["node-3"].answering(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		if results, _ = c.wantBatch(queries); results[0].Result.Coverage.FromCopies != 1 {
+			t.Errorf("no copy stands in: %s", describeResult(results[0].Result, results[0].Err))
+		}
+
+		c.log("no copies either", "node-3")
+		c.nodes["node-1"].kill()
+		c.nodes["node-2"].kill()
+		c.wait(time.Minute)
+		confined := c.all[0].evaluator.Batch(c.t.Context(), queries)[len(queries)/2]
+		if got := describeResult(confined.Result, confined.Err); !strings.Contains(got, "lacks node-3") {
+			t.Errorf("the coverage does not name the node: %s", got)
+		}
+	})
+}
+
+func TestBatchSendsLargeQueriesAlone(t *testing.T) {
+	withSources(t, "", func(c *churn) {
+		at := time.Unix(c.epoch+370, 0)
+		long := fmt.Sprintf(`sum(node_load1{mode!=%q})`, strings.Repeat("x", wire.MaxPart))
+		_, requests := c.wantBatch([]promql.Query{{Text: long, Time: at}, {Text: busyCores, Time: at}})
+		if want := []string{wire.BundlePath, eval.Path}; !slices.Equal(requests["node-1"], want) {
+			t.Errorf("requests: %q, want %q", requests["node-1"], want)
+		}
+	})
+}

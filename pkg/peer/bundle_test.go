@@ -1,0 +1,96 @@
+package peer
+
+import (
+	"bytes"
+	"context"
+	"iter"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
+)
+
+// A slowRing is empty. A read of the namespace "slow" takes until its context ends.
+type slowRing struct{ Ring }
+
+func (slowRing) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error] {
+	return func(func([]byte, error) bool) {
+		if q.Namespace == "slow" {
+			<-ctx.Done()
+		}
+	}
+}
+
+func (slowRing) HasSamples(string, string) (bool, error) { return false, nil }
+
+func postBundle(body []byte) *httptest.ResponseRecorder {
+	h := Handler(Config{Node: "a", Resolution: 15 * time.Second}, slowRing{}, http.NotFoundHandler(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequestWithContext(context.Background(), http.MethodPost, wire.BundlePath, bytes.NewReader(body)))
+	return w
+}
+
+func TestBundle(t *testing.T) {
+	selecting := func(namespace string) wire.Part {
+		q := model.Query{Pods: true, Namespace: namespace, From: 15, To: 30, Metrics: model.MetricsOf(model.Measured)}
+		return wire.Part{Path: wire.ChunksPath, RawQuery: wire.Values(q).Encode()}
+	}
+	good, slow := selecting("shop"), selecting("slow")
+	for name, c := range map[string]struct {
+		parts  []wire.Part
+		served []int
+	}{
+		"invalid query":   {[]wire.Part{good, {Path: wire.ChunksPath, RawQuery: "what=1"}, good}, []int{0, 2}},
+		"no query":        {[]wire.Part{{Path: wire.BundlePath, Body: "x"}, {Path: states.UpdatePath, Body: "{}"}, {Path: wire.DebugPath}, good}, []int{3}},
+		"slow query":      {[]wire.Part{slow, good}, []int{1}},
+		"no time is left": {append(slices.Repeat([]wire.Part{slow}, 10), good), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var body []byte
+				for _, p := range c.parts {
+					body = wire.AppendPart(body, p)
+				}
+				in, err := wire.NewReader(postBundle(body).Body, -1)
+				if err != nil {
+					t.Fatal(err)
+				}
+				var served []int
+				for i := range c.parts {
+					item, err := in.Next()
+					if err != nil {
+						t.Fatal(err)
+					}
+					if len(item.Group) > 0 {
+						served = append(served, i)
+					}
+				}
+				if !slices.Equal(served, c.served) {
+					t.Errorf("served %v, want %v", served, c.served)
+				}
+			})
+		})
+	}
+}
+
+func TestInvalidBundle(t *testing.T) {
+	one := wire.AppendPart(nil, wire.Part{Path: wire.ChunksPath})
+	for name, body := range map[string][]byte{
+		"truncated":      one[:len(one)-1],
+		"too many parts": bytes.Repeat(one, wire.MaxParts+1),
+		"too large":      wire.AppendPart(nil, wire.Part{Body: string(make([]byte, wire.MaxBundle))}),
+	} {
+		if w := postBundle(body); w.Code != http.StatusBadRequest {
+			t.Errorf("%s: status %d", name, w.Code)
+		}
+	}
+}

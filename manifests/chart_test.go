@@ -107,6 +107,9 @@ var switches = map[string]string{
 	"node-host":            "sources: {host: true}",
 	"kubelet-metrics":      "sources: {kubeletMetrics: true}",
 	"loopback":             "aggregator: {loopback: true}",
+	"alerts":               "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules}",
+
+	"alerts-prometheus-rules": "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules, prometheusRules: true}",
 }
 
 // TestChartIsBase holds the two ways to install together: whoever changes one of them has
@@ -201,6 +204,17 @@ aggregator:
 metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
 dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api]}
 prometheus: {enabled: true, podMonitor: {enabled: true, interval: 1m, sources: [cadvisor], additionalLabels: {release: prometheus}}}
+alerts:
+  secret: my-receivers
+  alertmanagers: ["http://alertmanager:9093"]
+  builtin: false
+  disabled: [Watchdog]
+  rules: [{name: mine, rules: [{alert: Down, expr: up == 0}]}]
+  rulesConfigMap: my-rules
+  prometheusRules: true
+  trustedNamespaces: [monitoring]
+  labels: {cluster: prod}
+  externalURL: https://rollcall.example.com
 database: {secret: my-database, dashboard: true}
 remoteWrite: {secret: my-store}
 grafana: {enabled: true}
@@ -218,6 +232,7 @@ var alone = map[string]string{
 	"networkPolicy.enabled":  "networkPolicy: {enabled: false}",
 	"aggregator.hostNetwork": "aggregator: {hostNetwork: true}",
 	"openShift":              "openShift: true",
+	"alerts.enabled":         "alerts: {enabled: true}",
 	"states.enabled":         "states: {enabled: false}",
 	// TestTakeOver has its effect.
 	"metricsApi.apiService.create": "",
@@ -262,7 +277,7 @@ func read(t *testing.T, text string) (values map[string]any) {
 
 // whole are values that the API server knows, and of which the chart looks at no part.
 var whole = []string{
-	"additionalLabels", "affinity", "annotations", "commonLabels", "limits", "nodeSelector", "podAnnotations", "podLabels",
+	"additionalLabels", "affinity", "annotations", "commonLabels", "labels", "limits", "nodeSelector", "podAnnotations", "podLabels",
 	"podSecurityContext", "requests", "securityContext", "updateStrategy",
 }
 

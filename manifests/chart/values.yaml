@@ -289,6 +289,31 @@ prometheus: &prometheus
     # Labels of the PodMonitors, such as release: kube-prometheus-stack.
     additionalLabels: {}
 
+# Alerts, see docs/alerts.md. Each source of rules and each destination turns them on.
+alerts: &alerts
+  # Evaluate alerts even without a destination, for the page and kubectl rollcall alerts.
+  enabled: false
+  # A Secret with the URLs of Slack, Teams, PagerDuty, e-mail or webhooks, one per line, under any key.
+  secret: ""
+  # URLs of Alertmanagers, such as [http://alertmanager-operated.monitoring:9093].
+  alertmanagers: []
+  # Include the built-in alerts.
+  builtin: true
+  # Names of built-in alerts to leave out.
+  disabled: []
+  # Groups of rules, as under the key groups of a Prometheus rule file.
+  rules: []
+  # A ConfigMap in the release's namespace with rule files.
+  rulesConfigMap: ""
+  # Load the rules of PrometheusRule objects. Aggregators may then list and watch them in all namespaces.
+  prometheusRules: false
+  # The namespaces whose PrometheusRule objects see the whole cluster. Others see only their namespace.
+  trustedNamespaces: []
+  # Labels for all notifications, such as cluster: prod.
+  labels: {}
+  # The URL at which people reach Rollcall's page, for links.
+  externalURL: ""
+
 # Write every slot to a MariaDB or MySQL.
 database: &database
   # A Secret with DB_HOST, DB_USER and DB_PASSWORD, see docs/sinks.md. Default: none
@@ -333,6 +358,7 @@ defaults:
   metricsApi: *metricsApi
   dashboard: *dashboard
   prometheus: *prometheus
+  alerts: *alerts
   database: *database
   remoteWrite: *remoteWrite
   grafana: *grafana

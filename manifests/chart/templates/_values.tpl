@@ -37,6 +37,10 @@ lacked are missing too, so templates must accept nil for every key.
   {{- $_ := set .Values.states "enabled" true }}
 {{- end }}
 {{- $_ := set .Values "agentless" (.Values.agentless | default dict) }}
+{{- /* Each source of rules and each destination turns alerts on. */}}
+{{- $alerts := .Values.alerts | default dict }}
+{{- $_ := set $alerts "enabled" (or $alerts.enabled $alerts.secret $alerts.alertmanagers $alerts.rules $alerts.rulesConfigMap $alerts.prometheusRules | empty | not) }}
+{{- $_ := set .Values "alerts" $alerts }}
 {{- /* No NetworkPolicy protects port 8000 in the node's network. */}}
 {{- $_ := set .Values.aggregator "loopback" (or .Values.aggregator.loopback .Values.aggregator.hostNetwork false) }}
 {{- end }}

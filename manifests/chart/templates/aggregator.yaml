@@ -5,6 +5,8 @@
 {{- $_ := set $resources.limits "memory" "1Gi" }}
 {{- end }}
 {{- $kubeletCA := and .Values.agentless.enabled .Values.kubelet.caConfigMap }}
+{{- $alerts := .Values.alerts }}
+{{- $volumes := or $kubeletCA $alerts.secret $alerts.rulesConfigMap $alerts.rules }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -116,6 +118,39 @@ spec:
         {{- if .Values.aggregator.hostNetwork }}
         - --prometheus-compat-listen=
         {{- end }}
+        {{- if $alerts.enabled }}
+        - --alerts
+        {{- if $alerts.secret }}
+        - --notify-file=/etc/rollcall/notify
+        {{- end }}
+        {{- if $alerts.rulesConfigMap }}
+        - --alert-rules=/etc/rollcall/rules
+        {{- end }}
+        {{- if $alerts.rules }}
+        - --alert-rules=/etc/rollcall/chart-rules
+        {{- end }}
+        {{- if $alerts.prometheusRules }}
+        - --alert-prometheus-rules
+        {{- with $alerts.trustedNamespaces }}
+        - {{ join "," . | print "--alert-trusted-namespaces=" | quote }}
+        {{- end }}
+        {{- end }}
+        {{- if eq (toString $alerts.builtin) "false" }}
+        - --alert-builtin=false
+        {{- end }}
+        {{- with $alerts.disabled }}
+        - {{ join "," . | print "--alert-disable=" | quote }}
+        {{- end }}
+        {{- range $alerts.alertmanagers }}
+        - {{ print "--alertmanager=" . | quote }}
+        {{- end }}
+        {{- range $name, $value := $alerts.labels }}
+        - {{ print "--alert-labels=" $name "=" $value | quote }}
+        {{- end }}
+        {{- with $alerts.externalURL }}
+        - {{ print "--external-url=" . | quote }}
+        {{- end }}
+        {{- end }}
         {{- with .Values.aggregator.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -190,7 +225,7 @@ spec:
               seconds: 5 # keep serving until the pod is removed from the Services
         securityContext:
           {{- toYaml .Values.aggregator.securityContext | nindent 10 }}
-        {{- if or $kubeletCA .Values.aggregator.extraVolumeMounts }}
+        {{- if or $volumes .Values.aggregator.extraVolumeMounts }}
         volumeMounts:
         {{- end }}
         {{- if $kubeletCA }}
@@ -198,10 +233,25 @@ spec:
           mountPath: /var/run/kubelet-ca
           readOnly: true
         {{- end }}
+        {{- if $alerts.secret }}
+        - name: notify
+          mountPath: /etc/rollcall/notify
+          readOnly: true
+        {{- end }}
+        {{- if $alerts.rulesConfigMap }}
+        - name: rules
+          mountPath: /etc/rollcall/rules
+          readOnly: true
+        {{- end }}
+        {{- if $alerts.rules }}
+        - name: chart-rules
+          mountPath: /etc/rollcall/chart-rules
+          readOnly: true
+        {{- end }}
         {{- with .Values.aggregator.extraVolumeMounts }}
           {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- if or $kubeletCA .Values.aggregator.extraVolumes }}
+      {{- if or $volumes .Values.aggregator.extraVolumes }}
       volumes:
       {{- end }}
       {{- with $kubeletCA }}
@@ -211,6 +261,23 @@ spec:
           items:
           - key: ca.crt
             path: ca.crt
+      {{- end }}
+      {{- with $alerts.secret }}
+      - name: notify
+        secret:
+          secretName: {{ quote . }}
+          optional: true
+      {{- end }}
+      {{- with $alerts.rulesConfigMap }}
+      - name: rules
+        configMap:
+          name: {{ quote . }}
+          optional: true
+      {{- end }}
+      {{- if $alerts.rules }}
+      - name: chart-rules
+        configMap:
+          name: rollcall-chart-rules
       {{- end }}
       {{- with .Values.aggregator.extraVolumes }}
         {{- toYaml . | nindent 6 }}

@@ -1,0 +1,40 @@
+package manifests
+
+import (
+	"strings"
+	"testing"
+)
+
+// Each value turns alerts on, and adds only its own flags and rights.
+func TestAlertValues(t *testing.T) {
+	for values, want := range map[string][]string{
+		"secret: hooks": {"--notify-file=/etc/rollcall/notify", "secretName: hooks"},
+		"alertmanagers: ['http://a:9093', 'http://b:9093/prefix']": {"--alertmanager=http://a:9093", "--alertmanager=http://b:9093/prefix"},
+		"prometheusRules: true, trustedNamespaces: [a, b]":         {"--alert-prometheus-rules", "--alert-trusted-namespaces=a,b"},
+		"enabled: true, builtin: false, disabled: [A, B], labels: {cluster: prod}, externalURL: 'https://r.example'": {
+			"--alert-builtin=false", "--alert-disable=A,B", "--alert-labels=cluster=prod", "--external-url=https://r.example",
+		},
+		"rules: [{name: g, rules: [{alert: A, expr: up, annotations: {summary: '{{ $value }}'}}]}]": {"--alert-rules=/etc/rollcall/chart-rules"},
+	} {
+		all := rendered(t, "alerts: {"+values+"}")
+		deployment := text(t, all["Deployment rollcall/rollcall-aggregator"])
+		for _, part := range append(want, "--alerts\n") {
+			if !strings.Contains(deployment, part) {
+				t.Errorf("%s: the Deployment lacks %q", values, part)
+			}
+		}
+		for _, name := range []string{"rollcall-alerts", "rollcall-notifications"} {
+			// An update would overwrite any data that the manifest has.
+			if c := all["ConfigMap rollcall/"+name]; c == nil || c["data"] != nil || c["binaryData"] != nil {
+				t.Errorf("%s: the ConfigMap %s is %v, want an empty one", values, name, c)
+			}
+		}
+		if has := all["ClusterRole /rollcall-prometheus-rules"] != nil; has != strings.HasPrefix(values, "prometheusRules") {
+			t.Errorf("%s: may read PrometheusRules: %v", values, has)
+		}
+		rules, _ := field(all["ConfigMap rollcall/rollcall-chart-rules"], "data", "rules.yaml").(string)
+		if has := strings.HasPrefix(rules, "groups:\n") && strings.Contains(rules, "{{ $value }}"); has != strings.HasPrefix(values, "rules") {
+			t.Errorf("%s: the rule file is %q", values, rules)
+		}
+	}
+}

@@ -1,16 +1,287 @@
-// Package alert evaluates alerting rules.
 package alert
 
-import "context"
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"sync/atomic"
+	"time"
 
-// A Manager evaluates rules on a schedule. The methods that read its state accept a nil Manager.
-type Manager struct{}
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 
-// Run evaluates the rules until ctx ends.
-func (m *Manager) Run(ctx context.Context) { <-ctx.Done() }
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+)
 
-// Groups returns the groups that a caller may see.
-func (m *Manager) Groups(visible Visible) []GroupStatus { return nil }
+const (
+	// pollEvery is how soon a change of the rules is noticed.
+	pollEvery = 5 * time.Second
+	// maxUnloaded is how long stored alerts wait for a rule whose source fails to load.
+	maxUnloaded = time.Hour
+)
 
-// Alerts returns the pending and firing alerts that a caller may see.
-func (m *Manager) Alerts(visible Visible) []Alert { return nil }
+// An Evaluator runs the queries of rules. [promql.Evaluator] implements it.
+type Evaluator interface {
+	Catalogue
+	Batch(ctx context.Context, queries []promql.Query) []promql.BatchResult
+}
+
+// Rules provides the current rules. [rule.Loader] implements it.
+type Rules interface {
+	Groups() []rule.Group
+	Errors() []rule.Error
+	// Complete reports whether every source has been loaded.
+	Complete() bool
+}
+
+// Env holds the collaborators of a [Manager].
+type Env struct {
+	Rules     Rules
+	Evaluator Evaluator
+	// Store holds the states for all aggregators. Without it, alerts wait anew after a restart.
+	Store     register.Store
+	Notifiers []Notifier
+	// Ready returns an error until the aggregator can answer queries. It may be nil.
+	Ready func() error
+	// Delay is how long after its time an evaluation runs. All samples up to that time must have
+	// been collected by then, so that aggregators get the same result.
+	Delay time.Duration
+}
+
+// A Manager evaluates rules on a schedule. It is safe for concurrent use. [Manager.Groups] and
+// [Manager.Alerts] accept a nil Manager, which has no rules.
+type Manager struct {
+	cfg     Config
+	env     Env
+	log     *slog.Logger
+	metrics metrics
+	view    atomic.Pointer[view]
+
+	// Only Run uses the other fields.
+	loaded []rule.Group
+	groups []*group
+	// rules holds the rules of groups by key, and the alerts of rules that are not loaded.
+	rules map[string]*scheduled
+	// started is when the aggregator became ready. It has not watched objects before that time.
+	started time.Time
+	store   storeState
+}
+
+type group struct {
+	rule.Group
+	rules []*scheduled
+}
+
+// A scheduled is a rule with its alerts and the outcome of its last evaluation.
+type scheduled struct {
+	tracker
+	// needs is nil if the rule is not loaded. Its rule and group are then those of its last version, or empty.
+	needs *needs
+	// status lacks the alerts.
+	status RuleStatus
+	// first is the first evaluation in this process, and notBefore the last one before the restart.
+	first, notBefore time.Time
+	unavailableSince time.Time
+	outage           outage
+}
+
+// New returns a Manager. cfg must be valid.
+func New(cfg Config, env Env, log *slog.Logger, reg prometheus.Registerer) *Manager {
+	cfg.Interval = cmp.Or(cfg.Interval, DefaultInterval)
+	m := &Manager{cfg: cfg, env: env, log: log, rules: map[string]*scheduled{}}
+	m.reload(time.Now())
+	m.publish()
+	m.metrics = newMetrics(m, reg)
+	return m
+}
+
+// Run evaluates the rules until ctx ends. It first waits until the aggregator is ready.
+func (m *Manager) Run(ctx context.Context) {
+	for m.env.Ready != nil && m.env.Ready() != nil {
+		if !sleep(ctx, time.Second) {
+			return
+		}
+	}
+	m.started = time.Now()
+	m.reload(m.started)
+	m.load(ctx)
+	m.publish()
+	m.notify()
+	defer m.saveLast(ctx)
+	for sleep(ctx, m.untilNext()) {
+		now := time.Now().Add(-m.env.Delay)
+		changed := m.reload(now)
+		due := m.due(now)
+		if len(due) == 0 && !changed && (len(m.rules) == 0 || time.Since(m.view.Load().at) < m.cfg.Interval+pollEvery) {
+			continue
+		}
+		exchange := m.store.due(now) && m.load(ctx)
+		m.evaluate(ctx, due)
+		if ctx.Err() != nil {
+			return
+		}
+		m.retire(now)
+		m.publish()
+		if exchange { // first, so that a successor knows of all that was sent
+			m.save(ctx)
+			m.publish()
+		}
+		m.notify()
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+// align returns the last multiple of interval since the Unix epoch that is not after t.
+func align(t time.Time, interval time.Duration) time.Time {
+	return time.Unix(0, t.UnixNano()/int64(interval)*int64(interval)).UTC()
+}
+
+func (m *Manager) untilNext() time.Duration {
+	now, wait := time.Now().Add(-m.env.Delay), pollEvery
+	for _, g := range m.groups {
+		wait = min(wait, align(now, g.Interval).Add(g.Interval).Sub(now))
+	}
+	return wait
+}
+
+// A job is one evaluation of a rule.
+type job struct {
+	*scheduled
+	at time.Time
+}
+
+// due returns the evaluations to run. If several of one rule have passed, only the last one runs.
+func (m *Manager) due(now time.Time) (jobs []job) {
+	for _, g := range m.groups {
+		t := align(now, g.Interval)
+		for _, r := range g.rules {
+			last := r.status.Evaluated
+			if !t.After(last) || t.Before(m.started) || t.Before(r.notBefore) {
+				continue
+			}
+			if !last.IsZero() && t.Sub(last) > g.Interval && r.rule.Alert != "" {
+				m.metrics.missed.Add(float64(t.Sub(last)/g.Interval - 1))
+			}
+			jobs = append(jobs, job{r, t})
+		}
+	}
+	return jobs
+}
+
+// reload takes over the current rules, and reports whether they have changed. Like Prometheus, it
+// keeps the alerts of a rule with the same group, name and labels.
+func (m *Manager) reload(now time.Time) bool {
+	loaded := m.env.Rules.Groups()
+	if reflect.DeepEqual(loaded, m.loaded) {
+		return false
+	}
+	m.loaded, m.groups = loaded, nil
+	records, keys := recordedIn(loaded), map[string]bool{}
+	for _, definition := range loaded {
+		g := &group{Group: definition}
+		g.Interval = cmp.Or(g.Interval, m.cfg.Interval)
+		for _, definition := range g.Rules {
+			key := ruleKey(&g.Group, definition, keys)
+			keys[key] = true
+			r := m.ruleOf(key)
+			r.rule, r.status.Rule, r.group, r.confined = definition, definition, &g.Group, g.Namespace != ""
+			if r.needs = records.needsOf(definition.Expr, g.Namespace); r.confined && r.needs.err == nil && definition.Alert != "" {
+				r.needs.err = checkTemplates(definition)
+			}
+			g.rules = append(g.rules, r)
+		}
+		m.groups = append(m.groups, g)
+	}
+	for key, r := range m.rules {
+		if !keys[key] && r.needs != nil {
+			r.needs = nil
+			r.endAll(align(now, time.Second), whyRemoved)
+		}
+	}
+	return true
+}
+
+const whyRemoved = "its rule was removed or changed"
+
+// ruleOf returns the rule with a key. If there is none, it adds one that is not loaded.
+func (m *Manager) ruleOf(key string) *scheduled {
+	if m.rules[key] == nil {
+		m.rules[key] = &scheduled{
+			tracker: tracker{group: &rule.Group{Interval: m.cfg.Interval}, alerts: map[string]*entry{}},
+			status:  RuleStatus{Health: Unknown},
+		}
+	}
+	return m.rules[key]
+}
+
+// ruleKey returns a key that identifies a rule in all aggregators, and is not taken.
+func ruleKey(g *rule.Group, r rule.Rule, taken map[string]bool) string {
+	for n := 0; ; n++ {
+		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %s %d", g.Origin, g.Namespace, g.Name, r.Alert, r.Record, labels.FromMap(r.Labels), n))
+		if key := hex.EncodeToString(sum[:12]); !taken[key] {
+			return key
+		}
+	}
+}
+
+// retire forgets old resolved alerts, and ends the stored alerts of rules that no longer exist.
+func (m *Manager) retire(now time.Time) {
+	now = align(now, time.Second)
+	gone := m.env.Rules.Complete() || now.Sub(m.started) > maxUnloaded
+	for key, r := range m.rules {
+		r.prune(now, r.maxAlerts())
+		switch {
+		case r.needs != nil:
+		case len(r.alerts) == 0:
+			delete(m.rules, key)
+		case gone && reflect.DeepEqual(m.env.Rules.Groups(), m.loaded): // A source may have loaded since the reload.
+			r.endAll(now, whyRemoved)
+		}
+	}
+}
+
+// notify passes the firing and resolved alerts to the notifiers. If rules have alerts with equal labels,
+// a firing one takes precedence, then one that does not come from a namespace.
+func (m *Manager) notify() {
+	var all []Alert
+	index := map[string]int{}
+	keys := sortedKeys(m.rules)
+	for _, confined := range []bool{false, true} {
+		for _, key := range keys {
+			r := m.rules[key]
+			if r.confined != confined {
+				continue
+			}
+			for _, a := range r.list(func(e *entry) bool { return e.State != Pending && !e.borrowed }) {
+				b := labels.NewBuilder(a.Labels)
+				for name, value := range m.cfg.Labels {
+					if !a.Labels.Has(name) || confined && name != namespaceLabel {
+						b.Set(name, value)
+					}
+				}
+				a.Labels = b.Labels()
+				if i, ok := index[keyOf(a.Labels)]; !ok {
+					index[keyOf(a.Labels)], all = len(all), append(all, a)
+				} else if all[i].State != Firing && (a.State == Firing || a.ResolvedAt.After(all[i].ResolvedAt)) {
+					all[i] = a
+				}
+			}
+		}
+	}
+	for _, n := range m.env.Notifiers {
+		n.Notify(all)
+	}
+}

@@ -1,0 +1,16 @@
+// Package alert evaluates alerting rules, and keeps the states of their alerts.
+//
+// Every aggregator runs a [Manager]. All of them evaluate the same rules at the same times, and so
+// pass the same alerts to their [Notifier]. [Replay] runs the same state machine over stored history.
+//
+//	manager.go   the schedule, and the set of rules
+//	evaluate.go  one evaluation of the rules that are due
+//	needs.go     the metrics that a rule needs
+//	tracker.go   the state machine of one rule
+//	hold.go      which alerts keep their state because data is missing
+//	template.go  labels and annotations, and confine.go the limits of a namespace's templates
+//	sync.go      the exchange of states through a store, and format.go their encoding
+//	status.go    the view for callers, and page.go the debug page and the metrics
+//
+// Package rule loads the rules, and package notify delivers the alerts.
+package alert

@@ -1,0 +1,206 @@
+package alert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	prom "github.com/prometheus/prometheus/promql"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+)
+
+const (
+	// maxAlerts limits the alerts of one rule. It is two for each of 5000 nodes.
+	maxAlerts = 10_000
+	// maxNamespaceAlerts limits the alerts of all rules that are confined to one namespace.
+	maxNamespaceAlerts = 1000
+	// expandTime limits the time for the templates of all unconfined rules in one evaluation. The
+	// rules of one namespace have namespaceExpandTime, and those of all namespaces expandTime again.
+	expandTime          = 15 * time.Second
+	namespaceExpandTime = 2 * time.Second
+)
+
+var errExpandTime = errors.New("the templates have used up their time in this evaluation")
+
+func (r *tracker) maxAlerts() int {
+	if r.confined {
+		return maxNamespaceAlerts
+	}
+	return maxAlerts
+}
+
+// evaluate runs the jobs as one batch.
+func (m *Manager) evaluate(ctx context.Context, jobs []job) {
+	if len(jobs) == 0 {
+		return
+	}
+	began := time.Now()
+	var queries []promql.Query
+	var queried []job
+	for _, j := range jobs {
+		switch lacks := j.needs.lacks(ctx, m.env.Evaluator); {
+		case j.needs.err != nil:
+			m.finish(j, j.needs.err)
+		case len(lacks) > 0:
+			j.unavailable(lacks)
+		case j.rule.Record != "":
+			m.finish(j, nil)
+		default:
+			queried = append(queried, j)
+			queries = append(queries, promql.Query{Text: j.rule.Expr, Time: j.at.Add(-j.group.Offset), Namespace: j.group.Namespace})
+		}
+	}
+	results := m.env.Evaluator.Batch(ctx, queries)
+	spent := map[string]time.Duration{} // by namespace
+	var spentConfined time.Duration
+	for i, j := range queried {
+		if ctx.Err() != nil {
+			return
+		}
+		left := expandTime - spent[""]
+		if j.confined {
+			left = min(namespaceExpandTime-spent[j.group.Namespace], expandTime-spentConfined)
+		}
+		start := time.Now()
+		limited, cancel := context.WithTimeoutCause(ctx, left, errExpandTime)
+		m.apply(ctx, limited, j, results[i])
+		cancel()
+		spent[j.group.Namespace] += time.Since(start)
+		if j.confined {
+			spentConfined += time.Since(start)
+		}
+	}
+	took := time.Since(began)
+	for _, j := range jobs {
+		j.status.Took = took
+	}
+	m.metrics.duration.Observe(took.Seconds())
+}
+
+// apply updates the alerts of a rule from the result of its query. Its templates run under expanding.
+func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.BatchResult) {
+	samples, err := vectorOf(result)
+	if err != nil {
+		m.finish(j, err)
+		return
+	}
+	covered, queryTime := &result.Result.Coverage, j.at.Add(-j.group.Offset)
+	if off := sourcesOff(covered, queryTime); len(off) > 0 && (len(samples) == 0 || j.needs.absence) {
+		j.unavailable(off)
+		return
+	}
+	x := &expander{ctx: expanding, cfg: &m.cfg, tracker: &j.tracker, at: j.at, run: func(ctx context.Context, text string) (prom.Vector, error) {
+		return vectorOf(m.env.Evaluator.Batch(ctx, []promql.Query{{Text: text, Time: j.at, Namespace: j.group.Namespace}})[0])
+	}}
+	found, err := j.entries(x, samples, m.room(j.scheduled))
+	if err != nil {
+		m.finish(j, err)
+		return
+	}
+
+	h := &holder{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs}
+	j.outage.update(j.at, &h.holes)
+	h.outage = j.outage
+	h.locate(ctx, m.env.Evaluator, &j.tracker, found)
+	if ctx.Err() != nil {
+		return
+	}
+	doubtful := map[*entry]bool{}
+	maps.DeleteFunc(found, func(key string, f *entry) bool {
+		doubt := h.doubtful(f)
+		if e := j.alerts[key]; e != nil {
+			doubtful[e] = doubt
+		}
+		return doubt
+	})
+	err = j.step(j.at, found, func(e *entry) string {
+		if doubtful[e] {
+			return h.String()
+		}
+		return h.held(e)
+	})
+	for key, e := range j.alerts {
+		if found[key] != nil && err == nil {
+			x.annotate(e)
+		}
+		if err == nil && e.Held == "" && (e.active() || e.ResolvedAt.Equal(j.at)) {
+			e.note(h.note(e))
+		}
+	}
+	m.finish(j, err)
+	j.status.Warning = h.String()
+}
+
+// room returns how many alerts a rule may return.
+func (m *Manager) room(r *scheduled) int {
+	room := r.maxAlerts()
+	if !r.confined {
+		return room
+	}
+	for _, other := range m.rules {
+		if other == r || other.group.Namespace != r.group.Namespace {
+			continue
+		}
+		for _, e := range other.alerts {
+			if e.active() {
+				room--
+			}
+		}
+	}
+	return max(0, room)
+}
+
+// finish records the outcome of an evaluation. A rule that fails keeps its alerts.
+func (m *Manager) finish(j job, err error) {
+	before := j.status.Health
+	j.setStatus(OK)
+	j.unavailableSince = time.Time{}
+	if err == nil {
+		return
+	}
+	j.status.Health, j.status.Error = Failing, err.Error()
+	j.holdAll(j.at, "its rule fails")
+	if before != Failing {
+		m.log.Warn("rule fails", "origin", j.group.Origin, "group", j.group.Name, "rule", j.rule.Name(), "err", err)
+	}
+}
+
+// unavailable records that a rule lacks metrics. It keeps its alerts for a while, because a watch or
+// a source may be about to start.
+func (j job) unavailable(lacks []promql.Lack) {
+	j.setStatus(Unavailable)
+	j.status.Missing, j.status.Error = describeLacks(lacks)
+	if j.unavailableSince.IsZero() {
+		j.unavailableSince = j.at
+	}
+	const why = "its rule lacks a metric"
+	if j.at.Sub(j.unavailableSince) < maxHold {
+		j.holdAll(j.at, why)
+	} else {
+		j.endAll(j.at, why)
+	}
+}
+
+func (j job) setStatus(h Health) {
+	j.status = RuleStatus{Rule: j.rule, Health: h, Evaluated: j.at}
+	if j.first.IsZero() && h == OK {
+		j.first = j.at
+	}
+}
+
+// vectorOf returns the samples of an instant query. A scalar is one sample without labels.
+func vectorOf(r promql.BatchResult) (prom.Vector, error) {
+	if r.Err != nil {
+		return nil, r.Err
+	}
+	switch v := r.Result.Value.(type) {
+	case prom.Vector:
+		return v, nil
+	case prom.Scalar:
+		return prom.Vector{{T: v.T, F: v.V}}, nil
+	}
+	return nil, fmt.Errorf("the result is a %s, not a vector or scalar", r.Result.Value.Type())
+}

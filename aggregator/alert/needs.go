@@ -1,0 +1,127 @@
+package alert
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+)
+
+// A Catalogue reports which metrics have no series in this cluster. [promql.Evaluator] implements it.
+type Catalogue interface {
+	Unavailable(ctx context.Context, text string) []promql.Lack
+}
+
+// needs describes what a rule reads, including what it reads through recording rules.
+type needs struct {
+	// exprs holds the rule's expression and those of its recording rules.
+	exprs []string
+	// unknown lists the metrics that Rollcall does not have.
+	unknown []string
+	// absence is set if a series that is missing can add to the result.
+	absence bool
+	// up is set if the rule reads the metric up.
+	up  bool
+	err error
+}
+
+// A recordedName is the name of a recording rule, with the namespace of its group.
+type recordedName struct{ namespace, name string }
+
+// recorded holds the expressions of recording rules.
+type recorded map[recordedName][]string
+
+func recordedIn(groups []rule.Group) recorded {
+	all := recorded{}
+	for _, g := range groups {
+		for _, r := range g.Rules {
+			if r.Record != "" {
+				name := recordedName{g.Namespace, r.Record}
+				all[name] = append(all[name], r.Expr)
+			}
+		}
+	}
+	return all
+}
+
+// needsOf analyzes an expression of a group with the given namespace.
+func (rec recorded) needsOf(text, namespace string) *needs {
+	n := &needs{exprs: []string{text}}
+	seen := map[string]bool{}
+	for i := 0; i < len(n.exprs); i++ {
+		var unknown []string
+		if unknown, n.err = promql.MissingMetrics(n.exprs[i]); n.err != nil {
+			break
+		}
+		n.inspect(n.exprs[i])
+		for _, name := range unknown {
+			if seen[name] {
+				continue
+			}
+			seen[name] = true
+			exprs := rec[recordedName{"", name}]
+			if namespace != "" {
+				exprs = slices.Concat(exprs, rec[recordedName{namespace, name}])
+			}
+			if n.exprs = append(n.exprs, exprs...); len(exprs) == 0 {
+				n.unknown = append(n.unknown, name)
+			}
+		}
+	}
+	slices.Sort(n.unknown)
+	return n
+}
+
+func (n *needs) inspect(text string) {
+	expr, err := parser.NewParser(parser.Options{ExperimentalDurationExpr: true}).ParseExpr(text)
+	if err != nil {
+		n.err = err
+		return
+	}
+	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+		switch node := node.(type) {
+		case *parser.Call: // vector is the default in "x or vector(0)".
+			n.absence = n.absence || slices.Contains([]string{"absent", "absent_over_time", "vector"}, node.Func.Name)
+		case *parser.BinaryExpr:
+			n.absence = n.absence || node.Op == parser.LUNLESS
+		case *parser.VectorSelector:
+			n.up = n.up || node.Name == "up"
+		}
+		return nil
+	})
+}
+
+// lacks returns what the rule needs and cannot get at present.
+func (n *needs) lacks(ctx context.Context, c Catalogue) (all []promql.Lack) {
+	for _, name := range n.unknown {
+		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
+	}
+	for _, text := range n.exprs {
+		for _, l := range c.Unavailable(ctx, text) {
+			if !slices.Contains(all, l) {
+				all = append(all, l)
+			}
+		}
+	}
+	return all
+}
+
+// describeLacks returns the names of what a rule lacks, and a message with the reasons.
+func describeLacks(lacks []promql.Lack) (names []string, message string) {
+	var reasons []string
+	byReason := map[string][]string{}
+	for _, l := range lacks {
+		if byReason[l.Why] == nil {
+			reasons = append(reasons, l.Why)
+		}
+		names, byReason[l.Why] = append(names, l.Name), append(byReason[l.Why], l.Name)
+	}
+	for i, why := range reasons {
+		reasons[i] = strings.Join(byReason[why], ", ") + " (" + why + ")"
+	}
+	return names, "the rule needs " + strings.Join(reasons, " and ")
+}

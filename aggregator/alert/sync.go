@@ -1,0 +1,165 @@
+package alert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+)
+
+const (
+	// exchangeEvery is the interval of reads and writes of the store.
+	exchangeEvery = time.Minute
+	// storeTimeout limits a request to the store, which delays notifications.
+	storeTimeout = 3 * time.Second
+	// maxOutage is how long pending alerts survive without evaluations, as in Prometheus. They are
+	// rewritten every refreshEvery, so that their age is known.
+	maxOutage    = time.Hour
+	refreshEvery = 15 * time.Minute
+)
+
+// storeState is what a Manager knows about its store.
+type storeState struct {
+	// tried is the start of the period in which the store was last used.
+	tried time.Time
+	// restored is set once the store has been read.
+	restored bool
+	// version and digest describe the content that was last read, and written is when it was new.
+	version, digest string
+	written         time.Time
+	omitted         int
+	err             error
+}
+
+// due reports whether the store is to be used now, and records that.
+func (s *storeState) due(now time.Time) bool {
+	period := align(now, exchangeEvery)
+	due := period.After(s.tried)
+	s.tried = period
+	return due
+}
+
+// load merges the stored states into those in memory. It reports whether the store may be written.
+func (m *Manager) load(ctx context.Context) bool {
+	if m.env.Store == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	content, version, err := m.env.Store.Load(ctx)
+	if err != nil {
+		m.storeFailed(fmt.Errorf("read the states of alerts: %w", err))
+		return false
+	}
+	s := &m.store
+	if s.restored && version == s.version {
+		return true
+	}
+	d, err := decode(content)
+	if errors.Is(err, errLaterFormat) {
+		m.storeFailed(err)
+		return false
+	} else if err != nil {
+		m.log.Warn("the stored states of alerts are damaged, and will be replaced", "err", err)
+	}
+	for key, stored := range d.Rules {
+		// Later on, an unknown rule is one that another aggregator has loaded first.
+		if m.rules[key] != nil || !s.restored {
+			m.ruleOf(key).merge(stored, !s.restored)
+		}
+	}
+	if s.restored {
+		s.written = time.Now()
+	}
+	s.restored, s.version, s.digest, s.omitted = true, version, d.Digest, d.Omitted
+	return true
+}
+
+// save writes the states if they differ from those that load has read.
+func (m *Manager) save(ctx context.Context) {
+	s, d := &m.store, documentOf(m.rules)
+	if d.Digest == s.digest && (time.Since(s.written) < refreshEvery || m.view.Load().count(Pending) == 0) {
+		s.err = nil
+		return
+	}
+	content, err := d.encode(maxStored)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+		defer cancel()
+		err = m.env.Store.Save(ctx, content, s.version)
+	}
+	switch {
+	case err == nil:
+		s.err, s.digest, s.omitted = nil, d.Digest, d.Omitted
+	case errors.Is(err, register.ErrConflict): // Another aggregator has stored the same evaluation.
+		s.err = nil
+	default:
+		m.storeFailed(fmt.Errorf("write the states of alerts: %w", err))
+	}
+}
+
+// saveLast stores the changes since the last exchange, after ctx has ended.
+func (m *Manager) saveLast(ctx context.Context) {
+	if !m.store.restored || documentOf(m.rules).Digest == m.store.digest {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
+	defer cancel()
+	if m.load(ctx) {
+		m.save(ctx)
+	}
+}
+
+func (m *Manager) storeFailed(err error) {
+	if m.store.err == nil && !errors.Is(err, context.Canceled) {
+		m.log.Warn("alerts will wait anew after a restart", "err", err)
+	}
+	m.store.err = err
+}
+
+// merge adopts what another aggregator, or this one before its restart, knows about the alerts of a
+// rule. restoring is set for the first content that this process reads.
+func (r *scheduled) merge(stored storedRule, restoring bool) {
+	evaluated := fromMillis(stored.Evaluated)
+	if restoring && !evaluated.After(time.Now()) {
+		r.notBefore = evaluated
+	}
+	for _, s := range stored.Alerts {
+		theirs := s.entry()
+		if theirs.State == Pending && time.Since(evaluated) > maxOutage+r.group.Interval {
+			continue
+		}
+		key := keyOf(theirs.Labels)
+		ours := r.alerts[key]
+		switch {
+		case ours == nil && restoring:
+			r.alerts[key] = theirs
+		case ours == nil:
+			// The other aggregator may reach a node that this one does not.
+			if theirs.active() && !evaluated.Before(r.status.Evaluated) {
+				theirs.borrowed, r.alerts[key] = true, theirs
+			}
+		case ours.active() && theirs.active():
+			// Older content may describe an earlier time at which the alert was active.
+			if !evaluated.Before(ours.ActiveAt) || restoring && !ours.ActiveAt.After(r.first) {
+				ours.adoptStart(theirs)
+			}
+		case !theirs.active() && theirs.ActiveAt.Equal(ours.ActiveAt):
+			if ours.Held != "" && theirs.ResolvedAt.After(ours.seen) || !ours.active() && theirs.ResolvedAt.Before(ours.ResolvedAt) {
+				r.alerts[key] = theirs
+			}
+		}
+	}
+}
+
+// adoptStart takes the earlier times of two records of one alert.
+func (e *entry) adoptStart(other *entry) {
+	if other.ActiveAt.Before(e.ActiveAt) {
+		e.ActiveAt = other.ActiveAt
+	}
+	if other.State == Firing && (e.State == Pending || other.FiredAt.Before(e.FiredAt)) {
+		e.State, e.FiredAt = Firing, other.FiredAt
+	}
+}

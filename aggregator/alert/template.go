@@ -1,0 +1,123 @@
+package alert
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	prom "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/template"
+)
+
+const (
+	// maxText limits an annotation, and all labels of an alert together, in bytes.
+	maxText = 4 << 10
+	// maxQueries limits the different queries of one rule's templates in one evaluation. Each may go to all nodes.
+	maxQueries = 50
+)
+
+// variables precedes each template. All but $activeAt, which is in Unix seconds, are Prometheus'.
+const variables = "{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}{{$activeAt := %d}}"
+
+// An expander expands the templates of one rule at one evaluation.
+type expander struct {
+	ctx     context.Context
+	cfg     *Config
+	tracker *tracker
+	at      time.Time
+	// run evaluates a query at that time, within the rule's namespace.
+	run     func(ctx context.Context, text string) (prom.Vector, error)
+	queries map[string]queried
+}
+
+type queried struct {
+	samples prom.Vector
+	err     error
+}
+
+// labels returns the labels of the alert for a sample.
+func (x *expander) labels(s prom.Sample) (labels.Labels, error) {
+	b := labels.NewBuilder(s.Metric).Del(model.MetricNameLabel)
+	for name, text := range x.tracker.rule.Labels {
+		b.Set(name, x.expand(text, s, x.at))
+	}
+	b.Set(labels.AlertName, x.tracker.rule.Alert)
+	if namespace := x.tracker.group.Namespace; namespace != "" {
+		b.Set(namespaceLabel, namespace)
+	}
+	l := b.Labels()
+	if err := context.Cause(x.ctx); err != nil {
+		return l, fmt.Errorf("expand the labels: %w", err)
+	}
+	if max(l.ByteSize(), s.Metric.ByteSize()) > maxText {
+		return l, fmt.Errorf("the labels of an alert are longer than %d bytes", maxText)
+	}
+	return l, nil
+}
+
+// annotate sets the annotations of an alert from its sample.
+func (x *expander) annotate(e *entry) {
+	b := labels.NewBuilder(labels.EmptyLabels())
+	room := 4 * maxText // for all annotations
+	for _, name := range sortedKeys(x.tracker.rule.Annotations) {
+		text := x.expand(x.tracker.rule.Annotations[name], e.sample, e.ActiveAt)
+		if n := min(room, maxText); len(text) > n {
+			text = strings.ToValidUTF8(text[:n], "") + "…"
+		}
+		b.Set(name, text)
+		if room -= len(name) + len(text); room <= 0 {
+			break
+		}
+	}
+	e.Annotations = b.Labels()
+}
+
+// expand returns the text of a template. Like Prometheus, it returns an error as text.
+func (x *expander) expand(text string, s prom.Sample, activeAt time.Time) string {
+	if !strings.Contains(text, "{{") {
+		return text
+	}
+	base := strings.TrimRight(x.cfg.ExternalURL, "/")
+	external, err := url.Parse(base)
+	if err == nil {
+		err = context.Cause(x.ctx)
+	}
+	if err == nil {
+		t := template.NewTemplateExpander(x.ctx, fmt.Sprintf(variables, activeAt.Unix())+text, "__alert_"+x.tracker.rule.Alert,
+			template.AlertTemplateData(s.Metric.Map(), x.cfg.Labels, base, s), model.TimeFromUnixNano(x.at.UnixNano()), x.query, external, nil)
+		if x.tracker.confined {
+			t.Funcs(confinedFuncs())
+		}
+		text, err = t.Expand()
+	}
+	if err != nil {
+		return fmt.Sprintf("<error expanding template: %s>", err)
+	}
+	return text
+}
+
+// query implements the template function of that name.
+func (x *expander) query(ctx context.Context, text string, _ time.Time) (prom.Vector, error) {
+	q, ok := x.queries[text]
+	if ok {
+		return q.samples, q.err
+	}
+	if len(x.queries) >= maxQueries {
+		return nil, fmt.Errorf("the templates of one rule may run %d different queries", maxQueries)
+	}
+	if q.samples, q.err = x.run(ctx, text); q.err == nil && x.tracker.confined {
+		q.err = checkQueried(q.samples)
+	}
+	if q.err != nil {
+		q.samples = nil
+	}
+	if x.queries == nil {
+		x.queries = map[string]queried{}
+	}
+	x.queries[text] = q
+	return q.samples, q.err
+}

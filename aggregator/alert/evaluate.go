@@ -17,6 +17,8 @@ const (
 	maxAlerts = 10_000
 	// maxNamespaceAlerts limits the alerts of all rules that are confined to one namespace.
 	maxNamespaceAlerts = 1000
+	// batchTime limits the queries of one evaluation. With expandTime, it is the default interval.
+	batchTime = 45 * time.Second
 	// expandTime limits the time for the templates of all unconfined rules in one evaluation. The
 	// rules of one namespace have namespaceExpandTime, and those of all namespaces expandTime again.
 	expandTime          = 15 * time.Second
@@ -53,7 +55,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			queries = append(queries, promql.Query{Text: j.rule.Expr, Time: j.at.Add(-j.group.Offset), Namespace: j.group.Namespace})
 		}
 	}
-	results := m.env.Evaluator.Batch(ctx, queries)
+	results := m.batch(ctx, queries...)
 	spent := map[string]time.Duration{} // by namespace
 	var spentConfined time.Duration
 	for i, j := range queried {
@@ -80,7 +82,14 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 	m.metrics.duration.Observe(took.Seconds())
 }
 
-// apply updates the alerts of a rule from the result of its query. Its templates run under expanding.
+func (m *Manager) batch(ctx context.Context, queries ...promql.Query) []promql.BatchResult {
+	ctx, cancel := context.WithTimeout(ctx, batchTime)
+	defer cancel()
+	return m.env.Evaluator.Batch(ctx, queries)
+}
+
+// apply updates the alerts of a rule from the result of its query. Further queries and the templates
+// run under expanding.
 func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.BatchResult) {
 	samples, err := vectorOf(result)
 	if err != nil {
@@ -93,7 +102,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		return
 	}
 	x := &expander{ctx: expanding, cfg: &m.cfg, tracker: &j.tracker, at: j.at, run: func(ctx context.Context, text string) (prom.Vector, error) {
-		return vectorOf(m.env.Evaluator.Batch(ctx, []promql.Query{{Text: text, Time: j.at, Namespace: j.group.Namespace}})[0])
+		return vectorOf(m.batch(ctx, promql.Query{Text: text, Time: j.at, Namespace: j.group.Namespace})[0])
 	}}
 	found, err := j.entries(x, samples, m.room(j.scheduled))
 	if err != nil {
@@ -104,7 +113,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	h := &holder{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs}
 	j.outage.update(j.at, &h.holes)
 	h.outage = j.outage
-	h.locate(ctx, m.env.Evaluator, &j.tracker, found)
+	h.locate(expanding, m.env.Evaluator, &j.tracker, found)
 	if ctx.Err() != nil {
 		return
 	}

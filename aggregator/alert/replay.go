@@ -1,17 +1,41 @@
 package alert
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
+const (
+	// maxReplayedRules and maxReplayedSteps limit a replay to a large file, and to a week of minutes.
+	maxReplayedRules = 200
+	maxReplayedSteps = 11_000
+	// replayChunk is the most steps in one query. It bounds the memory of a result.
+	replayChunk = 360
+	// maxReplayedPeriods limits the firing periods of one rule, and maxReplayedBytes the labels and
+	// annotations of all rules.
+	maxReplayedPeriods = 1000
+	maxReplayedBytes   = 16 << 20
+	// maxReplayWarnings limits the warnings of one rule.
+	maxReplayWarnings = 5
+	// replayTimeout limits one query of a replay.
+	replayTimeout = 30 * time.Second
+)
+
 // A History runs range queries. [promql.Evaluator] implements it.
 type History interface {
+	Catalogue
 	Range(ctx context.Context, text string, start, end time.Time, step time.Duration, opts promql.Options) (*promql.Result, error)
 }
 
@@ -41,7 +65,175 @@ type ReplayedAlert struct {
 // still fired at the end of the replay.
 type FiringPeriod struct{ From, To time.Time }
 
-// Replay evaluates the alerting rules of groups over the stored history from start to end, and sends nothing.
+// Replay evaluates the alerting rules of groups over the stored history from start to end, at the times
+// at which a [Manager] would have. It sends nothing.
+//
+// All alerts are inactive before start. Missing data holds no alert, and is reported in the warnings.
+// The queries run with the rights of ctx: a group's namespace only sets the label and the limits. Templates
+// have the limits of a namespace, and cannot query.
+//
+// An invalid period or too many rules are a [promql.InvalidError]. A rule that fails is reported in its result.
 func Replay(ctx context.Context, cfg Config, history History, groups []rule.Group, start, end time.Time) ([]Replayed, error) {
-	return nil, nil
+	if end.Before(start) {
+		return nil, promql.Invalidf("the replay ends before it starts")
+	}
+	records, room := recordedIn(groups), maxReplayedBytes
+	var all []*replay
+	for _, g := range groups {
+		g.Interval = cmp.Or(g.Interval, cfg.Interval, DefaultInterval)
+		for _, r := range g.Rules {
+			if r.Alert == "" {
+				continue
+			}
+			if steps := end.Sub(start) / g.Interval; steps > maxReplayedSteps {
+				return nil, promql.Invalidf("the group %s has %d evaluations in this period, and a replay may have %d; choose a shorter period", g.Name, int64(steps), maxReplayedSteps)
+			}
+			all = append(all, &replay{
+				tracker: tracker{rule: r, group: &g, confined: true, alerts: map[string]*entry{}}, cfg: &cfg, history: history, room: &room,
+				result: Replayed{Group: g.Name, Origin: g.Origin, Rule: r, Interval: g.Interval, Health: OK}, index: map[string]int{},
+			})
+		}
+	}
+	if len(all) > maxReplayedRules {
+		return nil, promql.Invalidf("there are %d alerting rules, and a replay may have %d", len(all), maxReplayedRules)
+	}
+	results := make([]Replayed, len(all))
+	for i, r := range all {
+		err := r.run(ctx, records.needsOf(r.rule.Expr, r.group.Namespace), start, end)
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("replay %s: %w", r.rule.Alert, ctx.Err())
+		}
+		if err != nil {
+			r.result.Health, r.result.Error = Failing, err.Error()
+		}
+		slices.SortFunc(r.result.Alerts, func(x, y ReplayedAlert) int { return labels.Compare(x.Labels, y.Labels) })
+		results[i], all[i] = r.result, nil
+	}
+	return results, nil
+}
+
+// A replay is the replay of one rule.
+type replay struct {
+	tracker
+	cfg     *Config
+	history History
+	result  Replayed
+	// index maps the keys of alerts to their positions in result.
+	index   map[string]int
+	periods int
+	// room is the rest of maxReplayedBytes.
+	room *int
+}
+
+func (r *replay) run(ctx context.Context, n *needs, start, end time.Time) error {
+	if err := errors.Join(n.err, checkTemplates(r.rule)); err != nil {
+		return err
+	}
+	if lacks := n.lacks(ctx, r.history); len(lacks) > 0 {
+		r.unavailable(lacks)
+		return nil
+	}
+	interval, offset := r.group.Interval, r.group.Offset
+	opts := promql.Options{Timeout: replayTimeout, MinShare: math.SmallestNonzeroFloat64} // overrides --promql-partial
+	for from, steps := align(start.Add(interval-1), interval), replayChunk; !from.After(end); {
+		steps = min(steps, int(end.Sub(from)/interval)+1)
+		to := from.Add(time.Duration(steps-1) * interval)
+		result, err := r.history.Range(ctx, r.rule.Expr, from.Add(-offset), to.Add(-offset), interval, opts)
+		if tooLarge(err) && steps > 1 {
+			steps /= 2
+			continue
+		} else if err != nil {
+			return err
+		}
+		r.warnOf(result)
+		if off := sourcesOff(&result.Coverage, to.Add(-offset)); len(off) > 0 && len(r.index) == 0 && end.Sub(to) < interval {
+			r.unavailable(off)
+			return nil
+		}
+		matrix, ok := result.Value.(prom.Matrix)
+		if !ok {
+			return fmt.Errorf("the result is a %s, not a vector or scalar", result.Value.Type())
+		}
+		for next := make([]int, len(matrix)); !from.After(to); from = from.Add(interval) {
+			var samples prom.Vector
+			for i, s := range matrix {
+				if next[i] < len(s.Floats) && s.Floats[next[i]].T <= from.Add(-offset).UnixMilli() {
+					samples = append(samples, prom.Sample{Metric: s.Metric, F: s.Floats[next[i]].F})
+					next[i]++
+				}
+			}
+			if err := cmp.Or(ctx.Err(), r.apply(ctx, from, samples)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// tooLarge reports whether a query may succeed with fewer steps.
+func tooLarge(err error) bool {
+	_, samples := errors.AsType[*promql.TooManySamplesError](err)
+	return samples || TOOLARGE
+}
+
+func (r *replay) unavailable(lacks []promql.Lack) {
+	r.result.Health = Unavailable
+	r.result.Missing, r.result.Error = describeLacks(lacks)
+}
+
+func (r *replay) warn(text string) {
+	if w := r.result.Warnings; len(w) < maxReplayWarnings && !slices.Contains(w, text) {
+		r.result.Warnings = append(w, text)
+	}
+}
+
+func (r *replay) warnOf(result *promql.Result) {
+	warnings, _ := result.Warnings.AsStrings(r.rule.Expr, 0, 0)
+	slices.Sort(warnings)
+	for _, w := range warnings {
+		r.warn(strings.TrimPrefix(w, "PromQL warning: "))
+	}
+	if since := result.Coverage.KnownSince; since != 0 {
+		r.warn("nodes that left before " + time.Unix(since, 0).UTC().Format(time.RFC3339) + " are unknown")
+	}
+}
+
+// apply runs the evaluation at t, and records the alerts that start or end. It fails if the result is full.
+func (r *replay) apply(ctx context.Context, t time.Time, samples prom.Vector) error {
+	x := &expander{ctx: ctx, cfg: r.cfg, tracker: &r.tracker, at: t, run: func(context.Context, string) (prom.Vector, error) {
+		return nil, errors.New("a replay does not run the queries of templates")
+	}}
+	limit := maxAlerts
+	if r.group.Namespace != "" {
+		limit = maxNamespaceAlerts
+	}
+	found, err := r.entries(x, samples, limit)
+	if err == nil {
+		err = r.step(t, found, func(*entry) string { return "" })
+	}
+	if err != nil && r.result.Health != Failing {
+		r.result.Health, r.result.Error = Failing, fmt.Sprintf("at %s: %v", t.Format(time.RFC3339), err)
+	}
+	for key, e := range r.alerts {
+		i, known := r.index[key]
+		switch {
+		case e.State == Inactive:
+			periods := r.result.Alerts[i].Periods
+			periods[len(periods)-1].To = t
+			delete(r.alerts, key)
+		case e.FiredAt.Equal(t):
+			if r.periods++; r.periods > maxReplayedPeriods || *r.room <= 0 {
+				return fmt.Errorf("the replay stopped at %s after %d firing periods, because its result is full", t.Format(time.RFC3339), r.periods-1)
+			}
+			if !known {
+				x.annotate(e)
+				*r.room -= int(e.Labels.ByteSize() + e.Annotations.ByteSize())
+				i, r.index[key] = len(r.result.Alerts), len(r.result.Alerts)
+				r.result.Alerts = append(r.result.Alerts, ReplayedAlert{Labels: e.Labels, Annotations: e.Annotations})
+			}
+			r.result.Alerts[i].Periods = append(r.result.Alerts[i].Periods, FiringPeriod{From: t})
+		}
+	}
+	r.prune(t, limit)
+	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
@@ -117,8 +116,11 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	// PromQL and the alerts, whose manager is nil if they are off.
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, stock.Objects(kube.Objects), fan.Memory()
 	evaluator := promql.New(cfg.PromQL, all, log)
-	var alerts *alert.Manager
-	_ = alerts
+	ready := new(obs.Probes)
+	alerts, err := a.wireAlerts(cfg, rules, evaluator, kube, ready)
+	if err != nil {
+		return err
+	}
 
 	// The protocols. The open routes have no authentication. The callers' routes return only the
 	// data that the authenticated caller may see.
@@ -147,7 +149,6 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	changes := a.wireChanges(recorder, stock, peers)
 
 	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
-	ready := new(obs.Probes)
 	ready.Add("roster", members.settled)
 	if !cfg.Standalone {
 		ready.Add("connections", client.Connected)
@@ -173,6 +174,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.servers, a.work = services.Servers, append(services.Work, stock.Run)
 	pages := append(services.Pages, stock.Page(), changes.page)
 	a.work = append(a.work, changes.work...)
+	a.work, pages = append(a.work, alerts.work...), append(pages, alerts.pages...)
 	if kube.Direct != nil {
 		a.work, pages = append(a.work, reader.Run), append(pages, reader.Page())
 	}

@@ -43,15 +43,20 @@ func canMatch(ms []*labels.Matcher, name, job string, names []string) bool {
 // available returns the selector without the metrics of kinds that are not watched, if it also matches
 // other metrics. A selector of such metrics alone is unchanged, so that its result has a warning.
 func (e *Evaluator) available(m Selector) Selector {
+	if rest := e.watched(m); rest.families() > 0 {
+		return rest
+	}
+	return m
+}
+
+// watched returns the selector without the metrics of kinds that are not watched.
+func (e *Evaluator) watched(m Selector) Selector {
 	rest := m
 	rest.states = slices.DeleteFunc(slices.Clone(m.states), func(f *kubeseries.Family) bool {
 		return e.fleet.Unrecorded(f.Kind) != nil && inferred[f.Name] == nil && (!f.FromPods || e.fleet.Unrecorded(state.KindPod) != nil)
 	})
 	if len(m.rules) > 0 && e.fleet.Unrecorded(state.KindPod) != nil {
 		rest.rules = slices.DeleteFunc(slices.Clone(m.rules), (*rule).needsPods)
-	}
-	if rest.families() == 0 {
-		return m
 	}
 	return rest
 }

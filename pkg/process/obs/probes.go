@@ -1,6 +1,7 @@
 package obs
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -45,6 +46,14 @@ func (p *Probes) Ready() http.Handler {
 		}
 		respond(w, code, body)
 	})
+}
+
+// Err returns an error that describes the failing checks, or nil if all pass.
+func (p *Probes) Err() error {
+	if _, failing := p.run(); failing != "" {
+		return errors.New(strings.TrimSpace(failing))
+	}
+	return nil
 }
 
 // run runs the checks. It returns the lines of all checks and of the failing

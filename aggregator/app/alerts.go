@@ -1,0 +1,38 @@
+package app
+
+import (
+	"context"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+// alertDelaySlots is how long after its time an evaluation runs. A measurement is read up to one slot
+// after it was taken, and a kubelet may take another one to publish it.
+const alertDelaySlots = 2
+
+// alerting holds the components that evaluate and deliver alerts. It is zero if alerts are off.
+type alerting struct {
+	manager  *alert.Manager
+	notifier *notify.Notifier
+	pages    []obs.Page
+	work     []func(context.Context)
+}
+
+func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, evaluator *promql.Evaluator, kube Connection, ready *obs.Probes) (alerting, error) {
+	if rules == nil {
+		return alerting{}, nil
+	}
+	notifier, err := notify.New(cfg.Alerts, kube.Notifications, a.log, a.registry)
+	if err != nil {
+		return alerting{}, err
+	}
+	manager := alert.New(cfg.Alerts, alert.Env{
+		Rules: rules, Evaluator: evaluator, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
+		Ready: ready.Err, Delay: alertDelaySlots * cfg.Resolution,
+	}, a.log, a.registry)
+	return alerting{manager, notifier, []obs.Page{manager.Page(), notifier.Page()}, []func(context.Context){rules.Run, manager.Run, notifier.Run}}, nil
+}

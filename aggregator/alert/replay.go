@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
 const (
@@ -173,7 +174,9 @@ func (r *replay) run(ctx context.Context, n *needs, start, end time.Time) error 
 // tooLarge reports whether a query may succeed with fewer steps.
 func tooLarge(err error) bool {
 	_, samples := errors.AsType[*promql.TooManySamplesError](err)
-	return samples || TOOLARGE
+	_, values := errors.AsType[*aggregate.TooMuchError](err)
+	_, engine := errors.AsType[prom.ErrTooManySamples](err)
+	return samples || values || engine
 }
 
 func (r *replay) unavailable(lacks []promql.Lack) {

@@ -34,5 +34,6 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, evaluator *promq
 		Rules: rules, Evaluator: evaluator, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
 		Ready: ready.Err, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
-	return alerting{manager, notifier, []obs.Page{manager.Page(), notifier.Page()}, []func(context.Context){rules.Run, manager.Run, notifier.Run}}, nil
+	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
+	return alerting{manager, notifier, []obs.Page{manager.Page(), notifier.Page()}, []func(context.Context){reload, manager.Run, notifier.Run}}, nil
 }

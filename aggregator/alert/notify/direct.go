@@ -106,15 +106,18 @@ func (d *direct) run(ctx context.Context) {
 		case <-work.Done():
 		}
 	})
-	for busy := false; ; {
-		if !busy || len(d.inbox) > 0 {
-			select {
-			case <-ctx.Done():
-				return
-			case d.unmerged = <-d.inbox:
-			}
+	var again <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case d.unmerged = <-d.inbox:
+		case <-again:
 		}
-		busy = d.round(work, ctx.Done())
+		again = nil
+		if wait, busy := d.round(work, ctx.Done()); busy {
+			again = time.After(wait)
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -124,8 +127,8 @@ func (d *direct) run(ctx context.Context) {
 }
 
 // round updates the ledger and sends the messages that are due. It starts no message after stop is
-// closed. It reports whether work remains.
-func (d *direct) round(ctx context.Context, stop <-chan struct{}) (busy bool) {
+// closed. It reports whether work remains, and when that is due.
+func (d *direct) round(ctx context.Context, stop <-chan struct{}) (wait time.Duration, busy bool) {
 	d.reload()
 	if d.firstView.IsZero() {
 		d.firstView = d.unmerged.at
@@ -145,7 +148,7 @@ func (d *direct) round(ctx context.Context, stop <-chan struct{}) (busy bool) {
 		batches = d.claim(l)
 	})
 	if l == nil {
-		return true
+		return 0, true
 	}
 	d.unmerged, d.unrecorded = nil, make([]result, len(batches))
 	if dropped > 0 {
@@ -162,12 +165,20 @@ func (d *direct) round(ctx context.Context, stop <-chan struct{}) (busy bool) {
 			d.scheduleRetry(batches[i].receiver, r.err)
 		}
 		if l = d.shared.update(ctx, d.record); l == nil {
-			return true
+			return 0, true
 		}
 		d.unrecorded = nil
 	}
 	d.publish(l)
-	return slices.ContainsFunc(d.report.Load().destinations, func(s Status) bool { return s.Waiting > 0 })
+	wait = maxBackoff
+	for _, r := range d.receivers {
+		if len(l.waiting(r.id)) == 0 {
+			delete(d.retries, r.id)
+			continue
+		}
+		wait, busy = min(wait, time.Until(d.retries[r.id].at)), true
+	}
+	return wait, busy
 }
 
 // reload reads the receivers.

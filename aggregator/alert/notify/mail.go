@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,8 @@ type mailbox struct {
 	implicitTLS, startTLS bool
 	from                  *mail.Address
 	to                    []*mail.Address
+	// roots is nil for the CAs of the system.
+	roots *x509.CertPool
 }
 
 func parseMailbox(u *url.URL) (*mailbox, error) {
@@ -71,7 +74,7 @@ func (b *mailbox) send(ctx context.Context, dial dialFunc, m *message) error {
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { _ = raw.SetDeadline(time.Now()) })()
 
-	conn, tlsConfig := raw, &tls.Config{ServerName: b.host}
+	conn, tlsConfig := raw, &tls.Config{ServerName: b.host, RootCAs: b.roots}
 	if b.implicitTLS {
 		conn = tls.Client(raw, tlsConfig)
 	}

@@ -1,0 +1,150 @@
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
+)
+
+func TestAlertmanager(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &mock{}
+		a, err := newAlertmanager(1, "http://me:secret@localhost:9093/prefix/", "", server.dial, counters(), discard())
+		if err != nil || a.public != "http://localhost:9093/prefix/api/v2/alerts" {
+			t.Fatal(a, err)
+		}
+		a.lookup = func(context.Context, string) ([]string, error) { return []string{"127.0.0.1", "127.0.0.2"}, nil }
+		start(t, a.run)
+		var alerts []alert.Alert
+		for i := range batchSize + 1 {
+			alerts = append(alerts, firing("shop", fmt.Sprint(i)))
+		}
+		step := func(name string, alerts []alert.Alert, wait time.Duration, want int) []request {
+			t.Helper()
+			if alerts != nil {
+				a.inbox.put(&view{alerts, time.Now()})
+			}
+			time.Sleep(wait)
+			requests := server.take()
+			if len(requests) != want {
+				t.Fatalf("%s: %d requests, want %d", name, len(requests), want)
+			}
+			return requests
+		}
+
+		began, received := time.Now(), map[string]int{}
+		for _, r := range step("first", alerts, 30*time.Second, 4) {
+			posted := decode[[]postedAlert](t, r)
+			received[r.address] += len(posted)
+			if _, password, _ := r.BasicAuth(); password != "secret" || r.URL.Path != "/prefix/api/v2/alerts" ||
+				!posted[0].StartsAt.Equal(began) || !posted[0].EndsAt.Equal(began.Add(4*time.Minute)) {
+				t.Errorf("%s: %+v", r.URL, posted[0])
+			}
+		}
+		if received["127.0.0.1:9093"] != len(alerts) || received["127.0.0.2:9093"] != len(alerts) {
+			t.Errorf("alerts by instance: %v", received)
+		}
+		step("unchanged", alerts, 30*time.Second, 0)
+		step("resent", alerts, time.Second, 4)
+
+		server.set(func() { server.down = map[string]bool{"127.0.0.1:9093": true} })
+		step("one instance is down", alerts[:1], time.Second, 1)
+		server.set(func() { server.status = 503 })
+		end := resolved(alerts[0])
+		step("both fail", []alert.Alert{end}, 10*time.Minute, 0)
+		if s := a.status.Load(); s.Error == "" || strings.Contains(s.Error, "secret") {
+			t.Errorf("status %+v", s)
+		}
+		server.set(func() { server.status = 200 })
+		if posted := decode[[]postedAlert](t, step("retried", nil, 2*maxBackoff, 1)[0]); !posted[0].EndsAt.Equal(end.ResolvedAt) {
+			t.Errorf("resolved alert: %+v", posted)
+		}
+	})
+}
+
+// A real Alertmanager merges the alerts of two aggregators. Its webhook also shows that ours has
+// the same fields.
+func TestRealAlertmanager(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs Alertmanager")
+	}
+	program, err := exec.LookPath("prometheus-alertmanager")
+	if err != nil {
+		testenv.Missing(t, err)
+	}
+	type payload map[string]json.RawMessage
+	messages := make(chan payload, 100)
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var p payload
+		if err := json.NewDecoder(r.Body).Decode(&p); err != nil {
+			t.Error(err)
+		}
+		messages <- p
+	}))
+	defer hook.Close()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	address, dir := listener.Addr().String(), t.TempDir()
+	_ = listener.Close()
+	write(t, filepath.Join(dir, "config"), `{route: {receiver: hook, group_by: [alertname], group_wait: 1s, group_interval: 1s},
+  receivers: [{name: hook, webhook_configs: [{url: "`+hook.URL+`"}]}]}`)
+	cmd := exec.Command(program, "--config.file="+filepath.Join(dir, "config"), "--storage.path="+dir,
+		"--cluster.listen-address=", "--web.listen-address="+address, "--web.route-prefix=/am", "--web.external-url=http://"+address+"/am")
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
+
+	var senders []*Notifier
+	for range 2 {
+		n, err := New(alert.Config{Alertmanagers: []string{"http://" + address + "/am"}, ExternalURL: "https://rollcall.example"}, nil, discard(), prometheus.NewRegistry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer start(t, n.Run)()
+		senders = append(senders, n)
+	}
+	a := firing("shop", markup)
+	ours, _ := json.Marshal(newWebhookPayload(messageOf(a), "hook"))
+	for _, want := range []string{"firing", "resolved"} {
+		if want == "resolved" {
+			a = resolved(a)
+		}
+		for _, n := range senders {
+			n.Notify([]alert.Alert{a}) // the first attempts precede Alertmanager's start
+		}
+		select {
+		case p := <-messages:
+			var alerts []payload
+			if err := json.Unmarshal(p["alerts"], &alerts); err != nil || len(alerts) != 1 || string(p["status"]) != `"`+want+`"` {
+				t.Fatalf("got %s, want one %s alert", p, want)
+			}
+			for _, fields := range slices.Concat(alerts, []payload{p}) {
+				for name := range fields {
+					if !strings.Contains(string(ours), `"`+name+`":`) {
+						t.Errorf("our webhook lacks the field %s", name)
+					}
+				}
+			}
+		case <-time.After(2 * time.Minute):
+			t.Fatalf("no %s message: %+v", want, senders[0].Destinations())
+		}
+	}
+}

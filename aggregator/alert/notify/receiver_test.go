@@ -1,0 +1,79 @@
+package notify
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+const routingKey = "0123456789abcdef0123456789secret"
+
+func TestReadReceivers(t *testing.T) {
+	for _, c := range []struct{ text, names, err string }{
+		{"https://hooks.slack.com/services/T/B/secret\n", "slack-1", ""},
+		{"\ufeff# ours\r\n\r\n  \"https://example.com/secret\"  # ops\r\nhttp://hook/secret\r\nhttp://hook/secret", "webhook-1 webhook-2", ""},
+		{"https://hooks.slack.com.example.com/secret", "webhook-1", ""},
+		{"https://prod-1.westus.logic.azure.com:443/workflows/1?sig=secret\nhttps://a.b.environment.api.powerplatform.com/x?sig=secret", "teams-1 teams-2", ""},
+		{"pagerduty://" + routingKey + "\nhttps://events.eu.pagerduty.com/integration/" + routingKey + "/enqueue", "pagerduty-1 pagerduty-2", ""},
+		{"smtp://me@example.com:secret@mail?from=a@example.com&to=b+c@example.com,d@example.com", "email-1", ""},
+		{"slack+https://chat.example.com/secret\nsecret", "slack-1", "line 2: not a URL"},
+		{"https://events.pagerduty.com/v2/enqueue", "", "integration key"},
+		{"https://hooks.slack.com/triggers/secret", "", "incoming webhook"},
+		{"secret://secret", "", "unknown scheme"},
+		{"http://a/secret http://b/secret", "", "one URL per line"},
+		{"smtp://me:secret/x@mail?from=a@example.com", "", "percent-encode"},
+		{"smtp://me:secret@mail?from=a@example.com", "", "parameter to"},
+		{"smtp://mail?to=a@example.com&from=secret%0D%0ABcc:x@example.com", "", "parameter from"},
+		{"smtp://mail?secret=1", "", "unknown parameter"},
+		{"# nothing\n", "", "has no URL"},
+		{strings.Repeat("secret", maxFile), "", "larger than"},
+	} {
+		receivers, err := readReceivers(receiversFile(t, c.text))
+		var names []string
+		for _, r := range receivers {
+			names = append(names, r.name)
+		}
+		if got := strings.Join(names, " "); got != c.names || (err == nil) != (c.err == "") ||
+			err != nil && (!strings.Contains(err.Error(), c.err) || strings.Contains(err.Error(), "secret")) {
+			t.Errorf("%.80q: got %q, %v; want %q, %q", c.text, got, err, c.names, c.err)
+		}
+	}
+}
+
+func TestMountedSecret(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "..data"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"a", "b"} {
+		write(t, filepath.Join(dir, "..data", key), "http://hook/"+key)
+		if err := os.Symlink(filepath.Join("..data", key), filepath.Join(dir, key)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if receivers, err := readReceivers(dir); len(receivers) != 2 || err != nil {
+		t.Errorf("%d receivers, %v", len(receivers), err)
+	}
+}
+
+func TestErrorsOmitTheURL(t *testing.T) {
+	at := map[string]bool{"secret.localhost:80": true}
+	for want, server := range map[string]*mock{
+		"connection refused":                     {down: at},
+		"no response within 10s":                 {hanging: at},
+		"HTTP 404 Not Found; check the URL":      {status: 404, body: "Cannot POST /secret"},
+		"HTTP 403 Forbidden; check the URL":      {status: 403, body: "secret"},
+		"HTTP 404 Not Found (channel_not_found)": {status: 404, body: "channel_not_found"},
+		"redirects are not followed":             {status: 302},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			err := sendTest(t.Context(), receiversFile(t, "http://secret:secret@secret.localhost/secret?secret"), server.dial, io.Discard)
+			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		})
+	}
+}

@@ -31,7 +31,8 @@ func omitted(f labelled.Family, metric map[string]string) bool {
 	case f.Source != labelled.Cadvisor:
 		return false
 	case metric["pod"] == "":
-		return metric["id"] != "/"
+		device := metric["device"]
+		return metric["id"] != "/" || device == "/dev/shm" || device != "" && !strings.HasPrefix(device, "/dev/")
 	}
 	sandbox := metric["container"] == "" && metric["image"] != ""
 	return sandbox && !strings.HasPrefix(f.Name, "container_network_")

@@ -100,13 +100,17 @@ func (s *sources) install(collect time.Duration, components ...string) {
 	s.complete("all nodes respond", time.Time{})
 }
 
-// startNodeExporters runs node_exporter on each node, as root and with the node's namespaces.
+// startNodeExporters runs node_exporter on each node, as root and with the node's namespaces. Like the
+// agent, it omits the interfaces and mounts of single pods.
 func (s *sources) startNodeExporters() {
 	var running sync.WaitGroup
 	s.Cleanup(running.Wait) // The end of the context has killed them.
 	for _, n := range s.c.Nodes {
 		running.Go(func() {
-			if _, err := n.Run(s.Context(), nodeExporter, "--web.listen-address="+n.IP.String()+":9100"); s.Context().Err() == nil {
+			_, err := n.Run(s.Context(), nodeExporter, "--web.listen-address="+n.IP.String()+":9100",
+				"--collector.netdev.device-exclude=^veth", "--collector.netclass.ignored-devices=^veth",
+				"--collector.filesystem.mount-points-exclude=^/(dev|proc|sys|run/containerd/.+|var/lib/kubelet/pods/.+)($|/)")
+			if s.Context().Err() == nil {
 				s.Errorf("node_exporter has ended: %v", err)
 			}
 		})

@@ -84,7 +84,7 @@ type sources struct {
 func (s *sources) step(name string, run func(*sources)) {
 	s.Run(name, func(t *testing.T) {
 		own := *s
-		own.fleet = &fleet{&env{T: t, c: s.c}, s.service}
+		own.fleet = &fleet{env: &env{T: t, c: s.c}}
 		run(&own)
 	})
 }
@@ -92,12 +92,10 @@ func (s *sources) step(name string, run func(*sources)) {
 // install applies the manifests with some components, and lets the agents collect for a while.
 func (s *sources) install(collect time.Duration, components ...string) {
 	s.apply(cluster.Manifests{Tag: oldTag, Components: components})
-	s.service = s.address()
 	s.url = "http://" + s.aggregator().Status.PodIP + ":8000"
 	s.start = time.Now().Add(slot).Truncate(slot)
 	s.end = s.start.Add(collect)
 	time.Sleep(time.Until(s.end.Add(slot)))
-	s.complete("all nodes respond", time.Time{})
 }
 
 // startNodeExporters runs node_exporter on each node, as root and with the node's namespaces. Like the

@@ -106,6 +106,7 @@ func (s *sources) startNodeExporters() {
 	for _, n := range s.c.Nodes {
 		running.Go(func() {
 			_, err := n.Run(s.Context(), nodeExporter, "--web.listen-address="+n.IP.String()+":9100",
+				`--collector.diskstats.device-exclude=^(z?ram|loop|fd|(h|s|v|xv)d[a-z]|nvme\d+n\d+p)\d+$`, // Version 1.5 includes zram.
 				"--collector.netdev.device-exclude=^veth", "--collector.netclass.ignored-devices=^veth",
 				"--collector.filesystem.mount-points-exclude=^/(dev|proc|sys|run/containerd/.+|var/lib/kubelet/pods/.+)($|/)")
 			if s.Context().Err() == nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/series"
@@ -126,17 +125,6 @@ func (d disk) write(ctx context.Context, f *Fleet) error {
 		f.replayed.Add(1)
 	}
 	return d.writeSeries(ctx, past)
-}
-
-// writeSeries stores the node's labelled series of a period.
-func (d disk) writeSeries(ctx context.Context, past period.Period) error {
-	n, reg := d.node, prometheus.NewRegistry()
-	stored := series.New(series.Config{Node: n.name, Retention: n.cfg.Duration, Sampled: d.ring.Periods, Own: d.ownSeries, Copies: d.copies}, n.log, reg)
-	collector := collect.New(collect.Config{Node: n.name}, n.cfg.ExtraSources, stored, n.log, reg)
-	for slot := past.From; slot < past.To && ctx.Err() == nil; slot += storySlot {
-		collector.Collect(ctx, time.Unix(slot, 0))
-	}
-	return errors.Join(ctx.Err(), stored.Stop(ctx))
 }
 
 // fetch stores a copy of another node's history, as a holder does with an aggregator's grant.

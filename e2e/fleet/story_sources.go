@@ -12,22 +12,25 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
+// storyInterval is the interval of a story's sources. Agents read /proc more often, which would slow down
+// the demo's start.
+const storyInterval = time.Minute
+
 // A storySource is a source of labelled series that reads a story.
 type storySource struct {
 	spec collect.Spec
 	read func(slot int64, add story.AddFunc)
 }
 
-// storySources returns the sources of a story's node. Unlike an agent, it reads /proc only once a
-// minute, which shortens the demo's start.
+// storySources returns the sources of a story's node.
 func storySources(n *story.Node) []collect.Source {
 	return []collect.Source{
 		storySource{collect.Spec{
-			Name: labelled.Proc, Interval: time.Minute, Phase: time.Second,
+			Name: labelled.Proc, Interval: storyInterval, Phase: time.Second,
 			Target: labels.FromStrings("job", "node-exporter", "kubernetes_node", n.Name),
 		}, n.Proc},
 		storySource{collect.Spec{
-			Name: labelled.Cadvisor, Interval: time.Minute, Phase: time.Second,
+			Name: labelled.Cadvisor, Interval: storyInterval, Phase: time.Second,
 			Target: labels.FromStrings("job", "kubelet", "metrics_path", "/metrics/cadvisor"),
 		}, n.Cadvisor},
 	}

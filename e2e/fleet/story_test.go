@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
@@ -69,6 +70,17 @@ func TestStory(t *testing.T) {
 		}
 		if compared := judgeNode(t, r.url(), n, span.from, span.to, 30); compared < 300 {
 			t.Errorf("%v: compared %d points", span, compared)
+		}
+	}
+
+	// The labelled series cover the day, those of the dead node included.
+	for query, want := range map[string]string{
+		`count(count_over_time(node_load1[1d]))`:                                                                           "5",
+		`sum(count_over_time(node_load1{node="node-1"}[1d]))`:                                                              "1440",
+		`round(max(rate(container_cpu_cfs_throttled_periods_total[5m]) / rate(container_cpu_cfs_periods_total[5m])), 0.1)`: "0.8",
+	} {
+		if got := body(t, fmt.Sprintf("%s/strict/api/v1/query?time=%d&query=%s", r.url(), r.story.Now, url.QueryEscape(query))); !strings.Contains(got, `,"`+want+`"]`) {
+			t.Errorf("%s: got %s, want %s", query, got, want)
 		}
 	}
 

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -15,6 +16,9 @@ import (
 
 // DefaultInterval is the default of [Config.Interval], as in Prometheus.
 const DefaultInterval = time.Minute
+
+// minNamespaceInterval bounds the load that the rules of a namespace can cause, unless [Config.Interval] is shorter.
+const minNamespaceInterval = 30 * time.Second
 
 // A Config holds the settings of alerts. With the zero Config, they are off.
 type Config struct {
@@ -74,6 +78,15 @@ func (c *Config) Validate() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// intervalOf returns the time between the evaluations of a group, in whole seconds.
+func (c *Config) intervalOf(g *rule.Group) time.Duration {
+	usual, least := cmp.Or(c.Interval, DefaultInterval), time.Second
+	if g.Namespace != "" {
+		least = min(usual, minNamespaceInterval)
+	}
+	return max(least, cmp.Or(g.Interval, usual).Truncate(time.Second))
 }
 
 func isHTTP(text string) bool {

@@ -192,7 +192,7 @@ func (m *Manager) reload(now time.Time) bool {
 	records, keys := recordedIn(loaded), map[string]bool{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
-		g.Interval = cmp.Or(g.Interval, m.cfg.Interval)
+		g.Interval = m.cfg.intervalOf(&g.Group)
 		for _, definition := range g.Rules {
 			key := ruleKey(&g.Group, definition, keys)
 			keys[key] = true

@@ -81,7 +81,7 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 	records, room := recordedIn(groups), maxReplayedBytes
 	var all []*replay
 	for _, g := range groups {
-		g.Interval = cmp.Or(g.Interval, cfg.Interval, DefaultInterval)
+		g.Interval = cfg.intervalOf(&g)
 		for _, r := range g.Rules {
 			if r.Alert == "" {
 				continue

@@ -26,9 +26,9 @@ type storeState struct {
 	tried time.Time
 	// restored is set once the store has been read.
 	restored bool
-	// version and digest describe the content that was last read, and written is when it was new.
+	// These describe the content that was last read. evaluated is in Unix milliseconds.
 	version, digest string
-	written         time.Time
+	evaluated       int64
 	omitted         int
 	err             error
 }
@@ -64,14 +64,13 @@ func (m *Manager) load(ctx context.Context) bool {
 	} else if err != nil {
 		m.log.Warn("the stored states of alerts are damaged, and will be replaced", "err", err)
 	}
+	s.evaluated = 0
 	for key, stored := range d.Rules {
+		s.evaluated = max(s.evaluated, stored.Evaluated)
 		// Later on, an unknown rule is one that another aggregator has loaded first.
 		if m.rules[key] != nil || !s.restored {
 			m.ruleOf(key).merge(stored, !s.restored)
 		}
-	}
-	if s.restored {
-		s.written = time.Now()
 	}
 	s.restored, s.version, s.digest, s.omitted = true, version, d.Digest, d.Omitted
 	return true
@@ -80,7 +79,7 @@ func (m *Manager) load(ctx context.Context) bool {
 // save writes the states if they differ from those that load has read.
 func (m *Manager) save(ctx context.Context) {
 	s, d := &m.store, documentOf(m.rules)
-	if d.Digest == s.digest && (time.Since(s.written) < refreshEvery || m.view.Load().count(Pending) == 0) {
+	if d.Digest == s.digest && (time.Since(fromMillis(s.evaluated)) < refreshEvery || m.view.Load().count(Pending) == 0) {
 		s.err = nil
 		return
 	}
@@ -136,8 +135,8 @@ func (r *scheduled) merge(stored storedRule, restoring bool) {
 		switch {
 		case ours == nil && restoring:
 			r.alerts[key] = theirs
-		case ours == nil:
-			// The other aggregator may reach a node that this one does not.
+		case ours == nil || !ours.active() && theirs.ActiveAt.After(ours.ResolvedAt):
+			// The other aggregator may have started earlier, or reach a node that this one does not.
 			if theirs.active() && !evaluated.Before(r.status.Evaluated) {
 				theirs.borrowed, r.alerts[key] = true, theirs
 			}
@@ -147,7 +146,8 @@ func (r *scheduled) merge(stored storedRule, restoring bool) {
 				ours.adoptStart(theirs)
 			}
 		case !theirs.active() && theirs.ActiveAt.Equal(ours.ActiveAt):
-			if ours.Held != "" && theirs.ResolvedAt.After(ours.seen) || !ours.active() && theirs.ResolvedAt.Before(ours.ResolvedAt) {
+			// This aggregator may have missed that evaluation, or lacked the data for it.
+			if ours.active() && theirs.ResolvedAt.After(ours.seen) || !ours.active() && theirs.ResolvedAt.Before(ours.ResolvedAt) {
 				r.alerts[key] = theirs
 			}
 		}

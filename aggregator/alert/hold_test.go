@@ -1,0 +1,100 @@
+package alert
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+func TestHolding(t *testing.T) {
+	const plain, absence = "kube_pod_created", "kube_pod_created unless kube_pod_deletion_timestamp"
+	always := func(c coverage.Coverage) func(int) coverage.Coverage { return func(int) coverage.Coverage { return c } }
+	dead := always(lacking(10, "a"))
+	unwatched := func(u coverage.Unwatched, to int) func(int) coverage.Coverage {
+		return func(n int) coverage.Coverage {
+			u.To = minute(min(n, to)).Unix()
+			return coverage.Coverage{Expected: 10, Answered: 10, Unwatched: []coverage.Unwatched{u}}
+		}
+	}
+	uncollected := func(nodes int) func(int) coverage.Coverage {
+		return func(n int) coverage.Coverage {
+			return coverage.Coverage{Expected: nodes, Answered: nodes, Uncollected: []coverage.Uncollected{{Source: "host", Node: "a", To: minute(n).Unix()}}}
+		}
+	}
+	// The coverage applies from minute 5 to minute 29. The series is returned before that, or only then if during is set.
+	for name, c := range map[string]struct {
+		expr, series string
+		coverage     func(minute int) coverage.Coverage
+		during, fail bool
+		wait         time.Duration
+		want         []string
+		note         string
+	}{
+		"its node is missing":        {series: "node=a", coverage: dead, want: []string{"A 0-", "A 0-30"}},
+		"its instance is missing":    {series: "instance=a", coverage: dead, want: []string{"A 0-", "A 0-30"}},
+		"another node is missing":    {series: "node=b", coverage: dead, want: []string{"A 0-", "A 0-5"}},
+		"its pod's node is missing":  {series: "namespace=n,pod=on-a", coverage: dead, want: []string{"A 0-", "A 0-30"}},
+		"its pod is elsewhere":       {series: "namespace=n,pod=on-b", coverage: dead, want: []string{"A 0-", "A 0-5"}},
+		"its pod is deleted":         {series: "namespace=n,pod=gone", coverage: dead, want: []string{"A 0-", "A 0-5"}},
+		"pending does not advance":   {series: "node=a", coverage: dead, wait: 10 * time.Minute},
+		"no subject, 10 % missing":   {series: "x=y", coverage: dead, want: []string{"A 0-", "A 0-20"}, note: "1 of 10 nodes"},
+		"no subject, 1 % missing":    {series: "x=y", coverage: always(lacking(100, "a")), want: []string{"A 0-", "A 0-5"}},
+		"its node lacks a source":    {series: "node=a", coverage: uncollected(10), want: []string{"A 0-", "A 0-30"}},
+		"all nodes lack a source":    {series: "node=a", coverage: uncollected(1), want: []string{"A 0-", "A 0-20"}, note: "lacks a metric"},
+		"its node is unwatched":      {series: "node=a", coverage: unwatched(coverage.Unwatched{Node: "a"}, 99), want: []string{"A 0-", "A 0-30"}},
+		"a kind is unwatched":        {series: "node=b", coverage: unwatched(coverage.Unwatched{Kind: "Pod"}, 99), want: []string{"A 0-", "A 0-30"}},
+		"an old hole does not count": {series: "node=b", coverage: unwatched(coverage.Unwatched{Kind: "Pod"}, 7), want: []string{"A 0-", "A 0-12"}},
+		"the rule fails":             {series: "node=b", coverage: dead, fail: true, want: []string{"A 0-", "A 0-30"}},
+		"the node is back with a gap": {series: "node=a", want: []string{"A 0-", "A 0-14"}, coverage: func(n int) coverage.Coverage {
+			if n < 10 {
+				return lacking(10, "a")
+			}
+			return coverage.Coverage{Expected: 10, Answered: 10, Gaps: []coverage.Missing{{Node: "a"}}}
+		}},
+		"starts despite missing nodes":      {series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
+		"absence on a missing node":         {expr: absence, series: "namespace=n,pod=on-a", during: true, coverage: dead},
+		"absence on another node":           {expr: absence, series: "namespace=n,pod=on-b", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
+		"absence without a subject":         {expr: "absent(kube_pod_created)", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
+		"absence while a kind is unwatched": {expr: absence, series: "x=y", during: true, coverage: unwatched(coverage.Unwatched{Kind: "Pod"}, 99)},
+		"absence of up":                     {expr: "kube_node_info unless on (node) up == 1", series: "node=a", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				evaluator := evaluatorFunc(func(q promql.Query) promql.BatchResult {
+					n, covered := minuteOf(q.Time), lacking(10)
+					during := n >= 5 && n < 30
+					if during {
+						covered = c.coverage(n)
+					}
+					switch {
+					case strings.HasPrefix(q.Text, "kube_pod_info"):
+						return answer(lacking(10), "namespace=n,pod=on-a,node=a", "namespace=n,pod=on-b,node=b")
+					case during && c.fail:
+						return promql.BatchResult{Err: errors.New("timeout")}
+					case c.during && during, !c.during && n < 5:
+						return answer(covered, c.series)
+					}
+					return answer(covered)
+				})
+				if c.expr == "" {
+					c.expr = plain
+				}
+				var in inbox
+				start(t, Config{}, Env{Rules: rulesOf(rule.Rule{Alert: "A", Expr: c.expr, For: c.wait}), Evaluator: evaluator}, &in)
+				after(31)
+				in.expect(t, c.want...)
+				for _, a := range in.latest() {
+					if note := a.Annotations.Get(NoteAnnotation); c.note != "" && !strings.Contains(note, c.note) {
+						t.Errorf("note = %q, want %q", note, c.note)
+					}
+				}
+			})
+		})
+	}
+}

@@ -36,6 +36,9 @@ type Config struct {
 	ExternalURL string
 	// Labels are added to each notification that lacks them, like Prometheus' external labels.
 	Labels map[string]string
+	// Backfill makes the manager start with a few evaluations over this much of the past, so that a
+	// demonstration has alerts at once. It has no flag, because conditions may change between them.
+	Backfill time.Duration
 }
 
 // AddFlags adds the flags of c to fs.

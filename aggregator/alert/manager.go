@@ -24,6 +24,8 @@ const (
 	pollEvery = 5 * time.Second
 	// maxUnloaded is how long stored alerts wait for a rule whose source fails to load.
 	maxUnloaded = time.Hour
+	// backfillSteps is the number of intervals into which [Config.Backfill] is divided. Each costs an evaluation.
+	backfillSteps = 4
 )
 
 // An Evaluator runs the queries of rules. [promql.Evaluator] implements it.
@@ -111,6 +113,7 @@ func (m *Manager) Run(ctx context.Context) {
 	m.started = time.Now()
 	m.reload(m.started)
 	m.load(ctx)
+	m.backfill(ctx)
 	m.publish()
 	m.notify()
 	defer m.saveLast(ctx)
@@ -133,6 +136,18 @@ func (m *Manager) Run(ctx context.Context) {
 			m.publish()
 		}
 		m.notify()
+	}
+}
+
+// backfill runs the evaluations of [Config.Backfill].
+func (m *Manager) backfill(ctx context.Context) {
+	if m.cfg.Backfill <= 0 {
+		return
+	}
+	now := m.started.Add(-m.env.Delay)
+	m.started = now.Add(-m.cfg.Backfill - m.cfg.Interval)
+	for left := backfillSteps; left >= 0; left-- {
+		m.evaluate(ctx, m.due(now.Add(-m.cfg.Backfill*time.Duration(left)/backfillSteps)))
 	}
 }
 

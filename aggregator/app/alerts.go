@@ -6,8 +6,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 // alertDelaySlots is how long after its time an evaluation runs. A measurement is read up to one slot
@@ -20,6 +22,15 @@ type alerting struct {
 	notifier *notify.Notifier
 	pages    []obs.Page
 	work     []func(context.Context)
+}
+
+// source returns the rules and alerts of a port. history must enforce the policy.
+func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Policy, history alert.History, replays *alerts.ReplayLimit) *alerts.Source {
+	s := &alerts.Source{Policy: policy, Config: cfg, Manager: c.manager, History: history, Replays: replays}
+	if rules != nil {
+		s.LoadErrors, s.AlertmanagerURLs = rules.Errors, c.notifier.Alertmanagers()
+	}
+	return s
 }
 
 func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, evaluator *promql.Evaluator, kube Connection, ready *obs.Probes) (alerting, error) {

@@ -344,6 +344,13 @@ func requests(begin int64) []string {
 		} {
 			all = append(all, prefix+"/api/v1/"+path)
 		}
+		replay := prefix + "/api/v1/rules/replay?" + span + "&rules=" + url.QueryEscape(`{groups: [{name: g, rules: [
+			{alert: Pods, expr: container_memory_working_set_bytes, annotations: {value: "{{ $value }}", query: '{{ query "kube_pod_info" }}'}},
+			{alert: Nodes, expr: up}, {alert: Fails, expr: kube_pod_info + on() kube_pod_info}]}]}`)
+		all = append(all, replay)
+		if prefix == "" {
+			all = append(all, post+replay, replay+"&namespace=shop", replay+"&namespace=vault", "/api/v1/rules?namespace=vault", "/api/v1/alerts?namespace=vault")
+		}
 		for _, path := range []string{
 			"query?time=" + at + "&query=container_memory_working_set_bytes", "query_range?step=60&" + span + "&query=sum(container_memory_working_set_bytes)",
 			"series?match[]=kube_pod_info", "labels", "query_exemplars", "format_query?query=up",
@@ -431,7 +438,7 @@ func newAggregator(t *testing.T, c *cluster) *app.Aggregator {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	cfg.AddFlags(set)
 	if err := set.Parse([]string{
-		"--name=aggregator-1", "--gossip-advertise=127.98.4.1", "--listen=", "--debug-listen=127.0.0.1:0", "--metrics-listen=127.98.4.1:0", "--prometheus-compat-listen=",
+		"--name=aggregator-1", "--gossip-advertise=127.98.4.1", "--listen=", "--debug-listen=127.0.0.1:0", "--metrics-listen=127.98.4.1:0", "--prometheus-compat-listen=", "--alerts",
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -522,6 +529,9 @@ func TestCallersSeeTheirOwn(t *testing.T) {
 		}
 	}
 	for path, response := range one["tenant"] {
+		if strings.Contains(path, "/rules/replay") && !strings.Contains(path, "&namespace=v") && !strings.Contains(response, `"name":"cart"`) {
+			t.Errorf("%s lacks the tenant's pod:\n%.300s", path, response)
+		}
 		if (strings.HasPrefix(path, "/api/v1/workload/shop") || strings.HasPrefix(path, "/api/v1/pod?labelSelector=!tier&start")) && !strings.Contains(response, `"name":"cart"`) {
 			t.Errorf("%s lacks the tenant's pod:\n%.300s", path, response)
 		}

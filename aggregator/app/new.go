@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
@@ -117,7 +118,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, stock.Objects(kube.Objects), fan.Memory()
 	evaluator := promql.New(cfg.PromQL, all, log)
 	ready := new(obs.Probes)
-	alerts, err := a.wireAlerts(cfg, rules, evaluator, kube, ready)
+	alerting, err := a.wireAlerts(cfg, rules, evaluator, kube, ready)
 	if err != nil {
 		return err
 	}
@@ -126,6 +127,10 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	// data that the authenticated caller may see.
 	open, callers, public := http.NewServeMux(), new(routes), http.NewServeMux()
 	a.callers = callers
+	replays := new(alerts.ReplayLimit)
+	alertsFor := func(policy query.Policy) *alerts.Source {
+		return alerting.source(cfg.Alerts, rules, policy, evaluator.WithFleet(a.fleet.Scoped(policy)), replays)
+	}
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
 		throttled := throttling.Reader{Fleet: source}
@@ -133,13 +138,13 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
-			Problems: &triage.Source{Fleet: source, Throttling: throttled, Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable},
+			Problems: &triage.Source{Fleet: source, Throttling: throttled, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))
-	prom := prometheus.New(evaluator, reg)
+	prom := prometheus.New(evaluator, alertsFor(anyone), reg)
 	prom.AddTo(open)
-	prom.WithFleet(restricted).AddTo(callers)
+	prom.WithFleet(restricted, alertsFor(callersOnly)).AddTo(callers)
 	site := web.Config{Resolution: cfg.Resolution, States: kube.Objects != nil}
 	page := web.New(site)
 	page.AddTo(public, http.NotFoundHandler()) // a browser loads the page before it has a token
@@ -174,7 +179,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.servers, a.work = services.Servers, append(services.Work, stock.Run)
 	pages := append(services.Pages, stock.Page(), changes.page)
 	a.work = append(a.work, changes.work...)
-	a.work, pages = append(a.work, alerts.work...), append(pages, alerts.pages...)
+	a.work, pages = append(a.work, alerting.work...), append(pages, alerting.pages...)
 	if kube.Direct != nil {
 		a.work, pages = append(a.work, reader.Run), append(pages, reader.Page())
 	}

@@ -53,8 +53,11 @@ func (m Selector) families() int {
 }
 
 // MatchesEmpty reports whether the selector matches a series without labels.
-func (m Selector) MatchesEmpty() bool {
-	return !slices.ContainsFunc(m.matchers, func(m *labels.Matcher) bool { return !m.Matches("") })
+func (m Selector) MatchesEmpty() bool { return m.Matches(labels.EmptyLabels()) }
+
+// Matches reports whether the selector matches a set of labels.
+func (m Selector) Matches(l labels.Labels) bool {
+	return !slices.ContainsFunc(m.matchers, func(m *labels.Matcher) bool { return !m.Matches(l.Get(m.Name)) })
 }
 
 // selectionBytes is the memory of a selection without its matchers, and matcherBytes that of

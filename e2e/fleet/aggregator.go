@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/promcompat"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
@@ -52,6 +54,9 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 			Agents: agents.Config{Dial: host.DialContext, NodeBudget: agents.DefaultNodeBudget},
 			Fanout: fanout.Config{InFlight: 256, NodeTimeout: 1500 * time.Millisecond, QueryBudget: fanout.DefaultQueryBudget},
 		},
+	}
+	if f.story != nil {
+		a.cfg.Alerts = alert.Config{On: true, Rules: rule.Config{Builtin: true}, ExternalURL: a.url(), Backfill: storyAlerts}
 	}
 	a.begin = func(ctx context.Context) (func(context.Context) error, error) {
 		made, err := app.New(ctx, a.cfg, f.version, a.log)

@@ -15,6 +15,10 @@ import (
 // 25 hours ago.
 const storyRetention = 27 * time.Hour
 
+// storyAlerts is how long before the start the alerts of a story begin to be evaluated. It exceeds the
+// longest wait of an alert that must be firing by then.
+const storyAlerts = 32 * time.Minute
+
 // storySlot is the length of a story's slots, in seconds.
 const storySlot = int64(story.Resolution / time.Second)
 

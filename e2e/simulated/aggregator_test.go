@@ -25,6 +25,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/namespaces"
@@ -115,7 +116,7 @@ func (a *aggregator) start() {
 	a.evaluator = promql.New(promql.Config{
 		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: stock.Objects(objects{f}),
 	}, all, silent)
-	promapi.New(a.evaluator, reg).AddTo(a.prom)
+	promapi.New(a.evaluator, new(alerts.Source), reg).AddTo(a.prom)
 	byWorkload := &workloads.Source{Policy: all.Policy(), Fleet: all, Memory: questions.Memory()}
 	a.v1 = apiv1.New(apiv1.Config{
 		Resolution: a.every, Timeout: 5 * time.Second, States: byWorkload, Workloads: byWorkload, Rankings: byWorkload, Sums: &namespaces.Source{Fleet: all, Memory: questions.Memory()},

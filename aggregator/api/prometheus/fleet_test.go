@@ -20,6 +20,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
@@ -192,7 +193,7 @@ func handlerOf(f promql.Fleet, change ...func(*promql.Config)) http.Handler {
 		f = &recordedFleet{Fleet: f, logs: c.logs()}
 	}
 	mux := http.NewServeMux()
-	New(promql.New(cfg, f, slog.New(slog.DiscardHandler)), prometheus.NewRegistry()).AddTo(mux)
+	New(promql.New(cfg, f, slog.New(slog.DiscardHandler)), new(alerts.Source), prometheus.NewRegistry()).AddTo(mux)
 	return mux
 }
 

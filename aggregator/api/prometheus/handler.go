@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -20,6 +21,7 @@ const strictPath = "/strict"
 // A Handler serves Prometheus' HTTP API. It is safe for concurrent use.
 type Handler struct {
 	evaluator   *promql.Evaluator
+	alerts      *alerts.Source
 	started     time.Time
 	compressing apiv1.CompressionLimit
 	queries     *prometheus.CounterVec
@@ -27,9 +29,9 @@ type Handler struct {
 }
 
 // New returns a handler, and registers its metrics with reg.
-func New(evaluator *promql.Evaluator, reg prometheus.Registerer) *Handler {
+func New(evaluator *promql.Evaluator, rules *alerts.Source, reg prometheus.Registerer) *Handler {
 	h := &Handler{
-		evaluator: evaluator, started: time.Now().UTC(),
+		evaluator: evaluator, alerts: rules, started: time.Now().UTC(),
 		queries: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "rollcall_promql_queries_total",
 			Help: "PromQL queries by result: success, or Prometheus' type of the error (bad_data, execution, timeout, canceled, unavailable).",
@@ -45,8 +47,8 @@ func New(evaluator *promql.Evaluator, reg prometheus.Registerer) *Handler {
 
 // WithFleet returns a handler for another port, which shares the metrics of h. See
 // [promql.Evaluator.WithFleet].
-func (h *Handler) WithFleet(fleet promql.Fleet) *Handler {
-	return &Handler{evaluator: h.evaluator.WithFleet(fleet), started: h.started, queries: h.queries, seconds: h.seconds}
+func (h *Handler) WithFleet(fleet promql.Fleet, rules *alerts.Source) *Handler {
+	return &Handler{evaluator: h.evaluator.WithFleet(fleet), alerts: rules, started: h.started, queries: h.queries, seconds: h.seconds}
 }
 
 // AddTo adds the routes to mux. They are at the root, beside Rollcall's own /api/v1, and under
@@ -74,9 +76,12 @@ func (h *Handler) AddTo(mux obs.Mux) {
 		on(both, "/api/v1/labels", with((*call).labelNames))
 		on(get, "/api/v1/label/{name}/values", with((*call).labelValues))
 		on(get, "/api/v1/metadata", with((*call).metadata))
-		on(get, "/api/v1/rules", constant(object{"groups": []any{}}))
-		on(get, "/api/v1/alerts", constant(object{"alerts": []any{}}))
-		on(get, "/api/v1/alertmanagers", constant(object{"activeAlertmanagers": []any{}, "droppedAlertmanagers": []any{}}))
+		on(get, "/api/v1/rules", with((*call).rules))
+		on(both, "/api/v1/rules/replay", func(w http.ResponseWriter, r *http.Request) {
+			h.serve(w, r, promql.Options{Timeout: h.evaluator.MaxTimeout()}, (*call).replay)
+		})
+		on(get, "/api/v1/alerts", with((*call).alerts))
+		on(get, "/api/v1/alertmanagers", with((*call).alertmanagers))
 		on(get, "/api/v1/targets", with((*call).targets))
 		on(get, "/api/v1/scrape_pools", constant(object{"scrapePools": []string{scrapePool}}))
 		on(get, "/api/v1/features", constant(h.evaluator.Settings().Features))

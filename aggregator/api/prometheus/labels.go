@@ -36,10 +36,17 @@ func (c *call) parseList(ctx context.Context, s *promql.Session) (r listRequest,
 	if err := cmp.Or(err, startErr, endErr); err != nil {
 		return r, err
 	}
-	if r.selectors, err = s.ParseSelectors(ctx, c.r.Form["match[]"]); err == nil && slices.ContainsFunc(r.selectors, promql.Selector.MatchesEmpty) {
+	r.selectors, err = c.parseMatches(ctx, s)
+	return r, err
+}
+
+// parseMatches parses the parameter match[].
+func (c *call) parseMatches(ctx context.Context, s *promql.Session) ([]promql.Selector, error) {
+	selectors, err := s.ParseSelectors(ctx, c.r.Form["match[]"])
+	if err == nil && slices.ContainsFunc(selectors, promql.Selector.MatchesEmpty) {
 		err = promql.Invalidf(`invalid parameter "match[]": match[] must contain at least one non-empty matcher`)
 	}
-	return r, err
+	return selectors, err
 }
 
 // Prometheus' Go client sends these times for a period without a start or an end.

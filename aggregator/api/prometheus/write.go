@@ -42,6 +42,10 @@ func classify(err error) (kind string, status int) {
 		return "bad_data", http.StatusBadRequest
 	case errors.As(err, &queryErr) && queryErr.Code == query.TooManyRequests:
 		return "unavailable", http.StatusTooManyRequests
+	case errors.As(err, &queryErr) && queryErr.Code == query.Forbidden:
+		return "forbidden", http.StatusForbidden
+	case errors.As(err, &queryErr) && queryErr.Code == query.NotFound:
+		return "not_found", http.StatusNotFound
 	case errors.As(err, &queryErr):
 		return "unavailable", http.StatusServiceUnavailable
 	case errors.As(err, &late), errors.Is(err, context.DeadlineExceeded):

@@ -40,10 +40,17 @@ type Throttling interface {
 	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration) (all []problems.Throttling, lacks string, err error)
 }
 
+// Alerts returns the firing alerts that the caller may see. alerts.Source implements it.
+type Alerts interface {
+	Problems(ctx context.Context, namespace string) ([]problems.Firing, *problems.Alerting, error)
+}
+
 // A Source serves queries for problems. It is safe for concurrent use, and must not be copied.
 type Source struct {
 	Fleet      Fleet
 	Throttling Throttling
+	// Alerts may be nil.
+	Alerts Alerts
 	// Resolution is the sampling interval.
 	Resolution time.Duration
 	// Timeout is the default timeout. The result of a query with a shorter one is not cached.
@@ -65,19 +72,20 @@ type run struct {
 	facts     problems.Facts
 	covered   coverage.Coverage
 	unchecked []problems.Unchecked
+	alerting  *problems.Alerting
 }
 
 // Select implements [apiv1.Problems].
 func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.List, coverage.Coverage, error) {
 	now := time.Now()
 	r := run{Source: s, request: q, deadline: now.Add(q.Timeout), facts: problems.Facts{Now: now.Unix()}}
-	for _, step := range []func(context.Context) error{r.authorize, r.readStates, r.readNodes, r.readPods, r.readAgents} {
+	for _, step := range []func(context.Context) error{r.authorize, r.readStates, r.readNodes, r.readPods, r.readAgents, r.readAlerts} {
 		if err := step(ctx); err != nil {
 			return problems.List{}, coverage.Coverage{}, err
 		}
 	}
 	list := problems.Find(&r.facts, q.Limit)
-	list.Unchecked = r.unchecked
+	list.Unchecked, list.Alerting = r.unchecked, r.alerting
 	r.covered.LeftOut = r.leftOut()
 	err := r.explain(ctx, list.Problems)
 	return list, r.covered, err
@@ -133,6 +141,13 @@ func (r *run) readStates(ctx context.Context) (err error) {
 		} else {
 			r.skip(u.Why, append(slices.Clone(ofPodStates), problems.Throttled)...)
 		}
+	}
+	return err
+}
+
+func (r *run) readAlerts(ctx context.Context) (err error) {
+	if r.Alerts != nil {
+		r.facts.Alerts, r.alerting, err = r.Alerts.Problems(ctx, r.request.Namespace)
 	}
 	return err
 }

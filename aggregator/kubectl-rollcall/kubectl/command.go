@@ -25,6 +25,8 @@ Rollcall keeps a day of history on each node, so you can look back without
 Prometheus. After "kubectl rollcall", type:
 
   problems                            what is wrong now
+  alerts                              the firing and pending alerts
+  alerts check rules.yaml             how often these rules would have fired
   top nodes                           usage now, and in the last hour
   top pods -A --sort change-memory    which pod caused a spike
   events --at 03:12                   what happened at that time
@@ -127,7 +129,7 @@ func newRoot(o *options, version string) *cobra.Command {
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
+	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newAlerts(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
 	// cobra does not wrap the help of flags.
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", pipeWidth)))
 	return root

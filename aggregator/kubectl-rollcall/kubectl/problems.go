@@ -20,7 +20,7 @@ func newProblems(o *options) *cobra.Command {
 	var all bool
 	c := &cobra.Command{Use: "problems", Aliases: []string{"problem"}, Short: "List what is wrong now, worst first", Args: cobra.NoArgs,
 		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops, OOM kills,\n" +
-			"pending pods, full volumes, and containers that are throttled or near their\nmemory limit. Without -n, the list covers the cluster.",
+			"pending pods, full volumes, and containers that are throttled or near their\nmemory limit. Firing alerts are included. Without -n, it covers the cluster.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			namespace := o.connection.overrides.Context.Namespace
 			if all {
@@ -33,7 +33,7 @@ func newProblems(o *options) *cobra.Command {
 				}
 				covered := coverage{current: resp.Coverage}
 				return &problemReport{
-					Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked,
+					Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked, Alerting: resp.Alerting,
 					verdict: covered.verdict(), coverage: covered, namespace: namespace, now: o.now(),
 				}, nil
 			})
@@ -47,6 +47,7 @@ type problemReport struct {
 	Problems  []problems.Problem   `json:"problems"`
 	Total     int                  `json:"total"`
 	Unchecked []problems.Unchecked `json:"unchecked,omitempty"`
+	Alerting  *problems.Alerting   `json:"alerting,omitempty"`
 	verdict
 
 	coverage  coverage
@@ -61,13 +62,16 @@ func (r *problemReport) tables() []table {
 	}}
 	for _, p := range r.Problems {
 		text := strings.TrimSpace(p.Detail + " " + p.Message)
-		if p.Count > 1 && p.Workload.Name == "" {
+		if p.Count > 1 && (p.Workload.Name == "" || p.Type == problems.Alert) {
 			text += fmt.Sprintf(" (one of %d)", p.Count)
 		} else if p.Count > 1 {
 			text += fmt.Sprintf(" (one of %d in %s)", p.Count, reference(p.Workload.Kind, p.Workload.Name))
 		}
+		if len(p.Alerts) > 0 {
+			text += " Firing: " + strings.Join(p.Alerts, ", ") + "."
+		}
 		t.rows = append(t.rows, []string{
-			string(p.Severity), string(p.Type), cmp.Or(p.Namespace, "-"), reference(p.Kind, p.Name), clock(p.Since, r.now), cmp.Or(p.Node, "-"), text,
+			string(p.Severity), string(p.Type), cmp.Or(p.Namespace, "-"), cmp.Or(reference(p.Kind, p.Name), "-"), clock(p.Since, r.now), cmp.Or(p.Node, "-"), text,
 		})
 	}
 	return []table{t}
@@ -89,14 +93,18 @@ func (r *problemReport) remarks() (lines []string) {
 		}
 		lines = append(lines, fmt.Sprintf("Not fully checked: %s. %s", strings.Join(types, ", "), u.Why))
 	}
+	if a := r.Alerting; a != nil && a.Pending+a.NotEvaluated+a.LoadErrors > 0 {
+		lines = append(lines, fmt.Sprintf("Pending alerts: %d. Rules that cannot be evaluated or loaded: %d. See: kubectl rollcall alerts", a.Pending, a.NotEvaluated+a.LoadErrors))
+	}
 	return append(lines, r.coverage.remarks(r.now.Location())...)
 }
 
 func (r *problemReport) records() [][]string {
-	rows := [][]string{{"severity", "type", "namespace", "kind", "name", "container", "node", "since", "count", "reason", "detail", "message"}}
+	rows := [][]string{{"severity", "type", "namespace", "kind", "name", "container", "node", "since", "count", "reason", "detail", "message", "alerts"}}
 	for _, p := range r.Problems {
 		rows = append(rows, []string{
 			string(p.Severity), string(p.Type), p.Namespace, string(p.Kind), p.Name, p.Container, p.Node, unix(p.Since), strconv.Itoa(p.Count), p.Reason, p.Detail, p.Message,
+			strings.Join(p.Alerts, " "),
 		})
 	}
 	return rows

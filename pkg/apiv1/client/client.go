@@ -28,8 +28,8 @@ type Client struct {
 // An Error describes an unsuccessful response.
 type Error struct {
 	Status int
-	// Code is the kind of error, such as not_found. It is empty if the response
-	// is not in the format of /api/v1.
+	// Code is the kind of error, such as not_found or Prometheus' bad_data. It is
+	// empty if the response is not in a format of /api/v1.
 	Code    string
 	Message string
 }
@@ -52,6 +52,20 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values) (*Respo
 	return &body.Response, nil
 }
 
+// Prometheus requests a route of Prometheus' API below /api/v1, such as "rules". It returns the data and
+// the warnings of the response.
+func Prometheus[T any](ctx context.Context, c *Client, path string, query url.Values) (data T, warnings []string, err error) {
+	var body struct {
+		Data     T
+		Warnings []string
+		Kind     string // as in Get
+	}
+	if err = c.get(ctx, c.API+"/api/v1/"+path+"?"+query.Encode(), &body); err == nil && body.Kind != "" {
+		err = &Error{Status: http.StatusOK, Message: "the response is of kind " + body.Kind}
+	}
+	return body.Data, body.Warnings, err
+}
+
 // A Sample is a series in the result of an instant PromQL query.
 type Sample struct {
 	Labels map[string]string
@@ -61,30 +75,28 @@ type Sample struct {
 // Query evaluates an instant PromQL query at a time, or now if that is zero. The warnings describe
 // what the result lacks.
 func (c *Client) Query(ctx context.Context, query string, at time.Time) (result []Sample, warnings []string, err error) {
-	var body struct {
-		Data struct {
-			Result []struct {
-				Metric map[string]string
-				Value  [2]json.RawMessage // the time, and the value as a string
-			}
+	type vector struct {
+		Result []struct {
+			Metric map[string]string
+			Value  [2]json.RawMessage // the time, and the value as a string
 		}
-		Warnings []string
 	}
 	parameters := url.Values{"query": {query}}
 	if !at.IsZero() {
 		parameters.Set("time", strconv.FormatInt(at.Unix(), 10))
 	}
-	if err := c.get(ctx, c.API+"/api/v1/query?"+parameters.Encode(), &body); err != nil {
+	data, warnings, err := Prometheus[vector](ctx, c, "query", parameters)
+	if err != nil {
 		return nil, nil, err
 	}
-	for _, series := range body.Data.Result {
+	for _, series := range data.Result {
 		value, err := strconv.ParseFloat(strings.Trim(string(series.Value[1]), `"`), 64)
 		if err != nil {
 			return nil, nil, fmt.Errorf("read the result of a PromQL query: %w", err)
 		}
 		result = append(result, Sample{series.Metric, value})
 	}
-	return result, body.Warnings, nil
+	return result, warnings, nil
 }
 
 // Labels evaluates an instant PromQL query, and returns the labels of each resulting series. It
@@ -142,9 +154,9 @@ func parseError(response *http.Response) error {
 	if json.Unmarshal(text, &body) == nil && body.Error.Message != "" {
 		return &Error{Status: response.StatusCode, Code: body.Error.Code, Message: body.Error.Message}
 	}
-	var prometheus struct{ Error string }
+	var prometheus struct{ ErrorType, Error string }
 	if json.Unmarshal(text, &prometheus) == nil && prometheus.Error != "" {
-		return &Error{Status: response.StatusCode, Message: prometheus.Error}
+		return &Error{Status: response.StatusCode, Code: prometheus.ErrorType, Message: prometheus.Error}
 	}
 	message := strings.TrimSpace(string(text[:min(len(text), maxError)]))
 	if message == "" {

@@ -31,9 +31,10 @@ type Response struct {
 	// Events is sorted by time, newest first.
 	Events []events.Event
 
-	// Problems and Unchecked are those of [problems.List].
+	// Problems, Unchecked and Alerting are those of [problems.List].
 	Problems  []problems.Problem
 	Unchecked []problems.Unchecked
+	Alerting  *problems.Alerting
 
 	// Total counts the items, events or problems before the limit was applied.
 	Total    int

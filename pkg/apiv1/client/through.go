@@ -51,7 +51,7 @@ func (t through) send(r *http.Request, below, query string) (*http.Response, err
 }
 
 // route matches the routes about nodes and pods. Its groups are the route and the first name.
-var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|top)(?:/([^/]+).*)?$`)
+var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|top|alerts|rules)(?:/([^/]+).*)?$`)
 
 // listOf returns the list of metrics.k8s.io that covers a query, or "" if there is none.
 func listOf(u *url.URL) string {
@@ -62,6 +62,9 @@ func listOf(u *url.URL) string {
 	kind, namespace := m[1], m[2]
 	if kind == "top" {
 		kind, namespace = strings.TrimSuffix(m[2], "s"), u.Query().Get("namespace")
+	}
+	if kind == "alerts" || kind == "rules" {
+		kind, namespace = "problem", u.Query().Get("namespace")
 	}
 	switch {
 	case kind == "node":

@@ -31,6 +31,8 @@ func TestThrough(t *testing.T) {
 		"a ranking of all pods":     {"/api/v1/top/workloads", 200, true, "/pods"},
 		"events of a namespace":     {"/api/v1/event/shop", 200, true, shop},
 		"problems of the cluster":   {"/api/v1/problem", 200, true, "/"},
+		"alerts of the cluster":     {"/api/v1/alerts", 200, true, "/"},
+		"a replay in a namespace":   {"/api/v1/rules/replay?namespace=shop", 200, true, shop},
 		"the page":                  {"/", 200, true, "/"},
 		"a released aggregator":     {"/api/v1/pod/shop", 200, false, shop + " /"},
 		"the API server forbids it": {"/api/v1/pod", 403, false, "/pods /"},

@@ -38,6 +38,7 @@ type Facts struct {
 	Volumes []Volume
 	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
 	Throttling []Throttling
+	Alerts     []Firing
 }
 
 // A Name identifies a pod or a claim.
@@ -54,7 +55,7 @@ func Find(f *Facts, limit int) List {
 		all = append(all, check(f)...)
 	}
 	slices.SortFunc(all, compare)
-	all = group(withoutEchoes(all))
+	all = withAlerts(f, group(withoutEchoes(all)))
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {
 		list.Counts[p.Type]++

@@ -28,10 +28,12 @@ const (
 	Throttled Type = "throttled"
 	// NodeHot means that a node uses nearly all of its allocatable CPU or memory.
 	NodeHot Type = "node_hot"
+	// Alert means that an alert is firing, and that no other problem reports the same.
+	Alert Type = "alert"
 )
 
 // Types lists all types, the worst first.
-var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, Throttled, NodeHot}
+var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, Throttled, NodeHot, Alert}
 
 // A Severity ranks a problem.
 type Severity string
@@ -47,7 +49,7 @@ const (
 type Problem struct {
 	Type     Type     `json:"type"`
 	Severity Severity `json:"severity"`
-	// Kind, Namespace and Name identify the object. Of several pods, it is the worst.
+	// Kind, Namespace and Name identify the object. Of several pods, it is the worst. An alert may name none.
 	Kind      state.Kind  `json:"kind"`
 	Namespace string      `json:"namespace,omitempty"`
 	Name      string      `json:"name"`
@@ -63,6 +65,8 @@ type Problem struct {
 	// Detail is one sentence about the object. Message is that of a Warning event that explains the problem.
 	Detail  string `json:"detail"`
 	Message string `json:"message,omitempty"`
+	// Alerts names the firing alerts that report the problem.
+	Alerts []string `json:"alerts,omitempty"`
 
 	// weight orders the problems of one type and severity, the highest first.
 	weight float64
@@ -81,4 +85,6 @@ type List struct {
 	Total     int          `json:"total"`
 	Counts    map[Type]int `json:"counts"`
 	Unchecked []Unchecked  `json:"unchecked,omitempty"`
+	// Alerting is nil if alerts are off.
+	Alerting *Alerting `json:"alerting,omitempty"`
 }

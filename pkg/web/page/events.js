@@ -137,5 +137,6 @@ export function pathOf(object) {
   const { kind, namespace, name, workload } = object;
   if (kind === 'Pod') return ['pod', namespace, name];
   if (kind === 'Node') return ['node', name];
+  if (['Deployment', 'StatefulSet', 'DaemonSet', 'CronJob'].includes(kind) && !workload) return ['workload', namespace, kind, name];
   return workload ? workloadPath(object) : namespace ? ['ns', namespace] : null;
 }

@@ -22,6 +22,7 @@ const views = [
 export function trail(path) {
   const [kind, ...names] = path, pages = 'Debug pages';
   if (kind === 'pod' || kind === 'workload') return [{ path: ['ns', names[0]], name: names[0] }, { path, name: names.at(-1) }];
+  if (kind === 'alerts') return [...names.map(name => ({ path: ['ns', name], name })), { path, name: 'Alerts' }];
   if (kind !== 'debug') {
     const view = views.find(({ kinds }) => kinds[0] && kinds[0] === kind), name = names[0] ?? (view ? '' : node);
     return [view && { path: [kind], name: view.name }, name && { path, name }].filter(Boolean);
@@ -40,7 +41,7 @@ export function showHeader() {
   const current = views.find(({ kinds }) => kinds.includes(kind)) ?? views[0];
   $('views').replaceChildren(...views.map(view =>
     h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time }), 'aria-current': view === current ? 'true' : null }, view.name)));
-  $('ranges').hidden = $('when').hidden = kind === 'debug';
+  $('ranges').hidden = $('when').hidden = kind === 'debug' || kind === 'alerts';
   $('ranges').replaceChildren(...Object.entries(ranges).map(([range, seconds], i) =>
     h('a', { href: write({ ...state, time: { range, seconds } }), 'aria-current': time.range === range ? 'true' : null, title: `Key ${i + 1}` }, range)));
   const ahead = `UTC${utcOffset(time.end ?? now()).replace('+00:00', '')}`;

@@ -8,6 +8,7 @@ import { addSearch } from './search.js';
 import { around, between, here, ranges, write } from './state.js';
 import { askForToken } from './token.js';
 import { duration } from './units.js';
+import { AlertsView } from './views/alerts.js';
 import { DebugView } from './views/debug.js';
 import { EventsView } from './views/events.js';
 import { FleetView } from './views/fleet.js';
@@ -69,6 +70,7 @@ function makeView() {
   if (kind === 'events' && !names.length) return new EventsView(page);
   if (kind === 'workload' && names.length === 3) return new WorkloadView(page, ...names);
   if (kind === 'workloads' && names.length <= 1) return new WorkloadsView(page, ...names);
+  if (kind === 'alerts' && names.length <= 1 && !node) return new AlertsView(page, ...names);
   if (kind === 'query' && !node) return new QueryView(page);
   return node ? new NodeView(page, node) : new FleetView(page);
 }

@@ -1,0 +1,147 @@
+package alerts
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+)
+
+// An Alert has the fields of Prometheus' API, and then Rollcall's own.
+type Alert struct {
+	Labels          labels.Labels `json:"labels"`
+	Annotations     labels.Labels `json:"annotations"`
+	State           alert.State   `json:"state"`
+	ActiveAt        time.Time     `json:"activeAt"`
+	KeepFiringSince time.Time     `json:"keepFiringSince,omitzero"`
+	Value           string        `json:"value"`
+
+	// Object is the object that the labels name, if any.
+	Object state.Ref `json:"object,omitzero"`
+	// Held is the reason why the alert keeps its state without data.
+	Held string `json:"held,omitempty"`
+}
+
+func newAlerts(all []alert.Alert) []Alert {
+	list := make([]Alert, len(all))
+	for i, a := range all {
+		list[i] = Alert{
+			Labels: a.Labels, Annotations: a.Annotations, State: a.State, ActiveAt: a.ActiveAt.UTC(), KeepFiringSince: a.KeepFiringSince.UTC(),
+			Value: strconv.FormatFloat(a.Value, 'e', -1, 64), Object: objectOf(a.Labels), Held: a.Held,
+		}
+	}
+	return list
+}
+
+// A List is the data of /api/v1/alerts.
+type List struct {
+	Alerts []Alert `json:"alerts"`
+	// Total counts the alerts before the limit was applied.
+	Total int `json:"total,omitempty"`
+	// Enabled reports whether alerts are on.
+	Enabled bool `json:"enabled,omitempty"`
+}
+
+// Alerts returns the alerts of a namespace or, if that is empty, all that the caller may see. Firing
+// and critical alerts come first. A limit of 0 returns all.
+func (s *Source) Alerts(ctx context.Context, namespace string, limit int) (List, error) {
+	if !s.Config.Enabled() {
+		return List{Alerts: []Alert{}}, nil
+	}
+	visible, err := s.visible(ctx, namespace)
+	if err != nil {
+		return List{}, err
+	}
+	all := slices.SortedFunc(slices.Values(s.Manager.Alerts(visible)), func(a, b alert.Alert) int {
+		return cmp.Or(cmp.Compare(a.State, b.State), // "firing" precedes "pending"
+			cmp.Compare(rank(a.Labels), rank(b.Labels)), cmp.Compare(a.Name(), b.Name()), labels.Compare(a.Labels, b.Labels))
+	})
+	return List{Alerts: newAlerts(all[:min(len(all), cmp.Or(limit, len(all)))]), Total: len(all), Enabled: true}, nil
+}
+
+// The ranks of severities, the worst first.
+const (
+	critical = iota
+	other
+	// harmless is the rank of an alert that only proves that alerting works.
+	harmless
+)
+
+func rank(l labels.Labels) int {
+	switch l.Get("severity") {
+	case "critical":
+		return critical
+	case "none":
+		return harmless
+	}
+	return other
+}
+
+// Problems returns the firing alerts that report a problem, and counts what the list of problems omits.
+// The counts are nil if alerts are off.
+func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Firing, *problems.Alerting, error) {
+	if !s.Config.Enabled() {
+		return nil, nil, nil
+	}
+	visible, err := s.visible(ctx, namespace)
+	if err != nil {
+		return nil, nil, err
+	}
+	var firing []problems.Firing
+	counts := &problems.Alerting{LoadErrors: len(s.loadErrors(visible))}
+	for _, a := range s.Manager.Alerts(visible) {
+		switch {
+		case rank(a.Labels) == harmless:
+		case a.State == alert.Pending:
+			counts.Pending++
+		default:
+			firing = append(firing, problems.Firing{
+				Name: a.Name(), Critical: rank(a.Labels) == critical, Object: objectOf(a.Labels), Container: a.Labels.Get("container"),
+				Since: a.ActiveAt.Unix(), Text: Text(a.Annotations),
+			})
+		}
+	}
+	counts.Firing = len(firing)
+	for _, g := range s.Manager.Groups(visible) {
+		for _, r := range g.Rules {
+			if r.Health == alert.Failing || r.Health == alert.Unavailable {
+				counts.NotEvaluated++
+			}
+		}
+	}
+	return firing, counts, nil
+}
+
+// Text returns the annotation that best describes an alert, or "".
+func Text(annotations labels.Labels) string {
+	return cmp.Or(annotations.Get("description"), annotations.Get("message"), annotations.Get("summary"))
+}
+
+// objectOf returns the object that labels name, by the conventions of kube-state-metrics. If they name none,
+// only the namespace is set.
+func objectOf(l labels.Labels) state.Ref {
+	namespace := l.Get("namespace")
+	for _, by := range []struct {
+		label      string
+		kind       state.Kind
+		namespaced bool
+	}{
+		{"persistentvolumeclaim", state.KindClaim, true}, {"pod", state.KindPod, true}, {"deployment", state.KindDeployment, true},
+		{"statefulset", state.KindStatefulSet, true}, {"daemonset", state.KindDaemonSet, true}, {"cronjob", state.KindCronJob, true},
+		{"job_name", state.KindJob, true}, {"replicaset", state.KindReplicaSet, true}, {"horizontalpodautoscaler", state.KindAutoscaler, true},
+		{"poddisruptionbudget", state.KindBudget, true}, {"resourcequota", state.KindQuota, true},
+		{"persistentvolume", state.KindVolume, false}, {"node", state.KindNode, false},
+	} {
+		if name := l.Get(by.label); name != "" && by.namespaced == (namespace != "") {
+			return state.Ref{Kind: by.kind, Namespace: namespace, Name: name}
+		}
+	}
+	return state.Ref{Namespace: namespace}
+}

@@ -1,0 +1,72 @@
+// Package alerts presents rules and alerts to a caller: in the formats of Prometheus' API, and as
+// problems. It also replays rules over the caller's history. Package prometheus has the routes.
+package alerts
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// A Manager holds the state of rules. [alert.Manager] implements it.
+type Manager interface {
+	Groups(alert.Visible) []alert.GroupStatus
+	Alerts(alert.Visible) []alert.Alert
+}
+
+// A Source serves the rules and alerts of one port. It is safe for concurrent use.
+type Source struct {
+	Policy query.Policy
+	Config alert.Config
+	// Manager is not used if Config turns alerts off.
+	Manager Manager
+	// LoadErrors, if not nil, returns the sources of rules that failed to load.
+	LoadErrors func() []rule.Error
+	// AlertmanagerURLs must not contain credentials.
+	AlertmanagerURLs []string
+	// History runs the queries of replays. It must enforce Policy.
+	History alert.History
+	// Replays limits the replays that run at once.
+	Replays *ReplayLimit
+}
+
+// visible returns the namespaces that a request may see. If namespace is not empty, that is the only
+// one, and it is an error if the caller may not see it.
+func (s *Source) visible(ctx context.Context, namespace string) (alert.Visible, error) {
+	scope := s.Policy.Scope(ctx)
+	if namespace == "" {
+		return scope.Alerts(ctx)
+	}
+	grant, err := scope.Samples(ctx, query.Subject{Pods: true, Namespace: namespace})
+	return func(name string) bool { return name == namespace }, cmp.Or(err, grant.Refusal)
+}
+
+// An Alertmanagers is the data of /api/v1/alertmanagers.
+type Alertmanagers struct {
+	Active  []Alertmanager `json:"activeAlertmanagers"`
+	Dropped []Alertmanager `json:"droppedAlertmanagers"`
+}
+
+// An Alertmanager has the URL that alerts are posted to.
+type Alertmanager struct {
+	URL string `json:"url"`
+}
+
+// Alertmanagers lists the Alertmanagers, if the caller may see the whole cluster.
+func (s *Source) Alertmanagers(ctx context.Context) (Alertmanagers, error) {
+	list := Alertmanagers{Active: []Alertmanager{}, Dropped: []Alertmanager{}}
+	if len(s.AlertmanagerURLs) == 0 {
+		return list, nil
+	}
+	visible, err := s.visible(ctx, "")
+	if err != nil || !visible("") {
+		return list, err
+	}
+	for _, url := range s.AlertmanagerURLs {
+		list.Active = append(list.Active, Alertmanager{url})
+	}
+	return list, nil
+}

@@ -1,0 +1,221 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const alertsOff = "Alerts are off. The aggregator's flag --alerts turns them on, as do the chart's value alerts.enabled and the component alerts."
+
+// newAlerts returns the command that lists alerts, with its subcommands.
+func newAlerts(o *options) *cobra.Command {
+	var all bool
+	var limit uint
+	namespace := func() string {
+		if all {
+			return ""
+		}
+		return o.connection.overrides.Context.Namespace
+	}
+	c := &cobra.Command{Use: "alerts", Aliases: []string{"alert"}, Short: "List the firing and pending alerts", Args: cobra.NoArgs,
+		Long: "List the firing and pending alerts, and name the rules that are not evaluated.\nWithout -n, the list covers the cluster.",
+		RunE: func(c *cobra.Command, _ []string) error {
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
+				rules, err := readRules(ctx, c, namespace())
+				if err != nil {
+					return nil, err
+				}
+				list, _, err := client.Prometheus[alerts.List](ctx, c, "alerts", url.Values{"namespace": {namespace()}, "limit": {fmt.Sprint(limit)}})
+				return &alertReport{List: list, rules: rules, namespace: namespace(), now: o.now()}, err
+			})
+		}}
+	c.Flags().UintVar(&limit, "limit", 500, "the most alerts to list, or 0 for all")
+	c.PersistentFlags().BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster")
+	c.AddCommand(newCheck(o, &all), &cobra.Command{Use: "rules", Short: "List the rules, and whether they are evaluated", Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) { return readRules(ctx, c, namespace()) })
+		}})
+	return c
+}
+
+// An alertReport lists alerts.
+type alertReport struct {
+	alerts.List
+
+	rules     *ruleReport
+	namespace string
+	now       time.Time
+}
+
+func (r *alertReport) tables() []table {
+	t := table{columns: []column{
+		{title: "STATE"}, {title: "SEVERITY", rank: 2}, {title: "ALERT"}, {title: "NAMESPACE", rank: when(r.namespace == "", 1), name: true},
+		{title: "OBJECT", name: true}, {title: "SINCE", rank: 3}, {title: "LABELS", rank: onlyWide}, {title: "DETAIL", text: true},
+	}}
+	for _, a := range r.Alerts {
+		text := alerts.Text(a.Annotations) + " " + a.Annotations.Get("action")
+		if a.Held != "" {
+			text += " The alert keeps its state: " + sentence(a.Held)
+		}
+		t.rows = append(t.rows, []string{
+			string(a.State), cmp.Or(a.Labels.Get("severity"), "-"), a.Labels.Get(labels.AlertName), cmp.Or(a.Object.Namespace, "-"),
+			subject(a.Object, a.Labels), clock(a.ActiveAt.Unix(), r.now), a.Labels.String(), strings.TrimSpace(text),
+		})
+	}
+	return []table{t}
+}
+
+func (r *alertReport) remarks() (lines []string) {
+	switch {
+	case !r.Enabled:
+		return []string{alertsOff}
+	case r.Total > len(r.Alerts):
+		lines = append(lines, fmt.Sprintf("Only %d of %d alerts are listed; see --limit.", len(r.Alerts), r.Total))
+	case r.Total == 0:
+		lines = append(lines, "No alert is firing or pending in "+scope(r.namespace)+".")
+	}
+	var failing, waiting, partial []string
+	for _, g := range r.rules.Groups {
+		for _, rule := range g.Rules {
+			switch {
+			case rule.Health == alert.Failing:
+				failing = append(failing, rule.Name)
+			case rule.Health == alert.Unknown:
+				waiting = append(waiting, rule.Name)
+			case rule.Warning != "":
+				partial = append(partial, rule.Name)
+			}
+		}
+	}
+	note := func(what string, names []string) {
+		if len(names) > namedInRemark {
+			names = append(names[:namedInRemark], fmt.Sprintf("and %d more", len(names)-namedInRemark))
+		}
+		if len(names) > 0 {
+			lines = append(lines, what+": "+strings.Join(names, ", ")+". See: kubectl rollcall alerts rules")
+		}
+	}
+	note("Cannot be evaluated", failing)
+	note("Not evaluated yet", waiting)
+	note("Evaluated with incomplete data", partial)
+	return append(lines, r.rules.remarks()...)
+}
+
+func (r *alertReport) records() [][]string {
+	rows := [][]string{{"state", "severity", "alert", "namespace", "kind", "name", "since", "value", "labels", "detail", "held"}}
+	for _, a := range r.Alerts {
+		rows = append(rows, []string{
+			string(a.State), a.Labels.Get("severity"), a.Labels.Get(labels.AlertName), a.Object.Namespace, string(a.Object.Kind), a.Object.Name,
+			unix(a.ActiveAt.Unix()), a.Value, a.Labels.String(), alerts.Text(a.Annotations), a.Held,
+		})
+	}
+	return rows
+}
+
+// subject names the object of an alert or, if it has none, the labels that distinguish it.
+func subject(object state.Ref, l labels.Labels) string {
+	if object.Name != "" {
+		return reference(object.Kind, object.Name)
+	}
+	var pairs []string
+	labels.NewBuilder(l).Del(labels.AlertName, "severity", "namespace").Labels().Range(func(l labels.Label) { pairs = append(pairs, l.Name+"="+l.Value) })
+	return cmp.Or(strings.Join(pairs, ","), "-")
+}
+
+// sentence ends a text with a full stop, unless it is empty.
+func sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+	return strings.TrimSuffix(text, ".") + "."
+}
+
+// A ruleReport lists rules.
+type ruleReport struct {
+	alerts.Rules
+	leftOut []string
+}
+
+func readRules(ctx context.Context, c *client.Client, namespace string) (*ruleReport, error) {
+	rules, leftOut, err := client.Prometheus[alerts.Rules](ctx, c, "rules", url.Values{"namespace": {namespace}, "exclude_alerts": {"true"}})
+	return &ruleReport{rules, leftOut}, err
+}
+
+// ruleState returns one word for the health and the state of a rule.
+func ruleState(r alerts.Rule) string {
+	switch {
+	case len(r.Missing) > 0:
+		return string(alert.Unavailable)
+	case r.Health == alert.Failing:
+		return "failing"
+	case r.AlertingRule == nil:
+		return r.Type
+	case r.Health == alert.Unknown:
+		return string(r.Health)
+	}
+	return string(r.State)
+}
+
+func (r *ruleReport) tables() []table {
+	t := table{columns: []column{
+		{title: "RULE"}, {title: "STATE"}, {title: "FOR", rank: 2}, {title: "SOURCE", name: true}, {title: "GROUP", rank: onlyWide},
+		{title: "QUERY", rank: onlyWide}, {title: "NOTE", text: true},
+	}}
+	for _, g := range r.Groups {
+		for _, rule := range g.Rules {
+			wait := "-"
+			if rule.AlertingRule != nil {
+				wait = lasting(int64(rule.Duration))
+			}
+			t.rows = append(t.rows, []string{
+				rule.Name, ruleState(rule), wait, g.File, g.Name, strings.Join(strings.Fields(rule.Query), " "), cmp.Or(rule.LastError, rule.Warning),
+			})
+		}
+	}
+	return []table{t}
+}
+
+func (r *ruleReport) remarks() (lines []string) {
+	switch {
+	case !r.Enabled:
+		return []string{alertsOff}
+	case len(r.Groups) == 0:
+		lines = append(lines, "No rules were found.")
+	}
+	for _, e := range r.LoadErrors {
+		line := fmt.Sprintf("%s failed to load: %s", e.File, sentence(e.Error))
+		if e.Stale {
+			line += " Its earlier rules are still in use."
+		}
+		lines = append(lines, line)
+	}
+	return append(lines, r.leftOut...)
+}
+
+func (r *ruleReport) records() [][]string {
+	rows := [][]string{{"rule", "state", "source", "group", "query", "missing", "error", "warning"}}
+	for _, g := range r.Groups {
+		for _, rule := range g.Rules {
+			rows = append(rows, []string{rule.Name, ruleState(rule), g.File, g.Name, rule.Query, strings.Join(rule.Missing, " "), rule.LastError, rule.Warning})
+		}
+	}
+	return rows
+}
+
+// lasting formats a number of seconds as in a rule, such as 1h30m.
+func lasting(seconds int64) string {
+	return model.Duration(time.Duration(seconds) * time.Second).String()
+}

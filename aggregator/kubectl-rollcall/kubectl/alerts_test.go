@@ -1,0 +1,82 @@
+package kubectl
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
+)
+
+// alertingAggregator returns the URL of a stand-in for an aggregator. Alerts are off for the namespace off, and
+// replays time out for the namespace slow.
+func alertingAggregator(t *testing.T) string {
+	const (
+		pod   = `"labels":{"alertname":"Large","namespace":"shop","pod":"cart-0"},"object":{"kind":"Pod","namespace":"shop","name":"cart-0"}`
+		since = `"activeAt":"2026-11-21T03:12:00Z","value":"1e+00"`
+	)
+	data := map[string]string{
+		"alerts": `"enabled":true,"total":3,"alerts":[
+			{` + pod + `,` + since + `,"state":"firing","held":"its node is missing","annotations":{"summary":"Red \u001b[31mtext\u009b.","action":"Look."}},
+			{"labels":{"alertname":"Slow\u001b]0;x\u0007","severity":"critical","queue":"mail"},` + since + `,"state":"pending"}]`,
+		"rules": `"enabled":true,"loadErrors":[{"file":"b.yaml","error":"line 3: unknown field","stale":true}],"groups":[{"name":"g","file":"a.yaml","rules":[
+			{"type":"alerting","name":"Large","query":"a\n> 1","state":"firing","duration":300,"health":"ok","warning":"1 node is missing"},
+			{"type":"alerting","name":"NoLeader","query":"b","state":"inactive","health":"err","missing":["b"],"lastError":"Rollcall does not have b"},
+			{"type":"recording","name":"c:d","query":"c","health":"ok"}]}]`,
+		"Large": `"rules":[{"fired":3,"seconds":5400,"total":2,"warnings":["node-3 is missing"],"alerts":[
+			{` + pod + `,"fired":2,"seconds":3600,"periods":[{"from":"2026-11-21T03:12:00Z"}]}]}]`,
+		"NoLeader": `"rules":[{"missing":["etcd_server_has_leader"],"error":"Rollcall does not have etcd_server_has_leader"}]`,
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		key := strings.TrimPrefix(r.URL.Path, "/api/v1/")
+		if groups, err := rule.Parse("", []byte(r.FormValue("rules"))); err == nil && len(groups) == 1 {
+			key = groups[0].Rules[0].Alert
+		}
+		switch r.FormValue("namespace") {
+		case "off":
+			fmt.Fprint(w, `{"data":{"groups":[],"alerts":[]}}`)
+		case "slow":
+			http.Error(w, `{"errorType":"timeout","error":"context deadline exceeded"}`, http.StatusServiceUnavailable)
+		default:
+			fmt.Fprintf(w, `{"data":{%s}}`, data[key])
+		}
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestAlertsGolden(t *testing.T) {
+	server := alertingAggregator(t)
+	const check = "alerts check testdata/rules.yaml"
+	var all strings.Builder
+	for _, line := range []string{
+		"alerts", "alerts -o wide", "alerts -o csv", "alerts -n off", "alerts rules", "alerts rules -o csv", "alerts rules -n off",
+		check, check + " -A -o csv", check + " -n slow", check + " --offline", check + " testdata/invalid.yaml", check + " -w",
+	} {
+		out := call(t.Context(), false, append(strings.Fields(line), "--server", server)...)
+		if strings.ContainsAny(out, "\x1b\a\u009b") {
+			t.Errorf("%s prints a control character: %q", line, out)
+		}
+		fmt.Fprintf(&all, "# kubectl rollcall %s\n%s\n", line, out)
+	}
+	golden.Compare(t, "alerts.txt", all.String())
+}
+
+// A replay gets the rule as it is in the file, with only the recording rules that it needs.
+func TestRuleFileOfReplay(t *testing.T) {
+	all, err := new(options).readCandidates([]string{"testdata/rules.yaml"}, nil, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	large := all[2]
+	got, err := rule.Parse(large.group.Origin, []byte(ruleFile(large.group, large.needs(all))))
+	want := large.group
+	want.Rules = []rule.Rule{large.Rule, all[0].Rule}
+	if err != nil || !reflect.DeepEqual(got, []rule.Group{want}) || large.namespace != "shop" {
+		t.Errorf("got %+v in %q, %v; want %+v in shop", got, large.namespace, err, want)
+	}
+}

@@ -1,0 +1,246 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+const aboutCheck = `Check rule files or PrometheusRule manifests, and replay them over the stored
+history. The result shows how often and how long each alert would have fired,
+and the metrics that Rollcall lacks. Nothing is sent, and alerts may be off.
+
+The rules of a manifest see only its namespace, as they would in the cluster.
+-n sets another namespace, and -A lets them see everything.
+
+The exit status is 1 if a file is invalid, or if a replay fails.`
+
+// objectsPerRule is the number of a rule's alerts that a table shows, unless it is wide.
+const objectsPerRule = 5
+
+// newCheck returns the command that checks and replays rules. all points to the flag --all-namespaces.
+func newCheck(o *options, all *bool) *cobra.Command {
+	var p period
+	var offline bool
+	c := &cobra.Command{Use: "check FILE...", Short: "Check rules, and show when they would have fired", Long: aboutCheck, Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, paths []string) error {
+			if err := p.parse(o.now()); err != nil {
+				return err
+			}
+			if o.watch {
+				return errors.New("--watch does not apply to check")
+			}
+			candidates, err := o.readCandidates(paths, c.InOrStdin(), *all)
+			if err != nil {
+				return err
+			}
+			r := &checkReport{Rules: []checkedRule{}, files: len(paths), read: len(candidates), wide: o.output == "wide", now: o.now()}
+			if offline {
+				err = r.inspect(candidates)
+			} else {
+				err = r.replay(c.Context(), &o.connection, candidates, p)
+			}
+			if err != nil {
+				return err
+			}
+			if err = o.print(r); err == nil && r.failed > 0 {
+				err = fmt.Errorf("the replay of %s failed", obs.Count(r.failed, "rule"))
+			}
+			return err
+		}}
+	p.addFlags(c, 24*time.Hour)
+	c.Flags().BoolVar(&offline, "offline", false, "only check the files and the names of metrics, without a cluster")
+	return c
+}
+
+// readCandidates returns the rules of all files. It prints the faults of each invalid file.
+func (o *options) readCandidates(paths []string, stdin io.Reader, allNamespaces bool) (all []candidate, _ error) {
+	invalid := 0
+	for _, path := range paths {
+		groups, err := readRuleFile(path, stdin)
+		if err != nil {
+			invalid++
+			fmt.Fprintln(o.err, printable(err.Error()))
+		}
+		for _, g := range groups {
+			namespace := cmp.Or(o.connection.overrides.Context.Namespace, manifestNamespace(path, g))
+			if allNamespaces {
+				namespace = ""
+			}
+			for _, r := range g.Rules {
+				all = append(all, candidate{r, path, g, namespace})
+			}
+		}
+	}
+	if invalid > 0 {
+		return nil, fmt.Errorf("found %s", obs.Count(invalid, "invalid file"))
+	}
+	return all, nil
+}
+
+// A checkReport has the outcome of each alerting rule. Without a replay, it has only the rules that lack a metric.
+type checkReport struct {
+	// Start and End are zero without a replay.
+	Start time.Time     `json:"start,omitzero"`
+	End   time.Time     `json:"end,omitzero"`
+	Rules []checkedRule `json:"rules"`
+
+	files, read int
+	// failed counts the rules that have an error other than missing metrics.
+	failed  int
+	leftOut []string
+	wide    bool
+	now     time.Time
+}
+
+type checkedRule struct {
+	File      string `json:"file"`
+	Namespace string `json:"namespace,omitempty"`
+	alerts.ReplayedRule
+}
+
+func (c *candidate) outcome(r alerts.ReplayedRule) checkedRule {
+	r.Group, r.Name = c.group.Name, c.Name()
+	return checkedRule{c.path, c.namespace, r}
+}
+
+// inspect adds the rules that lack a metric.
+func (r *checkReport) inspect(all []candidate) error {
+	for _, c := range all {
+		missing, err := missingMetrics(c.needs(all))
+		if err != nil {
+			return fmt.Errorf("%s: %s: %w", c.path, c.Name(), err)
+		}
+		if len(missing) > 0 {
+			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Missing: missing, Error: "Rollcall does not have " + strings.Join(missing, ", ")}))
+		}
+	}
+	return nil
+}
+
+// replay adds the alerting rules. Each has a request of its own, and so its own timeout.
+func (r *checkReport) replay(ctx context.Context, to *connection, all []candidate, p period) error {
+	api, stop, err := to.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	r.End = p.until(r.now).Truncate(time.Second)
+	r.Start = r.End.Add(-p.since)
+	for _, c := range all {
+		if c.Alert == "" {
+			continue
+		}
+		result, leftOut, err := client.Prometheus[alerts.Replay](ctx, api, "rules/replay", url.Values{
+			"rules": {ruleFile(c.group, c.needs(all))}, "namespace": {c.namespace}, "start": {unix(r.Start.Unix())}, "end": {unix(r.End.Unix())},
+		})
+		if e, ok := errors.AsType[*client.Error](err); ok && (e.Code == "timeout" || e.Status == http.StatusUnprocessableEntity) {
+			result.Rules = []alerts.ReplayedRule{{Error: e.Message}}
+		} else if err != nil {
+			return err
+		}
+		for _, one := range result.Rules {
+			if r.Rules = append(r.Rules, c.outcome(one)); one.Error != "" && len(one.Missing) == 0 {
+				r.failed++
+			}
+		}
+		r.leftOut = append(r.leftOut, leftOut...)
+	}
+	return nil
+}
+
+func (r *checkReport) tables() []table {
+	replayed := !r.End.IsZero()
+	rules := table{columns: []column{
+		{title: "RULE"}, {title: "FILE", rank: onlyWide}, {title: "FIRED", rank: when(replayed, 0)}, {title: "TOTAL TIME", rank: when(replayed, 0)},
+		{title: "ALERTS", rank: when(replayed, 0)}, {title: "NOTE", text: true},
+	}}
+	if replayed {
+		rules.title = fmt.Sprintf("Replayed from %s to %s.", r.Start.Format(time.DateTime), r.End.Format(time.DateTime))
+	}
+	objects := table{columns: []column{
+		{title: "RULE", name: true}, {title: "NAMESPACE", rank: 1, name: true}, {title: "OBJECT", name: true}, {title: "FIRED"}, {title: "TIME"},
+		{title: "LAST START", rank: 2}, {title: "LAST END", rank: 3}, {title: "LABELS", rank: onlyWide},
+	}}
+	for _, one := range r.Rules {
+		if one.Error != "" && one.Total == 0 {
+			rules.rows = append(rules.rows, []string{one.Name, one.File, "-", "-", "-", "Not evaluated: " + sentence(one.Error)})
+			continue
+		}
+		shown, notes := one.Alerts, []string{}
+		if !r.wide {
+			shown = shown[:min(len(shown), objectsPerRule)]
+		}
+		if one.Error != "" {
+			notes = append(notes, "Incomplete: "+sentence(one.Error))
+		}
+		if len(shown) < one.Total {
+			notes = append(notes, fmt.Sprintf("The %d longest are listed.", len(shown)))
+		}
+		for _, w := range one.Warnings {
+			notes = append(notes, "Warning: "+sentence(w))
+		}
+		rules.rows = append(rules.rows, []string{one.Name, one.File, strconv.Itoa(one.Fired), lasting(one.Seconds), strconv.Itoa(one.Total), strings.Join(notes, " ")})
+		for _, a := range shown {
+			start, end := "-", "firing"
+			if n := len(a.Periods); n > 0 {
+				if start = clock(a.Periods[n-1].From.Unix(), r.now); !a.Periods[n-1].To.IsZero() {
+					end = clock(a.Periods[n-1].To.Unix(), r.now)
+				}
+			}
+			objects.rows = append(objects.rows, []string{
+				one.Name, cmp.Or(a.Object.Namespace, "-"), subject(a.Object, a.Labels), strconv.Itoa(a.Fired), lasting(a.Seconds), start, end, a.Labels.String(),
+			})
+		}
+	}
+	return []table{rules, objects}
+}
+
+func (r *checkReport) remarks() []string {
+	lines := []string{fmt.Sprintf("Found %s in %s.", obs.Count(r.read, "valid rule"), obs.Count(r.files, "file"))}
+	if len(r.Rules) == 0 && !r.End.IsZero() {
+		lines = append(lines, "Only alerting rules are replayed, and there are none.")
+	}
+	var notes []string
+	for _, one := range r.Rules {
+		if one.Namespace != "" && !r.End.IsZero() {
+			notes = append(notes, fmt.Sprintf("The rules of %s saw only the namespace %s.", one.File, one.Namespace))
+		}
+	}
+	notes = append(notes, r.leftOut...)
+	slices.Sort(notes)
+	return append(lines, slices.Compact(notes)...)
+}
+
+// records has a row for each listed alert, and for each rule without one.
+func (r *checkReport) records() [][]string {
+	rows := [][]string{{"file", "group", "rule", "missing", "error", "warnings", "labels", "fired", "seconds"}}
+	for _, one := range r.Rules {
+		start := []string{one.File, one.Group, one.Name, strings.Join(one.Missing, " "), one.Error, strings.Join(one.Warnings, "; ")}
+		for _, a := range one.Alerts {
+			rows = append(rows, slices.Concat(start, []string{a.Labels.String(), strconv.Itoa(a.Fired), plain(&a.Seconds)}))
+		}
+		switch {
+		case len(one.Alerts) > 0:
+		case one.Error != "":
+			rows = append(rows, append(start, "", "", ""))
+		default:
+			rows = append(rows, append(start, "", "0", "0"))
+		}
+	}
+	return rows
+}

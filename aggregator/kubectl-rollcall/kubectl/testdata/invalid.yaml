@@ -1,0 +1,4 @@
+groups:
+- name: cart
+  rules:
+  - {alert: Large, expr: "sum(", fro: 5m}

@@ -1,0 +1,123 @@
+package problems
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A Firing is a firing alert.
+type Firing struct {
+	Name     string
+	Critical bool
+	// Object has only a namespace, or nothing, if the alert names no object.
+	Object    state.Ref
+	Container string
+	// Since is when the alert's condition began to hold, in Unix seconds.
+	Since int64
+	Text  string
+}
+
+// Alerting counts the alerts and rules that a caller may see, apart from alerts of the severity none.
+type Alerting struct {
+	Firing  int `json:"firing"`
+	Pending int `json:"pending"`
+	// NotEvaluated counts the rules that fail or lack a metric, and LoadErrors the files and objects that failed to load.
+	NotEvaluated int `json:"notEvaluated"`
+	LoadErrors   int `json:"loadErrors"`
+}
+
+// synonyms has, for each type, the words by which the names of alerts refer to it.
+var synonyms = map[Type][]string{
+	NodeNotReady:    {"NotReady", "Unreachable", "Missing", "Down"},
+	NodeMissing:     {"Missing", "Down", "Unreachable"},
+	CrashLoop:       {"Crash", "Restart", "PodNotReady"},
+	OOMKill:         {"OOM", "Oom", "MemoryLimit"},
+	CannotStart:     {"CannotStart", "Image", "Waiting", "Pending", "PodNotReady"},
+	Pending:         {"Pending", "Unschedul", "StuckStarting", "PodNotReady"},
+	VolumeFull:      {"Full", "Fill", "Inodes"},
+	NearMemoryLimit: {"Memory"},
+	Throttled:       {"Throttl"},
+	NodeHot:         {"Saturat", "CPUHigh", "MemoryHigh"},
+}
+
+// totals has the built-in alerts that name no object, because they count the problems of a type.
+var totals = map[Type]string{Pending: "PodsUnschedulable", NodeMissing: "RollcallNodesMissing"}
+
+// withAlerts adds the firing alerts to grouped problems. An alert that reports the same as an entry
+// marks that entry. The others get one entry for each name and namespace.
+func withAlerts(f *Facts, listed []Problem) []Problem {
+	type owner struct {
+		namespace string
+		state.Owner
+	}
+	ownerOf := func(p Problem) owner {
+		if p.Kind == state.KindPod && p.Workload.Name != "" { // The entry stands for all pods of its workload.
+			return owner{p.Namespace, p.Workload}
+		}
+		return owner{p.Namespace, state.Owner{Kind: p.Kind, Name: p.Name}}
+	}
+	entries := map[owner][]int{}
+	for i, p := range listed {
+		entries[ownerOf(p)] = append(entries[ownerOf(p)], i)
+		if totals[p.Type] != "" {
+			entries[owner{namespace: p.Namespace}] = append(entries[owner{namespace: p.Namespace}], i)
+		}
+		if p.Type == NodeMissing && p.Count > 1 {
+			for _, m := range f.Missing {
+				node := owner{Owner: state.Owner{Kind: state.KindNode, Name: m.Node}}
+				entries[node] = append(entries[node], i)
+			}
+		}
+	}
+	added := map[Name]int{}
+	for _, a := range f.Alerts {
+		p := f.problemOf(a)
+		candidates := entries[ownerOf(p)]
+		at, found := added[Name{p.Namespace, a.Name}]
+		switch i := slices.IndexFunc(candidates, func(i int) bool { return reports(a, listed[i]) }); {
+		case i >= 0:
+			at = candidates[i]
+		case found:
+			listed[at].Count++
+		default:
+			at, listed = len(listed), append(listed, p)
+			added[Name{p.Namespace, a.Name}] = at
+		}
+		entry := &listed[at]
+		if entry.Severity = min(entry.Severity, p.Severity); !slices.Contains(entry.Alerts, a.Name) {
+			entry.Alerts = append(entry.Alerts, a.Name)
+		}
+	}
+	slices.SortStableFunc(listed, compare)
+	return listed
+}
+
+// reports reports whether an alert about the object of a problem is about that problem.
+func reports(a Firing, p Problem) bool {
+	if a.Object.Name == "" {
+		return a.Name == totals[p.Type]
+	}
+	words := synonyms[p.Type]
+	if p.Reason == state.OOMKilled { // This includes a crash loop of OOM kills.
+		words = slices.Concat(words, synonyms[OOMKill])
+	}
+	sameContainer := a.Container == "" || p.Container == "" || a.Container == p.Container || p.Type == CannotStart
+	return sameContainer && slices.ContainsFunc(words, func(word string) bool { return strings.Contains(a.Name, word) })
+}
+
+func (f *Facts) problemOf(a Firing) Problem {
+	p := Problem{
+		Type: Alert, Severity: Warning, Kind: a.Object.Kind, Namespace: a.Object.Namespace, Name: a.Object.Name, Container: a.Container,
+		Since: a.Since, Count: 1, Detail: cmp.Or(a.Text, "The alert is firing."),
+	}
+	if a.Critical {
+		p.Severity = Critical
+	}
+	if o := f.Pods[Name{p.Namespace, p.Name}]; o != nil && p.Kind == state.KindPod {
+		p.Node, p.Workload = o.Pod.Node, o.Workload(p.Name)
+	}
+	return p
+}

@@ -1,0 +1,54 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+func TestAlerts(t *testing.T) {
+	pod := func(name string) state.Ref { return state.Ref{Kind: state.KindPod, Namespace: "shop", Name: name} }
+	const looping, waiting = "critical crash_loop cart-0 1 []", "warning pending cart-2 1 []"
+	for name, c := range map[string]struct {
+		alerts []Firing
+		want   []string
+	}{
+		"none": {nil, []string{looping, waiting}},
+		"the same problem, in two pods of a workload": {
+			[]Firing{{Name: "KubePodCrashLooping", Object: pod("cart-0"), Container: "app"}, {Name: "KubePodCrashLooping", Object: pod("cart-1")}},
+			[]string{"critical crash_loop cart-0 1 [KubePodCrashLooping]", waiting},
+		},
+		"another container": {
+			[]Firing{{Name: "ContainerCrashLooping", Object: pod("cart-0"), Container: "proxy"}},
+			[]string{looping, waiting, "warning alert cart-0 1 [ContainerCrashLooping]"},
+		},
+		"another problem of the same pod": {
+			[]Firing{{Name: "Slow", Object: pod("cart-0")}, {Name: "Slow", Object: pod("till"), Critical: true}},
+			[]string{looping, "critical alert cart-0 2 [Slow]", waiting},
+		},
+		"a total of the namespace": {
+			[]Firing{{Name: "PodsUnschedulable", Object: state.Ref{Namespace: "shop"}, Critical: true}},
+			[]string{looping, "critical pending cart-2 1 [PodsUnschedulable]"},
+		},
+		"no object": {
+			[]Firing{{Name: "PendingOrders", Object: state.Ref{Namespace: "shop"}}, {Name: "PodsUnschedulable", Object: state.Ref{Namespace: "web"}}},
+			[]string{looping, waiting, "warning alert  1 [PendingOrders]", "warning alert  1 [PodsUnschedulable]"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := &Facts{Now: now, Pods: map[Name]*state.Object{}, Alerts: c.alerts}
+			f.pod("cart-0", status{Name: "app", Waiting: "CrashLoopBackOff", Restarts: 5})
+			f.pod("cart-1")
+			f.waiting("cart-2", 3600, "Unschedulable")
+			var got []string
+			for _, p := range Find(f, 10).Problems {
+				got = append(got, fmt.Sprint(p.Severity, " ", p.Type, " ", p.Name, " ", p.Count, " ", p.Alerts))
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,88 @@
+// The alerts and rules of a namespace or the cluster.
+import { h, replace } from '../dom.js';
+import { alertsPath, objectLink } from '../problems.js';
+import { write } from '../state.js';
+import { count, duration, moment } from '../units.js';
+
+const fetched = 500; // alerts
+
+const sentence = text => text[0].toUpperCase() + text.slice(1).replace(/\.?$/, '.');
+
+// pairs lists labels or annotations. Their authors are not trusted, so only a
+// value that is an http or https URL becomes a link.
+const pairs = all => Object.entries(all ?? {}).map(([name, value]) =>
+  [h('dt', {}, name), h('dd', {}, /^https?:\/\/\S+$/i.test(value) ? h('a', { href: value, rel: 'noopener noreferrer' }, value) : value)]);
+
+export class AlertsView {
+  open = new Set(); // the keys of the expanded details
+
+  constructor(page, namespace) {
+    Object.assign(this, { page, namespace, lists: h('div', { id: 'alerts' }) });
+    this.element = h('div', {}, h('h1', {}, 'Alerts', h('small', {}, namespace ? `namespace ${namespace}, now` : 'now')), this.lists);
+  }
+
+  async update() {
+    const { page } = this, where = this.namespace ? { namespace: this.namespace } : {};
+    const [{ data: { alerts, total = 0, enabled }, warnings = [] }, { data: { groups, loadErrors = [] } }] =
+      await Promise.all([page.get('alerts', { ...where, limit: fetched }), page.get('rules', { ...where, exclude_alerts: true })]);
+    if (!enabled) {
+      page.showStatus('Alerts are off');
+      replace(this.lists, h('p', {}, 'The aggregator\'s flag ', h('code', {}, '--alerts'), ' turns alerts on, as does the chart\'s value ', h('code', {}, 'alerts.enabled'), '.'));
+      return;
+    }
+    const rules = groups.flatMap(({ name, file, rules }) => rules.map((rule, i) => ({ ...rule, file, key: JSON.stringify([file, name, i]) })));
+    const broken = rules.filter(rule => rule.health === 'err'), waiting = rules.filter(rule => rule.health === 'unknown');
+    const partial = rules.filter(rule => rule.health === 'ok' && rule.warning);
+    page.showStatus([
+      `${rules.length - broken.length - waiting.length} of ${count(rules.length, 'rule')} evaluated`,
+      partial.length && `${partial.length} with incomplete data`, loadErrors.length && `${count(loadErrors.length, 'source')} failed to load`,
+    ].filter(Boolean).join(', '), broken.length + waiting.length + partial.length + loadErrors.length ? 'incomplete' : 'complete');
+
+    const section = (title, rows) => rows.length ? [h('h2', {}, title, h('small', {}, rows.length)), h('ol', {}, rows)] : '';
+    const inState = state => alerts.filter(alert => alert.state === state).map(alert => this.alert(alert));
+    replace(this.lists,
+      total ? '' : h('p', { class: 'soft' }, 'No alert is firing or pending.'),
+      section('Firing', inState('firing')), section('Pending', inState('pending')),
+      total > alerts.length ? h('p', { class: 'soft' }, `Not shown: ${count(total - alerts.length, 'further alert')}.`) : '',
+      section('Failed to load', loadErrors.map(({ file, error, stale }) => h('li', { class: 'critical' }, h('span', { class: 'type' }, file),
+        h('div', {}, sentence(error), stale ? ' The earlier rules are still in use.' : '')))),
+      section('Cannot be evaluated', broken.map(rule => this.rule(rule))),
+      section('Evaluated with incomplete data', partial.map(rule => this.rule(rule))),
+      this.details('rules', `All ${count(rules.length, 'rule')}`, () => h('ol', {}, rules.map(rule => this.rule(rule, 'all')))),
+      warnings.map(warning => h('p', { class: 'soft' }, sentence(warning))),
+      this.namespace ? h('p', {}, h('a', { href: page.link(...alertsPath()) }, 'All namespaces')) : '');
+  }
+
+  // details returns a disclosure that stays open across refreshes. Its content
+  // is created when it opens.
+  details(key, summary, content) {
+    const open = this.open.has(key);
+    return h('details', { open, ontoggle: ({ currentTarget: box }) => {
+      this.open[box.open ? 'add' : 'delete'](key);
+      if (box.open && box.children.length === 1) box.append(content());
+    } }, h('summary', { 'data-key': key }, summary), open && content());
+  }
+
+  alert({ labels, annotations, object = {}, activeAt, value, held }) {
+    const { alertname, severity } = labels, link = objectLink(this.page, object, this.namespace);
+    const text = annotations.description ?? annotations.message ?? annotations.summary;
+    return h('li', { class: severity === 'critical' ? severity : severity === 'none' ? 'quiet' : 'warning' },
+      h('span', { class: 'type' }, alertname, severity ? h('span', { class: 'unseen' }, `, ${severity}`) : ''),
+      h('div', {}, link, link && text ? ': ' : '', text,
+        annotations.action ? h('span', { class: 'message' }, annotations.action) : '',
+        held ? h('span', { class: 'message' }, `The alert keeps its state: ${held}`) : '',
+        this.details(JSON.stringify(labels), 'Labels and annotations', () => h('dl', { class: 'facts' }, pairs(labels), pairs(annotations), pairs({ value: String(Number(value.replace('Inf', 'Infinity'))) })))),
+      h('span', { class: 'since' }, `since ${moment(Date.parse(activeAt) / 1000)}`));
+  }
+
+  rule({ key, name, file, query, state, health, missing, lastError, warning, duration: wait }, list = '') {
+    const note = lastError ?? warning, fails = health === 'err';
+    const status = missing ? 'lacks a metric' : fails ? 'failing' : health === 'unknown' ? 'not evaluated yet' : state ?? 'recording';
+    return h('li', { class: fails && !missing ? 'critical' : note || state === 'firing' ? 'warning' : 'quiet' },
+      h('span', { class: 'type' }, name),
+      h('div', {}, note ? h('span', { class: 'note' }, sentence(note)) : '',
+        this.details(list + key, `Rule from ${file}${wait ? `, fires after ${duration(wait)}` : ''}`, () =>
+          h('p', {}, h('code', {}, query), ' ', h('a', { href: write({ path: ['query'], time: this.page.state.time, options: { q: query } }) }, 'Run')))),
+      h('span', { class: 'since' }, status));
+  }
+}

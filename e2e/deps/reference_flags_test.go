@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	agent "github.com/rollcall-metrics/rollcall/agent/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
 	aggregator "github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/app/cluster"
 	"github.com/rollcall-metrics/rollcall/aggregator/check"
@@ -36,7 +37,7 @@ func TestReferenceFlags(t *testing.T) {
 		"agent": {Config: new(agent.Config), Subcommands: []cli.Command{agent.Prepare()}},
 		"aggregator": {
 			Config:      &aggregator.Config{Cluster: new(cluster.Config)},
-			Subcommands: []cli.Command{cluster.RotateGossipKey(""), aggregator.ForwardDashboard(""), check.Command()},
+			Subcommands: []cli.Command{cluster.RotateGossipKey(""), aggregator.ForwardDashboard(""), check.Command(), notify.Command()},
 		},
 	} {
 		page := "# Flags of rollcall-" + program + "\n\n" + flagsIntro + "\n" + flagTable(c.Config)

@@ -140,7 +140,9 @@ func (d *direct) round(ctx context.Context, stop <-chan struct{}) (wait time.Dur
 	l := d.shared.update(ctx, func(l *ledger) {
 		d.record(l)
 		if v := d.unmerged; v != nil {
-			m := merge{ledger: l, cfg: &d.cfg, receivers: d.receivers, now: v.at, settled: v.at.Sub(d.firstView) >= vanishAfter}
+			// An aggregator that started during an outage has yet to restore its alerts.
+			settled := min(v.at.Sub(d.firstView), v.at.Sub(d.shared.rejoined)) >= vanishAfter
+			m := merge{ledger: l, cfg: &d.cfg, receivers: d.receivers, now: v.at, settled: settled}
 			m.apply(v.alerts)
 			d.untracked = m.untracked
 		}

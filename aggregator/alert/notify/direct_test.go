@@ -252,6 +252,19 @@ func TestDirect(t *testing.T) {
 			c.evaluate(5, resolved(a))
 			c.expect(allClear)
 		},
+		"a restart during an outage of the store resolves nothing": func(c *cluster) {
+			a := firing("shop", "a")
+			c.evaluate(2, a)
+			c.restart(0, 1)
+			for _, minutes := range []int{10, 2} {
+				for _, r := range c.replicas {
+					r.cut.Store(minutes == 10)
+				}
+				c.evaluate(minutes)
+			}
+			c.evaluate(6, a)
+			c.expect(oneFiring)
+		},
 		"a damaged store": func(c *cluster) {
 			_, version, _ := c.store.Load(c.t.Context())
 			if err := c.store.Save(c.t.Context(), compress([]byte(`{"groups":{"x":null}}`)), version); err != nil {

@@ -33,6 +33,8 @@ type sharedLedger struct {
 	// err is the store's last error, and failingSince the time of the first in a row.
 	err          error
 	failingSince time.Time
+	// rejoined is when the ledger in memory was last replaced after an outage.
+	rejoined time.Time
 }
 
 // update applies change to the newest ledger, and stores the result. It may call change several
@@ -71,6 +73,9 @@ func (s *sharedLedger) updateStore(ctx context.Context, change func(*ledger)) (*
 		// The work done during an outage is kept, unless another aggregator has stored its own.
 		if !bytes.Equal(stored, s.stored) {
 			s.content, s.stored = stored, stored
+			if s.err != nil {
+				s.rejoined = time.Now()
+			}
 		}
 		l, content := s.apply(s.content, change)
 		if !bytes.Equal(content, stored) {

@@ -19,7 +19,7 @@ func TestProbes(t *testing.T) {
 
 func TestReportSources(t *testing.T) {
 	responses := answers{
-		`{"data":{"result":[{"metric":{"node":"a"}},{"metric":{"node":"b"}}]}}`,
+		`{"data":{"result":[{"metric":{"node":"a"},"value":[0,"1"]},{"metric":{"node":"b"},"value":[0,"1"]}]}}`,
 		`{"data":{"result":[]},"warnings":["grant nodes/metrics"]}`,
 		`{"data":{"result":[]}}`,
 	}

@@ -13,8 +13,8 @@ func TestUnserved(t *testing.T) {
 	const (
 		served = `{"coverage":{"expected":2,"answered":2,"complete":true}}`
 		listed = `{"coverage":{"expected":2,"answered":2,"complete":true,"unsupported":[{"node":"idle","reason":"taint"},{"node":"win","reason":"Windows"}]`
-		onWin  = `{"data":{"result":[{"metric":{"node":"linux"}},{"metric":{"node":"win"}}]}}`
-		onNone = `{"data":{"result":[{"metric":{"node":"linux"}}]}`
+		onWin  = `{"data":{"result":[{"metric":{"node":"linux"},"value":[0,"1"]},{"metric":{"node":"win"},"value":[0,"1"]}]}}`
+		onNone = `{"data":{"result":[{"metric":{"node":"linux"},"value":[0,"1"]}]}`
 	)
 	for name, tt := range map[string]struct {
 		answers answers

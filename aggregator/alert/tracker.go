@@ -18,7 +18,7 @@ const resolvedRetention = 15 * time.Minute
 
 // NoteAnnotation is the annotation that describes the data that an alert's evaluation lacked, or
 // why an alert was resolved although its condition may still hold.
-const NoteAnnotation = "rollcall_note"
+const NoteAnnotation = "evaluation_note"
 
 var errDuplicate = errors.New("vector contains metrics with the same labelset after applying alert labels")
 

@@ -79,7 +79,7 @@ func shorten(q *aggregate.Request, m *aggregate.Merger) {
 		longest := slices.MinFunc(slices.Sorted(maps.Keys(by)), func(a, b model.Label) int {
 			return len(q.Where.Without(a).String()) - len(q.Where.Without(b).String())
 		})
-		q.Where, q.Top, *by[longest] = q.Where.Without(longest), 0, true
+		q.Where, q.Top, q.Having, *by[longest] = q.Where.Without(longest), 0, aggregate.Comparison{}, true
 		delete(by, longest)
 	}
 	if q.Where == all {

@@ -33,9 +33,10 @@ type collectedPlan struct {
 }
 
 // planCollected returns the plan of an aggregation over the collected metric of m, or nil if the engine
-// has to compute it. op has the function, the window and the lookback.
-func (p *planner) planCollected(a *parser.AggregateExpr, v *parser.VectorSelector, m Selector, op eval.Operation, at steps) *plan {
-	offset, imitated := v.OriginalOffset.Milliseconds(), len(m.imitated) > 0
+// has to compute it.
+func (p *planner) planCollected(a *parser.AggregateExpr, o operand, m Selector, at steps) *plan {
+	op := eval.Operation{Function: o.function, Window: o.window, Horizon: o.horizon, Lookback: o.lookback, Compare: o.compare}
+	offset, imitated := o.selector.OriginalOffset.Milliseconds(), len(m.imitated) > 0
 	op.Kind, op.Matchers = eval.Aggregate, withNames(m.matchers, m.collected...)
 	op.Start, op.End, op.Step = at.start-offset, at.at(at.count()-1)-offset, time.Duration(at.every)*time.Millisecond
 	op.Operator, op.Grouping, op.Without = aggregate.Operator(a.Op.String()), a.Grouping, a.Without

@@ -10,6 +10,8 @@
 //	limits.go      check the size of the text, and parse it
 //	subquery.go    remove the time before the history from long subqueries
 //	plan.go        replace aggregations that nodes can compute by placeholder selectors
+//	comparison.go  let nodes omit the series and groups that a comparison removes
+//	sides.go       evaluate a filter first, and narrow the other side of its operator to its result
 //	evaluation.go  read all selectors, reserve the engine's memory, and run the engine
 //
 // The selectors are read by:

@@ -88,6 +88,9 @@ func (e *evaluation) release() {
 		set.release()
 	}
 	for _, p := range e.plans {
+		if p.side != nil && p.side.result != nil {
+			p.side.result.evaluation.release()
+		}
 		if p.collected != nil && p.collected.memory != nil {
 			p.collected.memory.release()
 		}

@@ -89,6 +89,16 @@ func (q *querier) selectFleet(ctx context.Context, req query.Request) (*query.Re
 // errTooNew reports that the newest values were measured after the time of a query.
 var errTooNew = errors.New("the newest values are too new")
 
+func isRare(metric model.Metric) bool {
+	return aggregate.Rare&model.MetricsOf(aggregate.Columns(metric)...) != 0
+}
+
+// snapshotHas reports whether the aggregator's snapshot is likely to have the values of a metric at
+// a time in Unix milliseconds.
+func (e *Evaluator) snapshotHas(metric model.Metric, t int64) bool {
+	return !isRare(metric) && time.Since(time.UnixMilli(t)) < e.cfg.Resolution
+}
+
 // fetch adds the series of a selection to the set.
 func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectHints, set *seriesSet) error {
 	if s.family.name == upName {
@@ -96,14 +106,13 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 	}
 	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
 	req.Metrics = model.MetricsOf(aggregate.Columns(s.family.metric)...)
-	rare := aggregate.Rare&req.Metrics != 0
 	var earlier time.Duration
 	if q.measured && s.family.derived != nil && s.family.derived.idle {
 		earlier = idleHistory
 	}
-	if hints.Step == 0 && hints.Range == 0 && !rare && earlier == 0 && time.Since(time.UnixMilli(hints.End)) < q.cfg.Resolution {
+	if hints.Step == 0 && hints.Range == 0 && earlier == 0 && q.snapshotHas(s.family.metric, hints.End) {
 		newest, before := req, *set
-		newest.Newest(q.cfg.Resolution) // The aggregator's snapshot has these values.
+		newest.Newest(q.cfg.Resolution)
 		if err := q.read(ctx, s, newest, hints, set); !errors.Is(err, errTooNew) {
 			return err
 		}
@@ -111,7 +120,7 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 	}
 	req.From, req.To = aggregate.Span(s.family.metric, hints.Start, hints.End, q.cfg.Resolution)
 	req.From -= int64(earlier / time.Second)
-	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || rare) // see [aggregate.Request.Ends]
+	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || isRare(s.family.metric)) // see [aggregate.Request.Ends]
 	return q.read(ctx, s, req, hints, set)
 }
 

@@ -55,6 +55,7 @@ func TestFunctionsAsTheEngine(t *testing.T) {
 		start, step, n := points[0].T-r.Int64N(100_000), 1000+r.Int64N(60_000), 50+r.IntN(100)
 		for _, name := range []string{
 			"", "last_over_time", "rate", "increase", "delta", "irate", "avg_over_time", "sum_over_time", "min_over_time", "max_over_time", "count_over_time", "present_over_time",
+			"changes", "resets", "deriv",
 		} {
 			window, text := lookback, "x"
 			if name != "" {
@@ -67,7 +68,7 @@ func TestFunctionsAsTheEngine(t *testing.T) {
 			}
 			got := map[int64]float64{}
 			steps := make([]float64, n)
-			f.Steps(steps, points, start, step, window.Milliseconds())
+			f.Steps(steps, points, start, step, window.Milliseconds(), 0)
 			for i, v := range steps {
 				if !math.IsNaN(v) {
 					got[start+int64(i)*step] = v

@@ -2,7 +2,6 @@ package promql
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sort"
 	"strconv"
@@ -11,10 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/state/join"
 )
 
 // planName is the metric name of a placeholder for an aggregation that nodes compute. planLabel
@@ -46,23 +42,9 @@ type plan struct {
 	objects *objectPlan
 	// collected replaces parts in an aggregation over a collected metric.
 	collected *collectedPlan
+	// side replaces parts in an operand of a binary operator that is a query of its own.
+	side *sidePlan
 }
-
-// A part is a plan's request for one kind of series.
-type part struct {
-	name    string // of the series
-	request aggregate.Request
-	// by lists the labels of the groups. constant holds those that are the same for all series of
-	// the kind.
-	by       []string
-	constant map[string]string
-	// join is set if the samples are joined with their pods' workloads.
-	join *join.Workloads
-	aggregation
-}
-
-// byNode reports whether the groups of different nodes stay apart.
-func (p *part) byNode() bool { return slices.ContainsFunc(p.by, isNode) }
 
 // A planner replaces aggregations by placeholder selectors.
 type planner struct {
@@ -109,6 +91,12 @@ func (p *planner) rewrite(e parser.Expr, at steps) parser.Expr {
 			x.Expr = p.rewrite(x.Expr, at)
 		}
 	case *parser.BinaryExpr:
+		if planned := p.planComparison(x, at); planned != nil {
+			return planned
+		}
+		if p.planSides(x, at) {
+			break
+		}
 		x.LHS, x.RHS = p.rewrite(x.LHS, at), p.rewrite(x.RHS, at)
 	case *parser.ParenExpr:
 		x.Expr = p.rewrite(x.Expr, at)
@@ -200,103 +188,27 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if !a.Without && slices.Contains(a.Grouping, nameLabel) {
 		return nil // The groups of a plan have no metric name.
 	}
-	operator := aggregate.Operator(a.Op.String())
-	if a.Param != nil || !slices.Contains(aggregate.Operators, operator) {
+	o, ok := p.operandOf(a.Expr)
+	if !ok || a.Param != nil || !slices.Contains(aggregate.Operators, aggregate.Operator(a.Op.String())) {
 		return nil
 	}
-	e, lookback := p.whileCurrent(unwrap(a.Expr))
-	window, function := p.lookback, aggregate.Function("")
-	if c, ok := e.(*parser.Call); ok && len(c.Args) == 1 {
-		m, ok := unwrap(c.Args[0]).(*parser.MatrixSelector)
-		var err error
-		if function, err = aggregate.ParseFunction(c.Func.Name); !ok || err != nil || m.RangeExpr != nil {
-			return nil
-		}
-		e, window = m.VectorSelector, m.Range
+	switch m := p.newSelector(p.ctx, o.selector.LabelMatchers); {
+	case m.families() == 1 && len(m.hardware)+len(m.states) == 1 && o.lookback == 0:
+		return p.planObjects(a, o, m, at)
+	case m.families() == 1 && len(m.collected) == 1:
+		return p.planCollected(a, o, m, at)
+	case len(m.samples) > 0 && m.families() == len(m.samples):
+		return planSamples(a, o, m.samples, at)
 	}
-	v, ok := e.(*parser.VectorSelector)
-	if !ok || !isPlain(v) {
-		return nil
-	}
-	selected := p.newSelector(p.ctx, v.LabelMatchers)
-	if selected.families() == 1 && len(selected.hardware)+len(selected.states) == 1 && lookback == 0 {
-		return p.planObjects(a, v, selected, function, window, at)
-	}
-	if selected.families() == 1 && len(selected.collected) == 1 {
-		return p.planCollected(a, v, selected, eval.Operation{Function: function, Window: window, Lookback: lookback}, at)
-	}
-	found := selected.samples
-	if len(found) == 0 || selected.families() > len(found) || !function.OfSamples() || (at.every > 0 && (at.end-at.start)/at.every >= aggregate.MaxSteps) {
-		return nil
-	}
-	result := &plan{steps: at}
-	offset := v.OriginalOffset.Milliseconds()
-	for i := range found {
-		if found[i].family != found[0].family || found[0].family.name == upName || found[0].family.derived != nil {
-			return nil // Series of several metrics would collide without their names.
-		}
-		for _, kind := range slices.Sorted(maps.Keys(found[i].family.kinds)) { // topk breaks ties by order
-			constant := found[i].family.kinds[kind]
-			if found[i].of&kind == 0 {
-				continue
-			}
-			by := slices.Compact(slices.Sorted(slices.Values(a.Grouping)))
-			by = slices.DeleteFunc(by, func(label string) bool { return isNode(label) && !slices.Contains(nodeLabelsOf(constant), label) })
-			if a.Without {
-				by = labelsWithout(kind, constant, a.Grouping)
-			}
-			s := &found[i]
-			result.parts = append(result.parts, part{name: s.family.name, by: by, constant: constant, request: aggregate.Request{
-				Of: kind, Namespace: s.Namespace, Pod: s.Pod, Container: s.Container, Where: s.Where, Metric: s.family.metric,
-				Function: function, Window: window, Lookback: lookback, Operator: operator, By: groupingOf(by, kind),
-				Start: at.start - offset, End: at.end - offset, Step: time.Duration(at.every) * time.Millisecond,
-			}})
-		}
-	}
-	if len(result.parts) > 1 && operator == aggregate.Avg {
-		return nil // Averages of several parts cannot be merged without their counts.
-	}
-	return result
+	return nil
 }
 
-// labelsWithout returns the label names of a kind of series, except the metric name and those in
-// without.
-func labelsWithout(kind model.Kinds, constant map[string]string, without []string) []string {
-	all := slices.Clone(nodeLabelsOf(constant))
-	switch kind {
-	case model.Pods:
-		all = append(all, "namespace", "pod")
-	case model.Containers:
-		all = append(all, "namespace", "pod", "container")
-	case model.Volumes:
-		all = append(all, "namespace", claimLabel)
-	}
-	for name := range constant {
-		all = append(all, name)
-	}
-	return slices.DeleteFunc(all, func(label string) bool { return slices.Contains(without, label) })
-}
-
-// groupingOf returns the labels in by that nodes group by.
-func groupingOf(by []string, kind model.Kinds) aggregate.Labels {
-	return aggregate.Labels{
-		Namespace: kind != model.Nodes && slices.Contains(by, "namespace"),
-		Pod:       kind != model.Nodes && slices.Contains(by, podLabel(kind)),
-		Container: kind == model.Containers && slices.Contains(by, "container"),
-	}
-}
-
-// podLabel returns the label that nodes treat as the pod name.
-func podLabel(kind model.Kinds) string {
-	if kind == model.Volumes {
-		return claimLabel
-	}
-	return "pod"
-}
-
-// fetch adds the groups to the set. Several parts may have groups with the same labels.
+// fetch adds the groups to the set.
 func (p *plan) fetch(ctx context.Context, e *evaluation, set *seriesSet) error {
 	q := e.querier
+	if p.side != nil {
+		return p.side.fetch(ctx, q, p.steps, set)
+	}
 	if p.objects != nil {
 		return p.objects.fetch(ctx, q, p.steps, set)
 	}
@@ -309,67 +221,5 @@ func (p *plan) fetch(ctx context.Context, e *evaluation, set *seriesSet) error {
 	if err := e.aggregated(); err != nil {
 		return err
 	}
-	add := func(l labels.Labels, values []float64) error {
-		return set.add(stepped(l, values, p.steps.start, p.steps.every))
-	}
-	if len(p.parts) == 1 {
-		return p.parts[0].read(q, set, add)
-	}
-	found := map[string][]float64{}
-	for i := range p.parts {
-		part := &p.parts[i]
-		err := part.read(q, set, func(l labels.Labels, values []float64) error {
-			key := l.String()
-			if had := found[key]; had != nil {
-				part.request.Operator.Join(had, values)
-				return nil
-			}
-			if err := set.take(int64(entryBytes + len(key) + len(values)*valueBytes)); err != nil {
-				return err
-			}
-			found[key] = slices.Clone(values)
-			return add(l, found[key])
-		})
-		if err != nil {
-			return err
-		}
-		part.memory.release()
-		part.aggregation = aggregation{}
-	}
-	return nil
-}
-
-// read calls each with every group's labels and its values at all steps.
-func (p *part) read(q *querier, set *seriesSet, each func(labels.Labels, []float64) error) error {
-	var b labels.ScratchBuilder
-	keys := slices.AppendSeq(make([]aggregate.Key, 0, len(p.groups)), maps.Keys(p.groups))
-	slices.SortFunc(keys, aggregate.Key.Compare)
-	for _, key := range keys {
-		b.Reset()
-		for _, name := range p.by {
-			v := p.constant[name]
-			switch {
-			case isNode(name):
-				v = key.Node
-			case name == "namespace":
-				v = key.Namespace
-			case name == podLabel(p.request.Of):
-				v = key.Pod
-			case name == "container":
-				v = key.Container
-			case name == "workload":
-				v = key.Workload
-			case name == "workload_type":
-				v = key.WorkloadType
-			}
-			if v != "" {
-				b.Add(name, v)
-			}
-		}
-		b.Sort()
-		if err := each(b.Labels(), p.groups[key]); err != nil {
-			return err
-		}
-	}
-	return q.reportMissing(&p.coverage, set)
+	return p.fetchParts(q, set)
 }

@@ -13,18 +13,24 @@ import (
 // exact value takes up to 12 bytes, so the samples of fewer slots are cheaper to send.
 const slotsPerStep = 4
 
-// planSeries returns a plan in which nodes compute each series of a selector, or of a function of
-// a range selector. It returns nil if they cannot, or if reading the samples is cheaper.
+// planSeries returns a plan in which nodes compute each series of an [operand]. It returns
+// nil if they cannot, or if reading the samples is cheaper.
 func (p *planner) planSeries(e parser.Expr, at steps) *plan {
-	if _, plain := e.(*parser.VectorSelector); plain && at.start == at.end {
-		return nil // The window is short, and the snapshot may have the values.
+	compared, c := withoutComparison(e)
+	_, plain := unwrap(compared).(*parser.VectorSelector)
+	filters, newest := c.Op != "", plain && at.start == at.end
+	if newest && !filters {
+		return nil // The window is short.
 	}
 	found := p.planEach(e, at)
 	if found == nil {
 		return nil
 	}
+	if newest && len(found.parts) > 0 && p.snapshotHas(found.parts[0].request.Metric, found.parts[0].request.End) {
+		return nil
+	}
 	fewSamples := func(window time.Duration) bool {
-		return (at.end-at.start+window.Milliseconds())/p.cfg.Resolution.Milliseconds() < int64(at.count())*slotsPerStep
+		return !filters && (at.end-at.start+window.Milliseconds())/p.cfg.Resolution.Milliseconds() < int64(at.count())*slotsPerStep
 	}
 	if c := found.collected; c != nil && fewSamples(max(c.op.Window, c.op.Lookback)) {
 		return nil
@@ -42,6 +48,9 @@ func (p *planner) planSeries(e parser.Expr, at steps) *plan {
 // planEach returns a plan in which each series of e is a group with the labels of that series, or
 // nil if nodes cannot compute e.
 func (p *planner) planEach(e parser.Expr, at steps) *plan {
+	if _, c := withoutComparison(e); c.Bool {
+		return nil // It omits no series, so the engine may as well compare.
+	}
 	found := p.planOf(&parser.AggregateExpr{Op: parser.MAX, Without: true, Expr: e}, at)
 	if found == nil {
 		return nil
@@ -50,7 +59,7 @@ func (p *planner) planEach(e parser.Expr, at steps) *plan {
 		c.op.Operator, c.op.Without, c.text = "", false, e.String()
 	}
 	if objects := found.objects; objects != nil {
-		if objects.op.Function == "" { // The spans of a series are smaller than its steps.
+		if objects.op.Function == "" && objects.op.Compare.Op == "" { // The spans of a series are smaller than its steps.
 			return nil
 		}
 		objects.op.Operator = kubeseries.PerSeries

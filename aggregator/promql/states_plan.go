@@ -22,21 +22,22 @@ type objectPlan struct {
 	selector Selector
 	op       kubeseries.Aggregate
 	// local is set if the series do not come from one kind's logs, so that the aggregator has to
-	// aggregate them. The plan then has no function.
+	// aggregate them. The plan then has no function and no comparison.
 	local bool
 }
 
 // planObjects returns the plan of an aggregation over one family about objects, or nil if the engine
-// has to compute it. The function applies to a window of the selector v.
-func (p *planner) planObjects(a *parser.AggregateExpr, v *parser.VectorSelector, m Selector, function aggregate.Function, window time.Duration, at steps) *plan {
-	offset := v.OriginalOffset.Milliseconds()
+// has to compute it.
+func (p *planner) planObjects(a *parser.AggregateExpr, o operand, m Selector, at steps) *plan {
+	offset := o.selector.OriginalOffset.Milliseconds()
 	found := &objectPlan{selector: m, op: kubeseries.Aggregate{
-		Selection: selectionOf(m.matchers, m.states...), Function: function, Window: window, Resolution: p.cfg.Resolution,
+		Selection: selectionOf(m.matchers, m.states...), Resolution: p.cfg.Resolution,
+		Function: o.function, Window: o.window, Horizon: o.horizon, Compare: o.compare,
 		Start: at.start - offset, End: at.end - offset, Step: time.Duration(at.every) * time.Millisecond,
 		Operator: aggregate.Operator(a.Op.String()), Labels: a.Grouping, Without: a.Without,
 	}}
 	found.local = len(m.states) == 0 || m.states[0].FromPods || inferred[m.states[0].Name] != nil && p.fleet.Unrecorded(m.states[0].Kind) != nil
-	if found.local && (function != "" || found.op.Operator == aggregate.Avg || found.op.Start < 0) || !found.local && found.op.Validate() != nil {
+	if found.local && (o.function != "" || o.compare.Op != "" || found.op.Operator == aggregate.Avg || found.op.Start < 0) || !found.local && found.op.Validate() != nil {
 		return nil
 	}
 	return &plan{steps: at, objects: found}

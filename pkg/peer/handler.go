@@ -27,7 +27,8 @@ import (
 
 // Capabilities are the optional parts of the peer API that [Handler] serves. An agent
 // announces them in the roster.
-const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch | roster.CanBundle
+const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch |
+	roster.CanBundle | roster.CanCompare
 
 // A History provides the stored samples of one node. It must be safe for concurrent use.
 type History interface {

@@ -54,7 +54,7 @@ func (r Reader) Read(ctx context.Context, namespace string, p period.Period, tim
 		return nil, "", nil
 	}
 	op := increase("container_cpu_cfs_throttled_periods_total", namespace, p)
-	op.AtLeast = problems.FewThrottled
+	op.Compare = aggregate.Comparison{Op: ">=", Number: problems.FewThrottled}
 	found, lacks, err := r.run(ctx, op, timeout/2)
 	if _, ok := errors.AsType[*aggregate.TooMuchError](err); ok {
 		return nil, "", query.Errorf(query.Invalid, "more than %d containers were throttled; query one namespace", maxCandidates)

@@ -29,8 +29,11 @@ const maxBatch = 12 << 10
 // The silence is that of all aggregations. Cancellation, reserve and errors work as in
 // [Client.Select].
 func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Request, reserve func(bytes int) bool, each func(int, []byte) error) (query.Silence, error) {
-	size := 1
-	if m, _ := c.roster.Lookup(identity.Agent, c.agentFor(node)); m.Capabilities.Has(roster.CanBatch) && !c.joined() &&
+	size, together := 1, roster.CanBatch
+	if slices.ContainsFunc(all, func(q aggregate.Request) bool { return q.Compares() }) {
+		together |= roster.CanCompare
+	}
+	if m, _ := c.roster.Lookup(identity.Agent, c.agentFor(node)); m.Capabilities.Has(together) && !c.joined() &&
 		!slices.ContainsFunc(all, isLocal) && len(c.aggregates.of(aggregate.Values, all...)) <= maxBatch {
 		size = len(all)
 	}
@@ -40,10 +43,13 @@ func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Req
 			path: aggregate.Path, rawQuery: c.aggregates.of(aggregate.Values, batch...), reserve: reserve,
 			limit: c.budget * int64(size), hint: "; aggregate by fewer labels, or use a larger step or a shorter time range",
 		}, operations: size, local: func() ([][]byte, query.Silence, error) { return c.aggregateLocally(ctx, node, &batch[0], reserve) }}
-		if !isLocal(batch[0]) { // An agent with CanBatch meets the needs of the others too.
+		if !isLocal(batch[0]) { // An agent that gets them together meets the needs of the others too.
 			one.need = roster.CanAggregate | required(batch[0].Query(c.resolution))
 			if batch[0].Ends() || batch[0].Lookback > 0 || batch[0].PerSeries {
 				one.need |= roster.CanBatch
+			}
+			if batch[0].Compares() {
+				one.need |= roster.CanCompare
 			}
 		}
 		calls = append(calls, one)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,10 +74,10 @@ func TestAggregateEqualsTheEngine(t *testing.T) {
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Hour, LookbackDelta: lookback, Parser: parser.NewParser(parser.Options{})})
 	functions := []aggregate.Function{
 		"", "rate", "increase", "delta", "irate", "avg_over_time", "sum_over_time", "min_over_time", "max_over_time",
-		"count_over_time", "present_over_time", "last_over_time", "changes", "resets",
+		"count_over_time", "present_over_time", "last_over_time", "changes", "resets", "deriv", "predict_linear",
 	}
 	compared := 0
-	for seed := range 280 {
+	for seed := range 400 {
 		r := rand.New(rand.NewPCG(uint64(seed), 1))
 		nodes := []*Node{randomNode(r, "a"), randomNode(r, "b")}
 		o := Operation{
@@ -88,9 +89,16 @@ func TestAggregateEqualsTheEngine(t *testing.T) {
 			o.Lookback = lookback
 		} else {
 			o.Window = []time.Duration{30 * time.Second, time.Minute, 5 * time.Minute}[r.IntN(3)]
-			if expr = fmt.Sprintf("%s(%s[%ds])", o.Function, counter, seconds(o.Window)); r.IntN(4) == 0 {
+			if expr = fmt.Sprintf("%s(%s[%ds])", o.Function, counter, seconds(o.Window)); o.Function == "predict_linear" {
+				o.Horizon, expr = 600, strings.TrimSuffix(expr, ")")+", 600)"
+			}
+			if r.IntN(4) == 0 {
 				o.Lookback, expr = lookback, expr+" and "+counter
 			}
+		}
+		if r.IntN(2) == 0 {
+			o.Compare = aggregate.Comparison{Op: []string{"==", "!=", "<", "<=", ">", ">="}[r.IntN(6)], Number: []float64{0, 1, 77.7}[r.IntN(3)], Bool: r.IntN(2) == 0}
+			expr = fmt.Sprintf("(%s) %s", expr, o.Compare)
 		}
 		if n := r.IntN(len(aggregate.Operators) + 1); n > 0 {
 			o.Operator, o.Without, o.Grouping = aggregate.Operators[n-1], r.IntN(2) == 0, []string{[]string{"node", "namespace", "pod", "other"}[r.IntN(4)]}

@@ -49,10 +49,10 @@ func (g *group) evaluate(o *Operation, points, current []aggregate.Point) (found
 	if o.Function == "" {
 		length = o.Lookback
 	}
-	o.Function.StepsOr(Absent(), g.Values, points, o.Start, o.Step.Milliseconds(), length.Milliseconds())
+	o.Function.StepsOr(Absent(), g.Values, points, o.Start, o.Step.Milliseconds(), length.Milliseconds(), o.Horizon)
 	if o.Window > 0 && o.Lookback > 0 {
 		plain := make([]float64, len(g.Values))
-		aggregate.Function("").StepsOr(Absent(), plain, current, o.Start, o.Step.Milliseconds(), o.Lookback.Milliseconds())
+		aggregate.Function("").StepsOr(Absent(), plain, current, o.Start, o.Step.Milliseconds(), o.Lookback.Milliseconds(), 0)
 		for i, v := range plain {
 			if IsAbsent(v) {
 				g.Values[i] = v
@@ -64,7 +64,10 @@ func (g *group) evaluate(o *Operation, points, current []aggregate.Point) (found
 		if IsAbsent(v) {
 			continue
 		}
-		found = found || o.AtLeast <= 0 || v >= o.AtLeast
+		if g.Values[i] = o.Compare.Apply(v, Absent()); IsAbsent(g.Values[i]) {
+			continue
+		}
+		found = true
 		switch o.Operator {
 		case aggregate.Count, aggregate.Group:
 			g.Values[i] = 1
@@ -73,6 +76,22 @@ func (g *group) evaluate(o *Operation, points, current []aggregate.Point) (found
 		}
 	}
 	return found
+}
+
+// passes reports whether the group has a value for which a comparison holds.
+func (g *group) passes(c aggregate.Comparison) bool {
+	for i, v := range g.Values {
+		if IsAbsent(v) {
+			continue
+		}
+		if g.counts != nil {
+			v /= g.counts[i]
+		}
+		if c.Holds(v) {
+			return true
+		}
+	}
+	return false
 }
 
 // join adds another part of the group.

@@ -155,8 +155,12 @@ func (n *Node) aggregate(o *Operation, all iter.Seq2[*labelled.Series, error], y
 	var record, key []byte
 	var groups []*group
 	byLabels, one, builder := map[string]*group{}, newGroup(o), labels.NewBuilder(labels.EmptyLabels())
+	whole := !o.splitsGroups() // A part that fails o.Having may belong to a group that passes.
 	flush := func() error {
 		for _, g := range groups {
+			if whole && !g.passes(o.Having) {
+				continue
+			}
 			record = appendGroup(record[:0], g)
 			if err := yield(record); err != nil {
 				return err
@@ -188,6 +192,7 @@ func (n *Node) aggregate(o *Operation, all iter.Seq2[*labelled.Series, error], y
 			continue
 		}
 		if len(groups) == most {
+			whole = false
 			if err := flush(); err != nil {
 				return err
 			}

@@ -51,13 +51,17 @@ type Operation struct {
 	Step time.Duration `json:"step,omitempty"`
 	// Function is applied to each series at each step. It needs Window. The empty one needs Lookback.
 	Function aggregate.Function `json:"function,omitempty"`
+	// Horizon is the second argument of predict_linear, in seconds.
+	Horizon float64 `json:"horizon,omitempty"`
+	// Compare is applied to each series at each step, before the operator.
+	Compare aggregate.Comparison `json:"compare,omitzero"`
 	// Operator combines the series of a group. If it is empty, each series is a group, with all its labels.
 	Operator aggregate.Operator `json:"operator,omitempty"`
 	// Grouping names the labels of a group or, with Without, those that it omits besides the metric name.
 	Grouping []string `json:"grouping,omitempty"`
 	Without  bool     `json:"without,omitempty"`
-	// AtLeast, if positive, makes an aggregate omit each series whose values are all below it.
-	AtLeast float64 `json:"atLeast,omitempty"`
+	// Having lets nodes omit the groups that fail it at every step. No group may span nodes.
+	Having aggregate.Comparison `json:"having,omitzero"`
 
 	// Optional keeps the time in which a source was not enabled out of the coverage.
 	Optional bool `json:"-"`
@@ -164,6 +168,11 @@ func (o *Operation) partOf(b *labels.Builder, series labels.Labels) labels.Label
 	}
 	b.Reset(group)
 	return b.Set(namespaceLabel, series.Get(namespaceLabel)).Labels()
+}
+
+// splitsGroups reports whether a node may send a group in one part per namespace.
+func (o *Operation) splitsGroups() bool {
+	return !o.Scope.AllNamespaces && o.Operator != "" && slices.Contains(o.Grouping, namespaceLabel) == o.Without
 }
 
 // Permits reports whether the labels of a record are within the scope. It is true for a record

@@ -33,6 +33,8 @@ const (
 	CanServeSeries
 	// CanBundle means that the agent serves several queries of any kind in one request (wire.BundlePath).
 	CanBundle
+	// CanCompare means that the agent evaluates the aggregations of aggregate.Request.Compares.
+	CanCompare
 )
 
 // Has reports whether c includes every capability in want.

@@ -17,6 +17,8 @@ type window struct {
 	from, to int64
 	// rising reports that the series never decreases.
 	rising bool
+	// horizon is how far predict_linear looks beyond to, in seconds.
+	horizon float64
 }
 
 // functions lists the functions that nodes compute.
@@ -35,6 +37,8 @@ var functions = map[Function]func(*window) (float64, bool){
 	"present_over_time": present,
 	"changes":           changes,
 	"resets":            resets,
+	"deriv":             deriv,
+	"predict_linear":    predictLinear,
 }
 
 // ParseFunction returns the function of that name, or an error if nodes cannot compute it.
@@ -51,25 +55,22 @@ func (f Function) Estimates() bool {
 	return f == "rate" || f == "irate" || f == "increase" || f == "delta"
 }
 
-// OfSamples reports whether the agents of all releases compute the function over samples. The others
-// are for series of Kubernetes objects.
-func (f Function) OfSamples() bool { return f != "changes" && f != "resets" }
-
 // Steps sets the value of each step, or NaN if there is none. Step i is at t = start + i*step, and
 // its window is (t-length, t]. All times are in milliseconds. The points must be sorted by time.
-// A stale marker ends the value of a plain selector, and the other functions ignore it.
-func (f Function) Steps(values []float64, points []Point, start, step, length int64) {
-	f.StepsOr(math.NaN(), values, points, start, step, length)
+// A stale marker ends the value of a plain selector, and the other functions ignore it. horizon is the
+// second argument of predict_linear, in seconds.
+func (f Function) Steps(values []float64, points []Point, start, step, length int64, horizon float64) {
+	f.StepsOr(math.NaN(), values, points, start, step, length, horizon)
 }
 
 // StepsOr is like [Function.Steps], but sets a step without a value to none. It is for series in which
 // NaN is a value.
-func (f Function) StepsOr(none float64, values []float64, points []Point, start, step, length int64) {
+func (f Function) StepsOr(none float64, values []float64, points []Point, start, step, length int64, horizon float64) {
 	value := functions[f]
 	if f != "" && slices.ContainsFunc(points, Point.IsStale) {
 		points = slices.DeleteFunc(slices.Clone(points), Point.IsStale)
 	}
-	w := &window{rising: true}
+	w := &window{rising: true, horizon: horizon}
 	for i := 1; i < len(points) && w.rising; i++ {
 		w.rising = points[i-1].V <= points[i].V
 	}
@@ -145,27 +146,17 @@ func (w *window) countPairs(meets func(before, after float64) bool) (n float64) 
 	return n
 }
 
-// sum adds with Neumaier's compensation, as Prometheus does.
 func sum(w *window) (float64, bool) {
-	total, lost := w.points[0].V, 0.0
+	t := total{sum: w.points[0].V}
 	for _, p := range w.points[1:] {
-		t := total + p.V
-		if math.Abs(total) >= math.Abs(p.V) {
-			lost += (total - t) + p.V
-		} else {
-			lost += (p.V - t) + total
-		}
-		total = t
+		t.add(p.V)
 	}
-	if math.IsInf(total, 0) { // The compensation is NaN.
-		return total, true
-	}
-	return total + lost, true
+	return t.value(), true
 }
 
 func avg(w *window) (float64, bool) {
-	total, _ := sum(w)
-	return total / float64(len(w.points)), true
+	v, _ := sum(w)
+	return v / float64(len(w.points)), true
 }
 
 func irate(w *window) (float64, bool) {

@@ -57,6 +57,16 @@ func (g *group) value(step int) float64 {
 	return g.values[step]
 }
 
+// passes reports whether the group has a value for which a comparison holds.
+func (g *group) passes(c Comparison) bool {
+	for step := range g.values {
+		if v := g.value(step); v == v && c.Holds(v) {
+			return true
+		}
+	}
+	return false
+}
+
 func absent(steps int) []float64 { return slices.Repeat([]float64{math.NaN()}, steps) }
 
 // Combine aggregates two values, of which either may be NaN. As in PromQL, [Min] and [Max] prefer a
@@ -146,10 +156,10 @@ func (q *Request) group(series iter.Seq2[Key, []float64], yield func([]byte) err
 	var order []Key
 	var b []byte
 	for key, one := range series {
+		if !slices.ContainsFunc(one, func(v float64) bool { return v == v }) {
+			continue
+		}
 		if q.PerSeries { // Holding all series would take memory for each step of each ended pod.
-			if !slices.ContainsFunc(one, func(v float64) bool { return v == v }) {
-				continue
-			}
 			b = appendSeries(key.append(b[:0], q.By), one)
 			if err := yield(b); err != nil {
 				return err
@@ -164,6 +174,7 @@ func (q *Request) group(series iter.Seq2[Key, []float64], yield func([]byte) err
 		}
 		g.add(q.Operator, one)
 	}
+	order = slices.DeleteFunc(order, func(key Key) bool { return !groups[key].passes(q.Having) })
 	if top := newRanking(q); top != nil {
 		for _, g := range groups {
 			top.add(g)
@@ -196,12 +207,19 @@ func (l Labels) keyOf(s *query.Series) (key Key) {
 // evaluate sets the values of one series at all steps. It overwrites current, which must have the
 // same length.
 func (q *Request) evaluate(values, current []float64, points []Point) {
-	q.Function.Steps(values, points, q.Start, q.Step.Milliseconds(), q.Window.Milliseconds())
+	q.Function.Steps(values, points, q.Start, q.Step.Milliseconds(), q.Window.Milliseconds(), q.Horizon)
 	if q.Lookback > 0 {
-		Function("").Steps(current, points, q.Start, q.Step.Milliseconds(), q.Lookback.Milliseconds())
+		Function("").Steps(current, points, q.Start, q.Step.Milliseconds(), q.Lookback.Milliseconds(), 0)
 		for i, v := range current {
 			if math.IsNaN(v) {
 				values[i] = math.NaN()
+			}
+		}
+	}
+	if q.Compare.Op != "" {
+		for i, v := range values {
+			if v == v {
+				values[i] = q.Compare.Apply(v, math.NaN())
 			}
 		}
 	}

@@ -48,9 +48,13 @@ type Request struct {
 	// the maximum age of the last value.
 	Function Function
 	Window   time.Duration
+	// Horizon is the second argument of predict_linear, in seconds.
+	Horizon float64
 	// Lookback, if positive, omits the function's value wherever a plain selector with this lookback
 	// has none, as f(x[w]) and x does in PromQL. It must not exceed Window.
 	Lookback time.Duration
+	// Compare is applied to each series at each step, before the operator.
+	Compare Comparison
 	// Start is the first step and End is the upper bound of the last, in Unix milliseconds. Step is
 	// the interval between steps. If it is 0, there is one step.
 	Start, End int64
@@ -58,6 +62,9 @@ type Request struct {
 
 	Operator Operator
 	By       Labels
+	// Having lets nodes omit the groups that fail it at every step. The groups of different nodes must
+	// then be kept apart.
+	Having Comparison
 	// Top, if positive, lets nodes omit groups that are not among the Top largest at any step. A
 	// negative value selects the smallest. The groups of different nodes must then be kept apart.
 	Top int
@@ -113,6 +120,12 @@ func (q *Request) Ends() bool {
 	return q.Of != model.Nodes && (q.Function == "" || q.Lookback > 0 || Rare&(1<<q.Metric) != 0)
 }
 
+// Compares reports whether the request has a comparison, or a function that agents have had only since
+// they compare.
+func (q *Request) Compares() bool {
+	return q.Compare.Op != "" || q.Having.Op != "" || slices.Contains([]Function{"changes", "resets", "deriv", "predict_linear"}, q.Function)
+}
+
 // Select returns the request for all that [Node] reads: [Request.Query], and the node's timeline if
 // it is needed.
 func (q *Request) Select(resolution time.Duration) query.Request {
@@ -142,6 +155,15 @@ func Values(q Request) url.Values {
 	}
 	if q.PerSeries {
 		v.Set("series", "true")
+	}
+	if q.Horizon != 0 {
+		v.Set("horizon", strconv.FormatFloat(q.Horizon, 'g', -1, 64))
+	}
+	if q.Compare.Op != "" {
+		v.Set("compare", q.Compare.String())
+	}
+	if q.Having.Op != "" {
+		v.Set("having", q.Having.String())
 	}
 	return v
 }
@@ -197,6 +219,12 @@ func ParseRequest(v url.Values) (q Request, err error) {
 			q.By, failed = parseLabels(value)
 		case "series":
 			q.PerSeries, failed = strconv.ParseBool(value)
+		case "horizon":
+			q.Horizon, failed = parseFinite(value)
+		case "compare":
+			failed = q.Compare.UnmarshalText([]byte(value))
+		case "having":
+			failed = q.Having.UnmarshalText([]byte(value))
 		case "top":
 			q.Top, failed = strconv.Atoi(value)
 		default:

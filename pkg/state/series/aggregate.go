@@ -32,6 +32,10 @@ type Aggregate struct {
 	// [Family.Whole]. Without a function, Window is the lookback, and may be 0.
 	Function aggregate.Function `json:"function,omitempty"`
 	Window   time.Duration      `json:"window,omitempty"`
+	// Horizon is the second argument of predict_linear, in seconds.
+	Horizon float64 `json:"horizon,omitempty"`
+	// Compare is applied to each series at each step, before the operator.
+	Compare aggregate.Comparison `json:"compare,omitzero"`
 	// Resolution is that of [Points].
 	Resolution time.Duration `json:"resolution"`
 	// Start is the first step and End is the upper bound of the last, in Unix milliseconds. If Step is 0,
@@ -115,7 +119,7 @@ func (a *Aggregate) Run(source *state.Source, yield func([]byte) error) error {
 		key, record []byte
 	)
 	err = a.each(all, &source.Log, a.watched(&source.Log).Within(v.period), func(s *Series) error {
-		runs := v.evaluate(s.Spans)
+		runs := a.compare(v.evaluate(s.Spans))
 		if len(runs) == 0 {
 			return nil
 		}
@@ -149,6 +153,18 @@ func (a *Aggregate) Run(source *state.Source, yield func([]byte) error) error {
 		}
 	}
 	return nil
+}
+
+// compare applies the comparison to the runs of one series. It reuses the slice.
+func (a *Aggregate) compare(runs []run) []run {
+	kept := runs[:0]
+	for _, r := range runs {
+		if a.Compare.Bool || a.Compare.Holds(r.value) {
+			r.value = a.Compare.Apply(r.value, 0)
+			kept = append(kept, r)
+		}
+	}
+	return kept
 }
 
 func appendRuns(b []byte, runs []run) []byte {
@@ -209,7 +225,7 @@ func (v *evaluator) evaluate(spans []Span) []run {
 		v.points = s.appendPoints(v.points, v.Resolution)
 	}
 	v.values = slices.Grow(v.values[:0], v.steps)[:v.steps]
-	v.Function.Steps(v.values, v.points, v.Start, v.Step.Milliseconds(), v.Window.Milliseconds())
+	v.Function.Steps(v.values, v.points, v.Start, v.Step.Milliseconds(), v.Window.Milliseconds(), v.Horizon)
 	for i, value := range v.values {
 		if !math.IsNaN(value) {
 			v.runs = appendRun(v.runs, i, cell{value, 1})
@@ -235,9 +251,9 @@ func (v *evaluator) stepsBefore(t int64) int32 {
 // number.
 func ofConstant(f aggregate.Function, value float64) (float64, bool) {
 	switch f {
-	case "rate", "irate", "increase", "delta", "changes", "resets":
+	case "rate", "irate", "increase", "delta", "changes", "resets", "deriv":
 		return 0, true
-	case "last_over_time", "min_over_time", "max_over_time", "avg_over_time":
+	case "last_over_time", "min_over_time", "max_over_time", "avg_over_time", "predict_linear":
 		return value, true
 	case "present_over_time":
 		return 1, true

@@ -73,7 +73,7 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (_ *Result, er
 			ctx = query.Within(ctx, q.Namespace)
 		}
 	}
-	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.MaxTimeout()})
+	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.MaxTimeout(), Recordings: e.Recordings().For(q.Namespace)})
 	if err != nil {
 		if slow, ok := errors.AsType[*fleet.SlowError](context.Cause(ctx)); ok {
 			return nil, slow

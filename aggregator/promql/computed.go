@@ -77,6 +77,12 @@ func (q *querier) fetchRule(ctx context.Context, r *rule, ms []*labels.Matcher, 
 		}
 		at.start = start / at.every * at.every
 	}
+	return q.evaluateRule(ctx, expr, at, set, func(s promql.Series) error { return addComputed(set, r.labelsOf(s.Metric), s.Floats, at) })
+}
+
+// evaluateRule calls each with the series of an expression. They are valid until it returns. The set
+// gets the warnings.
+func (q *querier) evaluateRule(ctx context.Context, expr parser.Expr, at steps, set *seriesSet, each func(promql.Series) error) error {
 	switch {
 	case at.end < at.start:
 		return nil
@@ -89,15 +95,20 @@ func (q *querier) fetchRule(ctx context.Context, r *rule, ms []*labels.Matcher, 
 	}
 	defer result.evaluation.release()
 	for _, s := range result.matrix() {
-		points := recordedPoints(s.Floats, at)
-		if err := set.take(int64(cap(points)) * pointBytes); err != nil {
-			return err
-		}
-		if err := set.add(sampled(r.labelsOf(s.Metric), points)); err != nil {
+		if err := each(s); err != nil {
 			return err
 		}
 	}
 	return q.reportMissing(&result.Coverage, set)
+}
+
+// addComputed adds a series with the values of a query to the set.
+func addComputed(set *seriesSet, l labels.Labels, values []promql.FPoint, at steps) error {
+	points := recordedPoints(values, at)
+	if err := set.take(int64(cap(points)) * pointBytes); err != nil {
+		return err
+	}
+	return set.add(sampled(l, points))
 }
 
 // evaluateAt runs a query within the session. The caller must release its evaluation.

@@ -36,6 +36,10 @@ type Config struct {
 	Objects interface {
 		Nodes() iter.Seq[*kubestate.Node]
 	}
+	// Recordings returns the users' current recording rules. It may be nil.
+	Recordings func() *Recordings
+	// Journal provides ALERTS and Rollcall's own health. It may be nil.
+	Journal *Journal
 }
 
 // AddFlags adds the flags of c to fs.

@@ -25,6 +25,8 @@
 //	collected.go   reads the series of the agents' sources, and collected_plan.go aggregates them
 //	imitation.go   adds the approximations of those series where a source was off
 //	computed.go    evaluates rules, each as a query of its own
+//	recorded.go    does so for the users' recording rules, which recordings.go checks
+//	journal.go     keeps the series that other packages supply, such as ALERTS
 //	listing.go     finds the series of a period without their samples, for labels.go
 //
 // The metric families are listed in family.go, derived.go and rules.go, and in the packages

@@ -44,6 +44,11 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 	defer e.abort(nil)
 	e.aggregated = fleet.Once(ctx, func() error { return e.aggregate(ctx, e.plans) })
 	e.aggregatedCollected = fleet.Once(ctx, func() error { return e.aggregateCollected(ctx, e.plans) })
+	for _, p := range e.plans {
+		if p.side != nil {
+			p.side.evaluated = fleet.Once(ctx, func() error { return p.side.evaluate(ctx, e.querier, p.steps) })
+		}
+	}
 	e.fetches = fleet.NewGroup(ctx, maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
 	e.sets, e.nested = map[parser.Expr]*seriesSet{}, map[parser.Expr]bool{}

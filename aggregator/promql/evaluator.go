@@ -55,6 +55,8 @@ type Evaluator struct {
 	cache    *resultCache
 	features features.Collector
 	view     view
+	// recordings is set in the evaluator of a session.
+	recordings *Recordings
 }
 
 // New returns an evaluator. cfg.Resolution, cfg.Timeout and cfg.Memory must be set.
@@ -121,6 +123,8 @@ type Options struct {
 	Strict   bool
 	// Account is charged for all memory. By default, a temporary account is used.
 	Account *budget.Account
+	// Recordings, if not nil, replace those of [Config.Recordings].
+	Recordings *Recordings
 }
 
 // A Session is a sequence of operations with one deadline and one memory account. It is valid
@@ -156,10 +160,11 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 	}
 	ctx, cancel := context.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
+	rules, failure := e.visibleRecordings(ctx, cmp.Or(opts.Recordings, e.Recordings()))
 	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
-		s := &Session{evaluator: e, opts: opts}
+		s := &Session{evaluator: e.withRecordings(rules), opts: opts}
 		s.covered = s.newUnion()
-		return run(ctx, s)
+		return cmp.Or(run(ctx, s), failure())
 	})
 }
 

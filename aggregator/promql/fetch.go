@@ -62,6 +62,11 @@ func (q *querier) fetchAll(ctx context.Context, ms []*labels.Matcher, hints *sto
 			return err
 		}
 	}
+	for _, rules := range byName(m.recorded) {
+		if err := q.fetchRecorded(ctx, rules, ms, hints, set); err != nil {
+			return err
+		}
+	}
 	return ctx.Err()
 }
 

@@ -43,9 +43,12 @@ func (e *Evaluator) withView(v view) *Evaluator {
 }
 
 // in returns a querier with another view. It shares the limits and the coverage with q.
-func (q *querier) in(v view) *querier {
+func (q *querier) in(v view) *querier { return q.using(q.withView(v)) }
+
+// using is like in, for any variant of the evaluator.
+func (q *querier) using(e *Evaluator) *querier {
 	session, other := *q.session, *q
-	session.evaluator = q.withView(v)
+	session.evaluator = e
 	other.Evaluator, other.session = session.evaluator, &session
 	return &other
 }

@@ -29,6 +29,9 @@ type Selector struct {
 	hardware []*kubestate.Family
 	states   []*kubeseries.Family
 	rules    []*rule
+	// recorded holds the users' rules, and supplied the names of the journal's metrics.
+	recorded []*recording
+	supplied []string
 	// collected names the metrics of package labelled, and imitated those of them whose imitation
 	// can match. The other fields have no imitations, except in the view of imitations.
 	collected, imitated []string
@@ -41,6 +44,7 @@ func (e *Evaluator) newSelector(ctx context.Context, ms []*labels.Matcher) Selec
 	}
 	m := Selector{matchers: ms, samples: selections(ctx, ms), hardware: hardwareFamilies(ms), states: stateFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
 	if !e.view.imitations {
+		m.recorded, m.supplied = e.recordings.matching(ms), e.suppliedMetrics(ms)
 		m.imitated = m.removeImitations()
 		m.collected = slices.Compact(slices.Sorted(slices.Values(append(collectedMetrics(ctx, ms), m.imitated...))))
 	}
@@ -49,7 +53,7 @@ func (e *Evaluator) newSelector(ctx context.Context, ms []*labels.Matcher) Selec
 
 // families returns the number of selections, families and rules that match.
 func (m Selector) families() int {
-	return len(m.samples) + len(m.hardware) + len(m.states) + len(m.rules) + len(m.collected)
+	return len(m.samples) + len(m.hardware) + len(m.states) + len(m.rules) + len(m.collected) + len(m.recorded) + len(m.supplied)
 }
 
 // MatchesEmpty reports whether the selector matches a series without labels.
@@ -184,6 +188,7 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []Selector, 
 	if all = slices.Clone(all); len(all) == 0 {
 		all = []Selector{{}}
 	}
+	values := map[string]bool{}
 	for i, m := range all {
 		// Series without the label have no value, and need not be listed.
 		ms := append(slices.Clone(m.matchers), labels.MustNewMatcher(labels.MatchNotEqual, name, ""))
@@ -191,8 +196,16 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []Selector, 
 			ms = append(ms, ofEveryEntity)
 		}
 		all[i] = s.evaluator.newSelector(ctx, ms)
+		if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return m.Name != nameLabel }) {
+			all[i].recorded = nil // Evaluating all rules would be too slow for a list of names.
+			for _, recorded := range s.evaluator.recordings.names() {
+				if matches(ms, nameLabel, recorded) {
+					values[recorded] = true
+				}
+			}
+		}
 	}
-	values, l := map[string]bool{}, s.listing(p, groupingBy(name))
+	l := s.listing(p, groupingBy(name))
 	l.form.Label = name
 	err := l.list(ctx, all, func(series labels.Labels) error {
 		value := series.Get(name)

@@ -172,6 +172,9 @@ func (e *Evaluator) addExpanded(ctx context.Context, s *textSize, n parser.Node,
 	}
 	switch n := n.(type) {
 	case *parser.VectorSelector:
+		if err := e.addRecorded(ctx, s, n, depth); err != nil {
+			return err
+		}
 		if found := e.onlyRules(ctx, n.LabelMatchers); found != nil {
 			for _, r := range found {
 				if err := e.addExpanded(ctx, s, e.definition(r, n.LabelMatchers), depth); err != nil {

@@ -119,6 +119,11 @@ func (l *listing) list(ctx context.Context, all []Selector, each func(labels.Lab
 				return err
 			}
 		}
+		for _, r := range m.recorded {
+			if err := l.listRecorded(ctx, r, m.matchers, each); err != nil {
+				return err
+			}
+		}
 	}
 	return ctx.Err()
 }

@@ -83,6 +83,24 @@ func withoutComparison(e parser.Expr) (parser.Expr, aggregate.Comparison) {
 	return e, aggregate.Comparison{}
 }
 
+// resolveTime replaces the operand time() by its value in an instant query at t, so that nodes can
+// compare with it.
+func resolveTime(n parser.Node, t time.Time) {
+	switch x := n.(type) {
+	case *parser.SubqueryExpr:
+		return
+	case *parser.BinaryExpr:
+		for _, side := range []*parser.Expr{&x.LHS, &x.RHS} {
+			if call, ok := unwrap(*side).(*parser.Call); ok && call.Func.Name == "time" {
+				*side = &parser.ParenExpr{Expr: &parser.NumberLiteral{Val: float64(t.UnixMilli()) / 1000}}
+			}
+		}
+	}
+	for child := range parser.ChildrenIter(n) {
+		resolveTime(child, t)
+	}
+}
+
 // constantOf returns the value of a number, or of arithmetic on numbers such as 4 * 3600. It returns
 // false for any other expression, and for a value that is not finite.
 func constantOf(e parser.Expr) (float64, bool) {

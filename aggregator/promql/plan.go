@@ -207,7 +207,7 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 func (p *plan) fetch(ctx context.Context, e *evaluation, set *seriesSet) error {
 	q := e.querier
 	if p.side != nil {
-		return p.side.fetch(ctx, q, p.steps, set)
+		return p.side.fetch(q, p.steps, set)
 	}
 	if p.objects != nil {
 		return p.objects.fetch(ctx, q, p.steps, set)

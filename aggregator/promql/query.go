@@ -96,6 +96,7 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 		q.longMatrix = m.Range > denseMatrix
 	}
 	if step == 0 {
+		resolveTime(expr, start)
 		if err := q.shortenSubqueries(ctx, expr, start.UnixMilli()); err != nil {
 			return nil, err
 		}

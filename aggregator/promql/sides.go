@@ -3,7 +3,6 @@ package promql
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -23,15 +22,15 @@ type sidePlan struct {
 	left     *sidePlan
 	matching *parser.VectorMatching
 
-	once   sync.Once
-	result *Result // nil if the side is skipped
-	err    error
+	// evaluated waits for the result, which is nil if the side is skipped. Its first call computes it.
+	evaluated func() error
+	result    *Result
 }
 
-// planSides replaces both operands by placeholders, if the left one has a filter and the result has
-// no series without it. It reports whether it did.
+// planSides replaces both operands by placeholders, if only the left one has a filter and the result
+// has no series without it. It reports whether it did. Two filtered sides are better read at the same time.
 func (p *planner) planSides(x *parser.BinaryExpr, at steps) bool {
-	if at.every != 0 || x.Op == parser.LOR || x.RHS.Type() != parser.ValueTypeVector || !isFiltered(x.LHS) {
+	if at.every != 0 || x.Op == parser.LOR || x.RHS.Type() != parser.ValueTypeVector || !isFiltered(x.LHS) || isFiltered(x.RHS) {
 		return false
 	}
 	left := &sidePlan{text: x.LHS.String()}
@@ -55,40 +54,36 @@ func isFiltered(e parser.Expr) bool {
 }
 
 // fetch adds the series of the side to the set.
-func (p *sidePlan) fetch(ctx context.Context, q *querier, at steps, set *seriesSet) error {
-	result, err := p.evaluate(ctx, q, at)
-	if result == nil {
+func (p *sidePlan) fetch(q *querier, at steps, set *seriesSet) error {
+	if err := p.evaluated(); err != nil || p.result == nil {
 		return err
 	}
-	for _, s := range result.matrix() {
-		if err := set.add(sampled(s.Metric, recordedPoints(s.Floats, at))); err != nil {
+	for _, s := range p.result.matrix() {
+		if err := addComputed(set, s.Metric, s.Floats, at); err != nil {
 			return err
 		}
 	}
-	return q.reportMissing(&result.Coverage, set)
+	return q.reportMissing(&p.result.Coverage, set)
 }
 
-// evaluate returns the result of the side. Only the first call computes it.
-func (p *sidePlan) evaluate(ctx context.Context, q *querier, at steps) (*Result, error) {
-	p.once.Do(func() {
-		var text string
-		if text, p.err = p.narrowed(ctx, q, at); text != "" {
-			p.result, p.err = q.evaluateAt(ctx, text, at)
-		}
-	})
-	return p.result, p.err
+// evaluate sets the result of the side.
+func (p *sidePlan) evaluate(ctx context.Context, q *querier, at steps) error {
+	text, err := p.narrowed(q)
+	if text != "" {
+		p.result, err = q.evaluateAt(ctx, text, at)
+	}
+	return err
 }
 
 // narrowed returns the expression to evaluate, or "" if no series of it is needed.
-func (p *sidePlan) narrowed(ctx context.Context, q *querier, at steps) (string, error) {
+func (p *sidePlan) narrowed(q *querier) (string, error) {
 	if p.left == nil {
 		return p.text, nil
 	}
-	left, err := p.left.evaluate(ctx, q, at)
-	if left == nil {
+	if err := p.left.evaluated(); err != nil {
 		return "", err
 	}
-	found, _ := left.Value.(promql.Vector)
+	found, _ := p.left.result.Value.(promql.Vector)
 	if len(found) == 0 {
 		return "", nil
 	}

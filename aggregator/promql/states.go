@@ -114,10 +114,13 @@ func (q *querier) fetchObjects(ctx context.Context, m Selector, hints *storage.S
 	})
 }
 
-// eachObject calls each with the selector's series about hardware and Kubernetes objects in a period.
-// form has the options for the change logs. The set gets the warnings.
+// eachObject calls each with the selector's series about hardware and Kubernetes objects in a period,
+// and with those of the journal. form has the options for the change logs. The set gets the warnings.
 func (q *querier) eachObject(ctx context.Context, m Selector, form kubeseries.Select, p period.Period, set *seriesSet, each spanFunc) error {
 	if err := q.eachHardware(ctx, m.hardware, m.matchers, p, set, each); err != nil {
+		return err
+	}
+	if err := q.eachSupplied(ctx, m, p, set, each); err != nil {
 		return err
 	}
 	byKind := map[state.Kind][]*kubeseries.Family{}

@@ -89,6 +89,13 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 		for i, f := range m.states {
 			objects(f.Name, Selector{matchers: m.matchers, states: m.states[i : i+1]})
 		}
+		for i, name := range m.supplied {
+			objects(name, Selector{matchers: m.matchers, supplied: m.supplied[i : i+1]})
+		}
+		for _, rules := range byName(m.recorded) {
+			name := rules[0].Name
+			fetches[name] = append(fetches[name], func(set *seriesSet) error { return q.fetchRecorded(ctx, rules, m.matchers, hints, set) })
+		}
 		for _, name := range m.collected {
 			fetches[name] = append(fetches[name], func(set *seriesSet) error { return q.fetchCollected(ctx, m.ofMetric(name), hints, set) })
 		}

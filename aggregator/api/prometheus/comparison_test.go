@@ -104,7 +104,7 @@ func TestComparisonsAsTheEngine(t *testing.T) {
 			"sum by (instance) (node_load1) != 2", "avg without (job) (node_load1) < 2", "predict_linear(node_load1[2m] offset 1m, 600) != 0",
 			"(node_load1 > 3) * on (node) group_right () max by (node, pod) (" + workingSet + ")",
 			workingSet + " > 9e8 and on (namespace, pod) " + cpuRate + " > 0.6",
-			workingSet + " > 9e8 unless " + cpuRate + " > 0.6",
+			workingSet + " > 9e8 unless " + cpuRate + " > 0.6", cpuRate + " > 0.8 and on (pod) max by (pod) (" + workingSet + ")",
 			"(" + workingSet + " > 9e8) / on (namespace) group_left () sum by (namespace) (" + workingSet + ")",
 			"(max by (pod) (" + workingSet + ") > 9.5e8) * on (pod) topk(5, max by (pod) (" + cpuRate + "))",
 		} {
@@ -120,7 +120,7 @@ func TestComparisonsOfStates(t *testing.T) {
 		e := evaluatorOf(rolledOut(t), 0)
 		for _, text := range []string{
 			"kube_pod_status_phase == 1", "max by (pod, phase) (kube_pod_status_phase) > 0", "sum by (phase) (kube_pod_status_phase < bool 1)",
-			"predict_linear(kube_pod_info[5m], 60) > 0", "deriv(kube_pod_info[5m]) == 0",
+			"kube_pod_info < time() - 90", "predict_linear(kube_pod_info[5m], 60) > 0", "deriv(kube_pod_info[5m]) == 0",
 			`(kube_pod_status_phase{phase="Running"} > 0) * on (namespace, pod) group_left (node) max by (namespace, pod, node) (kube_pod_info)`,
 		} {
 			checkAsEngine(t, &fakeFleet{}, e, text)

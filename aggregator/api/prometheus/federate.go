@@ -19,12 +19,12 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 	if err != nil {
 		return err
 	}
-	metadata, out, current := promql.Metadata(), &writer{w: c.w}, ""
+	metadata, out, current := s.Metadata(), &writer{w: c.w}, ""
 	c.w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	err = s.Latest(ctx, selectors, func(name string, l labels.Labels, p aggregate.Point) {
 		if d := metadata[name]; cmp.Or(d.Family, name) != current {
 			current = cmp.Or(d.Family, name)
-			out.text("# HELP " + current + " " + d.Help + "\n# TYPE " + current + " " + d.Type + "\n")
+			out.text("# HELP " + current + " " + d.Help + "\n# TYPE " + current + " " + strings.Replace(d.Type, "unknown", "untyped", 1) + "\n")
 		}
 		out.sample(name, l, p)
 	})

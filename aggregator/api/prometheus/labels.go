@@ -112,7 +112,7 @@ func (c *call) labelValues(ctx context.Context, s *promql.Session) error {
 		return err
 	}
 	if name == model.MetricNameLabel && r.wantsCatalogue() {
-		c.sendList(slices.Sorted(maps.Keys(promql.Metadata())), nil, r.limit)
+		c.sendList(slices.Sorted(maps.Keys(s.Metadata())), nil, r.limit)
 		return nil
 	}
 	values, warnings, err := s.LabelValues(ctx, name, r.selectors, r.period)
@@ -144,13 +144,13 @@ func (c *call) warnings(a annotations.Annotations) []string {
 }
 
 // metadata serves /api/v1/metadata.
-func (c *call) metadata(context.Context, *promql.Session) error {
+func (c *call) metadata(_ context.Context, s *promql.Session) error {
 	limit, err := c.integer("limit", 0)
 	_, perMetricErr := c.integer("limit_per_metric", 0) // Each metric has one description.
 	if err := cmp.Or(err, perMetricErr); err != nil {
 		return err
 	}
-	wanted, known := c.r.FormValue("metric"), promql.Metadata()
+	wanted, known := c.r.FormValue("metric"), s.Metadata()
 	all := map[string][]promql.Description{}
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		if family := cmp.Or(known[name].Family, name); (wanted == "" || wanted == family) && (limit <= 0 || len(all) < limit) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -70,6 +71,11 @@ func (s *Sink) Run(ctx context.Context) {
 		writing.Go(func() { w.run(ctx) })
 	}
 	writing.Wait()
+}
+
+// Failing reports whether the settings are invalid, or the last write to a table has failed.
+func (s *Sink) Failing() bool {
+	return s.invalid != nil || slices.ContainsFunc(s.writers, func(w *writer) bool { return w.log.Err() != nil })
 }
 
 // Page returns the debug page /debug/sinks.

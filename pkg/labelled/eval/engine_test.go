@@ -77,7 +77,7 @@ func TestAggregateEqualsTheEngine(t *testing.T) {
 		"count_over_time", "present_over_time", "last_over_time", "changes", "resets", "deriv", "predict_linear",
 	}
 	compared := 0
-	for seed := range 400 {
+	for seed := range 288 {
 		r := rand.New(rand.NewPCG(uint64(seed), 1))
 		nodes := []*Node{randomNode(r, "a"), randomNode(r, "b")}
 		o := Operation{

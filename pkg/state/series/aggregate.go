@@ -177,6 +177,7 @@ func appendRuns(b []byte, runs []run) []byte {
 // groupLabels returns the sorted labels of the group that a series belongs to. It reuses the slice.
 func (a *Aggregate) groupLabels(labels state.Labels) state.Labels {
 	named := a.Function == "" || a.Function == "last_over_time" // The other functions drop the name.
+	named = named && !a.Compare.Bool
 	kept := labels[:0]
 	for _, l := range labels {
 		if l[0] == nameLabel && (!named || a.Operator != PerSeries && a.Without) {

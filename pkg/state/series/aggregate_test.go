@@ -63,7 +63,7 @@ func randomLogs(r *rand.Rand) []state.Log {
 // randomAggregate returns a valid operation, and the same in PromQL.
 func randomAggregate(r *rand.Rand) (*Aggregate, string) {
 	functions := []aggregate.Function{
-		"rate", "irate", "increase", "delta", "changes", "resets",
+		"rate", "irate", "increase", "delta", "changes", "resets", "deriv", "predict_linear",
 		"last_over_time", "min_over_time", "max_over_time", "avg_over_time", "sum_over_time", "count_over_time", "present_over_time",
 	}
 	names := []string{
@@ -81,6 +81,13 @@ func randomAggregate(r *rand.Rand) (*Aggregate, string) {
 	if Lookup(text).Whole && r.IntN(5) > 0 {
 		a.Function, a.Window = functions[r.IntN(len(functions))], time.Duration(1+r.Int64N(1+r.Int64N(400)))*time.Second
 		text = fmt.Sprintf("%s(%s[%ds])", a.Function, text, a.Window/time.Second)
+		if a.Function == "predict_linear" {
+			a.Horizon, text = 600, strings.TrimSuffix(text, ")")+", 600)"
+		}
+	}
+	if r.IntN(3) == 0 {
+		a.Compare = aggregate.Comparison{Op: []string{"==", "!=", "<", "<=", ">", ">="}[r.IntN(6)], Number: float64(r.IntN(2)), Bool: r.IntN(2) == 0}
+		text += " " + a.Compare.String()
 	}
 	if r.IntN(5) > 0 {
 		a.Operator, a.Without = aggregate.Operators[r.IntN(len(aggregate.Operators))], r.IntN(2) == 0
@@ -193,7 +200,7 @@ func (s *seriesSet) At() storage.Series { return promql.NewStorageSeries(s.at) }
 func TestAggregateValidate(t *testing.T) {
 	for want, change := range map[string]func(*Aggregate){
 		"is unknown":         func(a *Aggregate) { a.Families = []string{"x"} },
-		"cannot compute":     func(a *Aggregate) { a.Function = "deriv" },
+		"cannot compute":     func(a *Aggregate) { a.Function = "quantile_over_time" },
 		"is not one of":      func(a *Aggregate) { a.Operator = "topk" },
 		"out of range":       func(a *Aggregate) { a.Start, a.End = math.MinInt64, math.MaxInt64 },
 		"below 1ms":          func(a *Aggregate) { a.Step = 1 },

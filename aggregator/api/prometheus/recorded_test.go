@@ -1,0 +1,181 @@
+package prometheus
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// scopedFleet applies the caller's scope to aggregations, as the real fleet does.
+type scopedFleet struct{ *fakeFleet }
+
+func (f scopedFleet) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
+	return oneByOne(ctx, all, timeout, func(ctx context.Context, q aggregate.Request, m *aggregate.Merger, timeout time.Duration) (coverage.Coverage, error) {
+		g, err := f.Policy().Scope(ctx).Samples(ctx, query.Subject{Pods: true, Namespace: q.Namespace})
+		if err != nil || g.Empty() {
+			return coverage.Coverage{}, err
+		}
+		q.Where = g.Narrow(q.Where)
+		return f.aggregate(ctx, q, m, timeout)
+	})
+}
+
+// within serves requests as a caller who may see one namespace.
+func within(h http.Handler, namespace string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.ServeHTTP(w, r.WithContext(query.Within(r.Context(), namespace)))
+	})
+}
+
+const podMemory = "sum by (namespace, pod) (" + workingSet + ")"
+
+func someRecordings() *promql.Recordings {
+	all := []promql.Recording{
+		{Name: "pod:memory", Expr: podMemory},
+		{Name: "pod:memory", Expr: podMemory}, // as if loaded twice
+		{Name: "pod:share", Expr: "pod:memory / on () group_left () sum(pod:memory)"},
+		{Name: "pod:top", Expr: "topk(3, pod:memory)"},
+		{Name: "pod:renamed", Expr: `label_replace(pod:memory, "namespace", "x-$1", "namespace", "(.*)")`},
+		{Name: "limit", Expr: "2 * 3", Labels: map[string]string{"kind": "low"}},
+		{Name: "limit", Expr: `limit{kind="low"} * 2`, Labels: map[string]string{"kind": "high"}},
+		{Name: "collides", Expr: "pod:memory", Labels: map[string]string{"pod": "one"}},
+		{Name: "a", Expr: "b"}, {Name: "b", Expr: "a + 1"},
+		{Name: "needs:etcd", Expr: "pod:memory * etcd_up * ALERTS"},
+		{Name: "uses:tenant", Expr: "tenant:containers"},
+		{Name: "node_namespace_pod_container:container_memory_working_set_bytes", Expr: "vector(1)"},
+		{Name: "container_memory_working_set_bytes", Expr: "vector(1)", Namespace: "shop"},
+		{Name: "pod:memory", Expr: "vector(1)", Namespace: "shop"},
+		{Name: "tenant:containers", Expr: "count(" + workingSet + ")", Labels: map[string]string{"namespace": "batch"}, Namespace: "shop"},
+		{Name: "tenant:containers", Expr: "count(" + workingSet + ")", Namespace: "batch"},
+		{Name: "secret", Expr: "vector(1)", Namespace: "batch"},
+		{Name: "double0", Expr: "vector(1)"},
+	}
+	for i := range 30 {
+		all = append(all, promql.Recording{Name: fmt.Sprint("double", i+1), Expr: fmt.Sprintf("double%d + double%[1]d", i)})
+	}
+	return promql.NewRecordings(all)
+}
+
+func TestRecordings(t *testing.T) { still(t, testRecordings) }
+
+func testRecordings(t *testing.T) {
+	rules, f := someRecordings(), scopedFleet{newFleet(t, 2)}
+	h := handlerOf(f, func(c *promql.Config) { c.Recordings = func() *promql.Recordings { return rules } })
+	plain, shop, end := handlerOf(f), within(h, "shop"), time.Now().Unix()/15*15
+	run := func(h http.Handler, text string) map[string]float64 {
+		return values(t, get(h, "/api/v1/query_range", "query", "("+text+") + 0", "start", fmt.Sprint(end-120), "end", fmt.Sprint(end), "step", "60"))
+	}
+	const inShop = ` and on (namespace) label_replace(vector(1), "namespace", "shop", "", "")`
+	containers := "count by (namespace) (" + workingSet + ")"
+	for _, c := range []struct {
+		h          http.Handler
+		text, same string
+	}{
+		{h, "pod:memory", podMemory},
+		{h, `{__name__=~"pod:mem.*", namespace="shop"}`, podMemory + inShop},
+		{h, `pod:share{namespace="shop"}`, podMemory + " / scalar(sum(" + workingSet + "))" + inShop},
+		{h, `pod:top{namespace="shop"}`, "topk(3, " + podMemory + ")" + inShop},
+		{h, `sum(pod:renamed{namespace="x-shop"})`, "sum(" + podMemory + inShop + ")"},
+		{h, "max_over_time(pod:memory[2m] offset 1m)", "max_over_time(" + podMemory + "[2m:15s] offset 1m)"},
+		{h, "sum(limit)", "vector(18)"},
+		{h, "double3", "vector(8)"},
+		{h, "count(node_namespace_pod_container:container_memory_working_set_bytes)", "count(" + workingSet + ")"},
+		{h, "tenant:containers", containers},
+		{h, "absent(uses:tenant)", "vector(1)"},
+		{shop, "tenant:containers or secret", containers + inShop},
+		{shop, "pod:memory", podMemory + inShop},
+	} {
+		got, want := run(c.h, c.text), run(plain, c.same)
+		if len(want) == 0 || !maps.EqualFunc(got, want, func(x, y float64) bool { return math.Abs(x-y) <= 1e-12*y }) {
+			t.Errorf("%s: got %v, want %v", c.text, got, want)
+		}
+	}
+	for text, want := range map[string]string{"a": "a → b → a", "double30": "more than 256 selectors", "collides": "several series"} {
+		if w := get(h, "/api/v1/query", "query", text); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("%s: %d %s, want %q", text, w.Code, w.Body, want)
+		}
+	}
+	for _, c := range []struct {
+		h                http.Handler
+		path, has, lacks string
+	}{
+		{h, `/api/v1/label/pod/values?match[]=pod:memory{namespace="shop"}`, `"pod-2-4"`, "pod-2-3"},
+		{h, "/api/v1/series?match[]=limit", `"kind":"high"`, "error"},
+		{h, "/federate?match[]=limit", "# TYPE limit untyped\nlimit{kind=\"high\"} 12", "error"},
+		{shop, "/api/v1/label/__name__/values", "tenant:containers", "secret"},
+		{shop, "/api/v1/label/__name__/values?start=0", "tenant:containers", "secret"},
+	} {
+		path, raw, _ := strings.Cut(c.path, "?")
+		name, value, _ := strings.Cut(raw, "=")
+		if body := get(c.h, path, name, value).Body.String(); !strings.Contains(body, c.has) || strings.Contains(body, c.lacks) {
+			t.Errorf("%s: %.400s", c.path, body)
+		}
+	}
+}
+
+func TestRecordingsAreChecked(t *testing.T) {
+	rules := someRecordings()
+	for text, want := range map[string][]string{"pod:share": nil, "needs:etcd > 1": {"etcd_up"}, "uses:tenant": {"tenant:containers"}, "secret + tenant:containers": {"secret"}} {
+		if got, err := rules.For("shop").MissingMetrics(text); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s lacks %v, %v; want %v", text, got, err, want)
+		}
+	}
+	for key, fails := range map[[2]string]bool{
+		{"pod:memory", ""}: false, {"limit", ""}: false, {"node_namespace_pod_container:container_memory_working_set_bytes", ""}: false,
+		{"a", ""}: true, {"b", ""}: true, {"pod:memory", "shop"}: true, {"container_memory_working_set_bytes", "shop"}: true,
+	} {
+		if err := rules.Check(key[0], key[1]); (err != nil) != fails {
+			t.Errorf("%v: %v", key, err)
+		}
+	}
+}
+
+func TestJournal(t *testing.T) { still(t, testJournal) }
+
+func testJournal(t *testing.T) {
+	journal, start := promql.NewJournal(), time.Now().Unix()
+	journal.Add(func(add func(labels.Labels, float64)) {
+		elapsed := time.Now().Unix() - start
+		add(labels.FromStrings("__name__", promql.RulesFailing), float64(elapsed/120))
+		if elapsed < 60 {
+			add(labels.FromStrings("__name__", promql.Alerts, "namespace", "batch"), 1)
+		} else {
+			add(labels.FromStrings("__name__", promql.Alerts, "namespace", "shop"), 1)
+		}
+	})
+	ctx, stop := context.WithTimeout(t.Context(), 200*time.Second)
+	defer stop()
+	journal.Run(ctx, resolution)
+	h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Journal = journal })
+	for _, c := range []struct {
+		h          http.Handler
+		text       string
+		at         int64
+		has, lacks string
+	}{
+		{h, "ALERTS", 200, "shop", "batch"},
+		{h, "ALERTS", 30, "batch", "warnings"},
+		{h, "ALERTS", -30, "only in memory", "namespace"},
+		{h, "rollcall_rules_failing", 119, `"0"]`, "warnings"},
+		{h, "changes(rollcall_rules_failing[3m]) > 0", 200, `"1"]`, "warnings"},
+		{within(h, "shop"), "max_over_time(ALERTS[3m])", 200, "shop", "batch"},
+		{within(h, "shop"), "rollcall_rules_failing", 200, `"result":[]`, "warnings"},
+	} {
+		if body := get(c.h, "/api/v1/query", "query", c.text, "time", fmt.Sprint(start+c.at)).Body.String(); !strings.Contains(body, c.has) || strings.Contains(body, c.lacks) {
+			t.Errorf("%s after %d s: %s", c.text, c.at, body)
+		}
+	}
+}

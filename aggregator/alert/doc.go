@@ -5,6 +5,7 @@
 //
 //	manager.go   the schedule, and the set of rules
 //	evaluate.go  one evaluation of the rules that are due
+//	series.go    ALERTS and the recording rules, for PromQL
 //	needs.go     the metrics that a rule needs
 //	tracker.go   the state machine of one rule
 //	hold.go      which alerts keep their state because data is missing

@@ -204,7 +204,7 @@ func (m *Manager) reload(now time.Time) bool {
 		return false
 	}
 	m.loaded, m.groups = loaded, nil
-	records, keys := recordedIn(loaded), map[string]bool{}
+	records, keys := recordingsOf(loaded), map[string]bool{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
 		g.Interval = m.cfg.intervalOf(&g.Group)
@@ -213,7 +213,7 @@ func (m *Manager) reload(now time.Time) bool {
 			keys[key] = true
 			r := m.ruleOf(key)
 			r.rule, r.status.Rule, r.group, r.confined = definition, definition, &g.Group, g.Namespace != ""
-			if r.needs = records.needsOf(definition.Expr, g.Namespace); r.confined && r.needs.err == nil && definition.Alert != "" {
+			if r.needs = needsOf(definition, g.Namespace, records); r.confined && r.needs.err == nil && definition.Alert != "" {
 				r.needs.err = checkTemplates(definition)
 			}
 			g.rules = append(g.rules, r)

@@ -29,50 +29,16 @@ type needs struct {
 	err error
 }
 
-// A recordedName is the name of a recording rule, with the namespace of its group.
-type recordedName struct{ namespace, name string }
-
-// recorded holds the expressions of recording rules.
-type recorded map[recordedName][]string
-
-func recordedIn(groups []rule.Group) recorded {
-	all := recorded{}
-	for _, g := range groups {
-		for _, r := range g.Rules {
-			if r.Record != "" {
-				name := recordedName{g.Namespace, r.Record}
-				all[name] = append(all[name], r.Expr)
-			}
-		}
+// needsOf analyzes a rule of a group with the given namespace.
+func needsOf(r rule.Rule, namespace string, records *promql.Recordings) *needs {
+	n := &needs{}
+	if n.err = records.Check(r.Record, namespace); n.err != nil {
+		return n
 	}
-	return all
-}
-
-// needsOf analyzes an expression of a group with the given namespace.
-func (rec recorded) needsOf(text, namespace string) *needs {
-	n := &needs{exprs: []string{text}}
-	seen := map[string]bool{}
-	for i := 0; i < len(n.exprs); i++ {
-		var unknown []string
-		if unknown, n.err = promql.MissingMetrics(n.exprs[i]); n.err != nil {
-			break
-		}
-		n.inspect(n.exprs[i])
-		for _, name := range unknown {
-			if seen[name] {
-				continue
-			}
-			seen[name] = true
-			exprs := rec[recordedName{"", name}]
-			if namespace != "" {
-				exprs = slices.Concat(exprs, rec[recordedName{namespace, name}])
-			}
-			if n.exprs = append(n.exprs, exprs...); len(exprs) == 0 {
-				n.unknown = append(n.unknown, name)
-			}
-		}
+	n.exprs, n.unknown, n.err = records.For(namespace).Inputs(r.Expr)
+	for _, text := range n.exprs {
+		n.inspect(text)
 	}
-	slices.Sort(n.unknown)
 	return n
 }
 

@@ -78,7 +78,7 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 	if end.Before(start) {
 		return nil, promql.Invalidf("the replay ends before it starts")
 	}
-	records, room := recordedIn(groups), maxReplayedBytes
+	records, room := recordingsOf(groups), maxReplayedBytes
 	var all []*replay
 	for _, g := range groups {
 		g.Interval = cfg.intervalOf(&g)
@@ -100,7 +100,7 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 	}
 	results := make([]Replayed, len(all))
 	for i, r := range all {
-		err := r.run(ctx, records.needsOf(r.rule.Expr, r.group.Namespace), start, end)
+		err := r.run(ctx, records, start, end)
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("replay %s: %w", r.rule.Alert, ctx.Err())
 		}
@@ -126,7 +126,8 @@ type replay struct {
 	room *int
 }
 
-func (r *replay) run(ctx context.Context, n *needs, start, end time.Time) error {
+func (r *replay) run(ctx context.Context, records *promql.Recordings, start, end time.Time) error {
+	n := needsOf(r.rule, r.group.Namespace, records)
 	if err := errors.Join(n.err, checkTemplates(r.rule)); err != nil {
 		return err
 	}
@@ -136,6 +137,7 @@ func (r *replay) run(ctx context.Context, n *needs, start, end time.Time) error 
 	}
 	interval, offset := r.group.Interval, r.group.Offset
 	opts := promql.Options{Timeout: replayTimeout, MinShare: math.SmallestNonzeroFloat64} // overrides --promql-partial
+	opts.Recordings = records.For(r.group.Namespace)
 	for from, steps := align(start.Add(interval-1), interval), replayChunk; !from.After(end); {
 		steps = min(steps, int(end.Sub(from)/interval)+1)
 		to := from.Add(time.Duration(steps-1) * interval)

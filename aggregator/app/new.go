@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
@@ -116,6 +117,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// PromQL and the alerts, whose manager is nil if they are off.
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, stock.Objects(kube.Objects), fan.Memory()
+	if rules != nil {
+		cfg.PromQL.Recordings, cfg.PromQL.Journal = alert.Recordings(rules), promql.NewJournal()
+	}
 	evaluator := promql.New(cfg.PromQL, all, log)
 	ready := new(obs.Probes)
 	alerting, err := a.wireAlerts(cfg, rules, evaluator, kube, ready)
@@ -194,8 +198,12 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	// The sink.
 	from := sqlsink.Source{Fleet: all, Slots: newest.Slots, Resolution: cfg.Resolution, Timeout: cfg.Timeout}
 	from.Register = func() *register.View { return stock.View().Register }
-	if sink := sqlsink.New(cfg.SQL, from, log, reg); sink != nil {
+	sink := sqlsink.New(cfg.SQL, from, log, reg)
+	if sink != nil {
 		a.work, pages = append(a.work, sink.Run), append(pages, sink.Page())
+	}
+	if rules != nil {
+		a.wireJournal(cfg.PromQL.Journal, cfg.Resolution, alerting, rules, sink)
 	}
 
 	// The plain HTTP servers.

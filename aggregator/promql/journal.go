@@ -71,7 +71,7 @@ func (v *pastValue) size() int { return pastBytes + int(v.labels.ByteSize()) }
 // NewJournal returns a journal without suppliers.
 func NewJournal() *Journal { return &Journal{} }
 
-// Add adds a supplier. It must not block, and must not run queries.
+// Add adds a supplier. It must not block or run queries. Its calls do not overlap.
 func (j *Journal) Add(s Supplier) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

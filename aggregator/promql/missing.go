@@ -11,64 +11,63 @@ import (
 // MissingMetrics returns the sorted metric names that an expression selects and Rollcall does not
 // have. A metric counts as present even if its source is off. For a selector with a pattern that
 // matches no name, the result has the matcher, such as __name__=~"etcd_.*".
-func MissingMetrics(text string) ([]string, error) { return (*Recordings)(nil).MissingMetrics(text) }
+func MissingMetrics(text string) ([]string, error) {
+	_, missing, err := (*Recordings)(nil).Inputs(text)
+	return missing, err
+}
 
-// MissingMetrics is like the function [MissingMetrics], but replaces the names of the rules by the
-// metrics that they need. It fails if one of those rules cannot be evaluated.
-func (s *Recordings) MissingMetrics(text string) ([]string, error) {
-	selectors, err := s.Inputs(text)
-	if err != nil {
-		return nil, err
-	}
+// Inputs returns an expression and those of the rules that it uses, directly or not, and the
+// [MissingMetrics] of all of them apart from those rules. It fails if a rule cannot be evaluated.
+func (s *Recordings) Inputs(text string) (exprs, missing []string, _ error) {
 	known := slices.Collect(maps.Keys(ownMetrics()))
-	var missing []string
-	for _, ms := range selectors {
-		if slices.ContainsFunc(known, func(name string) bool { return matches(ms, nameLabel, name) }) {
-			continue
+	seen := map[*recording]bool{}
+	var add func(s *Recordings, text string) error
+	add = func(s *Recordings, text string) error {
+		expr, err := parseText(text)
+		if err != nil {
+			return Invalidf("invalid expression: %w", err)
 		}
-		for _, m := range ms {
-			switch {
-			case m.Name != nameLabel:
-			case m.Type == labels.MatchEqual:
-				missing = append(missing, m.Value)
-			default:
-				missing = append(missing, m.String())
+		exprs = append(exprs, text)
+		for _, ms := range parser.ExtractSelectors(expr) {
+			if len(s.named(ms)) == 0 && !slices.ContainsFunc(known, func(name string) bool { return matches(ms, nameLabel, name) }) {
+				missing = append(missing, namesIn(ms)...)
+			}
+			for _, r := range s.matching(ms) {
+				switch {
+				case r.err != nil:
+					return &InvalidError{r.err}
+				case seen[r]:
+					continue
+				case len(seen) == maxSelectors:
+					return Invalidf("the expression uses more than %d recording rules", maxSelectors)
+				}
+				seen[r] = true
+				if err := add(s.For(r.Namespace), r.Expr); err != nil {
+					return err
+				}
 			}
 		}
+		return nil
+	}
+	if err := add(s, text); err != nil {
+		return nil, nil, err
 	}
 	slices.Sort(missing)
-	return slices.Compact(missing), nil
+	return exprs, slices.Compact(missing), nil
 }
 
-// Inputs returns the matchers of each selector in an expression. It replaces a selector of rules by the
-// inputs of those rules, and fails if one of them cannot be evaluated.
-func (s *Recordings) Inputs(text string) ([][]*labels.Matcher, error) {
-	return s.appendInputs(nil, text, map[*recording]bool{})
-}
-
-func (s *Recordings) appendInputs(all [][]*labels.Matcher, text string, seen map[*recording]bool) ([][]*labels.Matcher, error) {
-	expr, err := parseText(text)
-	if err != nil {
-		return nil, Invalidf("invalid expression: %w", err)
-	}
-	for _, ms := range parser.ExtractSelectors(expr) {
-		if len(s.named(ms)) == 0 {
-			all = append(all, ms)
-		}
-		for _, r := range s.matching(ms) {
-			if r.err != nil {
-				return nil, &InvalidError{r.err}
-			}
-			if seen[r] {
-				continue
-			}
-			seen[r] = true
-			if all, err = s.For(r.Namespace).appendInputs(all, r.Expr, seen); err != nil {
-				return nil, err
-			}
+// namesIn returns the metric name of a selector, or its patterns of names.
+func namesIn(ms []*labels.Matcher) (names []string) {
+	for _, m := range ms {
+		switch {
+		case m.Name != nameLabel:
+		case m.Type == labels.MatchEqual:
+			names = append(names, m.Value)
+		default:
+			names = append(names, m.String())
 		}
 	}
-	return all, nil
+	return names
 }
 
 // parseText parses an expression outside a query, within the limits on its text.

@@ -129,7 +129,7 @@ func testRecordings(t *testing.T) {
 func TestRecordingsAreChecked(t *testing.T) {
 	rules := someRecordings()
 	for text, want := range map[string][]string{"pod:share": nil, "needs:etcd > 1": {"etcd_up"}, "uses:tenant": {"tenant:containers"}, "secret + tenant:containers": {"secret"}} {
-		if got, err := rules.For("shop").MissingMetrics(text); err != nil || !slices.Equal(got, want) {
+		if _, got, err := rules.For("shop").Inputs(text); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s lacks %v, %v; want %v", text, got, err, want)
 		}
 	}

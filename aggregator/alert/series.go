@@ -1,0 +1,55 @@
+package alert
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+)
+
+// Supply is the [promql.Supplier] of ALERTS, ALERTS_FOR_STATE and the number of failing rules.
+func (m *Manager) Supply(add func(labels.Labels, float64)) {
+	for _, a := range m.Alerts(nil) {
+		b := labels.NewBuilder(a.Labels)
+		add(b.Set(labels.MetricName, promql.AlertsForState).Labels(), float64(a.ActiveAt.Unix()))
+		add(b.Set(labels.MetricName, promql.Alerts).Set("alertstate", string(a.State)).Labels(), 1)
+	}
+	add(labels.FromStrings(labels.MetricName, promql.RulesFailing), float64(m.CountRules(Failing)))
+}
+
+// recordingsOf returns the recording rules of some groups.
+func recordingsOf(groups []rule.Group) *promql.Recordings {
+	var all []promql.Recording
+	for _, g := range groups {
+		for _, r := range g.Rules {
+			if r.Record != "" {
+				all = append(all, promql.Recording{Name: r.Record, Expr: r.Expr, Labels: r.Labels, Namespace: g.Namespace})
+			}
+		}
+	}
+	return promql.NewRecordings(all)
+}
+
+// Recordings returns the function for [promql.Config.Recordings]. It parses the rules again only when
+// the loader has replaced a group.
+func Recordings(loader *rule.Loader) func() *promql.Recordings {
+	var (
+		mu     sync.Mutex
+		parsed []rule.Group
+		set    *promql.Recordings
+	)
+	same := func(a, b rule.Group) bool { // The rules of a group are never modified.
+		return a.Namespace == b.Namespace && len(a.Rules) == len(b.Rules) && (len(a.Rules) == 0 || &a.Rules[0] == &b.Rules[0])
+	}
+	return func() *promql.Recordings {
+		mu.Lock()
+		defer mu.Unlock()
+		if groups := loader.Groups(); !slices.EqualFunc(groups, parsed, same) {
+			parsed, set = groups, recordingsOf(groups)
+		}
+		return set
+	}
+}

@@ -125,15 +125,17 @@ test-long: ## run the slow tests of all other packages; needs buildah, as root
 test-release: release ## build a release and test it, as root
 	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(TEST) -count=1 -run '^TestRelease$$' ./manifests
 
-# Clusters mostly wait, so three groups of tests run at a time.
-CLUSTER_GROUPS := test-cluster-faults test-cluster-upgrade test-cluster-others
+# Clusters mostly wait, so four groups of tests run at a time.
+CLUSTER_GROUPS := test-cluster-faults test-cluster-upgrade test-cluster-peers test-cluster-others
 FAULTS  := TestRollcall|TestCluster|TestClusterAgain
 UPGRADE := TestPastStays|TestUpgrade|TestHelm|TestChart
+PEERS   := TestAlerts|TestWholeStack|TestSources|TestStates
 test-cluster: ## run all other tests on real clusters, as root
-	@$(MAKE) --no-print-directory --keep-going -j 3 $(CLUSTER_GROUPS)
+	@$(MAKE) --no-print-directory --keep-going -j 4 $(CLUSTER_GROUPS)
 test-cluster-faults:  TESTS = -run '^($(FAULTS))$$' .
 test-cluster-upgrade: TESTS = -run '^($(UPGRADE))$$' .
-test-cluster-others:  TESTS = -skip '^(TestSmoke|$(FAULTS)|$(UPGRADE))$$' ./...
+test-cluster-peers:   TESTS = -timeout 90m -run '^($(PEERS))$$' .
+test-cluster-others:  TESTS = -skip '^(TestSmoke|$(FAULTS)|$(UPGRADE)|$(PEERS))$$' ./...
 .PHONY: $(CLUSTER_GROUPS)
 $(CLUSTER_GROUPS):
 	cd e2e/cluster && $(TEST) -count=1 $(TESTS)

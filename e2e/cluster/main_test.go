@@ -45,9 +45,9 @@ func images() (all build.Choice) {
 		return matched && err == nil
 	}
 	selected := func(test string) bool { return matches(run, test) && (skip == "" || !matches(skip, test)) }
-	all.MetricsServer = selected("TestMetricsAPI") || selected("TestWithoutAgents")
-	all.Clients = selected("TestHelm") || selected("TestChart") || selected("TestThroughAPIServer") || selected("TestWithoutAgents")
-	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") || selected("TestStates") || selected("TestSources") {
+	all.MetricsServer = selected("TestMetricsAPI") || selected("TestWithoutAgents") || selected("TestWholeStack")
+	all.Clients = selected("TestAlerts") || selected("TestWholeStack") || selected("TestHelm") || selected("TestChart") || selected("TestThroughAPIServer") || selected("TestWithoutAgents")
+	if all.MetricsServer || selected("TestHelm") || selected("TestThroughAPIServer") || selected("TestSmoke") || selected("TestRollcall") || selected("TestUpgrade") || selected("TestClusterAgain") || selected("TestPastStays") || selected("TestStates") || selected("TestSources") || selected("TestAlerts") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if selected("TestHelm") || selected("TestUpgrade") || selected("TestPastStays") {

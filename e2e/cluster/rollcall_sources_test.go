@@ -100,17 +100,17 @@ func (s *sources) install(collect time.Duration, components ...string) {
 
 // startNodeExporters runs node_exporter on each node, as root and with the node's namespaces. Like the
 // agent, it omits the interfaces and mounts of single pods.
-func (s *sources) startNodeExporters() {
+func (e *env) startNodeExporters(flags ...string) {
 	var running sync.WaitGroup
-	s.Cleanup(running.Wait) // The end of the context has killed them.
-	for _, n := range s.c.Nodes {
+	e.Cleanup(running.Wait) // The end of the context has killed them.
+	for _, n := range e.c.Nodes {
 		running.Go(func() {
-			_, err := n.Run(s.Context(), nodeExporter, "--web.listen-address="+n.IP.String()+":9100",
+			_, err := n.Run(e.Context(), nodeExporter, append([]string{"--web.listen-address=" + n.IP.String() + ":9100",
 				`--collector.diskstats.device-exclude=^(z?ram|loop|fd|(h|s|v|xv)d[a-z]|nvme\d+n\d+p)\d+$`, // Version 1.5 includes zram.
 				"--collector.netdev.device-exclude=^veth", "--collector.netclass.ignored-devices=^veth",
-				"--collector.filesystem.mount-points-exclude=^/(dev|proc|sys|run/containerd/.+|var/lib/kubelet/pods/.+)($|/)")
-			if s.Context().Err() == nil {
-				s.Errorf("node_exporter has ended: %v", err)
+				"--collector.filesystem.mount-points-exclude=^/(dev|proc|sys|run/containerd/.+|var/lib/kubelet/pods/.+)($|/)"}, flags...)...)
+			if e.Context().Err() == nil {
+				e.Errorf("node_exporter has ended: %v", err)
 			}
 		})
 	}

@@ -85,15 +85,20 @@ func stateMetricsProgram(t *testing.T) string {
 }
 
 // startStateMetrics runs kube-state-metrics until the test ends.
-func (e *env) startStateMetrics(program string) {
-	log, err := os.Create(filepath.Join(e.c.Logs, "kube-state-metrics.log"))
+func (e *env) startStateMetrics(program string, flags ...string) {
+	host, port, _ := net.SplitHostPort(referenceAddress)
+	e.background(program, append([]string{"--kubeconfig=" + e.c.Kubeconfig, "--host=" + host, "--port=" + port,
+		"--telemetry-host=" + host, "--telemetry-port=18081", "--metric-labels-allowlist=*=[*]"}, flags...)...)
+}
+
+// background runs a program beside the cluster until the test ends.
+func (e *env) background(program string, args ...string) {
+	log, err := os.Create(filepath.Join(e.c.Logs, filepath.Base(program)+".log"))
 	if err != nil {
 		e.Fatal(err)
 	}
 	defer log.Close()
-	host, port, _ := net.SplitHostPort(referenceAddress)
-	cmd := exec.CommandContext(e.Context(), program, "--kubeconfig="+e.c.Kubeconfig, "--host="+host, "--port="+port,
-		"--telemetry-host="+host, "--telemetry-port=18081", "--metric-labels-allowlist=*=[*]")
+	cmd := exec.CommandContext(e.Context(), program, args...)
 	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
 		e.Fatal(err)

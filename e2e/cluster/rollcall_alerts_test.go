@@ -1,0 +1,257 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
+)
+
+const (
+	alertmanager = "prometheus-alertmanager"
+	// killInterval is the time between two kills of aggregators. It is no whole number of minutes, so
+	// the kills meet different phases of an evaluation.
+	killInterval = 100 * time.Second
+	// alertsPatience ends the wait for a message. The slowest alert resolves after 15 minutes.
+	alertsPatience = 20 * time.Minute
+)
+
+// The alerts that TestAlerts causes.
+const (
+	crashLoop, oomKill, stuckRollout, deadNode = "ContainerCrashLooping", "ContainerOOMKilled", "DeploymentRolloutStuck", "NodeNotReady"
+	// These are in testdata/alerts.yaml.
+	resident, seesNamespace, seesNodes = "ResidentUsesMemory", "SeesNamespace", "SeesNodes"
+)
+
+// TestAlerts causes four incidents at once, and ends them. Each alert must arrive once and resolve once,
+// directly and through an Alertmanager, although an aggregator is killed every 100 s.
+func TestAlerts(t *testing.T) {
+	if _, err := exec.LookPath(alertmanager); err != nil {
+		testenv.Missing(t, err)
+	}
+	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
+	d := &drill{usage: newUsage(t, c), doomed: c.Nodes[2]}
+	direct, routed := startWebhook(t, "direct", "19001"), startWebhook(t, "Alertmanager", "19002")
+	d.hooks = []*webhook{direct, routed}
+	// A cordon would suppress the alert about the node.
+	d.kubectl(nil, "taint", "node", d.doomed.Name, "doomed=true:NoSchedule")
+	d.kubectl(nil, "label", "node", d.doomed.Name, "doomed=true")
+	d.helmUpgrade("--install --create-namespace --set image.registry=rollcall.test,image.tag=" + oldTag)
+	d.enableAlerts(direct)
+	d.helmUpgrade("--reuse-values --set alerts.prometheusRules=true --set 'alerts.alertmanagers={" + d.startAlertmanager(routed) + "}'")
+
+	d.kubectl([]byte(d.readFile("testdata/prometheusrules.yaml")), "apply", "-f", "-")
+	d.kubectl(nil, "wait", "--for=condition=Established", "crd/prometheusrules.monitoring.coreos.com")
+	d.createShop("testdata/alerts.yaml")
+	d.shop("rollout", "status", "deployment/web", "--timeout=2m")
+	d.shop("patch", "deployment/web", "--patch", `{"spec": {"template": {"spec": {"nodeSelector": {"no-such": "node"}}}}}`)
+	d.nextKill = time.Now().Add(killInterval)
+	d.await(firing, resident, seesNamespace)
+	if err := d.doomed.PowerOff(); err != nil {
+		t.Fatal(err)
+	}
+
+	d.await(firing, crashLoop, oomKill, stuckRollout)
+	d.shop("patch", "deployment/crash", "--patch", `{"spec": {"template": {"spec": {"containers": [{"name": "crash", "args": ["pause"]}]}}}}`)
+	d.await(firing, deadNode)
+	d.killBoth()
+	d.pass(3 * time.Minute)
+	for _, w := range d.hooks {
+		for _, name := range []string{resident, stuckRollout, deadNode} {
+			if got := w.named(name); len(got) != 1 {
+				t.Errorf("%s: while the node is dead, and after both aggregators were killed, the messages about %s are %v", w.name, name, got)
+			}
+		}
+	}
+
+	d.shop("rollout", "undo", "deployment/web")
+	d.shop("delete", "pod/resident", "--force")
+	if err := d.doomed.PowerOn(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	d.await(resolved, resident, stuckRollout, deadNode, crashLoop, oomKill)
+	d.pass(killInterval) // A duplicate would arrive in this time.
+	t.Logf("aggregators were killed %d times", d.kills)
+	d.checkMessages()
+}
+
+// A drill is a cluster whose aggregators are killed in turn while the test waits for messages.
+type drill struct {
+	*usage
+	// doomed runs no aggregator.
+	doomed   *cluster.Node
+	hooks    []*webhook
+	nextKill time.Time
+	kills    int
+}
+
+// helmUpgrade runs helm upgrade with the chart and some flags, and waits until the pods are ready.
+func (f *fleet) helmUpgrade(flags string) {
+	f.Helper()
+	if _, err := f.bash("helm upgrade rollcall " + f.manifests() + "/chart --namespace rollcall --wait --timeout 5m " + flags); err != nil {
+		f.Fatal(err)
+	}
+}
+
+// createShop creates the namespace shop with the objects in a file.
+func (f *fleet) createShop(file string) {
+	f.kubectl(nil, "create", "namespace", "shop")
+	f.shop("wait", "--for=create", "serviceaccount/default", "--timeout=2m") // Pods need it.
+	f.kubectl([]byte(f.readFile(file)), "apply", "-f", "-")
+}
+
+// shop runs kubectl in the namespace shop.
+func (f *fleet) shop(args ...string) string {
+	f.Helper()
+	return f.kubectl(nil, append(args, "--namespace=shop")...)
+}
+
+// enableAlerts runs the commands of the manual that send alerts to a webhook, and then a test message.
+func (u *usage) enableAlerts(to *webhook) {
+	manual := u.document("docs/alerts.md", "https://example.com/hook", to.url, "dist/rollcall-0.1.0.tgz", u.manifests()+"/chart")
+	manual.run("Send alerts to a webhook", 0, 1)
+	if got := to.take(); len(got) != 2 || got[0].name() != "RollcallTest" || got[0].Status != firing || got[1].Status != resolved {
+		u.Errorf("the test message is %v", got)
+	}
+}
+
+// rulesOf returns the rules of an aggregator or of Prometheus.
+func rulesOf(ctx context.Context, server string) (rules promtest.Rules, err error) {
+	err = getJSON(ctx, plainClient(), server+"/api/v1/rules", "", &rules)
+	return rules, err
+}
+
+// startAlertmanager runs an Alertmanager that sends one message for each change of an alert, and returns its URL.
+func (d *drill) startAlertmanager(to *webhook) string {
+	dir, address := d.TempDir(), net.JoinHostPort(cluster.HostAddress, "19093")
+	config := filepath.Join(dir, "alertmanager.yml")
+	err := os.WriteFile(config, fmt.Appendf(nil, `
+route: {receiver: test, group_by: ["..."], group_wait: 1s, group_interval: 1s, repeat_interval: 4h}
+receivers: [{name: test, webhook_configs: [{url: %q}]}]
+`, to.url), 0o600)
+	if err != nil {
+		d.Fatal(err)
+	}
+	d.background(alertmanager, "--config.file="+config, "--storage.path="+dir, "--web.listen-address="+address, "--cluster.listen-address=")
+	d.eventually("Alertmanager is ready", func(ctx context.Context) error {
+		return expect(ctx, plainClient(), "http://"+address+"/-/ready", "", 200)
+	})
+	return "http://" + address
+}
+
+// await waits until both webhooks have received some alerts with a status.
+func (d *drill) await(status string, names ...string) {
+	d.Helper()
+	deadline := time.Now().Add(alertsPatience)
+	for _, w := range d.hooks {
+		for _, name := range names {
+			for !slices.ContainsFunc(w.named(name), func(n notice) bool { return n.Status == status }) {
+				if time.Now().After(deadline) {
+					d.Fatalf("%s: %s is not %s after %v", w.name, name, status, alertsPatience)
+				}
+				d.pass(time.Second)
+			}
+		}
+	}
+}
+
+// pass waits, and kills the older aggregator whenever that is due.
+func (d *drill) pass(duration time.Duration) {
+	for end := time.Now().Add(duration); time.Now().Before(end); time.Sleep(time.Second) {
+		if time.Now().After(d.nextKill) {
+			d.killAggregators(1)
+		}
+	}
+}
+
+func (d *drill) killBoth() { d.killAggregators(2) }
+
+// killAggregators sends SIGKILL to the oldest aggregators, and waits for their replacements. It deletes
+// the pods, because the kubelet would restart them with a growing delay and so cause a crash loop.
+func (d *drill) killAggregators(count int) {
+	pods, err := d.pods(d.Context(), aggregators)
+	if err != nil || len(pods) != 2 {
+		d.Fatalf("%d aggregators, %v", len(pods), err)
+	}
+	if pods[1].CreationTimestamp.Before(&pods[0].CreationTimestamp) {
+		slices.Reverse(pods)
+	}
+	remove := []string{"delete", "pod", "--namespace", rollcall, "--force"}
+	for _, p := range pods[:count] {
+		// The logs go with the pod.
+		log := d.kubectl(nil, "logs", "--namespace", rollcall, p.Name)
+		if err := os.WriteFile(filepath.Join(d.c.Logs, p.Name+".log"), []byte(log), 0o600); err != nil {
+			d.Fatal(err)
+		}
+		d.Logf("%s killing %s", time.Now().Format(time.TimeOnly), p.Name)
+		d.kill(p)
+		remove = append(remove, p.Name)
+	}
+	d.kills, d.nextKill = d.kills+count, time.Now().Add(killInterval)
+	d.kubectl(nil, remove...)
+	d.eventually("two aggregators are ready", func(ctx context.Context) error {
+		pods, err := d.pods(ctx, aggregators)
+		ready := 0
+		for _, p := range pods {
+			if len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].Ready {
+				ready++
+			}
+		}
+		if err == nil && ready != 2 {
+			err = fmt.Errorf("%d are", ready)
+		}
+		return err
+	})
+}
+
+// checkMessages checks all messages of the test.
+func (d *drill) checkMessages() {
+	for _, w := range d.hooks {
+		for _, want := range []struct{ name, label, value, statuses string }{
+			{crashLoop, "container", "crash", "firing resolved"},
+			{oomKill, "pod", "leak", "firing resolved"},
+			{stuckRollout, "deployment", "web", "firing resolved"},
+			{deadNode, "node", d.doomed.Name, "firing resolved"},
+			{resident, "pod", "resident", "firing resolved"},
+			{seesNamespace, "seen", "shop", "firing"},
+			{seesNamespace, "namespace", "shop", "firing"},
+			{seesNodes, "", "", ""},
+		} {
+			var statuses []string
+			for _, n := range w.named(want.name) {
+				statuses = append(statuses, n.Status)
+				if n.Labels[want.label] != want.value {
+					d.Errorf("%s: %v lacks %s=%s", w.name, n.Labels, want.label, want.value)
+				}
+				if first := d.hooks[0].named(want.name); len(first) > 0 && !n.StartsAt.Equal(first[0].StartsAt) {
+					d.Errorf("%s: %s starts at %v, and at %v in the first direct message", w.name, want.name, n.StartsAt, first[0].StartsAt)
+				}
+			}
+			if got := strings.Join(statuses, " "); got != want.statuses {
+				d.Errorf("%s: the messages about %s are %q, want %q", w.name, want.name, got, want.statuses)
+			}
+		}
+
+		// The incidents cause further alerts, which must not start twice either.
+		all := w.all()
+		for i, n := range all {
+			if n.Status == firing && n.name() != machineAlert && slices.ContainsFunc(all[:i], func(earlier notice) bool {
+				return earlier.Status == resolved && maps.Equal(earlier.Labels, n.Labels)
+			}) {
+				d.Errorf("%s: %v fired again", w.name, n.Labels)
+			}
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package promtest
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+// Rules is a response of /api/v1/rules, from an aggregator or from Prometheus.
+type Rules struct {
+	Data struct{ Groups []Group }
+}
+
+// A Group is a group of alerting rules.
+type Group struct {
+	Name string
+	// Interval is in seconds.
+	Interval float64
+	Rules    []Rule
+}
+
+// A Rule is an alerting rule with the outcome of its last evaluation.
+type Rule struct {
+	Name, Query string
+	// Duration and KeepFiringFor are in seconds.
+	Duration, KeepFiringFor float64
+	Labels                  map[string]string
+	Health, LastError       string
+}
+
+// Healthy returns an error unless there are rules, and all were evaluated successfully.
+func (r *Rules) Healthy() error {
+	if len(r.Data.Groups) == 0 {
+		return errors.New("there are no rules")
+	}
+	var errs []error
+	for _, g := range r.Data.Groups {
+		for _, rule := range g.Rules {
+			if rule.Health != "ok" {
+				errs = append(errs, fmt.Errorf("the health of %s is %s: %s", rule.Name, rule.Health, rule.LastError))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// RuleFile returns a rule file with the groups. Its rules have no annotations.
+func RuleFile(groups []Group) []byte {
+	text := []byte("groups:\n")
+	for _, g := range groups {
+		text = fmt.Appendf(text, "- name: %q\n  interval: %.0fs\n  rules:\n", g.Name, g.Interval)
+		for _, r := range g.Rules {
+			labels, _ := json.Marshal(r.Labels) // A map of strings cannot fail.
+			text = fmt.Appendf(text, "  - {alert: %q, expr: %q, for: %.0fs, keep_firing_for: %.0fs, labels: %s}\n", r.Name, r.Query, r.Duration, r.KeepFiringFor, labels)
+		}
+	}
+	return text
+}

@@ -132,6 +132,7 @@ func (a *aggregator) start() {
 	following.Go(func() { stock.Run(ctx) })
 	following.Go(func() { keeper.Run(ctx) })
 	a.moveChanges(ctx, &following, recorder, client, reg)
+	a.runAlerts(ctx, &following, reg)
 	a.close = func() {
 		a.handover.Store(nil)
 		stop()

@@ -46,6 +46,7 @@ type fleet struct {
 	register  register.Memory  // the ConfigMap
 	budget    int64            // of the agents for copies, in bytes; 0 means the default
 	released  []string         // the nodes that join with an agent that has no capabilities
+	alerts    *alerting        // nil if alerts are off
 }
 
 // inFleet runs a test with a fleet of these nodes, of which nothing runs yet.

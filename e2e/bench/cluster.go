@@ -57,6 +57,8 @@ type size struct {
 	podLifetime time.Duration
 	// kubeletMetrics lets the first kubelet serve /metrics and /metrics/cadvisor.
 	kubeletMetrics bool
+	// everything gives the virtual agents sources, and the API server all kinds of objects.
+	everything bool
 }
 
 // A cluster is the surroundings of the measured programs: an API server, kubelets and virtual
@@ -115,7 +117,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if err := errors.Join(identitytest.WriteGossipKey(c.gossipKey), os.WriteFile(c.token, []byte("bench"), 0o600)); err != nil {
 		return err
 	}
-	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime}
+	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime, Sources: c.everything}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {
 		return err
@@ -168,10 +170,14 @@ func (c *cluster) startAPIServer(ctx context.Context, census *virtual.Census) er
 	if c.frontProxy, err = proxyCA.IssueInMemory(identity.Peer{Name: apiserver.FrontProxy}, identitytest.URIs()); err != nil {
 		return err
 	}
-	server := apiserver.New(apiserver.Config{
+	cfg := apiserver.Config{
 		Nodes: c.nodes, Address: c.nodeAddress, Census: census, Deployments: c.deployments, Resolution: resolution, Namespace: ownNamespace, Agentless: c.agentless,
 		ClientCA: string(identity.EncodeCertificate(c.ca.Cert)), FrontProxyCA: string(identity.EncodeCertificate(proxyCA.Cert)),
-	})
+	}
+	if c.everything {
+		cfg.PodsPerDeployment = c.nodes * c.pods / len(c.deployments)
+	}
+	server := apiserver.New(cfg)
 	c.background.Go(func() { server.Run(ctx) })
 	addr := c.newAddress()
 	c.kubeconfig = filepath.Join(c.dir, "kubeconfig")

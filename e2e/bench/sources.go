@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 )
 
 const (
@@ -31,12 +32,6 @@ const (
 	nodeExporter     = "prometheus-node-exporter"
 	nodeExporterPort = 9100
 )
-
-// nodeCollectors are the collectors of node_exporter that have metrics of the catalogue.
-var nodeCollectors = []string{
-	"bonding", "conntrack", "cpu", "diskstats", "filefd", "filesystem", "loadavg", "mdadm", "meminfo", "netclass", "netdev", "netstat", "pressure",
-	"stat", "time", "timex", "uname", "vmstat",
-}
 
 // measureSources measures an agent with all sources, beside node_exporter and a Prometheus that read the same
 // node. The next node's agent has no sources, and that of a third node is from --baseline.
@@ -116,10 +111,7 @@ func (c *cluster) startScraping(ctx context.Context, program string) ([]*pod, er
 	home := probe{"http://" + listen + "/", 10 * time.Second}
 	spec := podSpec{
 		name: "node_exporter", program: program, readiness: home, liveness: home,
-		args: []string{"--web.listen-address", listen, "--web.disable-exporter-metrics", "--collector.disable-defaults"},
-	}
-	for _, name := range nodeCollectors {
-		spec.args = append(spec.args, "--collector."+name)
+		args: append(promtest.NodeExporterFlags(), "--web.listen-address", listen),
 	}
 	exporter, err := c.startPod(ctx, spec)
 	if err != nil {

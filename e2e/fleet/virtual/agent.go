@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -64,6 +65,9 @@ func newAgent(c *Config, cast *cast, node int, log *slog.Logger) (*agent, error)
 	cfg := peer.Config{Node: a.name, Resolution: c.Resolution, Retention: c.History, Changes: new(changes)}
 	if c.Copies {
 		cfg.Periods = a.ring.periods
+	}
+	if c.Sources {
+		cfg.Series = func(string) labelled.Reader { return sources{a.ring} }
 	}
 	a.peer = peer.Handler(cfg, a.ring, http.NotFoundHandler(), log, nowhere{})
 	if c.Copies {

@@ -25,7 +25,7 @@ const (
 	maxHistory = 7 * 24 * time.Hour
 )
 
-// Config says what fleet of virtual agents to run. All but Lifetime, Copies and Log is required.
+// Config says what fleet of virtual agents to run. All but Lifetime, Copies, Sources and Log is required.
 type Config struct {
 	Nodes int
 	// Pods is how many each node has; they have half as many containers more.
@@ -43,6 +43,8 @@ type Config struct {
 	// Copies makes the agents report their history and accept orders for copies. They store no
 	// samples of other nodes, so they can neither serve a copy nor be the source of one.
 	Copies bool
+	// Sources gives the agents made-up series of the sources: those that the built-in alerts read.
+	Sources bool
 	// Host is the address of the i-th node, Spare another one that it may have
 	// after a restart. All are in 127.0.0.0/8.
 	Host, Spare func(i int) netip.Addr

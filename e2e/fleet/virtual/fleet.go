@@ -74,7 +74,10 @@ func (f *Fleet) Start(ctx context.Context) error {
 	}
 	now, capabilities := time.Now(), peer.Capabilities|roster.CanRecord
 	if f.cfg.Copies {
-		capabilities = holder.Capabilities &^ roster.CanServeSeries // Virtual agents have no sources.
+		capabilities = holder.Capabilities &^ roster.CanServeSeries
+	}
+	if f.cfg.Sources {
+		capabilities |= roster.CanServeSeries
 	}
 	who := make([]crowd.Member, len(f.agents))
 	for i, a := range f.agents {

@@ -97,5 +97,9 @@ func encodeMeta(m *Member, leaving bool) []byte {
 	}
 	binary.BigEndian.PutUint32(b[5:], uint32(m.Start.Unix()))
 	b[9] = byte(len(program))
-	return append(b, program...)
+	b = append(b, program...)
+	if more := byte(m.Capabilities >> 8); more != 0 {
+		b = append(b, 1, more)
+	}
+	return b
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/app"
 	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/agent/series"
+	seriesstore "github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
@@ -82,7 +82,7 @@ func (f *Fleet) newNode(i int) (*node, error) {
 	n.cfg = app.Config{
 		Node: name, Resolution: f.cfg.Resolution, Duration: source.Retention,
 		DataDir: filepath.Join(f.dir, name),
-		MaxDisk: ring.DefaultMaxDisk, MaxCopiesDisk: holder.DefaultBudget, MaxSeriesDisk: series.DefaultBudget,
+		MaxDisk: ring.DefaultMaxDisk, MaxCopiesDisk: holder.DefaultBudget, MaxSeriesDisk: seriesstore.DefaultBudget,
 		Kubelet: kubelet.Config{
 			Address: addr.String(), Port: 10250, CAFile: f.authority.CA(),
 			TokenFile: f.tokenFile, Timeout: 10 * time.Second,

@@ -15,7 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/copies/store"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
-	"github.com/rollcall-metrics/rollcall/agent/series"
+	seriesstore "github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -101,7 +101,7 @@ func openDisk(n *node) disk {
 	d, c := disk{node: n, fs: vfs.NewMem()}, &n.cfg
 	d.ring = ring.Open(ring.Config{Dir: c.DataDir, FS: d.fs, Node: n.name, Resolution: c.Resolution, Retention: c.Duration, DiskTimeout: time.Minute}, n.log, prometheus.NewRegistry())
 	d.ownSeries = store.Open(store.Config{
-		Dir: filepath.Join(c.DataDir, "series"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: series.DefaultBudget, Retention: c.Duration, Kind: store.KindSeries,
+		Dir: filepath.Join(c.DataDir, "series"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: seriesstore.DefaultBudget, Retention: c.Duration, Kind: store.KindSeries,
 	}, n.log)
 	d.copies = store.Open(store.Config{
 		Dir: filepath.Join(c.DataDir, "copies"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: c.MaxCopiesDisk, Retention: c.Duration, Own: []*store.Store{d.ownSeries},

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -20,6 +21,9 @@ const (
 	queryLag        = 75 * time.Second
 	valueTolerance  = 0.1
 	resultTolerance = 0.02
+	// shortRateTolerance replaces valueTolerance for rates of cAdvisor's series over sourcesWindow. Their
+	// timestamps are irregular, so rate() may not extrapolate two or three samples to the whole window.
+	shortRateTolerance = 0.25
 )
 
 // errEmpty reports that a query has no result on either side.
@@ -55,7 +59,11 @@ func (s *sources) compareOwnQueries() {
 		`rate(process_cpu_seconds_total{job="kubelet",metrics_path="/metrics"}[3m])`,
 	}
 	for _, query := range queries {
-		if err := s.compareQuery(s.url+"/strict", query); err != nil {
+		tolerance := valueTolerance
+		if strings.Contains(query, "rate(container_") {
+			tolerance = shortRateTolerance
+		}
+		if err := s.compareQuery(s.url+"/strict", query, tolerance); err != nil {
 			s.Errorf("%s: %v", query, err)
 		}
 	}
@@ -63,7 +71,7 @@ func (s *sources) compareOwnQueries() {
 }
 
 // compareQuery returns the first difference between the results of a query at a server and in Prometheus.
-func (s *sources) compareQuery(server, query string, ignored ...string) error {
+func (s *sources) compareQuery(server, query string, tolerance float64, ignored ...string) error {
 	ours, err := queryAt(s.Context(), server, query, s.end)
 	if err != nil {
 		return err
@@ -86,7 +94,7 @@ func (s *sources) compareQuery(server, query string, ignored ...string) error {
 		key, v := seriesKey(series.Metric, ignored...), series.Value.value
 		delete(missing, key)
 		low, high := bounds(theirs[key])
-		slack := max(valueTolerance*math.Abs(v), resultTolerance*largest)
+		slack := max(tolerance*math.Abs(v), resultTolerance*largest)
 		switch {
 		case theirs[key] == nil:
 			return fmt.Errorf("%s is not in Prometheus", key)
@@ -131,7 +139,7 @@ func readFurtherQueries(t *testing.T) (all []furtherQuery) {
 func (s *sources) countAgreeing(queries []furtherQuery) {
 	var agree, empty int
 	for _, q := range queries {
-		switch err := s.compareQuery(s.url, q.Expr, "job", "instance", "metrics_path", "kubernetes_node"); {
+		switch err := s.compareQuery(s.url, q.Expr, valueTolerance, "job", "instance", "metrics_path", "kubernetes_node"); {
 		case err == nil:
 			agree++
 		case errors.Is(err, errEmpty):

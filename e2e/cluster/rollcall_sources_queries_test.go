@@ -70,15 +70,21 @@ func (s *sources) compareOwnQueries() {
 	s.Logf("compared %d queries", len(queries))
 }
 
+// between sends a range query, whose result has the same form for a scalar and for a vector.
+func (s *sources) between(server, query string, start, end time.Time) (r promResult, err error) {
+	err = getJSON(s.Context(), plainClient(), fmt.Sprintf("%s/api/v1/query_range?timeout=50s&start=%d&end=%d&step=%v&query=%s",
+		server, start.Unix(), end.Unix(), referenceInterval, url.QueryEscape(query)), "", &r)
+	return r, err
+}
+
 // compareQuery returns the first difference between the results of a query at a server and in Prometheus.
 func (s *sources) compareQuery(server, query string, tolerance float64, ignored ...string) error {
-	ours, err := queryAt(s.Context(), server, query, s.end)
+	ours, err := s.between(server, query, s.end, s.end)
 	if err != nil {
 		return err
 	}
-	var reference promResult
-	if err := getJSON(s.Context(), plainClient(), fmt.Sprintf("%s/api/v1/query_range?start=%d&end=%d&step=%v&query=%s",
-		s.prometheus, s.end.Add(-queryLag).Unix(), s.end.Add(slot).Unix(), referenceInterval, url.QueryEscape(query)), "", &reference); err != nil {
+	reference, err := s.between(s.prometheus, query, s.end.Add(-queryLag), s.end.Add(slot))
+	if err != nil {
 		return fmt.Errorf("in Prometheus: %w", err)
 	}
 	theirs, largest := map[string][]promPoint{}, 0.0
@@ -91,7 +97,7 @@ func (s *sources) compareQuery(server, query string, tolerance float64, ignored 
 	}
 	missing := maps.Clone(theirs)
 	for _, series := range ours.Data.Result {
-		key, v := seriesKey(series.Metric, ignored...), series.Value.value
+		key, v := seriesKey(series.Metric, ignored...), series.Values[0].value
 		delete(missing, key)
 		low, high := bounds(theirs[key])
 		slack := max(tolerance*math.Abs(v), resultTolerance*largest)

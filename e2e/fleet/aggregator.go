@@ -56,7 +56,8 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 		},
 	}
 	if f.story != nil {
-		a.cfg.Alerts = alert.Config{On: true, Rules: rule.Config{Builtin: true}, ExternalURL: a.url(), Backfill: storyAlerts}
+		rules := rule.Config{Builtin: true, Disabled: []string{"KubeletCertificateExpiring"}} // A story lacks the source kubelet.
+		a.cfg.Alerts = alert.Config{On: true, Rules: rules, ExternalURL: a.url(), Backfill: storyAlerts}
 	}
 	a.begin = func(ctx context.Context) (func(context.Context) error, error) {
 		made, err := app.New(ctx, a.cfg, f.version, a.log)

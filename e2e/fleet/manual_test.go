@@ -111,6 +111,7 @@ func (e example) run(ctx context.Context, prelude, home string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-c", prelude+e.command)
+	cmd.Dir = filepath.Join("..", "..")
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home} // without the user's kubeconfig
 	if e.output == "" {
 		cmd.Env = append(cmd.Env, "FAIL=--fail") // Only a shown output may be an HTTP error.
@@ -127,7 +128,7 @@ func (e example) run(ctx context.Context, prelude, home string) error {
 }
 
 // measured matches what differs between runs: amounts, durations, times and graphs.
-var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|Mi|Gi| GiB| ?ms| ?s| ?min| times)\b|\d+ ?%|[▁-█][▁-█ ]*|` +
+var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|h|Mi|Gi| GiB| ?ms| ?s| ?min| times)\b|\d+ ?%|[▁-█][▁-█ ]*|` +
 	`[\d-]+T[\d:]+Z|\b\d{10}\b|\d{4}-\d\d-\d\d|(\b[A-Z][a-z]{2} +\d+ )?\b\d\d:\d\d(:\d\d)?`)
 
 // knownSince matches a field that only the first minutes of a fleet have.

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"slices"
 	"testing"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 )
 
@@ -52,6 +54,24 @@ func TestStory(t *testing.T) {
 		if !found[want] {
 			t.Errorf("the events lack %s", want)
 		}
+	}
+
+	var firing []string
+	r.eventually("alerts are firing", func() bool {
+		var list struct{ Data alerts.List }
+		get(r.url()+"/api/v1/alerts", &list)
+		firing = nil
+		for _, a := range list.Data.Alerts {
+			firing = append(firing, fmt.Sprint(a.State, " ", a.Labels.Get("alertname"), " ", a.Object.Name))
+		}
+		return len(firing) > 0
+	})
+	if want := []string{
+		"firing ContainerCrashLooping " + incidents["crash_loop"].Pod, "firing VolumeAlmostFull " + incidents["volume_full"].Claim,
+		"firing ContainerCPUThrottled " + incidents["throttled"].Pod, "firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
+		"firing DeploymentReplicasMissing mailer", "firing PodsUnschedulable ", "firing Watchdog ",
+	}; !slices.Equal(firing, want) {
+		t.Errorf("the alerts are %q, want %q", firing, want)
 	}
 
 	// The history that was written without an agent joins the samples that it takes.

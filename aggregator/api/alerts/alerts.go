@@ -84,7 +84,7 @@ func rank(l labels.Labels) int {
 	return other
 }
 
-// Problems returns the firing alerts that report a problem, and counts what the list of problems omits.
+// Problems returns the firing alerts that report a problem, and counts the alerts and the unusable rules.
 // The counts are nil if alerts are off.
 func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Firing, *problems.Alerting, error) {
 	if !s.Config.Enabled() {
@@ -97,18 +97,17 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 	var firing []problems.Firing
 	counts := &problems.Alerting{LoadErrors: len(s.loadErrors(visible))}
 	for _, a := range s.Manager.Alerts(visible) {
-		switch {
-		case rank(a.Labels) == harmless:
-		case a.State == alert.Pending:
+		if a.State == alert.Pending {
 			counts.Pending++
-		default:
+			continue
+		}
+		if counts.Firing++; rank(a.Labels) != harmless {
 			firing = append(firing, problems.Firing{
 				Name: a.Name(), Critical: rank(a.Labels) == critical, Object: objectOf(a.Labels), Container: a.Labels.Get("container"),
 				Since: a.ActiveAt.Unix(), Text: Text(a.Annotations),
 			})
 		}
 	}
-	counts.Firing = len(firing)
 	for _, g := range s.Manager.Groups(visible) {
 		for _, r := range g.Rules {
 			if r.Health == alert.Failing || r.Health == alert.Unavailable {

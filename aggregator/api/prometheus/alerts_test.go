@@ -81,7 +81,7 @@ func withAlerts(t *testing.T, test func(t *testing.T, admin, tenant http.Handler
 	})
 }
 
-func dataOf[T any](t *testing.T, w *httptest.ResponseRecorder) T {
+func decoded[T any](t *testing.T, w *httptest.ResponseRecorder) T {
 	t.Helper()
 	var body struct{ Data T }
 	if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil || w.Code != http.StatusOK {
@@ -94,7 +94,7 @@ func dataOf[T any](t *testing.T, w *httptest.ResponseRecorder) T {
 func ruleNames(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	var names []string
-	for _, g := range dataOf[v1.RulesResult](t, w).Groups {
+	for _, g := range decoded[v1.RulesResult](t, w).Groups {
 		for _, r := range g.Rules {
 			switch r := r.(type) {
 			case v1.AlertingRule:
@@ -123,7 +123,7 @@ func TestRulesRoute(t *testing.T) {
 				t.Errorf("%s: got %q, want %q", c.parameters, got, c.want)
 			}
 		}
-		first := dataOf[alerts.Rules](t, get(admin, "/api/v1/rules", "group_limit", "2"))
+		first := decoded[alerts.Rules](t, get(admin, "/api/v1/rules", "group_limit", "2"))
 		if got := ruleNames(t, get(admin, "/api/v1/rules", "group_limit", "2", "group_next_token", first.NextToken)); got != "Own:1 secretOwn:1" {
 			t.Errorf("the second page has %q", got)
 		}
@@ -146,16 +146,16 @@ func TestAlertsOfTenant(t *testing.T) {
 			}
 		}
 		var got []string
-		for _, a := range dataOf[v1.AlertsResult](t, get(tenant, "/api/v1/alerts")).Alerts {
+		for _, a := range decoded[v1.AlertsResult](t, get(tenant, "/api/v1/alerts")).Alerts {
 			got = append(got, fmt.Sprint(a.Labels["alertname"], " ", a.State, " ", a.Value))
 		}
 		if want := "[Crash firing 1e+00 Own firing 1e+00 Slow pending 1e+00]"; fmt.Sprint(got) != want {
 			t.Errorf("got %v, want %s", got, want)
 		}
-		if list := dataOf[alerts.List](t, get(tenant, "/api/v1/alerts", "limit", "1")); len(list.Alerts) != 1 || list.Total != 3 || list.Alerts[0].Object.Name != "cart" {
+		if list := decoded[alerts.List](t, get(tenant, "/api/v1/alerts", "limit", "1")); len(list.Alerts) != 1 || list.Total != 3 || list.Alerts[0].Object.Name != "cart" {
 			t.Errorf("with a limit: %+v", list)
 		}
-		if errs := dataOf[alerts.Rules](t, get(tenant, "/api/v1/rules")).LoadErrors; len(errs) != 1 {
+		if errs := decoded[alerts.Rules](t, get(tenant, "/api/v1/rules")).LoadErrors; len(errs) != 1 {
 			t.Errorf("the errors are %v", errs)
 		}
 		for _, path := range []string{"/api/v1/rules", "/api/v1/alerts", "/api/v1/rules/replay"} {
@@ -172,7 +172,7 @@ func TestReplayRoute(t *testing.T) {
 		// Each alert fires for 10 minutes of an hour. They overlap by 5 minutes.
 		const file = `{groups: [{name: g, rules: [{alert: Lacks, expr: etcd_server_has_leader}, {alert: Hourly, for: 5m, expr:
 			'label_replace(minute() < 15, "node", "a", "", "") or label_replace(minute() >= 5 < 20, "node", "b", "", "")'}]}]}`
-		rules := dataOf[alerts.Replay](t, get(h, "/api/v1/rules/replay", "rules", file, "start", "2000-01-01T01:00:00Z")).Rules
+		rules := decoded[alerts.Replay](t, get(h, "/api/v1/rules/replay", "rules", file, "start", "2000-01-01T01:00:00Z")).Rules
 		if r := rules[0]; fmt.Sprint(r.Missing) != "[etcd_server_has_leader]" || r.Error == "" {
 			t.Errorf("a rule that lacks a metric is %+v", r)
 		}

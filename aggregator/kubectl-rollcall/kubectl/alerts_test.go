@@ -56,6 +56,7 @@ func TestAlertsGolden(t *testing.T) {
 	for _, line := range []string{
 		"alerts", "alerts -o wide", "alerts -o csv", "alerts -n off", "alerts rules", "alerts rules -o csv", "alerts rules -n off",
 		check, check + " -A -o csv", check + " -n slow", check + " --offline", check + " testdata/invalid.yaml", check + " -w",
+		"alerts check testdata",
 	} {
 		out := call(t.Context(), false, append(strings.Fields(line), "--server", server)...)
 		if strings.ContainsAny(out, "\x1b\a\u009b") {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -20,9 +19,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
-const aboutCheck = `Check rule files or PrometheusRule manifests, and replay them over the stored
-history. The result shows how often and how long each alert would have fired,
-and the metrics that Rollcall lacks. Nothing is sent, and alerts may be off.
+const aboutCheck = `Check rule files, PrometheusRule manifests or directories of them, and replay
+them over the stored history. The result shows how often and how long each alert
+would have fired, and the metrics that Rollcall lacks. Nothing is sent, and
+alerts may be off.
 
 The rules of a manifest see only its namespace, as they would in the cluster.
 -n sets another namespace, and -A lets them see everything.
@@ -43,6 +43,10 @@ func newCheck(o *options, all *bool) *cobra.Command {
 			}
 			if o.watch {
 				return errors.New("--watch does not apply to check")
+			}
+			paths, err := expandDirectories(paths)
+			if err != nil {
+				return err
 			}
 			candidates, err := o.readCandidates(paths, c.InOrStdin(), *all)
 			if err != nil {
@@ -148,7 +152,9 @@ func (r *checkReport) replay(ctx context.Context, to *connection, all []candidat
 		result, leftOut, err := client.Prometheus[alerts.Replay](ctx, api, "rules/replay", url.Values{
 			"rules": {ruleFile(c.group, c.needs(all))}, "namespace": {c.namespace}, "start": {unix(r.Start.Unix())}, "end": {unix(r.End.Unix())},
 		})
-		if e, ok := errors.AsType[*client.Error](err); ok && (e.Code == "timeout" || e.Status == http.StatusUnprocessableEntity) {
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "timeout" {
+			result.Rules = []alerts.ReplayedRule{{Error: "the replay timed out; choose a shorter --since"}}
+		} else if ok && (e.Code == "execution" || e.Code == "bad_data") {
 			result.Rules = []alerts.ReplayedRule{{Error: e.Message}}
 		} else if err != nil {
 			return err
@@ -189,7 +195,7 @@ func (r *checkReport) tables() []table {
 			notes = append(notes, "Incomplete: "+sentence(one.Error))
 		}
 		if len(shown) < one.Total {
-			notes = append(notes, fmt.Sprintf("The %d longest are listed.", len(shown)))
+			notes = append(notes, "Only the longest alerts are listed.")
 		}
 		for _, w := range one.Warnings {
 			notes = append(notes, "Warning: "+sentence(w))

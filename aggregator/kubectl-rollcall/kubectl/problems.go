@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
 )
 
@@ -93,8 +94,11 @@ func (r *problemReport) remarks() (lines []string) {
 		}
 		lines = append(lines, fmt.Sprintf("Not fully checked: %s. %s", strings.Join(types, ", "), u.Why))
 	}
-	if a := r.Alerting; a != nil && a.Pending+a.NotEvaluated+a.LoadErrors > 0 {
-		lines = append(lines, fmt.Sprintf("Pending alerts: %d. Rules that cannot be evaluated or loaded: %d. See: kubectl rollcall alerts", a.Pending, a.NotEvaluated+a.LoadErrors))
+	if a := r.Alerting; a != nil && a.Pending > 0 {
+		lines = append(lines, "Not listed: "+obs.Count(a.Pending, "pending alert")+". See: kubectl rollcall alerts")
+	}
+	if a := r.Alerting; a != nil && a.NotEvaluated+a.LoadErrors > 0 {
+		lines = append(lines, "Some rules cannot be evaluated or loaded. See: kubectl rollcall alerts rules")
 	}
 	return append(lines, r.coverage.remarks(r.now.Location())...)
 }

@@ -14,17 +14,31 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
-// readRuleFile returns the groups of a rule file or a manifest. The path - stands for stdin.
-func readRuleFile(path string, stdin io.Reader) ([]rule.Group, error) {
-	if path != "-" {
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, err
+// expandDirectories replaces each directory with the rule files that an aggregator would read in it.
+func expandDirectories(paths []string) (files []string, _ error) {
+	for _, path := range paths {
+		names := []string{path}
+		if info, err := os.Stat(path); err == nil && info.IsDir() {
+			if names, err = rule.List(path); err != nil {
+				return nil, fmt.Errorf("%s: %w", path, err)
+			}
 		}
-		defer f.Close()
-		stdin = f
+		if len(names) == 0 {
+			return nil, fmt.Errorf("%s has no rule files", path)
+		}
+		files = append(files, names...)
 	}
-	content, err := io.ReadAll(io.LimitReader(stdin, rule.MaxFileBytes+1))
+	return files, nil
+}
+
+// readRuleFile returns the groups of a rule file or a manifest. The path - stands for stdin.
+func readRuleFile(path string, stdin io.Reader) (_ []rule.Group, err error) {
+	var content []byte
+	if path == "-" {
+		content, err = io.ReadAll(io.LimitReader(stdin, rule.MaxFileBytes+1))
+	} else {
+		content, err = rule.ReadFile(path)
+	}
 	if err != nil {
 		return nil, err
 	}

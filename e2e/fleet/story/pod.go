@@ -97,6 +97,9 @@ func (p *pod) readiness(t int64) (ready bool, since int64) {
 	}
 	for _, c := range p.containers {
 		i := c.runAt(t)
+		for i >= 0 && !c.runs[i].becomesReady() {
+			i--
+		}
 		switch {
 		case i < 0:
 			return false, p.created
@@ -163,7 +166,7 @@ func (c *container) status(t int64, podUID string) state.ContainerStatus {
 	}
 	switch r := c.runs[i]; {
 	case t < r.end:
-		s.Running, s.Ready = r.start, true
+		s.Running, s.Ready = r.start, r.becomesReady()
 	case i+1 < len(c.runs) && c.runs[i+1].start > r.end+slot:
 		s.Waiting, s.Last = "CrashLoopBackOff", ended(r)
 	default:

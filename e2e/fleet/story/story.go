@@ -140,6 +140,9 @@ type run struct {
 	before     uint64 // CPU time of the earlier runs, in nanoseconds
 }
 
+// becomesReady reports whether the container passes its readiness probe. It does not if it soon fails.
+func (r run) becomesReady() bool { return r.exitCode == 0 || r.end-r.start >= minute }
+
 // runAt returns the index of the last run that has started at t, or -1.
 func (c *container) runAt(t int64) int {
 	i, _ := slices.BinarySearchFunc(c.runs, t+1, func(r run, t int64) int { return int(r.start - t) })

@@ -27,6 +27,7 @@ func TestStory(t *testing.T) {
 		{"what happened at night", testNight},
 		{"why the node died", testDeadNode},
 		{"what is wrong now", testProblems},
+		{"which alerts are firing", testAlerts},
 		{"why is it slow", testThrottled},
 		{"did the rollout make it worse", testRollout},
 		{"find a gone pod", testGonePod},

@@ -112,6 +112,16 @@ func testProblems(b *tab, s *story) {
 	await(b, text(firstRow), hot.Pod)
 }
 
+func testAlerts(b *tab, s *story) {
+	u := visit(b, s.page)
+	b.shows("#problems li[data-type=crash_loop]", "ContainerCrashLooping")
+	u.follow("#problems > p a", "Alerts")
+	b.shows("#alerts li", "ContainerCrashLooping", s.incident("crash_loop").Pod, "kubectl logs")
+	u.click("#alerts li summary", "")
+	b.shows("#alerts dl", "severity", "critical")
+	await(b, `document.querySelectorAll("#alerts dl a").length`, 1) // the annotation link
+}
+
 func testThrottled(b *tab, s *story) {
 	slow := s.incident("throttled")
 	u := visit(b, s.page)

@@ -20,7 +20,7 @@ type Firing struct {
 	Text  string
 }
 
-// Alerting counts the alerts and rules that a caller may see, apart from alerts of the severity none.
+// Alerting counts the alerts and rules that a caller may see.
 type Alerting struct {
 	Firing  int `json:"firing"`
 	Pending int `json:"pending"`
@@ -29,14 +29,14 @@ type Alerting struct {
 	LoadErrors   int `json:"loadErrors"`
 }
 
-// synonyms has, for each type, the words by which the names of alerts refer to it.
+// synonyms has, for each type, the words by which the names of alerts refer to it or to its direct effect.
 var synonyms = map[Type][]string{
 	NodeNotReady:    {"NotReady", "Unreachable", "Missing", "Down"},
 	NodeMissing:     {"Missing", "Down", "Unreachable"},
-	CrashLoop:       {"Crash", "Restart", "PodNotReady"},
+	CrashLoop:       {"Crash", "Restart", "PodNotReady", "ReplicasMis", "PodsMissing"},
 	OOMKill:         {"OOM", "Oom", "MemoryLimit"},
-	CannotStart:     {"CannotStart", "Image", "Waiting", "Pending", "PodNotReady"},
-	Pending:         {"Pending", "Unschedul", "StuckStarting", "PodNotReady"},
+	CannotStart:     {"CannotStart", "Image", "Waiting", "Pending", "PodNotReady", "ReplicasMis", "PodsMissing"},
+	Pending:         {"Pending", "Unschedul", "StuckStarting", "PodNotReady", "ReplicasMis", "PodsMissing"},
 	VolumeFull:      {"Full", "Fill", "Inodes"},
 	NearMemoryLimit: {"Memory"},
 	Throttled:       {"Throttl"},

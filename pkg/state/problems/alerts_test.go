@@ -20,6 +20,10 @@ func TestAlerts(t *testing.T) {
 			[]Firing{{Name: "KubePodCrashLooping", Object: pod("cart-0"), Container: "app"}, {Name: "KubePodCrashLooping", Object: pod("cart-1")}},
 			[]string{"critical crash_loop cart-0 1 [KubePodCrashLooping]", waiting},
 		},
+		"its effect on the workload": {
+			[]Firing{{Name: "StatefulSetReplicasMissing", Object: state.Ref{Kind: cart.Kind, Namespace: "shop", Name: cart.Name}}},
+			[]string{"critical crash_loop cart-0 1 [StatefulSetReplicasMissing]", waiting},
+		},
 		"another container": {
 			[]Firing{{Name: "ContainerCrashLooping", Object: pod("cart-0"), Container: "proxy"}},
 			[]string{looping, waiting, "warning alert cart-0 1 [ContainerCrashLooping]"},

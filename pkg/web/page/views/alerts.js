@@ -33,10 +33,12 @@ export class AlertsView {
     const rules = groups.flatMap(({ name, file, rules }) => rules.map((rule, i) => ({ ...rule, file, key: JSON.stringify([file, name, i]) })));
     const broken = rules.filter(rule => rule.health === 'err'), waiting = rules.filter(rule => rule.health === 'unknown');
     const partial = rules.filter(rule => rule.health === 'ok' && rule.warning);
+    // A rule that lacks a metric is no fault, because some sources are off by default.
+    const faulty = broken.some(rule => !rule.missing) || partial.length + loadErrors.length > 0;
     page.showStatus([
       `${rules.length - broken.length - waiting.length} of ${count(rules.length, 'rule')} evaluated`,
       partial.length && `${partial.length} with incomplete data`, loadErrors.length && `${count(loadErrors.length, 'source')} failed to load`,
-    ].filter(Boolean).join(', '), broken.length + waiting.length + partial.length + loadErrors.length ? 'incomplete' : 'complete');
+    ].filter(Boolean).join(', '), faulty ? 'incomplete' : broken.length + waiting.length ? '' : 'complete');
 
     const section = (title, rows) => rows.length ? [h('h2', {}, title, h('small', {}, rows.length)), h('ol', {}, rows)] : '';
     const inState = state => alerts.filter(alert => alert.state === state).map(alert => this.alert(alert));
@@ -80,8 +82,8 @@ export class AlertsView {
     const status = missing ? 'lacks a metric' : fails ? 'failing' : health === 'unknown' ? 'not evaluated yet' : state ?? 'recording';
     return h('li', { class: fails && !missing ? 'critical' : note || state === 'firing' ? 'warning' : 'quiet' },
       h('span', { class: 'type' }, name),
-      h('div', {}, note ? h('span', { class: 'note' }, sentence(note)) : '',
-        this.details(list + key, `Rule from ${file}${wait ? `, fires after ${duration(wait)}` : ''}`, () =>
+      h('div', {}, note ? sentence(note) : '',
+        this.details(list + key, `${file === 'builtin' ? 'Built-in rule' : `Rule from ${file}`}${wait ? `, fires after ${duration(wait)}` : ''}`, () =>
           h('p', {}, h('code', {}, query), ' ', h('a', { href: write({ path: ['query'], time: this.page.state.time, options: { q: query } }) }, 'Run')))),
       h('span', { class: 'since' }, status));
   }

@@ -1001,6 +1001,26 @@ components:
       type: object
     Problems:
       properties:
+        alerting:
+          properties:
+            firing:
+              format: int64
+              type: integer
+            loadErrors:
+              format: int64
+              type: integer
+            notEvaluated:
+              format: int64
+              type: integer
+            pending:
+              format: int64
+              type: integer
+          required:
+          - firing
+          - pending
+          - notEvaluated
+          - loadErrors
+          type: object
         counts:
           additionalProperties:
             format: int64
@@ -1011,6 +1031,10 @@ components:
         problems:
           items:
             properties:
+              alerts:
+                items:
+                  type: string
+                type: array
               container:
                 type: string
               count:

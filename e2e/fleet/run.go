@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -149,15 +151,25 @@ func complete(ctx context.Context, url string) error {
 	return succeeds(ctx, url+"/api/v1/node?partial=deny&window=1m")
 }
 
-// storyComplete returns an error until an aggregator has found the copies of the node that died.
+// storyComplete returns an error until an aggregator has evaluated its rules, and has found the copies
+// of the node that died.
 func (f *Fleet) storyComplete(ctx context.Context, url string) error {
-	var errs []error
+	errs := []error{hasAlerts(ctx, url)}
 	for _, n := range f.story.Nodes {
 		if n.Died != 0 {
 			errs = append(errs, succeeds(ctx, fmt.Sprintf("%s/api/v1/node/%s?partial=deny&start=%d&end=%d", url, n.Name, n.Died-60, n.Died)))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func hasAlerts(ctx context.Context, url string) error {
+	api := &client.Client{HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}, API: url}
+	list, _, err := client.Prometheus[alerts.List](ctx, api, "alerts", nil)
+	if err == nil && list.Total == 0 {
+		err = errors.New("no alert is firing")
+	}
+	return err
 }
 
 // succeeds sends a request, and returns the API's error.

@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"strings"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
@@ -56,16 +56,15 @@ func TestStory(t *testing.T) {
 		}
 	}
 
-	var firing []string
+	var list struct{ Data alerts.List }
 	r.eventually("alerts are firing", func() bool {
-		var list struct{ Data alerts.List }
 		get(r.url()+"/api/v1/alerts", &list)
-		firing = nil
-		for _, a := range list.Data.Alerts {
-			firing = append(firing, fmt.Sprint(a.State, " ", a.Labels.Get("alertname"), " ", a.Object.Name))
-		}
-		return len(firing) > 0
+		return list.Data.Total > 0
 	})
+	var firing []string
+	for _, a := range list.Data.Alerts {
+		firing = append(firing, fmt.Sprint(a.State, " ", a.Labels.Get("alertname"), " ", a.Object.Name))
+	}
 	if want := []string{
 		"firing ContainerCrashLooping " + incidents["crash_loop"].Pod, "firing VolumeAlmostFull " + incidents["volume_full"].Claim,
 		"firing ContainerCPUThrottled " + incidents["throttled"].Pod, "firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,

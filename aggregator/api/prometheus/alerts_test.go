@@ -168,11 +168,10 @@ func TestAlertsOfTenant(t *testing.T) {
 
 func TestReplayRoute(t *testing.T) {
 	withAlerts(t, func(t *testing.T, h, _ http.Handler) {
-		time.Sleep(3 * time.Hour) // to 03:02:30
 		// Each alert fires for 10 minutes of an hour. They overlap by 5 minutes.
 		const file = `{groups: [{name: g, rules: [{alert: Lacks, expr: etcd_server_has_leader}, {alert: Hourly, for: 5m, expr:
 			'label_replace(minute() < 15, "node", "a", "", "") or label_replace(minute() >= 5 < 20, "node", "b", "", "")'}]}]}`
-		rules := decoded[alerts.Replay](t, get(h, "/api/v1/rules/replay", "rules", file, "start", "2000-01-01T01:00:00Z")).Rules
+		rules := decoded[alerts.Replay](t, get(h, "/api/v1/rules/replay", "rules", file, "start", "1999-12-31T22:00:00Z")).Rules
 		if r := rules[0]; fmt.Sprint(r.Missing) != "[etcd_server_has_leader]" || r.Error == "" {
 			t.Errorf("a rule that lacks a metric is %+v", r)
 		}

@@ -118,8 +118,8 @@ func testAlerts(b *tab, s *story) {
 	u.follow("#problems > p a", "Alerts")
 	b.shows("#alerts li", "ContainerCrashLooping", s.incident("crash_loop").Pod, "kubectl logs")
 	u.click("#alerts li summary", "")
-	b.shows("#alerts dl", "severity", "critical")
 	await(b, `document.querySelectorAll("#alerts dl a").length`, 1) // the annotation link
+	b.shows("#alerts dl", "severity", "critical")
 }
 
 func testThrottled(b *tab, s *story) {

@@ -2,6 +2,7 @@ package prometheus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -11,9 +12,11 @@ import (
 
 	prom "github.com/prometheus/prometheus/promql"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 func evaluatorOf(f promql.Fleet, maxSamples int) *promql.Evaluator {
@@ -143,6 +146,37 @@ func TestOnlyOffendersLeaveTheNodes(t *testing.T) {
 			if _, err := e.Instant(t.Context(), text, time.Now().Add(-30*time.Second), promql.Options{}); (err == nil) != fits {
 				t.Errorf("%s: %v", text, err)
 			}
+		}
+	})
+}
+
+// noPodSamples is a fleet that refuses to send the samples of pods and volumes.
+type noPodSamples struct{ promql.Fleet }
+
+func (f noPodSamples) Select(ctx context.Context, q query.Request) (*query.Result, error) {
+	if q.Pods {
+		return nil, errors.New("the query reads the samples of pods")
+	}
+	return f.Fleet.Select(ctx, q)
+}
+
+func TestBuiltinAlertsReadNoSamplesOfPods(t *testing.T) {
+	still(t, func(t *testing.T) {
+		e := evaluatorOf(noPodSamples{rolledOut(t)}, 0)
+		var queries []promql.Query
+		for _, g := range rule.Builtin() {
+			for _, r := range g.Rules {
+				queries = append(queries, promql.Query{Text: r.Expr, Time: time.Now().Add(-2 * resolution)})
+			}
+		}
+		began := time.Now()
+		for i, result := range e.Batch(t.Context(), queries) {
+			if result.Err != nil {
+				t.Errorf("%s: %v", queries[i].Text, result.Err)
+			}
+		}
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("a query held up the batch for %v", waited)
 		}
 	})
 }

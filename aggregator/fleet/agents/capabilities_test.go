@@ -18,7 +18,7 @@ import (
 // The client chooses its requests by the announced capabilities. Only an agent that
 // announces none gets a second request after it rejects the first.
 func TestCapabilities(t *testing.T) {
-	const all = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch
+	const all = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch | roster.CanCompare
 	where, err := model.ParseSelector(`pod=~"cart.*"`)
 	if err != nil {
 		t.Fatal(err)
@@ -46,6 +46,8 @@ func TestCapabilities(t *testing.T) {
 	sum := aggregates(model.WorkingSet, time.Minute, 0)
 	selector := requestOf(model.WorkingSet, time.Minute, 0)
 	selector.Function = ""
+	compared := short
+	compared.Compare = aggregate.Comparison{Op: ">", Number: 1e9}
 
 	for name, tt := range map[string]struct {
 		announces, serves roster.Capabilities
@@ -72,6 +74,10 @@ func TestCapabilities(t *testing.T) {
 		"ends":                 {all, all, batch(selector), "aggregate"},
 		"ends, not served":     {all &^ roster.CanBatch, all, batch(selector), "chunks chunks"},
 		"ends, second release": {0, all &^ roster.CanBatch, batch(selector), "aggregate! chunks chunks"},
+
+		"comparison":                 {all, all, batch(short, compared), "aggregate"},
+		"comparison, not served":     {all &^ roster.CanCompare, all, batch(short, compared), "aggregate chunks"},
+		"comparison, second release": {0, all &^ roster.CanCompare, batch(compared), "aggregate! chunks"},
 
 		"longest window":   {all, all, aggregates(model.WorkingSet, maxPushdown, maxPushdown), "aggregate"},
 		"window too long":  {all, all, aggregates(model.WorkingSet, maxPushdown+time.Second, 0), "chunks"},
@@ -130,6 +136,9 @@ func (a *limitedAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			q, need, operations = all[0].Query(15*time.Second), roster.CanAggregate, len(all)
 			if r.URL.Query().Has("lookback") {
 				need |= roster.CanBatch
+			}
+			if all[0].Compares() {
+				need |= roster.CanCompare
 			}
 		}
 	}

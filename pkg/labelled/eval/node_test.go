@@ -91,6 +91,26 @@ func TestPointsOfSelectors(t *testing.T) {
 	}
 }
 
+func TestHavingOmitsOnlyWholeGroups(t *testing.T) {
+	for name, c := range map[string]struct {
+		scope Scope
+		above float64
+		want  int
+	}{
+		"passes":                        {everything, 200, 1},
+		"fails":                         {everything, 240, 0},
+		"passes, but none of its parts": {Scope{Namespaces: []string{"shop", "vault"}}, 200, 1},
+	} {
+		o := Operation{
+			Kind: Aggregate, Scope: c.scope, Start: begin + 120_000, End: begin + 120_000, Lookback: time.Minute,
+			Operator: aggregate.Sum, Having: aggregate.Comparison{Op: ">", Number: c.above},
+		}
+		if got := run(t, o, minutely("shop", "vault")).Groups(); len(got) != c.want || c.want > 0 && got[0].Values[0] != 240 {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
 func TestScope(t *testing.T) {
 	n := minutely("", "shop", "vault")
 	for name, c := range map[string]struct {

@@ -12,6 +12,7 @@ import (
 
 	core "k8s.io/api/core/v1"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -149,6 +150,30 @@ func TestBatchSendsLargeQueriesAlone(t *testing.T) {
 		_, requests := c.wantBatch([]promql.Query{{Text: long, Time: at}, {Text: busyCores, Time: at}})
 		if want := []string{wire.BundlePath, eval.Path}; !slices.Equal(requests["node-1"], want) {
 			t.Errorf("requests: %q, want %q", requests["node-1"], want)
+		}
+	})
+}
+
+// builtinQueries returns the queries of one evaluation of the built-in alerts, two slots ago.
+func builtinQueries() (queries []promql.Query) {
+	at := time.Now().Add(-2 * resolution)
+	for _, g := range rule.Builtin() {
+		for _, r := range g.Rules {
+			queries = append(queries, promql.Query{Text: r.Expr, Time: at})
+		}
+	}
+	return queries
+}
+
+func TestBuiltinAlertsShareOneRequestPerNode(t *testing.T) {
+	withSources(t, "", func(c *churn) {
+		c.advance(2000) // beyond the longest window
+		results, requests := c.wantBatch(builtinQueries())
+		c.wantOneBundleEach(requests)
+		for _, r := range results {
+			if r.Err != nil {
+				t.Error(r.Err)
+			}
 		}
 	})
 }

@@ -36,14 +36,15 @@ func (f *Fleet) shares() *batchShares {
 
 // A job is a call of [Fleet.run] that waits for a round.
 type job struct {
-	ctx     context.Context
-	fleet   *Fleet
-	all     []nodeQuery
-	attempt attemptFunc
-	budget  *fanout.Query // counts the responses
-	own     []int         // the nodes that need only their own agent
-	settled []bool        // by node: the round has left nothing to do
-	done    chan struct{} // closed after the round
+	ctx       context.Context
+	fleet     *Fleet
+	all       []nodeQuery
+	attempt   attemptFunc
+	budget    *fanout.Query // counts the responses
+	own       []int         // the nodes that need only their own agent
+	settled   []bool        // by node: the round has left nothing to do
+	encodings agents.Encodings
+	done      chan struct{} // closed after the round
 }
 
 // runInBatch implements [Fleet.run] for a query of a batch. A round makes the first attempt for most nodes.
@@ -112,6 +113,7 @@ func (f *Fleet) runRound(ctx context.Context, jobs []*job) {
 func (f *Fleet) sendBundle(ctx context.Context, node string, calls []call, take func(int) bool) error {
 	parts := make([]agents.Part, len(calls))
 	for i, c := range calls {
+		parts[i].Encodings = &c.encodings
 		c.run(&parts[i])
 	}
 	held := 0

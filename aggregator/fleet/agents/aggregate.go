@@ -34,13 +34,13 @@ func (c *Client) Aggregate(ctx context.Context, node string, all []aggregate.Req
 		together |= roster.CanCompare
 	}
 	if m, _ := c.roster.Lookup(identity.Agent, c.agentFor(node)); m.Capabilities.Has(together) && !c.joined() &&
-		!slices.ContainsFunc(all, isLocal) && len(c.aggregates.of(aggregate.Values, all...)) <= maxBatch {
+		!slices.ContainsFunc(all, isLocal) && len(c.encodings().aggregates.of(aggregate.Values, all...)) <= maxBatch {
 		size = len(all)
 	}
 	var calls []call
 	for batch := range slices.Chunk(all, size) {
 		one := call{request: request{
-			path: aggregate.Path, rawQuery: c.aggregates.of(aggregate.Values, batch...), reserve: reserve,
+			path: aggregate.Path, rawQuery: c.encodings().aggregates.of(aggregate.Values, batch...), reserve: reserve,
 			limit: c.budget * int64(size), hint: "; aggregate by fewer labels, or use a larger step or a shorter time range",
 		}, operations: size, local: func() ([][]byte, query.Silence, error) { return c.aggregateLocally(ctx, node, &batch[0], reserve) }}
 		if !isLocal(batch[0]) { // An agent that gets them together meets the needs of the others too.

@@ -20,6 +20,9 @@ var errNoResponse = errors.New("the bundle has no response to the request")
 // run leaves its first request in the part, and fails. After [Client.SendBundle], the second run reads the
 // response. It fails if there is none, or if it needs a further request.
 type Part struct {
+	// Encodings is shared by the parts of one operation. It must not be nil.
+	Encodings *Encodings
+
 	request  wire.Part
 	response []byte
 	sent     bool

@@ -7,11 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
-	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,7 +16,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -83,9 +78,8 @@ type shared struct {
 	local      func(node string) http.Handler
 	dialer     *Dialer
 	transport  *Transport
-	chunks     queryCache[model.Query]
+	encoded    Encodings
 	latest     queryCache[wire.Latest]
-	aggregates queryCache[aggregate.Request]
 	sums       queryCache[model.Query]
 	buffers    sync.Pool // of *groupBuffer
 	resolution time.Duration
@@ -142,7 +136,7 @@ func (c *Client) selectFrom(ctx context.Context, node string, q model.Query, lim
 func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, limit int64, reserve func(bytes int) bool) (query.Reply, error) {
 	reply := query.Reply{Node: node}
 	in, err := c.fetch(ctx, node, request{
-		path: wire.ChunksPath, rawQuery: c.chunks.of(wire.Values, q),
+		path: wire.ChunksPath, rawQuery: c.encodings().chunks.of(wire.Values, q),
 		limit: limit, hint: "; use a larger step=, a shorter window, a namespace or fewer metrics=", reserve: reserve,
 	}, func(item wire.Item) {
 		switch {
@@ -158,31 +152,6 @@ func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, l
 	reply.Known = in.End.GetKnown()
 	reply.Silence = silence(in)
 	return reply, err
-}
-
-// A queryCache holds the URL encoding of the most recent query, because a fan-out sends
-// the same query to thousands of nodes.
-type queryCache[Q comparable] struct {
-	last atomic.Pointer[cachedQuery[Q]]
-}
-
-type cachedQuery[Q comparable] struct {
-	queries []Q
-	raw     string
-}
-
-// of returns the encoding of one query, or of several that are sent in one request.
-func (e *queryCache[Q]) of(values func(Q) url.Values, queries ...Q) string {
-	last := e.last.Load()
-	if last == nil || !slices.Equal(last.queries, queries) {
-		var encoded []string
-		for _, q := range queries {
-			encoded = append(encoded, values(q).Encode())
-		}
-		last = &cachedQuery[Q]{slices.Clone(queries), strings.Join(encoded, wire.Separator)}
-		e.last.Store(last)
-	}
-	return last.raw
 }
 
 // A request is a call of one node's peer API.

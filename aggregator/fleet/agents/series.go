@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -71,7 +70,7 @@ func (c *Client) unableToServeSeries(agent string) string {
 // fetchSeries sends a request to the only agent of the route. The response may have limit bytes for each
 // operation.
 func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, limit int64, reserve func(int) bool) (reply SeriesReply, records []seriesRecord, _ error) {
-	body, err := json.Marshal(r)
+	body, err := c.encodings().ofSeries(r)
 	if err == nil && len(body) > eval.MaxBody {
 		err = fmt.Errorf("its matchers and namespaces take %d bytes, and the limit is %d", len(body), eval.MaxBody)
 	}

@@ -1,0 +1,72 @@
+package agents
+
+import (
+	"encoding/json"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
+)
+
+// Encodings caches the most recent request of each kind. The operations of a round alternate, so each
+// needs its own. The zero value is empty, and it is safe for concurrent use.
+type Encodings struct {
+	chunks     queryCache[model.Query]
+	aggregates queryCache[aggregate.Request]
+	series     atomic.Pointer[cachedSeries]
+}
+
+func (c *Client) encodings() *Encodings {
+	if p := c.route.Part; p != nil {
+		return p.Encodings
+	}
+	return &c.encoded
+}
+
+type cachedSeries struct {
+	request eval.Request
+	body    []byte
+}
+
+// ofSeries returns the encoding of r. The caller must modify neither.
+func (e *Encodings) ofSeries(r *eval.Request) ([]byte, error) {
+	if last := e.series.Load(); last != nil && reflect.DeepEqual(&last.request, r) {
+		return last.body, nil
+	}
+	body, err := json.Marshal(r)
+	if err == nil {
+		e.series.Store(&cachedSeries{*r, body})
+	}
+	return body, err
+}
+
+// A queryCache holds the URL encoding of the most recent query, because a fan-out sends
+// the same query to thousands of nodes.
+type queryCache[Q comparable] struct {
+	last atomic.Pointer[cachedQuery[Q]]
+}
+
+type cachedQuery[Q comparable] struct {
+	queries []Q
+	raw     string
+}
+
+// of returns the encoding of one query, or of several that are sent in one request.
+func (e *queryCache[Q]) of(values func(Q) url.Values, queries ...Q) string {
+	last := e.last.Load()
+	if last == nil || !slices.Equal(last.queries, queries) {
+		var encoded []string
+		for _, q := range queries {
+			encoded = append(encoded, values(q).Encode())
+		}
+		last = &cachedQuery[Q]{slices.Clone(queries), strings.Join(encoded, wire.Separator)}
+		e.last.Store(last)
+	}
+	return last.raw
+}

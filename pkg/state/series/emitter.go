@@ -14,9 +14,12 @@ type emitter struct {
 	watched  period.Set
 	matchers []Matcher
 
-	varying []*Matcher      // the matchers on labels that do not identify the object
-	ref     state.Ref       // the current object
-	fixed   state.Labels    // the labels that identify it
+	// The matchers on the labels that identify an object, and the others.
+	identifying, varying []*Matcher
+
+	family  *Family
+	ref     *state.Ref      // the current object
+	fixed   state.Labels    // see [emitter.identify]
 	periods []period.Period // the watched time of its current version
 	series  []Series        // those of the objects with its name, with unsorted labels
 
@@ -27,9 +30,11 @@ type emitter struct {
 // each calls yield with the matching series of a family. Their labels are not sorted. yield may
 // modify a series, but must not retain it.
 func (e *emitter) each(f *Family, yield func(*Series) error) error {
-	e.varying = e.varying[:0]
+	e.identifying, e.varying = e.identifying[:0], e.varying[:0]
 	for i := range e.matchers {
-		if m := &e.matchers[i]; !f.identity.has(m.label()) {
+		if m := &e.matchers[i]; f.identity.has(m.label()) {
+			e.identifying = append(e.identifying, m)
+		} else {
 			e.varying = append(e.varying, m)
 		}
 	}
@@ -58,11 +63,9 @@ func (e *emitter) each(f *Family, yield func(*Series) error) error {
 
 // object adds the series of all versions of an object.
 func (e *emitter) object(f *Family, h *state.History) {
-	id := f.identity
-	e.ref = h.Ref
-	e.fixed = appendLabels(e.fixed[:0], nameLabel, f.Name, jobLabel, f.Job, id.namespace, h.Namespace, id.name, h.Name, id.uid, h.UID)
-	for i := range e.matchers {
-		if m := &e.matchers[i]; id.has(m.label()) && !m.matches(e.fixed) {
+	e.family, e.ref, e.fixed = f, &h.Ref, e.fixed[:0]
+	for _, m := range e.identifying {
+		if !m.matches(e.identify()) {
 			return
 		}
 	}
@@ -77,6 +80,16 @@ func (e *emitter) object(f *Family, h *state.History) {
 			f.of(e, o)
 		}
 	}
+}
+
+// identify returns the labels that identify the current object. They are built on first use, because
+// most objects have no series of the families that alerts read.
+func (e *emitter) identify() state.Labels {
+	if f, r := e.family, e.ref; len(e.fixed) == 0 {
+		id := &f.identity
+		e.fixed = appendLabels(e.fixed, nameLabel, f.Name, jobLabel, f.Job, id.namespace, r.Namespace, id.name, r.Name, id.uid, r.UID)
+	}
+	return e.fixed
 }
 
 // appendLabels appends alternating names and values, except where one of them is empty.
@@ -110,7 +123,7 @@ func (e *emitter) addLabels(value float64, extra state.Labels) {
 
 // find returns the series of the current object with additional labels, and creates it if necessary.
 func (e *emitter) find(extra state.Labels) *Series {
-	n := len(e.fixed)
+	n := len(e.identify())
 	for i := len(e.series) - 1; i >= 0; i-- { // A series usually continues from the previous version.
 		if s := &e.series[i]; len(s.Labels) == n+len(extra) && slices.Equal(s.Labels[n:], extra) && slices.Equal(s.Labels[:n], e.fixed) {
 			return s

@@ -165,11 +165,19 @@ func builtinQueries() (queries []promql.Query) {
 	return queries
 }
 
-func TestBuiltinAlertsShareOneRequestPerNode(t *testing.T) {
+func TestBuiltinAlertsShareRequests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates half an hour")
+	}
 	withSources(t, "", func(c *churn) {
 		c.advance(2000) // beyond the longest window
 		results, requests := c.wantBatch(builtinQueries())
-		c.wantOneBundleEach(requests)
+		// The source host is off, and its imitations need a second round.
+		for name := range c.nodes {
+			if !slices.Equal(requests[name], []string{wire.BundlePath, wire.BundlePath}) {
+				t.Errorf("%s received %q, want two bundles", name, requests[name])
+			}
+		}
 		for _, r := range results {
 			if r.Err != nil {
 				t.Error(r.Err)

@@ -229,3 +229,12 @@ func TestRevision(t *testing.T) {
 		}
 	})
 }
+
+func TestLostCountsOnlyTimeWithoutACopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHolding(t, map[string][]string{"y": {"a"}, "z": nil})
+		if lost := h.Lost(h.hour); len(lost) != 1 || lost["z"] != h.hour.To-h.hour.From {
+			t.Errorf("lost %v, want the hour of z", lost)
+		}
+	})
+}

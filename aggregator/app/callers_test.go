@@ -67,7 +67,7 @@ type pod struct {
 }
 
 func (c *cluster) pods() []pod {
-	all := []pod{{"shop", "cart", "node-1", 100}, {"shop", "till", "node-2", 200}}
+	all := []pod{{"shop", "cart", "node-1", 100}, {"shop", "teller", "node-2", 200}}
 	if c.sale {
 		all = append(all, pod{"shop", "cart-2", "node-2", 700})
 	}
@@ -548,7 +548,7 @@ func TestCallersSeeTheirOwn(t *testing.T) {
 		}
 		for name, hidden := range map[string][]string{
 			"tenant": {"safe", `"vault"`, lost, "node-windows"}, "operator": {"safe", "cart", `"vault"`, `"shop"`}, "nobody": {"safe", "cart", "node-1", "node-2", lost, "node-windows"},
-			"banker": {"cart", "till", `"shop"`, lost, "node-windows"}, noCaller: {"safe", "cart", `"vault"`, `"shop"`, "node-1", "node-2", lost, "node-windows"},
+			"banker": {"cart", "teller", `"shop"`, lost, "node-windows"}, noCaller: {"safe", "cart", `"vault"`, `"shop"`, "node-1", "node-2", lost, "node-windows"},
 			"list of shop": {"safe", `"vault"`}, "list of nodes": {"safe", "cart", `"vault"`, `"shop"`},
 		} {
 			of, twin := one, all // clusters that differ only in data that is hidden from the user

@@ -93,7 +93,7 @@ func TestPrometheusGetsSources(t *testing.T) {
 			if role == "scraper" {
 				config = strings.ReplaceAll(documentedScrapeConfig(t, host+":9812"), "/metrics/resource", "/metrics/series")
 			} else {
-				flags = append(flags, "--remote-write-url=http://"+host+":19090/api/v1/write")
+				flags = append(flags, "--remote-write-url=http://"+host+":19090/api/v1/write", "--remote-write-sources=proc")
 			}
 			p := promtest.Run(t, host+":19090", config, "--web.enable-remote-write-receiver")
 			runAgent(t, host, func() string { return "cart" }, flags...)

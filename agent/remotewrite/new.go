@@ -63,9 +63,17 @@ func newSender(cfg *Config, a Agent, log *slog.Logger, markName string) *Sender 
 // a second connection, so that the summary never waits for them.
 func (s *Sender) addFollowers(cfg *Config) {
 	selected, _ := parseSources(cfg.Sources) // Validate reports the error
-	sources := slices.DeleteFunc(labelled.Sources(), func(source labelled.Source) bool {
-		return !slices.Contains(selected, source) || !slices.Contains(s.agent.Sources, source)
-	})
+	var sources, unsent []labelled.Source
+	for _, source := range s.agent.Sources {
+		if slices.Contains(selected, source) {
+			sources = append(sources, source)
+		} else {
+			unsent = append(unsent, source)
+		}
+	}
+	if len(unsent) > 0 && s.invalid == nil {
+		s.logger.Info("remote write omits some sources; list them in "+envName("sources")+" to send them", "sources", unsent)
+	}
 	if len(sources) == 0 {
 		return
 	}

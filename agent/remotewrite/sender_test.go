@@ -19,7 +19,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
-var testConfig = Config{URL: "http://store/api/v1/push", Backfill: Backfill{Initial: "1d"}, Labels: Pairs{Values: map[string]string{"cluster": "test"}}}
+var testConfig = Config{
+	URL: "http://store/api/v1/push", Backfill: Backfill{Initial: "1d"}, Labels: Pairs{Values: map[string]string{"cluster": "test"}},
+	Sources: "proc,host,cadvisor,kubelet",
+}
 
 // sender returns a sender of the node that is not running.
 func (n *node) sender(dir string, to http.RoundTripper, log io.Writer) *Sender {

@@ -125,14 +125,19 @@ func metricType(t labelled.Type) uint64 {
 	}
 }
 
-// noSources is the value of [Config.Sources] that selects no source.
-const noSources = "none"
+const (
+	// noSources is the value of [Config.Sources] that selects no source.
+	noSources = "none"
+	// defaultSources omits proc and host, because a store that also receives node_exporter's series
+	// would count each node twice.
+	defaultSources = "cadvisor,kubelet"
+)
 
 // parseSources returns the sources whose series may be sent.
 func parseSources(text string) ([]labelled.Source, error) {
 	names := strings.Fields(strings.ReplaceAll(text, ",", " "))
 	if len(names) == 0 {
-		return labelled.Sources(), nil
+		return parseSources(defaultSources)
 	}
 	if slices.Equal(names, []string{noSources}) {
 		return nil, nil

@@ -221,9 +221,10 @@ func TestSourcesDoNotDelayTheSummary(t *testing.T) {
 
 func TestSelectedSources(t *testing.T) {
 	for text, want := range map[string][]labelled.Source{
-		"cadvisor, kubelet": {labelled.Cadvisor, labelled.Kubelet},
-		"host":              nil, // is not collected
-		"none":              nil,
+		"":              {labelled.Cadvisor, labelled.Kubelet},
+		"proc, kubelet": {labelled.Proc, labelled.Kubelet},
+		"host":          nil, // is not collected
+		"none":          nil,
 	} {
 		t.Run(text, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -239,6 +240,17 @@ func TestSelectedSources(t *testing.T) {
 		cfg := Config{URL: testConfig.URL, Sources: text}
 		if err := cfg.Validate(); err == nil || !strings.Contains(err.Error(), "REMOTE_WRITE_SOURCES") {
 			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestUnsentSourcesAreLogged(t *testing.T) {
+	for text, want := range map[string]int{"": 1, "proc,kubelet": 0} {
+		var log strings.Builder
+		agent := Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir(), Sources: []labelled.Source{labelled.Proc, labelled.Kubelet}}
+		New(Config{URL: testConfig.URL, Sources: text}, agent, nil, slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
+		if got := strings.Count(log.String(), `REMOTE_WRITE_SOURCES to send them" sources=[proc]`); got != want || strings.Count(log.String(), "\n") != want {
+			t.Errorf("sources %q: the log is %q", text, &log)
 		}
 	}
 }

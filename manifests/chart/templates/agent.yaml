@@ -140,10 +140,8 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
         {{- with .Values.remoteWrite.secret }}
-        envFrom:
-        - configMapRef:
-            name: rollcall-remote-write-defaults
         # Optional, so that agents also start without the Secret.
+        envFrom:
         - secretRef:
             name: {{ . }}
             optional: true

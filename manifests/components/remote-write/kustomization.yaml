@@ -7,9 +7,6 @@
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 
-resources:
-- defaults.yaml
-
 patches:
 - target:
     group: apps
@@ -19,8 +16,6 @@ patches:
     - op: add
       path: /spec/template/spec/containers/0/envFrom
       value:
-      - configMapRef:
-          name: rollcall-remote-write-defaults
       - secretRef:
           name: rollcall-remote-write
           optional: true

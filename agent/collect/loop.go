@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -98,14 +99,16 @@ func (l *loop) collect(ctx context.Context, at time.Time) {
 	out := NewSamples(l.cfg, l.spec, at)
 	batch := labelled.Batch{Source: l.spec.Name, Period: p, Err: l.read(ctx, out)}
 	var omitted []error
+	var unread []string
 	switch {
 	case batch.Err == nil:
 		batch.Samples, batch.Dropped = out.Result()
-		omitted = out.omitted
+		omitted, unread = out.omitted, out.unread
 	case ctx.Err() != nil: // the agent stops, which is no failure of the source
 		return
 	}
 	l.report(batch, omitted, at, time.Since(began))
+	batch.Dropped = slices.Concat(batch.Dropped, unread) // The report lists only those over the budget.
 	l.store.Append(batch)
 }
 

@@ -37,6 +37,7 @@ type Samples struct {
 	series   int
 	dropped  map[*labelled.Family]bool
 	omitted  []error
+	unread   []string // the metrics of the omitted parts
 }
 
 // NewSamples returns an empty reading of a source, taken at the given time.
@@ -83,8 +84,15 @@ func (s *Samples) AddAt(t int64, metric string, v float64, pairs ...string) {
 }
 
 // Omit reports that a part of the source could not be read, although the others could. The error is
-// logged and shown on the debug page.
-func (s *Samples) Omit(err error) { s.omitted = append(s.omitted, err) }
+// logged and shown on the debug page. Queries report the metrics that have one of the prefixes as missing.
+func (s *Samples) Omit(err error, prefixes ...string) {
+	s.omitted = append(s.omitted, err)
+	for _, f := range labelled.Families() {
+		if f.Source == s.source && slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(f.Name, prefix) }) {
+			s.unread = append(s.unread, f.Metrics()...)
+		}
+	}
+}
 
 func (s *Samples) put(family *labelled.Family, sample labelled.Sample) {
 	if s.key = sample.Labels.Bytes(s.key); len(s.key) > maxLabelBytes {

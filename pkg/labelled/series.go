@@ -28,7 +28,8 @@ type Batch struct {
 	// Samples has at most one sample of each series. A series of the source's previous batch that this
 	// one lacks has ended, unless its metric is in Dropped.
 	Samples []Sample
-	// Dropped lists the metrics that were left out as a whole, because they exceeded a budget.
+	// Dropped lists the metrics that were left out as a whole, because they exceeded a budget or could
+	// not be read.
 	Dropped []string
 	// Err is why the source could not be read. Samples is then empty, and no series ends.
 	Err error
@@ -52,7 +53,7 @@ type Collection struct {
 	// the samples exist, except those of the metrics in Dropped.
 	Enabled period.Set `json:"enabled"`
 	Stored  period.Set `json:"stored"`
-	// Dropped has, by metric name, the time in which a metric exceeded a budget.
+	// Dropped has, by metric name, the time in which a metric exceeded a budget or could not be read.
 	Dropped map[string]period.Set `json:"dropped,omitempty"`
 	// Why is the reason for the latest time that is enabled but not stored, if it is known.
 	Why string `json:"why,omitempty"`

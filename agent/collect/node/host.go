@@ -42,12 +42,12 @@ func (h *Host) Read(ctx context.Context, out *collect.Samples) error {
 		return fmt.Errorf("mount the node's root directory at --host-root %s: %w", h.root, err)
 	}
 	return readParts(ctx, out, "node_host_scrape_collector", []part{
-		{name: "bonding", read: func() error { return readBonds(net, out) }, optional: true},
-		{name: "conntrack", read: func() error { return readConntrack(proc, out) }, optional: true},
-		{name: "netclass", read: func() error { return readLinks(net, out) }},
-		{name: "netdev", read: func() error { return readInterfaces(first, out) }},
-		{name: "netstat", read: func() error { return readProtocols(first, out) }},
-		{name: "filesystem", read: func() error { return h.filesystems.read(ctx, mounts, out) }}, // last, because it may wait
+		{name: "bonding", metrics: "node_bonding_", read: func() error { return readBonds(net, out) }, optional: true},
+		{name: "conntrack", metrics: "node_nf_conntrack_", read: func() error { return readConntrack(proc, out) }, optional: true},
+		{name: "netclass", metrics: "node_network_up", read: func() error { return readLinks(net, out) }},
+		{name: "netdev", metrics: "node_network_receive_ node_network_transmit_", read: func() error { return readInterfaces(first, out) }},
+		{name: "netstat", metrics: "node_netstat_", read: func() error { return readProtocols(first, out) }},
+		{name: "filesystem", metrics: "node_filesystem_", read: func() error { return h.filesystems.read(ctx, mounts, out) }}, // last, because it may wait
 	})
 }
 

@@ -32,15 +32,15 @@ func (p *Proc) Read(ctx context.Context, out *collect.Samples) error {
 	}
 	out.Add("node_time_seconds", float64(out.Time().UnixMilli())/1000)
 	return readParts(ctx, out, "node_scrape_collector", []part{
-		{name: "cpu", read: func() error { return p.cores.readStat(fs, out) }},
-		{name: "diskstats", read: func() error { return readDisks(p.dirs.Proc, out) }},
-		{name: "filefd", read: func() error { return readFileDescriptors(p.dirs.Proc, out) }},
-		{name: "loadavg", read: func() error { return readLoad(fs, out) }},
-		{name: "mdadm", read: func() error { return readRAID(fs, out) }, optional: true},
-		{name: "meminfo", read: func() error { return readMemory(fs, out) }},
-		{name: "pressure", read: func() error { return readPressure(fs, out) }, optional: true},
-		{name: "thermal_throttle", read: func() error { return readThrottles(p.dirs.Sys, out) }, optional: true},
-		{name: "timex", read: func() error { return readTimex(out) }, optional: true},
-		{name: "vmstat", read: func() error { return readVMStat(p.dirs.Proc, out) }},
+		{name: "cpu", metrics: statMetrics, read: func() error { return p.cores.readStat(fs, out) }},
+		{name: "diskstats", metrics: "node_disk_", read: func() error { return readDisks(p.dirs.Proc, out) }},
+		{name: "filefd", metrics: "node_filefd_", read: func() error { return readFileDescriptors(p.dirs.Proc, out) }},
+		{name: "loadavg", metrics: "node_load", read: func() error { return readLoad(fs, out) }},
+		{name: "mdadm", metrics: "node_md_", read: func() error { return readRAID(fs, out) }, optional: true},
+		{name: "meminfo", metrics: "node_memory_", read: func() error { return readMemory(fs, out) }},
+		{name: "pressure", metrics: "node_pressure_", read: func() error { return readPressure(fs, out) }, optional: true},
+		{name: "thermal_throttle", metrics: "node_cpu_core_ node_cpu_package_", read: func() error { return readThrottles(p.dirs.Sys, out) }, optional: true},
+		{name: "timex", metrics: "node_timex_", read: func() error { return readTimex(out) }, optional: true},
+		{name: "vmstat", metrics: "node_vmstat_", read: func() error { return readVMStat(p.dirs.Proc, out) }},
 	})
 }

@@ -13,6 +13,9 @@ import (
 // is plugged in again. It is node_exporter's threshold.
 const resetSeconds = 3
 
+// statMetrics has the prefixes of the metrics from /proc/stat.
+const statMetrics = "node_cpu_seconds_ node_cpu_guest_ node_boot_ node_context_ node_forks_ node_intr_ node_procs_"
+
 // cores has the last times of each core. The kernel's counters can fall slightly, iowait most often.
 // PromQL would read that as a reset, and report the whole counter as new usage.
 type cores struct {

@@ -22,7 +22,9 @@ import (
 type part struct {
 	// name is that of node_exporter's collector, if there is one.
 	name string
-	read func() error
+	// metrics has the prefixes of the part's metric names, separated by spaces.
+	metrics string
+	read    func() error
 	// optional is true if some kernels or container runtimes do not provide the part.
 	optional bool
 }
@@ -49,7 +51,7 @@ func readParts(ctx context.Context, out *collect.Samples, prefix string, parts [
 		const steps = 1 << 16
 		out.Add(prefix+"_duration_seconds", float64(time.Since(began)*steps/time.Second)/steps, "collector", p.name)
 		if err != nil && (!p.optional || !unavailable(err)) {
-			out.Omit(fmt.Errorf("%s: %w", p.name, err))
+			out.Omit(fmt.Errorf("%s: %w", p.name, err), strings.Fields(p.metrics)...)
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package node
 
 import (
 	"flag"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -11,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
@@ -106,6 +109,45 @@ func TestBadFileOmitsOnlyItsPart(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A lastBatch is a store that keeps the newest batch.
+type lastBatch struct{ labelled.Batch }
+
+func (l *lastBatch) Append(b labelled.Batch) { l.Batch = b }
+
+func TestBatchNamesTheMetricsOfAFailedPart(t *testing.T) {
+	collectProc := func(dirs Dirs) (present map[string]bool, dropped []string) {
+		var store lastBatch
+		sources := []collect.Source{NewProc(dirs, "n", resolution)}
+		collect.New(collect.Config{Node: "n"}, sources, &store, slog.New(slog.DiscardHandler), prometheus.NewRegistry()).Collect(t.Context(), time.Now())
+		present = map[string]bool{}
+		for _, s := range store.Samples {
+			present[s.Labels.Get("__name__")] = true
+		}
+		return present, store.Dropped
+	}
+	for file, content := range map[string]string{
+		"stat": "", "diskstats": "8 0 sda x\n", "sys/fs/file-nr": "1", "loadavg": "1 x", "mdstat": "md0 : active\n", "meminfo": "",
+		"pressure/cpu": "", "vmstat": "pgfault -\n",
+	} {
+		dirs := newRoot(t)
+		before, _ := collectProc(dirs)
+		write(t, filepath.Join(dirs.Proc, file), content)
+		after, dropped := collectProc(dirs)
+		maps.DeleteFunc(before, func(metric string, _ bool) bool { return after[metric] })
+		if lost := slices.Sorted(maps.Keys(before)); len(lost) == 0 || !slices.Equal(dropped, lost) {
+			t.Errorf("%s: the batch names %v, but lacks %v", file, dropped, lost)
+		}
+	}
+
+	dirs := newRoot(t)
+	if err := os.RemoveAll(filepath.Join(dirs.Proc, "pressure")); err != nil {
+		t.Fatal(err)
+	}
+	if _, dropped := collectProc(dirs); len(dropped) > 0 {
+		t.Errorf("a kernel without pressure lacks %v", dropped)
 	}
 }
 

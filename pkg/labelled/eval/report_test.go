@@ -24,6 +24,8 @@ func TestReport(t *testing.T) {
 		"turned on":         {enabled: span(1500, 2000), sampled: whole, disabled: "[{1000 1500}]", uncollected: "1000-1500 the source was off"},
 		"turned off":        {enabled: span(0, 1860), sampled: whole, disabled: "[{1860 2000}]", uncollected: "1860-2000 the source was off"},
 		"new node":          {enabled: span(1560, 2000), sampled: span(1515, 2000)},
+		"not yet read":      {sampled: span(1950, 2000), disabled: "[{1000 2000}]", uncollected: "1950-2000 the source was off, or the new agent"},
+		"evicted run":       {enabled: span(1500, 2000), sampled: whole, disabled: "[{1000 1500}]", uncollected: "1000-1500 the source was off, or its series exceeded --max-series-disk"},
 		"not yet due":       {enabled: span(0, 1920), sampled: whole},
 		"agent was down":    {enabled: span(0, 1200).Union(span(1800, 2000)), sampled: span(0, 1200).Union(span(1800, 2000))},
 		"copy ends earlier": {enabled: span(0, 1860), sampled: whole, copy: true, optional: true, uncollected: "1860-2000 the copy"},

@@ -172,6 +172,35 @@ func testSourceOff(t *testing.T) {
 	}
 }
 
+// Release 0ae2e56 had these metrics, which now come from a source or are computed from one.
+func TestReleasedMetricsNeedNoSource(t *testing.T) {
+	still(t, func(t *testing.T) {
+		c, _ := newCatalogueClient(t)
+		for _, selector := range strings.Fields(`
+			node_cpu_seconds_total{mode="idle"} node_cpu_seconds_total{mode=~"user|system"} node_boot_time_seconds node_time_seconds
+			node_memory_MemTotal_bytes node_memory_MemAvailable_bytes node_memory_MemFree_bytes node_memory_Cached_bytes node_memory_Buffers_bytes
+			node_network_receive_bytes_total{device!="lo"} node_network_transmit_bytes_total node_network_receive_errs_total node_network_transmit_errs_total
+			node_filesystem_size_bytes{mountpoint="/"} node_filesystem_avail_bytes{fstype!=""} node_filesystem_files node_filesystem_files_free
+			container_memory_cache{container!=""} container_memory_cache{id="/"} node_namespace_pod_container:container_memory_cache
+			kubelet_running_pods kubelet_running_containers{container_state="running"} kubelet_node_name
+			:node_memory_MemAvailable_bytes:sum instance:node_memory_utilisation:ratio instance:node_cpu_utilisation:rate5m
+			node:node_cpu_utilization:ratio_rate5m cluster:node_cpu:ratio_rate5m
+			instance:node_network_receive_bytes_excluding_lo:rate5m instance:node_network_transmit_bytes_physical:rate5m
+			{job="node-exporter"} {__name__=~"container_cpu_.+"} {__name__=~"instance:.+"} {__name__=~"kubelet_.+"}`) {
+			requests := [][3]string{{"/api/v1/query", "query", "%s"}, {"/api/v1/query", "query", "count(%s)"}, {"/api/v1/series", "match[]", "%s"}}
+			if selector[0] != '{' {
+				requests = append(requests, [3]string{"/api/v1/query", "query", "sum(max_over_time(%s[5m]))"})
+			}
+			for _, r := range requests {
+				text := fmt.Sprintf(r[2], selector)
+				if w := get(c.Handler, "/strict"+r[0], r[1], text); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "[{") {
+					t.Errorf("%s of %s: status %d: %.300s", r[0], text, w.Code, w.Body)
+				}
+			}
+		}
+	})
+}
+
 func TestCollectedLimitsAndNaN(t *testing.T) {
 	still(t, func(t *testing.T) {
 		c, f := newCatalogueClient(t)

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -111,7 +112,8 @@ func checkQueried(samples prom.Vector) error {
 var wideVerb = regexp.MustCompile(`%[^a-zA-Z%]*(\d{4}|\*)`)
 
 // confinedFuncs replaces the template functions whose result can be longer than their arguments.
-func confinedFuncs() template.FuncMap {
+// Those with a regular expression can be slow, so they fail once ctx has ended.
+func confinedFuncs(ctx context.Context) template.FuncMap {
 	short := func(s string) (string, error) {
 		if len(s) > maxText {
 			return "", errTooLong
@@ -119,6 +121,9 @@ func confinedFuncs() template.FuncMap {
 		return s, nil
 	}
 	compile := func(pattern string) (*regexp.Regexp, error) {
+		if err := context.Cause(ctx); err != nil {
+			return nil, err
+		}
 		if len(pattern) > maxPattern {
 			return nil, fmt.Errorf("a regular expression is longer than %d bytes", maxPattern)
 		}

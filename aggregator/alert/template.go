@@ -90,7 +90,7 @@ func (x *expander) expand(text string, s prom.Sample, activeAt time.Time) string
 		t := template.NewTemplateExpander(x.ctx, fmt.Sprintf(variables, activeAt.Unix())+text, "__alert_"+x.tracker.rule.Alert,
 			template.AlertTemplateData(s.Metric.Map(), x.cfg.Labels, base, s), model.TimeFromUnixNano(x.at.UnixNano()), x.query, external, nil)
 		if x.tracker.confined {
-			t.Funcs(confinedFuncs())
+			t.Funcs(confinedFuncs(x.ctx))
 		}
 		text, err = t.Expand()
 	}

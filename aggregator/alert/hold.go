@@ -161,12 +161,14 @@ func (h *holder) held(e *entry) string {
 func (h *holder) doubtful(e *entry) bool {
 	node, known := h.nodeOf(e)
 	switch {
-	case !h.needs.absence:
+	case !h.needs.misledByHoles():
 		return false
 	case len(h.kinds) > 0:
 		return true
-	case known: // A rule that reads up is meant to report missing nodes.
-		return node != "" && h.nodes[node] && !h.needs.up
+	case h.needs.up: // Such a rule is meant to report missing nodes.
+		return false
+	case known:
+		return node != "" && h.nodes[node]
 	}
 	return h.widespread() && h.at.Sub(h.outage.began) < maxHold
 }
@@ -196,7 +198,7 @@ func (h *holder) locate(ctx context.Context, evaluator Evaluator, r *tracker, fo
 			want(e)
 		}
 	}
-	if h.needs.absence && len(h.nodes) > 0 {
+	if h.needs.misledByHoles() && len(h.nodes) > 0 {
 		for _, e := range found {
 			want(e)
 		}

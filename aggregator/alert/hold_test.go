@@ -62,6 +62,11 @@ func TestHolding(t *testing.T) {
 		"absence on another node":           {expr: absence, series: "namespace=n,pod=on-b", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
 		"absence without a subject":         {expr: "absent(kube_pod_created)", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
 		"absence while a kind is unwatched": {expr: absence, series: "x=y", during: true, coverage: unwatched(coverage.Unwatched{Kind: "Pod"}, 99)},
+		"a low count":                       {expr: "count(kube_pod_created) < 3", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
+		"a low sum on the right":            {expr: "3 > sum(kube_pod_created)", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
+		"a high count":                      {expr: "count(kube_pod_created < 1) > 3", series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
+		"a low count of up":                 {expr: "count(up == 1) < 10", series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
+		"absence of up without a subject":   {expr: "count(kube_node_info unless on (node) up == 1)", series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
 		"absence of up":                     {expr: "kube_node_info unless on (node) up == 1", series: "node=a", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,5 +101,14 @@ func TestHolding(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestShortfallOfRecordedTotal(t *testing.T) {
+	records := recordingsOf(rulesOf(rule.Rule{Record: "pods:count", Expr: "count(kube_pod_created)"}).Groups())
+	for expr, want := range map[string]bool{"pods:count < 3": true, "pods:count > 3": false, "kube_pod_created < 3": false} {
+		if n := needsOf(rule.Rule{Alert: "A", Expr: expr}, "", records); n.err != nil || n.shortfall != want {
+			t.Errorf("%s: shortfall = %v, %v; want %v", expr, n.shortfall, n.err, want)
+		}
 	}
 }

@@ -24,6 +24,8 @@ type needs struct {
 	unknown []string
 	// absence is set if a series that is missing can add to the result.
 	absence bool
+	// shortfall is set if the rule matches a sum or count that is too low, as missing series make it.
+	shortfall bool
 	// up is set if the rule reads the metric up.
 	up  bool
 	err error
@@ -36,24 +38,51 @@ func needsOf(r rule.Rule, namespace string, records *promql.Recordings) *needs {
 		return n
 	}
 	n.exprs, n.unknown, n.err = records.For(namespace).Inputs(r.Expr)
+	var parsed []parser.Expr
 	for _, text := range n.exprs {
-		n.inspect(text)
+		expr, err := parser.NewParser(parser.Options{ExperimentalDurationExpr: true}).ParseExpr(text)
+		if err != nil {
+			n.err = err
+			return n
+		}
+		parsed = append(parsed, expr)
+	}
+	recordsTotal := len(parsed) > 1 && slices.ContainsFunc(parsed[1:], func(e parser.Expr) bool { return hasTotal(e, false) })
+	for _, expr := range parsed {
+		n.inspect(expr, recordsTotal)
 	}
 	return n
 }
 
-func (n *needs) inspect(text string) {
-	expr, err := parser.NewParser(parser.Options{ExperimentalDurationExpr: true}).ParseExpr(text)
-	if err != nil {
-		n.err = err
-		return
-	}
+// hasTotal reports whether an expression contains a sum or count. If recorded is set, any selector may be one.
+func hasTotal(expr parser.Expr, recorded bool) (found bool) {
+	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
+		switch node := node.(type) {
+		case *parser.AggregateExpr:
+			found = found || node.Op == parser.SUM || node.Op == parser.COUNT
+		case *parser.VectorSelector:
+			found = found || recorded
+		}
+		return nil
+	})
+	return found
+}
+
+// misledByHoles reports whether missing data can start an alert of the rule.
+func (n *needs) misledByHoles() bool { return n.absence || n.shortfall }
+
+func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
 		switch node := node.(type) {
 		case *parser.Call: // vector is the default in "x or vector(0)".
 			n.absence = n.absence || slices.Contains([]string{"absent", "absent_over_time", "vector"}, node.Func.Name)
 		case *parser.BinaryExpr:
 			n.absence = n.absence || node.Op == parser.LUNLESS
+			if op := node.Op; op.IsComparisonOperator() {
+				n.shortfall = n.shortfall ||
+					op != parser.GTR && op != parser.GTE && hasTotal(node.LHS, recordsTotal) ||
+					op != parser.LSS && op != parser.LTE && hasTotal(node.RHS, recordsTotal)
+			}
 		case *parser.VectorSelector:
 			n.up = n.up || node.Name == "up"
 		}

@@ -183,7 +183,7 @@ func (q *querier) eachSupplied(ctx context.Context, m Selector, p period.Period,
 	var covered coverage.Coverage
 	for _, name := range m.supplied {
 		covered.Unwatched = append(covered.Unwatched, coverage.Unwatched{
-			Kind: name, From: p.From, To: min(p.To, since), Why: "an aggregator keeps this metric only in memory, from its start and for up to a day",
+			Kind: name, From: p.From, To: min(p.To, since), Why: coverage.WhyOnlyInMemory,
 		})
 	}
 	return q.reportMissing(&covered, set)

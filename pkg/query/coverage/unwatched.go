@@ -9,6 +9,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
+// WhyOnlyInMemory is the reason of an [Unwatched] whose Kind is the name of a metric, such as ALERTS.
+const WhyOnlyInMemory = "an aggregator keeps this metric only in memory, from its start and for up to a day"
+
 // An Unwatched is a period for which the states of some Kubernetes objects are unknown or outdated.
 type Unwatched struct {
 	// Node is set if the period concerns one node and its pods, and the caller may see nodes.
@@ -22,9 +25,11 @@ type Unwatched struct {
 	Why string `json:"why"`
 }
 
-// Subject names the kind or the node that the period concerns.
+// Subject names the metric, the kind or the node that the period concerns.
 func (u Unwatched) Subject() string {
 	switch {
+	case u.Why == WhyOnlyInMemory:
+		return "metric " + u.Kind
 	case u.Kind != "":
 		return "kind " + u.Kind
 	case u.Node != "":
@@ -64,7 +69,11 @@ func (c *Coverage) UnwatchedText() string {
 	if len(all) == 0 {
 		return ""
 	}
-	text := "the states of Kubernetes objects are incomplete: " + all[0].String()
+	text := "the states of Kubernetes objects are incomplete: "
+	if slices.ContainsFunc(all, func(u Unwatched) bool { return u.Why == WhyOnlyInMemory }) {
+		text = "the history is incomplete: "
+	}
+	text += all[0].String()
 	listed := min(len(all), 3)
 	for _, u := range all[1:listed] {
 		text += "; " + u.String()

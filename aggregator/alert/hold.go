@@ -165,10 +165,8 @@ func (h *holder) doubtful(e *entry) bool {
 		return false
 	case len(h.kinds) > 0:
 		return true
-	case h.needs.up: // Such a rule is meant to report missing nodes.
-		return false
-	case known:
-		return node != "" && h.nodes[node]
+	case known: // A rule that reads up is meant to report missing nodes.
+		return node != "" && h.nodes[node] && !h.needs.up
 	}
 	return h.widespread() && h.at.Sub(h.outage.began) < maxHold
 }

@@ -65,8 +65,7 @@ func TestHolding(t *testing.T) {
 		"a low count":                       {expr: "count(kube_pod_created) < 3", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
 		"a low sum on the right":            {expr: "3 > sum(kube_pod_created)", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
 		"a high count":                      {expr: "count(kube_pod_created < 1) > 3", series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
-		"a low count of up":                 {expr: "count(up == 1) < 10", series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
-		"absence of up without a subject":   {expr: "count(kube_node_info unless on (node) up == 1)", series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
+		"a count of up that is unknown":     {expr: "count(up == 1) < 10", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
 		"absence of up":                     {expr: "kube_node_info unless on (node) up == 1", series: "node=a", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
 	} {
 		t.Run(name, func(t *testing.T) {

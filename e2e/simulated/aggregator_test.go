@@ -115,6 +115,7 @@ func (a *aggregator) start() {
 	a.prom = http.NewServeMux()
 	a.evaluator = promql.New(promql.Config{
 		Resolution: a.every, Timeout: 5 * time.Second, Memory: questions.Memory(), Objects: stock.Objects(objects{f}),
+		Recordings: f.alerts.recordings(),
 	}, all, silent)
 	promapi.New(a.evaluator, new(alerts.Source), reg).AddTo(a.prom)
 	byWorkload := &workloads.Source{Policy: all.Policy(), Fleet: all, Memory: questions.Memory()}

@@ -3,6 +3,8 @@ package simulated
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -14,12 +16,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
 // alerting holds the rules of a fleet, the ConfigMap with their states, and what a receiver has seen.
 // It implements [alert.Rules] and [alert.Notifier].
 type alerting struct {
-	groups []rule.Group
+	*rule.Loader
 	states register.Memory
 
 	mu sync.Mutex
@@ -29,9 +32,13 @@ type alerting struct {
 	sent time.Time
 }
 
-func (a *alerting) Groups() []rule.Group { return a.groups }
-func (*alerting) Errors() []rule.Error   { return nil }
-func (*alerting) Complete() bool         { return true }
+// recordings returns the source of the recording rules, or nil if the fleet has no rules.
+func (a *alerting) recordings() func() *promql.Recordings {
+	if a == nil {
+		return nil
+	}
+	return alert.Recordings(a.Loader)
+}
 
 func (a *alerting) Notify(alerts []alert.Alert) {
 	a.mu.Lock()
@@ -55,16 +62,18 @@ func (a *aggregator) runAlerts(ctx context.Context, running *sync.WaitGroup, reg
 }
 
 func TestAlertOutlastsItsNodeAndAllAggregators(t *testing.T) {
-	groups, err := rule.Parse("test", []byte(`
+	file := filepath.Join(t.TempDir(), "rules.yaml")
+	err := os.WriteFile(file, []byte(`
 groups:
 - name: test
   rules:
-  - {alert: UsesMemory, for: 1m, expr: 'max by (namespace, pod) (container_memory_working_set_bytes{container="app"}) > 0'}
-`))
+  - {record: 'pod:memory:max', expr: 'max by (namespace, pod) (container_memory_working_set_bytes{container="app"})'}
+  - {alert: UsesMemory, for: 1m, expr: 'pod:memory:max > 0'}
+`), 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
-	receiver := &alerting{groups: groups}
+	receiver := &alerting{Loader: rule.NewLoader(rule.Config{Paths: []string{file}}, silent)}
 	withChurn(t, 0, 1, func(c *churn) {
 		want := func(when string, changes ...string) {
 			c.t.Helper()

@@ -5,6 +5,7 @@
 # - Read kube_* series of pods only at the present, which needs no request to a node. These alerts have no label node,
 #   because that join would read a series for each pod.
 # - Keep the label node on alerts from samples, so that they keep their state while that node is missing.
+# - Put a rule that reads samples in a group with the interval 5m. It needs a request to each node, which costs more than all other rules.
 # - Aggregate away the labels that can change while an alert fires, such as uid and reason.
 groups:
 - name: pods
@@ -105,19 +106,6 @@ groups:
       description: The scheduler finds no node for {{ $value }} of the pods in namespace {{ $labels.namespace }}.
       action: Read the scheduler's message in their events. Add nodes, or correct the pods' requests, affinities, tolerations or volume claims.
       link: &namespace /ns/{{ $labels.namespace }}
-
-  # A second has ten scheduler periods. Dividing by the container's own periods would read a series for each container.
-  - alert: ContainerCPUThrottled
-    expr: |
-      sum by (namespace, pod, container, node) (rate(container_cpu_cfs_throttled_periods_total{container!=""}[5m])) > 5
-    for: 15m
-    keep_firing_for: 10m
-    labels: {severity: info}
-    annotations:
-      summary: A container reaches its CPU limit more than half of the time.
-      description: The CPU limit stops container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} {{ printf "%.1f" $value }} times a second.
-      action: If it is too slow, raise or remove its CPU limit, or add replicas.
-      link: *pod
 
 - name: workloads
   rules:
@@ -305,6 +293,22 @@ groups:
       action: Find the pods that use the most, and give them limits or move them.
       link: *node
 
+- name: usage
+  interval: 5m
+  rules:
+  # A second has ten scheduler periods. Dividing by the container's own periods would read a series for each container.
+  - alert: ContainerCPUThrottled
+    expr: |
+      sum by (namespace, pod, container, node) (rate(container_cpu_cfs_throttled_periods_total{container!=""}[5m])) > 5
+    for: 15m
+    keep_firing_for: 10m
+    labels: {severity: info}
+    annotations:
+      summary: A container reaches its CPU limit more than half of the time.
+      description: The CPU limit stops container {{ $labels.container }} of pod {{ $labels.namespace }}/{{ $labels.pod }} {{ printf "%.1f" $value }} times a second.
+      action: If it is too slow, raise or remove its CPU limit, or add replicas.
+      link: *pod
+
   - alert: NodeMemorySaturated
     expr: |
       max by (node) (node_memory_MemAvailable_bytes) / max by (node) (node_memory_MemTotal_bytes) < 0.05
@@ -343,6 +347,7 @@ groups:
       link: *node
 
 - name: storage
+  interval: 5m
   rules:
   - alert: VolumeAlmostFull
     expr: |
@@ -401,7 +406,6 @@ groups:
       action: &findFiles Find the directory with the most files with du --inodes, and remove unused images.
       link: *node
 
-# These rules read the most, and what they report changes slowly.
 - name: trends
   interval: 5m
   rules:
@@ -478,7 +482,8 @@ groups:
       action: *findFiles
       link: *node
 
-- name: rollcall
+- name: agents
+  interval: 5m
   rules:
   # NodeNotReady reports the other nodes without samples.
   - alert: RollcallNodesMissing
@@ -497,6 +502,8 @@ groups:
       action: Check the agents on the missing nodes. The line at the top of the page names them, and the cause.
       link: /
 
+- name: rollcall
+  rules:
   - alert: RollcallHistoryLost
     expr: count(rollcall_history_lost_seconds > 300)
     for: 10m

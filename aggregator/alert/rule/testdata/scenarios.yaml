@@ -79,7 +79,7 @@
     container_cpu_cfs_throttled_periods_total{$c, node="n1"} 0+480x180
     container_cpu_cfs_throttled_periods_total{$p, node="n1"} 0+480x180
     container_cpu_cfs_throttled_periods_total{$p, container="proxy", node="n1"} 0+120x180
-  fires: ['ContainerCPUThrottled{container="app", namespace="shop", node="n1", pod="web"} 19-']
+  fires: ['ContainerCPUThrottled{container="app", namespace="shop", node="n1", pod="web"} 20-']
 - name: one container is near its memory limit, and another is not
   series: |
     container_memory_working_set_bytes{$c, node="n1"} 990e6x59 500e6x120
@@ -242,8 +242,8 @@
     kubelet_volume_stats_inodes_free{$v} 300-2x149 2x30
     kube_pod_spec_volumes_persistentvolumeclaims_readonly{$p, persistentvolumeclaim="data"} 0x180
   fires:
-  - 'VolumeAlmostFull{namespace="shop", node="n1", persistentvolumeclaim="data"} 131-'
-  - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 131-'
+  - 'VolumeAlmostFull{namespace="shop", node="n1", persistentvolumeclaim="data"} 135-'
+  - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 135-'
   - 'VolumeFillingUp{namespace="shop", node="n1", persistentvolumeclaim="data"} 65-'
   - 'VolumeRunningOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 65-'
 - name: a new volume is loaded in 20 minutes
@@ -266,8 +266,8 @@
     node_filesystem_files{$fs} 1000x180
     node_filesystem_files_free{$fs} 200-1x180
   fires:
-  - 'NodeDiskAlmostFull{mountpoint="/", node="n1"} 106-'
-  - 'NodeDiskAlmostOutOfInodes{mountpoint="/", node="n1"} 156-'
+  - 'NodeDiskAlmostFull{mountpoint="/", node="n1"} 110-'
+  - 'NodeDiskAlmostOutOfInodes{mountpoint="/", node="n1"} 160-'
   - 'NodeDiskFillingUp{mountpoint="/", node="n1"} 65-'
   - 'NodeDiskRunningOutOfInodes{mountpoint="/", node="n1"} 65-'
 - name: a node pulls images, and has a full snap

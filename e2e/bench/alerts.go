@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -27,7 +28,8 @@ func (b *bench) measureAlerts(ctx context.Context, nodes int, withPeer bool) err
 			return err
 		}
 		for _, aggregator := range []*pod{off, on} {
-			if err := c.awaitCopies(ctx, aggregator); err != nil {
+			// Until it is ready, an aggregator infers the pods from samples.
+			if err := errors.Join(aggregator.await(ctx, aggregator.readiness.run), c.awaitCopies(ctx, aggregator)); err != nil {
 				return err
 			}
 		}

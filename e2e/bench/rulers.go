@@ -167,12 +167,19 @@ func writeSeries(ctx context.Context, server *pod, series []prompb.TimeSeries) e
 	return nil
 }
 
-// checkScraped returns an error unless a Prometheus has the phases of nearly all pods.
+// checkScraped returns an error unless a Prometheus has more series of each metric of containers than there are pods.
 func checkScraped(ctx context.Context, server *pod, pods int) error {
-	query := fmt.Sprint(`count(kube_pod_status_phase{phase="Running"}) > `, int(minListed*float64(pods)))
+	var conditions []string
+	for _, metric := range []string{
+		"kube_pod_container_status_restarts_total", "kube_pod_container_resource_limits", "container_memory_working_set_bytes",
+		"container_cpu_cfs_throttled_periods_total",
+	} {
+		conditions = append(conditions, fmt.Sprintf("count(%s) > %d", metric, pods))
+	}
+	query := strings.Join(conditions, " and ")
 	body, err := postForm(ctx, &http.Client{}, "http://"+hostPort(server.addr, apiPort)+"/api/v1/query", url.Values{"query": {query}})
 	if err == nil && !bytes.Contains(body, []byte(`"value"`)) {
-		err = fmt.Errorf("%s has not scraped all pods", server.name)
+		err = fmt.Errorf("%s lacks series of containers", server.name)
 	}
 	return err
 }

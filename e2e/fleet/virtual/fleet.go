@@ -42,6 +42,11 @@ func New(cfg Config) (*Fleet, error) {
 		return nil, err
 	}
 	cast := newCast(&f.cfg, recording)
+	if cfg.Sources {
+		for _, l := range cast.all() {
+			l.learnNames()
+		}
+	}
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	g.Go(cast.play)

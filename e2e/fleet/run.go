@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
-	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	apiclient "github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -164,8 +164,8 @@ func (f *Fleet) storyComplete(ctx context.Context, url string) error {
 }
 
 func hasAlerts(ctx context.Context, url string) error {
-	api := &client.Client{HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}, API: url}
-	list, _, err := client.Prometheus[alerts.List](ctx, api, "alerts", nil)
+	api := &apiclient.Client{HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}, API: url}
+	list, _, err := apiclient.Prometheus[alerts.List](ctx, api, "alerts", nil)
 	if err == nil && list.Total == 0 {
 		err = errors.New("no alert is firing")
 	}

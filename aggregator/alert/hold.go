@@ -119,6 +119,8 @@ type holder struct {
 	needs  *needs
 	// pods maps pods to their nodes, and to "" if they are known to have none or not to exist.
 	pods map[podName]string
+	// unlocated is set if the query for pods has failed, so that any pod may be on a missing node.
+	unlocated bool
 }
 
 // subjectOf returns the node that an alert names, or else its pod, or neither.
@@ -149,7 +151,7 @@ func (h *holder) held(e *entry) string {
 		return why
 	case node != "" && h.gaps[node] && e.Held != "" && h.at.Sub(e.nodeMissing) < recent:
 		return why // The node is back, but the rule's window is not filled yet.
-	case len(h.kinds) > 0:
+	case len(h.kinds) > 0, !known && h.unlocated && e.Labels.Has(podLabel) && len(h.nodes) > 0:
 		return h.String()
 	case !known && h.widespread() && h.at.Sub(h.outage.grew) < maxHold && (e.Held == "" || h.at.Sub(e.heldSince) < maxHold):
 		return h.String()
@@ -180,7 +182,7 @@ func (h *holder) note(e *entry) string {
 }
 
 // locate finds the nodes of the pods that alerts name without their node. It queries only if that
-// can change an alert's state. After a failure, those alerts count as naming no node.
+// can change an alert's state.
 func (h *holder) locate(ctx context.Context, evaluator Evaluator, r *tracker, found map[string]*entry) {
 	if len(h.nodes)+len(h.gaps) == 0 {
 		return
@@ -209,6 +211,7 @@ func (h *holder) locate(ctx context.Context, evaluator Evaluator, r *tracker, fo
 	result := evaluator.Batch(ctx, []promql.Query{{Text: text, Time: at, Namespace: r.group.Namespace}})[0]
 	samples, err := vectorOf(result)
 	if err != nil {
+		h.unlocated = true
 		return
 	}
 	h.pods = map[podName]string{}

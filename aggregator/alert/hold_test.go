@@ -32,6 +32,7 @@ func TestHolding(t *testing.T) {
 		expr, series string
 		coverage     func(minute int) coverage.Coverage
 		during, fail bool
+		unlocated    bool
 		wait         time.Duration
 		want         []string
 		note         string
@@ -40,6 +41,7 @@ func TestHolding(t *testing.T) {
 		"its instance is missing":    {series: "instance=a", coverage: dead, want: []string{"A 0-", "A 0-30"}},
 		"another node is missing":    {series: "node=b", coverage: dead, want: []string{"A 0-", "A 0-5"}},
 		"its pod's node is missing":  {series: "namespace=n,pod=on-a", coverage: dead, want: []string{"A 0-", "A 0-30"}},
+		"its pod cannot be located":  {series: "namespace=n,pod=on-a", coverage: always(lacking(100, "a")), unlocated: true, want: []string{"A 0-", "A 0-30"}},
 		"its pod is elsewhere":       {series: "namespace=n,pod=on-b", coverage: dead, want: []string{"A 0-", "A 0-5"}},
 		"its pod is deleted":         {series: "namespace=n,pod=gone", coverage: dead, want: []string{"A 0-", "A 0-5"}},
 		"pending does not advance":   {series: "node=a", coverage: dead, wait: 10 * time.Minute},
@@ -77,6 +79,8 @@ func TestHolding(t *testing.T) {
 						covered = c.coverage(n)
 					}
 					switch {
+					case strings.HasPrefix(q.Text, "kube_pod_info") && c.unlocated:
+						return promql.BatchResult{Err: errors.New("timeout")}
 					case strings.HasPrefix(q.Text, "kube_pod_info"):
 						return answer(lacking(10), "namespace=n,pod=on-a,node=a", "namespace=n,pod=on-b,node=b")
 					case during && c.fail:

@@ -17,7 +17,7 @@ import (
 // othersFlags are the flags of other programs that our messages and documents name.
 var othersFlags = map[string][]string{
 	"kubectl": {
-		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "patch-file", "raw", "replicas", "server",
+		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "patch-file", "previous", "raw", "replicas", "server",
 		"show-labels", "show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "type",
 	},
 	"MariaDB and MySQL": {
@@ -29,6 +29,8 @@ var othersFlags = map[string][]string{
 	"Thanos":             {"compact", "tsdb"},
 	"apt-get":            {"no-install-recommends"},
 	"curl":               {"data-urlencode"},
+	"du":                 {"inodes"},
+	"node_exporter":      {"collector"},
 	"kube-state-metrics": {"metric-labels-allowlist"},
 	"docker":             {"build-arg", "platform"},
 	"helm":               {"create-namespace", "force-conflicts", "logs", "reuse-values", "set", "set-string", "take-ownership"},

@@ -30,7 +30,8 @@ func TestReferenceMetrics(t *testing.T) {
 	for _, part := range [][2]string{{"pkg", "Agents and aggregators"}, {"agent", "Agents"}, {"aggregator", "Aggregators"}} {
 		rows := map[string]string{}
 		walk(t, part[0], ".go", func(path string) {
-			if strings.HasSuffix(path, "_test.go") {
+			// The journal's series exist only in PromQL.
+			if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(path, "promql/journal.go") {
 				return
 			}
 			if text := readText(t, path); strings.Contains(text, `"rollcall_`) || strings.Contains(text, "gauge(") {

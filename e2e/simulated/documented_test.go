@@ -82,6 +82,7 @@ func documentedQueries(t *testing.T) (all []documented) {
 	add := func(file string, _ fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
+		case file == "docs/reference/alerts.md": // Package rule has a scenario for each of these.
 		case filepath.Ext(file) == ".md":
 			for _, text := range queriesIn(string(read(file))) {
 				all = append(all, documented{file: file, text: text, name: text})

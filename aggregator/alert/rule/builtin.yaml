@@ -534,7 +534,7 @@ groups:
     annotations:
       summary: Rules cannot be evaluated.
       description: The evaluation of {{ $value }} of the rules fails. Their alerts can neither start nor end.
-      action: Read the errors with kubectl rollcall alerts --rules.
+      action: Read the errors with kubectl rollcall alerts rules.
       link: /
 
   - alert: RollcallRulesNotLoaded
@@ -544,7 +544,7 @@ groups:
     annotations:
       summary: Rule files or PrometheusRule objects cannot be loaded.
       description: Rollcall cannot load {{ $value }} of the sources of rules. It uses their last valid version until it restarts.
-      action: Read the errors with kubectl rollcall alerts --rules.
+      action: Read the errors with kubectl rollcall alerts rules.
       link: /
 
   - alert: RollcallNotificationsFailing

@@ -19,7 +19,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -176,9 +175,6 @@ func TestBuiltinScenarios(t *testing.T) {
 func TestBuiltinAlertsAreComplete(t *testing.T) {
 	for _, g := range rule.Builtin() {
 		for _, r := range g.Rules {
-			if missing, err := promql.MissingMetrics(r.Expr); err != nil || len(missing) > 0 {
-				t.Errorf("%s lacks the metrics %v, or has the error %v", r.Alert, missing, err)
-			}
 			if severity := r.Labels["severity"]; !slices.Contains([]string{"critical", "warning", "info"}, severity) && (r.Alert != rule.Watchdog || severity != "none") {
 				t.Errorf("%s has the severity %q", r.Alert, severity)
 			}

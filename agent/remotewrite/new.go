@@ -72,7 +72,7 @@ func (s *Sender) addFollowers(cfg *Config) {
 		}
 	}
 	if len(unsent) > 0 && s.invalid == nil {
-		s.logger.Info("remote write omits some sources; list them in "+envName("sources")+" to send them", "sources", unsent)
+		s.logger.Info("remote write omits some sources; list them in the variable to send them", "variable", envName("sources"), "sources", unsent)
 	}
 	if len(sources) == 0 {
 		return

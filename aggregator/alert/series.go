@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
@@ -14,10 +15,10 @@ import (
 func (m *Manager) Supply(add func(labels.Labels, float64)) {
 	for _, a := range m.Alerts(nil) {
 		b := labels.NewBuilder(a.Labels)
-		add(b.Set(labels.MetricName, promql.AlertsForState).Labels(), float64(a.ActiveAt.Unix()))
-		add(b.Set(labels.MetricName, promql.Alerts).Set("alertstate", string(a.State)).Labels(), 1)
+		add(b.Set(model.MetricNameLabel, promql.AlertsForState).Labels(), float64(a.ActiveAt.Unix()))
+		add(b.Set(model.MetricNameLabel, promql.Alerts).Set("alertstate", string(a.State)).Labels(), 1)
 	}
-	add(labels.FromStrings(labels.MetricName, promql.RulesFailing), float64(m.CountRules(Failing)))
+	add(labels.FromStrings(model.MetricNameLabel, promql.RulesFailing), float64(m.CountRules(Failing)))
 }
 
 // recordingsOf returns the recording rules of some groups.

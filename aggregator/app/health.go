@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
@@ -18,16 +19,16 @@ func (a *Aggregator) wireJournal(journal *promql.Journal, interval time.Duration
 	journal.Add(alerts.manager.Supply)
 	journal.Add(lostHistory(a.fleet))
 	journal.Add(func(add func(labels.Labels, float64)) {
-		add(labels.FromStrings(labels.MetricName, promql.RuleSourcesFailing), float64(len(rules.Errors())))
+		add(labels.FromStrings(model.MetricNameLabel, promql.RuleSourcesFailing), float64(len(rules.Errors())))
 		if sink != nil {
-			add(labels.FromStrings(labels.MetricName, promql.SinkFailing, "sink", "sql"), oneIf(sink.Failing()))
+			add(labels.FromStrings(model.MetricNameLabel, promql.SinkFailing, "sink", "sql"), oneIf(sink.Failing()))
 		}
 		failing := map[string]bool{} // Names omit secrets, so they may repeat.
 		for _, d := range alerts.notifier.Destinations() {
 			failing[d.Name] = failing[d.Name] || d.Error != ""
 		}
 		for name, fails := range failing {
-			add(labels.FromStrings(labels.MetricName, promql.NotificationsFailing, "receiver", name), oneIf(fails))
+			add(labels.FromStrings(model.MetricNameLabel, promql.NotificationsFailing, "receiver", name), oneIf(fails))
 		}
 	})
 	a.work = append(a.work, func(ctx context.Context) { journal.Run(ctx, interval) })
@@ -43,7 +44,7 @@ func lostHistory(f *fleet.Fleet) promql.Supplier {
 			end, lost = minute, f.Lost(period.Period{From: minute - 3600, To: minute})
 		}
 		for node, seconds := range lost {
-			add(labels.FromStrings(labels.MetricName, promql.HistoryLost, "node", node), float64(seconds))
+			add(labels.FromStrings(model.MetricNameLabel, promql.HistoryLost, "node", node), float64(seconds))
 		}
 	}
 }

@@ -159,7 +159,7 @@ func (b *bench) compareSeriesCounts(ctx context.Context, ours, theirs string) er
 		row := []string{string(source)}
 		for i, server := range []string{theirs, ours} {
 			query := fmt.Sprintf(`count({__name__=~%q,node="node-1"})`, metricsOf(source))
-			body, err := postForm(ctx, http.DefaultClient, server+"/api/v1/query", url.Values{"query": {query}})
+			body, err := postForm(ctx, &http.Client{Timeout: time.Minute}, server+"/api/v1/query", url.Values{"query": {query}})
 			if err != nil {
 				return err
 			}

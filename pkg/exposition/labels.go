@@ -9,6 +9,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
+// nameLabel is the label that holds the metric name.
+const nameLabel = "__name__"
+
 // ClaimLabel is the label that holds the name of a volume's claim.
 const ClaimLabel = "persistentvolumeclaim"
 
@@ -80,7 +83,7 @@ func (t Target) AppendConstantLabels(all []Label, kind model.Kinds, style Style)
 func (t Target) AppendStoredLabels(all []Label, stored labels.Labels) []Label {
 	stored.Range(func(l labels.Label) {
 		switch l.Name {
-		case labels.MetricName, "kubernetes_node":
+		case nameLabel, "kubernetes_node":
 			return
 		case "job", "instance", "metrics_path", "image":
 			if !t.KubePrometheus {

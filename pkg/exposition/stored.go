@@ -54,7 +54,7 @@ func (t Target) storedFamily(ctx context.Context, r labelled.Reader, f *labelled
 	var points []point
 	histograms := histograms{byLabels: map[string]*dto.Metric{}}
 	for _, name := range f.Metrics() {
-		matchers := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, labels.MetricName, name)}
+		matchers := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, name)}
 		for s, err := range r.Select(ctx, from.UnixMilli(), to.UnixMilli(), matchers) {
 			if err != nil {
 				return nil, err

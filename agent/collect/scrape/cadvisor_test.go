@@ -29,7 +29,7 @@ func TestCadvisorRecorded(t *testing.T) {
 		{model.Pods, "container_network_receive_packets_total", []string{"interface", "eth0"}, 5, 1798235310080},
 		{model.Nodes, "container_fs_reads_total", []string{"device", "/dev/vda"}, 252949, 1798235321536},
 	} {
-		pairs := append([]string{labels.MetricName, c.name}, c.extra...)
+		pairs := append([]string{"__name__", c.name}, c.extra...)
 		for _, l := range (exposition.Target{Node: testNode, KubePrometheus: true}).AppendLabels(nil, c.kind, throttled, "app", exposition.Cadvisor) {
 			pairs = append(pairs, l.Name, l.Value)
 		}
@@ -44,7 +44,7 @@ func TestCadvisorRecorded(t *testing.T) {
 func TestCadvisorFullNode(t *testing.T) {
 	count := map[string]int{}
 	for _, s := range mustRead(t, NewCadvisor(recorded(t, "full-node-metrics-cadvisor"), testNode, slot)) {
-		count[s.Labels.Get(labels.MetricName)]++
+		count[s.Labels.Get("__name__")]++
 	}
 	// The response has 319 cgroups: the node's, three of Kubernetes, and three for each of 105 pods.
 	for name, want := range map[string]int{"container_memory_cache": 211, "container_network_receive_packets_total": 106, "container_fs_reads_total": 1} {

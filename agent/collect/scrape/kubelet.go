@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
@@ -26,7 +27,7 @@ func (k *Kubelet) Read(ctx context.Context, out *collect.Samples) error {
 		pairs = pairs[:0]
 		s.labels.Range(func(l labels.Label) {
 			switch l.Name {
-			case labels.MetricName:
+			case model.MetricNameLabel:
 			case labels.BucketLabel:
 				pairs = append(pairs, l.Name, normalBound(l.Value))
 			default:

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/common/model"
 )
 
 var onlyA = allowList{"a": "a"}
@@ -75,7 +75,7 @@ func FuzzRead(f *testing.F) {
 		`container_network_receive_packets_total{id="/a",interface="eth1"} 1 1798235321536` + "\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		err := readText(strings.NewReader(text), onlyA, func(s sample) {
-			if s.name != "a" || s.labels.Get(labels.MetricName) != "a" {
+			if s.name != "a" || s.labels.Get(model.MetricNameLabel) != "a" {
 				t.Errorf("%s%v is not allowed", s.name, s.labels)
 			}
 		})

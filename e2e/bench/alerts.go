@@ -19,11 +19,13 @@ const alertsDuration = 5 * time.Minute
 // the peer, it also measures a Prometheus that evaluates them, and one that only holds their series.
 func (b *bench) measureAlerts(ctx context.Context, nodes int, withPeer bool) error {
 	return b.withCluster(ctx, size{nodes: nodes, pods: 30, copies: b.clusterCopies, everything: true}, func(ctx context.Context, c *cluster) error {
-		off, err := c.startAggregator(ctx, "without-alerts", patientFlags...)
+		// Simulated agents share this machine's cores. With hundreds at work, each would exceed its time limit for a query.
+		flags := append([]string{"--in-flight", "16"}, patientFlags...)
+		off, err := c.startAggregator(ctx, "without-alerts", flags...)
 		if err != nil {
 			return err
 		}
-		on, err := c.startAggregator(ctx, "with-alerts", append([]string{"--alerts"}, patientFlags...)...)
+		on, err := c.startAggregator(ctx, "with-alerts", append(flags, "--alerts")...)
 		if err != nil {
 			return err
 		}

@@ -249,7 +249,7 @@ func TestUnsentSourcesAreLogged(t *testing.T) {
 		var log strings.Builder
 		agent := Agent{Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir(), Sources: []labelled.Source{labelled.Proc, labelled.Kubelet}}
 		New(Config{URL: testConfig.URL, Sources: text}, agent, nil, slog.New(slog.NewTextHandler(&log, nil)), prometheus.NewRegistry())
-		if got := strings.Count(log.String(), `REMOTE_WRITE_SOURCES to send them" sources=[proc]`); got != want || strings.Count(log.String(), "\n") != want {
+		if got := strings.Count(log.String(), `variable=REMOTE_WRITE_SOURCES sources=[proc]`); got != want || strings.Count(log.String(), "\n") != want {
 			t.Errorf("sources %q: the log is %q", text, &log)
 		}
 	}

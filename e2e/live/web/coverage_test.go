@@ -54,7 +54,8 @@ func testCoverage(b *tab, f *fleet) {
 	const never = " "
 	failing.Store(never)
 	proxy := f.proxy(func(r *http.Response) error {
-		if u := r.Request.URL.String(); strings.Contains(u, "/api/v1/") && strings.Contains(u, failing.Load().(string)) {
+		hasCoverage := strings.Contains(r.Request.URL.Path, "/api/v1/") && !strings.HasSuffix(r.Request.URL.Path, "/query_range")
+		if hasCoverage && strings.Contains(r.Request.URL.String(), failing.Load().(string)) {
 			return loseNode(r)
 		}
 		return nil

@@ -355,7 +355,7 @@ func testPictures(b *tab, f *fleet) {
 		"debug-snapshot": f.debug + "/#/debug/snapshot", "debug-ring": f.agent + "/#/debug/ring", "debug-summary": f.agent + "/#/debug/summary",
 	} {
 		b.complete(address)
-		await(b, `[...document.querySelectorAll(".legend")].every(legend => legend.innerText)`, true)
+		await(b, `[...document.querySelectorAll(".chart:not([hidden]) .legend")].every(legend => legend.innerText)`, true)
 		b.pictures(name)
 	}
 }

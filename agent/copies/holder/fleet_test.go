@@ -83,6 +83,20 @@ func (f *fleet) identity(role identity.Role, name string) *identity.Source {
 	return id
 }
 
+// stranger returns an identity that trusts the fleet's authority, but was issued by another.
+func (f *fleet) stranger(peer identity.Peer) *identity.Source {
+	other, err := identitytest.New(f.t.TempDir())
+	f.must(err)
+	cert, err := other.IssueInMemory(peer)
+	f.must(err)
+	roots := x509.NewCertPool()
+	roots.AddCert(f.authority.Cert)
+	roots.AddCert(other.Cert)
+	id := identity.New(peer, quiet, prometheus.NewRegistry())
+	f.must(id.Install(cert, roots))
+	return id
+}
+
 func (f *fleet) lookup(_ identity.Role, name string) (roster.Departure, roster.State) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -2,6 +2,7 @@ package holder
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"strings"
@@ -65,6 +66,44 @@ func TestEarlyRefusalIsReported(t *testing.T) {
 		a.live(copies.FetchFor + 2*time.Minute)
 		if c := b.copyOf("a"); !strings.Contains(c.Error, "expired") {
 			t.Errorf("error %q, want that the grant has expired", c.Error)
+		}
+	})
+}
+
+// In TLS 1.3, the source rejects a certificate after the holder has finished its handshake.
+func TestRejectedCertificateIsReported(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fleet) {
+		f.start("a").fill(time.Hour, 0)
+		b := f.start("b")
+		b.cfg.ID = f.stranger(b.cfg.ID.Self())
+		b.cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			c, err := f.dial(ctx, network, address)
+			return slowConn{c}, err
+		}
+		b.mustHold("a", "a")
+		time.Sleep(time.Second)
+		if c := b.copyOf("a"); !strings.Contains(c.Error, "certificate") {
+			t.Errorf("error %q, want that the certificate was rejected", c.Error)
+		}
+	})
+}
+
+func TestSourceThatNeverReads(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fleet) {
+		a, b := f.start("a"), f.start("b")
+		b.cfg.Dial = func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go func() { _ = tls.Server(server, a.cfg.ID.MemberConfig()).Handshake() }() // The holder reports a failure.
+			return client, nil
+		}
+		b.mustHold("a", "a")
+		time.Sleep(stallTimeout - time.Second)
+		if c := b.copyOf("a"); c.Error != "" {
+			t.Fatalf("error %q before the timeout", c.Error)
+		}
+		time.Sleep(time.Second)
+		if c := b.copyOf("a"); !strings.Contains(c.Error, "timeout") {
+			t.Errorf("error %q, want a timeout", c.Error)
 		}
 	})
 }

@@ -254,8 +254,11 @@ func TestValues(t *testing.T) {
 		paths[path] = true
 		value := in[key]
 		delete(in, key)
-		// With v1 and without takeOver, the effect is an error.
-		if out, err := helm(t, text(t, changed)); err == nil && reflect.DeepEqual(parse(t, out), all) {
+		if path == "metricsApi.apiService.takeOver" {
+			if _, err := helm(t, text(t, changed)); err == nil {
+				t.Errorf("v1 is accepted without %s", path)
+			}
+		} else if reflect.DeepEqual(rendered(t, text(t, changed)), all) {
 			t.Errorf("%s has no effect", path)
 		}
 		in[key] = value

@@ -106,7 +106,7 @@ lint: ## check format and code with golangci-lint; the first time it compiles fo
 test: compile ## run the short tests
 	$(TEST) -short -p 4 -parallel 4 ./e2e/simulated ./...
 
-# The race detector makes a test about five times as slow, so the gate uses it only where the code or the
+# The race detector makes tests much slower, so the gate uses it only where the code or the
 # tests of a package start goroutines.
 PRODUCT    := ./agent ./aggregator ./pkg
 CONCURRENT  = $(sort $(dir $(shell grep -rlE --include='*.go' '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))))

@@ -54,9 +54,9 @@ func (m *Manager) withExternalLabels(own labels.Labels, confined bool) labels.La
 	return b.Labels()
 }
 
-// confirmOverdue confirms the restored alerts if now, the time of the last evaluations, is at least
-// [DefaultInterval] after the restore. The alerts of slower or unloaded rules would otherwise expire in
-// Alertmanager, and their ends would be forgotten.
+// confirmOverdue confirms the restored alerts if now, the time up to which the rules have been evaluated,
+// is at least [DefaultInterval] after the restore. The alerts of slower or unloaded rules would otherwise
+// expire in Alertmanager, and their ends would be forgotten.
 func (m *Manager) confirmOverdue(now time.Time) {
 	if now.Sub(m.store.restoredAt) < DefaultInterval {
 		return

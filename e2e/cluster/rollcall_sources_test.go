@@ -41,7 +41,7 @@ func TestSources(t *testing.T) {
 	}
 	s.createNamespace("shop", "testdata/sources.yaml")
 	s.kubectl(nil, "create", "namespace", rollcall)
-	receiver := startWebhook(t, "direct", "19001") // Without one, RollcallNotificationsFailing would be right.
+	receiver := startWebhook(t, "direct", "19001") // Without a receiver, RollcallNotificationsFailing would be pending.
 	s.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace", rollcall, "--from-literal=urls="+receiver.url)
 	s.startNodeExporters()
 	s.startPrometheus()

@@ -82,7 +82,7 @@ func TestRejectedCertificateIsReported(t *testing.T) {
 		}
 		b.mustHold("a", "a")
 		time.Sleep(time.Second)
-		if c := b.copyOf("a"); !strings.Contains(c.Error, "certificate") {
+		if c := b.copyOf("a"); !strings.Contains(c.Error, "remote error: tls: bad certificate") {
 			t.Errorf("error %q, want that the certificate was rejected", c.Error)
 		}
 	})

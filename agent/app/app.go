@@ -80,7 +80,9 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		return nil, err
 	}
 	cfg.complete(version)
-	a := &Agent{cfg: cfg, log: log, reg: obs.NewRegistry("agent", version), started: time.Now(), handoverDone: make(chan struct{})}
+	reg := obs.NewRegistry("agent", version)
+	log = obs.CountPanics(log, reg)
+	a := &Agent{cfg: cfg, log: log, reg: reg, started: time.Now(), handoverDone: make(chan struct{})}
 	err := a.loadIdentity()
 	if err != nil {
 		return nil, err

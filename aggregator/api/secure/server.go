@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	clientrest "k8s.io/client-go/rest"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 const (
@@ -122,6 +124,8 @@ func (s *Server) prepare(ctx context.Context) (*server.GenericAPIServer, error) 
 		return nil, err
 	}
 	s.cfg.Audit.apply(cfg)
+	chain := cfg.BuildHandlerChainFunc
+	cfg.BuildHandlerChainFunc = func(h http.Handler, c *server.Config) http.Handler { return obs.GuardHandler(chain(h, c), s.log) }
 	api, err := cfg.Complete(nil).New("rollcall", server.NewEmptyDelegate())
 	if err != nil || len(groups) == 0 {
 		return api, err

@@ -45,8 +45,18 @@ func (r *run) readAgents(ctx context.Context) error {
 	f, err := r.cache.get(ctx, r.pods.Key(), r.deadline, func() (f fetched, keep bool) {
 		var wg sync.WaitGroup
 		var killsErr, volumesErr, throttlingErr error
-		wg.Go(func() { f.kills, f.noKills, killsErr = r.fetchKills(ctx) })
-		wg.Go(func() { f.throttled, f.noThrottling, throttlingErr = r.fetchThrottling(ctx) })
+		wg.Go(func() {
+			killsErr = obs.Guard(r.Log, func() (err error) {
+				f.kills, f.noKills, err = r.fetchKills(ctx)
+				return err
+			})
+		})
+		wg.Go(func() {
+			throttlingErr = obs.Guard(r.Log, func() (err error) {
+				f.throttled, f.noThrottling, err = r.fetchThrottling(ctx)
+				return err
+			})
+		})
 		f.volumes, f.noVolumes, volumesErr = r.fetchVolumes(ctx)
 		wg.Wait()
 		f.noKills, f.noVolumes = describe(f.noKills, killsErr), describe(f.noVolumes, volumesErr)

@@ -7,6 +7,7 @@ package triage
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -57,6 +58,8 @@ type Source struct {
 	Timeout time.Duration
 	// Allocatable, if not nil, returns the resources that a node offers to pods.
 	Allocatable func(node string) model.Resources
+	// Log receives panics. It may be nil.
+	Log *slog.Logger
 
 	cache cache
 }

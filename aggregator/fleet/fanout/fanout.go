@@ -3,6 +3,7 @@ package fanout
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
@@ -64,6 +65,8 @@ type Config struct {
 	// that have not ended, and caps QueryBudget; 0 means the smaller of
 	// DefaultProcessBudget and a quarter of GOMEMLIMIT.
 	QueryBudget, ProcessBudget int64
+	// Log receives the panics of requests, which fail only their node. It may be nil.
+	Log *slog.Logger
 }
 
 // A Fanout runs queries on many nodes. It is safe for concurrent use.
@@ -80,6 +83,7 @@ type Fanout struct {
 	prober        *prober
 	history       *history
 	metrics       *metrics
+	log           *slog.Logger
 }
 
 const (
@@ -94,6 +98,7 @@ const (
 func New(cfg Config, a Agents, reg prometheus.Registerer) *Fanout {
 	limit, perQuery := debug.SetMemoryLimit(-1), cmp.Or(cfg.QueryBudget, DefaultQueryBudget)
 	f := &Fanout{
+		log:           cfg.Log,
 		memory:        budget.NewMemory(min(maxMemory, limit/8*memoryEighths), perQuery),
 		nodeTimeout:   cmp.Or(cfg.NodeTimeout, DefaultNodeTimeout),
 		processBudget: cmp.Or(cfg.ProcessBudget, processBudget(limit)),

@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -94,8 +95,11 @@ func (q *Query) Do(ctx context.Context, nodes []string, request RequestFunc) []R
 func (q *Query) DoWithCopies(ctx context.Context, nodes []string, own int, request RequestFunc) []Result {
 	limited, cancel := context.WithDeadline(ctx, q.deadline)
 	defer cancel()
+	guarded := func(ctx context.Context, i int, reserve func(bytes int) bool) error {
+		return obs.Guard(q.fanout.log, func() error { return request(ctx, i, reserve) })
+	}
 	a := &execution{
-		query: q, fanout: q.fanout, caller: ctx, request: request, began: time.Now(),
+		query: q, fanout: q.fanout, caller: ctx, request: guarded, began: time.Now(),
 		nodes: nodes, own: own, results: make([]Result, len(nodes)),
 	}
 	a.run(limited)

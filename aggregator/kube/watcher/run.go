@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -14,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 const (
@@ -56,7 +59,8 @@ type Source[L runtime.Object] struct {
 type Store[O, T any] interface {
 	// Convert returns the item of an object. It should drop unused fields, because the items
 	// of all pages stay in memory until the last page arrives. An error fails a list request.
-	// For an event, it is logged at debug level, and the event is dropped.
+	// For an event, it is logged at debug level, and the event is dropped. A panic drops only
+	// the object.
 	Convert(*O) (T, error)
 	// Set adds or updates an item.
 	Set(T)
@@ -72,13 +76,13 @@ type Store[O, T any] interface {
 func Run[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Source[L], into Store[O, T]) {
 	if from.Optional {
 		w.awaitPermission(ctx, func(ctx context.Context) error {
-			_, err := list(ctx, from, into, metav1.ListOptions{Limit: 1})
+			_, err := list(ctx, w, from, into, metav1.ListOptions{Limit: 1})
 			return err
 		})
 	}
 	requests := pagedLists{&cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-			got, err := list(ctx, from, into, opts)
+			got, err := list(ctx, w, from, into, opts)
 			if ctx.Err() == nil {
 				w.recordRequest(verbList, err)
 			}
@@ -122,7 +126,7 @@ func (set one[O]) Delete(*O) { set(nil) }
 func (set one[O]) Replace(list []*O) { set(cmp.Or(list...)) }
 
 // list requests one page, and converts its objects.
-func list[L runtime.Object, O, T any](ctx context.Context, from Source[L], into Store[O, T], opts metav1.ListOptions) (runtime.Object, error) {
+func list[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Source[L], into Store[O, T], opts metav1.ListOptions) (runtime.Object, error) {
 	if opts.Limit == 0 {
 		return nil, errListExpired // client-go omits the limit only in this case
 	}
@@ -141,11 +145,27 @@ func list[L runtime.Object, O, T any](ctx context.Context, from Source[L], into 
 	header := any(page).(metav1.ListInterface)
 	items := &metainternal.List{ListMeta: metav1.ListMeta{ResourceVersion: header.GetResourceVersion(), Continue: header.GetContinue()}}
 	err = meta.EachListItem(page, func(o runtime.Object) error {
-		item, err := into.Convert(any(o).(*O))
+		item, err := convert(w, into, any(o).(*O))
+		if errors.Is(err, obs.ErrPanic) {
+			return nil
+		}
 		items.Items = append(items.Items, &listed[T]{item})
 		return err
 	})
 	return items, err
+}
+
+// convert calls the store's Convert, and returns a panic as an error.
+func convert[O, T any](w *Watcher, into Store[O, T], o *O) (item T, err error) {
+	var namespace, name string
+	if named, ok := any(o).(metav1.Object); ok {
+		namespace, name = named.GetNamespace(), named.GetName()
+	}
+	err = obs.Guard(w.log, func() (err error) {
+		item, err = into.Convert(o)
+		return err
+	}, slog.String("resource", w.resource), slog.String("namespace", namespace), slog.String("name", name))
+	return item, err
 }
 
 // listed makes an item a [runtime.Object], which client-go requires of the items of a list.
@@ -184,7 +204,7 @@ type reflectorStore[O, T any] struct {
 // event converts the object of an event, and passes its item to apply.
 func (r reflectorStore[O, T]) event(obj any, apply func(T)) error {
 	r.watcher.recordContact()
-	item, err := r.into.Convert(obj.(*O))
+	item, err := convert(r.watcher, r.into, obj.(*O))
 	if err == nil {
 		apply(item)
 	}

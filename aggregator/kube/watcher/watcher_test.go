@@ -35,6 +35,9 @@ type names struct {
 }
 
 func (*names) Convert(n *corev1.Node) (string, error) {
+	if n.Name == "bug" {
+		panic("bug")
+	}
 	if n.Name == "bad" {
 		return "", errors.New("bad")
 	}
@@ -132,6 +135,20 @@ func TestFollow(t *testing.T) {
 		f.stop()
 		if strings.Contains(f.log.String(), "level=WARN") || strings.Contains(f.log.String(), "level=ERROR") {
 			t.Errorf("logged %s", &f.log)
+		}
+	})
+}
+
+func TestPanicDropsOnlyItsObject(t *testing.T) {
+	following(t, func(f *fixture) {
+		f.api.Set(node("a"), node("bug"), node("c"))
+	}, func(f *fixture) {
+		f.want("listed", 0, "a c")
+		f.api.Set(node("bug"), node("d"))
+		f.want("watched", 0, "a c d")
+		f.stop()
+		if n := strings.Count(f.log.String(), "name=bug panic=bug"); n != 2 {
+			f.Errorf("%d panics were logged, want 2: %s", n, &f.log)
 		}
 	})
 }

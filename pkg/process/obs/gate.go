@@ -1,11 +1,9 @@
 package obs
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,26 +19,16 @@ type gate struct {
 	count   atomic.Int64 // of running, for messages
 }
 
-// wrap returns h behind the gate. A panic in h aborts only that request. It is
-// logged here, with the path, because net/http's own messages are at debug
-// level.
+// wrap returns h behind the gate. It adds [GuardHandler], because net/http logs
+// panics only at debug level.
 func (g *gate) wrap(h http.Handler, log *slog.Logger) http.Handler {
+	h = GuardHandler(h, log)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !g.enter() {
 			panic(http.ErrAbortHandler)
 		}
 		defer g.running.Done()
 		defer g.count.Add(-1)
-		defer func() {
-			v := recover()
-			if v == nil {
-				return
-			}
-			if err, ok := v.(error); !ok || !errors.Is(err, http.ErrAbortHandler) {
-				log.Error("handler panicked", "method", r.Method, "path", r.URL.Path, "panic", v, "stack", string(debug.Stack()))
-			}
-			panic(http.ErrAbortHandler)
-		}()
 		h.ServeHTTP(w, r)
 	})
 }

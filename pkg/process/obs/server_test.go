@@ -255,7 +255,7 @@ func TestServeLogsPanics(t *testing.T) {
 			t.Errorf("Serve: %v", err)
 		}
 		text := s.log.String()
-		if strings.Count(text, "level=ERROR") != 1 || !strings.Contains(text, `msg="handler panicked" server=test method=GET path=/bug panic="out of range"`) {
+		if strings.Count(text, "level=ERROR") != 1 || !strings.Contains(text, `msg="recovered from a panic" server=test method=GET path=/bug panic="out of range"`) {
 			t.Errorf("want one error, for /bug:\n%s", text)
 		}
 	})

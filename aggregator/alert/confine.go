@@ -1,35 +1,31 @@
 package alert
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
-	"regexp"
 	"slices"
-	"strings"
-	"text/template"
 	"text/template/parse"
 
 	prom "github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/util/strutil"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 )
 
-// A running template cannot be interrupted. The templates of a namespace or a replay therefore have no
-// recursion, and only short loops and short strings. Their output is at most
-// maxActions × maxQueried × maxText.
+// The templates of a namespace or a replay have no recursion, and only short loops and short strings.
 const (
 	maxActions = 64
 	// maxQueried limits the series of a query in a template.
 	maxQueried = 32
-	// maxPattern limits a regular expression, in bytes.
-	maxPattern = 256
 )
 
-var errTooLong = fmt.Errorf("a string is longer than %d bytes", maxText)
+// maxNamespaceCost limits the [promql.Recordings.Cost] of a namespace's rules, which are parsed at each
+// evaluation.
+const maxNamespaceCost = 128 << 20
+
+var errNamespaceCost = errors.New("the expressions of this namespace are too large, if each recording rule is counted for each use")
+
+func errTooLong(limit int) error { return fmt.Errorf("a string is longer than %d bytes", limit) }
 
 // checkTemplates returns an error if the templates of a rule could run for long.
 func checkTemplates(r rule.Rule) error {
@@ -45,15 +41,13 @@ func checkTemplates(r rule.Rule) error {
 
 func checkTemplate(text string) error {
 	if len(text) > maxText {
-		return errTooLong
+		return errTooLong(maxText)
 	}
-	tree := parse.New("")
-	tree.Mode = parse.SkipFuncCheck
-	if _, err := tree.Parse(fmt.Sprintf(variables, 0)+text, "", "", map[string]*parse.Tree{}); err != nil {
+	root, _, err := parseTemplate(text)
+	if err != nil {
 		return err
 	}
-	c := templateCheck{actions: -strings.Count(variables, "{{")}
-	return c.list(tree.Root, false)
+	return new(templateCheck).list(root, false)
 }
 
 type templateCheck struct{ actions int }
@@ -103,61 +97,9 @@ func checkQueried(samples prom.Vector) error {
 		return fmt.Errorf("the query returns more than %d series; use topk", maxQueried)
 	}
 	if slices.ContainsFunc(samples, func(s prom.Sample) bool { return s.Metric.ByteSize() > maxText }) {
-		return errTooLong
+		return errTooLong(maxText)
 	}
 	return nil
-}
-
-// wideVerb matches a formatting verb with a width or precision of 1000 or more, or from an argument.
-var wideVerb = regexp.MustCompile(`%[^a-zA-Z%]*(\d{4}|\*)`)
-
-// confinedFuncs replaces the template functions whose result can be longer than their arguments.
-// Those with a regular expression can be slow, so they fail once ctx has ended.
-func confinedFuncs(ctx context.Context) template.FuncMap {
-	short := func(s string) (string, error) {
-		if len(s) > maxText {
-			return "", errTooLong
-		}
-		return s, nil
-	}
-	compile := func(pattern string) (*regexp.Regexp, error) {
-		if err := context.Cause(ctx); err != nil {
-			return nil, err
-		}
-		if len(pattern) > maxPattern {
-			return nil, fmt.Errorf("a regular expression is longer than %d bytes", maxPattern)
-		}
-		return regexp.Compile(pattern)
-	}
-	funcs := template.FuncMap{
-		"printf": func(format string, args ...any) (string, error) {
-			if wideVerb.MatchString(format) {
-				return "", errors.New("a width or precision must be a number below 1000")
-			}
-			return short(fmt.Sprintf(format, args...))
-		},
-		"urlQueryEscape": func(s string) (string, error) { return short(url.QueryEscape(s)) },
-		"graphLink":      func(s string) (string, error) { return short(strutil.GraphLinkForExpression(s)) },
-		"tableLink":      func(s string) (string, error) { return short(strutil.TableLinkForExpression(s)) },
-		"args":           func(...any) (string, error) { return "", errors.New("args is not allowed here") },
-		"match": func(pattern, text string) (bool, error) {
-			re, err := compile(pattern)
-			return err == nil && re.MatchString(text), err
-		},
-		"reReplaceAll": func(pattern, replacement, text string) (string, error) {
-			re, err := compile(pattern)
-			if err != nil {
-				return "", err
-			}
-			return short(re.ReplaceAllString(text, replacement))
-		},
-	}
-	for name, f := range map[string]func(...any) string{
-		"print": fmt.Sprint, "println": fmt.Sprintln, "html": template.HTMLEscaper, "js": template.JSEscaper, "urlquery": template.URLQueryEscaper,
-	} {
-		funcs[name] = func(args ...any) (string, error) { return short(f(args...)) }
-	}
-	return funcs
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"time"
 
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 const (
@@ -43,9 +45,14 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 	var queries []promql.Query
 	var queried []job
 	for _, j := range jobs {
-		switch lacks := j.needs.lacks(ctx, m.env.Evaluator); {
-		case j.needs.err != nil:
-			m.finish(j, j.needs.err)
+		var lacks []promql.Lack
+		err := j.needs.err
+		if err == nil {
+			err = m.guard(&j.tracker, func() { lacks = j.needs.lacks(ctx, m.env.Evaluator) })
+		}
+		switch {
+		case err != nil:
+			m.finish(j, err)
 		case len(lacks) > 0:
 			j.unavailable(lacks)
 		case j.rule.Record != "":
@@ -68,7 +75,9 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 		}
 		start := time.Now()
 		limited, cancel := context.WithTimeoutCause(ctx, left, errExpandTime)
-		m.apply(ctx, limited, j, results[i])
+		if err := m.guard(&j.tracker, func() { m.apply(ctx, limited, j, results[i]) }); err != nil {
+			m.finish(j, err)
+		}
 		cancel()
 		spent[j.group.Namespace] += time.Since(start)
 		if j.confined {
@@ -80,6 +89,14 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 		j.status.Took = took
 	}
 	m.metrics.duration.Observe(took.Seconds())
+}
+
+// guard does work for one rule, and returns an error if it panics.
+func (m *Manager) guard(r *tracker, work func()) error {
+	return obs.Guard(m.log, func() error {
+		work()
+		return nil
+	}, slog.String("origin", r.group.Origin), slog.String("group", r.group.Name), slog.String("rule", r.rule.Name()))
 }
 
 func (m *Manager) batch(ctx context.Context, queries ...promql.Query) []promql.BatchResult {

@@ -213,6 +213,7 @@ func (m *Manager) reload(now time.Time) bool {
 	}
 	m.loaded, m.groups = loaded, nil
 	records, keys := recordingsOf(loaded), map[string]bool{}
+	costs := map[string]int64{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
 		g.Interval = m.cfg.intervalOf(&g.Group)
@@ -221,8 +222,8 @@ func (m *Manager) reload(now time.Time) bool {
 			keys[key] = true
 			r := m.ruleOf(key)
 			r.rule, r.status.Rule, r.group, r.confined = definition, definition, &g.Group, g.Namespace != ""
-			if r.needs = needsOf(definition, g.Namespace, records); r.confined && r.needs.err == nil && definition.Alert != "" {
-				r.needs.err = checkTemplates(definition)
+			if err := m.guard(&r.tracker, func() { r.analyze(records, costs) }); err != nil {
+				r.needs = &needs{err: err}
 			}
 			g.rules = append(g.rules, r)
 		}
@@ -235,6 +236,23 @@ func (m *Manager) reload(now time.Time) bool {
 		}
 	}
 	return true
+}
+
+// analyze sets the needs of a rule that has been loaded. costs has the sum of [promql.Recordings.Cost]
+// for the earlier rules of each namespace.
+func (r *scheduled) analyze(records *promql.Recordings, costs map[string]int64) {
+	if namespace := r.group.Namespace; r.confined {
+		cost := costs[namespace] + records.For(namespace).Cost(r.rule.Expr)
+		if cost > maxNamespaceCost {
+			r.needs = &needs{err: errNamespaceCost}
+			return
+		}
+		costs[namespace] = cost
+	}
+	r.needs = needsOf(r.rule, r.group.Namespace, records)
+	if r.confined && r.needs.err == nil && r.rule.Alert != "" {
+		r.needs.err = checkTemplates(r.rule)
+	}
 }
 
 const whyRemoved = "its rule was removed or changed"

@@ -53,6 +53,12 @@ func TestSchedule(t *testing.T) {
 }
 
 func TestHealth(t *testing.T) {
+	usedOften := []rule.Rule{{Record: "a:b", Expr: `up{a=~"` + strings.Repeat("(a{1000})", 9) + `"}`}}
+	usedOften = append(usedOften, slices.Repeat([]rule.Rule{{Alert: "A", Expr: "a:b"}}, 50)...)
+	manyLabels := map[string]string{}
+	for i := range 129 {
+		manyLabels[fmt.Sprint("l", i)] = "x"
+	}
 	for name, c := range map[string]struct {
 		group  rule.Group
 		series []string
@@ -69,6 +75,13 @@ func TestHealth(t *testing.T) {
 		"group limit":     {rule.Group{Limit: 2, Rules: []rule.Rule{{Alert: "A", Expr: "up"}}}, numbered(3), Failing, "exceeded limit of 2 with 3"},
 		"namespace limit": {rule.Group{Namespace: "n", Rules: []rule.Rule{{Alert: "A", Expr: "up"}, {Alert: "B", Expr: "up"}}}, numbered(600), Failing, "room for 400"},
 		"long labels":     {rule.Group{Rules: []rule.Rule{{Alert: "A", Expr: "up"}}}, []string{"a=" + strings.Repeat("x", maxText)}, Failing, "longer than"},
+		"many recorded labels": {
+			rule.Group{Rules: []rule.Rule{{Record: "a:b", Expr: "up", Labels: manyLabels}, {Alert: "A", Expr: "a:b"}}}, numbered(1), Failing, "at most 128 labels",
+		},
+		"large regular expression": {
+			rule.Group{Rules: []rule.Rule{{Alert: "A", Expr: `up{a=~"` + strings.Repeat("(a{1000})", 11) + `"}`}}}, numbered(1), Failing, "repetitions",
+		},
+		"large recording rule that is used often": {rule.Group{Namespace: "n", Rules: usedOften}, nil, Failing, "counted for each use"},
 		"long loop": {
 			rule.Group{Namespace: "n", Rules: []rule.Rule{{Alert: "A", Expr: "up", Annotations: map[string]string{"a": "{{range 9}}{{end}}"}}}}, numbered(1), Failing, "range must",
 		},
@@ -84,6 +97,24 @@ func TestHealth(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPanicFailsOnlyItsRule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rules := rulesOf(rule.Rule{Alert: "A", Expr: "up > 0"}, rule.Rule{Alert: "B", Expr: "up"})
+		in := new(inbox)
+		m, _ := start(t, Config{}, Env{Rules: rules, Evaluator: evaluatorFunc(func(q promql.Query) promql.BatchResult {
+			if q.Text == "up" {
+				return answer(lacking(1), "x=y")
+			}
+			return promql.BatchResult{} // Its nil result is dereferenced.
+		})}, in)
+		after(1)
+		in.expect(t, "B 0-")
+		if r := m.Groups(nil)[0].Rules[0]; r.Health != Failing || !strings.Contains(r.Error, "unexpected error") {
+			t.Errorf("%s: %s", r.Health, r.Error)
+		}
+	})
 }
 
 func TestReload(t *testing.T) {
@@ -138,7 +169,7 @@ func TestTemplates(t *testing.T) {
 		`{{$externalURL}}/?at={{$activeAt}}`:                                          "https://example.test/r/?at=946684800",
 		`{{range query "up" | sortByLabel "pod"}}{{.Labels.scope}}{{end}}`:            "n",
 		`{{printf "%.2f" $value}} {{reReplaceAll "p" "q" $labels.pod}}`:               "1.00 q",
-		`{{printf "%9999d" 1}}`:                               "width or precision",
+		`{{printf "%9999d" 1}}`:                               "longer than",
 		`{{$a := printf "%999d" 1}}{{print $a $a $a $a $a}}`:  "longer than",
 		`{{query "many"}}`:                                    "more than 32 series",
 		`{{define "x"}}{{end}}{{template "x"}}`:               "calls another template",

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
@@ -40,7 +41,7 @@ func needsOf(r rule.Rule, namespace string, records *promql.Recordings) *needs {
 	n.exprs, n.unknown, n.err = records.For(namespace).Inputs(r.Expr)
 	var parsed []parser.Expr
 	for _, text := range n.exprs {
-		expr, err := parser.NewParser(parser.Options{ExperimentalDurationExpr: true}).ParseExpr(text)
+		expr, err := expression.Parse(text)
 		if err != nil {
 			n.err = err
 			return n

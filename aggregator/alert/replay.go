@@ -22,6 +22,8 @@ const (
 	// maxReplayedRules and maxReplayedSteps limit a replay to a large file, and to a week of minutes.
 	maxReplayedRules = 200
 	maxReplayedSteps = 11_000
+	// maxReplayedRecordings bounds the search for cycles, which takes quadratic time.
+	maxReplayedRecordings = 500
 	// replayChunk is the most steps in one query. It bounds the memory of a result.
 	replayChunk = 360
 	// maxReplayedPeriods limits the firing periods of one rule, and maxReplayedBytes the labels and
@@ -78,12 +80,13 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 	if end.Before(start) {
 		return nil, promql.Invalidf("the replay ends before it starts")
 	}
-	records, room := recordingsOf(groups), maxReplayedBytes
+	room, recordings := maxReplayedBytes, 0
 	var all []*replay
 	for _, g := range groups {
 		g.Interval = cfg.intervalOf(&g)
 		for _, r := range g.Rules {
 			if r.Alert == "" {
+				recordings++
 				continue
 			}
 			if steps := end.Sub(start) / g.Interval; steps > maxReplayedSteps {
@@ -98,6 +101,10 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 	if len(all) > maxReplayedRules {
 		return nil, promql.Invalidf("there are %d alerting rules, and a replay may have %d", len(all), maxReplayedRules)
 	}
+	if recordings > maxReplayedRecordings {
+		return nil, promql.Invalidf("there are %d recording rules, and a replay may have %d", recordings, maxReplayedRecordings)
+	}
+	records := recordingsOf(groups)
 	results := make([]Replayed, len(all))
 	for i, r := range all {
 		err := r.run(ctx, records, start, end)

@@ -16,6 +16,8 @@ import (
 const (
 	// maxText limits an annotation, and all labels of an alert together, in bytes.
 	maxText = 4 << 10
+	// maxTrustedString limits a string within a template that is not confined, in bytes.
+	maxTrustedString = 64 << 10
 	// maxQueries limits the different queries of one rule's templates in one evaluation. Each may go to all nodes.
 	maxQueries = 50
 )
@@ -32,6 +34,8 @@ type expander struct {
 	// run evaluates a query at that time, within the rule's namespace.
 	run     func(ctx context.Context, text string) (prom.Vector, error)
 	queries map[string]queried
+	// metered caches the results of [metered].
+	metered map[string]string
 }
 
 type queried struct {
@@ -39,11 +43,24 @@ type queried struct {
 	err     error
 }
 
+var errLongLabels = fmt.Errorf("the labels of an alert are longer than %d bytes", maxText)
+
 // labels returns the labels of the alert for a sample.
 func (x *expander) labels(s prom.Sample) (labels.Labels, error) {
+	if s.Metric.ByteSize() > maxText {
+		return labels.EmptyLabels(), errLongLabels
+	}
 	b := labels.NewBuilder(s.Metric).Del(model.MetricNameLabel)
+	size := 0
 	for name, text := range x.tracker.rule.Labels {
-		b.Set(name, x.expand(text, s, x.at))
+		value := x.expand(text, s, x.at)
+		if value != "" {
+			size += len(name) + len(value)
+		}
+		if size > maxText {
+			return labels.EmptyLabels(), errLongLabels
+		}
+		b.Set(name, value)
 	}
 	b.Set(labels.AlertName, x.tracker.rule.Alert)
 	if namespace := x.tracker.group.Namespace; namespace != "" {
@@ -53,8 +70,8 @@ func (x *expander) labels(s prom.Sample) (labels.Labels, error) {
 	if err := context.Cause(x.ctx); err != nil {
 		return l, fmt.Errorf("expand the labels: %w", err)
 	}
-	if max(l.ByteSize(), s.Metric.ByteSize()) > maxText {
-		return l, fmt.Errorf("the labels of an alert are longer than %d bytes", maxText)
+	if l.ByteSize() > maxText {
+		return l, errLongLabels
 	}
 	return l, nil
 }
@@ -81,23 +98,42 @@ func (x *expander) expand(text string, s prom.Sample, activeAt time.Time) string
 	if !strings.Contains(text, "{{") {
 		return text
 	}
-	base := strings.TrimRight(x.cfg.ExternalURL, "/")
-	external, err := url.Parse(base)
-	if err == nil {
-		err = context.Cause(x.ctx)
-	}
-	if err == nil {
-		t := template.NewTemplateExpander(x.ctx, fmt.Sprintf(variables, activeAt.Unix())+text, "__alert_"+x.tracker.rule.Alert,
-			template.AlertTemplateData(s.Metric.Map(), x.cfg.Labels, base, s), model.TimeFromUnixNano(x.at.UnixNano()), x.query, external, nil)
-		if x.tracker.confined {
-			t.Funcs(confinedFuncs(x.ctx))
-		}
-		text, err = t.Expand()
-	}
+	expanded, err := x.execute(text, s, activeAt)
 	if err != nil {
 		return fmt.Sprintf("<error expanding template: %s>", err)
 	}
-	return text
+	return expanded
+}
+
+// execute runs a template under a [meter].
+func (x *expander) execute(text string, s prom.Sample, activeAt time.Time) (string, error) {
+	if err := context.Cause(x.ctx); err != nil {
+		return "", err
+	}
+	base := strings.TrimRight(x.cfg.ExternalURL, "/")
+	external, err := url.Parse(base)
+	if err != nil {
+		return "", err
+	}
+	if x.metered == nil {
+		x.metered = map[string]string{}
+	}
+	rewritten, ok := x.metered[text]
+	if !ok {
+		if rewritten, err = metered(text); err != nil {
+			return "", err
+		}
+		x.metered[text] = rewritten
+	}
+	m := meter{ctx: x.ctx, maxString: maxTrustedString}
+	if x.tracker.confined {
+		m.maxString = maxText
+	}
+	t := template.NewTemplateExpander(x.ctx, fmt.Sprintf(variables, activeAt.Unix())+rewritten, "__alert_"+x.tracker.rule.Alert,
+		template.AlertTemplateData(s.Metric.Map(), x.cfg.Labels, base, s), model.TimeFromUnixNano(x.at.UnixNano()), x.query, external, nil)
+	t.Funcs(boundedFuncs())
+	t.Funcs(m.funcs())
+	return t.Expand()
 }
 
 // query implements the template function of that name.

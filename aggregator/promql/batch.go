@@ -3,10 +3,10 @@ package promql
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
@@ -43,7 +43,12 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 		}
 		outcome := new(BatchResult)
 		outcomes[q] = outcome
-		m := fleet.Member{Run: func(ctx context.Context) { outcome.Result, outcome.Err = e.evaluateInBatch(ctx, q) }}
+		m := fleet.Member{Run: func(ctx context.Context) {
+			outcome.Err = obs.Guard(e.log, func() (err error) {
+				outcome.Result, err = e.evaluateInBatch(ctx, q)
+				return err
+			})
+		}}
 		if q.Namespace == "" {
 			trusted = append(trusted, m)
 		} else {
@@ -59,12 +64,7 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 	return results
 }
 
-func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (_ *Result, err error) {
-	defer func() { // as net/http does for other queries
-		if bug := recover(); bug != nil {
-			err = fmt.Errorf("unexpected error: %v", bug)
-		}
-	}()
+func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (*Result, error) {
 	own := *e
 	own.cfg.Partial = "allow"
 	if q.Namespace != "" {

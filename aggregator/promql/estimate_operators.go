@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 )
 
 func (e *estimator) binary(x *parser.BinaryExpr, at span) size {
@@ -144,7 +146,7 @@ func (e *estimator) call(x *parser.Call, at span) size {
 	case "label_replace":
 		replacement, source, pattern := stringOf(x.Args[2]), e.valueLength(stringOf(x.Args[3])), stringOf(x.Args[4])
 		labels += e.write(stringOf(x.Args[1]), float64(len(replacement))+float64(strings.Count(replacement, "$"))*source)
-		e.limit(x, series*source*float64(len(pattern)+repeatedIn(pattern))*matchWeight, "select fewer series or use a shorter regular expression")
+		e.limit(x, series*source*float64(len(pattern)+expression.RepeatedIn(pattern))*matchWeight, "select fewer series or use a shorter regular expression")
 	}
 	return apply(at, max(series, 1), labels, args...)
 }

@@ -3,7 +3,6 @@ package promql
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -12,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // maxFetches is how many selectors of a query are read at a time. Each has its own goroutines
@@ -119,17 +119,12 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 		hints.End = e.lastStep(v, e.nested[v], hints)
 	}
 	e.fetches.Go(func() {
-		defer func() { // as the engine and net/http do in their goroutines
-			if bug := recover(); bug != nil {
-				e.abort(fmt.Errorf("unexpected error: %v", bug))
+		err := obs.Guard(e.log, func() error {
+			if p := e.planned(ms); p != nil {
+				return p.fetch(ctx, e, set)
 			}
-		}()
-		var err error
-		if p := e.planned(ms); p != nil {
-			err = p.fetch(ctx, e, set)
-		} else {
-			err = e.fetchAll(ctx, ms, hints, set)
-		}
+			return e.fetchAll(ctx, ms, hints, set)
+		})
 		if err != nil && ctx.Err() == nil {
 			e.abort(err)
 		}

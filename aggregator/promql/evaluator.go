@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/features"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -55,6 +56,7 @@ type Evaluator struct {
 	cache    *resultCache
 	features features.Collector
 	view     view
+	log      *slog.Logger
 	// recordings is set in the evaluator of a session.
 	recordings *Recordings
 }
@@ -63,8 +65,8 @@ type Evaluator struct {
 func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	cfg.MaxSamples = cmp.Or(cfg.MaxSamples, DefaultMaxSamples)
 	e := &Evaluator{
-		cfg: cfg, fleet: fleet, features: features.NewRegistry(),
-		parser: parser.NewParser(parser.Options{ExperimentalDurationExpr: true}), cache: newResultCache(cfg.Memory.CacheBytes()),
+		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(),
+		parser: expression.NewParser(), cache: newResultCache(cfg.Memory.CacheBytes()),
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{
 		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.MaxTimeout(), LookbackDelta: lookback,

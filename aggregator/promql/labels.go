@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
@@ -70,9 +71,9 @@ const selectionBytes, matcherBytes = 256, 64
 
 // ParseSelectors parses series selectors. The limits on text apply to their sum.
 func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]Selector, error) {
-	var size textSize
+	var size expression.Size
 	for _, text := range texts {
-		if err := size.addSelector(); err != nil {
+		if err := size.AddSelector(); err != nil {
 			return nil, Invalidf(`invalid parameter "match[]": %w`, err)
 		}
 		if err := s.admit(&size, "match[]", text); err != nil {

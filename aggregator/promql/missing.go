@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 )
 
 // MissingMetrics returns the sorted metric names that an expression selects and Rollcall does not
@@ -23,7 +25,7 @@ func (s *Recordings) Inputs(text string) (exprs, missing []string, _ error) {
 	seen := map[*recording]bool{}
 	var add func(s *Recordings, text string) error
 	add = func(s *Recordings, text string) error {
-		expr, err := parseText(text)
+		expr, err := expression.Parse(text)
 		if err != nil {
 			return Invalidf("invalid expression: %w", err)
 		}
@@ -38,8 +40,8 @@ func (s *Recordings) Inputs(text string) (exprs, missing []string, _ error) {
 					return &InvalidError{r.err}
 				case seen[r]:
 					continue
-				case len(seen) == maxSelectors:
-					return Invalidf("the expression uses more than %d recording rules", maxSelectors)
+				case len(seen) == expression.MaxSelectors:
+					return Invalidf("the expression uses more than %d recording rules", expression.MaxSelectors)
 				}
 				seen[r] = true
 				if err := add(s.For(r.Namespace), r.Expr); err != nil {
@@ -70,10 +72,33 @@ func namesIn(ms []*labels.Matcher) (names []string) {
 	return names
 }
 
-// parseText parses an expression outside a query, within the limits on its text.
-func parseText(text string) (parser.Expr, error) {
-	if err := new(textSize).addText(text); err != nil {
-		return nil, err
+// Cost estimates the work of parsing an expression and the rules that it uses, directly or not. The unit is
+// that of [expression.Size.Compilation]. Cost parses only the expression itself.
+func (s *Recordings) Cost(text string) int64 {
+	cost := costOf(text)
+	expr, err := expression.Parse(text)
+	if err != nil {
+		return cost
 	}
-	return parser.NewParser(parser.Options{ExperimentalDurationExpr: true}).ParseExpr(text)
+	seen := map[*recording]bool{}
+	var add func(rules []*recording)
+	add = func(rules []*recording) {
+		for _, r := range rules {
+			if !seen[r] {
+				seen[r] = true
+				cost += r.cost
+				add(r.uses)
+			}
+		}
+	}
+	for _, ms := range parser.ExtractSelectors(expr) {
+		add(s.matching(ms))
+	}
+	return cost
+}
+
+func costOf(text string) int64 {
+	var size expression.Size
+	_ = size.AddText(text) // Beyond a limit, the text is not parsed.
+	return size.Memory + size.Compilation
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -152,6 +153,9 @@ func (q *querier) evaluateRecording(ctx context.Context, r *recording, ms []*lab
 			b.Set(name, value)
 		}
 		l := b.Set(nameLabel, r.Name).Labels()
+		if l.Len() > maxSeriesLabels {
+			return fmt.Errorf("recording rule %s: a series has more than %d labels", r.Name, maxSeriesLabels)
+		}
 		if slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return !m.Matches(l.Get(m.Name)) }) {
 			return nil
 		}
@@ -199,9 +203,9 @@ func (l *listing) listRecorded(ctx context.Context, r *recording, ms []*labels.M
 }
 
 // addRecorded adds the expansions of the users' rules that a selector matches to a text size.
-func (e *Evaluator) addRecorded(ctx context.Context, s *textSize, v *parser.VectorSelector, depth int) error {
+func (e *Evaluator) addRecorded(ctx context.Context, s *expression.Size, v *parser.VectorSelector, depth int) error {
 	for _, r := range e.recordings.matching(v.LabelMatchers) {
-		if err := cmp.Or(ctx.Err(), s.addSelector(), s.addLength(len(r.Expr))); err != nil {
+		if err := cmp.Or(ctx.Err(), s.AddSelector(), s.AddLength(len(r.Expr))); err != nil {
 			return err
 		}
 		expr, err := e.expansion(r, v.LabelMatchers)

@@ -8,6 +8,15 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+)
+
+const (
+	// maxRecordedLabels and maxRecordedBytes limit the labels that a recording rule sets.
+	maxRecordedLabels, maxRecordedBytes = 128, 4 << 10
+	// maxSeriesLabels limits the labels of a recorded series, to which each rule of a chain may add.
+	maxSeriesLabels = 2 * maxRecordedLabels
 )
 
 // A Recording is a user's recording rule.
@@ -24,6 +33,9 @@ type recording struct {
 	Recording
 	// err is the reason why the rule cannot be evaluated.
 	err error
+	// uses holds the rules that its selectors match, and cost is the [costOf] its own expression.
+	uses []*recording
+	cost int64
 }
 
 type recordingKey struct{ name, namespace string }
@@ -77,12 +89,19 @@ func NewRecordings(all []Recording) *Recordings {
 
 // prepare completes the rule's labels and expression, and returns the matchers of its selectors.
 func (r *recording) prepare() (selectors [][]*labels.Matcher, _ error) {
+	size := 0
+	for name, value := range r.Labels {
+		size += len(name) + len(value)
+	}
+	if len(r.Labels) > maxRecordedLabels || size > maxRecordedBytes {
+		return nil, fmt.Errorf("recording rule %s: it may set at most %d labels, with at most %d bytes in total", r.Name, maxRecordedLabels, maxRecordedBytes)
+	}
 	if r.Namespace != "" {
 		own := map[string]string{}
 		maps.Copy(own, r.Labels)
 		own["namespace"], r.Labels = r.Namespace, own
 	}
-	expr, err := parseText(r.Expr)
+	expr, err := expression.Parse(r.Expr)
 	if err != nil {
 		return nil, fmt.Errorf("recording rule %s: %w", r.Name, err)
 	}
@@ -94,6 +113,10 @@ func (r *recording) prepare() (selectors [][]*labels.Matcher, _ error) {
 		return nil, fmt.Errorf("recording rule %s: the result is neither an instant vector nor a scalar", r.Name)
 	}
 	eachSelector(expr, func(v *parser.VectorSelector) { selectors = append(selectors, v.LabelMatchers) })
+	if len(selectors) > expression.MaxSelectors {
+		return nil, fmt.Errorf("recording rule %s: more than %d selectors", r.Name, expression.MaxSelectors)
+	}
+	r.cost = costOf(r.Expr)
 	return selectors, nil
 }
 
@@ -105,6 +128,11 @@ func (s *Recordings) findCycles(r *recording, unchecked map[*recording][][]*labe
 	path = append(path, r)
 	for _, ms := range selectors {
 		for _, used := range s.For(r.Namespace).matching(ms) {
+			r.uses = append(r.uses, used)
+			if len(r.uses) > expression.MaxSelectors {
+				r.err = fmt.Errorf("recording rule %s: it uses more than %d recording rules", r.Name, expression.MaxSelectors)
+				return
+			}
 			if i := slices.Index(path, used); i >= 0 {
 				r.err = cycleError(path[i:])
 				return

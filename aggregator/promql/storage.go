@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -128,7 +129,7 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 func (s *Session) Read(ctx context.Context, queries []*prompb.Query) (found [][]storage.Series, longest int, err error) {
 	q := s.querier()
 	q.measured = true
-	var size textSize
+	var size expression.Size
 	samples := 0
 	for _, req := range queries {
 		matchers, err := q.matchersOf(req.Matchers, &size)
@@ -153,8 +154,8 @@ func (s *Session) Read(ctx context.Context, queries []*prompb.Query) (found [][]
 }
 
 // matchersOf adds the matchers of one query to size, and compiles them.
-func (q *querier) matchersOf(req []*prompb.LabelMatcher, size *textSize) ([]*labels.Matcher, error) {
-	if err := size.addSelector(); err != nil {
+func (q *querier) matchersOf(req []*prompb.LabelMatcher, size *expression.Size) ([]*labels.Matcher, error) {
+	if err := size.AddSelector(); err != nil {
 		return nil, Invalidf("invalid request: %w", err)
 	}
 	types := map[prompb.LabelMatcher_Type]labels.MatchType{
@@ -167,11 +168,11 @@ func (q *querier) matchersOf(req []*prompb.LabelMatcher, size *textSize) ([]*lab
 		if !ok {
 			return nil, Invalidf("a matcher of label %q is of an unknown type, %v", m.Name, m.Type)
 		}
-		before := size.memory
-		if err := size.addMatcher(kind, m.Name, m.Value); err != nil {
+		before := size.Memory
+		if err := size.AddMatcher(kind, m.Name, m.Value); err != nil {
 			return nil, Invalidf("invalid request: %w", err)
 		}
-		if err := q.memory.Take(size.memory - before); err != nil {
+		if err := q.memory.Take(size.Memory - before); err != nil {
 			return nil, err
 		}
 		matcher, err := labels.NewMatcher(kind, m.Name, m.Value)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,7 +32,7 @@ type file struct {
 }
 
 // read returns the rules of all paths. It parses only the files that have changed.
-func (f *files) read(paths []string) (result set) {
+func (f *files) read(paths []string, log *slog.Logger) (result set) {
 	next := files{listed: map[string][]string{}, byName: map[string]file{}}
 	var total size
 	for _, path := range paths {
@@ -53,7 +54,7 @@ func (f *files) read(paths []string) (result set) {
 			}
 			current := f.byName[name]
 			if listErr == nil {
-				current = current.reread(name)
+				current = current.reread(name, log)
 			}
 			if total.plus(current.size).exceeds(totalLimit()) {
 				current = file{version: version{err: fmt.Errorf("all files together exceed the limit of %v", totalLimit())}}
@@ -67,13 +68,14 @@ func (f *files) read(paths []string) (result set) {
 	return result
 }
 
-func (f file) reread(name string) file {
+func (f file) reread(name string, log *slog.Logger) file {
 	content, err := ReadFile(name)
 	if err != nil {
 		return file{version: f.updated(nil, err)}
 	}
 	if sum := sha256.Sum256(content); sum != f.sum {
-		return file{f.updated(Parse(name, content)), sum}
+		groups, err := guarded(log, name, func() ([]Group, error) { return Parse(name, content) })
+		return file{f.updated(groups, err), sum}
 	}
 	return f
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // reloadEvery is how often files are read. The kubelet takes up to a minute to update a mounted ConfigMap.
@@ -64,6 +66,15 @@ func (v version) updated(groups []Group, err error) version {
 	return version{groups: groups, size: sizeOf(groups), loaded: true}
 }
 
+// guarded calls parse, and returns a panic as its error.
+func guarded(log *slog.Logger, origin string, parse func() ([]Group, error)) (groups []Group, err error) {
+	err = obs.Guard(log, func() (err error) {
+		groups, err = parse()
+		return err
+	}, slog.String("origin", origin))
+	return groups, err
+}
+
 // A set is what one source contributes.
 type set struct {
 	groups     []Group
@@ -101,7 +112,7 @@ func NewLoader(cfg Config, log *slog.Logger) *Loader {
 			}
 		}
 	}
-	l.publish(&l.fromFiles, l.files.read(cfg.Paths))
+	l.publish(&l.fromFiles, l.files.read(cfg.Paths, log))
 	return l
 }
 
@@ -112,7 +123,7 @@ func (l *Loader) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(reloadEvery):
-			l.publish(&l.fromFiles, l.files.read(l.cfg.Paths))
+			l.publish(&l.fromFiles, l.files.read(l.cfg.Paths, l.log))
 		}
 	}
 }

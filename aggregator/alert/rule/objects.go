@@ -85,7 +85,7 @@ func (l *Loader) parseObject(o Object, before *object) *object {
 		next.version = before.version
 	}
 	scope, limit := l.scopeOf(o.Namespace)
-	groups, err := parseSpec(next.origin, o.Spec, limit)
+	groups, err := guarded(l.log, next.origin, func() ([]Group, error) { return parseSpec(next.origin, o.Spec, limit) })
 	for i := range groups {
 		groups[i].Namespace = scope
 	}

@@ -3,6 +3,7 @@ package rule
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,16 +13,12 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/rulefmt"
-	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 )
 
 const (
 	// MaxFileBytes is the size of the largest file, four times that of the largest ConfigMap.
 	MaxFileBytes = 4 << 20
-	// maxExprBytes bounds the time for parsing one expression.
-	maxExprBytes = 32 << 10
 	// maxProblems is the number of problems that one error lists.
 	maxProblems = 10
 	// maxProblemBytes bounds the text of a problem, which may quote the input.
@@ -34,11 +31,18 @@ const objectKind = "PrometheusRule"
 // Parse returns the groups in a file, or an error with the lines and rules that are invalid. Each
 // YAML document may be a rule file of Prometheus, a PrometheusRule or a List. Manifests of other kinds
 // are skipped, unless the file has nothing else. All groups may see everything.
+//
+// An expression beyond the limits of a query is not parsed. Its rule is returned, and fails when it is used.
 func Parse(origin string, content []byte) ([]Group, error) {
+	return ParseContext(context.Background(), origin, content)
+}
+
+// ParseContext is like [Parse], but fails once ctx has ended.
+func ParseContext(ctx context.Context, origin string, content []byte) ([]Group, error) {
 	if len(content) > MaxFileBytes {
 		return nil, fmt.Errorf("the file is larger than %d MiB", MaxFileBytes>>20)
 	}
-	p := newParsing(FromFile, trustedLimit())
+	p := newParsing(ctx, FromFile, trustedLimit())
 	for documents := yaml.NewDecoder(bytes.NewReader(content)); !p.stopped(); {
 		var document yaml.Node
 		if err := documents.Decode(&document); errors.Is(err, io.EOF) {
@@ -47,7 +51,9 @@ func Parse(origin string, content []byte) ([]Group, error) {
 			p.fail(nil, "", err)
 			break
 		}
-		p.document(origin, document.Content[0], false)
+		if p.admit(&document) {
+			p.document(origin, document.Content[0], false)
+		}
 	}
 	if len(p.groups)+len(p.problems) == 0 && p.otherKind != "" {
 		p.fail(nil, "", fmt.Errorf("the file has no rules, but a manifest of the kind %q; it needs a list of groups or a %s", p.otherKind, objectKind))
@@ -57,18 +63,24 @@ func Parse(origin string, content []byte) ([]Group, error) {
 
 // parseSpec returns the groups in the spec of an object, which is JSON.
 func parseSpec(origin string, spec []byte, limit size) ([]Group, error) {
-	p := newParsing(FromObject, limit)
+	p := newParsing(context.Background(), FromObject, limit)
 	var node yaml.Node
 	if err := yaml.Unmarshal(spec, &node); err != nil {
 		return nil, err
 	}
-	p.spec(origin, &node)
+	if p.admit(&node) {
+		p.spec(origin, &node)
+	}
 	return p.result()
 }
 
 // A parsing collects the groups and problems of one file or object.
 type parsing struct {
+	ctx    context.Context
 	source Source
+	// decoded is the [decodingCost] so far. Aliases may refer to earlier documents.
+	decoded int
+	anchors map[*yaml.Node]int
 	// used counts the text after YAML aliases are expanded, which can far exceed the file's.
 	used, limit size
 	groups      []Group
@@ -77,13 +89,28 @@ type parsing struct {
 	problems    []string
 }
 
-func newParsing(source Source, limit size) *parsing {
-	return &parsing{source: source, limit: limit, names: map[[2]string]bool{}}
+func newParsing(ctx context.Context, source Source, limit size) *parsing {
+	return &parsing{ctx: ctx, source: source, limit: limit, anchors: map[*yaml.Node]int{}, names: map[[2]string]bool{}}
 }
 
-func (p *parsing) stopped() bool { return len(p.problems) >= maxProblems || p.used.exceeds(p.limit) }
+func (p *parsing) stopped() bool {
+	return len(p.problems) >= maxProblems || p.used.exceeds(p.limit) || p.decoded > maxDecodingCost || p.ctx.Err() != nil
+}
+
+// admit reports whether a document may be decoded, and records a problem if not.
+func (p *parsing) admit(document *yaml.Node) bool {
+	p.decoded += decodingCost(document, p.anchors)
+	if p.decoded > maxDecodingCost {
+		p.fail(nil, "", errDecodingCost)
+		return false
+	}
+	return true
+}
 
 func (p *parsing) result() ([]Group, error) {
+	if err := p.ctx.Err(); err != nil {
+		return nil, err
+	}
 	if p.used.exceeds(p.limit) {
 		p.problems = append(p.problems, "the rules exceed the limit of "+p.limit.String())
 	}
@@ -251,16 +278,8 @@ func (p *parsing) rule(node *yaml.Node, subject string, groupLabels map[string]s
 	if p.used = p.used.plus(rule.size()); p.stopped() {
 		return rule
 	}
-	if len(rule.Expr) > maxExprBytes {
-		p.fail(node, subject, fmt.Errorf("the expression is longer than %d KiB", maxExprBytes>>10))
-		return rule
-	}
-	standard := rulefmt.Rule{
-		Alert: rule.Alert, Record: rule.Record, Expr: rule.Expr, Labels: rule.Labels, Annotations: rule.Annotations,
-		For: model.Duration(rule.For), KeepFiringFor: model.Duration(rule.KeepFiringFor),
-	}
-	for _, problem := range standard.Validate(rulefmt.RuleNode{}, model.UTF8Validation, parser.NewParser(parser.Options{ExperimentalDurationExpr: true})) {
-		p.fail(node, subject, problem.Unwrap())
+	for _, problem := range validate(rule) {
+		p.fail(node, subject, problem)
 	}
 	return rule
 }

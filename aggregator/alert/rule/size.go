@@ -1,30 +1,48 @@
 package rule
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+)
 
 // entryBytes is the memory that a group, a rule or a label needs beyond its text, roughly.
 const entryBytes = 64
 
 // A size is an amount of rules, or a limit of it.
-type size struct{ rules, bytes int }
+type size struct {
+	rules, bytes int
+	// compilation is the sum of [expression.Size.Compilation] over all rules, in bytes.
+	compilation int64
+}
 
 // trustedLimit applies to each file, and to all objects of a trusted namespace together.
-func trustedLimit() size { return size{5000, 8 << 20} }
+func trustedLimit() size { return size{5000, 8 << 20, 256 << 20} }
 
 // tenantLimit applies to all objects of any other namespace together.
-func tenantLimit() size { return size{200, 512 << 10} }
+func tenantLimit() size { return size{200, 512 << 10, 32 << 20} }
 
 // totalLimit applies to all files together, and to the objects of all untrusted namespaces together.
-func totalLimit() size { return size{10_000, 16 << 20} }
+func totalLimit() size { return size{10_000, 16 << 20, 512 << 20} }
 
-func (s size) plus(other size) size { return size{s.rules + other.rules, s.bytes + other.bytes} }
+func (s size) plus(other size) size {
+	return size{s.rules + other.rules, s.bytes + other.bytes, s.compilation + other.compilation}
+}
 
-func (s size) exceeds(limit size) bool { return s.rules > limit.rules || s.bytes > limit.bytes }
+func (s size) exceeds(limit size) bool {
+	return s.rules > limit.rules || s.bytes > limit.bytes || s.compilation > limit.compilation
+}
 
-func (s size) String() string { return fmt.Sprintf("%d rules or %d KiB", s.rules, s.bytes>>10) }
+func (s size) String() string {
+	return fmt.Sprintf("%d rules, %d KiB of text or %d MiB for regular expressions", s.rules, s.bytes>>10, s.compilation>>20)
+}
 
 func (r Rule) size() size {
-	return size{1, entryBytes + len(r.Name()) + len(r.Expr) + bytesOf(r.Labels) + bytesOf(r.Annotations)}
+	var text expression.Size
+	if len(r.Expr) <= maxExprBytes {
+		_ = text.AddText(r.Expr) // Beyond a limit, only the part before it is ever compiled.
+	}
+	return size{1, entryBytes + len(r.Name()) + len(r.Expr) + bytesOf(r.Labels) + bytesOf(r.Annotations), text.Compilation}
 }
 
 func sizeOf(groups []Group) (total size) {

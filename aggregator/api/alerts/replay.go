@@ -3,6 +3,7 @@ package alerts
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -91,7 +92,7 @@ func (s *Source) Replay(ctx context.Context, q ReplayRequest) (Replay, error) {
 	if s.Replays.running.Add(1) > maxReplays {
 		return Replay{}, query.Errorf(query.TooManyRequests, "%d replays are already running; try again", maxReplays)
 	}
-	groups, err := q.parse()
+	groups, err := q.parse(ctx)
 	if err != nil {
 		return Replay{}, err
 	}
@@ -107,14 +108,17 @@ func (s *Source) Replay(ctx context.Context, q ReplayRequest) (Replay, error) {
 }
 
 // parse checks the request, and returns its groups.
-func (q *ReplayRequest) parse() ([]rule.Group, error) {
+func (q *ReplayRequest) parse(ctx context.Context) ([]rule.Group, error) {
 	switch {
 	case !q.Start.Before(q.End) || q.End.Sub(q.Start) > maxReplayPeriod:
 		return nil, promql.Invalidf("the start of a replay must be before its end, by at most %.0f days", maxReplayPeriod.Hours()/24)
 	case len(q.Rules) > maxRulesText:
 		return nil, promql.Invalidf(`invalid parameter "rules": it is longer than %d KiB; replay fewer rules at a time`, maxRulesText>>10)
 	}
-	groups, err := rule.Parse("rules", []byte(q.Rules))
+	groups, err := rule.ParseContext(ctx, "rules", []byte(q.Rules))
+	if ctx.Err() != nil {
+		return nil, fmt.Errorf("parse the rules: %w", ctx.Err())
+	}
 	if err != nil {
 		return nil, promql.Invalidf(`invalid parameter "rules": %w`, err)
 	}

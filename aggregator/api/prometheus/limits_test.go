@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -28,7 +29,7 @@ func TestTextLimits(t *testing.T) {
 	h := handlerOf(f)
 	const cached = "node_memory_Cached_bytes" // three selectors
 	for name, tc := range map[string]struct{ query, want string }{
-		"long":              {`up{node="` + strings.Repeat("a", promql.MaxLength) + `"}`, "longer than 524288 bytes"},
+		"long":              {`up{node="` + strings.Repeat("a", expression.MaxLength) + `"}`, "longer than 524288 bytes"},
 		"many terms":        {chain("up", " + ", 60_000), "more than 10000 tokens"},
 		"parentheses":       {nested("(", "up", ")", 100_000), "more than 128 levels"},
 		"signs":             {nested("-", "up", "", 200), "more than 128 levels"},
@@ -36,7 +37,7 @@ func TestTextLimits(t *testing.T) {
 		"subqueries":        {nested("max_over_time(", "up", "[1m:])", 70), "more than 128 levels"},
 		"selectors":         {chain("("+chain("up", "+", 20)+")", "+", 20), "more than 256 selectors"},
 		"recorded names":    {chain(cached, "+", 100), "more than 256 selectors (recorded names"},
-		"recorded matchers": {cached + `{node="` + strings.Repeat("a", promql.MaxLength/2) + `"}`, "longer than 524288 bytes (recorded names"},
+		"recorded matchers": {cached + `{node="` + strings.Repeat("a", expression.MaxLength/2) + `"}`, "longer than 524288 bytes (recorded names"},
 		"groups":            {`up{node=~"` + strings.Repeat("(a)", 300) + `"}`, "more than 256 groups"},
 		"classes":           {`up{node!~ # comment` + "\n`" + strings.Repeat(`\pL`, 300) + "`}", "more than 256 groups"},
 		"repetitions":       {`up{node=~"(abcdefghijklmnopqrstuvwxyz){1000}"}`, "repetitions"},

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
@@ -69,8 +70,8 @@ func (c *call) read(ctx context.Context, s *promql.Session) error {
 // readRequest decodes a request, and reports whether the response is to be streamed.
 func readRequest(packed []byte, memory *budget.Account) (req prompb.ReadRequest, streamed bool, err error) {
 	size, err := s2.DecodedLen(packed)
-	if err == nil && size > promql.MaxLength {
-		return req, false, promql.Invalidf("the request is longer than %d bytes", promql.MaxLength)
+	if err == nil && size > expression.MaxLength {
+		return req, false, promql.Invalidf("the request is longer than %d bytes", expression.MaxLength)
 	}
 	if err := memory.Take(int64(size) * requestBytes); err != nil {
 		return req, false, err

@@ -54,7 +54,7 @@ func newCheck(o *options, all *bool) *cobra.Command {
 			}
 			r := &checkReport{Rules: []checkedRule{}, files: len(paths), read: len(candidates), wide: o.output == "wide", now: o.now()}
 			if offline {
-				err = r.inspect(candidates)
+				err = r.inspect(c.Context(), candidates)
 			} else {
 				err = r.replay(c.Context(), &o.connection, candidates, p)
 			}
@@ -123,8 +123,11 @@ func (c *candidate) outcome(r alerts.ReplayedRule) checkedRule {
 }
 
 // inspect adds the rules that lack a metric.
-func (r *checkReport) inspect(all []candidate) error {
+func (r *checkReport) inspect(ctx context.Context, all []candidate) error {
 	for _, c := range all {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		missing, err := missingMetrics(c.needs(all))
 		if err != nil {
 			return fmt.Errorf("%s: %s: %w", c.path, c.Name(), err)

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
@@ -70,10 +71,11 @@ type candidate struct {
 	namespace string
 }
 
-// needs returns the rule, and then the recording rules among all that it may depend on.
+// needs returns the rule, and then the recording rules among all that it may depend on. It stops
+// beyond the number that a rule can use.
 func (c *candidate) needs(all []candidate) []rule.Rule {
 	needed, taken := []rule.Rule{c.Rule}, make([]bool, len(all))
-	for next := 0; next < len(needed); next++ {
+	for next := 0; next < len(needed) && len(needed) <= 1+expression.MaxSelectors; next++ {
 		for i, other := range all {
 			if other.Record != "" && !taken[i] && strings.Contains(needed[next].Expr, other.Record) {
 				needed, taken[i] = append(needed, other.Rule), true

@@ -1,0 +1,204 @@
+// Package expression limits the text of PromQL before it is parsed. The limits are the same for queries and
+// rules.
+package expression
+
+import (
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+	"github.com/prometheus/prometheus/util/strutil"
+)
+
+// Parsing and compiling cannot be interrupted, and some of it takes quadratic time, so the
+// text of a request has limits. docs/prometheus.md lists them.
+const (
+	// MaxLength limits the text of a request, in bytes. Dashboards send lists of thousands of names.
+	MaxLength = 512 << 10
+	maxTokens = 10_000
+	// MaxDepth limits the levels of an expression.
+	MaxDepth = 128
+	// MaxSelectors bounds the fan-outs of a request.
+	MaxSelectors = 256
+	// maxBrackets bounds the groups and character classes of all regular expressions. One
+	// class can take milliseconds and kilobytes to compile.
+	maxBrackets = 256
+	// maxRepeated bounds the characters that counted repetitions, such as {100}, add to all
+	// regular expressions. Agents compile them too.
+	maxRepeated = 10_000
+)
+
+// The memory of parsed text, in bytes. A query is parsed twice, and its regular expressions are
+// compiled once more for the nodes.
+const (
+	tokenBytes = 512
+	// textBytes is per byte of text, and patternBytes per instruction of a regular expression.
+	textBytes    = 16
+	patternBytes = 256
+	// groupBytes is per instruction and group: each thread of a match has room for all groups.
+	groupBytes = 16
+	// wideClassBytes is the share of a [wideClass] in [Size.Compilation].
+	wideClassBytes = 256 << 10
+)
+
+// A Size adds up the text of one request. Its methods fail when a limit is exceeded.
+type Size struct {
+	length, tokens, selectors, brackets, repeated int
+	// Memory is the estimated size of the parsed text, in bytes.
+	Memory int64
+	// Compilation estimates the work of compiling the regular expressions. Its unit is the work for one
+	// byte of a compiled expression.
+	Compilation int64
+}
+
+// AddLength adds n bytes of text.
+func (s *Size) AddLength(n int) error {
+	if s.length += n; s.length > MaxLength {
+		return fmt.Errorf("longer than %d bytes", MaxLength)
+	}
+	s.Memory += int64(n) * textBytes
+	return nil
+}
+
+// AddText adds PromQL that is not parsed yet. It leaves syntax errors to the parser.
+func (s *Size) AddText(text string) error {
+	if err := s.AddLength(len(text)); err != nil {
+		return err
+	}
+	var item parser.Item
+	replaces := strings.Contains(text, "label_replace")
+	for lexer, depth := parser.Lex(text), 0; ; {
+		previous := item.Typ
+		switch lexer.NextItem(&item); item.Typ {
+		case parser.EOF, parser.ERROR:
+			return nil
+		case parser.COMMENT:
+			item.Typ = previous
+		case parser.LEFT_PAREN:
+			if depth++; depth > MaxDepth {
+				return ErrTooDeep
+			}
+		case parser.RIGHT_PAREN:
+			depth--
+		case parser.STRING:
+			if previous == parser.EQL_REGEX || previous == parser.NEQ_REGEX {
+				pattern, _ := strutil.Unquote(item.Val)
+				if err := s.AddPattern(pattern); err != nil {
+					return err
+				}
+			} else if replaces { // Only the parser can determine which string is the pattern.
+				pattern, _ := strutil.Unquote(item.Val)
+				s.Compilation += int64(countWideClasses(pattern)) * wideClassBytes
+			}
+		}
+		if s.tokens++; s.tokens > maxTokens {
+			return fmt.Errorf("more than %d tokens", maxTokens)
+		}
+		s.Memory += tokenBytes
+	}
+}
+
+// ErrTooDeep is the error of an expression with more than MaxDepth levels.
+var ErrTooDeep = fmt.Errorf("nested more than %d levels deep, where each operator of a chain is a level", MaxDepth)
+
+// wideClass matches what makes a class of many thousand characters: a negation, a Unicode property, or a
+// range beyond ASCII. Compiling visits each of them to fold its case, which takes milliseconds.
+var wideClass = regexp.MustCompile(`\[:?\^|\\[SDWpP]|-(?:[^\x00-\x7f]|\\x\{)`)
+
+// countWideClasses stops counting beyond maxBrackets.
+func countWideClasses(pattern string) int {
+	return len(wideClass.FindAllStringIndex(pattern, maxBrackets+1))
+}
+
+// AddPattern adds a regular expression that is not compiled yet.
+func (s *Size) AddPattern(pattern string) error {
+	if !strings.ContainsAny(pattern, `\.+*?()[]{}^$`) {
+		return nil // A plain list of names is not compiled.
+	}
+	groups := strings.Count(pattern, "(")
+	wide := countWideClasses(pattern)
+	s.brackets += groups + strings.Count(pattern, "[") - strings.Count(pattern, "[^") + wide
+	if s.brackets > maxBrackets {
+		return fmt.Errorf("more than %d groups and character classes in regular expressions", maxBrackets)
+	}
+	s.Compilation += int64(wide) * wideClassBytes
+	repeated := RepeatedIn(pattern)
+	if s.repeated += repeated; s.repeated > maxRepeated {
+		return fmt.Errorf("repetitions such as {100} add more than %d characters to regular expressions", maxRepeated)
+	}
+	wildcards := -strings.Count(pattern, `\.`)
+	for _, wildcard := range []string{".", "*", "+", "?"} {
+		wildcards += strings.Count(pattern, wildcard)
+	}
+	const wildcardWeight = 3 // in characters
+	compiled := int64(len(pattern)+wildcardWeight*wildcards+repeated) * int64(patternBytes+groups*groupBytes)
+	s.Memory += compiled
+	s.Compilation += compiled
+	return nil
+}
+
+// RepeatedIn returns how many characters the counted repetitions of a pattern add to it.
+func RepeatedIn(pattern string) int {
+	if !strings.Contains(pattern, "{") {
+		return 0
+	}
+	parsed, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		return 0 // Compiling it reports the error.
+	}
+	var added func(re *syntax.Regexp, copies int) int
+	added = func(re *syntax.Regexp, copies int) int {
+		size := 1 + len(re.Rune)/16 // A large class counts for more than one character.
+		if re.Op == syntax.OpLiteral {
+			size = len(re.Rune)
+		}
+		n := (copies - 1) * size
+		if re.Op == syntax.OpRepeat {
+			copies *= max(1, re.Min, re.Max)
+		}
+		for _, sub := range re.Sub {
+			n += added(sub, copies)
+		}
+		return n
+	}
+	return added(parsed, 1)
+}
+
+// AddSelector adds a selector.
+func (s *Size) AddSelector() error {
+	if s.selectors++; s.selectors > MaxSelectors {
+		return fmt.Errorf("more than %d selectors", MaxSelectors)
+	}
+	return nil
+}
+
+// AddMatcher adds a label matcher, which need not be compiled yet.
+func (s *Size) AddMatcher(kind labels.MatchType, name, value string) error {
+	if s.tokens++; s.tokens > maxTokens {
+		return fmt.Errorf("more than %d label matchers", maxTokens)
+	}
+	s.Memory += tokenBytes
+	if err := s.AddLength(len(name) + len(value)); err != nil {
+		return err
+	}
+	if kind == labels.MatchRegexp || kind == labels.MatchNotRegexp {
+		return s.AddPattern(value)
+	}
+	return nil
+}
+
+// NewParser returns a parser of the language that Rollcall accepts. It has no limits.
+func NewParser() parser.Parser {
+	return parser.NewParser(parser.Options{ExperimentalDurationExpr: true})
+}
+
+// Parse parses an expression that is within the limits.
+func Parse(text string) (parser.Expr, error) {
+	if err := new(Size).AddText(text); err != nil {
+		return nil, err
+	}
+	return NewParser().ParseExpr(text)
+}

@@ -69,16 +69,17 @@ func (p *server) states(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, state.ErrGap.Error(), http.StatusConflict)
 		return
 	}
-	s.readers = &p.copies // a decoded log is large, so queries of the own node also take turns
-	p.respond(w, r, s, func(out *wire.Writer) (bool, error) {
-		return true, s.states(r.Context(), out, p.cfg.Changes, &req)
+	s.queue = p.queueFor(s, req.Query.Period)
+	p.respond(w, r, s, func(ctx context.Context, out *wire.Writer) (bool, error) {
+		return true, s.states(ctx, out, p.cfg.Changes, &req)
 	})
 }
 
 // states writes the watched periods of the selected log, and the records of the operation.
 func (s *source) states(ctx context.Context, out *wire.Writer, changes Changes, req *states.Request) error {
 	q := &req.Query
-	log, err := changes.Read(ctx, s.node, &q.Filter, req.Tail, func() { s.progress(out) })
+	progress := func() error { return s.progress(ctx, out) }
+	log, err := changes.Read(ctx, s.node, &q.Filter, req.Tail, func() { _ = progress() }) // Read checks ctx
 	if err != nil {
 		return err
 	}
@@ -87,10 +88,12 @@ func (s *source) states(ctx context.Context, out *wire.Writer, changes Changes, 
 		return err
 	}
 	err = q.Run(&state.Source{
-		Node: s.node, Log: log, Resolution: s.resolution,
+		Node: s.node, Log: log, Resolution: s.resolution, Progress: progress,
 		Chunks: func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
 	}, func(record []byte) error {
-		s.progress(out)
+		if err := progress(); err != nil {
+			return err
+		}
 		return out.Group(record)
 	})
 	if q.NeedsSamples() {

@@ -37,7 +37,7 @@ func (c *slowCopy) Chunks(context.Context, model.Query) iter.Seq2[[]byte, error]
 }
 
 func (*slowCopy) HasSamples(string, string) (bool, error)  { return false, nil }
-func (*slowCopy) Periods() period.Set                      { return nil }
+func (*slowCopy) Periods() period.Set                      { return period.Set{{To: 1_000_000}} }
 func (*slowCopy) Resolution(context.Context) time.Duration { return 0 }
 
 func TestOperationsOnCopiesQueue(t *testing.T) {
@@ -57,16 +57,16 @@ func TestOperationsOnCopiesQueue(t *testing.T) {
 					return w
 				}
 				var running sync.WaitGroup
-				for range maxCopyReaders + 1 {
+				for range shortTurns + 1 {
 					running.Go(func() { get(t.Context()) })
 				}
 				synctest.Wait()
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
-				if w := get(ctx); w.Flushed != tt.progress || c.readers.Load() != maxCopyReaders {
+				if w := get(ctx); w.Flushed != tt.progress || c.readers.Load() != shortTurns {
 					t.Errorf("progress %t, %d readers", w.Flushed, c.readers.Load())
 				}
-				if running.Wait(); c.readers.Load() != maxCopyReaders+1 {
+				if running.Wait(); c.readers.Load() != shortTurns+1 {
 					t.Errorf("%d operations ran", c.readers.Load())
 				}
 			})

@@ -63,13 +63,14 @@ type Ring interface {
 
 // A server serves the peer API.
 type server struct {
-	cfg       Config
-	ring      Ring
-	gaps      gaps // of the ring
-	copies    copyReaders
-	reading   *obs.TransitionLog
-	responses *prometheus.CounterVec // nil in process, as is seconds
-	seconds   prometheus.Histogram
+	cfg         Config
+	ring        Ring
+	gaps        gaps // of the ring
+	copyGaps    copyGaps
+	short, long queue
+	reading     *obs.TransitionLog
+	responses   *prometheus.CounterVec // nil in process, as is seconds
+	seconds     prometheus.Histogram
 }
 
 // A Config describes the agent to aggregators.
@@ -100,9 +101,10 @@ type Config struct {
 // debug pages, which aggregators may also read.
 func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
 	p := newServer(cfg, r, log)
+	p.short.heapShare, p.long.heapShare = shortHeapShare, longHeapShare
 	p.responses = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "rollcall_peer_answers_total",
-		Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read), broken (the aggregator disconnected).",
+		Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read, or the query needed too much memory), broken (the aggregator disconnected).",
 	}, []string{"result"})
 	p.seconds = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "rollcall_peer_answer_seconds", Help: "Duration of responses to aggregators.",
@@ -126,6 +128,7 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 }
 
 // InProcess is like [Handler], but has no metrics, no bundles and no debug pages, and takes little memory.
+// It does not watch the heap, because an aggregator has its own memory budgets.
 func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 	p := newServer(cfg, r, log)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -139,7 +142,9 @@ func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 
 func newServer(cfg Config, r Ring, log *slog.Logger) *server {
 	return &server{
-		cfg: cfg, ring: r, copies: copyReaders{turns: make(chan struct{}, maxCopyReaders), gaps: map[string]*gaps{}},
+		cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
+		short:   queue{turns: make(chan struct{}, shortTurns)},
+		long:    queue{turns: make(chan struct{}, longTurns)},
 		reading: obs.NewTransitionLog(log, "ring for aggregators"),
 	}
 }
@@ -147,21 +152,21 @@ func newServer(cfg Config, r Ring, log *slog.Logger) *server {
 // routes has the operations by method and path.
 var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
 	"GET " + wire.ChunksPath: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(wire.ParseQuery), (*source).chunks)
+		serve(p, w, r, values(wire.ParseQuery), periodOfQuery, (*source).chunks)
 	},
 	"GET " + wire.LatestPath: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(wire.ParseLatest), func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
+		serve(p, w, r, values(wire.ParseLatest), nil, func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
 			return p.latest(ctx, out, q)
 		})
 	},
 	"GET " + aggregate.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, aggregate.ParseRequests, (*source).aggregateAll)
+		serve(p, w, r, aggregate.ParseRequests, periodOfAggregations, (*source).aggregateAll)
 	},
 	"GET " + sum.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(sum.ParseQuery), (*source).sums)
+		serve(p, w, r, values(sum.ParseQuery), periodOfQuery, (*source).sums)
 	},
 	"GET " + usage.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(usage.ParseQuery), (*source).usage)
+		serve(p, w, r, values(usage.ParseQuery), periodOfQuery, (*source).usage)
 	},
 	"POST " + states.UpdatePath: (*server).update,
 	"POST " + states.QueryPath:  (*server).states,
@@ -188,8 +193,9 @@ func values[Q any](parse func(url.Values) (Q, error)) func(string) (Q, error) {
 	}
 }
 
-// serve parses a request and writes the response. See [server.respond] for operation.
-func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(string) (Q, error),
+// serve parses a request and writes the response. See [server.respond] for operation. If periodOf
+// is nil, the operation does not wait for a turn.
+func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(string) (Q, error), periodOf func(Q) period.Period,
 	operation func(*source, context.Context, *wire.Writer, Q) (known bool, err error),
 ) {
 	node, encoded, err := p.cutNode(r.URL)
@@ -202,7 +208,10 @@ func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(
 		return
 	}
 	s := p.source(r.Context(), node)
-	p.respond(w, r, s, func(out *wire.Writer) (bool, error) { return operation(s, r.Context(), out, q) })
+	if periodOf != nil {
+		s.queue = p.queueFor(s, periodOf(q))
+	}
+	p.respond(w, r, s, func(ctx context.Context, out *wire.Writer) (bool, error) { return operation(s, ctx, out, q) })
 }
 
 // reject responds to an invalid query.
@@ -215,10 +224,10 @@ func (p *server) reject(w http.ResponseWriter, err error) {
 
 // respond writes a response of frames. operation writes those between the header and the end. It
 // reports whether the requested object is known, and why the response is incomplete.
-func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(*wire.Writer) (known bool, err error)) {
+func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(context.Context, *wire.Writer) (known bool, err error)) {
 	began, counted := time.Now(), !isPart(w)
 	w.Header().Set("Content-Type", wire.ContentType)
-	if s.readers != nil {
+	if s.queue != nil {
 		w = impatient{w}
 	}
 	result := "broken"
@@ -233,7 +242,7 @@ func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, oper
 		if r.Header.Get(wire.ProgressHeader) != "" {
 			out.EnableProgress()
 		}
-		known, failed := s.run(r.Context(), out, func() (bool, error) { return operation(out) })
+		known, failed := s.run(r.Context(), out, func(ctx context.Context) (bool, error) { return operation(ctx, out) })
 		result = p.end(r.Context(), out, known, failed)
 	}
 	if counted {
@@ -269,7 +278,7 @@ func (p *server) end(ctx context.Context, out *wire.Writer, known bool, failed e
 	if ctx.Err() != nil || errors.Is(failed, wire.ErrBroken) {
 		return "broken"
 	}
-	if !errors.Is(failed, errNoCopy) {
+	if !errors.Is(failed, errNoCopy) && !errors.Is(failed, errMemory) {
 		p.reading.Set(failed)
 	}
 	switch err := out.End(known, failed); {

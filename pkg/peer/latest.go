@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -10,6 +11,18 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
+
+const (
+	// maxListBytes limits the list of pods. Aggregators accept 1 MiB for the list and the newest scrape.
+	maxListBytes = 768 << 10
+	// podFrameBytes is the most that a frame adds to a pod's names.
+	podFrameBytes = 10
+	// listTimeout limits the search for all pods of a long history, from the start of the request.
+	// The aggregator gives up after 1.5 s, and would then lack the newest values too.
+	listTimeout = 1200 * time.Millisecond
+)
+
+var errLongList = errors.New("the node has samples of too many pods to list them")
 
 // Restored is a ring that also serves a restored copy of its node. The newest values never come from
 // a copy, so they are read from Sampled, which is the ring alone.
@@ -21,6 +34,7 @@ type Restored struct {
 // latest writes the newest scrape, and the names of pods that have samples but are not in
 // it.
 func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (known bool, _ error) {
+	began := time.Now()
 	p.ring.Await(ctx, q.To)
 	from := q.To - model.StaleSlots*int64(p.cfg.Resolution/time.Second)
 	slot, groups, failed := Newest(ctx, p.ring, from, q.To)
@@ -50,14 +64,33 @@ func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (k
 	}
 	// The list extends beyond To, because the next request may use the same Since. An
 	// unreadable older block makes the list incomplete, but does not invalidate the scrape.
+	if q.Since == 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, began.Add(listTimeout))
+		defer cancel()
+	}
 	pods, err := p.ring.Pods(ctx, model.Query{Pods: true, From: q.Since, To: 1 << 62})
+	names := PodNames(pods)
+	if !fitsList(names) {
+		names, err = nil, errLongList
+	}
 	out.Unlisted(err)
-	for _, ref := range PodNames(pods) {
+	for _, ref := range names {
 		if len(Named(groups, ref.Namespace, ref.Name)) == 0 && out.Pod(ref.Namespace, ref.Name) != nil {
 			return known, wire.ErrBroken
 		}
 	}
 	return known, nil
+}
+
+// fitsList reports whether an aggregator accepts a list of pods. It treats a node without a list as one
+// that may have any pod.
+func fitsList(pods []model.PodRef) bool {
+	size := 0
+	for _, p := range pods {
+		size += len(p.Namespace) + len(p.Name) + podFrameBytes
+	}
+	return len(pods) <= wire.MaxListedPods && size <= maxListBytes
 }
 
 // PodNames drops the UIDs from sorted pods, and returns each name once.

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -30,24 +31,24 @@ func (p *server) series(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s := p.source(r.Context(), node)
-	s.readers = &p.copies // queries of the own node also take turns, which bounds their memory
-	p.respond(w, r, s, func(out *wire.Writer) (bool, error) {
+	s.queue = p.queueFor(s, req.Period(s.resolution))
+	p.respond(w, r, s, func(ctx context.Context, out *wire.Writer) (bool, error) {
 		n := eval.Node{
 			Reader: p.cfg.Series(node), Resolution: s.resolution, Sampled: s.periods, Copy: node != p.cfg.Node,
-			Progress: func() { s.progress(out) },
+			Progress: func() { _ = s.progress(ctx, out) }, // Run checks ctx
 		}
 		if !s.hasPeriods {
 			n.Sampled = period.Set{{To: time.Now().Unix() + 1}}
 		}
 		var frame []byte
-		report, err := n.Run(r.Context(), req, func(operation int, record []byte) error {
+		report, err := n.Run(ctx, req, func(operation int, record []byte) error {
 			frame = append(binary.AppendUvarint(frame[:0], uint64(operation)), record...)
 			return out.Group(frame)
 		})
 		if err != nil {
 			return true, err
 		}
-		s.reportSilence(r.Context(), out, model.Query{From: report.Period.From, To: report.Period.To - 1})
+		s.reportSilence(ctx, out, model.Query{From: report.Period.From, To: report.Period.To - 1})
 		encoded, _ := json.Marshal(report) // cannot fail for strings and numbers
 		return true, out.Group(encoded)
 	})

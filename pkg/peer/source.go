@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/series"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
@@ -27,9 +25,10 @@ type source struct {
 	periods    period.Set
 	hasPeriods bool
 	silence    Silence
-	gaps       *gaps        // nil if gaps are not reported
-	expired    int64        // gaps that ended before this time are dropped; Unix seconds
-	readers    *copyReaders // nil if the operation need not wait for its turn
+	gaps       *gaps                   // nil if gaps are not reported
+	expired    int64                   // gaps that ended before this time are dropped; Unix seconds
+	queue      *queue                  // nil if the operation need not wait for its turn
+	stop       context.CancelCauseFunc // ends the context of the running operation
 }
 
 // listed returns the periods for the response's header.
@@ -40,43 +39,48 @@ func (s *source) listed() *wire.Periods {
 	return wire.NewPeriods(s.periods)
 }
 
-// run calls operation. An operation on a copy or a change log waits for its turn.
-func (s *source) run(ctx context.Context, out *wire.Writer, operation func() (bool, error)) (known bool, failed error) {
+// run calls operation when it has its turn. It ends the operation's context if memory runs short.
+func (s *source) run(ctx context.Context, out *wire.Writer, operation func(context.Context) (bool, error)) (known bool, failed error) {
 	if s.history == nil {
 		return false, errNoCopy
 	}
-	if s.readers != nil {
-		if err := s.readers.enter(ctx, out); err != nil {
-			return false, err
-		}
-		defer s.readers.leave()
+	if s.queue == nil {
+		return operation(ctx)
 	}
-	return operation()
+	leave, err := s.queue.enter(ctx, out)
+	if err != nil {
+		return false, err
+	}
+	defer leave()
+	ctx, s.stop = context.WithCancelCause(ctx)
+	defer s.stop(nil)
+	known, failed = operation(ctx)
+	return known, cmp.Or(context.Cause(ctx), failed)
 }
 
-// read yields the chunks that match q, and reports progress meanwhile.
+// read yields the chunks that match q. It reports progress before each one, because a timer would also
+// report it while the disk hangs.
 func (s *source) read(ctx context.Context, out *wire.Writer, q model.Query) iter.Seq2[[]byte, error] {
-	return withProgress(s, out, s.history.Chunks(ctx, q))
-}
-
-// withProgress reports progress before each element. A timer would also report it while the disk
-// hangs.
-func withProgress[T any](s *source, out *wire.Writer, all iter.Seq2[T, error]) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for v, err := range all {
-			if s.progress(out); !yield(v, err) {
+	return func(yield func([]byte, error) bool) {
+		for c, err := range s.history.Chunks(ctx, q) {
+			if stopped := s.progress(ctx, out); stopped != nil {
+				yield(nil, stopped)
+				return
+			}
+			if !yield(c, err) {
 				return
 			}
 		}
 	}
 }
 
-// progress reports one step of an operation.
-func (s *source) progress(out *wire.Writer) {
-	if s.readers != nil {
-		s.readers.steps.Add(1)
-	}
+// progress reports one step of an operation. It returns an error if the operation must stop.
+func (s *source) progress(ctx context.Context, out *wire.Writer) error {
 	out.Progress()
+	if err := s.queue.step(); err != nil {
+		s.stop(err)
+	}
+	return context.Cause(ctx)
 }
 
 // reportSilence records which slots of q have no samples.
@@ -116,31 +120,6 @@ func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (k
 	return known, failed
 }
 
-// An aggregateBuffer holds the memory for one aggregation. It is pooled because
-// dashboards send many at a time.
-type aggregateBuffer struct {
-	chunks [][]byte
-	reader query.Reader
-}
-
-// copy returns copies of the chunks, which are valid until the next call, and the final error.
-func (m *aggregateBuffer) copy(chunks iter.Seq2[[]byte, error]) (_ [][]byte, failed error) {
-	n := 0
-	for c, err := range chunks {
-		if failed = err; err != nil {
-			continue
-		}
-		if n == len(m.chunks) {
-			m.chunks = append(m.chunks, nil)
-		}
-		m.chunks[n] = append(m.chunks[n][:0], c...)
-		n++
-	}
-	return m.chunks[:n], failed
-}
-
-var aggregateBuffers = sync.Pool{New: func() any { return new(aggregateBuffer) }}
-
 // aggregateAll writes the groups of each request; see [wire.Separator]. It stops at the first
 // failure, because the aggregator discards an incomplete response.
 func (s *source) aggregateAll(ctx context.Context, out *wire.Writer, all []aggregate.Request) (known bool, failed error) {
@@ -157,27 +136,19 @@ func (s *source) aggregateAll(ctx context.Context, out *wire.Writer, all []aggre
 	return known, failed
 }
 
-// aggregate writes the aggregated groups of the node's series. It holds the selected
-// chunks in encoded form, and decodes one series at a time.
+// aggregate writes the aggregated groups of the node's series.
 func (s *source) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Request) (known bool, failed error) {
-	m := aggregateBuffers.Get().(*aggregateBuffer)
-	defer aggregateBuffers.Put(m)
+	stored := query.Stored{
+		Node:     s.node,
+		Chunks:   func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
+		Progress: func() error { return s.progress(ctx, out) },
+	}
 	req := q.Select(s.resolution)
-	reply, failed := req.Fetch(req.Query, nil, func(q model.Query, _ func(int) bool) (query.Reply, error) {
-		chunks, err := m.copy(s.read(ctx, out, q))
-		return query.Reply{Node: s.node, Chunks: chunks}, err
+	known, failed = stored.Read(req, aggregate.Columns(q.Metric), func(r *query.Reader) error {
+		return aggregate.Node(&q, r, s.resolution, out.Group)
 	})
-	result := query.Collect(&req, []query.Reply{reply}, coverage.Coverage{})
-	result.Parts = withProgress(s, out, result.Parts)
-	m.reader.Reset(req, result, aggregate.Columns(q.Metric))
-	if err := aggregate.Node(&q, &m.reader, s.resolution, out.Group); err != nil {
-		return true, err
-	}
-	if missing := result.Coverage.Missing; failed == nil && len(missing) > 0 {
-		failed = errors.New(missing[0].Err)
-	}
 	s.reportSilence(ctx, out, req.Query)
-	return len(reply.Chunks) > 0, failed
+	return known, failed
 }
 
 // sums writes the sum of each namespace.

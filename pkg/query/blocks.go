@@ -3,7 +3,6 @@ package query
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"iter"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -29,9 +28,7 @@ func ReadBlocks(q model.Query, chunks iter.Seq2[[]byte, error], columns []model.
 		for s := range reader.Series() {
 			visit(s)
 		}
-		if missing := result.Coverage.Missing; len(missing) > 0 {
-			failed = cmp.Or(failed, errors.New(missing[0].Err))
-		}
+		failed = cmp.Or(failed, result.firstError())
 		held = held[:0]
 	}
 	for b, err := range chunks {

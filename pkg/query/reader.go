@@ -98,8 +98,10 @@ func (r *Reader) Series() iter.Seq[*Series] {
 }
 
 // wants reports whether a part matches the request. Nodes may send more than was requested.
-func (r *Reader) wants(p *Part) bool {
-	q, pod := &r.request, &p.Chunk.Pod
+func (r *Reader) wants(p *Part) bool { return selectsPod(&r.request.Query, &p.Chunk.Pod) }
+
+// selectsPod reports whether a query selects a pod. A query for a node selects any chunk.
+func selectsPod(q *model.Query, pod *model.PodRef) bool {
 	return !q.Pods || (q.Namespace == "" || q.Namespace == pod.Namespace) && (q.Pod == "" || q.Pod == pod.Name) &&
 		q.Where.Pod(pod.Namespace, pod.Name)
 }

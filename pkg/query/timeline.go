@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"iter"
 	"sort"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
@@ -65,23 +66,49 @@ func (q *Request) Fetch(sent model.Query, take func(bytes int) bool, read func(m
 	return reply, timelineErr
 }
 
-// readTimeline derives the timeline for the pods or volumes of q from the node's own samples.
-func readTimeline(q model.Query, take func(int) bool, read func(model.Query, func(int) bool) (Reply, error)) (t Timeline, err error) {
-	columns := []model.Metric{model.Measured}
-	if q.Volumes { // Only the kubelet's full form has volumes and the node's storage.
-		columns = append(columns, model.RootFS)
-	}
+// readTimeline queries the timeline for the pods or volumes of q.
+func readTimeline(q model.Query, take func(int) bool, read func(model.Query, func(int) bool) (Reply, error)) (Timeline, error) {
 	count, held := take, 0
 	if take != nil {
 		count = func(bytes int) bool { held += bytes; return take(bytes) }
 		defer func() { take(-held) }()
 	}
-	reply, err := read(model.Query{From: q.From, To: q.To, Metrics: model.MetricsOf(columns...)}, count)
+	reply, err := read(timelineQuery(q), count)
+	t, decodeErr := timelineOf(q, func(yield func([]byte, error) bool) {
+		for _, b := range reply.Chunks {
+			if !yield(b, nil) {
+				return
+			}
+		}
+	})
+	return t, cmp.Or(err, decodeErr)
+}
+
+// timelineColumns returns the metrics of the node from which the timeline of q is derived.
+func timelineColumns(q model.Query) []model.Metric {
+	if q.Volumes { // Only the kubelet's full form has volumes and the node's storage.
+		return []model.Metric{model.Measured, model.RootFS}
+	}
+	return []model.Metric{model.Measured}
+}
+
+// timelineQuery returns the query for the chunks that [timelineOf] needs.
+func timelineQuery(q model.Query) model.Query {
+	return model.Query{From: q.From, To: q.To, Metrics: model.MetricsOf(timelineColumns(q)...)}
+}
+
+// timelineOf derives the timeline for the pods or volumes of q from the node's own chunks.
+func timelineOf(q model.Query, chunks iter.Seq2[[]byte, error]) (t Timeline, failed error) {
+	columns := timelineColumns(q)
 	var node series.Series
 	node.Reset("", columns)
 	var d chunk.Decoder
 	d.Only(model.MetricsOf(columns...), nil)
-	for _, b := range reply.Chunks {
+	for b, err := range chunks {
+		if err != nil {
+			failed = cmp.Or(failed, err)
+			continue
+		}
 		c, parseErr := chunk.Parse(b)
 		if c.Pod != (model.PodRef{}) {
 			continue
@@ -90,7 +117,7 @@ func readTimeline(q model.Query, take func(int) bool, read func(model.Query, fun
 		for i := range tables {
 			node.AddTable(&tables[i])
 		}
-		err = cmp.Or(err, parseErr, decodeErr)
+		failed = cmp.Or(failed, parseErr, decodeErr)
 	}
 	node.Finish()
 	var measured uint64
@@ -102,5 +129,5 @@ func readTimeline(q model.Query, take func(int) bool, read func(model.Query, fun
 			t.add(p.Slot)
 		}
 	}
-	return t, err
+	return t, failed
 }

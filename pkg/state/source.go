@@ -19,4 +19,7 @@ type Source struct {
 	// Chunks yields the node's chunks that match a query, in time order. They may hold additional
 	// samples. The bytes are valid until the next iteration, and an error is yielded last.
 	Chunks func(model.Query) iter.Seq2[[]byte, error]
+	// Progress, if not nil, must be called regularly during long work that neither reads chunks nor
+	// yields records. Its error ends the operation.
+	Progress func() error
 }

@@ -100,6 +100,9 @@ func (w *Writer) Pod(namespace, name string) error {
 	return w.message(fieldPod, &Pod{Namespace: namespace, Name: name})
 }
 
+// MaxListedPods limits the pods in one node's list. It allows a new pod every 5 s for a day.
+const MaxListedPods = 20_000
+
 // Unlisted records why the list of pods may be incomplete. A nil error means that it is
 // complete.
 func (w *Writer) Unlisted(err error) { w.unlisted = err }

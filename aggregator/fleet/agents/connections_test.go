@@ -3,12 +3,14 @@ package agents
 import (
 	"net"
 	"net/http"
+	"sync"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 func TestConnectionsPerNodeAreBounded(t *testing.T) {
@@ -54,6 +56,29 @@ func TestConnectionsPerNodeAreBounded(t *testing.T) {
 	}
 	if n := f.dials.Load(); n != perNode+1 {
 		t.Errorf("%d connections, want %d and one for the page", n, perNode)
+	}
+}
+
+func TestNewestValuesDoNotWaitForLongQueries(t *testing.T) {
+	f := newFleet(t)
+	busy, free := make(chan struct{}), make(chan struct{})
+	f.serve(f.agentTLS(node), func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == wire.ChunksPath {
+			busy <- struct{}{}
+			<-free
+		}
+		_ = begin(w, node).End(false, nil)
+	})
+	c := f.client(Config{})
+	var queries sync.WaitGroup
+	defer queries.Wait()
+	defer close(free)
+	for range perNode {
+		queries.Go(func() { _, _ = c.Select(t.Context(), node, model.Query{}, nil) })
+		<-busy
+	}
+	if _, err := c.Latest(t.Context(), node, wire.Latest{}, nil); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -133,5 +133,5 @@ func (e *exchange) end(whole bool) {
 	e.in.Reset(nil)
 	e.transport.buffers.Put(e.buffers)
 	// If stop returns false, ctx has ended and the connection's deadline is in the past.
-	e.transport.pool.release(e.conn, e.stop() && clean)
+	e.conn.pool.release(e.conn, e.stop() && clean)
 }

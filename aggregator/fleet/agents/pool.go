@@ -1,7 +1,9 @@
 package agents
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -11,9 +13,12 @@ import (
 // past is an expired deadline, which interrupts pending I/O.
 var past = time.Unix(1, 0)
 
+var errBusy = errors.New("all connections to the agent are busy")
+
 // A pooledConn is one connection to an agent.
 type pooledConn struct {
 	net.Conn
+	pool   *pool
 	host   *hostPool
 	used   bool      // has completed a request
 	since  time.Time // when it became idle
@@ -39,8 +44,9 @@ type pool struct {
 }
 
 // acquire returns an idle connection to an agent. If there is none, it opens one or, at
-// the limit, waits for one. It returns early if ctx ends.
-func (s *pool) acquire(ctx context.Context, to Target) (*pooledConn, error) {
+// the limit, waits for one. It returns early if ctx ends, and errBusy if patience is not 0 and the wait
+// takes longer.
+func (s *pool) acquire(ctx context.Context, to Target, patience time.Duration) (*pooledConn, error) {
 	s.mu.Lock()
 	l := s.all[to]
 	if l == nil {
@@ -65,6 +71,10 @@ func (s *pool) acquire(ctx context.Context, to Target) (*pooledConn, error) {
 	turn := make(chan *pooledConn, 1)
 	l.waiting = append(l.waiting, turn)
 	s.mu.Unlock()
+	var impatient <-chan time.Time
+	if patience > 0 {
+		impatient = time.After(patience)
+	}
 	select {
 	case c := <-turn:
 		if c == nil {
@@ -72,6 +82,7 @@ func (s *pool) acquire(ctx context.Context, to Target) (*pooledConn, error) {
 		}
 		return c, nil
 	case <-ctx.Done():
+	case <-impatient:
 	}
 	s.mu.Lock()
 	i := slices.Index(l.waiting, turn)
@@ -79,10 +90,10 @@ func (s *pool) acquire(ctx context.Context, to Target) (*pooledConn, error) {
 		l.waiting = slices.Delete(l.waiting, i, i+1)
 	}
 	s.mu.Unlock()
-	if i < 0 { // a connection was handed over just as ctx ended
+	if i < 0 { // a connection was handed over just as the wait ended
 		s.handOver(l, <-turn)
 	}
-	return nil, ctx.Err()
+	return nil, cmp.Or(ctx.Err(), errBusy)
 }
 
 // dial opens a connection that the caller has already counted in l.open.
@@ -92,7 +103,7 @@ func (s *pool) dial(ctx context.Context, l *hostPool) (*pooledConn, error) {
 		s.handOver(l, nil)
 		return nil, err
 	}
-	c := &pooledConn{Conn: conn, host: l, expire: func() { _ = conn.SetDeadline(past) }}
+	c := &pooledConn{Conn: conn, pool: s, host: l, expire: func() { _ = conn.SetDeadline(past) }}
 	if w, ok := conn.(interface{ OnClose(f func()) }); ok {
 		w.OnClose(func() { s.remove(c) })
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -43,6 +44,9 @@ const (
 	// queries are common, such as a dashboard's nodes and pods. Further queries wait,
 	// because each extra connection costs a handshake and memory on both sides.
 	perNode = 2
+	// spareAfter is how long a request for the newest values, or a bundle of rules, waits for those
+	// connections. It then uses a second pool, so that long queries do not stop autoscalers and alerts.
+	spareAfter = 250 * time.Millisecond
 	// writeBuffer and readBuffer are the buffer sizes of a connection in use, in
 	// bytes. They fit a typical request and response.
 	writeBuffer, readBuffer = 512, 1 << 10
@@ -59,8 +63,8 @@ const (
 // nodes. A Transport runs a request in the caller's goroutine, and an idle connection
 // has no goroutine and no HTTP buffers.
 type Transport struct {
-	pool    pool
-	buffers sync.Pool // of *buffers
+	pool, spare pool
+	buffers     sync.Pool // of *buffers
 }
 
 // buffers belong to a connection only while it is in use.
@@ -72,6 +76,7 @@ type buffers struct {
 // NewTransport returns a Transport without connections.
 func NewTransport(cfg TransportConfig) *Transport {
 	t := &Transport{pool: pool{cfg: cfg, all: map[Target]*hostPool{}}}
+	t.spare = pool{cfg: t.pool.cfg, all: map[Target]*hostPool{}}
 	t.buffers.New = func() any {
 		return &buffers{make([]byte, 0, writeBuffer), bufio.NewReaderSize(nil, readBuffer)}
 	}
@@ -79,7 +84,10 @@ func NewTransport(cfg TransportConfig) *Transport {
 }
 
 // Close closes idle connections at once, and the others when their requests end.
-func (t *Transport) Close() { t.pool.close() }
+func (t *Transport) Close() {
+	t.pool.close()
+	t.spare.close()
+}
 
 // Get sends a GET request with an encoded path and query to an agent, and returns
 // the response whatever its status. It does not follow redirects.
@@ -94,7 +102,7 @@ func (t *Transport) Get(ctx context.Context, to Target, path, rawQuery string) (
 // send is like Get. If body is not nil, it posts it as JSON. The request must be idempotent.
 func (t *Transport) send(ctx context.Context, to Target, path, rawQuery string, body []byte) (*Response, error) {
 	for again := false; ; again = true {
-		l, err := t.pool.acquire(ctx, to)
+		l, err := t.acquire(ctx, to, path)
 		if err != nil {
 			return nil, fmt.Errorf("connect: %w", cmp.Or(ctx.Err(), err))
 		}
@@ -106,8 +114,20 @@ func (t *Transport) send(ctx context.Context, to Target, path, rawQuery string, 
 		if !l.used || again || !e.closedEarly(err) {
 			return nil, fmt.Errorf("wait for the response: %w", cmp.Or(ctx.Err(), err))
 		}
-		t.pool.dropIdle(to) // the other idle connection is probably closed too
+		l.pool.dropIdle(to) // the other idle connection is probably closed too
 	}
+}
+
+// acquire returns a connection for a request to a path.
+func (t *Transport) acquire(ctx context.Context, to Target, path string) (*pooledConn, error) {
+	if path != wire.LatestPath && path != wire.BundlePath {
+		return t.pool.acquire(ctx, to, 0)
+	}
+	c, err := t.pool.acquire(ctx, to, spareAfter)
+	if errors.Is(err, errBusy) {
+		return t.spare.acquire(ctx, to, 0)
+	}
+	return c, err
 }
 
 // appendRequest appends the encoded HTTP request to b.

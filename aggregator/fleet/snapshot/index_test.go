@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // TestDirectory follows pods that start, end and move.
@@ -191,7 +192,7 @@ func TestManyNames(t *testing.T) {
 		s := f.open(t)
 		for round := range 6 {
 			var names []string
-			for i := range maxLocations * 2 / 3 {
+			for i := range wire.MaxListedPods * 2 / 3 {
 				names = append(names, fmt.Sprintf("jobs/job-%d-%d", round, i))
 			}
 			f.change(func() { f.past["b"] = names })
@@ -203,9 +204,11 @@ func TestManyNames(t *testing.T) {
 			nextSlot()
 		}
 		expect(t, "who may have it", candidates(s.Current(t.Context()), "jobs", "job-5-7"), "b")
-		f.change(func() { f.past["b"] = make([]string, maxLocations+1) })
+		f.change(func() { f.past["b"] = make([]string, wire.MaxListedPods+1) })
 		nextSlot()
-		expect(t, "missing", missing(s.Current(t.Context())), "b stale 15")
+		v := s.Current(t.Context())
+		expect(t, "missing after too long a list", missing(v), "")
+		expect(t, "who may have any pod", candidates(v, "other", "unknown"), "b")
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // relistAfter is the maximum age of a node's pod list, in seconds. Incremental updates are
@@ -27,8 +28,6 @@ const (
 	// maxPods limits the pods in one scrape. Kubernetes is tested with 110 per node, and
 	// large nodes run 500.
 	maxPods = 4096
-	// maxLocations limits the pods in one node's list. It allows a new pod every 5 s for a day.
-	maxLocations = 20_000
 	// maxEnded limits the ended pods that the index holds by name, which take 7 MB. Each node has an
 	// equal share, and its further pods go into its [index.Overflow].
 	maxEnded = 100_000
@@ -143,19 +142,23 @@ func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []i
 			a.listed = q.to
 		}
 	}
+	named := resp.Pods
+	if len(named) > wire.MaxListedPods { // Older agents send any number. The node may then have any pod.
+		named, a.listed = nil, 0
+	}
 	if resp.Unlisted != "" {
 		a.listed = 0
 	}
 	if whole && a.listed != 0 {
 		q.index(a, resp)
 	}
-	if len(resp.Chunks) > maxPods || len(resp.Pods) > maxLocations {
-		return nil, nil, fmt.Errorf("%d pods and %d more pod names exceed the limits of one node", len(resp.Chunks), len(resp.Pods))
+	if len(resp.Chunks) > maxPods {
+		return nil, nil, fmt.Errorf("%d pods exceed the limit of one node", len(resp.Chunks))
 	}
 	if err := a.read(to); err != nil {
 		return nil, nil, err
 	}
-	return a, q.changes(a, before, resp.Pods, whole), nil
+	return a, q.changes(a, before, named, whole), nil
 }
 
 // read validates the chunks in a.pods, which must be of one slot no later than to. It sorts

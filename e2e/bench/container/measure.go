@@ -63,6 +63,15 @@ func Measure(work func() error, containers ...*Container) (map[*Container]Usage,
 	return result, nil
 }
 
+// Anonymous returns the container's anonymous memory in bytes, which the kernel cannot reclaim.
+func (c *Container) Anonymous() (int64, error) {
+	return c.cgroup.value("memory.stat", c.cgroup.anonymous)
+}
+
+// OOMKills returns the number of the container's processes that the kernel has killed for lack of
+// memory. It must be called before [Container.Stop] or [Container.Kill].
+func (c *Container) OOMKills() (int64, error) { return c.cgroup.value(c.cgroup.events, "oom_kill") }
+
 // peak polls the working set until ctx is done, and returns the maximum.
 func (c *Container) peak(ctx context.Context) (int64, error) {
 	tick := time.NewTicker(pollInterval)

@@ -36,7 +36,7 @@ type Node struct {
 // Run runs a valid request, and calls yield with each record and the index of its operation. The bytes
 // are valid until yield returns.
 func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, record []byte) error) (Report, error) {
-	p := r.period(n.Resolution)
+	p := r.Period(n.Resolution)
 	report := Report{Period: p, Sampled: n.Sampled.Within(p), Resolution: n.Resolution, Copy: n.Copy}
 	if n.Reader != nil {
 		all, err := n.Reader.Collections(ctx, p)
@@ -65,9 +65,9 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	return report, nil
 }
 
-// period returns the time that a report describes. Its margin shows whether a source was only just
+// Period returns the time that a report describes. Its margin shows whether a source was only just
 // started or is only a little late.
-func (r *Request) period(resolution time.Duration) period.Period {
+func (r *Request) Period(resolution time.Duration) period.Period {
 	p := r.Operations[0].Period()
 	for i := range r.Operations {
 		other := r.Operations[i].Period()

@@ -17,7 +17,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
@@ -82,28 +81,11 @@ func (w *Workloads) Run(s *state.Source, yield func([]byte) error) error {
 		names[pod.Name] = true
 	}
 	q.Where = q.Where.And(model.PodLabel, slices.Sorted(maps.Keys(names)))
-	req := q.Select(s.Resolution)
-	reply, err := req.Fetch(req.Query, nil, func(q model.Query, _ func(int) bool) (query.Reply, error) {
-		reply := query.Reply{Node: s.Node}
-		for chunk, err := range s.Chunks(q) {
-			if err != nil {
-				return reply, err
-			}
-			reply.Chunks = append(reply.Chunks, slices.Clone(chunk))
-		}
-		return reply, nil
+	stored := query.Stored{Node: s.Node, Chunks: s.Chunks, Progress: s.Progress}
+	_, err = stored.Read(q.Select(s.Resolution), aggregate.Columns(q.Metric), func(r *query.Reader) error {
+		return aggregate.Joined(&q, r, s.Resolution, pods, yield)
 	})
-	if err != nil {
-		return err
-	}
-	result := query.Collect(&req, []query.Reply{reply}, coverage.Coverage{})
-	if err := aggregate.Joined(&q, query.NewReader(req, result, aggregate.Columns(q.Metric)), s.Resolution, pods, yield); err != nil {
-		return err
-	}
-	if missing := result.Coverage.Missing; len(missing) > 0 {
-		return errors.New(missing[0].Err)
-	}
-	return nil
+	return err
 }
 
 // request validates the operation, and returns its request.

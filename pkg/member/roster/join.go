@@ -21,6 +21,9 @@ const (
 	maxSeeds = 3
 	// maxMissing limits the missing members that one round tries. Most of them are down.
 	maxMissing = 5
+	// maxRejoinSpread bounds the delay of an isolated agent, which still counts the others as alive.
+	// At 5000 nodes, it results in 33 attempts a second.
+	maxRejoinSpread = 5 * time.Minute
 )
 
 // A joiner schedules joins.
@@ -54,6 +57,9 @@ func (j *joiner) run(ctx context.Context) {
 	}
 	first := time.Now()
 	for _, at := range j.timing.Rejoin {
+		if j.cfg.Role == identity.Agent && j.table.met.Load() {
+			break
+		}
 		if !wait(ctx, at-time.Since(first)) {
 			return
 		}
@@ -77,29 +83,24 @@ func (j *joiner) run(ctx context.Context) {
 	}
 }
 
-// watch joins again after Timing.RejoinAfter without a live aggregator. It then retries
-// twice as often, because no other member would find an isolated node within a minute.
+// watch joins again whenever no aggregator is alive.
 func (j *joiner) watch(ctx context.Context) {
-	since, delay := time.Now(), j.timing.RejoinAfter
-	// A quarter of the interval detects the loss soon enough, at little cost.
-	for wait(ctx, j.timing.RejoinAfter/4) {
-		if j.settled() {
-			since, delay = time.Now(), j.timing.RejoinAfter
-			continue
-		}
-		if time.Since(since) < delay {
-			continue
-		}
-		// All agents lose the last aggregator at the same time. One random delay spreads this
-		// retry and the later ones.
-		if delay == j.timing.RejoinAfter && !j.jitter(ctx, j.timing.JoinJitter) {
-			return
-		}
+	for wait(ctx, j.rejoinDelay()) {
 		if !j.settled() {
 			j.joinSeeds(ctx, nil)
 		}
-		since, delay = time.Now(), j.timing.RejoinAfter/2
 	}
+}
+
+// rejoinDelay returns a random delay that grows with the fleet. All agents lose the last aggregator at
+// the same time, but only one has to find the next: its join transfers the whole roster, and gossip
+// announces the aggregator to the others.
+func (j *joiner) rejoinDelay() time.Duration {
+	if !j.table.met.Load() { // Any number of other agents may be trying as well.
+		return max(j.timing.RejoinAfter, j.timing.Heal)
+	}
+	spread := j.timing.RejoinPerMember * time.Duration(j.table.countAlive())
+	return j.timing.RejoinAfter + rand.N(min(spread, maxRejoinSpread)+1)
 }
 
 // settled reports whether an aggregator is alive, which makes a join unnecessary. Without
@@ -180,6 +181,12 @@ func (j *joiner) joinSeeds(ctx context.Context, known map[netip.AddrPort]bool) {
 	addrs, err := j.resolve(ctx, j.cfg.Join)
 	addrs = without(addrs, known)
 	rand.Shuffle(len(addrs), func(a, b int) { addrs[a], addrs[b] = addrs[b], addrs[a] })
+	// DNS lists the pods of a dead node until they are removed, and each would take a timeout.
+	if j.cfg.Role == identity.Agent {
+		departed := j.table.departed()
+		doubtful := only(slices.Clone(addrs), departed)
+		addrs = append(without(addrs, departed), doubtful[:min(len(doubtful), 1)]...)
+	}
 	addrs = addrs[:min(len(addrs), maxSeeds)]
 	ok := 0
 	if j.cfg.Role == identity.Aggregator {

@@ -138,7 +138,7 @@ func TestAgentTriesUntilItIsIn(t *testing.T) {
 		js.err = errors.New("refused")
 		go js.run(t.Context())
 		time.Sleep(3 * time.Minute)
-		if got := js.seconds(); got != "[0s 5s 10s 20s 40s 1m0s 2m0s 2m30s 3m0s]" || js.reached.Load() {
+		if got := js.seconds(); got != "[0s 5s 10s 20s 40s 1m0s 1m30s 2m0s 2m30s 3m0s]" || js.reached.Load() {
 			t.Errorf("joins at %s", got)
 		}
 		if s := js.logged.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "not joined") {
@@ -157,19 +157,41 @@ func TestAgentTriesUntilItIsIn(t *testing.T) {
 	})
 }
 
-func TestAgentWithoutAggregatorsJoinsAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+// Whatever the size of the fleet, its agents together try soon and seldom.
+func TestAgentsWithoutAggregatorsJoinAgain(t *testing.T) {
+	for _, agents := range []int{1, 3, 100, 5000} {
 		js := newJoins(nil)
-		go js.run(t.Context())
-		time.Sleep(time.Hour + time.Second) // between two looks
 		js.aggregator("10.0.0.9", false)
-		time.Sleep(50 * time.Second)
-		if got := js.seconds(); got != "[0s]" {
-			t.Errorf("joins at %s", got)
+		for i := range agents {
+			js.table.NotifyJoin(nodeOf(fmt.Sprint("node-", i), "10.0.0.7", agentMeta(false)))
 		}
-		time.Sleep(25 * time.Second)
-		if got := js.seconds(); got != "[1h1m0s]" {
-			t.Errorf("joins at %s", got)
+		var total time.Duration
+		const draws = 1000
+		for range draws {
+			total += js.rejoinDelay()
+		}
+		perSecond := float64(agents) / (total / draws).Seconds()
+		if perSecond < 0.4 || perSecond > 50 {
+			t.Errorf("%d agents try %.1f times a second", agents, perSecond)
+		}
+	}
+}
+
+func TestAgentFindsANewAggregator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		js := newJoins(func(j *joiner) { j.cfg.Join = []string{"10.0.0.7", "10.0.0.8", "10.0.0.9", "10.0.0.10"} })
+		go js.run(t.Context())
+		time.Sleep(10 * time.Second)
+		js.seconds()
+		for _, dead := range []string{"10.0.0.7", "10.0.0.8", "10.0.0.9"} {
+			js.aggregator(dead, false)
+		}
+		time.Sleep(3 * time.Second)
+		synctest.Wait()
+		js.mu.Lock()
+		defer js.mu.Unlock()
+		if got := fmt.Sprint(js.addrs); got != "[10.0.0.10:7946]" {
+			t.Errorf("joined %s, want only the address that is not known to be dead", got)
 		}
 	})
 }

@@ -77,3 +77,7 @@ func splitTarget(target string, port int) (host string, _ uint16, _ error) {
 func without(addrs []netip.AddrPort, known map[netip.AddrPort]bool) []netip.AddrPort {
 	return slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return known[a] })
 }
+
+func only(addrs []netip.AddrPort, known map[netip.AddrPort]bool) []netip.AddrPort {
+	return slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return !known[a] })
+}

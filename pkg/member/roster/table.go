@@ -220,6 +220,31 @@ func (t *table) alive() map[netip.AddrPort]bool {
 	return known
 }
 
+// departed returns the gossip addresses of the aggregators that have died or left.
+func (t *table) departed() map[netip.AddrPort]bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	gone := map[netip.AddrPort]bool{}
+	for _, e := range t.entries {
+		if e.Role == identity.Aggregator && e.state != Alive {
+			gone[e.gossip] = true
+		}
+	}
+	return gone
+}
+
+// countAlive returns the number of live members.
+func (t *table) countAlive() (n int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.entries {
+		if e.state == Alive {
+			n++
+		}
+	}
+	return n
+}
+
 // aggregators returns the gossip addresses of the other live aggregators, and the number
 // of events so far. It does not lag like a snapshot.
 func (t *table) aggregators() (known []netip.AddrPort, changes uint64) {

@@ -37,15 +37,16 @@ type Timing struct {
 	// StartJitter is an agent's maximum delay before its first join. Aggregators never wait.
 	StartJitter time.Duration
 	// JoinJitter is an agent's maximum delay before it joins again, after the first join has
-	// failed or after it has lost all aggregators.
+	// failed.
 	JoinJitter time.Duration
 	// Rejoin lists the times after the first join at which a member checks whether it has
 	// joined, and retries if not.
 	Rejoin []time.Duration
-	// RejoinAfter is how long an agent waits without a live aggregator before it joins
-	// again. It then retries at half that interval.
-	RejoinAfter time.Duration
-	// Heal is how often an aggregator joins missing members.
+	// An agent without a live aggregator joins again every RejoinAfter, plus a random time of up to
+	// RejoinPerMember for each live member.
+	RejoinAfter, RejoinPerMember time.Duration
+	// Heal is how often an aggregator joins missing members, and an agent that has never reached a
+	// member tries again.
 	Heal time.Duration
 	// Exchange is how often an aggregator exchanges its roster with another aggregator,
 	// while the roster changes.
@@ -114,10 +115,9 @@ func DefaultTiming() Timing {
 		// A backoff for an agent whose joins fail or whose seed dies at once. It also lets a
 		// new aggregator find the others soon after they appear in DNS.
 		Rejoin: []time.Duration{5 * time.Second, 10 * time.Second, 20 * time.Second, 40 * time.Second, 60 * time.Second},
-		// A restarted aggregator is back sooner than this. Both sides of a healed partition
-		// should meet within 60 s: half of this value, plus 30 s for three unresponsive
-		// addresses.
-		RejoinAfter: time.Minute,
+		// One agent tries every 2 to 2.5 s, and a hundred together four times a second.
+		RejoinAfter:     2 * time.Second,
+		RejoinPerMember: 500 * time.Millisecond,
 		// Half of the 60 s in which both sides of a partition should find each other.
 		Heal: 30 * time.Second,
 		// A third of a slot, so that a member that joins one aggregator soon appears on all.
@@ -148,7 +148,7 @@ func LocalTiming() Timing {
 	t.DeadNodeReclaim = 250 * time.Millisecond
 	t.StartJitter, t.JoinJitter = 0, 0
 	t.Rejoin = []time.Duration{250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second, 3 * time.Second}
-	t.RejoinAfter = 2 * time.Second
+	t.RejoinAfter, t.RejoinPerMember = 500*time.Millisecond, 50*time.Millisecond
 	t.Heal, t.Exchange = time.Second, 250*time.Millisecond
 	t.KeyPoll = 100 * time.Millisecond
 	t.Coalesce = 50 * time.Millisecond

@@ -30,6 +30,16 @@ spec:
       terminationGracePeriodSeconds: 30
       nodeSelector:
         kubernetes.io/os: linux
+      # Replace the pod of a dead node after 15 s instead of Kubernetes' 300 s.
+      tolerations:
+      - key: node.kubernetes.io/not-ready
+        operator: Exists
+        effect: NoExecute
+        tolerationSeconds: 15
+      - key: node.kubernetes.io/unreachable
+        operator: Exists
+        effect: NoExecute
+        tolerationSeconds: 15
       topologySpreadConstraints:
       # Spread the aggregators over hosts. Honor excludes nodes with taints that they do not
       # tolerate, so both can run on one node if it is the only usable one.

@@ -201,7 +201,7 @@ aggregator: &aggregator
   # The node selector of the pods.
   nodeSelector:
     kubernetes.io/os: linux
-  # The tolerations of the pods.
+  # The tolerations of the pods. They precede the chart's own, which replace the pod of a dead node after 15 s.
   tolerations: []
   # The affinity of the pods.
   affinity: {}

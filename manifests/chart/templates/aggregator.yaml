@@ -65,10 +65,19 @@ spec:
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.aggregator.tolerations }}
       tolerations:
+      {{- with .Values.aggregator.tolerations }}
         {{- toYaml . | nindent 6 }}
       {{- end }}
+      {{- /* The first toleration that matches a taint applies, so the user's precede these. */}}
+      - key: node.kubernetes.io/not-ready
+        operator: Exists
+        effect: NoExecute
+        tolerationSeconds: 15
+      - key: node.kubernetes.io/unreachable
+        operator: Exists
+        effect: NoExecute
+        tolerationSeconds: 15
       topologySpreadConstraints:
       {{- with .Values.aggregator.topologySpreadConstraints }}
         {{- toYaml . | nindent 6 }}

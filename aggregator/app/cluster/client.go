@@ -57,6 +57,9 @@ func newClient(kubeconfig, version string) (*client, error) {
 	// Enrolment and port 8443 limit their own reviews. The default, 5 requests a second,
 	// would hold up agents that enrol.
 	cfg.QPS = -1
+	if cfg.Proxy == nil { // HTTPS_PROXY is for receivers and stores. A kubeconfig can name a proxy-url.
+		cfg.Proxy = http.ProxyURL(nil)
+	}
 	cfg.WarningHandler = rest.NoWarnings{}
 	c := &client{}
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper {

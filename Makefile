@@ -132,18 +132,19 @@ test-race-rest: ## run the simulated fleet and the tests that test-race omits, w
 test-fleet: ## run the tests of the fleet and of gossip, with the race detector
 	CGO_ENABLED=1 $(TEST) -race -p 1 -parallel 4 -skip '^TestMemoryLimit$$' ./e2e/fleet ./e2e/live/gossip
 
-# The other packages whose tests do more without -short.
-LONG = $(filter-out ./e2e/fleet/ ./e2e/live/gossip/ ./e2e/cluster/%, \
+# The other packages whose tests do more without -short. The tests of memory limits run in real time, and so alone.
+LONG = $(filter-out ./e2e/fleet/ ./e2e/live/gossip/ ./e2e/live/memory/ ./e2e/cluster/%, \
 	$(sort $(dir $(shell grep -rlF --include='*_test.go' 'testing.Short()' ./agent ./aggregator ./pkg ./e2e ./manifests))))
 test-long: ## run the slow tests of all other packages; needs buildah, as root
-	$(TEST) -count=1 -p 4 -parallel 4 $(LONG); status=$$?; $(TEST) -count=1 -run '^TestMemoryLimit$$' ./e2e/fleet && exit $$status
+	$(TEST) -count=1 -p 4 -parallel 4 $(LONG); status=$$?; \
+		$(TEST) -count=1 -p 1 -run '^(TestMemoryLimit|TestLongQueries)$$' ./e2e/fleet ./e2e/live/memory && exit $$status
 
 test-release: release ## build a release and test it, as root
 	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(TEST) -count=1 -run '^TestRelease$$' ./manifests
 
 # Each of these tests starts its own cluster. The longest come first, so that all lanes end together.
 CLUSTER_TESTS := TestRollcall TestMetricsAPI TestAlerts TestPastStays TestHelm TestSources TestStates TestChart \
-	TestWithoutAgents TestThroughAPIServer
+	TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
 test-cluster: ## run all other tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
 	@$(MAKE) --no-print-directory --keep-going -j $(CLUSTERS) $(CLUSTER_TESTS) test-cluster-others
 .PHONY: $(CLUSTER_TESTS) test-cluster-others

@@ -33,7 +33,7 @@ func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Poli
 	return s
 }
 
-func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, evaluator *promql.Evaluator, kube Connection, ready *obs.Probes) (alerting, error) {
+func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, evaluator *promql.Evaluator, kube Connection, ready func() error) (alerting, error) {
 	if rules == nil {
 		return alerting{}, nil
 	}
@@ -43,7 +43,7 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, evaluator *promq
 	}
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Ready: ready.Err, Delay: alertDelaySlots * cfg.Resolution,
+		Ready: ready, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	return alerting{manager, notifier, []obs.Page{manager.Page(), notifier.Page()}, []func(context.Context){reload, manager.Run, notifier.Run}}, nil

@@ -56,6 +56,8 @@ type Env struct {
 type Connection struct {
 	// Expected lists the nodes that should respond, in place of the roster.
 	Expected debug.Expected
+	// Listed reports whether the API server has listed the nodes of Expected.
+	Listed func() bool
 	// Direct selects the kubelets that the aggregator reads itself. Expected must not list their nodes
 	// as expected; it may list them as unsupported.
 	Direct *direct.Config
@@ -102,8 +104,8 @@ type Backend struct {
 	// server must verify the certificates of clients.
 	Handover http.Handler
 	// Settled returns an error while the aggregator is still waiting for other members. InFleet
-	// also returns one until the first connections to agents have been attempted, and the kubelets
-	// of Connection.Direct have been read.
+	// also returns one until an agent has been found, the first connections to agents have been
+	// attempted, and the kubelets of Connection.Direct have been read.
 	Settled, InFleet func() error
 	// Ready holds the checks of /readyz.
 	Ready *obs.Probes

@@ -18,8 +18,8 @@ import (
 )
 
 // settleTime is how long an aggregator waits for other members and for agents before it reports
-// that it is ready. Joining takes a second or two. After all aggregators were killed, agents find
-// the new ones within three.
+// that it is ready. Joining takes a second or two. It does not wait longer, because the cluster cannot
+// delete a namespace while an APIService has no ready pod.
 const settleTime = 5 * time.Second
 
 // A Gossip reports the members of the fleet. [roster.Roster] implements it, and documents the methods.
@@ -87,6 +87,7 @@ type membership struct {
 	expected  debug.Expected
 	file      *expected.File // nil without --expected-nodes-file
 	alone     bool           // see Config.Standalone
+	search    *search
 
 	started time.Time    // when Run began; if alone, when New did
 	since   atomic.Int64 // when the roster started, in Unix nanoseconds
@@ -96,11 +97,15 @@ type membership struct {
 func newMembership(cfg Config, gossip *liveRoster, id *identity.Source, kube Connection, log *slog.Logger) (*membership, error) {
 	m := &membership{cfg: cfg.Roster, gossip: gossip, simulated: cfg.Gossip, identity: id, authority: kube.Authority, alone: cfg.Standalone, started: time.Now()}
 	m.cfg.Missing = m.missing
+	listed := func() bool { return true }
 	switch {
 	case cfg.Standalone: // no node should have an agent
 		m.expected = expected.FromRoster(gossip.snapshot)
 	case kube.Expected != nil:
 		m.expected = kube.Expected
+		if kube.Listed != nil {
+			listed = kube.Listed
+		}
 	case cfg.ExpectedFile != "":
 		file, err := expected.OpenFile(cfg.ExpectedFile, log)
 		if err != nil {
@@ -109,7 +114,11 @@ func newMembership(cfg Config, gossip *liveRoster, id *identity.Source, kube Con
 		m.expected, m.file = file, file
 	default:
 		m.expected = expected.FromRoster(gossip.snapshot)
+		// Other aggregators suggest that there are agents too, although the roster lists none.
+		listed = func() bool { return len(gossip.snapshot().ByRole(identity.Aggregator)) <= 1 }
 	}
+	m.search = &search{gossip: gossip, expected: m.expected.Nodes, listed: listed}
+	m.search.ended.Store(cfg.Standalone)
 	return m, nil
 }
 
@@ -139,6 +148,7 @@ func (m *membership) join(ctx context.Context, log *slog.Logger, reg prometheus.
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+	m.search.begin()
 	if m.simulated != nil {
 		m.use(m.simulated)
 		return nil, nil
@@ -184,7 +194,10 @@ func (m *membership) settled() error {
 // waited reports whether settleTime has passed since the roster started.
 func (m *membership) waited() bool { return time.Since(time.Unix(0, m.since.Load())) > settleTime }
 
-// inFleet is like settled, but once the roster has started it also returns the error of connected.
+// foundFleet returns the errors of settled and of the search.
+func (m *membership) foundFleet() error { return errors.Join(m.settled(), m.search.err()) }
+
+// inFleet is like foundFleet, but once the roster has started it also returns the error of connected.
 func (m *membership) inFleet(connected func() error) error {
 	if m.alone {
 		return nil
@@ -192,7 +205,7 @@ func (m *membership) inFleet(connected func() error) error {
 	if m.gossip.load() == nil {
 		return m.settled()
 	}
-	return errors.Join(m.settled(), connected())
+	return errors.Join(m.foundFleet(), connected())
 }
 
 // onceSettled delays requests until the aggregator has settled and read returns nil, at most until
@@ -201,7 +214,7 @@ func (m *membership) inFleet(connected func() error) error {
 func (m *membership) onceSettled(read func() error, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		probe := r.URL.Path == "/healthz" || r.URL.Path == "/readyz"
-		for !probe && time.Since(m.started) < settleTime && (m.settled() != nil || read() != nil) && r.Context().Err() == nil {
+		for !probe && time.Since(m.started) < settleTime && (m.foundFleet() != nil || read() != nil) && r.Context().Err() == nil {
 			time.Sleep(10 * time.Millisecond)
 		}
 		h.ServeHTTP(w, r)

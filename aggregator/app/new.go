@@ -44,7 +44,8 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		return nil, err
 	}
 	cfg.complete(version)
-	a := &Aggregator{name: cfg.Name, log: log, bind: cfg.Bind, registry: obs.NewRegistry("aggregator", version)}
+	registry := obs.NewRegistry("aggregator", version)
+	a := &Aggregator{name: cfg.Name, log: obs.CountPanics(log, registry), bind: cfg.Bind, registry: registry}
 	if err := a.wire(ctx, cfg, version); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
@@ -98,14 +99,16 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	reader := a.newReader(cfg, kube.Direct, members.expected, recorder)
 	cfg.Agents.Local = reader.Handler
 	client := agents.New(cfg.Agents, agents.RosterFunc(gossip.lookup), id, log, reg)
+	cfg.Fanout.Log = log
 	fan := fanout.New(cfg.Fanout, client, reg)
 	newest := snapshot.New(cfg.Resolution, client, fan, reader, reg)
+	newest.Paused = func() bool { return members.search.err() != nil }
 	stock := inventory.New(inventory.Config{
-		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.settled,
+		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.foundFleet,
 		Store: kube.Register, Objects: kube.Objects,
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
-		Expected: reader, Direct: reader, Joined: gossip.joined, Fanout: fan, Agents: client, Snapshot: newest,
+		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,
 		Placements: kube.Placements, Recorder: recorder, Resolution: cfg.Resolution,
 		Inventory: stock, Bundles: client, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
 	}
@@ -123,7 +126,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	evaluator := promql.New(cfg.PromQL, all, log)
 	a.evaluator = evaluator
 	ready := new(obs.Probes)
-	alerting, err := a.wireAlerts(cfg, rules, evaluator, kube, ready)
+	alerting, err := a.wireAlerts(cfg, rules, evaluator, kube, func() error { return errors.Join(members.search.err(), stock.Ready(), ready.Err()) })
 	if err != nil {
 		return err
 	}
@@ -143,7 +146,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
-			Problems: &triage.Source{Fleet: source, Throttling: throttled, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable},
+			Problems: &triage.Source{Fleet: source, Throttling: throttled, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, Log: log},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))
@@ -166,7 +169,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if kube.Direct != nil {
 		ready.Add("kubelets", reader.Ready)
 	}
-	ready.Add("register", stock.Ready)
+	ready.Add("register", members.search.unlessAlone(stock.Ready))
 	ready.Add("handover", changes.handover.Ready)
 
 	// The services in Kubernetes: enrolment, the authenticated port and metrics.k8s.io.
@@ -197,7 +200,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.work, pages = append(a.work, keeper.Run), append(pages, keeper.Page())
 
 	// The sink.
-	from := sqlsink.Source{Fleet: all, Slots: newest.Slots, Resolution: cfg.Resolution, Timeout: cfg.Timeout}
+	from := sqlsink.Source{Fleet: all, Slots: members.search.thenSlots(newest), Resolution: cfg.Resolution, Timeout: cfg.Timeout}
 	from.Register = func() *register.View { return stock.View().Register }
 	sink := sqlsink.New(cfg.SQL, from, log, reg)
 	if sink != nil {

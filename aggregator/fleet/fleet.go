@@ -85,10 +85,13 @@ type Fleet struct {
 	Expected Expected
 	// Joined reports whether the roster has a member other than this process. Until then,
 	// queries fail if no node is expected: an empty result would count as complete.
-	Joined   func() bool
-	Fanout   Fanout
-	Agents   Agents
-	Snapshot Snapshot
+	Joined func() bool
+	// Searching returns an error while the agents may not have found this aggregator yet. Queries then
+	// fail, instead of reporting healthy nodes as missing. It may be nil.
+	Searching func() error
+	Fanout    Fanout
+	Agents    Agents
+	Snapshot  Snapshot
 	// Placements may be nil. A failed node is then a target of the queries of all namespaces.
 	Placements Placements
 	// Recorder holds the changes of objects that are in memory. If it is nil, no kind is watched.

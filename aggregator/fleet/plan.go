@@ -180,6 +180,11 @@ func (s selection) targets(ctx context.Context, nodes []string) ([]Target, error
 
 // nodes returns all expected nodes, or only node if it is set. That node may also have departed.
 func (f *Fleet) nodes(known topology, node string) ([]string, error) {
+	if f.Searching != nil {
+		if err := f.Searching(); err != nil {
+			return nil, query.Errorf(query.Unavailable, "%v", err)
+		}
+	}
 	nodes := known.expected
 	switch {
 	case len(nodes) == 0 && !f.Joined():

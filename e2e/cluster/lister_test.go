@@ -102,6 +102,13 @@ func (l *lister) report(u *usage, what string, most int) {
 	}
 }
 
+// reportOutage is like report, but any number of lists may have failed. None may have been empty.
+func (l *lister) reportOutage(u *usage, what string) {
+	u.Helper()
+	l.end()
+	l.report(u, what, len(l.failed))
+}
+
 // detail is an error with what the API server said of it besides, if it had nothing
 // to pass on.
 func detail(err error) string {

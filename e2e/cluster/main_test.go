@@ -51,7 +51,7 @@ func images() (all build.Choice) {
 	all.MetricsServer = measures || anySelected("TestMetricsAPI", "TestWithoutAgents")
 	all.Clients = measures || anySelected("TestAlerts", "TestChart", "TestHelm", "TestThroughAPIServer", "TestWithoutAgents")
 	upgrades := anySelected("TestHelm", "TestPastStays", "TestRollcall")
-	if upgrades || all.MetricsServer || anySelected("TestAlerts", "TestSmoke", "TestSources", "TestStates", "TestThroughAPIServer") {
+	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSmoke", "TestSources", "TestStates", "TestThroughAPIServer") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if upgrades {

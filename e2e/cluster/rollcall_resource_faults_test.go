@@ -20,7 +20,7 @@ func (u *usage) bothKilled() {
 	u.killBoth()
 	u.eventually("all values", u.all)
 	u.Logf("all values are back %v after both were killed", time.Since(killed).Round(100*time.Millisecond))
-	l.report(u, "both aggregators killed", l.asked)
+	l.reportOutage(u, "both aggregators killed")
 }
 
 // killBoth kills both aggregators, and waits until they are ready again, and asked.
@@ -75,30 +75,24 @@ func (u *usage) rolledOut() {
 	})
 }
 
-// agentsGone takes all agents away, and then kills the aggregators, so that those that
-// start know nobody. There is nothing to serve, and the API is served all the same, or
-// no namespace could be deleted.
+// agentsGone removes all agents, and then kills the aggregators, so that the new ones find none. Lists
+// fail, but the APIService stays available, because no namespace could be deleted otherwise.
 func (u *usage) agentsGone() {
 	image := u.kubectl(nil, "get", "--namespace", rollcall, "daemonset/rollcall-agent", "-o", "jsonpath={.spec.template.spec.containers[0].image}")
 	u.patchAgents("OnDelete", "rollcall.test/none:test")
 	u.kubectl(nil, "delete", "pods", "--namespace", rollcall, "-l", agents)
 	u.killBoth()
 	unavailable := u.unavailable()
-	u.eventually("nothing is listed", func(ctx context.Context) error {
+	u.eventually("lists name the cause", func(ctx context.Context) error {
 		pods, err := u.metrics.PodMetricses("").List(ctx, metav1.ListOptions{})
-		if err != nil {
-			return errors.New(detail(err))
+		if err == nil {
+			u.Fatalf("%d pods are listed without agents", len(pods.Items))
 		}
-		nodes, err := u.metrics.NodeMetricses().List(ctx, metav1.ListOptions{})
-		if err != nil {
+		if !apierrors.IsServiceUnavailable(err) || !strings.Contains(err.Error(), "no agent") {
 			return errors.New(detail(err))
-		}
-		if len(pods.Items)+len(nodes.Items) > 0 {
-			return fmt.Errorf("%d pods, %d nodes", len(pods.Items), len(nodes.Items))
 		}
 		return nil
 	})
-	u.unknown("cpu", "node-")
 	u.kubectl(nil, "create", "namespace", "shortlived")
 	u.kubectl(nil, "delete", "namespace", "shortlived", "--timeout=1m")
 	if times := unavailable(); len(times) > 0 {

@@ -210,7 +210,7 @@ func TestBeforeThereIsAFleet(t *testing.T) {
 		path   string
 		want   int
 	}{
-		"no agent alive":    {func(f *fleet) { f.fault["node-1"], f.fault["node-2"] = errSilent, errSilent }, "pods", http.StatusOK},
+		"no agent alive":    {func(f *fleet) { f.fault["node-1"], f.fault["node-2"] = errSilent, errSilent }, "pods", http.StatusServiceUnavailable},
 		"no node":           {func(f *fleet) { f.nodes, f.pods = nil, nil }, "nodes", http.StatusOK},
 		"no pod":            {func(f *fleet) { f.pods = nil }, "pods", http.StatusOK},
 		"pods not known":    {func(f *fleet) { f.synced = errSilent }, "pods", http.StatusServiceUnavailable},

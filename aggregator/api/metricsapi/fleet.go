@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 const (
@@ -82,4 +83,26 @@ func (f *Fleet) view(ctx context.Context, needs ...func() error) (*snapshot.View
 	limited, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	return f.Snapshot.Current(limited), nil
+}
+
+// viewForList is like view, but also returns a 503 if no agent has responded. Clients would take an empty list
+// for a cluster without pods.
+func (f *Fleet) viewForList(ctx context.Context, needs ...func() error) (*snapshot.View, error) {
+	view, err := f.view(ctx, needs...)
+	if err != nil || len(view.Expected()) == 0 {
+		return view, err
+	}
+	for _, name := range view.Expected() {
+		if n, ok := view.On(name); !ok || hasResponded(n) {
+			return view, nil
+		}
+	}
+	first, _ := view.On(view.Expected()[0])
+	return nil, apierrors.NewServiceUnavailable("no agent responds to this aggregator; for example: " + first.Missing().Err)
+}
+
+// hasResponded reports whether a node has values, or its agent has reported why it has none.
+func hasResponded(n snapshot.NodeView) bool {
+	m := n.Missing()
+	return m == nil || n.Own() != nil || m.Outcome == coverage.Stale || m.Outcome == coverage.NoSamples
 }

@@ -45,7 +45,7 @@ func (s nodeStorage) List(ctx context.Context, options *internalversion.ListOpti
 	if err != nil {
 		return nil, err
 	}
-	view, err := s.fleet.view(ctx)
+	view, err := s.fleet.viewForList(ctx)
 	if err != nil {
 		return nil, err
 	}

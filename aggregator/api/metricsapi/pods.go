@@ -64,7 +64,7 @@ func (s podStorage) List(ctx context.Context, options *internalversion.ListOptio
 	if err != nil {
 		return nil, err
 	}
-	view, err := s.fleet.view(ctx, s.fleet.Pods.Synced)
+	view, err := s.fleet.viewForList(ctx, s.fleet.Pods.Synced)
 	if err != nil {
 		return nil, err
 	}

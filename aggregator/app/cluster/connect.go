@@ -84,7 +84,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
 		result.Expected, result.Objects, result.Allocatable = conn.nodes, hardware{conn.nodes}, conn.nodes.Allocatable
 		result.Register = registerstore.New(kube.CoreV1().ConfigMaps(c.namespace))
-		result.Nodes = conn.nodes.Placement()
+		result.Nodes, result.Listed = conn.nodes.Placement(), conn.nodes.Listed
 		if c.agentless.on {
 			result.Direct = c.agentless.config(conn.nodes, kube.CoreV1().ServiceAccounts(c.namespace))
 		}

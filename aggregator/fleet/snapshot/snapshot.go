@@ -43,6 +43,10 @@ type Expected interface {
 
 // A Snapshot caches the newest scrape of every node. It is safe for concurrent use.
 type Snapshot struct {
+	// Paused, if not nil, reports whether no round may start, because its failures would be wrong and stay
+	// for the slot. It must be set before the first use.
+	Paused func() bool
+
 	resolution time.Duration
 	client     Agents
 	fanout     Fanout
@@ -149,6 +153,9 @@ func (s *Snapshot) Locate(ctx context.Context, namespace, pod string, to int64) 
 // or nil, and whether the view is up to date.
 func (s *Snapshot) refresh() (v *View, f *round, fresh bool) {
 	expected := s.expected.Nodes()
+	if s.Paused != nil && s.Paused() {
+		return s.current.Load(), nil, false
+	}
 	slot := s.shown()
 	s.mu.Lock()
 	defer s.mu.Unlock()

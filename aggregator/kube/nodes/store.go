@@ -112,6 +112,9 @@ func (c *Store) Nodes() []string {
 	return c.fallback.Nodes()
 }
 
+// Listed reports whether the API server has listed the nodes.
+func (c *Store) Listed() bool { return c.latest().listed }
+
 // Unsupported returns the nodes that cannot run the agent, sorted by name, with the reasons.
 // The caller must not modify the slice.
 func (c *Store) Unsupported() []coverage.Unsupported { return c.latest().unsupported }

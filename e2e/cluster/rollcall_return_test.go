@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+)
+
+// TestAggregatorsReturn removes all aggregators at once: first by scaling, and then with their nodes.
+func TestAggregatorsReturn(t *testing.T) {
+	c := startCluster(t, cluster.Config{Nodes: 4, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, usageNamespace)
+	u := newUsage(t, c)
+	survivors, doomed := c.Nodes[:2], c.Nodes[2:]
+	u.avoiding(doomed, func() {
+		u.kubectl([]byte(usageYAML), "apply", "-f", "-")
+		u.kubectl(nil, "delete", "pods", "--namespace", "kube-system", "--selector", "k8s-app=kube-dns")
+		u.kubectl(nil, "rollout", "status", "--namespace", "kube-system", "deployment/coredns", "--timeout=2m")
+	})
+	u.avoiding(survivors, func() {
+		u.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api"}})
+		u.serves(serviceOfRollcall)
+		u.scaledToZero()
+	})
+
+	l := u.list()
+	died := time.Now()
+	for _, n := range doomed {
+		if err := n.PowerOff(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	u.eventually("values of the other nodes", func(ctx context.Context) error { return u.nodesListed(ctx, survivors) })
+	t.Logf("metrics.k8s.io works %v after the nodes of both aggregators died", time.Since(died).Round(time.Second))
+	l.reportOutage(u, "both nodes died")
+}
+
+// avoiding calls do while no pods are scheduled on some nodes.
+func (u *usage) avoiding(nodes []*cluster.Node, do func()) {
+	for _, n := range nodes {
+		u.kubectl(nil, "cordon", n.Name)
+	}
+	do()
+	for _, n := range nodes {
+		u.kubectl(nil, "uncordon", n.Name)
+	}
+}
+
+// scaledToZero stops all aggregators, and checks the responses of the next ones from their start.
+func (u *usage) scaledToZero() {
+	l := u.list()
+	u.kubectl(nil, "scale", "--namespace", rollcall, "deployment/rollcall-aggregator", "--replicas=0")
+	u.kubectl(nil, "wait", "--namespace", rollcall, "pods", "--selector", aggregators, "--for=delete", "--timeout=2m")
+	scaled := time.Now()
+	u.kubectl(nil, "scale", "--namespace", rollcall, "deployment/rollcall-aggregator", "--replicas=2")
+	u.eventually("all values", func(ctx context.Context) error {
+		if err := u.historyIntact(ctx); err != nil {
+			return err
+		}
+		return u.all(ctx)
+	})
+	u.Logf("metrics.k8s.io works %v after the aggregators were scaled up", time.Since(scaled).Round(100*time.Millisecond))
+	l.reportOutage(u, "scaled to 0 and back")
+	u.rolledOut()
+}
+
+// historyIntact returns an error until both aggregators serve history. A response that reports a node as
+// missing, or a period as lost, fails the test.
+func (u *usage) historyIntact(ctx context.Context) error {
+	pods, err := u.c.Client.CoreV1().Pods(rollcall).List(ctx, metav1.ListOptions{LabelSelector: aggregators})
+	if err != nil {
+		return err
+	}
+	served := 0
+	for _, p := range pods.Items {
+		if p.Status.PodIP == "" {
+			continue
+		}
+		body, err := u.get(ctx, u.c.Nodes[0], "http://"+p.Status.PodIP+":8000/api/v1/node?window=5m")
+		if err != nil {
+			continue
+		}
+		var response struct {
+			Coverage struct {
+				Expected      int
+				Missing, Lost []json.RawMessage
+			}
+		}
+		if err := json.Unmarshal([]byte(body), &response); err != nil {
+			return err
+		}
+		if c := response.Coverage; c.Expected != len(u.c.Nodes) || len(c.Missing)+len(c.Lost) > 0 {
+			u.Errorf("%s expects %d nodes, misses %s, and has lost %s", p.Name, c.Expected, c.Missing, c.Lost)
+		}
+		served++
+	}
+	if served < 2 {
+		return fmt.Errorf("%d aggregators serve history", served)
+	}
+	return nil
+}
+
+// nodesListed returns an error unless metrics.k8s.io has values of some nodes.
+func (u *usage) nodesListed(ctx context.Context, nodes []*cluster.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	list, err := u.metrics.NodeMetricses().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if !slices.ContainsFunc(list.Items, func(m v1beta1.NodeMetrics) bool { return m.Name == n.Name }) {
+			return fmt.Errorf("%s is not listed", n.Name)
+		}
+	}
+	return nil
+}

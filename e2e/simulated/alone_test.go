@@ -1,0 +1,97 @@
+package simulated
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apiserver/pkg/registry/rest"
+
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+)
+
+// restartAlone replaces all aggregators with new ones, to which gossip reports no agent.
+func (f *fleet) restartAlone() {
+	for _, a := range f.all {
+		a.close()
+	}
+	f.reportAll(roster.Dead)
+	for _, a := range f.all {
+		a.start()
+	}
+	synctest.Wait()
+}
+
+// reportAll lets gossip report a state of all agents to all aggregators.
+func (f *fleet) reportAll(state roster.State) {
+	for _, a := range f.all {
+		for name := range f.nodes {
+			a.hear(name, state)
+		}
+	}
+}
+
+func (a *aggregator) expectUnavailableList() {
+	a.fleet.t.Helper()
+	for _, kind := range []string{"nodes", "pods"} {
+		if _, err := a.storage[kind].(rest.Lister).List(a.fleet.t.Context(), nil); !errors.IsServiceUnavailable(err) {
+			a.fleet.t.Errorf("list of %s: error %v, want status 503", kind, err)
+		}
+	}
+}
+
+func (a *aggregator) respond(path string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	a.ServeHTTP(w, httptest.NewRequestWithContext(a.fleet.t.Context(), http.MethodGet, path, nil))
+	return w
+}
+
+func TestAggregatorsThatStartAlone(t *testing.T) {
+	t.Parallel()
+	const history = "/api/v1/node?window=5m"
+	inFleet(t, []string{"node-1", "node-2", "node-3"}, func(f *fleet) {
+		f.run(f.node(), "shop/cart/1", "app")
+		f.begin()
+		f.until(400)
+		f.restartAlone()
+		a := f.all[0]
+
+		f.until(490)
+		for _, path := range []string{history, "/api/v1/node?latest=true", "/api/v1/problem", "/api/v1/query?query=up"} {
+			if r := a.respond(path); r.Code != http.StatusServiceUnavailable {
+				t.Errorf("%s: status %d: %s", path, r.Code, r.Body)
+			}
+		}
+		a.expectUnavailableList()
+		if r := a.respond("/readyz"); r.Code != http.StatusOK {
+			t.Errorf("not ready: %s", r.Body)
+		}
+
+		a.respond("/api/v1/dashboard/nodes/node-1/metrics/cpu/usage_rate") // must leave no failures in the snapshot
+		a.hear("node-1", roster.Alive)
+		f.until(493)
+		if r := a.respond(history); r.Code != http.StatusServiceUnavailable {
+			t.Errorf("with one of three agents: status %d: %.500s", r.Code, r.Body)
+		}
+
+		f.reportAll(roster.Alive)
+		if nodes := a.list("nodes", "", nil); len(nodes) != 3 {
+			t.Errorf("nodes %v, want all", nodes)
+		}
+		f.until(510)
+		if r := a.respond(history); r.Code != http.StatusOK || !strings.Contains(r.Body.String(), `"complete":true`) {
+			t.Errorf("after the agents have joined: status %d: %.500s", r.Code, r.Body)
+		}
+
+		// If the agents never join, they are reported, so that alerts about them can fire.
+		f.restartAlone()
+		f.until(650)
+		if r := a.respond("/api/v1/query?query=count(kube_node_info)"); r.Code != http.StatusOK {
+			t.Errorf("without agents: status %d: %s", r.Code, r.Body)
+		}
+		a.expectUnavailableList()
+	})
+}

@@ -29,6 +29,8 @@ const (
 	// An operation is stopped when the live heap exceeds this share of GOMEMLIMIT. The rest is for
 	// sampling, and for garbage.
 	shortHeapShare, longHeapShare = 0.75, 0.6
+	// allocatedShare is the share of GOMEMLIMIT at which an operation waits for a garbage collection.
+	allocatedShare = 0.85
 	// heapCheckEvery is the number of steps between two checks of the heap.
 	heapCheckEvery = 16
 	// queuePoll is the interval at which a waiting operation checks whether a progress frame is due.
@@ -125,20 +127,24 @@ func (q *queue) step() error {
 	if q.steps.Add(1)%heapCheckEvery != 0 || q.heapShare == 0 {
 		return nil
 	}
-	limit := q.heapShare * float64(debug.SetMemoryLimit(-1))
-	if liveHeap() <= limit {
+	limit := float64(debug.SetMemoryLimit(-1))
+	// The live heap is that of the last collection. It lags while a collection is slow, and may include
+	// operations that have ended.
+	if heapMetric(liveHeap) <= q.heapShare*limit && heapMetric(allocatedHeap) <= allocatedShare*limit {
 		return nil
 	}
-	runtime.GC() // The figure is that of the last collection, and may include operations that have ended.
-	if liveHeap() <= limit {
+	runtime.GC()
+	if heapMetric(liveHeap) <= q.heapShare*limit {
 		return nil
 	}
 	return errMemory
 }
 
-// liveHeap returns the bytes that the last garbage collection has found in use.
-func liveHeap() float64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+// The runtime's metrics for the heap, in bytes. The allocated heap includes garbage.
+const liveHeap, allocatedHeap = "/gc/heap/live:bytes", "/memory/classes/heap/objects:bytes"
+
+func heapMetric(name string) float64 {
+	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)
 	return float64(sample[0].Value.Uint64())
 }

@@ -92,7 +92,6 @@ func (c *growingCopy) Chunks(context.Context, model.Query) iter.Seq2[[]byte, err
 func TestOperationStopsBeforeMemoryRunsOut(t *testing.T) {
 	const limitMiB = 256
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(limitMiB << 20))
-	defer debug.SetGCPercent(debug.SetGCPercent(25))
 	c := new(growingCopy)
 	h := holderOf(c)
 	for range 2 { // The memory of the first operation must not count against the second.

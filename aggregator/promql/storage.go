@@ -69,20 +69,21 @@ func truncate(list []string, hints *storage.LabelHints) []string {
 func (*querier) Close() error { return nil }
 
 // Latest calls each with the latest measurement of every series that matches any selector, in order
-// of metric name. It omits ended series, and holds only one metric in memory at a time.
+// of metric name. It omits ended series, and holds only one metric in memory at a time. It waits for
+// the memory of each metric separately, because the caller may already have sent the previous ones.
 func (s *Session) Latest(ctx context.Context, all []Selector, each func(name string, l labels.Labels, p aggregate.Point)) error {
 	q, now := s.querier(), time.Now()
 	q.measured = true
 	hints := &storage.SelectHints{Start: now.Add(-s.opts.Lookback).UnixMilli() + 1, End: now.UnixMilli()}
-	fetches := map[string][]func(*seriesSet) error{} // by metric name
+	fetches := map[string][]fetchFunc{} // by metric name
 	for _, m := range all {
 		m = q.available(m)
 		q := q.reading(m)
 		for _, s := range m.samples {
-			fetches[s.family.name] = append(fetches[s.family.name], func(set *seriesSet) error { return q.fetch(ctx, s, hints, set) })
+			fetches[s.family.name] = append(fetches[s.family.name], func(ctx context.Context, set *seriesSet) error { return q.fetch(ctx, s, hints, set) })
 		}
 		objects := func(name string, one Selector) {
-			fetches[name] = append(fetches[name], func(set *seriesSet) error { return q.fetchObjects(ctx, one, hints, set) })
+			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesSet) error { return q.fetchObjects(ctx, one, hints, set) })
 		}
 		for i, f := range m.hardware {
 			objects(f.Name, Selector{matchers: m.matchers, hardware: m.hardware[i : i+1]})
@@ -95,21 +96,23 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 		}
 		for _, rules := range byName(m.recorded) {
 			name := rules[0].Name
-			fetches[name] = append(fetches[name], func(set *seriesSet) error { return q.fetchRecorded(ctx, rules, m.matchers, hints, set) })
+			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesSet) error {
+				return q.fetchRecorded(ctx, rules, m.matchers, hints, set)
+			})
 		}
 		for _, name := range m.collected {
-			fetches[name] = append(fetches[name], func(set *seriesSet) error { return q.fetchCollected(ctx, m.ofMetric(name), hints, set) })
+			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesSet) error {
+				return q.fetchCollected(ctx, m.ofMetric(name), hints, set)
+			})
 		}
 		for _, r := range m.rules {
-			fetches[r.name] = append(fetches[r.name], func(set *seriesSet) error { return q.fetchRule(ctx, r, m.matchers, hints, set) })
+			fetches[r.name] = append(fetches[r.name], func(ctx context.Context, set *seriesSet) error { return q.fetchRule(ctx, r, m.matchers, hints, set) })
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fetches)) {
-		set := q.newSet()
-		for _, fetch := range fetches[name] {
-			if err := fetch(set); err != nil {
-				return err
-			}
+		set, err := q.fetchPatiently(ctx, fetches[name])
+		if err != nil {
+			return err
 		}
 		seen := map[uint64]bool{}
 		for _, s := range set.series {
@@ -121,6 +124,27 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 		set.release()
 	}
 	return nil
+}
+
+// A fetchFunc adds series to a set.
+type fetchFunc func(context.Context, *seriesSet) error
+
+// fetchPatiently returns the series of all fetches. If other queries hold the memory, it waits and
+// repeats the fetches.
+func (q *querier) fetchPatiently(ctx context.Context, fetches []fetchFunc) (set *seriesSet, err error) {
+	points := q.points.Load()
+	err = q.memory.Do(ctx, q.session.opts.Timeout/2, func(ctx context.Context) error {
+		q.points.Store(points)
+		set = q.newSet()
+		for _, fetch := range fetches {
+			if err := fetch(ctx, set); err != nil {
+				*set = seriesSet{} // The account does not count it during the wait.
+				return err
+			}
+		}
+		return nil
+	})
+	return set, err
 }
 
 // Read returns the series of each query of a remote read, sorted by labels, and the number of

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -123,6 +124,46 @@ func TestQueryWaitsForMemory(t *testing.T) {
 		other.Close()
 		if got, want := <-waited, lastHour(h, text); got.Code != http.StatusOK || got.Body.String() != want.Body.String() {
 			t.Errorf("after waiting: %d %.300s, want %.300s", got.Code, got.Body, want.Body)
+		}
+	})
+}
+
+// A crowdingWriter calls crowd when the response begins.
+type crowdingWriter struct {
+	http.ResponseWriter
+	crowd func()
+}
+
+func (w crowdingWriter) Write(b []byte) (int, error) {
+	w.crowd()
+	return w.ResponseWriter.Write(b)
+}
+
+func TestFederationWaitsForMemoryAfterItHasBegun(t *testing.T) {
+	still(t, func(t *testing.T) {
+		memory := budget.NewMemory(64<<20, 64<<20)
+		h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Objects, c.Memory = clusterOf(2000), memory })
+		// The second metric has more series than the first.
+		const path = "/federate?match[]=kube_pod_info&match[]=kube_pod_status_phase"
+		want := httptest.NewRecorder()
+		h.ServeHTTP(want, httptest.NewRequest(http.MethodGet, path, nil))
+
+		const crowded = time.Second
+		crowd := sync.OnceFunc(func() {
+			total, _ := memory.Limits()
+			other, err := memory.Open(t.Context(), total-memory.Reserved(), 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			time.AfterFunc(crowded, other.Close)
+		})
+		got, began := httptest.NewRecorder(), time.Now()
+		h.ServeHTTP(crowdingWriter{got, crowd}, httptest.NewRequest(http.MethodGet, path, nil))
+		if waited := time.Since(began); waited != crowded {
+			t.Errorf("the request waited %v, want %v", waited, crowded)
+		}
+		if lines, wantLines := strings.Count(got.Body.String(), "\n"), strings.Count(want.Body.String(), "\n"); lines != wantLines {
+			t.Errorf("%d lines, want %d", lines, wantLines)
 		}
 	})
 }

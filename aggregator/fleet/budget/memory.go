@@ -219,6 +219,9 @@ func (m *Memory) wake() {
 // If run fails because other queries hold the memory, Do gives up the reservation, waits
 // at most patience for up to twice the usage so far, and calls run again. A run that fails
 // must therefore keep nothing, and must have waited for its goroutines.
+//
+// run may call Do itself, while none of its other goroutines uses the account. Only the inner run is
+// then repeated.
 func (a *Account) Do(ctx context.Context, patience time.Duration, run func(context.Context) error) error {
 	before := a.used
 	for {
@@ -240,8 +243,10 @@ func (a *Account) Do(ctx context.Context, patience time.Duration, run func(conte
 
 func (a *Account) attempt(ctx context.Context, run func(context.Context) error) error {
 	attempt, abort := context.WithCancelCause(context.WithValue(ctx, accountKey{}, a))
+	defer abort(nil)
+	outer := a.abort
 	a.abort = abort
-	defer func() { a.abort = nil; abort(nil) }()
+	defer func() { a.abort = outer }()
 	err := run(attempt)
 	if cause := context.Cause(attempt); err != nil && cause != nil && !errors.Is(cause, context.Cause(ctx)) {
 		return cause

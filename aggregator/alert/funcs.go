@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 	"text/template"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
@@ -23,14 +24,15 @@ const (
 var errResult = fmt.Errorf("the result could be longer than %d MiB", maxResult>>20)
 
 var (
-	// verbs matches the part of a formatting verb before its letter, or a whole verb for a percent sign.
-	verbs = regexp.MustCompile(`%[^a-zA-Z%]*%?`)
+	// verbs matches each percent sign with the flags and numbers that follow it. Any character can end a verb,
+	// so a percent sign that ends one also counts as the start of another.
+	verbs = regexp.MustCompile(`%[-+# \d.*\[\]]*`)
 	// numbers matches a width, a precision or an index in a verb. A star takes it from an argument.
 	numbers = regexp.MustCompile(`\d+|\*`)
 )
 
 // boundedFuncs replaces the template functions whose result or time can grow faster than their arguments.
-func boundedFuncs() template.FuncMap {
+var boundedFuncs = sync.OnceValue(func() template.FuncMap {
 	funcs := template.FuncMap{"printf": boundedPrintf, "args": boundedArgs, "match": boundedMatch, "reReplaceAll": boundedReplace}
 	for name, f := range map[string]func(...any) string{
 		"print": fmt.Sprint, "println": fmt.Sprintln, "html": template.HTMLEscaper, "js": template.JSEscaper, "urlquery": template.URLQueryEscaper,
@@ -43,7 +45,7 @@ func boundedFuncs() template.FuncMap {
 		}
 	}
 	return funcs
-}
+})
 
 // printedSize returns the length of all values as text. It stops counting beyond maxResult.
 func printedSize(values []any) (size int) {
@@ -108,18 +110,21 @@ func boundedArgs(args ...any) (map[string]any, error) {
 }
 
 // compileFor compiles a regular expression that is within the limits of a query, and quick to match with text.
-func compileFor(pattern, text string) (*regexp.Regexp, error) {
+// It also returns the work of one search, in the unit of maxMatchWork.
+func compileFor(pattern, text string) (_ *regexp.Regexp, work int, _ error) {
 	if err := new(expression.Size).AddPattern(pattern); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	if (len(pattern)+expression.RepeatedIn(pattern))*len(text) > maxMatchWork {
-		return nil, fmt.Errorf("the regular expression is too large for a text of %d bytes", len(text))
+	work = (len(pattern) + expression.RepeatedIn(pattern)) * len(text)
+	if work > maxMatchWork {
+		return nil, 0, fmt.Errorf("the regular expression is too large for a text of %d bytes", len(text))
 	}
-	return regexp.Compile(pattern)
+	re, err := regexp.Compile(pattern)
+	return re, work, err
 }
 
 func boundedMatch(pattern, text string) (bool, error) {
-	re, err := compileFor(pattern, text)
+	re, _, err := compileFor(pattern, text)
 	if err != nil {
 		return false, err
 	}
@@ -127,7 +132,7 @@ func boundedMatch(pattern, text string) (bool, error) {
 }
 
 func boundedReplace(pattern, replacement, text string) (string, error) {
-	re, err := compileFor(pattern, text)
+	re, work, err := compileFor(pattern, text)
 	if err != nil {
 		return "", err
 	}
@@ -135,7 +140,7 @@ func boundedReplace(pattern, replacement, text string) (string, error) {
 		return "", errResult
 	}
 	// A search may read the whole text, and there is one for each match.
-	searches := max(1, maxReplaceWork/((len(pattern)+expression.RepeatedIn(pattern))*len(text)+1))
+	searches := maxReplaceWork / (work + 1)
 	if len(re.FindAllStringIndex(text, searches+1)) > searches {
 		return "", fmt.Errorf("the regular expression has more than %d matches", searches)
 	}

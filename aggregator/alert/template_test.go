@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/template"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 var testSample = prom.Sample{F: 1.5, Metric: labels.FromStrings("node", "a:1", "pod", "p")}
@@ -73,6 +73,8 @@ var explosiveTemplates = map[string]string{
 	`{{printf "` + strings.Repeat("%999[1]v", 400) + `" .Labels}}`:                   "could be longer",
 	`{{printf "%*d" 9999999 1}}`:                                                     "could be longer",
 	`{{printf "%1%%9999999[1]d" 1}}`:                                                 "could be longer",
+	`{{printf "%1!%9999999[1]d" 1}}`:                                                 "could be longer",
+	`{{printf "%é%-+ 09999999.9[1]f" 1.0}}`:                                          "could be longer",
 	`{{template "__alert_" .}}`:                                                      "levels deep",
 	`{{$a := query "up"}}{{range 20}}{{$a = args $a $a}}{{end}}`:                     "could be longer",
 	`{{match "` + strings.Repeat(`\\S`, 1000) + `" "a"}}`:                            "character classes",
@@ -82,14 +84,6 @@ var explosiveTemplates = map[string]string{
 
 // maxTestAllocation is far above what any template within the limits holds, and includes its garbage.
 const maxTestAllocation = 256 << 20
-
-func allocatedBy(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
 
 func TestTemplatesAreLimited(t *testing.T) {
 	for text, want := range explosiveTemplates {
@@ -141,7 +135,7 @@ func FuzzTemplate(f *testing.F) {
 		}
 		var got string
 		var err error
-		allocated := allocatedBy(func() { got, err = newExpander(t.Context(), true).execute(text, testSample, time.Unix(0, 0)) })
+		allocated := testenv.Allocated(func() { got, err = newExpander(t.Context(), true).execute(text, testSample, time.Unix(0, 0)) })
 		if allocated > maxTestAllocation || len(got) > 3*maxText {
 			t.Fatalf("%d bytes of output, %d MiB allocated", len(got), allocated>>20)
 		}

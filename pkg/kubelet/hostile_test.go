@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 const (
@@ -111,7 +112,7 @@ func TestHostileBodies(t *testing.T) {
 			var skipped []string
 			var err error
 			var groups int
-			if n := allocated(func() {
+			if n := testenv.Allocated(func() {
 				scrape, s, e := Decode(body)
 				groups, skipped, err = len(scrape.Groups), s, e
 			}); n > decodeMemory*uint64(len(body))+decodeMemoryBesides {
@@ -149,16 +150,6 @@ func pods(n int, format string) string {
 	return strings.Join(list, ",")
 }
 
-// allocated is how many bytes f allocates, freed ones included. Nothing else
-// runs, but for what the runtime does.
-func allocated(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
-
 // TestEndlessBodies: of what goes on for ever, or far beyond the limit, no
 // more than the limit is read, and little is held.
 func TestEndlessBodies(t *testing.T) {
@@ -193,7 +184,7 @@ func TestEndlessBodies(t *testing.T) {
 			client := startClient(t, cfg)
 			var answer Response
 			// The buffer doubles up to the limit, and the server has its own.
-			if n := allocated(func() {
+			if n := testenv.Allocated(func() {
 				answer = wantFailure(t, client, Full, TooLarge, "--kubelet-max-body")
 			}); n > 8*DefaultMaxBody {
 				t.Errorf("reading up to the limit allocated %d MiB", n>>20)

@@ -4,23 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // maxAllocation limits what Parse may allocate for a small file, including its garbage.
 const maxAllocation = 256 << 20
 
 // parseMeasured returns the results of Parse, and the bytes that it has allocated.
-func parseMeasured(content string) ([]rule.Group, uint64, error) {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	groups, err := rule.Parse("f", []byte(content))
-	runtime.ReadMemStats(&after)
-	return groups, after.TotalAlloc - before.TotalAlloc, err
+func parseMeasured(content string) (groups []rule.Group, allocated uint64, err error) {
+	allocated = testenv.Allocated(func() { groups, err = rule.Parse("f", []byte(content)) })
+	return groups, allocated, err
 }
 
 // repeated returns a file in which aliases repeat a rule with a regular expression.

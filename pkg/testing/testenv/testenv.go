@@ -1,5 +1,5 @@
 // Package testenv handles tests that need more than Go: a program, root, or a feature of the
-// kernel.
+// kernel. It also measures their memory.
 package testenv
 
 import (

@@ -3,6 +3,7 @@ package secure
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -42,6 +43,8 @@ type HistoryConfig struct {
 	// OnlyAtLists refuses the Routes at the discovery path, which the API server does not
 	// authorize or audit as a resource.
 	OnlyAtLists bool
+	// Log gets the panics of access reviews. It may be nil.
+	Log *slog.Logger
 }
 
 // A History serves Rollcall's own routes on a [Server].
@@ -115,7 +118,7 @@ func (h *History) chain(c *server.Config, reviews authorizer.Authorizer) http.Ha
 		defer func() { _ = deadline.SetWriteDeadline(time.Time{}) }()
 		ctx := r.Context()
 		if u, ok := request.UserFrom(ctx); ok {
-			ctx = query.WithCaller(ctx, query.NewCallerWithin(rightsOf{u, reviews, h.cfg.Namespaces, h.cfg.Bindings}, restrictionOf(ctx)))
+			ctx = query.WithCaller(ctx, query.NewCallerWithin(rightsOf{u, reviews, h.cfg.Namespaces, h.cfg.Bindings, h.cfg.Log}, restrictionOf(ctx)))
 		}
 		h.cfg.Routes.ServeHTTP(w, r.WithContext(ctx))
 	})

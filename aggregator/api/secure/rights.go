@@ -3,6 +3,7 @@ package secure
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -11,6 +12,7 @@ import (
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
@@ -44,7 +46,8 @@ type rightsOf struct {
 	user       user.Info
 	authorizer authorizer.Authorizer
 	namespaces func(context.Context) []string
-	bindings   Bindings // may be nil
+	bindings   Bindings     // may be nil
+	log        *slog.Logger // may be nil
 }
 
 func (r rightsOf) Nodes(ctx context.Context) (bool, error) { return r.may(ctx, nodeMetrics, "") }
@@ -98,10 +101,11 @@ func (r rightsOf) allowed(ctx context.Context, resource schema.GroupVersionResou
 	reviewing, ctx := errgroup.WithContext(ctx)
 	reviewing.SetLimit(reviewsAtATime)
 	for i, name := range namespaces {
-		reviewing.Go(func() (err error) {
+		review := func() (err error) {
 			may[i], err = r.may(ctx, resource, name)
 			return err
-		})
+		}
+		reviewing.Go(func() error { return obs.Guard(r.log, review) })
 	}
 	if err := reviewing.Wait(); err != nil {
 		return nil, err

@@ -40,7 +40,7 @@ func (b boundIn) Namespaces(u user.Info) (map[string]bool, bool) {
 func rightsIn(t *testing.T, api *slowAPI, namespaces int, bindings Bindings) func(name string) query.Rights {
 	reviews, all := api.rights(t, historyRate), namespacesUpTo(namespaces)
 	return func(name string) query.Rights {
-		return rightsOf{&user.DefaultInfo{Name: name}, reviews, func(context.Context) []string { return all }, bindings}
+		return rightsOf{&user.DefaultInfo{Name: name}, reviews, func(context.Context) []string { return all }, bindings, nil}
 	}
 }
 

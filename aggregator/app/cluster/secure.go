@@ -35,7 +35,7 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 		return err
 	}
 	history := secure.HistoryConfig{
-		Routes: b.Routes, Public: b.Public, OnlyAtLists: flags.onlyAtLists,
+		Routes: b.Routes, Public: b.Public, OnlyAtLists: flags.onlyAtLists, Log: env.Log,
 		Namespaces: func(ctx context.Context) []string { return c.namespaces(ctx, b.Snapshot) },
 	}
 	if flags.roleBindings {

@@ -11,8 +11,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// panicMessage is the message of the records that [CountPanics] counts.
-const panicMessage = "recovered from a panic"
+// The messages of the records that [CountPanics] counts. Prometheus' engine recovers by itself.
+const (
+	panicMessage       = "recovered from a panic"
+	enginePanicMessage = "runtime panic during query evaluation"
+)
 
 // ErrPanic is wrapped by the error of an item whose processing has panicked.
 var ErrPanic = errors.New("unexpected error")
@@ -54,8 +57,8 @@ func logPanic(log *slog.Logger, v any, attrs ...slog.Attr) {
 	log.LogAttrs(context.Background(), slog.LevelError, panicMessage, attrs...)
 }
 
-// CountPanics returns a logger like log that also counts the panics of [Guard] and [GuardHandler], so that
-// components need no counter of their own. It registers the metric with reg.
+// CountPanics returns a logger like log that also counts the panics of [Guard], [GuardHandler] and
+// the PromQL engine, so that components need no counter of their own. It registers the metric with reg.
 func CountPanics(log *slog.Logger, reg prometheus.Registerer) *slog.Logger {
 	panics := prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "rollcall_panics_total",
@@ -76,7 +79,7 @@ func (h panicCounter) Enabled(ctx context.Context, level slog.Level) bool {
 }
 
 func (h panicCounter) Handle(ctx context.Context, r slog.Record) error {
-	if r.Message == panicMessage {
+	if r.Message == panicMessage || r.Message == enginePanicMessage {
 		h.panics.Inc()
 	}
 	if !h.next.Enabled(ctx, r.Level) {

@@ -87,6 +87,12 @@ func NewRecordings(all []Recording) *Recordings {
 	return set
 }
 
+// Validate returns the reason why the rule cannot be evaluated, whatever the other rules are, or nil.
+func (r Recording) Validate() error {
+	_, err := (&recording{Recording: r}).prepare()
+	return err
+}
+
 // prepare completes the rule's labels and expression, and returns the matchers of its selectors.
 func (r *recording) prepare() (selectors [][]*labels.Matcher, _ error) {
 	size := 0

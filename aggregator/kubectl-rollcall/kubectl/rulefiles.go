@@ -44,6 +44,9 @@ func readRuleFile(path string, stdin io.Reader) (_ []rule.Group, err error) {
 		return nil, err
 	}
 	groups, err := rule.Parse(path, content)
+	if err == nil {
+		err = validateRecordings(groups)
+	}
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -51,6 +54,22 @@ func readRuleFile(path string, stdin io.Reader) (_ []rule.Group, err error) {
 		return nil, fmt.Errorf("%s has no rules", path)
 	}
 	return groups, nil
+}
+
+// validateRecordings returns the error of the first recording rule that an aggregator would load, but
+// never evaluate.
+func validateRecordings(groups []rule.Group) error {
+	for _, g := range groups {
+		for _, r := range g.Rules {
+			if r.Record == "" {
+				continue
+			}
+			if err := (promql.Recording{Name: r.Record, Expr: r.Expr, Labels: r.Labels}).Validate(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // manifestNamespace returns the namespace of the manifest in a file that a group is from, or "".

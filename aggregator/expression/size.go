@@ -56,7 +56,8 @@ type Size struct {
 
 // AddLength adds n bytes of text.
 func (s *Size) AddLength(n int) error {
-	if s.length += n; s.length > MaxLength {
+	s.length += n
+	if s.length > MaxLength {
 		return fmt.Errorf("longer than %d bytes", MaxLength)
 	}
 	s.Memory += int64(n) * textBytes
@@ -72,13 +73,15 @@ func (s *Size) AddText(text string) error {
 	replaces := strings.Contains(text, "label_replace")
 	for lexer, depth := parser.Lex(text), 0; ; {
 		previous := item.Typ
-		switch lexer.NextItem(&item); item.Typ {
+		lexer.NextItem(&item)
+		switch item.Typ {
 		case parser.EOF, parser.ERROR:
 			return nil
 		case parser.COMMENT:
 			item.Typ = previous
 		case parser.LEFT_PAREN:
-			if depth++; depth > MaxDepth {
+			depth++
+			if depth > MaxDepth {
 				return ErrTooDeep
 			}
 		case parser.RIGHT_PAREN:
@@ -94,7 +97,8 @@ func (s *Size) AddText(text string) error {
 				s.Compilation += int64(countWideClasses(pattern)) * wideClassBytes
 			}
 		}
-		if s.tokens++; s.tokens > maxTokens {
+		s.tokens++
+		if s.tokens > maxTokens {
 			return fmt.Errorf("more than %d tokens", maxTokens)
 		}
 		s.Memory += tokenBytes
@@ -126,7 +130,8 @@ func (s *Size) AddPattern(pattern string) error {
 	}
 	s.Compilation += int64(wide) * wideClassBytes
 	repeated := RepeatedIn(pattern)
-	if s.repeated += repeated; s.repeated > maxRepeated {
+	s.repeated += repeated
+	if s.repeated > maxRepeated {
 		return fmt.Errorf("repetitions such as {100} add more than %d characters to regular expressions", maxRepeated)
 	}
 	wildcards := -strings.Count(pattern, `\.`)
@@ -169,7 +174,8 @@ func RepeatedIn(pattern string) int {
 
 // AddSelector adds a selector.
 func (s *Size) AddSelector() error {
-	if s.selectors++; s.selectors > MaxSelectors {
+	s.selectors++
+	if s.selectors > MaxSelectors {
 		return fmt.Errorf("more than %d selectors", MaxSelectors)
 	}
 	return nil
@@ -177,7 +183,8 @@ func (s *Size) AddSelector() error {
 
 // AddMatcher adds a label matcher, which need not be compiled yet.
 func (s *Size) AddMatcher(kind labels.MatchType, name, value string) error {
-	if s.tokens++; s.tokens > maxTokens {
+	s.tokens++
+	if s.tokens > maxTokens {
 		return fmt.Errorf("more than %d label matchers", maxTokens)
 	}
 	s.Memory += tokenBytes

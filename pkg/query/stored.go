@@ -49,7 +49,8 @@ func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error)
 	result.Parts = func(yield func(*Part, error) bool) {
 		for chunks, err := range s.groups(q.Query, &found) {
 			group := Collect(&q, []Reply{{Node: s.Node, Chunks: chunks}}, coverage.Coverage{})
-			if failed = cmp.Or(err, group.firstError()); failed != nil {
+			failed = cmp.Or(err, group.firstError())
+			if failed != nil {
 				return
 			}
 			for part := range group.Parts {

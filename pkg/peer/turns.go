@@ -19,9 +19,6 @@ import (
 )
 
 const (
-	// longSeconds is the period above which an operation is long. The margin above a day is for the
-	// windows of functions.
-	longSeconds = 26 * 3600
 	// shortTurns and longTurns limit the operations that run at once. The agent uses one processor, so
 	// more would take more memory and finish no sooner. Long operations have their own queue, so that they
 	// do not delay alerts.
@@ -55,7 +52,7 @@ func (p *server) queueFor(s *source, needed period.Period) *queue {
 	if s.hasPeriods {
 		stored = s.periods.Bounds()
 	}
-	if min(needed.To, stored.To)-max(needed.From, stored.From) > longSeconds {
+	if min(needed.To, stored.To)-max(needed.From, stored.From) > wire.LongSeconds {
 		return &p.long
 	}
 	return &p.short

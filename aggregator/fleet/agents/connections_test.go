@@ -10,8 +10,12 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
+
+// longRoute is the route of an operation on a week.
+var longRoute = Route{Pieces: []Piece{{node, period.Period{To: 7 * 86400}}}}
 
 func TestConnectionsPerNodeAreBounded(t *testing.T) {
 	f := newFleet(t)
@@ -23,7 +27,7 @@ func TestConnectionsPerNodeAreBounded(t *testing.T) {
 		<-free
 		answer(w, r)
 	})
-	c := f.client(Config{})
+	c := f.client(Config{}).Via(longRoute)
 	errs := make(chan error)
 	const questions = 4 * perNode
 	for range questions {
@@ -59,7 +63,8 @@ func TestConnectionsPerNodeAreBounded(t *testing.T) {
 	}
 }
 
-func TestNewestValuesDoNotWaitForLongQueries(t *testing.T) {
+// Short queries do not wait for long ones, and the newest values wait for neither.
+func TestLanes(t *testing.T) {
 	f := newFleet(t)
 	busy, free := make(chan struct{}), make(chan struct{})
 	f.serve(f.agentTLS(node), func(w http.ResponseWriter, r *http.Request) {
@@ -73,9 +78,11 @@ func TestNewestValuesDoNotWaitForLongQueries(t *testing.T) {
 	var queries sync.WaitGroup
 	defer queries.Wait()
 	defer close(free)
-	for range perNode {
-		queries.Go(func() { _, _ = c.Select(t.Context(), node, model.Query{}, nil) })
-		<-busy
+	for _, client := range []*Client{c.Via(longRoute), c} {
+		for range perNode {
+			queries.Go(func() { _, _ = client.Select(t.Context(), node, model.Query{}, nil) })
+			<-busy
+		}
 	}
 	if _, err := c.Latest(t.Context(), node, wire.Latest{}, nil); err != nil {
 		t.Error(err)

@@ -84,6 +84,7 @@ func (e *exchange) Read(p []byte) (int, error) {
 		return 0, e.err
 	}
 	n, whole, err := e.read(p)
+	e.conn.host.progress.Add(int64(n))
 	switch {
 	case whole:
 		e.end(true)

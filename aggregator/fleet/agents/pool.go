@@ -7,8 +7,14 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
+
+// queuePoll is the interval at which a waiting request checks the progress of the others.
+const queuePoll = 100 * time.Millisecond
 
 // past is an expired deadline, which interrupts pending I/O.
 var past = time.Unix(1, 0)
@@ -31,6 +37,8 @@ type hostPool struct {
 	open    int           // connections, dials included
 	idle    []*pooledConn // the most recently used is last
 	waiting []chan *pooledConn
+	// progress grows by the bytes that the connections receive, and by one step for each complete response.
+	progress atomic.Int64
 }
 
 // A pool holds the connections to all agents, at most perNode to each. It is safe for
@@ -71,18 +79,11 @@ func (s *pool) acquire(ctx context.Context, to Target, patience time.Duration) (
 	turn := make(chan *pooledConn, 1)
 	l.waiting = append(l.waiting, turn)
 	s.mu.Unlock()
-	var impatient <-chan time.Time
-	if patience > 0 {
-		impatient = time.After(patience)
-	}
-	select {
-	case c := <-turn:
+	if c, ok := l.await(ctx, turn, patience); ok {
 		if c == nil {
 			return s.dial(ctx, l)
 		}
 		return c, nil
-	case <-ctx.Done():
-	case <-impatient:
 	}
 	s.mu.Lock()
 	i := slices.Index(l.waiting, turn)
@@ -94,6 +95,38 @@ func (s *pool) acquire(ctx context.Context, to Target, patience time.Duration) (
 		s.handOver(l, <-turn)
 	}
 	return nil, cmp.Or(ctx.Err(), errBusy)
+}
+
+// await receives from turn, and reports the progress of other requests meanwhile; see [WithQueued]. It
+// returns false if ctx ends, or if patience is not 0 and has passed.
+func (l *hostPool) await(ctx context.Context, turn <-chan *pooledConn, patience time.Duration) (*pooledConn, bool) {
+	var impatient <-chan time.Time
+	if patience > 0 {
+		impatient = time.After(patience)
+	}
+	poll := time.NewTicker(queuePoll)
+	defer poll.Stop()
+	seen := l.progress.Load()
+	report := func() {
+		progress := l.progress.Load()
+		if progress-seen >= wire.ProgressBytes {
+			seen = progress
+			reportAdvance(ctx)
+		}
+	}
+	for {
+		select {
+		case c := <-turn:
+			report()
+			return c, true
+		case <-ctx.Done():
+			return nil, false
+		case <-impatient:
+			return nil, false
+		case <-poll.C:
+			report()
+		}
+	}
 }
 
 // dial opens a connection that the caller has already counted in l.open.
@@ -114,6 +147,7 @@ func (s *pool) dial(ctx context.Context, l *hostPool) (*pooledConn, error) {
 func (s *pool) release(c *pooledConn, reusable bool) {
 	if reusable {
 		c.used, c.since = true, time.Now()
+		c.host.progress.Add(wire.ProgressBytes)
 		s.handOver(c.host, c)
 		return
 	}

@@ -39,7 +39,7 @@ func (c *Client) SendChanges(ctx context.Context, node string, u state.Update) e
 	if err != nil {
 		return err
 	}
-	resp, err := c.transport.send(ctx, to.Target, states.UpdatePath, "", body)
+	resp, err := c.transport.send(ctx, to.Target, shortLane, states.UpdatePath, "", body)
 	if err != nil {
 		return nodeError(ctx, to, err)
 	}

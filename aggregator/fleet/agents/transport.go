@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -40,13 +39,10 @@ type TransportConfig struct {
 }
 
 const (
-	// perNode limits the connections to one node, busy or idle. Two concurrent
+	// perNode limits a pool's connections to one node, busy or idle. Two concurrent
 	// queries are common, such as a dashboard's nodes and pods. Further queries wait,
 	// because each extra connection costs a handshake and memory on both sides.
 	perNode = 2
-	// spareAfter is how long a request for the newest values, or a bundle of rules, waits for those
-	// connections. It then uses a second pool, so that long queries do not stop autoscalers and alerts.
-	spareAfter = 250 * time.Millisecond
 	// writeBuffer and readBuffer are the buffer sizes of a connection in use, in
 	// bytes. They fit a typical request and response.
 	writeBuffer, readBuffer = 512, 1 << 10
@@ -63,8 +59,8 @@ const (
 // nodes. A Transport runs a request in the caller's goroutine, and an idle connection
 // has no goroutine and no HTTP buffers.
 type Transport struct {
-	pool, spare pool
-	buffers     sync.Pool // of *buffers
+	pools   [lanes]pool
+	buffers sync.Pool // of *buffers
 }
 
 // buffers belong to a connection only while it is in use.
@@ -75,8 +71,10 @@ type buffers struct {
 
 // NewTransport returns a Transport without connections.
 func NewTransport(cfg TransportConfig) *Transport {
-	t := &Transport{pool: pool{cfg: cfg, all: map[Target]*hostPool{}}}
-	t.spare = pool{cfg: t.pool.cfg, all: map[Target]*hostPool{}}
+	t := &Transport{}
+	for i := range t.pools {
+		t.pools[i] = pool{cfg: cfg, all: map[Target]*hostPool{}}
+	}
 	t.buffers.New = func() any {
 		return &buffers{make([]byte, 0, writeBuffer), bufio.NewReaderSize(nil, readBuffer)}
 	}
@@ -85,8 +83,9 @@ func NewTransport(cfg TransportConfig) *Transport {
 
 // Close closes idle connections at once, and the others when their requests end.
 func (t *Transport) Close() {
-	t.pool.close()
-	t.spare.close()
+	for i := range t.pools {
+		t.pools[i].close()
+	}
 }
 
 // Get sends a GET request with an encoded path and query to an agent, and returns
@@ -94,15 +93,15 @@ func (t *Transport) Close() {
 //
 // If ctx ends, or the body is closed before its end, the connection is closed.
 // A connection is reused only for the same Target. If a reused connection turns
-// out to be closed, Get sends the request once more on another one.
+// out to be closed, Get sends the request once more on another one. It uses no spare connection.
 func (t *Transport) Get(ctx context.Context, to Target, path, rawQuery string) (*Response, error) {
-	return t.send(ctx, to, path, rawQuery, nil)
+	return t.send(ctx, to, longLane, path, rawQuery, nil)
 }
 
-// send is like Get. If body is not nil, it posts it as JSON. The request must be idempotent.
-func (t *Transport) send(ctx context.Context, to Target, path, rawQuery string, body []byte) (*Response, error) {
+// send is like Get for any lane. If body is not nil, it posts it as JSON. The request must be idempotent.
+func (t *Transport) send(ctx context.Context, to Target, in lane, path, rawQuery string, body []byte) (*Response, error) {
 	for again := false; ; again = true {
-		l, err := t.acquire(ctx, to, path)
+		l, err := t.acquire(ctx, to, in)
 		if err != nil {
 			return nil, fmt.Errorf("connect: %w", cmp.Or(ctx.Err(), err))
 		}
@@ -116,18 +115,6 @@ func (t *Transport) send(ctx context.Context, to Target, path, rawQuery string, 
 		}
 		l.pool.dropIdle(to) // the other idle connection is probably closed too
 	}
-}
-
-// acquire returns a connection for a request to a path.
-func (t *Transport) acquire(ctx context.Context, to Target, path string) (*pooledConn, error) {
-	if path != wire.LatestPath && path != wire.BundlePath {
-		return t.pool.acquire(ctx, to, 0)
-	}
-	c, err := t.pool.acquire(ctx, to, spareAfter)
-	if errors.Is(err, errBusy) {
-		return t.spare.acquire(ctx, to, 0)
-	}
-	return c, err
 }
 
 // appendRequest appends the encoded HTTP request to b.

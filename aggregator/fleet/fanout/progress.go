@@ -15,10 +15,11 @@ var errStalled = errors.New("the request made no progress")
 type watchdog struct {
 	context.Context
 
-	cancel   context.CancelCauseFunc
-	timer    *time.Timer
-	patience time.Duration
-	bytes    int // received since the last progress
+	cancel     context.CancelCauseFunc
+	timer      *time.Timer
+	patience   time.Duration
+	bytes      int // received since the last progress
+	progressed bool
 }
 
 // watch returns a context that ends after first, unless the request makes progress. After each
@@ -30,15 +31,19 @@ func watch(ctx context.Context, first, patience time.Duration) *watchdog {
 	return w
 }
 
-// received counts bytes of the response, and reports whether they complete a step of progress.
-// A response that arrives byte by byte makes none.
-func (w *watchdog) received(bytes int) bool {
-	if w.bytes += max(0, bytes); w.bytes < wire.ProgressBytes {
-		return false
+// received counts bytes of the response. A response that arrives byte by byte makes no progress.
+func (w *watchdog) received(bytes int) {
+	w.bytes += max(0, bytes)
+	if w.bytes >= wire.ProgressBytes {
+		w.advance()
 	}
+}
+
+// advance records a step of progress.
+func (w *watchdog) advance() {
 	w.bytes = 0
+	w.progressed = true
 	w.timer.Reset(w.patience)
-	return true
 }
 
 func (w *watchdog) stalled() bool { return errors.Is(context.Cause(w.Context), errStalled) }

@@ -57,12 +57,11 @@ func (a *execution) send(ctx context.Context, i int, now time.Time, left time.Du
 	defer cancel()
 	dog := watch(ctx, given, f.nodeTimeout)
 	defer dog.stop()
-	progressed := false
 	var taken int64   // bytes
 	var refused error // set if a budget of the query or the process was exceeded
 	f.inFlight.Add(1)
-	err := a.request(dog, i, func(bytes int) bool {
-		progressed = dog.received(bytes) || progressed
+	err := a.request(agents.WithQueued(dog, dog.advance), i, func(bytes int) bool {
+		dog.received(bytes)
 		taken += int64(bytes)
 		err := a.query.reserve(int64(bytes))
 		refused = cmp.Or(err, refused)
@@ -93,7 +92,7 @@ func (a *execution) send(ctx context.Context, i int, now time.Time, left time.Du
 		}
 		// A timeout is attributed to the node if it had at least half of the usual time, unless
 		// it was still making progress when the query ran out of time.
-		working := progressed && !dog.stalled() && !a.query.gentle
+		working := dog.progressed && !dog.stalled() && !a.query.gentle
 		r.own = r.Outcome == coverage.Timeout && given >= f.nodeTimeout/2 && !working
 	}
 	_ = a.query.reserve(-taken)

@@ -1,0 +1,65 @@
+package agents
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
+)
+
+// spareAfter is how long a request waits for a shared connection before it uses one of its lane.
+const spareAfter = 250 * time.Millisecond
+
+// A lane is a class of requests. All lanes share one pool of connections. Each lane but longLane also
+// has a spare pool, so that long queries do not stop other queries, and no query stops autoscalers and alerts.
+type lane int
+
+const (
+	longLane   lane = iota // operations on more than [wire.LongSeconds] of history
+	shortLane              // other operations, probes, orders and changes
+	urgentLane             // the newest values, and bundles of rules
+	lanes
+)
+
+// laneOf returns the lane of a request to a path.
+func (c *Client) laneOf(path string) lane {
+	if path == wire.LatestPath || path == wire.BundlePath {
+		return urgentLane
+	}
+	if len(c.route.Pieces) == 0 {
+		return shortLane
+	}
+	if piece := c.route.Pieces[0]; piece.To-piece.From > wire.LongSeconds {
+		return longLane
+	}
+	return shortLane
+}
+
+// acquire returns a connection for a request in a lane.
+func (t *Transport) acquire(ctx context.Context, to Target, in lane) (*pooledConn, error) {
+	shared := &t.pools[longLane]
+	if in == longLane {
+		return shared.acquire(ctx, to, 0)
+	}
+	c, err := shared.acquire(ctx, to, spareAfter)
+	if errors.Is(err, errBusy) {
+		return t.pools[in].acquire(ctx, to, 0)
+	}
+	return c, err
+}
+
+type queuedKey struct{}
+
+// WithQueued returns a context for one request. While that request waits for a connection, it calls
+// advanced whenever the requests before it have made progress. Such a wait is no sign of a failed node.
+func WithQueued(ctx context.Context, advanced func()) context.Context {
+	return context.WithValue(ctx, queuedKey{}, advanced)
+}
+
+// reportAdvance calls the function of [WithQueued], if ctx has one.
+func reportAdvance(ctx context.Context) {
+	if advanced, ok := ctx.Value(queuedKey{}).(func()); ok {
+		advanced()
+	}
+}

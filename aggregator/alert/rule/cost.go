@@ -2,6 +2,7 @@ package rule
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
@@ -13,11 +14,20 @@ const (
 	maxDecodingCost = 4 << 20
 	// comparisonsPerNode converts comparisons to that unit. The decoder compares each pair of a mapping's keys.
 	comparisonsPerNode = 64
-	// maxRepeatedKeys limits the repeated keys of a mapping. The decoder makes an error for each pair.
-	maxRepeatedKeys = 10
+	// bytesPerNode converts text to that unit. The decoder examines a scalar again for each alias.
+	bytesPerNode = 4
+	// errorBytes is the size of the decoder's error about a repeated key, without the key.
+	errorBytes = 64
 )
 
-var errDecodingCost = errors.New("the YAML is too large: it has too many aliases, or a mapping with too many keys or repeated ones")
+var (
+	errDecodingCost = errors.New("the YAML is too large: it has too many aliases, or a mapping with too many keys or repeated ones")
+	errTagDirective = errors.New("the YAML has a %TAG directive, which is not supported")
+)
+
+// tagDirective matches %TAG after a line break, in UTF-8 or UTF-16. The parser copies its prefix for each
+// use, before the cost is known.
+var tagDirective = regexp.MustCompile(`(?:^|[^\t -~])%\x00?T\x00?A\x00?G\x00?[ \t]`)
 
 // decodingCost returns the work of decoding a node, or some value above maxDecodingCost. anchors caches the
 // results for the nodes that aliases refer to.
@@ -43,19 +53,16 @@ func decodingCost(node *yaml.Node, anchors map[*yaml.Node]int) int {
 
 // ownCost returns the work of decoding a node without its children.
 func ownCost(node *yaml.Node) int {
-	if node.Tag == "!!binary" { // Unlike other strings, it is copied for each alias.
-		return 1 + len(node.Value)
-	}
 	if node.Kind != yaml.MappingNode {
-		return 1
-	}
-	distinct := map[string]bool{}
-	for pair := range slices.Chunk(node.Content, 2) {
-		distinct[pair[0].Value] = true
+		return 1 + len(node.Value)/bytesPerNode
 	}
 	keys := len(node.Content) / 2
-	if keys-len(distinct) > maxRepeatedKeys {
-		return maxDecodingCost + 1
+	cost := 1 + keys*keys/comparisonsPerNode
+	seen := map[string]int{}
+	for pair := range slices.Chunk(node.Content, 2) {
+		key := pair[0].Value
+		cost += seen[key] * (errorBytes + len(key)) / bytesPerNode // There is an error for each equal pair.
+		seen[key]++
 	}
-	return 1 + keys*keys/comparisonsPerNode
+	return cost
 }

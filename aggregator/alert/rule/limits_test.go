@@ -43,6 +43,14 @@ func TestLimitsApplyBeforeTheWork(t *testing.T) {
 		"aliases of binary data": {
 			"{a: &a !!binary " + strings.Repeat("AAAA", 16<<10) + ", groups: [{name: g, labels: " + strings.ReplaceAll(manyKeys(6000), ": v", ": *a") + "}]}", "too many aliases",
 		},
+		"aliases of repeated keys": {
+			"{a: &a {" + strings.Repeat(strings.Repeat("k", 400)+": v,", 11) + "}, <<: [" + strings.Repeat("*a,", 20_000) + "]}", "repeated ones",
+		},
+		"aliases of a long number": {"{a: &a {? 0." + strings.Repeat("1", 60_000) + "}, <<: [" + strings.Repeat("*a,", 20_000) + "]}", "too many aliases"},
+		"long prefix of tags":      {"%TAG ! " + strings.Repeat("x", 64_000) + "\n---\n[" + strings.Repeat("!a ,", 16_000) + "]", "%TAG directive"},
+		"many rules in a group with a long name": {
+			"groups: [{name: " + strings.Repeat("g", 480_000) + ", rules: [&a {alert: A, expr: up}" + strings.Repeat(",*a", 198) + "]}]", "exceed the limit",
+		},
 		"slow classes":          {repeated(strings.Repeat(`\\S`, 200), 10), "for regular expressions"},
 		"too many slow classes": {repeated(strings.Repeat(`\\S`, 10_000), 1), ""},
 		"slow classes in label_replace": {

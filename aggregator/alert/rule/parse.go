@@ -42,6 +42,9 @@ func ParseContext(ctx context.Context, origin string, content []byte) ([]Group, 
 	if len(content) > MaxFileBytes {
 		return nil, fmt.Errorf("the file is larger than %d MiB", MaxFileBytes>>20)
 	}
+	if tagDirective.Match(content) {
+		return nil, errTagDirective
+	}
 	p := newParsing(ctx, FromFile, trustedLimit())
 	for documents := yaml.NewDecoder(bytes.NewReader(content)); !p.stopped(); {
 		var document yaml.Node
@@ -243,6 +246,7 @@ func (p *parsing) group(origin string, node *yaml.Node) {
 	}
 	p.used.bytes += entryBytes + len(g.Name) + bytesOf(g.Labels)
 	for i := 0; i < len(g.Rules) && !p.stopped(); i++ {
+		p.used.bytes += len(origin) + len(g.Name)
 		group.Rules = append(group.Rules, p.rule(&g.Rules[i], fmt.Sprintf("%s, rule %d", subject, i+1), g.Labels))
 	}
 	p.groups = append(p.groups, group)

@@ -85,7 +85,7 @@ func TestParse(t *testing.T) {
 		{name: "large file", content: strings.Repeat("#", rule.MaxFileBytes+1), wantErr: "larger than 4 MiB"},
 		{
 			name: "many aliases", wantErr: "exceed the limit of 5000 rules",
-			content: one("&r {record: a, expr: up, labels: {a: "+strings.Repeat("a", 100_000)+"}}") + strings.Repeat("  - *r\n", 1000),
+			content: one("&r {record: a, expr: up, labels: {a: "+strings.Repeat("a", 100_000)+"}}") + strings.Repeat("  - *r\n", 100),
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

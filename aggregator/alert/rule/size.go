@@ -48,6 +48,7 @@ func (r Rule) size() size {
 func sizeOf(groups []Group) (total size) {
 	for _, g := range groups {
 		total.bytes += entryBytes + len(g.Name)
+		total.bytes += len(g.Rules) * (len(g.Origin) + len(g.Name)) // They are part of each rule's identity.
 		for _, r := range g.Rules {
 			total = total.plus(r.size())
 		}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"text/template"
 
@@ -24,9 +25,9 @@ const (
 var errResult = fmt.Errorf("the result could be longer than %d MiB", maxResult>>20)
 
 var (
-	// verbs matches each percent sign with the flags and numbers that follow it. Any character can end a verb,
-	// so a percent sign that ends one also counts as the start of another.
-	verbs = regexp.MustCompile(`%[-+# \d.*\[\]]*`)
+	// verbs matches a literal percent sign, or a verb without its last character. Any character can end a
+	// verb, so one match includes all percent signs that follow directly, each of which may start another.
+	verbs = regexp.MustCompile(`%%|%(?:\[[^\]]*\]|[-+# \d.*\[\]%])*`)
 	// numbers matches a width, a precision or an index in a verb. A star takes it from an argument.
 	numbers = regexp.MustCompile(`\d+|\*`)
 )
@@ -61,12 +62,18 @@ func printedSize(values []any) (size int) {
 // boundedPrintf assumes that each verb prints all arguments, and pads each of their elements.
 func boundedPrintf(format string, args ...any) (string, error) {
 	size, elements := printedSize(args), 1
+	if size > maxResult { // Arguments without a verb are printed too.
+		return "", errResult
+	}
 	if slices.ContainsFunc(args, isComposite) {
 		elements += size
 	}
 	total := 0
 	for _, verb := range verbs.FindAllString(format, -1) {
-		total += size
+		if verb == "%%" {
+			continue
+		}
+		total += size * strings.Count(verb, "%")
 		for _, number := range numbers.FindAllString(verb, -1) {
 			width, _ := strconv.Atoi(number) // A number that overflows yields the largest one.
 			if number == "*" {

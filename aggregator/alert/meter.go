@@ -16,14 +16,17 @@ const (
 	maxSteps = 1_000_000
 	// maxDepth limits the recursion of templates. A stack overflow cannot be recovered.
 	maxDepth = 50
+	// maxReturned limits the strings that all commands return together, in bytes. Variables may keep them all.
+	maxReturned = 32 << 20
 )
 
 // A meter limits one expansion of a template.
 type meter struct {
 	ctx context.Context
 	// maxString limits each string that a command returns, in bytes.
-	maxString             int
-	steps, depth, written int
+	maxString         int
+	steps, depth      int
+	returned, written int // bytes
 }
 
 // funcs returns the functions that the result of [metered] calls.
@@ -50,6 +53,10 @@ func (m *meter) limit(v any) (any, error) {
 	}
 	if length > m.maxString {
 		return nil, errTooLong(m.maxString)
+	}
+	m.returned += length
+	if m.returned > maxReturned {
+		return nil, fmt.Errorf("the template handles more than %d MiB of text", maxReturned>>20)
 	}
 	return v, m.step()
 }

@@ -26,7 +26,8 @@ func (inv *Inventory) publish() {
 		}
 	}
 	v := NewView(nodes, agents...)
-	v.Ready, inv.stale = inv.ready, false
+	v.Ready, v.Awaited = inv.ready, inv.awaited
+	inv.stale = false
 	inv.current.Store(&published{v, make(chan struct{})})
 	close(old.replaced)
 }

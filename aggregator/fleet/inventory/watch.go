@@ -20,7 +20,7 @@ const (
 	// takes time in proportion, so this bounds its share of the CPU.
 	pausePerNode = 100 * time.Microsecond
 	// joinWithin is how long a new aggregator waits for the agent of an expected node to appear in its
-	// roster, before it closes the node's period.
+	// roster, before it closes the node's period, and judges that it holds no copies.
 	joinWithin = 30 * time.Second
 	// linger is how long the samples of an agent still count after its node is no longer expected. A
 	// Node is deleted shortly before its machine stops.
@@ -111,6 +111,9 @@ func (inv *Inventory) pass(members []roster.Member, expected []string) time.Dura
 	if !inv.settled.IsZero() {
 		inv.closePeriods(isExpected, now)
 	}
+	if awaited := inv.countAwaited(expected, now); awaited != inv.awaited {
+		inv.awaited, inv.stale = awaited, true
+	}
 	delay, tried := inv.startPolls(now)
 	inv.describe(now)
 	if !inv.ready {
@@ -160,6 +163,24 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 			inv.stale = true
 		}
 	}
+}
+
+// countAwaited returns the number of expected agents that have never joined this aggregator, while that may be
+// due to its start. It returns 0 for good once joinWithin has passed and half of them have joined.
+func (inv *Inventory) countAwaited(expected []string, now time.Time) (unseen int) {
+	if inv.joined {
+		return 0
+	}
+	for _, node := range expected {
+		if inv.agents[node] == nil {
+			unseen++
+		}
+	}
+	if !inv.settled.IsZero() && now.Sub(inv.settled) >= joinWithin && 2*unseen <= len(expected) {
+		inv.joined = true
+		return 0
+	}
+	return unseen
 }
 
 // closePeriods closes the period of each node whose agent is gone.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/endpoints/request"
@@ -216,11 +217,24 @@ func (l *life) remake(name string) {
 	l.happened[name] = l.now()
 }
 
+// allHadEvents reports whether something has happened to every node so recently that none may have values.
+func (l *life) allHadEvents() bool {
+	for name := range l.nodes {
+		if l.now()-l.happened[name] > settled {
+			return false
+		}
+	}
+	return true
+}
+
 // ask asks the aggregator whose turn it is, and compares with what was seen before.
 func (l *life) ask() {
 	by := l.turn % 2
 	l.turn++
 	list, err := l.all[by].storage["pods"].(rest.Lister).List(request.WithNamespace(l.t.Context(), ""), &internalversion.ListOptions{})
+	if apierrors.IsServiceUnavailable(err) && l.allHadEvents() {
+		return
+	}
 	if err != nil {
 		l.t.Fatal(err)
 	}

@@ -85,7 +85,7 @@ func (f *Fleet) view(ctx context.Context, needs ...func() error) (*snapshot.View
 	return f.Snapshot.Current(limited), nil
 }
 
-// viewForList is like view, but also returns a 503 if no agent has responded. Clients would take an empty list
+// viewForList is like view, but also returns a 503 if no node has values. Clients would take an empty list
 // for a cluster without pods.
 func (f *Fleet) viewForList(ctx context.Context, needs ...func() error) (*snapshot.View, error) {
 	view, err := f.view(ctx, needs...)
@@ -93,16 +93,16 @@ func (f *Fleet) viewForList(ctx context.Context, needs ...func() error) (*snapsh
 		return view, err
 	}
 	for _, name := range view.Expected() {
-		if n, ok := view.On(name); !ok || hasResponded(n) {
+		if n, ok := view.On(name); !ok || hasValues(n) {
 			return view, nil
 		}
 	}
 	first, _ := view.On(view.Expected()[0])
-	return nil, apierrors.NewServiceUnavailable("no agent responds to this aggregator; for example: " + first.Missing().Err)
+	return nil, apierrors.NewServiceUnavailable("this aggregator has no values of any node; for example: " + first.Missing().Err)
 }
 
-// hasResponded reports whether a node has values, or its agent has reported why it has none.
-func hasResponded(n snapshot.NodeView) bool {
+// hasValues reports whether a node has values, even if they are too old to serve.
+func hasValues(n snapshot.NodeView) bool {
 	m := n.Missing()
-	return m == nil || n.Own() != nil || m.Outcome == coverage.Stale || m.Outcome == coverage.NoSamples
+	return m == nil || n.Own() != nil || m.Outcome == coverage.Stale
 }

@@ -71,7 +71,9 @@ func Command() cli.Command {
 	c := &config{}
 	return cli.Command{Name: "check", About: about, Config: c,
 		Run: func(ctx context.Context, _ *slog.Logger) error {
-			api := &client.Client{HTTP: &http.Client{Timeout: timeout}, API: strings.TrimSuffix(c.server, "/")}
+			// The default transport would use the proxy that the pod has for receivers.
+			direct := &http.Client{Transport: new(http.Transport), Timeout: timeout}
+			api := &client.Client{HTTP: direct, API: strings.TrimSuffix(c.server, "/")}
 			if err := run(ctx, api, c.within, os.Stdout); err != nil {
 				return err
 			}

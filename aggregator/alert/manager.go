@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -59,11 +60,12 @@ type Env struct {
 // A Manager evaluates rules on a schedule. It is safe for concurrent use. [Manager.Groups] and
 // [Manager.Alerts] accept a nil Manager, which has no rules.
 type Manager struct {
-	cfg     Config
-	env     Env
-	log     *slog.Logger
-	metrics metrics
-	view    atomic.Pointer[view]
+	cfg      Config
+	env      Env
+	log      *slog.Logger
+	metrics  metrics
+	view     atomic.Pointer[view]
+	restored atomic.Bool
 
 	// Only Run uses the other fields.
 	loaded []rule.Group
@@ -115,6 +117,8 @@ func (m *Manager) Run(ctx context.Context) {
 	m.started = time.Now()
 	m.reload(m.started)
 	m.load(ctx)
+	m.publish()
+	m.restored.Store(true)
 	m.backfill(ctx)
 	m.publish()
 	m.notify()
@@ -146,6 +150,10 @@ func (m *Manager) Run(ctx context.Context) {
 		}
 	}
 }
+
+// Restored reports whether [Manager.Run] has tried to read the stored alerts. Until then, the manager lacks
+// all alerts that are firing.
+func (m *Manager) Restored() bool { return m.restored.Load() }
 
 // backfill runs the evaluations of [Config.Backfill].
 func (m *Manager) backfill(ctx context.Context) {
@@ -212,13 +220,16 @@ func (m *Manager) reload(now time.Time) bool {
 		return false
 	}
 	m.loaded, m.groups = loaded, nil
-	records, keys := recordingsOf(loaded), map[string]bool{}
+	records := recordingsOf(loaded)
+	keys, twins := map[string]bool{}, map[string]int{}
 	costs := map[string]int64{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
 		g.Interval = m.cfg.intervalOf(&g.Group)
 		for _, definition := range g.Rules {
-			key := ruleKey(&g.Group, definition, keys)
+			first := ruleKey(&g.Group, definition, 0)
+			key := ruleKey(&g.Group, definition, twins[first])
+			twins[first]++
 			keys[key] = true
 			r := m.ruleOf(key)
 			r.rule, r.status.Rule, r.group, r.confined = definition, definition, &g.Group, g.Namespace != ""
@@ -255,6 +266,9 @@ func (r *scheduled) analyze(records *promql.Recordings, costs map[string]int64) 
 	}
 }
 
+// maxNamespaceResolved limits the resolved alerts of an untrusted namespace.
+const maxNamespaceResolved = 2 * maxNamespaceAlerts
+
 const whyRemoved = "its rule was removed or changed"
 
 // ruleOf returns the rule with a key. If there is none, it adds one that is not loaded.
@@ -268,14 +282,11 @@ func (m *Manager) ruleOf(key string) *scheduled {
 	return m.rules[key]
 }
 
-// ruleKey returns a key that identifies a rule in all aggregators, and is not taken.
-func ruleKey(g *rule.Group, r rule.Rule, taken map[string]bool) string {
-	for n := 0; ; n++ {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %s %d", g.Origin, g.Namespace, g.Name, r.Alert, r.Record, labels.FromMap(r.Labels), n))
-		if key := hex.EncodeToString(sum[:12]); !taken[key] {
-			return key
-		}
-	}
+// ruleKey returns a key that identifies a rule in all aggregators. twins is the number of earlier rules with
+// the same group, name and labels.
+func ruleKey(g *rule.Group, r rule.Rule, twins int) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %s %d", g.Origin, g.Namespace, g.Name, r.Alert, r.Record, labels.FromMap(r.Labels), twins))
+	return hex.EncodeToString(sum[:12])
 }
 
 // retire forgets old resolved alerts, and ends the stored alerts of rules that no longer exist.
@@ -290,6 +301,34 @@ func (m *Manager) retire(now time.Time) {
 			delete(m.rules, key)
 		case gone && reflect.DeepEqual(m.env.Rules.Groups(), m.loaded): // A source may have loaded since the reload.
 			r.endAll(now, whyRemoved)
+		}
+	}
+	m.limitResolved()
+}
+
+// limitResolved forgets the oldest resolved alerts of each untrusted namespace that has too many. The limit
+// of one rule does not suffice, because each edit can make a new rule.
+func (m *Manager) limitResolved() {
+	type resolved struct {
+		rule *scheduled
+		key  string
+		at   time.Time
+	}
+	byNamespace := map[string][]resolved{}
+	for _, r := range m.rules {
+		for key, e := range r.alerts {
+			if r.confined && !e.active() {
+				byNamespace[r.group.Namespace] = append(byNamespace[r.group.Namespace], resolved{r, key, e.ResolvedAt})
+			}
+		}
+	}
+	for _, all := range byNamespace {
+		if len(all) <= maxNamespaceResolved {
+			continue
+		}
+		slices.SortFunc(all, func(a, b resolved) int { return b.at.Compare(a.at) })
+		for _, old := range all[maxNamespaceResolved:] {
+			delete(old.rule.alerts, old.key)
 		}
 	}
 }

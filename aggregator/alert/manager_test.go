@@ -55,6 +55,8 @@ func TestSchedule(t *testing.T) {
 func TestHealth(t *testing.T) {
 	usedOften := []rule.Rule{{Record: "a:b", Expr: `up{a=~"` + strings.Repeat("(a{1000})", 9) + `"}`}}
 	usedOften = append(usedOften, slices.Repeat([]rule.Rule{{Alert: "A", Expr: "a:b"}}, 50)...)
+	longLabels := slices.Repeat([]rule.Rule{{Record: "a:b", Expr: "up", Labels: map[string]string{"p": strings.Repeat("a", 4000)}}}, 50)
+	const slowSelector = `a:b{p=~"(?:.*a){1000}[bc]"}`
 	manyLabels := map[string]string{}
 	for i := range 129 {
 		manyLabels[fmt.Sprint("l", i)] = "x"
@@ -68,6 +70,16 @@ func TestHealth(t *testing.T) {
 		"unknown metric": {rule.Group{Rules: []rule.Rule{{Alert: "A", Expr: "absent(etcd_up)"}}}, numbered(1), Unavailable, "etcd_up"},
 		"through a recording rule": {
 			rule.Group{Rules: []rule.Rule{{Record: "a:b", Expr: "etcd_up"}, {Alert: "A", Expr: "a:b"}}}, numbered(1), Unavailable, "etcd_up",
+		},
+		"slow match with recording rules": {
+			rule.Group{Rules: slices.Concat(longLabels, []rule.Rule{{Alert: "A", Expr: slowSelector}})}, nil, Failing, "takes too long",
+		},
+		"slow match between recording rules": {
+			rule.Group{Rules: slices.Concat(longLabels, []rule.Rule{{Record: "c:d", Expr: slowSelector}, {Alert: "A", Expr: "c:d"}})}, nil, Failing, "takes too long",
+		},
+		"chain of signs": {rule.Group{Rules: []rule.Rule{{Alert: "A", Expr: strings.Repeat("-", 9990) + "up"}}}, nil, Failing, "levels deep"},
+		"chains in parentheses": {
+			rule.Group{Rules: []rule.Rule{{Alert: "A", Expr: strings.Repeat("(", 9) + "up" + strings.Repeat(strings.Repeat("+1", 500)+")", 9)}}}, nil, Failing, "levels deep",
 		},
 		"duplicates": {
 			rule.Group{Rules: []rule.Rule{{Alert: "A", Expr: "up", Labels: map[string]string{"i": "same"}}}}, numbered(2), Failing, "same labelset",
@@ -129,6 +141,23 @@ func TestReload(t *testing.T) {
 		after(20)
 		if got := in.latest(); len(got) != 1 || got[0].Expr != "up > 0" {
 			t.Errorf("after the retention: %v", got)
+		}
+	})
+}
+
+// Each edit of a label makes a new rule, and resolves the alerts of the old one.
+func TestEditsDoNotAccumulateAlerts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rules, n := new(fixedRules), new(inbox)
+		_, kill := start(t, Config{}, Env{Rules: rules, Evaluator: constant(numbered(maxNamespaceAlerts)...)}, n)
+		for edit := range 6 {
+			edited := rule.Rule{Alert: "A", Expr: "up", Labels: map[string]string{"edit": fmt.Sprint(edit)}}
+			rules.set([]rule.Group{{Name: "g", Namespace: "n", Rules: []rule.Rule{edited}}})
+			after(edit + 1)
+		}
+		kill()
+		if want := maxNamespaceAlerts + maxNamespaceResolved; len(n.last) != want {
+			t.Errorf("the last notification has %d alerts, want %d", len(n.last), want)
 		}
 	})
 }

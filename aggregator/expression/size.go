@@ -3,6 +3,7 @@
 package expression
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"regexp/syntax"
@@ -21,6 +22,10 @@ const (
 	maxTokens = 10_000
 	// MaxDepth limits the levels of an expression.
 	MaxDepth = 128
+	// maxChained limits the estimate of a [nesting]. It rejects long chains of operators before the parser
+	// checks their types, which takes quadratic time. It is above MaxDepth, because operators of different
+	// precedence share a level.
+	maxChained = 5 * MaxDepth
 	// MaxSelectors bounds the fan-outs of a request.
 	MaxSelectors = 256
 	// maxBrackets bounds the groups and character classes of all regular expressions. One
@@ -29,6 +34,9 @@ const (
 	// maxRepeated bounds the characters that counted repetitions, such as {100}, add to all
 	// regular expressions. Agents compile them too.
 	maxRepeated = 10_000
+	// MaxMatching limits the size of regular expressions times the length of the names and labels of
+	// recording rules that they are matched with. It also applies to all recording rules of a namespace.
+	MaxMatching = 64 << 20
 )
 
 // The memory of parsed text, in bytes. A query is parsed twice, and its regular expressions are
@@ -47,6 +55,7 @@ const (
 // A Size adds up the text of one request. Its methods fail when a limit is exceeded.
 type Size struct {
 	length, tokens, selectors, brackets, repeated int
+	matching                                      int64
 	// Memory is the estimated size of the parsed text, in bytes.
 	Memory int64
 	// Compilation estimates the work of compiling the regular expressions. Its unit is the work for one
@@ -71,21 +80,18 @@ func (s *Size) AddText(text string) error {
 	}
 	var item parser.Item
 	replaces := strings.Contains(text, "label_replace")
-	for lexer, depth := parser.Lex(text), 0; ; {
+	var nested nesting
+	for lexer := parser.Lex(text); ; {
 		previous := item.Typ
 		lexer.NextItem(&item)
+		if !nested.add(item.Typ) {
+			return ErrTooDeep
+		}
 		switch item.Typ {
 		case parser.EOF, parser.ERROR:
 			return nil
 		case parser.COMMENT:
 			item.Typ = previous
-		case parser.LEFT_PAREN:
-			depth++
-			if depth > MaxDepth {
-				return ErrTooDeep
-			}
-		case parser.RIGHT_PAREN:
-			depth--
 		case parser.STRING:
 			if previous == parser.EQL_REGEX || previous == parser.NEQ_REGEX {
 				pattern, _ := strutil.Unquote(item.Val)
@@ -103,6 +109,39 @@ func (s *Size) AddText(text string) error {
 		}
 		s.Memory += tokenBytes
 	}
+}
+
+// A nesting estimates the depth of an expression from its tokens.
+type nesting struct {
+	open     []parenthesis
+	current  parenthesis
+	chained  int // the sum of the depths of open and current
+	inBraces bool
+}
+
+// A parenthesis counts its own operators, and has the greatest depth of the closed ones in it.
+type parenthesis struct{ operators, deepest int }
+
+// add adds a token, and reports whether the expression may still be within [MaxDepth].
+func (n *nesting) add(token parser.ItemType) bool {
+	switch {
+	case token == parser.LEFT_BRACE, token == parser.RIGHT_BRACE:
+		n.inBraces = token == parser.LEFT_BRACE
+	case token == parser.LEFT_PAREN:
+		n.open = append(n.open, n.current)
+		n.current = parenthesis{}
+	case token == parser.RIGHT_PAREN && len(n.open) > 0:
+		depth := n.current.operators + n.current.deepest
+		last := len(n.open) - 1
+		n.current = n.open[last]
+		n.open = n.open[:last]
+		n.chained -= min(depth, n.current.deepest)
+		n.current.deepest = max(depth, n.current.deepest)
+	case token.IsOperator() && !n.inBraces:
+		n.current.operators++
+		n.chained++
+	}
+	return len(n.open) <= MaxDepth && n.chained <= maxChained
 }
 
 // ErrTooDeep is the error of an expression with more than MaxDepth levels.
@@ -180,6 +219,18 @@ func (s *Size) AddSelector() error {
 	}
 	return nil
 }
+
+// AddMatching adds the work of finding the recording rules of a selector; see [MaxMatching].
+func (s *Size) AddMatching(work int64) error {
+	s.matching += work
+	if s.matching > MaxMatching {
+		return ErrMatching
+	}
+	return nil
+}
+
+// ErrMatching is the error of work beyond [MaxMatching].
+var ErrMatching = errors.New("matching the regular expressions with the names and labels of recording rules takes too long")
 
 // AddMatcher adds a label matcher, which need not be compiled yet.
 func (s *Size) AddMatcher(kind labels.MatchType, name, value string) error {

@@ -97,6 +97,9 @@ func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]Selecto
 
 // resolve returns the selector with the given matchers.
 func (s *Session) resolve(ctx context.Context, ms []*labels.Matcher) (Selector, error) {
+	if s.evaluator.recordings.matchingWork(ms) > expression.MaxMatching {
+		return Selector{}, &InvalidError{expression.ErrMatching}
+	}
 	m := s.evaluator.newSelector(ctx, ms)
 	return m, cmp.Or(ctx.Err(), s.opts.Account.Take(int64(len(m.samples)*(selectionBytes+len(ms)*matcherBytes))))
 }

@@ -23,6 +23,7 @@ func MissingMetrics(text string) ([]string, error) {
 func (s *Recordings) Inputs(text string) (exprs, missing []string, _ error) {
 	known := slices.Collect(maps.Keys(ownMetrics()))
 	seen := map[*recording]bool{}
+	var work int64
 	var add func(s *Recordings, text string) error
 	add = func(s *Recordings, text string) error {
 		expr, err := expression.Parse(text)
@@ -30,7 +31,12 @@ func (s *Recordings) Inputs(text string) (exprs, missing []string, _ error) {
 			return Invalidf("invalid expression: %w", err)
 		}
 		exprs = append(exprs, text)
-		for _, ms := range parser.ExtractSelectors(expr) {
+		selectors := parser.ExtractSelectors(expr)
+		work += s.matchingWork(selectors...)
+		if work > expression.MaxMatching {
+			return &InvalidError{expression.ErrMatching}
+		}
+		for _, ms := range selectors {
 			if len(s.named(ms)) == 0 && !slices.ContainsFunc(known, func(name string) bool { return matches(ms, nameLabel, name) }) {
 				missing = append(missing, namesIn(ms)...)
 			}
@@ -72,12 +78,18 @@ func namesIn(ms []*labels.Matcher) (names []string) {
 	return names
 }
 
-// Cost estimates the work of parsing an expression and the rules that it uses, directly or not. The unit is
-// that of [expression.Size.Compilation]. Cost parses only the expression itself.
+// Cost estimates the work of parsing an expression, and of finding and parsing the rules that it uses, directly or
+// not. The unit is that of [expression.Size.Compilation]. Cost parses only the expression itself.
 func (s *Recordings) Cost(text string) int64 {
 	cost := costOf(text)
 	expr, err := expression.Parse(text)
 	if err != nil {
+		return cost
+	}
+	selectors := parser.ExtractSelectors(expr)
+	work := s.matchingWork(selectors...)
+	cost += work
+	if work > expression.MaxMatching {
 		return cost
 	}
 	seen := map[*recording]bool{}
@@ -91,7 +103,7 @@ func (s *Recordings) Cost(text string) int64 {
 			}
 		}
 	}
-	for _, ms := range parser.ExtractSelectors(expr) {
+	for _, ms := range selectors {
 		add(s.matching(ms))
 	}
 	return cost

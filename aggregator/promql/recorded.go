@@ -204,6 +204,9 @@ func (l *listing) listRecorded(ctx context.Context, r *recording, ms []*labels.M
 
 // addRecorded adds the expansions of the users' rules that a selector matches to a text size.
 func (e *Evaluator) addRecorded(ctx context.Context, s *expression.Size, v *parser.VectorSelector, depth int) error {
+	if err := s.AddMatching(e.recordings.matchingWork(v.LabelMatchers)); err != nil {
+		return err
+	}
 	for _, r := range e.recordings.matching(v.LabelMatchers) {
 		if err := cmp.Or(ctx.Err(), s.AddSelector(), s.AddLength(len(r.Expr))); err != nil {
 			return err

@@ -81,6 +81,16 @@ func NewRecordings(all []Recording) *Recordings {
 			set.byName[r.Name], accepted = append(set.byName[r.Name], one), append(accepted, one)
 		}
 	}
+	work := map[string]int64{} // by namespace
+	for _, r := range accepted {
+		total := work[r.Namespace] + set.For(r.Namespace).matchingWork(selectors[r]...)
+		if total > expression.MaxMatching {
+			r.err = fmt.Errorf("recording rule %s: %w", r.Name, expression.ErrMatching)
+			delete(selectors, r)
+			continue
+		}
+		work[r.Namespace] = total
+	}
 	for _, r := range accepted {
 		set.findCycles(r, selectors, nil)
 	}
@@ -213,7 +223,12 @@ func (s *Recordings) names() (all []string) {
 
 // named returns the rules whose name a selector matches, sorted by name. A selector without a name
 // matches none, because each rule costs a query.
-func (s *Recordings) named(ms []*labels.Matcher) (found []*recording) {
+func (s *Recordings) named(ms []*labels.Matcher) []*recording {
+	return slices.DeleteFunc(s.candidates(ms), func(r *recording) bool { return !matches(ms, nameLabel, r.Name) })
+}
+
+// candidates returns a superset of [Recordings.named], for which it runs no regular expression.
+func (s *Recordings) candidates(ms []*labels.Matcher) (found []*recording) {
 	if s == nil {
 		return nil
 	}
@@ -228,9 +243,6 @@ func (s *Recordings) named(ms []*labels.Matcher) (found []*recording) {
 		}
 	}
 	for _, name := range names {
-		if !matches(ms, nameLabel, name) {
-			continue
-		}
 		for _, r := range s.byName[name] {
 			if s.has(r.Namespace) {
 				found = append(found, r)

@@ -30,7 +30,8 @@ func TestTextLimits(t *testing.T) {
 	const cached = "node_memory_Cached_bytes" // three selectors
 	for name, tc := range map[string]struct{ query, want string }{
 		"long":              {`up{node="` + strings.Repeat("a", expression.MaxLength) + `"}`, "longer than 524288 bytes"},
-		"many terms":        {chain("up", " + ", 60_000), "more than 10000 tokens"},
+		"many terms":        {chain("up", " + ", 60_000), "levels deep"},
+		"many arguments":    {"label_join(" + chain("up", ", ", 60_000) + ")", "more than 10000 tokens"},
 		"parentheses":       {nested("(", "up", ")", 100_000), "more than 128 levels"},
 		"signs":             {nested("-", "up", "", 200), "more than 128 levels"},
 		"chain":             {chain("1", "+", 200), "more than 128 levels"},

@@ -66,6 +66,9 @@ func someRecordings() *promql.Recordings {
 	for i := range 30 {
 		all = append(all, promql.Recording{Name: fmt.Sprint("double", i+1), Expr: fmt.Sprintf("double%d + double%[1]d", i)})
 	}
+	for range 50 {
+		all = append(all, promql.Recording{Name: "long:labels", Expr: "vector(1)", Labels: map[string]string{"p": strings.Repeat("a", 4000)}, Namespace: "batch"})
+	}
 	return promql.NewRecordings(all)
 }
 
@@ -103,7 +106,8 @@ func testRecordings(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", c.text, got, want)
 		}
 	}
-	for text, want := range map[string]string{"a": "a → b → a", "double30": "more than 256 selectors", "collides": "several series"} {
+	const slow = `long:labels{p=~"(?:.*a){1000}[bc]"}`
+	for text, want := range map[string]string{"a": "a → b → a", "double30": "more than 256 selectors", "collides": "several series", slow: "takes too long"} {
 		if w := get(h, "/api/v1/query", "query", text); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %d %s, want %q", text, w.Code, w.Body, want)
 		}
@@ -114,6 +118,7 @@ func testRecordings(t *testing.T) {
 	}{
 		{h, `/api/v1/label/pod/values?match[]=pod:memory{namespace="shop"}`, `"pod-2-4"`, "pod-2-3"},
 		{h, "/api/v1/series?match[]=limit", `"kind":"high"`, "error"},
+		{h, "/api/v1/series?match[]=" + slow, "takes too long", "success"},
 		{h, "/federate?match[]=limit", "# TYPE limit untyped\nlimit{kind=\"high\"} 12", "error"},
 		{shop, "/api/v1/label/__name__/values", "tenant:containers", "secret"},
 		{shop, "/api/v1/label/__name__/values?start=0", "tenant:containers", "secret"},

@@ -20,6 +20,7 @@ const alertDelaySlots = 2
 type alerting struct {
 	manager  *alert.Manager
 	notifier *notify.Notifier
+	restored func() bool
 	pages    []obs.Page
 	work     []func(context.Context)
 }
@@ -29,6 +30,7 @@ func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Poli
 	s := &alerts.Source{Policy: policy, Config: cfg, Manager: c.manager, History: history, Replays: replays}
 	if rules != nil {
 		s.LoadErrors, s.AlertmanagerURLs = rules.Errors, c.notifier.Alertmanagers()
+		s.Restored = c.restored
 	}
 	return s
 }
@@ -46,5 +48,12 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, evaluator *promq
 		Ready: ready, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
-	return alerting{manager, notifier, []obs.Page{manager.Page(), notifier.Page()}, []func(context.Context){reload, manager.Run, notifier.Run}}, nil
+	a.restored = manager.Restored
+	return alerting{
+		manager:  manager,
+		notifier: notifier,
+		restored: func() bool { return a.restored() },
+		pages:    []obs.Page{manager.Page(), notifier.Page()},
+		work:     []func(context.Context){reload, manager.Run, notifier.Run},
+	}, nil
 }

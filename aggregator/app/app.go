@@ -33,6 +33,7 @@ type Aggregator struct {
 	agents    *agents.Client
 	fleet     *fleet.Fleet
 	evaluator *promql.Evaluator
+	restored  func() bool // see [alert.Manager.Restored]; nil if alerts are off
 	bind      func(ctx context.Context, flag, addr string) (net.Listener, error)
 	callers   *routes      // the routes of the authenticated port
 	api       http.Handler // the handler of --listen

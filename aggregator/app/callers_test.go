@@ -475,6 +475,7 @@ func newAggregator(t *testing.T, c *cluster) *app.Aggregator {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = a.Close() })
+	a.SkipRestore()
 	return a
 }
 

@@ -20,3 +20,6 @@ func (a *Aggregator) Handlers() map[string]http.Handler {
 func (a *Aggregator) CallerRoutes() *routes          { return a.callers }
 func (a *Aggregator) Registry() *prometheus.Registry { return a.registry }
 func (a *Aggregator) RosterConfig() roster.Config    { return a.members.cfg }
+
+// SkipRestore lets an aggregator that is not run serve its alerts.
+func (a *Aggregator) SkipRestore() { a.restored = func() bool { return true } }

@@ -16,6 +16,7 @@ import (
 
 // wireJournal supplies ALERTS and Rollcall's own health to PromQL. sink may be nil.
 func (a *Aggregator) wireJournal(journal *promql.Journal, interval time.Duration, alerts alerting, rules *rule.Loader, sink *sqlsink.Sink) {
+	journal.Begun = alerts.restored
 	journal.Add(alerts.manager.Supply)
 	journal.Add(lostHistory(a.fleet))
 	journal.Add(func(add func(labels.Labels, float64)) {

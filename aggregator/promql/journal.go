@@ -52,6 +52,10 @@ type Supplier func(add func(labels.Labels, float64))
 // A Journal records the values of suppliers in memory, so that queries of the recent past return what
 // was true then. It is safe for concurrent use.
 type Journal struct {
+	// Begun, if not nil, delays the record until it returns true. Queries report the time before that as
+	// missing. It must be set before the first use.
+	Begun func() bool
+
 	mu        sync.Mutex
 	suppliers []Supplier
 	// since is the start of the complete record, and read the time of the last reading, in Unix seconds.
@@ -95,6 +99,10 @@ func (j *Journal) Run(ctx context.Context, interval time.Duration) {
 // update reads the suppliers, at most once a second. It needs mu.
 func (j *Journal) update() {
 	now := time.Now().Unix()
+	if j.Begun != nil && !j.Begun() {
+		j.since = now + journalAhead
+		return
+	}
 	if now <= j.read {
 		return
 	}

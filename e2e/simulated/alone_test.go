@@ -3,9 +3,11 @@ package simulated
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apiserver/pkg/registry/rest"
@@ -54,18 +56,22 @@ func TestAggregatorsThatStartAlone(t *testing.T) {
 	const history = "/api/v1/node?window=5m"
 	inFleet(t, []string{"node-1", "node-2", "node-3"}, func(f *fleet) {
 		f.run(f.node(), "shop/cart/1", "app")
+		f.flags = append(f.flags, "--alerts")
 		f.begin()
 		f.until(400)
 		f.restartAlone()
 		a := f.all[0]
 
 		f.until(490)
-		for _, path := range []string{history, "/api/v1/node?latest=true", "/api/v1/problem", "/api/v1/query?query=up"} {
+		for _, path := range []string{history, "/api/v1/node?latest=true", "/api/v1/problem", "/api/v1/query?query=up", "/api/v1/alerts"} {
 			if r := a.respond(path); r.Code != http.StatusServiceUnavailable {
 				t.Errorf("%s: status %d: %s", path, r.Code, r.Body)
 			}
 		}
 		a.expectUnavailableList()
+		if r := a.respond("/api/v1/query?query=ALERTS"); !strings.Contains(r.Body.String(), `"warnings"`) {
+			t.Errorf("ALERTS has no warning: %s", r.Body)
+		}
 		if r := a.respond("/readyz"); r.Code != http.StatusOK {
 			t.Errorf("not ready: %s", r.Body)
 		}
@@ -93,5 +99,34 @@ func TestAggregatorsThatStartAlone(t *testing.T) {
 			t.Errorf("without agents: status %d: %s", r.Code, r.Body)
 		}
 		a.expectUnavailableList()
+	})
+}
+
+// The holders of a departed node find the new aggregators later than the other agents.
+func TestHoldersThatJoinLate(t *testing.T) {
+	t.Parallel()
+	withChurn(t, 6, 1, func(c *churn) {
+		c.wait(5 * time.Minute)
+		c.destroy("node-6")
+		c.wait(2 * time.Minute)
+		holders := c.holders("node-6")
+		c.restartAlone()
+		a := c.all[0]
+		for _, name := range c.expected.Nodes() {
+			if !slices.Contains(holders, name) {
+				a.hear(name, roster.Alive)
+			}
+		}
+		c.wait(10 * time.Second)
+		body := a.respond("/api/v1/node/node-6?window=15m").Body.String()
+		if strings.Contains(body, `"lost"`) || !strings.Contains(body, "have not listed their copies") {
+			t.Errorf("want node-6 missing, and not lost: %s", body)
+		}
+
+		c.reportAll(roster.Alive)
+		c.wait(20 * time.Second)
+		if body := a.respond("/api/v1/node/node-6?window=15m").Body.String(); !strings.Contains(body, `"complete":true`) {
+			t.Errorf("after the holders have joined: %.500s", body)
+		}
 	})
 }

@@ -59,6 +59,9 @@ func (s *Source) Alerts(ctx context.Context, namespace string, limit int) (List,
 	if err != nil {
 		return List{}, err
 	}
+	if err := s.awaitAlerts(ctx); err != nil {
+		return List{}, err
+	}
 	all := slices.SortedFunc(slices.Values(s.Manager.Alerts(visible)), func(a, b alert.Alert) int {
 		return cmp.Or(cmp.Compare(a.State, b.State), // "firing" precedes "pending"
 			cmp.Compare(rank(a.Labels), rank(b.Labels)), cmp.Compare(a.Name(), b.Name()), labels.Compare(a.Labels, b.Labels))

@@ -103,6 +103,9 @@ func (s *Source) Rules(ctx context.Context, f Filter) (Rules, error) {
 		return Rules{}, err
 	}
 	list.LoadErrors = s.loadErrors(visible)
+	if err := s.awaitAlerts(ctx); err != nil {
+		return Rules{}, err
+	}
 	groups := s.Manager.Groups(visible)
 	if f.Token != "" {
 		first := slices.IndexFunc(groups, func(g alert.GroupStatus) bool { return tokenOf(g) == f.Token })

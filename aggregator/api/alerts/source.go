@@ -5,6 +5,7 @@ package alerts
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
@@ -23,6 +24,8 @@ type Source struct {
 	Config alert.Config
 	// Manager is not used if Config turns alerts off.
 	Manager Manager
+	// Restored, if not nil, reports whether Manager has the alerts from before the start.
+	Restored func() bool
 	// LoadErrors, if not nil, returns the sources of rules that failed to load.
 	LoadErrors func() []rule.Error
 	// AlertmanagerURLs must not contain credentials.
@@ -31,6 +34,21 @@ type Source struct {
 	History alert.History
 	// Replays limits the replays that run at once.
 	Replays *ReplayLimit
+}
+
+// restoreWait is how long a request waits for [Source.Restored], which follows readiness by about a second.
+const restoreWait, restorePoll = 3 * time.Second, 50 * time.Millisecond
+
+// awaitAlerts returns an error unless the manager has its alerts within restoreWait.
+func (s *Source) awaitAlerts(ctx context.Context) error {
+	deadline := time.Now().Add(restoreWait)
+	for s.Restored != nil && !s.Restored() {
+		if ctx.Err() != nil || time.Now().After(deadline) {
+			return query.Errorf(query.Unavailable, "this aggregator has just started, and has not restored its alerts yet; try again, or see /readyz and /debug/roster")
+		}
+		time.Sleep(restorePoll)
+	}
+	return nil
 }
 
 // visible returns the namespaces that a request may see. If namespace is not empty, that is the only

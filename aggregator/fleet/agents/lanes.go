@@ -12,7 +12,7 @@ import (
 const spareAfter = 250 * time.Millisecond
 
 // A lane is a class of requests. All lanes share one pool of connections. Each lane but longLane also
-// has a spare pool, so that long queries do not stop other queries, and no query stops autoscalers and alerts.
+// has a spare pool, so that long queries do not stop other queries, and neither stop autoscalers.
 type lane int
 
 const (

@@ -221,7 +221,7 @@ func (m *Memory) wake() {
 // must therefore keep nothing, and must have waited for its goroutines.
 //
 // run may call Do itself, while none of its other goroutines uses the account. Only the inner run is
-// then repeated.
+// then repeated, unless its wait fails and run returns that error.
 func (a *Account) Do(ctx context.Context, patience time.Duration, run func(context.Context) error) error {
 	before := a.used
 	for {

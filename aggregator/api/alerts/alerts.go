@@ -88,7 +88,7 @@ func rank(l labels.Labels) int {
 }
 
 // Problems returns the firing alerts that report a problem, and counts the alerts and the unusable rules.
-// The counts are nil if alerts are off.
+// The counts are nil if alerts are off. The error may be [problems.ErrAlertsNotRestored].
 func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Firing, *problems.Alerting, error) {
 	if !s.Config.Enabled() {
 		return nil, nil, nil
@@ -96,6 +96,9 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 	visible, err := s.visible(ctx, namespace)
 	if err != nil {
 		return nil, nil, err
+	}
+	if s.awaitAlerts(ctx) != nil {
+		return nil, nil, problems.ErrAlertsNotRestored
 	}
 	var firing []problems.Firing
 	counts := &problems.Alerting{LoadErrors: len(s.loadErrors(visible))}

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
 )
 
 // A Manager holds the state of rules. [alert.Manager] implements it.
@@ -44,7 +45,7 @@ func (s *Source) awaitAlerts(ctx context.Context) error {
 	deadline := time.Now().Add(restoreWait)
 	for s.Restored != nil && !s.Restored() {
 		if ctx.Err() != nil || time.Now().After(deadline) {
-			return query.Errorf(query.Unavailable, "this aggregator has just started, and has not restored its alerts yet; try again, or see /readyz and /debug/roster")
+			return query.Errorf(query.Unavailable, "%v; try again, or see /readyz and /debug/roster", problems.ErrAlertsNotRestored)
 		}
 		time.Sleep(restorePoll)
 	}

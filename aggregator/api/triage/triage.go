@@ -7,6 +7,7 @@ package triage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -149,8 +150,13 @@ func (r *run) readStates(ctx context.Context) (err error) {
 }
 
 func (r *run) readAlerts(ctx context.Context) (err error) {
-	if r.Alerts != nil {
-		r.facts.Alerts, r.alerting, err = r.Alerts.Problems(ctx, r.request.Namespace)
+	if r.Alerts == nil {
+		return nil
+	}
+	r.facts.Alerts, r.alerting, err = r.Alerts.Problems(ctx, r.request.Namespace)
+	if errors.Is(err, problems.ErrAlertsNotRestored) {
+		r.skip(problems.ErrAlertsNotRestored.Error(), problems.Alert)
+		return nil
 	}
 	return err
 }

@@ -2,7 +2,11 @@
 // current states and the newest samples.
 package problems
 
-import "github.com/rollcall-metrics/rollcall/pkg/state"
+import (
+	"errors"
+
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
 
 // A Type classifies a problem.
 type Type string
@@ -72,6 +76,9 @@ type Problem struct {
 	weight float64
 }
 
+// ErrAlertsNotRestored is the reason why a new aggregator cannot check alerts.
+var ErrAlertsNotRestored = errors.New("this aggregator has just started, and has not restored its alerts yet")
+
 // An Unchecked names checks that could not be made, or only in part.
 type Unchecked struct {
 	Types []Type `json:"types"`
@@ -85,6 +92,6 @@ type List struct {
 	Total     int          `json:"total"`
 	Counts    map[Type]int `json:"counts"`
 	Unchecked []Unchecked  `json:"unchecked,omitempty"`
-	// Alerting is nil if alerts are off.
+	// Alerting is nil if alerts are off or unchecked.
 	Alerting *Alerting `json:"alerting,omitempty"`
 }

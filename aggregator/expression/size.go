@@ -35,7 +35,8 @@ const (
 	// regular expressions. Agents compile them too.
 	maxRepeated = 10_000
 	// MaxMatching limits the size of regular expressions times the length of the names and labels of
-	// recording rules that they are matched with. It also applies to all recording rules of a namespace.
+	// recording rules that they are matched with. It also applies to all recording rules of a namespace together,
+	// and to all that have none.
 	MaxMatching = 64 << 20
 )
 

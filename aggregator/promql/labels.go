@@ -86,6 +86,9 @@ func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]Selecto
 		if err != nil {
 			return nil, Invalidf(`invalid parameter "match[]": %w`, err)
 		}
+		if err := size.AddMatching(s.evaluator.recordings.matchingWork(ms)); err != nil {
+			return nil, Invalidf(`invalid parameter "match[]": %w`, err)
+		}
 		m, err := s.resolve(ctx, ms)
 		if err != nil {
 			return nil, err
@@ -97,9 +100,6 @@ func (s *Session) ParseSelectors(ctx context.Context, texts []string) ([]Selecto
 
 // resolve returns the selector with the given matchers.
 func (s *Session) resolve(ctx context.Context, ms []*labels.Matcher) (Selector, error) {
-	if s.evaluator.recordings.matchingWork(ms) > expression.MaxMatching {
-		return Selector{}, &InvalidError{expression.ErrMatching}
-	}
 	m := s.evaluator.newSelector(ctx, ms)
 	return m, cmp.Or(ctx.Err(), s.opts.Account.Take(int64(len(m.samples)*(selectionBytes+len(ms)*matcherBytes))))
 }

@@ -224,7 +224,19 @@ func (s *Recordings) names() (all []string) {
 // named returns the rules whose name a selector matches, sorted by name. A selector without a name
 // matches none, because each rule costs a query.
 func (s *Recordings) named(ms []*labels.Matcher) []*recording {
-	return slices.DeleteFunc(s.candidates(ms), func(r *recording) bool { return !matches(ms, nameLabel, r.Name) })
+	var found []*recording
+	var name string
+	var matched bool
+	for _, r := range s.candidates(ms) {
+		if r.Name != name {
+			name = r.Name
+			matched = matches(ms, nameLabel, name)
+		}
+		if matched {
+			found = append(found, r)
+		}
+	}
+	return found
 }
 
 // candidates returns a superset of [Recordings.named], for which it runs no regular expression.

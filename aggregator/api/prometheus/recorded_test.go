@@ -119,6 +119,7 @@ func testRecordings(t *testing.T) {
 		{h, `/api/v1/label/pod/values?match[]=pod:memory{namespace="shop"}`, `"pod-2-4"`, "pod-2-3"},
 		{h, "/api/v1/series?match[]=limit", `"kind":"high"`, "error"},
 		{h, "/api/v1/series?match[]=" + slow, "takes too long", "success"},
+		{h, `/api/v1/series?match[]=long:labels{p=~"(` + strings.Repeat(`some\\.value|`, 3000) + `a)"}`, "success", "error"},
 		{h, "/federate?match[]=limit", "# TYPE limit untyped\nlimit{kind=\"high\"} 12", "error"},
 		{shop, "/api/v1/label/__name__/values", "tenant:containers", "secret"},
 		{shop, "/api/v1/label/__name__/values?start=0", "tenant:containers", "secret"},

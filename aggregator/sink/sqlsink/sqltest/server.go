@@ -127,7 +127,7 @@ func (s *Server) command(program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Start starts the server, for example after [Server.Kill], and waits until it responds.
+// Start starts the server, for example after [Server.Kill], and waits until it accepts statements.
 func (s *Server) Start(args ...string) error {
 	s.output.Reset()
 	s.cmd = s.command(s.program, append([]string{
@@ -141,7 +141,7 @@ func (s *Server) Start(args ...string) error {
 	db := s.Open("")
 	defer db.Close()
 	for deadline := time.Now().Add(startTimeout); ; time.Sleep(20 * time.Millisecond) {
-		err := db.Ping()
+		err := checkReady(db)
 		if err == nil {
 			return nil
 		}
@@ -149,6 +149,12 @@ func (s *Server) Start(args ...string) error {
 			return fmt.Errorf("%s does not respond: %w\n%s", s.program, err, &s.output)
 		}
 	}
+}
+
+// checkReady returns an error until the server accepts statements. A Galera node accepts connections before that.
+func checkReady(db *sql.DB) error {
+	_, err := db.Exec("DROP DATABASE IF EXISTS readiness")
+	return err
 }
 
 // Open returns a handle for a database, as root and with times in UTC.

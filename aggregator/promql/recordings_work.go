@@ -2,6 +2,7 @@ package promql
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -14,9 +15,14 @@ func (s *Recordings) matchingWork(selectors ...[]*labels.Matcher) (work int64) {
 	for _, ms := range selectors {
 		candidates := s.candidates(ms)
 		for _, m := range ms {
-			if len(candidates) > 0 && isPattern(m) {
-				size := len(m.Value) + expression.RepeatedIn(m.Value)
-				work += int64(size) * textOf(candidates, m.Name)
+			if len(candidates) == 0 || isLookup(m) {
+				continue
+			}
+			size := int64(len(m.Value) + expression.RepeatedIn(m.Value))
+			values, bytes := textOf(candidates, m.Name)
+			work += size * values
+			if !listOfValues.MatchString(m.Value) { // A list has no loop, so each of its bytes is compared once.
+				work += size * bytes
 			}
 		}
 	}
@@ -26,21 +32,26 @@ func (s *Recordings) matchingWork(selectors ...[]*labels.Matcher) (work int64) {
 // listOfValues matches a regular expression that only lists values, as Grafana writes it for a variable.
 var listOfValues = regexp.MustCompile(`^\(?(?:[^\\.+*?()\[\]{}^$]|\\\W)*\)?$`)
 
-// isPattern reports whether a matcher has a regular expression that is more than a list of values.
-func isPattern(m *labels.Matcher) bool {
-	return (m.Type == labels.MatchRegexp || m.Type == labels.MatchNotRegexp) && !listOfValues.MatchString(m.Value)
+// isLookup reports whether a matcher only looks a value up, and runs no regular expression.
+func isLookup(m *labels.Matcher) bool {
+	if m.Type != labels.MatchRegexp && m.Type != labels.MatchNotRegexp {
+		return true
+	}
+	return len(m.SetMatches()) > 0 || !strings.ContainsAny(m.Value, `\.+*?()[]{}^$`)
 }
 
-// textOf returns the total length of a label in some rules, which are sorted by name. Each name counts once.
-func textOf(rules []*recording, label string) (bytes int64) {
+// textOf returns the number and the total length of a label's values in some rules, which are sorted by name.
+// Each name counts once.
+func textOf(rules []*recording, label string) (values, bytes int64) {
 	for i, r := range rules {
 		value, ok := r.Labels[label]
 		if label == nameLabel {
 			value, ok = r.Name, i == 0 || r.Name != rules[i-1].Name
 		}
 		if ok {
-			bytes += int64(len(value)) + 1 // Empty text takes time too.
+			values++
+			bytes += int64(len(value))
 		}
 	}
-	return bytes
+	return values, bytes
 }

@@ -205,5 +205,8 @@ func (q *querier) matchersOf(req []*prompb.LabelMatcher, size *expression.Size) 
 		}
 		all = append(all, matcher)
 	}
+	if err := size.AddMatching(q.recordings.matchingWork(all)); err != nil {
+		return nil, Invalidf("invalid request: %w", err)
+	}
 	return all, nil
 }

@@ -109,6 +109,23 @@ func TestMissingFactsAreNamed(t *testing.T) {
 	})
 }
 
+// unrestored implements [Alerts] for an aggregator that has just started.
+type unrestored struct{}
+
+func (unrestored) Problems(context.Context, string) ([]problems.Firing, *problems.Alerting, error) {
+	return nil, nil, problems.ErrAlertsNotRestored
+}
+
+func TestAlertsAreUncheckedUntilRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, s := troubled(t, 2)
+		s.Alerts = unrestored{}
+		if got := report(t.Context(), s, ""); !strings.HasSuffix(got, "not [alert]") {
+			t.Errorf("got %s, want alerts to be unchecked", got)
+		}
+	})
+}
+
 func TestThrottling(t *testing.T) {
 	counts := func(pod string, throttled, periods float64) problems.Throttling {
 		return problems.Throttling{Pod: problems.Name{Namespace: "shop", Name: pod}, Container: "app", Throttled: throttled, Periods: periods}

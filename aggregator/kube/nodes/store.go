@@ -200,12 +200,15 @@ func (c *Store) latest() *classification {
 
 // change calls do with c.mu held, and invalidates the classification.
 func (c *Store) change(do func()) {
-	c.mu.Lock()
-	do()
-	c.current.Store(nil)
-	first := !c.listLogged && c.nodes != nil && c.ruleRequested
-	c.listLogged = c.listLogged || first
-	c.mu.Unlock()
+	first := func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		defer c.current.Store(nil)
+		do()
+		first := !c.listLogged && c.nodes != nil && c.ruleRequested
+		c.listLogged = c.listLogged || first
+		return first
+	}()
 	if first {
 		v := c.latest()
 		c.log.Info("expected nodes listed by the API server", "nodes", len(v.nodes), "unsupported", len(v.unsupported))

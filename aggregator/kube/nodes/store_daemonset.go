@@ -27,10 +27,7 @@ func (c *Store) setDaemonSet(ds *appsv1.DaemonSet) {
 	if ds != nil {
 		r = newRule(ds)
 	}
-	c.mu.Lock()
-	same := c.ruleRequested && c.absent == (r == nil) && c.rule.same(r)
-	c.mu.Unlock()
-	if same {
+	if c.hasRule(r) {
 		return // usually only the status has changed
 	}
 	c.change(func() {
@@ -45,6 +42,13 @@ func (c *Store) setDaemonSet(ds *appsv1.DaemonSet) {
 	} else {
 		c.log.Info("supported nodes updated from the agent's DaemonSet", attrs...)
 	}
+}
+
+// hasRule reports whether r is installed.
+func (c *Store) hasRule(r *rule) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ruleRequested && c.absent == (r == nil) && c.rule.same(r)
 }
 
 // ruleUnavailable records that the DaemonSet could not be read. An earlier rule stays in

@@ -42,17 +42,25 @@ func (s nodeStore) Convert(n *corev1.Node) (node, error) {
 func (s nodeStore) Set(n node) {
 	name := n.state.Name
 	s.placement.Set(n.forPlacement())
-	s.mu.Lock()
-	old, known := s.nodes[name]
-	same := known && old.same(n)
-	if same && (old.endpoint != n.endpoint || !reflect.DeepEqual(old.state, n.state)) {
-		old.state, old.endpoint = n.state, n.endpoint
-		s.nodes[name] = old
-	}
-	s.mu.Unlock()
-	if !same { // Most events are a kubelet's status update.
+	if !s.updateStatus(n) {
 		s.change(func() { s.nodes[name] = s.classify(name, n) })
 	}
+}
+
+// updateStatus stores the state and the endpoint of a known node, if nothing else has changed. It reports
+// whether that is so, as it is for most events.
+func (s nodeStore) updateStatus(n node) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, known := s.nodes[n.state.Name]
+	if !known || !old.same(n) {
+		return false
+	}
+	if old.endpoint != n.endpoint || !reflect.DeepEqual(old.state, n.state) {
+		old.state, old.endpoint = n.state, n.endpoint
+		s.nodes[n.state.Name] = old
+	}
+	return true
 }
 
 func (s nodeStore) Delete(n node) {

@@ -56,11 +56,13 @@ type Source[L runtime.Object] struct {
 
 // A Store receives objects of the type O, and holds them as items of the type T. Its methods
 // are called one at a time, and Replace before Set and Delete.
+//
+// A panic in Convert, Set or Delete drops only that version of the object. One in Replace fails
+// the list, which is repeated. A method that panics must therefore release its locks.
 type Store[O, T any] interface {
 	// Convert returns the item of an object. It should drop unused fields, because the items
 	// of all pages stay in memory until the last page arrives. An error fails a list request.
-	// For an event, it is logged at debug level, and the event is dropped. A panic drops only
-	// the object.
+	// For an event, it is logged at debug level, and the event is dropped.
 	Convert(*O) (T, error)
 	// Set adds or updates an item.
 	Set(T)
@@ -157,15 +159,20 @@ func list[L runtime.Object, O, T any](ctx context.Context, w *Watcher, from Sour
 
 // convert calls the store's Convert, and returns a panic as an error.
 func convert[O, T any](w *Watcher, into Store[O, T], o *O) (item T, err error) {
-	var namespace, name string
-	if named, ok := any(o).(metav1.Object); ok {
-		namespace, name = named.GetNamespace(), named.GetName()
-	}
-	err = obs.Guard(w.log, func() (err error) {
+	err = w.guard(o, func() (err error) {
 		item, err = into.Convert(o)
 		return err
-	}, slog.String("resource", w.resource), slog.String("namespace", namespace), slog.String("name", name))
+	})
 	return item, err
+}
+
+// guard calls f, which processes the object o, and returns a panic as an error.
+func (w *Watcher) guard(o any, f func() error) error {
+	var namespace, name string
+	if named, ok := o.(metav1.Object); ok {
+		namespace, name = named.GetNamespace(), named.GetName()
+	}
+	return obs.Guard(w.log, f, slog.String("resource", w.resource), slog.String("namespace", namespace), slog.String("name", name))
 }
 
 // listed makes an item a [runtime.Object], which client-go requires of the items of a list.
@@ -204,11 +211,13 @@ type reflectorStore[O, T any] struct {
 // event converts the object of an event, and passes its item to apply.
 func (r reflectorStore[O, T]) event(obj any, apply func(T)) error {
 	r.watcher.recordContact()
-	item, err := convert(r.watcher, r.into, obj.(*O))
-	if err == nil {
-		apply(item)
-	}
-	return err
+	return r.watcher.guard(obj, func() error {
+		item, err := r.into.Convert(obj.(*O))
+		if err == nil {
+			apply(item)
+		}
+		return err
+	})
 }
 
 func (r reflectorStore[O, T]) Add(obj any) error { return r.event(obj, r.into.Set) }
@@ -222,8 +231,14 @@ func (r reflectorStore[O, T]) Replace(list []any, _ string) error {
 	for i, l := range list {
 		items[i] = l.(*listed[T]).item
 	}
-	r.into.Replace(items)
-	return nil
+	err := obs.Guard(r.watcher.log, func() error {
+		r.into.Replace(items)
+		return nil
+	}, slog.String("resource", r.watcher.resource))
+	if err != nil {
+		r.watcher.recordRequest(verbList, err)
+	}
+	return err
 }
 
 func (reflectorStore[O, T]) Resync() error { return nil }

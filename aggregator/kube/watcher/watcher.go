@@ -8,6 +8,8 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // The verbs of requests to the API server.
@@ -73,6 +75,8 @@ func (f *Failure) Hint(grant string) string {
 		return " Grant this aggregator's service account list and watch on " + grant + "."
 	case apierrors.IsUnauthorized(f.Err):
 		return " Check that the API server accepts this aggregator's service account token."
+	case errors.Is(f.Err, obs.ErrPanic):
+		return " This is a bug. Please report it with the stack from the log."
 	case errors.Is(f.Err, errListExpired):
 		return " Check why the API server lists them so slowly."
 	case apierrors.ReasonForError(f.Err) == "": // The error is not from the API server.

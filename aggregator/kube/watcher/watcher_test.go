@@ -45,12 +45,18 @@ func (*names) Convert(n *corev1.Node) (string, error) {
 }
 
 func (n *names) Set(name string) {
+	if name == "store-bug" {
+		panic("bug")
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.kept[name] = true
 }
 
 func (n *names) Delete(name string) {
+	if name == "store-bug" {
+		panic("bug")
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.kept, name)
@@ -149,6 +155,38 @@ func TestPanicDropsOnlyItsObject(t *testing.T) {
 		f.stop()
 		if n := strings.Count(f.log.String(), "name=bug panic=bug"); n != 2 {
 			f.Errorf("%d panics were logged, want 2: %s", n, &f.log)
+		}
+	})
+}
+
+func TestPanicOfStoreDropsOnlyItsEvent(t *testing.T) {
+	following(t, func(f *fixture) {
+		f.api.Set(node("a"))
+	}, func(f *fixture) {
+		f.want("listed", 0, "a")
+		f.api.Set(node("store-bug"), node("b"))
+		f.api.Remove(node("store-bug"))
+		f.api.Remove(node("a"))
+		f.want("watched", 0, "b")
+		f.stop()
+		if n := strings.Count(f.log.String(), "name=store-bug panic=bug"); n != 2 {
+			f.Errorf("%d panics were logged, want 2: %s", n, &f.log)
+		}
+	})
+}
+
+func TestPanicOfStoreFailsList(t *testing.T) {
+	following(t, func(f *fixture) {
+		f.api.Set(node("a"), node("store-bug"), node("z"))
+	}, func(f *fixture) {
+		f.want("failed", 0, "a")
+		if _, failed := f.State(); failed == nil || !strings.Contains(failed.Hint(""), "is a bug") {
+			f.Errorf("the failure is %v, want the panic", failed)
+		}
+		f.api.Forget(node("store-bug"))
+		f.want("repeated", time.Minute, "a z")
+		if _, failed := f.State(); failed != nil {
+			f.Errorf("the failure is %v, want none", failed)
 		}
 	})
 }

@@ -23,7 +23,7 @@ func MissingMetrics(text string) ([]string, error) {
 func (s *Recordings) Inputs(text string) (exprs, missing []string, _ error) {
 	known := slices.Collect(maps.Keys(ownMetrics()))
 	seen := map[*recording]bool{}
-	var work int64
+	var size expression.Size
 	var add func(s *Recordings, text string) error
 	add = func(s *Recordings, text string) error {
 		expr, err := expression.Parse(text)
@@ -32,9 +32,8 @@ func (s *Recordings) Inputs(text string) (exprs, missing []string, _ error) {
 		}
 		exprs = append(exprs, text)
 		selectors := parser.ExtractSelectors(expr)
-		work += s.matchingWork(selectors...)
-		if work > expression.MaxMatching {
-			return &InvalidError{expression.ErrMatching}
+		if err := size.AddMatching(s.matchingWork(selectors...)); err != nil {
+			return &InvalidError{err}
 		}
 		for _, ms := range selectors {
 			if len(s.named(ms)) == 0 && !slices.ContainsFunc(known, func(name string) bool { return matches(ms, nameLabel, name) }) {

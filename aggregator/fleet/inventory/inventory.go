@@ -86,7 +86,7 @@ type Inventory struct {
 	missed    map[string]absence
 	settled   time.Time // zero until Config.Settled has succeeded
 	described time.Time // when the facts of all nodes were last recorded
-	awaited   int       // see [View.Awaited]
+	awaiting  bool      // see [View.Awaiting]
 	joined    bool      // no agent is awaited any more
 	ready     bool
 	stale     bool // the view lacks a change of the agents

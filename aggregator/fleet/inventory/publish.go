@@ -26,7 +26,7 @@ func (inv *Inventory) publish() {
 		}
 	}
 	v := NewView(nodes, agents...)
-	v.Ready, v.Awaited = inv.ready, inv.awaited
+	v.Ready, v.Awaiting = inv.ready, inv.awaiting
 	inv.stale = false
 	inv.current.Store(&published{v, make(chan struct{})})
 	close(old.replaced)

@@ -68,8 +68,8 @@ type View struct {
 	// Ready is set once the aggregator has read the stored register and polled the agents, or has
 	// given up waiting for them. Until then, the view says nothing about the past.
 	Ready bool
-	// Awaited is the number of agents that may not have found this aggregator yet. They may hold any copy.
-	Awaited int
+	// Awaiting is set while some agents may not have found this aggregator yet. They may hold any copy.
+	Awaiting bool
 
 	agents     []*Agent // sorted by name
 	byName     map[string]*Agent

@@ -111,8 +111,8 @@ func (inv *Inventory) pass(members []roster.Member, expected []string) time.Dura
 	if !inv.settled.IsZero() {
 		inv.closePeriods(isExpected, now)
 	}
-	if awaited := inv.countAwaited(expected, now); awaited != inv.awaited {
-		inv.awaited, inv.stale = awaited, true
+	if awaiting := inv.awaitsAgents(expected, now); awaiting != inv.awaiting {
+		inv.awaiting, inv.stale = awaiting, true
 	}
 	delay, tried := inv.startPolls(now)
 	inv.describe(now)
@@ -165,12 +165,13 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 	}
 }
 
-// countAwaited returns the number of expected agents that have never joined this aggregator, while that may be
-// due to its start. It returns 0 for good once joinWithin has passed and half of them have joined.
-func (inv *Inventory) countAwaited(expected []string, now time.Time) (unseen int) {
+// awaitsAgents reports whether an expected agent has never joined this aggregator, while that may be due to
+// its start. It returns false for good once joinWithin has passed and half of them have joined.
+func (inv *Inventory) awaitsAgents(expected []string, now time.Time) bool {
 	if inv.joined {
-		return 0
+		return false
 	}
+	unseen := 0
 	for _, node := range expected {
 		if inv.agents[node] == nil {
 			unseen++
@@ -178,9 +179,9 @@ func (inv *Inventory) countAwaited(expected []string, now time.Time) (unseen int
 	}
 	if !inv.settled.IsZero() && now.Sub(inv.settled) >= joinWithin && 2*unseen <= len(expected) {
 		inv.joined = true
-		return 0
+		return false
 	}
-	return unseen
+	return unseen > 0
 }
 
 // closePeriods closes the period of each node whose agent is gone.

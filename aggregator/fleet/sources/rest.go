@@ -53,7 +53,7 @@ func (n *Node) Rest(p period.Period, served period.Set) (r Rest) {
 	left = slices.DeleteFunc(left.Within(period.Period{From: p.From, To: now}), func(q period.Period) bool {
 		return q.To <= now-n.entry.Retention+expirySkew
 	})
-	if n.view.Unreported() > 0 || n.view.Awaited > 0 {
+	if n.view.Unreported() > 0 || n.view.Awaiting {
 		r.Missing = r.Missing.Union(left)
 		return r
 	}

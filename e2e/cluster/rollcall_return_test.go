@@ -15,7 +15,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
-// TestAggregatorsReturn removes all aggregators at once: first by scaling, and then with their nodes.
+// TestAggregatorsReturn removes all aggregators at once: first by scaling, and then with their nodes. Their
+// successors must serve the other nodes, and send an alert for each dead one.
 func TestAggregatorsReturn(t *testing.T) {
 	c := startCluster(t, cluster.Config{Nodes: 4, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, usageNamespace)
 	u := newUsage(t, c)
@@ -25,8 +26,11 @@ func TestAggregatorsReturn(t *testing.T) {
 		u.kubectl(nil, "delete", "pods", "--namespace", "kube-system", "--selector", "k8s-app=kube-dns")
 		u.kubectl(nil, "rollout", "status", "--namespace", "kube-system", "deployment/coredns", "--timeout=2m")
 	})
+	receiver := startWebhook(t, "direct", "19001")
+	u.kubectl(nil, "create", "namespace", rollcall)
+	u.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace", rollcall, "--from-literal=urls="+receiver.url)
 	u.avoiding(survivors, func() {
-		u.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api"}})
+		u.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api", "alerts"}})
 		u.serves(serviceOfRollcall)
 		u.scaledToZero()
 	})
@@ -41,6 +45,19 @@ func TestAggregatorsReturn(t *testing.T) {
 	u.eventually("values of the other nodes", func(ctx context.Context) error { return u.nodesListed(ctx, survivors) })
 	t.Logf("metrics.k8s.io works %v after the nodes of both aggregators died", time.Since(died).Round(time.Second))
 	l.reportOutage(u, "both nodes died")
+
+	for _, n := range doomed {
+		for !slices.ContainsFunc(receiver.named(deadNode), func(got notice) bool { return got.Labels["node"] == n.Name }) {
+			if time.Since(died) > alertsPatience {
+				t.Fatalf("%s was not sent for %s; the messages are %v", deadNode, n.Name, receiver.all())
+			}
+			time.Sleep(time.Second)
+		}
+	}
+	t.Logf("%s was sent %v after the nodes died", deadNode, time.Since(died).Round(time.Second))
+	if got := receiver.named(deadNode); len(got) != len(doomed) {
+		t.Errorf("the messages about dead nodes are %v", got)
+	}
 }
 
 // avoiding calls do while no pods are scheduled on some nodes.

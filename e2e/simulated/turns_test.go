@@ -217,29 +217,19 @@ func (l *life) remake(name string) {
 	l.happened[name] = l.now()
 }
 
-// allHadEvents reports whether something has happened to every node so recently that none may have values.
-func (l *life) allHadEvents() bool {
-	for name := range l.nodes {
-		if l.now()-l.happened[name] > settled {
-			return false
-		}
-	}
-	return true
-}
-
 // ask asks the aggregator whose turn it is, and compares with what was seen before.
 func (l *life) ask() {
 	by := l.turn % 2
 	l.turn++
 	list, err := l.all[by].storage["pods"].(rest.Lister).List(request.WithNamespace(l.t.Context(), ""), &internalversion.ListOptions{})
-	if apierrors.IsServiceUnavailable(err) && l.allHadEvents() {
-		return
-	}
-	if err != nil {
+	var items []v1beta1.PodMetrics
+	switch {
+	case err == nil:
+		items = list.(runtime.CacheableObject).GetObject().(*v1beta1.PodMetricsList).Items
+	case !apierrors.IsServiceUnavailable(err): // Status 503 is right if no pod has to be listed.
 		l.t.Fatal(err)
 	}
 	present := map[string]bool{}
-	items := list.(runtime.CacheableObject).GetObject().(*v1beta1.PodMetricsList).Items
 	for i := range items {
 		m := &items[i]
 		name := m.Namespace + "/" + m.Name

@@ -13,6 +13,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/prometheus/prometheus/prompb"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -129,6 +131,18 @@ func testRecordings(t *testing.T) {
 		if body := get(c.h, path, name, value).Body.String(); !strings.Contains(body, c.has) || strings.Contains(body, c.lacks) {
 			t.Errorf("%s: %.400s", c.path, body)
 		}
+	}
+}
+
+func TestRemoteReadLimitsMatching(t *testing.T) {
+	rules := someRecordings()
+	h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Recordings = func() *promql.Recordings { return rules } })
+	w := remoteRead(t, h, "/api/v1/read", &prompb.ReadRequest{Queries: []*prompb.Query{{Matchers: []*prompb.LabelMatcher{
+		{Name: "__name__", Value: "long:labels"},
+		{Type: prompb.LabelMatcher_RE, Name: "p", Value: "(?:.*a){1000}[bc]"},
+	}}}})
+	if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "takes too long") {
+		t.Errorf("got %d %.300s, want the limit on matching", w.Code, w.Body)
 	}
 }
 

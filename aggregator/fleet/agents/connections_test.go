@@ -89,6 +89,33 @@ func TestLanes(t *testing.T) {
 	}
 }
 
+func TestConnectionsOfAllLanesAreBounded(t *testing.T) {
+	f := newFleet(t)
+	const limit = int(lanes) * perNode
+	const perLane = 3 * perNode
+	busy, free := make(chan struct{}, int(lanes)*perLane), make(chan struct{})
+	f.serve(f.agentTLS(node), func(w http.ResponseWriter, _ *http.Request) {
+		busy <- struct{}{}
+		<-free
+		_ = begin(w, node).End(false, nil)
+	})
+	c := f.client(Config{})
+	var requests sync.WaitGroup
+	for range perLane {
+		requests.Go(func() { _, _ = c.Via(longRoute).Select(t.Context(), node, model.Query{}, nil) })
+		requests.Go(func() { _, _ = c.Select(t.Context(), node, model.Query{}, nil) })
+		requests.Go(func() { _, _ = c.Latest(t.Context(), node, wire.Latest{}, nil) })
+	}
+	for range limit {
+		<-busy
+	}
+	close(free)
+	requests.Wait()
+	if got := int(f.dials.Load()); got != limit {
+		t.Errorf("%d connections, want %d", got, limit)
+	}
+}
+
 func TestAgentMoves(t *testing.T) {
 	f := newFleet(t)
 	config := f.agentTLS(node)

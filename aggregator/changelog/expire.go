@@ -139,8 +139,8 @@ func (r *Recorder) charge(l *log, bytes int) {
 // tenth more than necessary, so that it rarely has work.
 func (r *Recorder) enforceBudget() {
 	if l := r.oversized; l != nil {
-		r.shrink(l, nodeBudget/10*9)
 		r.oversized = nil
+		r.shrink(l, nodeBudget/10*9)
 	}
 	if r.bytes <= r.cfg.Budget {
 		return

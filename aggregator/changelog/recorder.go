@@ -2,11 +2,13 @@ package changelog
 
 import (
 	"cmp"
+	"log/slog"
 	"reflect"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -18,6 +20,8 @@ type Config struct {
 	Namespaces []string
 	// Budget limits the history in memory, in bytes. If it is 0, [Budget] applies.
 	Budget int
+	// Log receives the panics of single objects in a list. It may be nil.
+	Log *slog.Logger
 }
 
 // A Change is a version of an object. If At is 0, the change happens now. A nil Object is a
@@ -75,7 +79,10 @@ func (r *Recorder) ReplaceAt(kind state.Kind, at int64, all []Change) {
 	r.mu.Unlock()
 	for _, c := range all { // Queries run between the objects of a long list.
 		c.At = cmp.Or(c.At, at)
-		r.Record(c)
+		_ = obs.Guard(r.cfg.Log, func() error {
+			r.Record(c)
+			return nil
+		}, slog.String("namespace", c.Namespace), slog.String("name", c.Name))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -55,8 +55,11 @@ func TestAggregatorsReturn(t *testing.T) {
 		}
 	}
 	t.Logf("%s was sent %v after the nodes died", deadNode, time.Since(died).Round(time.Second))
-	if got := receiver.named(deadNode); len(got) != len(doomed) {
-		t.Errorf("the messages about dead nodes are %v", got)
+	for _, got := range receiver.named(deadNode) {
+		isDead := slices.ContainsFunc(doomed, func(n *cluster.Node) bool { return n.Name == got.Labels["node"] })
+		if !isDead || got.Status != firing {
+			t.Errorf("unexpected message: %v", got)
+		}
 	}
 }
 

@@ -226,7 +226,9 @@ func (l *life) ask() {
 	switch {
 	case err == nil:
 		items = list.(runtime.CacheableObject).GetObject().(*v1beta1.PodMetricsList).Items
-	case !apierrors.IsServiceUnavailable(err): // Status 503 is right if no pod has to be listed.
+	case apierrors.IsServiceUnavailable(err): // That is right only if no pod has to be listed.
+		l.log = append(l.log, fmt.Sprintf("%d %v", l.now(), err))
+	default:
 		l.t.Fatal(err)
 	}
 	present := map[string]bool{}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"

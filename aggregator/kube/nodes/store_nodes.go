@@ -3,6 +3,7 @@ package nodes
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"reflect"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // pageSize is the number of nodes in one list request. It is smaller than that of
@@ -47,8 +49,8 @@ func (s nodeStore) Set(n node) {
 	}
 }
 
-// updateStatus stores the state and the endpoint of a known node, if nothing else has changed. It reports
-// whether that is so, as it is for most events.
+// updateStatus stores the state and the endpoint of a node. It does nothing and returns false if the node is
+// new, or if other fields have changed.
 func (s nodeStore) updateStatus(n node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,8 +84,12 @@ func (s nodeStore) Replace(list []node) {
 	})
 }
 
-// classify applies the rule to a node. The caller holds c.mu.
+// classify applies the rule to a node, which counts as supported if that panics. The caller holds c.mu.
 func (c *Store) classify(name string, n node) node {
-	n.reason = c.rule.reason(n.full(name))
+	n.reason = ""
+	_ = obs.Guard(c.log, func() error {
+		n.reason = c.rule.reason(n.full(name))
+		return nil
+	}, slog.String("node", name))
 	return n
 }

@@ -47,7 +47,9 @@ func (*eventFeed) Delete(*state.Event) {}
 
 func (f *eventFeed) Replace(list []*state.Event) {
 	for _, e := range list {
-		f.Set(e)
+		if e != nil {
+			f.all.guard(e.Object, func() { f.Set(e) })
+		}
 	}
 	f.replace(nil)
 }

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"strconv"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -112,8 +114,8 @@ func (f *Feed[O]) Replace(list []changelog.Change) {
 		}
 		owners.recording.Lock()
 		defer owners.recording.Unlock()
-		for i := range list {
-			list[i] = f.complete(list[i])
+		for i, c := range list {
+			f.all.guard(c.Ref, func() { list[i] = f.complete(c) })
 		}
 	}
 	f.replace(list)
@@ -121,6 +123,14 @@ func (f *Feed[O]) Replace(list []changelog.Change) {
 		owners.attempt(f.kind)
 		owners.doubt("")
 	}
+}
+
+// guard calls f for one object of a list, so that a panic does not fail the others.
+func (w *Watches) guard(object state.Ref, f func()) {
+	_ = obs.Guard(w.log, func() error {
+		f()
+		return nil
+	}, slog.String("namespace", object.Namespace), slog.String("name", object.Name))
 }
 
 // report receives the failures of the watch.

@@ -57,8 +57,9 @@ type Source[L runtime.Object] struct {
 // A Store receives objects of the type O, and holds them as items of the type T. Its methods
 // are called one at a time, and Replace before Set and Delete.
 //
-// A panic in Convert, Set or Delete drops only that version of the object. One in Replace fails
-// the list, which is repeated. A method that panics must therefore release its locks.
+// A panic in Convert, Set or Delete drops that event, so the object is outdated until its next event
+// or list. A panic in Replace fails the list, which is repeated. Replace should therefore recover from
+// the panics of single items. A method that panics must release its locks, and leave the store usable.
 type Store[O, T any] interface {
 	// Convert returns the item of an object. It should drop unused fields, because the items
 	// of all pages stay in memory until the last page arrives. An error fails a list request.
@@ -235,9 +236,7 @@ func (r reflectorStore[O, T]) Replace(list []any, _ string) error {
 		r.into.Replace(items)
 		return nil
 	}, slog.String("resource", r.watcher.resource))
-	if err != nil {
-		r.watcher.recordRequest(verbList, err)
-	}
+	r.watcher.recordResult(verbStore, err)
 	return err
 }
 

@@ -9,6 +9,7 @@ type Pair[A, B any] struct {
 }
 
 // A Tee is a [Store] that passes each object to two stores, in order, so that one watch serves both.
+// A panic of the first store does not keep an event from the second.
 type Tee[O, A, B any] struct {
 	First  Store[O, A]
 	Second Store[O, B]
@@ -23,14 +24,14 @@ func (t Tee[O, A, B]) Convert(o *O) (Pair[A, B], error) {
 
 // Set implements [Store].
 func (t Tee[O, A, B]) Set(p Pair[A, B]) {
+	defer t.Second.Set(p.second)
 	t.First.Set(p.first)
-	t.Second.Set(p.second)
 }
 
 // Delete implements [Store].
 func (t Tee[O, A, B]) Delete(p Pair[A, B]) {
+	defer t.Second.Delete(p.second)
 	t.First.Delete(p.first)
-	t.Second.Delete(p.second)
 }
 
 // Replace implements [Store].

@@ -18,6 +18,9 @@ const (
 	verbWatch = "watch"
 )
 
+// verbStore stands for passing a list to the store. It fails only if the store panics.
+const verbStore = "store"
+
 // A Watcher lists and watches one resource, and records whether its requests succeed. It is
 // safe for concurrent use.
 type Watcher struct {
@@ -35,7 +38,7 @@ type Watcher struct {
 
 // A Failure describes a verb whose requests are failing.
 type Failure struct {
-	Verb  string    // "list" or "watch"
+	Verb  string    // "list", "store" or "watch"
 	Since time.Time // of the first failure since the last success
 	Err   error     // of the latest failure
 }
@@ -50,7 +53,14 @@ func New(resource string, impact func() string, log *slog.Logger, metrics *Metri
 
 // Notify makes w call f after each failed request, and with nil whenever a watch has begun.
 // It must be called before [Run].
-func (w *Watcher) Notify(f func(*Failure)) { w.notify = f }
+func (w *Watcher) Notify(f func(*Failure)) {
+	w.notify = func(failed *Failure) {
+		_ = obs.Guard(w.log, func() error {
+			f(failed)
+			return nil
+		}, slog.String("resource", w.resource))
+	}
+}
 
 // State returns the time of the API server's last response or event, zero if there was none,
 // and the current failure, nil if there is none. A failing list takes precedence over a
@@ -58,7 +68,7 @@ func (w *Watcher) Notify(f func(*Failure)) { w.notify = f }
 func (w *Watcher) State() (last time.Time, failed *Failure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, verb := range []string{verbList, verbWatch} {
+	for _, verb := range []string{verbList, verbStore, verbWatch} {
 		if f, ok := w.failed[verb]; ok {
 			return w.last, &f
 		}
@@ -93,11 +103,11 @@ func (w *Watcher) recordContact() {
 	w.last = time.Now()
 }
 
-// recordRequest records the result of a request, and logs when a verb fails or recovers.
+// recordRequest counts a request, and records its result.
 func (w *Watcher) recordRequest(verb string, err error) {
 	if err != nil && !apierrors.IsResourceExpired(err) && !apierrors.IsGone(err) { // these two only require a new list
 		w.metrics.requests.WithLabelValues(w.resource, verb, "failed").Inc()
-		w.notify(w.fail(verb, err))
+		w.recordResult(verb, err)
 		return
 	}
 	if verb == verbWatch && err == nil {
@@ -105,6 +115,15 @@ func (w *Watcher) recordRequest(verb string, err error) {
 	}
 	w.metrics.requests.WithLabelValues(w.resource, verb, "ok").Inc()
 	w.recordContact()
+	w.recordResult(verb, nil)
+}
+
+// recordResult starts, updates or ends the failure of a verb.
+func (w *Watcher) recordResult(verb string, err error) {
+	if err != nil {
+		w.notify(w.fail(verb, err))
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if f, ok := w.failed[verb]; ok {

@@ -63,14 +63,14 @@ type Ring interface {
 
 // A server serves the peer API.
 type server struct {
-	cfg         Config
-	ring        Ring
-	gaps        gaps // of the ring
-	copyGaps    copyGaps
-	short, long queue
-	reading     *obs.TransitionLog
-	responses   *prometheus.CounterVec // nil in process, as is seconds
-	seconds     prometheus.Histogram
+	cfg                 Config
+	ring                Ring
+	gaps                gaps // of the ring
+	copyGaps            copyGaps
+	short, medium, long queue
+	reading             *obs.TransitionLog
+	responses           *prometheus.CounterVec // nil in process, as is seconds
+	seconds             prometheus.Histogram
 }
 
 // A Config describes the agent to aggregators.
@@ -101,7 +101,7 @@ type Config struct {
 // debug pages, which aggregators may also read.
 func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
 	p := newServer(cfg, r, log)
-	p.short.heapShare, p.long.heapShare = shortHeapShare, longHeapShare
+	p.short.heapShare, p.medium.heapShare, p.long.heapShare = shortHeapShare, shortHeapShare, longHeapShare
 	p.responses = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "rollcall_peer_answers_total",
 		Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read, or the query needed too much memory), broken (the aggregator disconnected).",
@@ -144,6 +144,7 @@ func newServer(cfg Config, r Ring, log *slog.Logger) *server {
 	return &server{
 		cfg: cfg, ring: r, copyGaps: copyGaps{gaps: map[string]*gaps{}},
 		short:   queue{turns: make(chan struct{}, shortTurns)},
+		medium:  queue{turns: make(chan struct{}, mediumTurns)},
 		long:    queue{turns: make(chan struct{}, longTurns)},
 		reading: obs.NewTransitionLog(log, "ring for aggregators"),
 	}

@@ -19,10 +19,9 @@ import (
 )
 
 const (
-	// shortTurns and longTurns limit the operations that run at once. The agent uses one processor, so
-	// more would take more memory and finish no sooner. Long operations have their own queue, so that they
-	// do not delay alerts.
-	shortTurns, longTurns = 4, 1
+	// These limit the operations that run at once. The agent uses one processor, so more would take more
+	// memory and finish no sooner. Each length has its own queue, so that dashboards do not delay alerts.
+	shortTurns, mediumTurns, longTurns = 3, 2, 1
 	// An operation is stopped when the live heap exceeds this share of GOMEMLIMIT. The rest is for
 	// sampling, and for garbage.
 	shortHeapShare, longHeapShare = 0.75, 0.6
@@ -52,8 +51,11 @@ func (p *server) queueFor(s *source, needed period.Period) *queue {
 	if s.hasPeriods {
 		stored = s.periods.Bounds()
 	}
-	if min(needed.To, stored.To)-max(needed.From, stored.From) > wire.LongSeconds {
+	switch seconds := min(needed.To, stored.To) - max(needed.From, stored.From); {
+	case seconds > wire.LongSeconds:
 		return &p.long
+	case seconds > wire.MediumSeconds:
+		return &p.medium
 	}
 	return &p.short
 }

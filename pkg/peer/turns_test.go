@@ -40,12 +40,13 @@ func TestLongOperationsDoNotDelayShortOnes(t *testing.T) {
 		defer running.Wait()
 		for range 8 {
 			running.Go(func() { readCopy(h, "900000") })
+			running.Go(func() { readCopy(h, "86400") })
 		}
 		synctest.Wait()
-		running.Go(func() { readCopy(h, "86400") })
+		running.Go(func() { readCopy(h, "3600") })
 		synctest.Wait()
-		if n := c.readers.Load(); n != longTurns+1 {
-			t.Errorf("%d operations run, want %d long and 1 short", n, longTurns)
+		if n := c.readers.Load(); n != longTurns+mediumTurns+1 {
+			t.Errorf("%d operations run, want %d long, %d medium and 1 short", n, longTurns, mediumTurns)
 		}
 	})
 }

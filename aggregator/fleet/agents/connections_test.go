@@ -15,7 +15,10 @@ import (
 )
 
 // longRoute is the route of an operation on a week.
-var longRoute = Route{Pieces: []Piece{{node, period.Period{To: 7 * 86400}}}}
+var (
+	longRoute   = Route{Pieces: []Piece{{node, period.Period{To: 7 * 86400}}}}
+	mediumRoute = Route{Pieces: []Piece{{node, period.Period{To: 86400}}}}
+)
 
 func TestConnectionsPerNodeAreBounded(t *testing.T) {
 	f := newFleet(t)
@@ -63,7 +66,7 @@ func TestConnectionsPerNodeAreBounded(t *testing.T) {
 	}
 }
 
-// Short queries do not wait for long ones, and the newest values wait for neither.
+// No query waits for those of a longer period, and the newest values wait for none.
 func TestLanes(t *testing.T) {
 	f := newFleet(t)
 	busy, free := make(chan struct{}), make(chan struct{})
@@ -78,7 +81,7 @@ func TestLanes(t *testing.T) {
 	var queries sync.WaitGroup
 	defer queries.Wait()
 	defer close(free)
-	for _, client := range []*Client{c.Via(longRoute), c} {
+	for _, client := range []*Client{c.Via(longRoute), c.Via(mediumRoute), c} {
 		for range perNode {
 			queries.Go(func() { _, _ = client.Select(t.Context(), node, model.Query{}, nil) })
 			<-busy
@@ -103,6 +106,7 @@ func TestConnectionsOfAllLanesAreBounded(t *testing.T) {
 	var requests sync.WaitGroup
 	for range perLane {
 		requests.Go(func() { _, _ = c.Via(longRoute).Select(t.Context(), node, model.Query{}, nil) })
+		requests.Go(func() { _, _ = c.Via(mediumRoute).Select(t.Context(), node, model.Query{}, nil) })
 		requests.Go(func() { _, _ = c.Select(t.Context(), node, model.Query{}, nil) })
 		requests.Go(func() { _, _ = c.Latest(t.Context(), node, wire.Latest{}, nil) })
 	}

@@ -12,11 +12,12 @@ import (
 const spareAfter = 250 * time.Millisecond
 
 // A lane is a class of requests. All lanes share one pool of connections. Each lane but longLane also
-// has a spare pool, so that long queries do not stop other queries, and neither stop autoscalers.
+// has a spare pool, so that no query stops those of a shorter period, and none stops autoscalers.
 type lane int
 
 const (
 	longLane   lane = iota // operations on more than [wire.LongSeconds] of history
+	mediumLane             // those on more than [wire.MediumSeconds]
 	shortLane              // other operations, probes, orders and changes
 	urgentLane             // the newest values, and bundles of rules
 	lanes
@@ -30,8 +31,11 @@ func (c *Client) laneOf(path string) lane {
 	if len(c.route.Pieces) == 0 {
 		return shortLane
 	}
-	if piece := c.route.Pieces[0]; piece.To-piece.From > wire.LongSeconds {
+	switch piece := c.route.Pieces[0]; {
+	case piece.To-piece.From > wire.LongSeconds:
 		return longLane
+	case piece.To-piece.From > wire.MediumSeconds:
+		return mediumLane
 	}
 	return shortLane
 }

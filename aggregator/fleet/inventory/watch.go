@@ -20,8 +20,11 @@ const (
 	// takes time in proportion, so this bounds its share of the CPU.
 	pausePerNode = 100 * time.Microsecond
 	// joinWithin is how long a new aggregator waits for the agent of an expected node to appear in its
-	// roster, before it closes the node's period, and judges that it holds no copies.
+	// roster, before it closes the node's period.
 	joinWithin = 30 * time.Second
+	// reportWithin is how long it waits for that agent's first report, before it judges that it holds no
+	// copies. Agents of 52dc209 take up to 105 s to join.
+	reportWithin = 2 * time.Minute
 	// linger is how long the samples of an agent still count after its node is no longer expected. A
 	// Node is deleted shortly before its machine stops.
 	linger = time.Minute
@@ -165,19 +168,19 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 	}
 }
 
-// awaitsAgents reports whether an expected agent has never joined this aggregator, while that may be due to
-// its start. It returns false for good once joinWithin has passed and half of them have joined.
+// awaitsAgents reports whether an expected agent has never reported to this aggregator, while that may be due
+// to its start. It returns false for good once reportWithin has passed and half of them have reported.
 func (inv *Inventory) awaitsAgents(expected []string, now time.Time) bool {
 	if inv.joined {
 		return false
 	}
 	unseen := 0
 	for _, node := range expected {
-		if inv.agents[node] == nil {
+		if a := inv.agents[node]; a == nil || a.canHold() && a.report == nil {
 			unseen++
 		}
 	}
-	if !inv.settled.IsZero() && now.Sub(inv.settled) >= joinWithin && 2*unseen <= len(expected) {
+	if !inv.settled.IsZero() && now.Sub(inv.settled) >= reportWithin && 2*unseen <= len(expected) {
 		inv.joined = true
 		return false
 	}

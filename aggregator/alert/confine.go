@@ -19,7 +19,7 @@ const (
 	maxQueried = 32
 )
 
-// maxNamespaceCost limits the [promql.Recordings.Cost] of a namespace's rules, which are parsed at each
+// maxNamespaceCost is the [promql.Budget] of a namespace's rules, which are parsed at each
 // evaluation.
 const maxNamespaceCost = 128 << 20
 

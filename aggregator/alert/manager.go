@@ -222,7 +222,7 @@ func (m *Manager) reload(now time.Time) bool {
 	m.loaded, m.groups = loaded, nil
 	records := recordingsOf(loaded)
 	keys, twins := map[string]bool{}, map[string]int{}
-	costs := map[string]int64{}
+	budgets := map[string]*promql.Budget{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
 		g.Interval = m.cfg.intervalOf(&g.Group)
@@ -233,7 +233,7 @@ func (m *Manager) reload(now time.Time) bool {
 			keys[key] = true
 			r := m.ruleOf(key)
 			r.rule, r.status.Rule, r.group, r.confined = definition, definition, &g.Group, g.Namespace != ""
-			if err := m.guard(&r.tracker, func() { r.analyze(records, costs) }); err != nil {
+			if err := m.guard(&r.tracker, func() { r.analyze(records, budgets) }); err != nil {
 				r.needs = &needs{err: err}
 			}
 			g.rules = append(g.rules, r)
@@ -249,16 +249,17 @@ func (m *Manager) reload(now time.Time) bool {
 	return true
 }
 
-// analyze sets the needs of a rule that has been loaded. costs has the sum of [promql.Recordings.Cost]
-// for the earlier rules of each namespace.
-func (r *scheduled) analyze(records *promql.Recordings, costs map[string]int64) {
+// analyze sets the needs of a rule that has been loaded. budgets has what the earlier rules of each
+// namespace have left.
+func (r *scheduled) analyze(records *promql.Recordings, budgets map[string]*promql.Budget) {
 	if namespace := r.group.Namespace; r.confined {
-		cost := costs[namespace] + records.For(namespace).Cost(r.rule.Expr)
-		if cost > maxNamespaceCost {
+		if budgets[namespace] == nil {
+			budgets[namespace] = new(promql.Budget(maxNamespaceCost))
+		}
+		if !records.For(namespace).Charge(budgets[namespace], r.rule.Expr) {
 			r.needs = &needs{err: errNamespaceCost}
 			return
 		}
-		costs[namespace] = cost
 	}
 	r.needs = needsOf(r.rule, r.group.Namespace, records)
 	if r.confined && r.needs.err == nil && r.rule.Alert != "" {

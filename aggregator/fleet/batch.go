@@ -10,6 +10,8 @@ import (
 const (
 	// slowAfter is how long a query may compute before the other queries of its batch stop waiting for it.
 	slowAfter = time.Second
+	// tenantTime is how long the other queries of a batch wait for those of one tenant, in all.
+	tenantTime = 5 * time.Second
 	// maxGathering limits how long an operation waits for others to join its round.
 	maxGathering = 10 * time.Second
 	// maxTargets bounds the memory of plans, which take about 600 bytes per target. No further query starts
@@ -25,7 +27,13 @@ type Member struct {
 	// Timeout, if not 0, is the time that remains once the query has computed for a second. Its
 	// context then ends with a [*SlowError] as the cause.
 	Timeout time.Duration
+	// Tenant, if set, shares a limit with the other members that have the same. Once their turns have taken
+	// 5 s, the contexts of those that need another end with [ErrTenantTime] as the cause.
+	Tenant string
 }
+
+// ErrTenantTime reports that the queries of a [Member.Tenant] have used up their time.
+var ErrTenantTime = fmt.Errorf("the queries of this namespace took more than %v together: select fewer series or a shorter time", tenantTime)
 
 // A SlowError reports that a query exceeded [Member.Timeout].
 type SlowError struct{ limit time.Duration }
@@ -41,7 +49,7 @@ func (e *SlowError) Error() string {
 // agents waits until no query can go on. All waiting operations then form a round, which sends one request
 // to each node. An operation that depends on the result of another joins the next round.
 func RunBatch(ctx context.Context, members []Member) {
-	b := &batch{ctx: ctx, unstarted: members}
+	b := &batch{ctx: ctx, unstarted: members, used: map[string]time.Duration{}}
 	b.goroutines.Add(len(members))
 	b.mu.Lock()
 	b.advance()
@@ -60,14 +68,16 @@ type batch struct {
 	running   *member // has the turn; may be nil
 	gathered  []*job  // for the next round
 	overdue   *time.Timer
-	away      int // jobs that have entered a round and have not ended
-	targets   int // of the jobs that are gathered or away
+	away      int                      // jobs that have entered a round and have not ended
+	targets   int                      // of the jobs that are gathered or away
+	used      map[string]time.Duration // by tenant, in earlier turns
 }
 
 // A member is the state of a started [Member]. It is guarded by the mutex of its batch.
 type member struct {
 	batch   *batch
 	timeout time.Duration
+	tenant  string
 	cancel  context.CancelCauseFunc
 	used    time.Duration // in earlier turns
 	since   time.Time     // start of the current turn
@@ -116,7 +126,7 @@ func (b *batch) advance() {
 // start runs a query, which gets the turn.
 func (b *batch) start(query Member) {
 	ctx, cancel := context.WithCancelCause(b.ctx)
-	m := &member{batch: b, timeout: query.Timeout, cancel: cancel}
+	m := &member{batch: b, timeout: query.Timeout, tenant: query.Tenant, cancel: cancel}
 	m.beginTurn()
 	go func() {
 		defer b.goroutines.Done()
@@ -130,6 +140,9 @@ func (b *batch) start(query Member) {
 }
 
 func (m *member) beginTurn() {
+	if m.tenant != "" && m.batch.used[m.tenant] >= tenantTime {
+		m.cancel(ErrTenantTime)
+	}
 	if !m.slow {
 		m.batch.running, m.since = m, time.Now()
 		m.timer = time.AfterFunc(slowAfter-m.used, m.demote)
@@ -138,7 +151,10 @@ func (m *member) beginTurn() {
 
 func (m *member) endTurn() {
 	if b := m.batch; b.running == m {
-		b.running, m.used = nil, m.used+time.Since(m.since)
+		took := time.Since(m.since)
+		b.running = nil
+		m.used += took
+		b.used[m.tenant] += took
 		m.timer.Stop()
 	}
 	m.batch.advance()
@@ -152,7 +168,8 @@ func (m *member) demote() {
 		return
 	}
 	m.slow = true
-	if m.endTurn(); m.timeout > 0 {
+	m.endTurn()
+	if m.timeout > 0 {
 		m.timer = time.AfterFunc(m.timeout, func() { m.cancel(&SlowError{slowAfter + m.timeout}) })
 	}
 }

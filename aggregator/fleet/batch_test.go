@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -20,6 +21,29 @@ func TestBatchDoesNotWaitForSlowQuery(t *testing.T) {
 		})
 		if _, slow := errors.AsType[*SlowError](cause); !slow || started != slowAfter || time.Since(began) != 6*time.Second {
 			t.Errorf("the slow query ended with %v after %v, and the next one started after %v", cause, time.Since(began), started)
+		}
+	})
+}
+
+func TestBatchLimitsEachTenant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		var refused atomic.Int32
+		members := slices.Repeat([]Member{{Tenant: "shop", Run: func(ctx context.Context) {
+			if errors.Is(context.Cause(ctx), ErrTenantTime) {
+				refused.Add(1)
+				return
+			}
+			time.Sleep(500 * time.Millisecond)
+		}}}, 200)
+		members = append(members, Member{Tenant: "zoo", Run: func(ctx context.Context) {
+			if waited := time.Since(began); ctx.Err() != nil || waited != tenantTime {
+				t.Errorf("another tenant started after %v with %v, want %v and no error", waited, ctx.Err(), tenantTime)
+			}
+		}})
+		RunBatch(t.Context(), members)
+		if n := refused.Load(); n != 190 {
+			t.Errorf("%d queries were refused, want 190", n)
 		}
 	})
 }

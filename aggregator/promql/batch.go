@@ -52,7 +52,7 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 		if q.Namespace == "" {
 			trusted = append(trusted, m)
 		} else {
-			m.Timeout = e.cfg.Timeout
+			m.Timeout, m.Tenant = e.cfg.Timeout, q.Namespace
 			confined = append(confined, m)
 		}
 	}
@@ -65,6 +65,9 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 }
 
 func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (*Result, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
 	own := *e
 	own.cfg.Partial = "allow"
 	if q.Namespace != "" {
@@ -75,8 +78,9 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (*Result, erro
 	}
 	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.MaxTimeout(), Recordings: e.Recordings().For(q.Namespace)})
 	if err != nil {
-		if slow, ok := errors.AsType[*fleet.SlowError](context.Cause(ctx)); ok {
-			return nil, slow
+		cause := context.Cause(ctx)
+		if _, slow := errors.AsType[*fleet.SlowError](cause); slow || errors.Is(cause, fleet.ErrTenantTime) {
+			return nil, cause
 		}
 		return nil, err
 	}

@@ -77,20 +77,37 @@ func namesIn(ms []*labels.Matcher) (names []string) {
 	return names
 }
 
-// Cost estimates the work of parsing an expression, and of finding and parsing the rules that it uses, directly or
-// not. The unit is that of [expression.Size.Compilation]. Cost parses only the expression itself.
-func (s *Recordings) Cost(text string) int64 {
-	cost := costOf(text)
+// A Budget is the work that some expressions may cause, in the unit of [expression.Size.Compilation].
+type Budget int64
+
+func (b *Budget) spend(work int64) bool {
+	if work > int64(*b) {
+		return false
+	}
+	*b -= Budget(work)
+	return true
+}
+
+// Charge takes the work of an expression from a budget, and reports whether that suffices. The work is that of
+// parsing the expression, and of finding and parsing the rules that it uses, directly or not. Charge does only
+// work that it has taken, and does not return that if the rest is too much.
+func (s *Recordings) Charge(b *Budget, text string) bool {
+	if !b.spend(costOf(text)) {
+		return false
+	}
 	expr, err := expression.Parse(text)
 	if err != nil {
-		return cost
+		return true
 	}
 	selectors := parser.ExtractSelectors(expr)
 	work := s.matchingWork(selectors...)
-	cost += work
 	if work > expression.MaxMatching {
-		return cost
+		return true // The expression fails with a better message.
 	}
+	if !b.spend(work) {
+		return false
+	}
+	var cost int64
 	seen := map[*recording]bool{}
 	var add func(rules []*recording)
 	add = func(rules []*recording) {
@@ -105,7 +122,7 @@ func (s *Recordings) Cost(text string) int64 {
 	for _, ms := range selectors {
 		add(s.matching(ms))
 	}
-	return cost
+	return b.spend(cost)
 }
 
 func costOf(text string) int64 {

@@ -33,7 +33,7 @@ type recording struct {
 	Recording
 	// err is the reason why the rule cannot be evaluated.
 	err error
-	// uses holds the rules that its selectors match, and cost is the [costOf] its own expression.
+	// uses holds the rules that its selectors match, and cost is the work of parsing it and of finding those.
 	uses []*recording
 	cost int64
 }
@@ -83,13 +83,15 @@ func NewRecordings(all []Recording) *Recordings {
 	}
 	work := map[string]int64{} // by namespace
 	for _, r := range accepted {
-		total := work[r.Namespace] + set.For(r.Namespace).matchingWork(selectors[r]...)
+		own := set.For(r.Namespace).matchingWork(selectors[r]...)
+		total := work[r.Namespace] + own
 		if total > expression.MaxMatching {
 			r.err = fmt.Errorf("recording rule %s: %w", r.Name, expression.ErrMatching)
 			delete(selectors, r)
 			continue
 		}
 		work[r.Namespace] = total
+		r.cost += own
 	}
 	for _, r := range accepted {
 		set.findCycles(r, selectors, nil)

@@ -25,9 +25,9 @@ var (
 	errTagDirective = errors.New("the YAML has a %TAG directive, which is not supported")
 )
 
-// tagDirective matches %TAG after a line break, in UTF-8 or UTF-16. The parser copies its prefix for each
+// tagDirective matches %TAG after a line break in UTF-8, and anywhere in UTF-16. The parser copies its prefix for each
 // use, before the cost is known.
-var tagDirective = regexp.MustCompile(`(?:^|[^\t -~])%\x00?T\x00?A\x00?G\x00?[ \t]`)
+var tagDirective = regexp.MustCompile(`(?:^|[^\t -~])%TAG[ \t]|%\x00T\x00A\x00G`)
 
 // decodingCost returns the work of decoding a node, or some value above maxDecodingCost. anchors caches the
 // results for the nodes that aliases refer to.

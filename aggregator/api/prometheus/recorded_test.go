@@ -145,6 +145,21 @@ func TestRemoteReadLimitsMatching(t *testing.T) {
 	}
 }
 
+func TestBudgetCountsAllMatching(t *testing.T) {
+	const selector = `long{p=~"(?:.*a){30}[bc]"}`
+	long := promql.Recording{Name: "long", Expr: "vector(1)", Labels: map[string]string{"p": strings.Repeat("a", 4000)}}
+	rules := promql.NewRecordings(append(slices.Repeat([]promql.Recording{long}, 10), promql.Recording{Name: "indirect", Expr: selector}))
+	for _, text := range []string{selector, "indirect"} {
+		budget := promql.Budget(1 << 30)
+		if !rules.Charge(&budget, text) || 1<<30-budget < 30*40_000 {
+			t.Errorf("%s costs %d, which is less than its matching", text, 1<<30-budget)
+		}
+		if budget := promql.Budget(30 * 40_000); rules.Charge(&budget, text) {
+			t.Errorf("%s fits into less than its matching", text)
+		}
+	}
+}
+
 func TestRecordingsAreChecked(t *testing.T) {
 	rules := someRecordings()
 	for text, want := range map[string][]string{"pod:share": nil, "needs:etcd > 1": {"etcd_up"}, "uses:tenant": {"tenant:containers"}, "secret + tenant:containers": {"secret"}} {

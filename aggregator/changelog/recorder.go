@@ -79,10 +79,13 @@ func (r *Recorder) ReplaceAt(kind state.Kind, at int64, all []Change) {
 	r.mu.Unlock()
 	for _, c := range all { // Queries run between the objects of a long list.
 		c.At = cmp.Or(c.At, at)
-		_ = obs.Guard(r.cfg.Log, func() error {
+		err := obs.Guard(r.cfg.Log, func() error {
 			r.Record(c)
 			return nil
 		}, slog.String("namespace", c.Namespace), slog.String("name", c.Name))
+		if err != nil {
+			r.keepListed(w, c.Ref)
+		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,6 +96,15 @@ func (r *Recorder) ReplaceAt(kind state.Kind, at int64, all []Change) {
 	}
 	w.start(at)
 	r.enforceBudget()
+}
+
+// keepListed keeps the current list from ending an object whose version could not be recorded.
+func (r *Recorder) keepListed(w *watch, ref state.Ref) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e := w.objects[nameOf(ref)]; e != nil {
+		e.list = w.lists
+	}
 }
 
 // Record records a change. It ignores a version that equals the current one. A version with the

@@ -77,11 +77,11 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (*Result, erro
 		}
 	}
 	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.MaxTimeout(), Recordings: e.Recordings().For(q.Namespace)})
+	cause := context.Cause(ctx)
+	if _, slow := errors.AsType[*fleet.SlowError](cause); slow || errors.Is(cause, fleet.ErrTenantTime) {
+		return nil, cause
+	}
 	if err != nil {
-		cause := context.Cause(ctx)
-		if _, slow := errors.AsType[*fleet.SlowError](cause); slow || errors.Is(cause, fleet.ErrTenantTime) {
-			return nil, cause
-		}
 		return nil, err
 	}
 	r.evaluation = nil // It holds the series of all selectors, which no account counts any more.

@@ -55,7 +55,7 @@ func TestAggregatorsReturn(t *testing.T) {
 		}
 	}
 	t.Logf("%s was sent %v after the nodes died", deadNode, time.Since(died).Round(time.Second))
-	for _, got := range receiver.named(deadNode) {
+	for _, got := range receiver.named(deadNode) { // A group's second message repeats the first node.
 		isDead := slices.ContainsFunc(doomed, func(n *cluster.Node) bool { return n.Name == got.Labels["node"] })
 		if !isDead || got.Status != firing {
 			t.Errorf("unexpected message: %v", got)

@@ -101,7 +101,7 @@ type Config struct {
 // debug pages, which aggregators may also read.
 func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
 	p := newServer(cfg, r, log)
-	p.short.heapShare, p.medium.heapShare, p.long.heapShare = shortHeapShare, shortHeapShare, longHeapShare
+	p.short.heapShare, p.medium.heapShare, p.long.heapShare = shortHeapShare, mediumHeapShare, longHeapShare
 	p.responses = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "rollcall_peer_answers_total",
 		Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read, or the query needed too much memory), broken (the aggregator disconnected).",

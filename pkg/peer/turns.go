@@ -20,11 +20,11 @@ import (
 
 const (
 	// These limit the operations that run at once. The agent uses one processor, so more would take more
-	// memory and finish no sooner. Each length has its own queue, so that dashboards do not delay alerts.
+	// memory and finish no sooner. Each length has its own queue, so that it does not delay shorter operations.
 	shortTurns, mediumTurns, longTurns = 3, 2, 1
 	// An operation is stopped when the live heap exceeds this share of GOMEMLIMIT. The rest is for
 	// sampling, and for garbage.
-	shortHeapShare, longHeapShare = 0.75, 0.6
+	shortHeapShare, mediumHeapShare, longHeapShare = 0.75, 0.68, 0.6
 	// allocatedShare is the share of GOMEMLIMIT at which an operation waits for a garbage collection.
 	allocatedShare = 0.85
 	// heapCheckEvery is the number of steps between two checks of the heap.

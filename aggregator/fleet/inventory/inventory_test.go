@@ -338,6 +338,24 @@ func (hanging) Load(ctx context.Context) ([]byte, string, error) {
 	return nil, "", ctx.Err()
 }
 
+func TestNewAggregatorAwaitsFirstReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, "a", "b", "holder")
+		f.kill("holder") // It stays in the roster for 20 s, and never reports.
+		inv, stop := f.start()
+		defer stop()
+		for _, step := range []struct {
+			at   int64
+			want bool
+		}{{25, true}, {110, true}, {130, false}} {
+			at(step.at)
+			if got := inv.View().Awaiting; got != step.want {
+				t.Errorf("after %d s, Awaiting is %t, want %t", step.at, got, step.want)
+			}
+		}
+	})
+}
+
 func TestStoreHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, "a")

@@ -98,7 +98,7 @@ func serveWatch(w http.ResponseWriter, r *http.Request, events <-chan watch.Even
 			return
 		case e := <-events:
 			var raw bytes.Buffer
-			_ = encoder().Encode(e.Object, &raw)
+			_ = encoder().Encode(e.Object.DeepCopyObject(), &raw) // Encoding sets its kind.
 			if err := out.Encode(&metav1.WatchEvent{Type: string(e.Type), Object: runtime.RawExtension{Raw: raw.Bytes()}}); err != nil {
 				return
 			}

@@ -102,7 +102,7 @@ func (r *Recorder) ReplaceAt(kind state.Kind, at int64, all []Change) {
 func (r *Recorder) keepListed(w *watch, ref state.Ref) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := w.objects[nameOf(ref)]; e != nil {
+	if e := w.objects[nameOf(ref)]; e != nil && e.UID == ref.UID {
 		e.list = w.lists
 	}
 }

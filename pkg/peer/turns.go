@@ -20,7 +20,7 @@ import (
 
 const (
 	// These limit the operations that run at once. The agent uses one processor, so more would take more
-	// memory and finish no sooner. Each length has its own queue, so that it does not delay shorter operations.
+	// memory and finish no sooner. Each length has a queue, so that long operations do not delay shorter ones.
 	shortTurns, mediumTurns, longTurns = 3, 2, 1
 	// An operation is stopped when the live heap exceeds this share of GOMEMLIMIT. The rest is for
 	// sampling, and for garbage.

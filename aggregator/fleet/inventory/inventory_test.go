@@ -339,21 +339,33 @@ func (hanging) Load(ctx context.Context) ([]byte, string, error) {
 }
 
 func TestNewAggregatorAwaitsFirstReports(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := newFleet(t, "a", "b", "holder")
-		f.kill("holder") // It stays in the roster for 20 s, and never reports.
-		inv, stop := f.start()
-		defer stop()
-		for _, step := range []struct {
-			at   int64
-			want bool
-		}{{25, true}, {110, true}, {130, false}} {
-			at(step.at)
-			if got := inv.View().Awaiting; got != step.want {
-				t.Errorf("after %d s, Awaiting is %t, want %t", step.at, got, step.want)
-			}
-		}
-	})
+	for name, c := range map[string]struct {
+		silent []string
+		want   [3]bool // after 25, 110 and 130 s
+	}{
+		"all report":           {nil, [3]bool{false, false, false}},
+		"a minority is silent": {[]string{"c"}, [3]bool{true, true, false}},
+		"a majority is silent": {[]string{"b", "c"}, [3]bool{true, true, true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, "a", "b", "c")
+				for _, name := range c.silent {
+					f.kill(name) // It stays in the roster for 20 s, and never reports.
+				}
+				inv, stop := f.start()
+				defer stop()
+				var got [3]bool
+				for i, second := range []int64{25, 110, 130} {
+					at(second)
+					got[i] = inv.View().Awaiting
+				}
+				if got != c.want {
+					t.Errorf("Awaiting is %v, want %v", got, c.want)
+				}
+			})
+		})
+	}
 }
 
 func TestStoreHangs(t *testing.T) {

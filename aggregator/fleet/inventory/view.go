@@ -68,7 +68,8 @@ type View struct {
 	// Ready is set once the aggregator has read the stored register and polled the agents, or has
 	// given up waiting for them. Until then, the view says nothing about the past.
 	Ready bool
-	// Awaiting is set while some agents have not reported to a new aggregator yet. They may hold any copy.
+	// Awaiting is set while a new aggregator waits for the first reports of agents, which may hold any copy.
+	// It waits for a minority only for a limited time.
 	Awaiting bool
 
 	agents     []*Agent // sorted by name

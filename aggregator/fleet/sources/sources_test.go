@@ -50,6 +50,7 @@ type world struct {
 	departed   bool
 	agents     []agent
 	unreported bool
+	awaiting   bool
 }
 
 func (w *world) node() Node {
@@ -70,7 +71,9 @@ func (w *world) node() Node {
 	if w.unreported {
 		all = append(all, &inventory.Agent{Name: "new", Alive: true})
 	}
-	return Of(inventory.NewView(register.NewView(0, []*register.Node{&entry}), all...), "n", !w.departed)
+	view := inventory.NewView(register.NewView(0, []*register.Node{&entry}), all...)
+	view.Awaiting = w.awaiting
+	return Of(view, "n", !w.departed)
 }
 
 // read chooses sources until they deliver, as a query does.
@@ -140,6 +143,7 @@ func TestChoose(t *testing.T) {
 		"the holder is down":     {world{entry: ended, departed: true, agents: []agent{{name: "a", listed: minutes(0, 50), dead: true}}}, 10, 100, "missing 10-50 on a"},
 		"the copy was dropped":   {world{entry: ended, departed: true, agents: []agent{{name: "a", listed: minutes(0, 50), empty: true}}}, 10, 100, "a 10-100, holders_gone 10-50"},
 		"holders gone":           {world{entry: ended, departed: true}, 10, 100, "holders_gone 10-50"},
+		"an agent may yet join":  {world{entry: ended, departed: true, awaiting: true}, 10, 100, "missing 10-50 on "},
 		"an agent has no report": {world{entry: ended, departed: true, unreported: true}, 10, 100, "missing 10-50 on "},
 		"never copied":           {world{entry: register.Node{Periods: minutes(0, 20, 30, 50)}, departed: true}, 10, 100, "no_copy 10-20, no_copy 30-50"},
 		"evicted": {

@@ -58,8 +58,9 @@ type Source[L runtime.Object] struct {
 // are called one at a time, and Replace before Set and Delete.
 //
 // A panic in Convert, Set or Delete drops that event, so the object is outdated until its next event
-// or list. A panic in Replace fails the list, which is repeated. Replace should therefore recover from
-// the panics of single items. A method that panics must release its locks, and leave the store usable.
+// or list. In a list, a panic in Convert omits the object, so the store takes it for deleted. A panic in
+// Replace fails the list, which is repeated. Replace should therefore recover from the panics of single
+// items. A method that panics must release its locks, and leave the store usable.
 type Store[O, T any] interface {
 	// Convert returns the item of an object. It should drop unused fields, because the items
 	// of all pages stay in memory until the last page arrives. An error fails a list request.

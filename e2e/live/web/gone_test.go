@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // notFound is the console message for the current values of a node that is gone.
@@ -21,6 +23,8 @@ func TestGoneNode(t *testing.T) {
 	b, f := openTab(t, notFound), startFleet(t)
 	f.awaitCopies(6)
 	to := f.newest("node-2")
+	// Agents sample a slot shortly before it is due, and rankings ignore it until then.
+	time.Sleep(time.Until(model.Due(to, resolution*time.Second)))
 	// A crash could precede the transfer of that slot. A stopping agent waits for it.
 	f.order("/nodes/node-2/agent?action=stop")
 	f.do(http.MethodDelete, f.admin+"/nodes/node-2", nil)

@@ -25,7 +25,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -180,7 +179,8 @@ func TestPeerRefuses(t *testing.T) {
 		wire.ChunksPath: 400,
 		wire.ChunksPath + "?from=1&to=2&teapot=yes": 400,
 		wire.LatestPath + "?to=1":                   400,
-		usage.Path + "?from=1&to=2":                 400,
+		"/peer/v1/usage":                            404,
+		"/peer/v1/aggregate":                        404,
 		"/peer/v2/chunks?from=1&to=2":               404,
 		"/api/v1/node":                              404,
 		"/debug/ring":                               404,

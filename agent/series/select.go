@@ -177,14 +177,14 @@ func (p *pass) points(g *gathered, points []aggregate.Point) (_ []aggregate.Poin
 		has[c.of] = true
 	}
 	for _, r := range p.bySource[g.chunks[0].of.Source] {
-		if t, ok := r.EndOf(g.metric); ok && !has[r] && !r.hides(block.Stale(t)) {
-			points = append(points, block.Stale(t))
+		if t, ok := r.EndOf(g.metric); ok && !has[r] && !r.hides(aggregate.Stale(t)) {
+			points = append(points, aggregate.Stale(t))
 		}
 	}
 	slices.SortStableFunc(points, func(a, b aggregate.Point) int { return cmp.Compare(a.T, b.T) })
 
 	// A block repeats the last point of the previous one if the source does. A marker must end something.
-	selected, previous := points[:0], block.Stale(-1)
+	selected, previous := points[:0], aggregate.Stale(-1)
 	for _, point := range points {
 		if point.T <= previous.T || point.IsStale() && previous.IsStale() {
 			continue

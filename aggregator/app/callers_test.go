@@ -2,6 +2,7 @@ package app_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,11 +37,11 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -115,7 +116,7 @@ func (c *cluster) chunks(node string, from, to int64, want func(model.PodRef) bo
 	return all
 }
 
-// Select implements [fleet.Agents], as Aggregate does.
+// Select implements [fleet.Agents].
 func (c *cluster) Select(ctx context.Context, node string, q model.Query, _ func(int) bool) (query.Reply, error) {
 	if err := c.Probe(ctx, node); err != nil {
 		return query.Reply{}, err
@@ -124,29 +125,6 @@ func (c *cluster) Select(ctx context.Context, node string, q model.Query, _ func
 		// It sends more than is asked for: another namespace's pods, but for one's own.
 		return q.Pods == (p != model.PodRef{}) && (q.Namespace == "" || q.Namespace == p.Namespace) && (q.Pod == "" || q.Pod == p.Name)
 	})}, nil
-}
-
-func (c *cluster) Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
-	for i, q := range all {
-		if err := c.aggregate(ctx, node, q, take, func(b []byte) error { return each(i, b) }); err != nil {
-			return query.Silence{}, err
-		}
-	}
-	return query.Silence{}, nil
-}
-
-func (c *cluster) aggregate(ctx context.Context, node string, q aggregate.Request, take func(int) bool, each func([]byte) error) error {
-	q, err := aggregate.ParseRequest(aggregate.Values(q)) // as it goes over the wire
-	if err != nil {
-		return err
-	}
-	asked := query.Request{Query: q.Query(resolution)}
-	reply, err := c.Select(ctx, node, asked.Query, take)
-	if err != nil {
-		return err
-	}
-	a := query.Collect(&asked, []query.Reply{reply}, coverage.Coverage{})
-	return aggregate.Node(&q, query.NewReader(asked, a, aggregate.Columns(q.Metric)), resolution, func(b []byte) error { return each(bytes.Clone(b)) })
 }
 
 // States implements [fleet.Agents], for agents that have stored nothing.
@@ -169,8 +147,24 @@ func (c *cluster) States(ctx context.Context, node string, q *states.Query, tail
 	return agents.StatesReply{Watched: source.Log.Watched}, q.Run(&source, each)
 }
 
-func (*cluster) Series(context.Context, string, *eval.Request, func(int) bool, func(int, []byte) error) (agents.SeriesReply, error) {
-	return agents.SeriesReply{}, nil
+// Series implements [fleet.Agents], for agents without sources.
+func (c *cluster) Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(int) bool, each agents.RecordsFunc) (agents.SeriesReply, error) {
+	if err := c.Probe(ctx, node); err != nil && r.ReadsSummary() {
+		return agents.SeriesReply{}, err
+	}
+	n := eval.Node{Name: node, Resolution: resolution, Summary: labelledtest.Summary(node, func(q model.Query) [][]byte {
+		reply, _ := c.Select(ctx, node, q, reserve)
+		return reply.Chunks
+	})}
+	if filter := r.LogFilter(); filter != nil {
+		log := tail(true).Log
+		n.Log = log.Select(filter)
+	}
+	records, report, err := labelledtest.Evaluate(ctx, &n, r)
+	for i := range records {
+		err = cmp.Or(err, each(i, records[i]))
+	}
+	return agents.SeriesReply{Report: report}, err
 }
 
 func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {

@@ -2,8 +2,8 @@
 //
 // Every query takes the same three steps. Its [query.Scope] limits it to the data that the
 // request may read. The planner turns its selection and time range into a list of [Target]s.
-// The fan-out then runs an operation (select, aggregate, sum, states or series) on each target, and reports
-// the coverage. Several aggregations share one request to each node. A query for the newest
+// The fan-out then runs an operation (select, sum, states or series) on each target, and reports
+// the coverage. Several operations on series share one request to each node. A query for the newest
 // values skips the fan-out and reads the snapshot.
 //
 // The targets of a query about the past include the nodes that have departed since. Package sources
@@ -29,7 +29,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 )
@@ -52,10 +51,9 @@ type Fanout interface {
 // Agents sends a request to the agent of one node. *agents.Client implements it.
 type Agents interface {
 	Select(ctx context.Context, node string, q model.Query, take func(bytes int) bool) (query.Reply, error)
-	Aggregate(ctx context.Context, node string, all []aggregate.Request, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
 	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
 	States(ctx context.Context, node string, q *states.Query, tail agents.Tail, take func(bytes int) bool, each func([]byte) error) (agents.StatesReply, error)
-	Series(ctx context.Context, node string, r *eval.Request, take func(bytes int) bool, each func(int, []byte) error) (agents.SeriesReply, error)
+	Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, take func(bytes int) bool, each agents.RecordsFunc) (agents.SeriesReply, error)
 }
 
 // A Snapshot holds the newest values of all nodes, and the index of their pods.
@@ -124,7 +122,3 @@ func (f *Fleet) Scoped(p query.Policy) *Scoped { return &Scoped{f, p} }
 
 // Policy returns the policy that limits the queries of s.
 func (s *Scoped) Policy() query.Policy { return s.policy }
-
-// maxWhere limits the size of the selector sent to agents, in bytes. A list of thousands of
-// pods would otherwise be sent to thousands of nodes. The aggregator applies longer selectors.
-const maxWhere = 4 << 10

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,12 +17,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -56,16 +58,6 @@ func (f *fakeAgents) Select(_ context.Context, node string, _ model.Query, _ fun
 	return query.Reply{Node: node}, nil
 }
 
-func (f *fakeAgents) Aggregate(ctx context.Context, node string, all []aggregate.Request, _ func(int) bool, each func(int, []byte) error) (query.Silence, error) {
-	_, _ = f.Select(ctx, node, model.Query{}, nil)
-	for i := range all {
-		if err := each(i, aggregated); err != nil {
-			return query.Silence{}, err
-		}
-	}
-	return query.Silence{}, nil
-}
-
 func (f *fakeAgents) Sum(ctx context.Context, node string, _ model.Query, _ func(int) bool, each func([]byte) error) (query.Silence, error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	return query.Silence{}, each([]byte(node))
@@ -75,9 +67,6 @@ func (f *fakeAgents) States(ctx context.Context, node string, q *states.Query, _
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	return agents.StatesReply{Watched: period.Of(q.Period)}, each([]byte("{}"))
 }
-
-// aggregated is a group without labels, and with one step whose value is 2.
-var aggregated = []byte{0, 0, 0, 0xff, 0xff, 0xff, 0x7f, 0, 0, 0, 0, 0, 0, 0, 0x40}
 
 func (*fakeAgents) Latest(_ context.Context, _ string, q wire.Latest, _ func(int) bool) (agents.Latest, error) {
 	own := chunk.NewBuilder(chunk.Header{Block: model.BlockOf(q.To), Resolution: 15 * time.Second})
@@ -177,64 +166,47 @@ func TestFleetTellsOfUnsupportedNodes(t *testing.T) {
 	}
 }
 
-func TestAggregate(t *testing.T) {
-	where, err := model.ParseSelector(`node!="b"`)
-	if err != nil {
-		t.Fatal(err)
-	}
+const nodeMemory, podMemory = "node_memory_working_set_bytes", "pod_memory_working_set_bytes"
+
+func TestSummaryTargets(t *testing.T) {
 	for name, c := range map[string]struct {
-		q          aggregate.Request
-		namespaces []string
-		asked      string
-		sum        float64
+		op     eval.Operation
+		served []string
+		asked  string
 	}{
-		"all nodes":               {aggregate.Request{Of: model.Nodes}, nil, "a b c", 6},
-		"some":                    {aggregate.Request{Of: model.Nodes, Where: where}, nil, "a c", 4},
-		"one that is not served":  {aggregate.Request{Of: model.Pods, Namespace: "shop"}, []string{"batch"}, "", 0},
-		"all served namespaces":   {aggregate.Request{Of: model.Pods}, []string{"batch"}, "a b c", 6},
-		"nodes have no namespace": {aggregate.Request{Of: model.Nodes}, []string{"batch"}, "a b c", 6},
+		"all nodes":               {labelledtest.OfSummary(nodeMemory, 0), nil, "a b c"},
+		"some nodes":              {labelledtest.OfSummary(nodeMemory, 0, model.OneOf("instance", []string{"a", "c"})), nil, "a c"},
+		"a namespace not served":  {labelledtest.OfSummary(podMemory, 0, model.Equal("namespace", "shop")), []string{"batch"}, ""},
+		"all served namespaces":   {labelledtest.OfSummary(podMemory, 0), []string{"batch"}, "a b c"},
+		"nodes have no namespace": {labelledtest.OfSummary(nodeMemory, 0), []string{"batch"}, "a b c"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := &fakeAgents{}
-			f := newFleet(t, nodes{"a", "b", "c"}, true, fanout.New(fanout.Config{}, a, prometheus.NewRegistry()), a)
-			c.q.Operator = aggregate.Sum
-			m := aggregate.NewMerger(&c.q, false, 10)
-			if _, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: c.namespaces}).Aggregate(t.Context(), []*aggregate.Merger{m}, time.Minute); err != nil {
-				t.Fatal(err)
-			}
+			f, a := seriesFleet(t, "a", "b", "c")
+			_, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: c.served}).Series(t.Context(), []*eval.Merger{eval.NewMerger(c.op, 10)}, time.Minute)
 			slices.Sort(a.asked)
-			sum := 0.0
-			for _, values := range m.Groups() {
-				sum += values[0]
-			}
-			if got := strings.Join(a.asked, " "); got != c.asked || sum != c.sum {
-				t.Errorf("asked %s, sum %v; want %s, %v", got, sum, c.asked, c.sum)
+			if got := strings.Join(a.asked, " "); err != nil || got != c.asked {
+				t.Errorf("requests to %q, %v; want %q", got, err, c.asked)
 			}
 		})
 	}
 }
 
-// Each node gets one request, with the aggregations that select it.
-func TestAggregateSeveral(t *testing.T) {
-	var mergers []*aggregate.Merger
-	for _, text := range []string{`node!="b"`, `node="b"`, `node!="d"`} {
-		where, err := model.ParseSelector(text)
-		if err != nil {
-			t.Fatal(err)
+// Each node gets one request, with the operations that select it.
+func TestSeveralOperations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mergers := []*eval.Merger{eval.NewMerger(counting("node", "a"), 10), eval.NewMerger(counting("node", "b"), 10), eval.NewMerger(counting(), 10)}
+		f, a := seriesFleet(t, "a", "b", "c")
+		outcomes, err := f.Scoped(anonymous).Series(t.Context(), mergers, time.Minute)
+		slices.Sort(a.asked)
+		if err != nil || !slices.Equal(a.asked, []string{"a", "b", "c"}) {
+			t.Fatalf("requests to %v, error %v", a.asked, err)
 		}
-		mergers = append(mergers, aggregate.NewMerger(&aggregate.Request{Of: model.Nodes, Where: where, Operator: aggregate.Sum}, false, 10))
-	}
-	a := &fakeAgents{}
-	f := newFleet(t, nodes{"a", "b", "c"}, true, fanout.New(fanout.Config{}, a, prometheus.NewRegistry()), a)
-	covered, err := f.Scoped(anonymous).Aggregate(t.Context(), mergers, time.Minute)
-	if slices.Sort(a.asked); err != nil || !slices.Equal(a.asked, []string{"a", "b", "c"}) {
-		t.Fatalf("requests to %v, error %v", a.asked, err)
-	}
-	for i, n := range []int{2, 1, 3} {
-		if sum := mergers[i].Groups()[aggregate.Key{}][0]; sum != float64(2*n) || covered[i].Expected != n {
-			t.Errorf("aggregation %d: sum %v, coverage %+v; want %d nodes", i, sum, covered[i], n)
+		for i, n := range []int{1, 1, 3} {
+			if got := counted(mergers[i]); got != float64(3*n) || outcomes[i].Coverage.Expected != n {
+				t.Errorf("operation %d: %v series, coverage %+v; want %d nodes", i, got, outcomes[i].Coverage, n)
+			}
 		}
-	}
+	})
 }
 
 func TestSum(t *testing.T) {

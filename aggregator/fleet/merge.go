@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -17,6 +18,8 @@ type operation struct {
 	selection
 	// idle is set if no node has data for the operation, whatever the caller's rights.
 	idle bool
+	// unwatched is the time that all nodes lack of the change logs.
+	unwatched []coverage.Unwatched
 	// report, if not nil, adds to the coverage of each counted node before its name is redacted. It may
 	// remove the parts of the silence that do not concern the operation.
 	report func(*coverage.Coverage, *nodeQuery, *query.Silence)
@@ -29,15 +32,15 @@ type task struct {
 	end       int64 // see [query.Result.Ended]; 0 unless the node is gone for good
 }
 
-// A recordsFunc sends the tasks of one node to via, and passes each record of the response to each,
-// with the index of its task. It returns the silence that the node reports. It must call each only
+// A recordsFunc sends the tasks of one node to via, and passes the records of each task to each,
+// with its index. It returns the silence that the node reports. It must call each only
 // once the response is whole.
-type recordsFunc func(ctx context.Context, via Agents, tasks []task, take func(bytes int) bool, each func(int, []byte) error) (query.Silence, error)
+type recordsFunc func(ctx context.Context, via Agents, tasks []task, take func(bytes int) bool, each agents.RecordsFunc) (query.Silence, error)
 
 // merge runs operations in one fan-out, and returns the coverage of each. All operations of a node
-// have the same sources. merge passes each record to add, and serializes these calls. Only responses
+// have the same sources. merge passes the records of each task to add, and serializes these calls. Only responses
 // in transit count against the budget.
-func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duration, request recordsFunc, add func(task, []byte) error) ([]coverage.Coverage, error) {
+func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duration, request recordsFunc, add func(task, [][]byte) error) ([]coverage.Coverage, error) {
 	known, timeout, err := f.topology(ctx, timeout)
 	if err != nil {
 		return nil, err
@@ -74,7 +77,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		held := 0
 		count := func(bytes int) bool { held += bytes; return take(bytes) }
 		defer func() { take(-held) }()
-		silence, err := request(ctx, via, tasks[i], count, func(j int, record []byte) error {
+		silence, err := request(ctx, via, tasks[i], count, func(j int, records [][]byte) error {
 			t := tasks[i][j]
 			if !ops[t.operation].where.Match(model.NodeLabel, t.Node) { // see [query.Grant.Routing]
 				return nil
@@ -82,7 +85,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 			all[i].merged = true
 			mu.Lock()
 			defer mu.Unlock()
-			return add(t, record)
+			return add(t, records)
 		})
 		if err == nil {
 			silences[i] = silence
@@ -96,6 +99,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 	covered := make([]coverage.Coverage, len(ops))
 	for i, p := range plans {
 		covered[i] = p.coverage()
+		covered[i].Unwatched = ops[i].unwatched
 		asked := query.Request{AnyDelay: ops[i].anyDelay}
 		for _, t := range p.targets {
 			at := index[t.Node]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/fnv"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -65,7 +66,7 @@ func absence(view *snapshot.View) coverage.Coverage {
 // closed.
 func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Request) (*query.Result, error) {
 	where := q.Where.Without(model.NodeLabel)
-	if len(where.String()) > maxWhere {
+	if len(where.String()) > agents.MaxWhere {
 		where = nil
 	}
 	all, replies := make([]nodeQuery, len(p.targets)), make([]query.Reply, len(p.targets))

@@ -14,10 +14,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// Series runs the operation of each merger on the labelled series of the nodes, adds their records to
-// it, and returns the outcome of each. A node receives all of its operations in one request.
+// Series runs the operation of each merger on the nodes, adds their records to it, and returns the outcome
+// of each. A node receives all of its operations in one request. An operation with a join must be the only one.
 //
 // A series with a namespace is visible to a caller who may see the pods there, and any other to one who
 // may see nodes. Data outside the scope has no series, even if an operation names it.
@@ -25,59 +27,46 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 	if len(mergers) == 0 {
 		return nil, nil
 	}
-	run := seriesRun{outcomes: make([]eval.Outcome, len(mergers)), replies: map[string]seriesReply{}}
+	run := seriesRun{replies: map[string]*seriesReply{}}
+	var whole eval.Request
 	for _, m := range mergers {
-		o := m.Operation()
-		o.Scope, o.Sources = eval.Scope{}, nil
-		run.operations = append(run.operations, o)
-	}
-	if err := (&eval.Request{Operations: run.operations}).Validate(); err != nil {
-		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
-	}
-	ops, leftOut := make([]operation, len(mergers)), make([][]string, len(mergers))
-	for i := range ops {
-		var err error
-		if ops[i], leftOut[i], err = s.scopeSeries(ctx, &run.operations[i]); err != nil {
+		o, err := s.scopeSeries(ctx, m.Operation(), len(mergers))
+		if err != nil {
 			return nil, err
 		}
-		ops[i].report = func(c *coverage.Coverage, from *nodeQuery, silence *query.Silence) {
-			run.report(i, ops[i].where, c, from, silence)
+		run.operations = append(run.operations, o)
+		whole.Operations = append(whole.Operations, o.sent)
+	}
+	if err := whole.Validate(); err != nil {
+		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
+	}
+	if filter := whole.LogFilter(); filter != nil && !run.operations[0].grant.Empty() {
+		var err error
+		run.logs, timeout, err = s.fleet.joinedLogs(ctx, *filter, timeout)
+		if err != nil {
+			return nil, err
 		}
 	}
-	var fatal error
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	covered, err := s.fleet.merge(ctx, ops, timeout, run.request, func(t task, record []byte) error {
-		if !run.operations[t.operation].Permits(record) {
-			return nil
-		}
-		m := mergers[t.operation]
-		err := m.Add(record)
-		if fatal = cmp.Or(fatal, m.Err()); fatal != nil {
-			stop()
-		}
-		return err
-	})
-	if err = cmp.Or(err, fatal); err != nil {
-		return nil, err
-	}
-	for i := range run.outcomes {
-		o := &run.outcomes[i]
-		if o.Coverage = covered[i]; len(leftOut[i]) > 0 {
-			o.Coverage.LeftOut = leftOut[i]
-		}
-		slices.Sort(o.Skipped)
-	}
-	return run.outcomes, nil
+	return run.execute(ctx, s.fleet, mergers, timeout)
 }
 
 // A seriesRun is one call of [Scoped.Series].
 type seriesRun struct {
-	operations []eval.Operation // within the scope
-	outcomes   []eval.Outcome
+	operations []seriesOperation
+	logs       *statesRun // nil without a join
 
 	mu      sync.Mutex
-	replies map[string]seriesReply // by node
+	replies map[string]*seriesReply // by node
+}
+
+// A seriesOperation is an operation within the scope of a request.
+type seriesOperation struct {
+	operation
+	sent   eval.Operation
+	filter eval.Filter
+	// leftOut describes what the caller may not see.
+	leftOut []string
+	outcome eval.Outcome
 }
 
 // A seriesReply is the reply of a node to its tasks.
@@ -86,47 +75,105 @@ type seriesReply struct {
 	tasks []task
 }
 
+func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merger, timeout time.Duration) ([]eval.Outcome, error) {
+	ops := make([]operation, len(mergers))
+	for i := range ops {
+		ops[i] = r.operations[i].operation
+		ops[i].report = func(c *coverage.Coverage, from *nodeQuery, silence *query.Silence) { r.report(i, c, from, silence) }
+	}
+	if r.logs != nil {
+		ops[0].unwatched = r.logs.covered.Unwatched
+	}
+	var fatal error
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	covered, err := f.merge(ctx, ops, timeout, r.request, func(t task, records [][]byte) error {
+		m := mergers[t.operation]
+		err := m.Add(r.operations[t.operation].filter.Apply(records)...)
+		fatal = cmp.Or(fatal, m.Err())
+		if fatal != nil {
+			stop()
+		}
+		return err
+	})
+	if err = cmp.Or(err, fatal); err != nil {
+		return nil, err
+	}
+	outcomes := make([]eval.Outcome, len(ops))
+	for i, o := range r.operations {
+		o.outcome.Coverage = covered[i]
+		o.outcome.Coverage.Unwatched = coverage.MergeUnwatched(covered[i].Unwatched)
+		if len(o.leftOut) > 0 {
+			o.outcome.Coverage.LeftOut = o.leftOut
+		}
+		slices.Sort(o.outcome.Skipped)
+		outcomes[i] = o.outcome
+	}
+	return outcomes, nil
+}
+
 // request is a [recordsFunc].
-func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
+func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, reserve func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
+	node := tasks[0].Node
 	req := eval.Request{Operations: make([]eval.Operation, len(tasks)), Ended: tasks[0].end}
 	for i, t := range tasks {
-		req.Operations[i] = r.operations[t.operation]
+		req.Operations[i] = r.operations[t.operation].sent
 	}
-	reply, err := via.Series(ctx, tasks[0].Node, &req, take, each)
+	var tail agents.Tail
+	if r.logs != nil {
+		tail = r.logs.tailOf(node)
+	}
+	reply, err := via.Series(ctx, node, &req, tail, reserve, each)
 	if err != nil {
 		return query.Silence{}, err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.replies[tasks[0].Node] = seriesReply{reply, tasks}
+	r.replies[node] = &seriesReply{reply, tasks}
 	return reply.Silence, nil
 }
 
-// report adds the sources of a node to the outcome of an operation. The coverage also describes the
-// nodes that where excludes; see [query.Grant.Routing].
-func (r *seriesRun) report(operation int, where *model.Selector, c *coverage.Coverage, from *nodeQuery, silence *query.Silence) {
-	reply, ok := r.replies[from.node]
-	if !ok || len(from.pieces) == 0 {
+// report adds the input of a node to the outcome of an operation. The coverage also describes the
+// nodes that the operation's conditions exclude; see [query.Grant.Routing].
+func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery, silence *query.Silence) {
+	reply := r.replies[from.node]
+	if reply == nil || len(from.pieces) == 0 {
 		return
 	}
-	o, outcome := &r.operations[operation], &r.outcomes[operation]
+	if r.logs != nil {
+		c.Unwatched = append(c.Unwatched, r.logs.unwatched(from, true, reply.Watched, reply.Outdated)...)
+	}
+	o := &r.operations[operation]
+	if o.sent.Summary {
+		return
+	}
 	// The series of /proc go on while the kubelet is down.
-	if reply.Complete(o) {
+	if reply.Complete(&o.sent) {
 		*silence = query.Silence{}
 	}
 	// Sampled time that was not served is already reported as missing or lost.
-	served := from.sources.Needed(o.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
-	c.Uncollected = append(c.Uncollected, reply.Uncollected(o, from.node, served, reply.Unable)...)
-	if !where.Match(model.NodeLabel, from.node) {
+	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
+	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served, reply.Unable)...)
+	if !o.where.Match(model.NodeLabel, from.node) {
 		return
 	}
-	if disabled := reply.Disabled(o); len(disabled) > 0 {
-		if outcome.Disabled == nil {
-			outcome.Disabled = map[string]map[labelled.Source]period.Set{}
+	if disabled := reply.Disabled(&o.sent); len(disabled) > 0 {
+		if o.outcome.Disabled == nil {
+			o.outcome.Disabled = map[string]map[labelled.Source]period.Set{}
 		}
-		outcome.Disabled[from.node] = disabled
+		o.outcome.Disabled[from.node] = disabled
 	}
 	if slices.Contains(reply.Skipped, slices.IndexFunc(reply.tasks, func(t task) bool { return t.operation == operation })) {
-		outcome.Skipped = append(outcome.Skipped, from.node)
+		o.outcome.Skipped = append(o.outcome.Skipped, from.node)
 	}
+}
+
+// joinedLogs returns a run over the logs that a join reads, and the rest of the timeout. The run provides
+// the tail of each log, and its coverage has the gaps in the watch of Pods.
+func (f *Fleet) joinedLogs(ctx context.Context, filter state.Filter, timeout time.Duration) (*statesRun, time.Duration, error) {
+	// The log of unscheduled pods is not read, because they have no series.
+	scope := statesScope{where: model.Select(model.Present(model.NodeLabel))}
+	run := &statesRun{fleet: f, recorder: f.recorder(), scope: scope, query: states.Query{Filter: filter}}
+	timeout, err := run.begin(ctx, timeout)
+	return run, timeout, err
 }

@@ -7,91 +7,82 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// scopeSeries sets the scope and the sources of o, and returns its input to the planner. It reviews only
-// the rights that o needs. leftOut describes what the caller may not see.
-func (s *Scoped) scopeSeries(ctx context.Context, o *eval.Operation) (op operation, leftOut []string, err error) {
-	const namespace, pod, container = string(model.NamespaceLabel), string(model.PodLabel), string(model.ContainerLabel)
-	ofPods, ofKubelet := false, false
-	for _, f := range eval.Families(o.Matchers) {
-		if !slices.Contains(o.Sources, f.Source) {
-			o.Sources = append(o.Sources, f.Source)
+// maxSourceConditions is like [agents.MaxWhere] for all operations on sources in a request. A pod can have
+// hundreds of their series, so a longer list of pods is still cheaper than the series of the other pods.
+const maxSourceConditions = 64 << 10
+
+// scopeSeries limits one of some operations to the scope of its request. It reviews only the rights that o needs.
+func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations int) (seriesOperation, error) {
+	subjects := o.Subjects()
+	o.Scope, o.Sources = eval.Scope{}, subjects.Sources
+	var op seriesOperation
+	op.selection = seriesSelection(&o, subjects, s.fleet.Resolution)
+	op.idle = !subjects.Pods && !subjects.Nodes
+	scope := s.policy.Scope(ctx)
+	if subjects.Pods {
+		pods, err := scope.Samples(ctx, query.Subject{Pods: true, Namespace: op.namespace})
+		if err != nil {
+			return op, err
 		}
-		ofPods = ofPods || slices.Contains(f.Labels, namespace)
-		ofKubelet = ofKubelet || f.Source == labelled.Cadvisor || f.Source == labelled.Kubelet
-	}
-	if op.selection, err = seriesSelection(o, ofKubelet, s.fleet.Resolution); err != nil {
-		return op, nil, err
-	}
-	if len(o.Sources) == 0 {
-		op.idle = true
-		return op, nil, nil
-	}
-	scope, asked := s.policy.Scope(ctx), []query.Grant(nil)
-	if ofPods {
-		if op.grant, err = scope.Samples(ctx, query.Subject{Pods: true, Namespace: op.namespace}); err != nil {
-			return op, nil, err
-		}
-		if asked = append(asked, op.grant); !op.grant.Empty() {
-			o.Scope.Namespaces, o.Scope.AllNamespaces = op.grant.Namespaces()
-			o.Scope.Namespaces = slices.DeleteFunc(o.Scope.Namespaces, func(name string) bool { return !op.matches(name) })
-			slices.Sort(o.Scope.Namespaces)
+		op.grant = pods
+		op.noteLeftOut(pods)
+		if !pods.Empty() {
+			names, all := pods.Namespaces()
+			names = slices.DeleteFunc(names, func(name string) bool { return !op.matches(name) })
+			slices.Sort(names)
+			o.Scope = eval.Scope{AllNamespaces: all, Namespaces: names}
 		}
 	}
-	if !ofPods || o.Matchers.Match(namespace, "") && o.Matchers.Match(pod, "") && o.Matchers.Match(container, "") {
+	if subjects.Nodes {
 		nodes, err := scope.Objects(ctx, query.Subject{})
 		if err != nil {
-			return op, nil, err
+			return op, err
 		}
-		if asked = append(asked, nodes); !nodes.Empty() || !ofPods {
+		op.noteLeftOut(nodes)
+		if !nodes.Empty() || !subjects.Pods {
 			// Every node has series without a namespace, so the pod index rules out none.
-			op.grant, o.Scope.Nodes = nodes, !nodes.Empty()
+			op.grant = nodes
 			op.namespace, op.pod, op.where = "", "", op.where.Without(model.NamespaceLabel)
+			o.Scope.Nodes = !nodes.Empty()
 		}
 	}
-	for _, g := range asked {
-		var notes coverage.Coverage
-		if g.Redact(&notes); len(notes.LeftOut) > 0 {
-			leftOut = notes.LeftOut
-		}
+	if _, routing := op.grant.Routing("", op.where); routing.Constrains(model.NodeLabel) {
+		o.Matchers = o.Matchers.Without(o.NodeLabels()...) // Only the nodes that match are queried.
 	}
-	return op, leftOut, nil
+	limit := agents.MaxWhere
+	if !o.Summary {
+		limit = max(limit, maxSourceConditions/operations)
+	}
+	op.sent, op.filter = o.Split(limit)
+	return op, nil
 }
 
-// seriesSelection returns the nodes, pods and slots that an operation selects. ofKubelet is set if it may
-// select series of the kubelet, which are read rarely and lack the label kubernetes_node.
-func seriesSelection(o *eval.Operation, ofKubelet bool, resolution time.Duration) (selection, error) {
-	p := o.Period()
-	sel := selection{from: p.From - int64(2*resolution/time.Second), to: p.To - 1}
-	if ofKubelet { // The series of a pod outlast its samples until the next reading.
-		sel.from = p.From - int64(eval.Reach(resolution)/time.Second)
+// noteLeftOut records what a grant lacks. The notes of a later grant include those of earlier ones.
+func (op *seriesOperation) noteLeftOut(g query.Grant) {
+	var notes coverage.Coverage
+	g.Redact(&notes)
+	if len(notes.LeftOut) > 0 {
+		op.leftOut = notes.LeftOut
 	}
-	for _, m := range o.Matchers {
-		label := model.Label(m.Name)
-		if m.Name == "instance" || m.Name == "kubernetes_node" && (!ofKubelet || !m.Matches("")) {
-			label = model.NodeLabel
-		}
-		switch equal := m.Type == labels.MatchEqual; {
-		case label == model.PodLabel && equal:
-			sel.pod = m.Value
-		case label == model.NamespaceLabel && equal && m.Value != "" && sel.namespace == "":
-			sel.namespace = m.Value
-		case label == model.NamespaceLabel, label == model.NodeLabel:
-			condition, err := model.NewMatcher(label, m.Type.String(), m.Value)
-			if err != nil {
-				return sel, query.Errorf(query.Invalid, "the matcher of %s: %v", m.Name, err)
-			}
-			sel.where = sel.where.With(condition)
-		}
+}
+
+// seriesSelection returns the nodes, pods and slots that an operation selects.
+func seriesSelection(o *eval.Operation, subjects eval.Subjects, resolution time.Duration) selection {
+	slots := o.Slots(resolution)
+	s := selection{from: slots.From, to: slots.To - 1, anyDelay: o.Summary, namespace: o.Matchers.Required(model.NamespaceLabel)}
+	if s.namespace != "" {
+		s.pod = o.Matchers.Required(model.PodLabel)
 	}
-	if sel.namespace == "" {
-		sel.pod = ""
-	}
-	return sel, nil
+	where := slices.DeleteFunc(o.Matchers.Only(model.NamespaceLabel), func(m *labels.Matcher) bool {
+		return s.namespace != "" && m.Matches(s.namespace)
+	})
+	s.where = model.Select(where.With(o.NodeMatchers(subjects.OfKubelet)...)...)
+	return s
 }

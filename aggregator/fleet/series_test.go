@@ -27,7 +27,7 @@ const cfsPeriods = "container_cpu_cfs_periods_total"
 
 // Series serves a series of the node, of shop and of vault. The node "off" has no source, and the kubelet
 // of the node "silent" is down. The node "careless" ignores the scope.
-func (f *fakeAgents) Series(ctx context.Context, node string, r *eval.Request, _ func(int) bool, each func(int, []byte) error) (reply agents.SeriesReply, err error) {
+func (f *fakeAgents) Series(ctx context.Context, node string, r *eval.Request, _ agents.Tail, _ func(int) bool, each agents.RecordsFunc) (reply agents.SeriesReply, err error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	var m eval.Memory
 	now := time.Now().Unix()
@@ -48,7 +48,9 @@ func (f *fakeAgents) Series(ctx context.Context, node string, r *eval.Request, _
 	if node == "silent" {
 		reply.Silence = query.Silence{Why: "its kubelet is down", Newest: now - 1800, Resolution: 15 * time.Second}
 	}
-	reply.Report, err = (&eval.Node{Reader: &m, Resolution: 15 * time.Second, Sampled: sampled}).Run(ctx, r, each)
+	reply.Report, err = (&eval.Node{Sources: &m, Resolution: 15 * time.Second, Sampled: sampled}).Run(ctx, r, func(i int, record []byte) error {
+		return each(i, [][]byte{record})
+	})
 	return reply, err
 }
 

@@ -67,12 +67,24 @@ type statesRun struct {
 	covered   coverage.Coverage
 }
 
-func (r *statesRun) execute(ctx context.Context, timeout time.Duration) (err error) {
-	if r.known, timeout, err = r.fleet.topology(ctx, timeout); err != nil {
-		return err
+// begin prepares the run, and reads the logs without a node. It returns the rest of the timeout.
+func (r *statesRun) begin(ctx context.Context, timeout time.Duration) (_ time.Duration, err error) {
+	r.known, timeout, err = r.fleet.topology(ctx, timeout)
+	if err != nil {
+		return 0, err
 	}
 	r.elapsed = period.Period{From: max(r.query.From, 0), To: min(r.query.To, time.Now().Unix()+1)}
-	if err := r.readKinds(); err != nil {
+	return timeout, r.readKinds()
+}
+
+// tailOf returns the changes of a node that are in memory.
+func (r *statesRun) tailOf(node string) agents.Tail {
+	return func(whole bool) state.Update { return r.recorder.Tail(node, &r.query.Filter, whole) }
+}
+
+func (r *statesRun) execute(ctx context.Context, timeout time.Duration) error {
+	timeout, err := r.begin(ctx, timeout)
+	if err != nil {
 		return err
 	}
 	remote, timeout, err := r.readMemory(ctx, timeout)
@@ -141,8 +153,7 @@ func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, time
 		held, node := 0, targets[i].Node
 		count := func(bytes int) bool { held += bytes; return take(bytes) }
 		defer func() { take(-held) }()
-		tail := func(whole bool) state.Update { return r.recorder.Tail(node, &r.query.Filter, whole) }
-		replies[i], err = via.States(ctx, node, &r.query, tail, count, func(record []byte) error {
+		replies[i], err = via.States(ctx, node, &r.query, r.tailOf(node), count, func(record []byte) error {
 			if !r.scope.wants(node) {
 				return nil
 			}

@@ -25,7 +25,7 @@ func (r *statesRun) count(node string) {
 
 // report adds a target to the coverage. reply describes the log on which the query has run.
 func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesReply) {
-	sampled, start := from.sources.Needed(r.elapsed), r.start(t.Node)
+	start := r.start(t.Node)
 	delivered := len(from.pieces) > 0
 	if !t.sampled && (delivered || !from.merged) {
 		from.exempt = reply.Watched.Union(period.Of(period.Period{From: -register.Forever, To: start}, period.Period{From: r.elapsed.To, To: register.Forever}))
@@ -40,26 +40,37 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 		reply.Silence.Gaps = from.sources.Gaps(t.period(), r.fleet.Resolution, reply.Silence.Gaps)
 		reply.Silence.Record(&r.covered, t.Node, &asked)
 	}
+	stored := counted || r.hasAgent(t.Node)
+	if !stored {
+		r.count(t.Node)
+	}
+	r.covered.Unwatched = append(r.covered.Unwatched, r.unwatched(from, stored, reply.Watched, reply.Outdated)...)
+}
+
+// unwatched returns the time that the log of a node lacks. stored is set if the node has or had an agent, and
+// outdated if that stores no logs.
+func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, outdated bool) (all []coverage.Unwatched) {
+	sampled := from.sources.Needed(r.elapsed)
 	why := "no aggregator recorded them, or the record is lost"
 	switch {
 	case r.recorder.Off():
 		why = "the history of states is not recorded; turn on --record-states"
-	case r.known.direct != nil && r.known.direct.Reads(t.Node):
+	case r.known.direct != nil && r.known.direct.Reads(from.node):
 		why = "it has no agent that could store them"
-	case reply.Outdated:
+	case outdated:
 		why = agents.ErrCannotRecord.Error() + "; update it"
 	}
 	// Sampled time that was not served is already reported as missing or lost. Sources are chosen by
 	// samples, so changes that left memory in a time without samples may not have been read.
-	needed := sampled.Intersect(from.sources.Served(from.pieces)).Union(r.dropped(t.Node).Subtract(sampled))
-	if !counted && !r.hasAgent(t.Node) {
-		r.count(t.Node)
+	needed := sampled.Intersect(from.sources.Served(from.pieces)).Union(r.dropped(from.node).Subtract(sampled))
+	if !stored {
 		needed, why = period.Of(r.elapsed), "it has no agent that could store them"
 	}
-	needed = needed.Within(period.Period{From: start, To: register.Forever})
-	for _, p := range r.reportable(reply.Watched).Intersect(needed).Subtract(r.explained) {
-		r.covered.Unwatched = append(r.covered.Unwatched, coverage.Unwatched{Node: t.Node, From: p.From, To: p.To, Why: why})
+	needed = needed.Within(period.Period{From: r.start(from.node), To: register.Forever})
+	for _, p := range r.reportable(watched).Intersect(needed).Subtract(r.explained) {
+		all = append(all, coverage.Unwatched{Node: from.node, From: p.From, To: p.To, Why: why})
 	}
+	return all
 }
 
 // dropped returns the watched time of a node that memory no longer covers.

@@ -56,7 +56,7 @@ func scopeStates(ctx context.Context, scope query.Scope, f state.Filter) (states
 	case !all:
 		s.filter.Where = s.filter.Where.And(model.NamespaceLabel, names)
 	case s.nodes != nil && nodes.Empty():
-		s.filter.Where = s.filter.Where.With(model.Matcher{Label: model.NamespaceLabel, Op: "!="})
+		s.filter.Where = s.filter.Where.With(model.Present(model.NamespaceLabel))
 	}
 	return s, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -22,16 +23,17 @@ func (s *Scoped) Sum(ctx context.Context, q query.Request, add func([]byte) erro
 	if q.Node != "" { // for a caller whose query goes to all nodes; see [query.Grant.Routing]
 		sel.where = sel.where.And(model.NodeLabel, []string{q.Node})
 	}
-	if narrowed := g.Narrow(q.Where); len(narrowed.String()) <= maxWhere {
+	if narrowed := g.Narrow(q.Where); len(narrowed.String()) <= agents.MaxWhere {
 		q.Where = narrowed
 	}
 	covered, err := s.fleet.merge(ctx, []operation{{grant: g, selection: sel}}, q.Timeout,
-		func(ctx context.Context, via Agents, tasks []task, take func(int) bool, each func(int, []byte) error) (query.Silence, error) {
+		func(ctx context.Context, via Agents, tasks []task, take func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
 			sent := q.Query
 			sent.From, sent.To = tasks[0].From, tasks[0].To
-			return via.Sum(ctx, tasks[0].Node, sent, take, func(record []byte) error { return each(0, record) })
+			return via.Sum(ctx, tasks[0].Node, sent, take, func(record []byte) error { return each(0, [][]byte{record}) })
 		},
-		func(_ task, record []byte) error {
+		func(_ task, records [][]byte) error {
+			record := records[0] // They are passed one by one.
 			// add rejects a record without a namespace as corrupt.
 			if of := sum.Namespace(record); of != "" && (!g.Has(of) || q.Namespace != "" && of != q.Namespace) {
 				return nil

@@ -3,12 +3,13 @@ package promql
 import (
 	"iter"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 )
 
 const (
@@ -39,7 +40,7 @@ func newResultCache(limit int64) *resultCache {
 // are immutable.
 type cacheEntry struct {
 	start, end, step int64
-	groups           map[aggregate.Key][]float64
+	groups           groupValues
 	used             time.Time
 	// span is the longest range of recent queries, in milliseconds. spanAt is when it was queried.
 	span   int64
@@ -55,13 +56,13 @@ func (k *cacheEntry) extend(cached *cacheEntry) *cacheEntry {
 	both := *k
 	both.span, both.spanAt = cached.span, cached.spanAt
 	both.start = max(cached.start, k.start-(k.start-(k.end-cached.span))/k.step*k.step)
-	both.groups = make(map[aggregate.Key][]float64, len(k.groups))
+	both.groups = make(groupValues, len(k.groups))
 	before := int((k.start - both.start) / k.step)
 	steps := before + int((k.end-k.start)/k.step) + 1
 	put := func(from *cacheEntry, at, n int) {
 		for key, values := range from.between(both.start+int64(at)*k.step, n) {
 			if both.groups[key] == nil {
-				both.groups[key] = absent(steps)
+				both.groups[key] = eval.NoValues(steps)
 			}
 			copy(both.groups[key][at:], values)
 		}
@@ -73,28 +74,23 @@ func (k *cacheEntry) extend(cached *cacheEntry) *cacheEntry {
 
 // between yields the values of each group at the given steps. It skips groups without a value
 // there, because most pods of a day have ended.
-func (k *cacheEntry) between(start int64, steps int) iter.Seq2[aggregate.Key, []float64] {
+func (k *cacheEntry) between(start int64, steps int) iter.Seq2[labels.Labels, []float64] {
 	from := int((start - k.start) / k.step)
-	return func(yield func(aggregate.Key, []float64) bool) {
+	return func(yield func(labels.Labels, []float64) bool) {
 		for key, values := range k.groups {
 			values = values[from : from+steps]
-			if slices.ContainsFunc(values, isValue) && !yield(key, values) {
+			if eval.HasValue(values) && !yield(key, values) {
 				return
 			}
 		}
 	}
 }
 
-func isValue(v float64) bool { return !math.IsNaN(v) }
-
-// absent returns the values of an empty group.
-func absent(steps int) []float64 { return slices.Repeat([]float64{math.NaN()}, steps) }
-
 // size returns the memory of the entry, in bytes.
 func (k *cacheEntry) size() int64 {
 	n := 4 * entryBytes // the entry, its key and its empty map
 	for key, values := range k.groups {
-		n += entryBytes + len(key.Namespace) + len(key.Pod) + len(key.Container) + len(key.Workload) + cap(values)*valueBytes
+		n += entryBytes + int(key.ByteSize()) + cap(values)*valueBytes
 	}
 	return int64(n)
 }

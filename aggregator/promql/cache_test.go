@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/prometheus/prometheus/model/labels"
 )
 
 // Panels of an hour and of a day, refreshed in turn, both find what they had, and no more
@@ -13,7 +13,7 @@ import (
 func TestCacheOfTwoPanels(t *testing.T) {
 	const minute, hour = int64(60_000), 60 * int64(60_000)
 	r := newResultCache(maxCacheBytes)
-	key := aggregate.Key{Namespace: "shop"}
+	key := labels.FromStrings("namespace", "shop")
 	for now := 100 * hour; now < 130*hour; now += 5 * minute {
 		for _, span := range []int64{24 * hour, hour} {
 			cached := r.get("", now-span)
@@ -35,7 +35,7 @@ func TestCacheOfTwoPanels(t *testing.T) {
 			for at := k.start; at <= k.end; at += minute {
 				values = append(values, float64(at))
 			}
-			k.groups = map[aggregate.Key][]float64{key: values}
+			k.groups = groupValues{key: values}
 			r.put("", k)
 		}
 	}
@@ -48,7 +48,7 @@ func TestCacheOfTwoPanels(t *testing.T) {
 func TestCacheStaysWithinItsLimit(t *testing.T) {
 	r := newResultCache(1 << 20)
 	for i := range 100 {
-		r.put(fmt.Sprint(i), &cacheEntry{step: 1, used: time.Unix(int64(i), 0), groups: map[aggregate.Key][]float64{{}: make([]float64, 1, 10_000)}})
+		r.put(fmt.Sprint(i), &cacheEntry{step: 1, used: time.Unix(int64(i), 0), groups: groupValues{labels.EmptyLabels(): make([]float64, 1, 10_000)}})
 	}
 	if len(r.entries) != 12 || r.entries["99"] == nil {
 		t.Errorf("%d entries of 80 kB in 1 MiB, want the newest 12", len(r.entries))

@@ -12,17 +12,18 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
 // targetLabels holds the labels that have the same value in all series of a source.
 var targetLabels = map[labelled.Source]map[string]string{
-	labelled.Proc:     {"job": kubestate.NodeExporter},
-	labelled.Host:     {"job": kubestate.NodeExporter},
+	labelled.Proc:     {"job": summary.NodeExporter},
+	labelled.Host:     {"job": summary.NodeExporter},
 	labelled.Cadvisor: {"job": "kubelet", "metrics_path": string(exposition.Cadvisor)},
 	labelled.Kubelet:  {"job": "kubelet", "metrics_path": string(exposition.Kubelet)},
 }
@@ -39,7 +40,7 @@ func ownLabels(metric string) []string {
 // labelsOfCollected returns all label names of a collected metric, without the metric name.
 func labelsOfCollected(metric string) []string {
 	target := targetLabels[labelled.FamilyOf(metric).Source]
-	return slices.AppendSeq(slices.Concat(ownLabels(metric), nodeLabelsOf(target)), maps.Keys(target))
+	return slices.AppendSeq(slices.Concat(ownLabels(metric), summary.NodeLabels(target["job"])), maps.Keys(target))
 }
 
 // collectedMetrics returns the collected metrics that can have matching series. The result is
@@ -49,7 +50,7 @@ func collectedMetrics(ctx context.Context, ms []*labels.Matcher) (found []string
 		target := targetLabels[f.Source]
 		for _, metric := range f.Metrics() {
 			if ctx.Err() == nil && matches(ms, nameLabel, metric) && !slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
-				varies := m.Name == nameLabel || slices.Contains(ownLabels(metric), m.Name) || slices.Contains(nodeLabelsOf(target), m.Name)
+				varies := m.Name == nameLabel || slices.Contains(ownLabels(metric), m.Name) || slices.Contains(summary.NodeLabels(target["job"]), m.Name)
 				return !varies && !m.Matches(target[m.Name])
 			}) {
 				found = append(found, metric)
@@ -61,9 +62,8 @@ func collectedMetrics(ctx context.Context, ms []*labels.Matcher) (found []string
 
 // withNames returns the matchers with those of the metric name replaced by a list. Nodes then read,
 // and report on, only the sources of these metrics.
-func withNames(ms []*labels.Matcher, metrics ...string) []*labels.Matcher {
-	ms = slices.DeleteFunc(slices.Clone(ms), func(m *labels.Matcher) bool { return m.Name == nameLabel })
-	return append(ms, oneOf(nameLabel, metrics))
+func withNames(ms model.Matchers, metrics ...string) model.Matchers {
+	return append(ms.Without(nameLabel), model.OneOf(nameLabel, metrics))
 }
 
 // ofMetric returns the part of a selector that selects one of its collected metrics.
@@ -75,7 +75,7 @@ func (m Selector) ofMetric(name string) Selector {
 	return one
 }
 
-// runSeries runs operations on the collected series of the nodes, with one request to each.
+// runSeries runs operations on the nodes, with one request to each.
 func (q *querier) runSeries(ctx context.Context, mergers ...*eval.Merger) (all []eval.Outcome, _ error) {
 	for batch := range slices.Chunk(mergers, eval.MaxOperations) {
 		if err := ctx.Err(); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -89,7 +90,7 @@ func completed(group labels.Labels, tested string) labels.Labels {
 		for name, value := range targetLabels[f.Source] {
 			b.Set(name, value)
 		}
-		for _, name := range nodeLabelsOf(targetLabels[f.Source]) {
+		for _, name := range summary.NodeLabels(targetLabels[f.Source]["job"]) {
 			b.Set(name, cmp.Or(group.Get("node"), anyValue))
 		}
 	}
@@ -106,7 +107,7 @@ func (l *listing) listImitations(ctx context.Context, ms []*labels.Matcher, off 
 		return nil
 	}
 	inner := *l
-	inner.querier, inner.found = l.imitationsOn(nodes, off.expected), map[string][]aggregate.Key{}
+	inner.querier, inner.found = l.imitationsOn(nodes, off.expected), map[string][]eval.Group{}
 	if len(off.always) == 0 {
 		p := period.Of(slices.Concat(slices.Collect(maps.Values(off.sometimes))...)...).Bounds()
 		inner.period = Period{max(l.period.Start, p.From), min(l.period.End, p.To-1)}

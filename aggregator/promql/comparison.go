@@ -1,8 +1,6 @@
 package promql
 
 import (
-	"slices"
-
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -56,13 +54,7 @@ func (p *planner) planExtreme(a *parser.AggregateExpr, c aggregate.Comparison, a
 
 // having lets nodes omit the groups that fail a comparison, if each group lies on one node.
 func (p *plan) having(c aggregate.Comparison) {
-	if len(p.parts) == 1 && p.parts[0].byNode() {
-		p.parts[0].request.Having = c
-	}
-	if p.collected != nil {
-		op := &p.collected.op
-		if slices.Contains(op.Grouping, "node") != op.Without || slices.Contains(op.Grouping, "instance") != op.Without {
-			op.Having = c
-		}
+	if p.pushdown != nil && p.pushdown.op.GroupsByNode() {
+		p.pushdown.op.Having = c
 	}
 }

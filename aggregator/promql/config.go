@@ -40,6 +40,8 @@ type Config struct {
 	Recordings func() *Recordings
 	// Journal provides ALERTS and Rollcall's own health. It may be nil.
 	Journal *Journal
+	// NoPushdown makes Prometheus' engine compute everything from raw reads. Tests compare results with it.
+	NoPushdown bool
 }
 
 // AddFlags adds the flags of c to fs.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -28,36 +29,28 @@ type derivation struct {
 }
 
 // derivedFamilies returns the families that have a derivation.
-func derivedFamilies() []family {
-	exporter := func(more ...string) map[model.Kinds]map[string]string {
-		l := map[string]string{"job": "node-exporter"}
-		for i := 0; i < len(more); i += 2 {
-			l[more[i]] = more[i+1]
-		}
-		return map[model.Kinds]map[string]string{model.Nodes: l}
-	}
-	started := func(_ aggregate.Point, start float64) float64 { return start }
+func derivedFamilies() []*family {
 	const coreSeconds, coreHelp = "node_cpu_seconds_total", "Seconds that a core was used (mode user) or idle; all cores of a node have the same."
-	return []family{
+	ofMode := func(mode string) summary.ConstantLabels {
+		return summary.ConstantLabels{model.Nodes: {"job": summary.NodeExporter, "mode": mode}}
+	}
+	ofExporter := summary.ConstantLabels{model.Nodes: {"job": summary.NodeExporter}}
+	ofContainers := summary.ConstantLabels{model.Containers: summary.KubeletLabels(model.Containers, exposition.Cadvisor)}
+	started := &derivation{value: func(_ aggregate.Point, start float64) float64 { return start }}
+	return []*family{
 		{
-			name: coreSeconds, help: coreHelp, metric: model.CPUTotal, kinds: exporter("mode", "idle"),
-			derived: &derivation{value: func(p aggregate.Point, start float64) float64 { return max(0, float64(p.T/1000)-start-p.V) }, perCore: true, idle: true},
+			summary.NewFamily(coreSeconds, coreHelp, model.CPUTotal, ofMode("idle")),
+			&derivation{value: func(p aggregate.Point, start float64) float64 { return max(0, float64(p.T/1000)-start-p.V) }, perCore: true, idle: true},
 		},
 		{
-			name: coreSeconds, help: coreHelp, metric: model.CPUTotal, kinds: exporter("mode", "user"),
-			derived: &derivation{value: func(p aggregate.Point, _ float64) float64 { return p.V }, perCore: true},
+			summary.NewFamily(coreSeconds, coreHelp, model.CPUTotal, ofMode("user")),
+			&derivation{value: func(p aggregate.Point, _ float64) float64 { return p.V }, perCore: true},
 		},
+		{summary.NewFamily(exposition.StartTime, "When the container was started, in Unix seconds.", model.Measured, ofContainers), started},
+		{summary.NewFamily("node_boot_time_seconds", "When the node was started, in Unix seconds.", model.Measured, ofExporter), started},
 		{
-			name: exposition.StartTime, help: "When the container was started, in Unix seconds.", metric: model.Measured,
-			kinds: map[model.Kinds]map[string]string{model.Containers: kubeletLabels(model.Containers, exposition.Cadvisor)}, derived: &derivation{value: started},
-		},
-		{
-			name: "node_boot_time_seconds", help: "When the node was started, in Unix seconds.", metric: model.Measured,
-			kinds: exporter(), derived: &derivation{value: started},
-		},
-		{
-			name: "node_time_seconds", help: "When the node was measured, in Unix seconds.", metric: model.Measured,
-			kinds: exporter(), derived: &derivation{value: func(p aggregate.Point, _ float64) float64 { return float64(p.T / 1000) }},
+			summary.NewFamily("node_time_seconds", "When the node was measured, in Unix seconds.", model.Measured, ofExporter),
+			&derivation{value: func(p aggregate.Point, _ float64) float64 { return float64(p.T / 1000) }},
 		},
 	}
 }
@@ -81,7 +74,7 @@ func (d *derivation) derive(l labels.Labels, ms []*labels.Matcher, found *query.
 		n = cores[found.Node]
 	}
 	samples, at := found.Points(), 0
-	measured := func() int64 { // the same time as in aggregate.Points
+	measured := func() int64 { // the same time as in summary.Points
 		if p := &samples[at]; p.Has&2 != 0 {
 			return int64(found.Values(p)[1]) * 1000
 		}

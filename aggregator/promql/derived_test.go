@@ -9,12 +9,12 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	stored "github.com/rollcall-metrics/rollcall/pkg/query/series"
 )
-
-import stored "github.com/rollcall-metrics/rollcall/pkg/query/series"
 
 // A core that is always busy never idles, though its seconds are measured in whole ones.
 func TestBusyCores(t *testing.T) {
@@ -25,7 +25,7 @@ func TestBusyCores(t *testing.T) {
 	defer account.Close()
 	idle := derivedFamilies()[0]
 	s := &stored.Series{}
-	s.Reset("", aggregate.Columns(model.CPUTotal))
+	s.Reset("", summary.Columns(model.CPUTotal))
 	var points []aggregate.Point
 	for i := range int64(40) {
 		measured := 1000 + i*15 + i%3%2 // a second late at times

@@ -24,9 +24,8 @@ type evaluation struct {
 	*querier
 	query promql.Query
 	plans []*plan
-	// aggregated waits for the results of all plans with parts, and aggregatedCollected for those over
-	// collected metrics. The first call of each queries the nodes.
-	aggregated, aggregatedCollected func() error
+	// awaitPushdowns waits for the results of all pushdowns. Its first call queries the nodes.
+	awaitPushdowns func() error
 
 	statement *parser.EvalStmt
 	selectors []*parser.VectorSelector // in the order in which the engine selects them
@@ -42,8 +41,7 @@ type evaluation struct {
 func (e *evaluation) run(ctx context.Context) *promql.Result {
 	ctx, e.abort = context.WithCancelCause(ctx)
 	defer e.abort(nil)
-	e.aggregated = fleet.Once(ctx, func() error { return e.aggregate(ctx, e.plans) })
-	e.aggregatedCollected = fleet.Once(ctx, func() error { return e.aggregateCollected(ctx, e.plans) })
+	e.awaitPushdowns = fleet.Once(ctx, func() error { return e.runPushdowns(ctx, e.plans) })
 	for _, p := range e.plans {
 		if p.side != nil {
 			p.side.evaluated = fleet.Once(ctx, func() error { return p.side.evaluate(ctx, e.querier, p.steps) })
@@ -96,13 +94,8 @@ func (e *evaluation) release() {
 		if p.side != nil && p.side.result != nil {
 			p.side.result.evaluation.release()
 		}
-		if p.collected != nil && p.collected.memory != nil {
-			p.collected.memory.release()
-		}
-		for i := range p.parts {
-			if memory := p.parts[i].memory; memory != nil {
-				memory.release()
-			}
+		if p.pushdown != nil && p.pushdown.memory != nil {
+			p.pushdown.memory.release()
 		}
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -37,8 +36,7 @@ type Fleet interface {
 	// Policy returns the access rules that the fleet enforces. The evaluator applies them to
 	// Kubernetes objects and cached results.
 	Policy() query.Policy
-	Aggregate(ctx context.Context, mergers []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error)
-	// Series runs operations on the series that agents collect from their sources.
+	// Series runs operations on the series of the summary and of the sources.
 	Series(ctx context.Context, mergers []*eval.Merger, timeout time.Duration) ([]eval.Outcome, error)
 	// States runs a query on the change logs. Unrecorded returns why a kind is not watched, or nil.
 	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)

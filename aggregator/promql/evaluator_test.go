@@ -15,8 +15,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 const nodeMemory = "node_memory_working_set_bytes"
@@ -47,23 +45,6 @@ func TestRange(t *testing.T) {
 	if n := memory.Reserved(); n != 0 {
 		t.Errorf("%d bytes are still reserved", n)
 	}
-}
-
-// Aggregate evaluates each request over the samples of Select.
-func (f twoNodes) Aggregate(ctx context.Context, mergers []*aggregate.Merger, _ time.Duration) (covered []coverage.Coverage, _ error) {
-	for _, m := range mergers {
-		q := m.Request()
-		req := query.Request{Query: q.Query(15 * time.Second)}
-		result, err := f.Select(ctx, req)
-		if err == nil {
-			err = aggregate.Node(&q, query.NewReader(req, result, aggregate.Columns(q.Metric)), 15*time.Second, func(b []byte) error { return m.Add("node-1", b) })
-		}
-		if err != nil {
-			return nil, err
-		}
-		covered = append(covered, result.Coverage)
-	}
-	return covered, nil
 }
 
 func TestQueryable(t *testing.T) { synctest.Test(t, testQueryable) }

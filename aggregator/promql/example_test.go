@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"slices"
 	"time"
 
 	engine "github.com/prometheus/prometheus/promql"
@@ -22,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 )
 
 // twoNodes is a fleet of two nodes, of which the second is down. The first uses 1 GiB of memory.
@@ -35,25 +35,48 @@ func (twoNodes) States(context.Context, states.Query, time.Duration, func(string
 	return coverage.Coverage{}, nil
 }
 
-// Series reports that the first node has never had the source proc.
-func (twoNodes) Series(_ context.Context, all []*eval.Merger, _ time.Duration) ([]eval.Outcome, error) {
+// Series runs the operations on the first node, which has never had the source proc.
+func (twoNodes) Series(ctx context.Context, all []*eval.Merger, _ time.Duration) (outcomes []eval.Outcome, _ error) {
 	off := map[labelled.Source]period.Set{labelled.Proc: {{From: 0, To: math.MaxInt64}}}
-	return slices.Repeat([]eval.Outcome{{Disabled: map[string]map[labelled.Source]period.Set{"node-1": off}}}, len(all)), nil
+	node := eval.Node{Name: "node-1", Resolution: 15 * time.Second, Summary: labelledtest.Summary("node-1", chunksOf)}
+	for _, m := range all {
+		op := m.Operation()
+		if !op.Summary {
+			outcomes = append(outcomes, eval.Outcome{Disabled: map[string]map[labelled.Source]period.Set{"node-1": off}})
+			continue
+		}
+		op.Scope.Nodes = true
+		_, err := node.Run(ctx, &eval.Request{Operations: []eval.Operation{op}}, func(_ int, record []byte) error { return m.Add(record) })
+		if err != nil {
+			return nil, err
+		}
+		outcomes = append(outcomes, eval.Outcome{Coverage: oneOfTwo()})
+	}
+	return outcomes, nil
 }
 
 func (twoNodes) Policy() query.Policy { return query.Policy{Anonymous: true} }
 
 func (twoNodes) Select(_ context.Context, q query.Request) (*query.Result, error) {
-	slot := (q.From + q.To) / 2 / 15 * 15 // one sample, in the middle of the range
+	return query.Collect(&q, []query.Reply{{Node: "node-1", Chunks: chunksOf(q.Query)}}, oneOfTwo()), nil
+}
+
+// chunksOf returns one sample of the node, in the middle of the range.
+func chunksOf(q model.Query) [][]byte {
+	if q.Pods {
+		return nil
+	}
+	slot := (q.From + q.To) / 2 / 15 * 15
 	var sample model.Sample
 	sample.Set(model.Measured, uint64(slot))
 	sample.Set(model.WorkingSet, 1<<30)
 	b := chunk.NewBuilder(chunk.Header{Block: model.BlockOf(slot), Resolution: 15 * time.Second})
-	if err := b.Append(slot, []model.Sample{sample}); err != nil {
-		return nil, err
-	}
-	covered := coverage.Coverage{Expected: 2, Asked: 2, Answered: 1, Missing: []coverage.Missing{{Node: "node-2", Outcome: coverage.Timeout}}}
-	return query.Collect(&q, []query.Reply{{Node: "node-1", Chunks: [][]byte{b.AppendChunk(nil)}}}, covered), nil
+	_ = b.Append(slot, []model.Sample{sample}) // The first slot of a block is always valid.
+	return [][]byte{b.AppendChunk(nil)}
+}
+
+func oneOfTwo() coverage.Coverage {
+	return coverage.Coverage{Expected: 2, Asked: 2, Answered: 1, Missing: []coverage.Missing{{Node: "node-2", Outcome: coverage.Timeout}}}
 }
 
 func newEvaluator(memory *budget.Memory) *promql.Evaluator {

@@ -7,88 +7,48 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
-// A family is all series of one name.
+// A family is all series of one name that follow from the kubelet's summary.
 type family struct {
-	name, help string
-	metric     model.Metric
-	// kinds maps each kind of entity that has series to its constant labels.
-	kinds map[model.Kinds]map[string]string
+	*summary.Family
 	// derived computes the values from those of the metric. If it is nil, they are the same.
 	derived *derivation
 }
 
-// unknownDevice is the device and the type of a node's root filesystem.
-const unknownDevice = "unknown"
-
 // nameLabel is the label that holds the metric name.
-const nameLabel = "__name__"
+const nameLabel = model.NameLabel
 
 // families lists all metric families, sorted by name.
 var families = listFamilies()
 
-// kubeletLabels returns the constant labels of a kind of series from one of the kubelet's endpoints.
-func kubeletLabels(kind model.Kinds, style exposition.Style) map[string]string {
-	constant := map[string]string{}
-	for _, l := range (exposition.Target{KubePrometheus: true}).AppendConstantLabels(nil, kind, style) {
-		constant[l.Name] = l.Value
-	}
-	return constant
-}
-
-// listFamilies returns the families of package exposition, and those that only PromQL has.
-func listFamilies() []family {
-	type kinds = map[model.Kinds]map[string]string
-	var all []family
+// listFamilies returns the families of package summary, and those that the aggregator computes.
+func listFamilies() (all []*family) {
+	const upHelp = "1 while the node has samples, and 0 while it is expected to have them but has none."
 	// Alerts select the first of these endpoints, and dashboards the second.
 	for _, style := range []exposition.Style{exposition.Kubelet, exposition.Cadvisor} {
-		all = append(all, family{
-			name: upName, help: "1 while the node has samples, and 0 while it is expected to have them but has none.", metric: model.Measured,
-			kinds: kinds{model.Nodes: {"job": "kubelet", "metrics_path": string(style)}},
-		})
+		constant := summary.ConstantLabels{model.Nodes: {"job": "kubelet", "metrics_path": string(style)}}
+		all = append(all, &family{Family: summary.NewFamily(upName, upHelp, model.Measured, constant)})
 	}
-	for _, f := range exposition.PromQL.Families() {
-		of := kinds{}
-		for _, kind := range []model.Kinds{model.Nodes, model.Pods, model.Containers, model.Volumes} {
-			if f.Of&kind == 0 {
-				continue
-			}
-			if of[kind] = kubeletLabels(kind, f.Style); f.Interface != "" {
-				of[kind]["interface"] = f.Interface
-			}
-		}
-		all = append(all, family{name: f.Name, help: f.Help, metric: f.Metric, kinds: of})
-	}
-	nic := map[string]string{"job": "node-exporter", "device": exposition.DefaultInterface}
-	// Dashboards ignore filesystems without a device or type.
-	root := map[string]string{"job": "node-exporter", "device": unknownDevice, "fstype": unknownDevice, "mountpoint": "/"}
-	for _, f := range []struct {
-		name, help string
-		metric     model.Metric
-		labels     map[string]string
-	}{
-		{"node_network_receive_bytes_total", "Received over the network.", model.NetworkRx, nic},
-		{"node_network_transmit_bytes_total", "Sent over the network.", model.NetworkTx, nic},
-		{"node_network_receive_errs_total", "Received over the network with errors.", model.NetworkRxErrors, nic},
-		{"node_network_transmit_errs_total", "Not sent over the network, because of errors.", model.NetworkTxErrors, nic},
-		{"node_filesystem_size_bytes", "Size of the root filesystem.", model.FSCapacity, root},
-		{"node_filesystem_avail_bytes", "Space available in the root filesystem.", model.FSAvailable, root},
-		{"node_filesystem_files", "Inodes of the root filesystem.", model.FSInodes, root},
-		{"node_filesystem_files_free", "Free inodes of the root filesystem.", model.FSInodesFree, root},
-	} {
-		all = append(all, family{name: f.name, help: f.help, metric: f.metric, kinds: kinds{model.Nodes: f.labels}})
+	for _, f := range summary.Families() {
+		all = append(all, &family{Family: f})
 	}
 	all = append(all, derivedFamilies()...)
-	slices.SortStableFunc(all, func(a, b family) int { return strings.Compare(a.name, b.name) })
+	slices.SortStableFunc(all, func(a, b *family) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
+// onNodes reports whether nodes can read the family.
+func (f *family) onNodes() bool { return f.derived == nil && f.Name != upName }
+
+func (f *family) isPerCore() bool { return f.derived != nil && f.derived.perCore }
+
 // metricType returns the family's Prometheus type. The names of counters end in _total.
 func (f *family) metricType() string {
-	if strings.HasSuffix(f.name, "_total") {
+	if strings.HasSuffix(f.Name, "_total") {
 		return "counter"
 	}
 	return "gauge"
@@ -106,9 +66,8 @@ type Description struct {
 // Metadata returns the descriptions of all metrics by name.
 func Metadata() map[string]Description {
 	all := map[string]Description{}
-	for i := range families {
-		f := &families[i]
-		all[f.name] = Description{Type: f.metricType(), Help: f.help}
+	for _, f := range families {
+		all[f.Name] = Description{Type: f.metricType(), Help: f.Help}
 	}
 	for i := range rules {
 		all[rules[i].name] = Description{Type: "gauge", Help: rules[i].help}

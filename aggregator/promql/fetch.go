@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -94,28 +95,24 @@ func (q *querier) selectFleet(ctx context.Context, req query.Request) (*query.Re
 // errTooNew reports that the newest values were measured after the time of a query.
 var errTooNew = errors.New("the newest values are too new")
 
-func isRare(metric model.Metric) bool {
-	return aggregate.Rare&model.MetricsOf(aggregate.Columns(metric)...) != 0
-}
-
 // snapshotHas reports whether the aggregator's snapshot is likely to have the values of a metric at
 // a time in Unix milliseconds.
 func (e *Evaluator) snapshotHas(metric model.Metric, t int64) bool {
-	return !isRare(metric) && time.Since(time.UnixMilli(t)) < e.cfg.Resolution
+	return !summary.IsRare(metric) && time.Since(time.UnixMilli(t)) < e.cfg.Resolution
 }
 
 // fetch adds the series of a selection to the set.
 func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectHints, set *seriesSet) error {
-	if s.family.name == upName {
+	if s.family.Name == upName {
 		return q.fetchUp(ctx, s, hints, set)
 	}
 	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
-	req.Metrics = model.MetricsOf(aggregate.Columns(s.family.metric)...)
+	req.Metrics = model.MetricsOf(summary.Columns(s.family.Metric)...)
 	var earlier time.Duration
 	if q.measured && s.family.derived != nil && s.family.derived.idle {
 		earlier = idleHistory
 	}
-	if hints.Step == 0 && hints.Range == 0 && earlier == 0 && q.snapshotHas(s.family.metric, hints.End) {
+	if hints.Step == 0 && hints.Range == 0 && earlier == 0 && q.snapshotHas(s.family.Metric, hints.End) {
 		newest, before := req, *set
 		newest.Newest(q.cfg.Resolution)
 		if err := q.read(ctx, s, newest, hints, set); !errors.Is(err, errTooNew) {
@@ -123,9 +120,9 @@ func (q *querier) fetch(ctx context.Context, s selection, hints *storage.SelectH
 		}
 		set.restore(before)
 	}
-	req.From, req.To = aggregate.Span(s.family.metric, hints.Start, hints.End, q.cfg.Resolution)
+	req.From, req.To = summary.Span(s.family.Metric, hints.Start, hints.End, q.cfg.Resolution)
 	req.From -= int64(earlier / time.Second)
-	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || isRare(s.family.metric)) // see [aggregate.Request.Ends]
+	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || summary.IsRare(s.family.Metric)) // see [summary.Reader.Ends]
 	return q.read(ctx, s, req, hints, set)
 }
 
@@ -146,7 +143,7 @@ func (q *querier) read(ctx context.Context, s selection, req query.Request, hint
 	if req.Latest && a.Slot*1000 > end { // Pods may have ended since.
 		return errTooNew
 	}
-	columns := aggregate.Columns(s.family.metric)
+	columns := summary.Columns(s.family.Metric)
 	var b labels.ScratchBuilder
 	var points []aggregate.Point
 	var cores map[string]int
@@ -154,13 +151,13 @@ func (q *querier) read(ctx context.Context, s selection, req query.Request, hint
 		cores = q.cores(ctx)
 	}
 	for found := range query.NewReader(req, a, columns).Series() {
-		if s.of&found.Kind == 0 {
+		if s.Of&found.Kind == 0 {
 			continue
 		}
 		if q.measured {
-			points = aggregate.Measurements(points[:0], found, s.family.metric)
+			points = summary.Measurements(points[:0], found, s.family.Metric)
 		} else {
-			points = aggregate.Points(points[:0], found, s.family.metric, q.cfg.Resolution)
+			points = summary.Points(points[:0], found, s.family.Metric, q.cfg.Resolution)
 		}
 		if ended := a.Ended[found.Node]; ended != 0 && marksEnds {
 			points = aggregate.EndAt(points, ended*1000)
@@ -180,7 +177,7 @@ func (q *querier) read(ctx context.Context, s selection, req query.Request, hint
 		if err := set.take(int64(len(points)) * pointBytes); err != nil {
 			return err
 		}
-		l := s.family.labelsOf(&b, found)
+		l := s.family.Labels(&b, found)
 		if d := s.family.derived; d != nil {
 			err = d.derive(l, s.matchers, found, points, cores, q.resampleEvery(), hints, set)
 		} else {
@@ -209,7 +206,7 @@ func (e *TooManySamplesError) Error() string {
 
 // newest calls take for each current node or pod of a selection. It reads the newest scrape, which
 // has a measurement time for every entity. A pod that has moved has one series.
-func (q *querier) newest(ctx context.Context, s *selection, set *seriesSet, take func(*query.Series) error) error {
+func (q *querier) newest(ctx context.Context, s *summary.Selection, set *seriesSet, take func(*query.Series) error) error {
 	req, columns := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}, []model.Metric{model.Measured}
 	req.Newest(q.cfg.Resolution)
 	a, err := q.selectFleet(ctx, req)
@@ -221,7 +218,7 @@ func (q *querier) newest(ctx context.Context, s *selection, set *seriesSet, take
 	}
 	defer a.Close()
 	for found := range query.NewReader(req, a, columns).Series() {
-		if s.of&found.Kind == 0 {
+		if s.Of&found.Kind == 0 {
 			continue
 		}
 		if err := take(found); err != nil {

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
@@ -14,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -74,23 +73,11 @@ func (m *Selector) removeImitations() (names []string) {
 		names = append(names, name)
 		return true
 	}
-	m.samples = slices.DeleteFunc(m.samples, func(s selection) bool { return imitates(s.family.name) })
+	m.samples = slices.DeleteFunc(m.samples, func(s selection) bool { return imitates(s.family.Name) })
 	m.hardware = slices.DeleteFunc(m.hardware, func(f *kubestate.Family) bool { return imitates(f.Name) })
 	m.rules = slices.DeleteFunc(m.rules, func(r *rule) bool { return imitates(r.name) })
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// oneOf returns a matcher for a list of values.
-func oneOf(name string, values []string) *labels.Matcher {
-	if len(values) == 1 {
-		return labels.MustNewMatcher(labels.MatchEqual, name, values[0])
-	}
-	quoted := make([]string, len(values))
-	for i, v := range values {
-		quoted[i] = regexp.QuoteMeta(v)
-	}
-	return labels.MustNewMatcher(labels.MatchRegexp, name, strings.Join(quoted, "|"))
 }
 
 // offNodes describes the nodes on which a source was off during an operation.
@@ -133,7 +120,7 @@ func (off offNodes) nodes() []string {
 func (q *querier) imitationsOn(nodes []string, expected int) *querier {
 	v := view{imitations: true, nodes: q.view.nodes}
 	if len(nodes) < expected {
-		v.nodes = oneOf("node", nodes)
+		v.nodes = model.OneOf("node", nodes)
 	}
 	return q.in(v)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -30,9 +31,9 @@ var inferred = map[string]func(*query.Series) (float64, []string){
 // eachInferred calls each with the matching series of an inferred family. They belong to the pods or
 // nodes that currently have samples, and begin when those started.
 func (q *querier) eachInferred(ctx context.Context, f *kubeseries.Family, ms []*labels.Matcher, p period.Period, set *seriesSet, each spanFunc) error {
-	of := selection{of: model.Nodes}
+	of := summary.Selection{Of: model.Nodes}
 	if f.Kind == state.KindPod {
-		of = selection{of: model.Pods, Query: model.Query{Pods: true, Namespace: namespaceOf(ms), Where: model.Select(containerless)}}
+		of = summary.Selection{Of: model.Pods, Query: model.Query{Pods: true, Namespace: namespaceOf(ms), Where: model.Select(model.Equal(model.ContainerLabel, ""))}}
 	}
 	return q.newest(ctx, &of, set, func(s *query.Series) error {
 		value, pairs := inferred[f.Name](s)
@@ -68,7 +69,7 @@ func (q *querier) eachHardware(ctx context.Context, families []*kubestate.Family
 	}
 	nodes := q.nodes(ctx)
 	if nodes == nil {
-		return q.newest(ctx, &selection{of: model.Nodes}, set, func(s *query.Series) error {
+		return q.newest(ctx, &summary.Selection{Of: model.Nodes}, set, func(s *query.Series) error {
 			return add(&kubestate.Node{Name: s.Node, Start: startOf(s)})
 		})
 	}
@@ -118,12 +119,3 @@ func startOf(s *query.Series) int64 {
 	points := s.Points()
 	return points[len(points)-1].Start()
 }
-
-// containerless selects the series of pods, without those of their containers.
-var containerless = func() model.Matcher {
-	m, err := model.NewMatcher(model.ContainerLabel, "=", "")
-	if err != nil {
-		panic(err)
-	}
-	return m
-}()

@@ -34,7 +34,7 @@ func ratesOfGauges(expr parser.Expr) (infos annotations.Annotations) {
 
 // hasFamily reports whether nodes store a metric.
 func hasFamily(name string) bool {
-	return labelled.FamilyOf(name) != nil || slices.ContainsFunc(families, func(f family) bool { return f.name == name })
+	return labelled.FamilyOf(name) != nil || slices.ContainsFunc(families, func(f *family) bool { return f.Name == name })
 }
 
 // isEmpty reports whether a result has no series.

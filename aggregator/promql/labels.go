@@ -14,6 +14,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
@@ -25,7 +28,7 @@ const nameBytes = 96
 
 // A Selector is a parsed series selector, such as a match[] parameter.
 type Selector struct {
-	matchers []*labels.Matcher
+	matchers model.Matchers
 	samples  []selection
 	hardware []*kubestate.Family
 	states   []*kubeseries.Family
@@ -40,7 +43,8 @@ type Selector struct {
 
 // newSelector returns the selector with the given matchers, in the evaluator's view.
 func (e *Evaluator) newSelector(ctx context.Context, ms []*labels.Matcher) Selector {
-	if e.view.nodes != nil {
+	// The owners of pods have no label node. [querier.ownersInView] limits them instead.
+	if e.view.nodes != nil && model.Matchers(ms).Required(nameLabel) != eval.OwnersFamily {
 		ms = append(slices.Clip(ms), e.view.nodes)
 	}
 	m := Selector{matchers: ms, samples: selections(ctx, ms), hardware: hardwareFamilies(ms), states: stateFamilies(ctx, ms), rules: rulesOf(ctx, ms)}
@@ -61,9 +65,7 @@ func (m Selector) families() int {
 func (m Selector) MatchesEmpty() bool { return m.Matches(labels.EmptyLabels()) }
 
 // Matches reports whether the selector matches a set of labels.
-func (m Selector) Matches(l labels.Labels) bool {
-	return !slices.ContainsFunc(m.matchers, func(m *labels.Matcher) bool { return !m.Matches(l.Get(m.Name)) })
-}
+func (m Selector) Matches(l labels.Labels) bool { return m.matchers.MatchSeries(l) }
 
 // selectionBytes is the memory of a selection without its matchers, and matcherBytes that of
 // its copy of each.
@@ -153,11 +155,9 @@ func (s *Session) LabelNames(ctx context.Context, all []Selector, p Period) ([]s
 // KnownLabels returns the sorted label names that metrics can have, whether or not they have series.
 func KnownLabels() []string {
 	names := map[string]bool{nameLabel: true}
-	for i := range families {
-		for kind, constant := range families[i].kinds {
-			for _, name := range labelsWithout(kind, constant, nil) {
-				names[name] = true
-			}
+	for _, f := range families {
+		for _, name := range f.LabelNames() {
+			names[name] = true
 		}
 	}
 	for i := range rules {
@@ -223,7 +223,7 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []Selector, 
 }
 
 // entityLabels identify a node, a pod, a container or a volume.
-var entityLabels = []string{"node", "instance", "namespace", "pod", "container", claimLabel}
+var entityLabels = []string{"node", "instance", "namespace", "pod", "container", summary.ClaimLabel}
 
 // ofEveryEntity matches a few metrics among which every entity has a series. Other metrics would
 // add no value of an entity label, and each would cost another read on every node.

@@ -13,15 +13,16 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
 const (
-	// longestPeriod is how far back a listing reaches. Agents aggregate over at most a year.
+	// longestPeriod is how far back a listing reaches. It exceeds any retention.
 	longestPeriod = 365 * 24 * time.Hour
 	// lastPart is the end of a period that is searched first if any one series suffices. It holds
 	// two samples of a rare metric, and saves the nodes from reading a whole day.
@@ -78,13 +79,13 @@ type listing struct {
 	// set accounts for the memory, and collects the warnings.
 	set *seriesSet
 	// found holds the sorted result of each probe. Many families share a metric.
-	found map[string][]aggregate.Key
+	found map[string][]eval.Group
 }
 
 func (s *Session) listing(p Period, by grouping) *listing {
 	now, q := time.Now(), s.querier()
 	p = Period{max(p.Start, now.Add(-longestPeriod).UnixMilli()), min(p.End, now.UnixMilli())}
-	return &listing{querier: q, period: p, by: by, form: kubeseries.Select{LabelsOnly: true}, set: q.newSet(), found: map[string][]aggregate.Key{}}
+	return &listing{querier: q, period: p, by: by, form: kubeseries.Select{LabelsOnly: true}, set: q.newSet(), found: map[string][]eval.Group{}}
 }
 
 // reading returns the listing for a selector; see [querier.reading].
@@ -130,35 +131,39 @@ func (l *listing) list(ctx context.Context, all []Selector, each func(labels.Lab
 
 // A probe is the request for the entities of one kind that have series of a family.
 type probe struct {
-	family  *family
-	request aggregate.Request // without its times
-	byNode  bool
-	key     string // equal for probes with the same result
+	selection
+	op     eval.Operation // without its times
+	byNode bool
+	key    string // equal for probes with the same result
 }
 
 func (l *listing) probesOf(m Selector) (all []probe) {
 	for _, s := range m.samples {
-		for _, kind := range slices.Sorted(maps.Keys(s.family.kinds)) {
-			if s.of&kind == 0 {
+		for _, kind := range s.family.Kinds {
+			if s.Of&kind == 0 {
 				continue
 			}
-			p := probe{family: s.family, byNode: l.by.keeps("node") || s.family.isPerCore(), request: aggregate.Request{
-				Of: kind, Namespace: s.Namespace, Pod: s.Pod, Container: s.Container, Where: s.Where, Metric: s.family.metric,
+			p := probe{selection: s, byNode: l.by.keeps(model.NodeLabel) || s.family.isPerCore()}
+			p.Of = kind
+			p.op = eval.Operation{
+				Kind: eval.Aggregate, Summary: true, Matchers: p.Matchers(s.family.Metric),
 				Function: "present_over_time", Operator: aggregate.Group,
-				By: aggregate.Labels{
-					Namespace: l.by.keeps("namespace") && kind != model.Nodes, Pod: l.by.keeps(podLabel(kind)) && kind != model.Nodes,
-					Container: l.by.keeps("container") && kind == model.Containers,
-				},
-			}}
-			sum := sha256.Sum256(fmt.Append(nil, aggregate.Values(p.request).Encode(), p.byNode)) // Conditions can be long.
+			}
+			if p.byNode {
+				p.op.Grouping = []string{model.NodeLabel}
+			}
+			for _, name := range []string{model.NamespaceLabel, summary.PodLabel(kind), model.ContainerLabel} {
+				if l.by.keeps(name) {
+					p.op.Grouping = append(p.op.Grouping, name)
+				}
+			}
+			sum := sha256.Sum256(fmt.Append(nil, p.op.Matchers, p.op.Grouping)) // Conditions can be long.
 			p.key = string(sum[:])
 			all = append(all, p)
 		}
 	}
 	return all
 }
-
-func (f *family) isPerCore() bool { return f.derived != nil && f.derived.perCore }
 
 // listStored lists the series of some probes.
 func (l *listing) listStored(ctx context.Context, probes []probe, ms []*labels.Matcher, each func(labels.Labels) error) error {
@@ -190,24 +195,20 @@ func (l *listing) send(ctx context.Context, probes []probe, start int64) error {
 	if len(probes) == 0 {
 		return nil
 	}
-	mergers := make([]*aggregate.Merger, len(probes))
+	mergers := make([]*eval.Merger, len(probes))
 	for i, p := range probes {
-		// A window excludes its start.
-		p.request.Start, p.request.End, p.request.Window = l.period.End, l.period.End, time.Duration(l.period.End-start+1)*time.Millisecond
-		mergers[i] = aggregate.NewMerger(&p.request, p.byNode, l.cfg.MaxSamples)
-		if err := cmp.Or(ctx.Err(), mergers[i].Charge(l.set.take)); err != nil {
-			return err
-		}
+		p.op.Start, p.op.End = l.period.End, l.period.End
+		p.op.Window = time.Duration(l.period.End-start+1) * time.Millisecond // A window excludes its start.
+		mergers[i] = eval.NewMerger(p.op, l.cfg.MaxSamples)
+		mergers[i].Charge(l.set.take)
 	}
-	covered, err := l.fleet.Aggregate(ctx, mergers, l.session.opts.Timeout)
-	if err = cmp.Or(err, ctx.Err()); err != nil {
+	outcomes, err := l.runSeries(ctx, mergers...)
+	if err != nil {
 		return err
 	}
 	for i, p := range probes {
-		groups := mergers[i].Groups()
-		maps.DeleteFunc(groups, func(_ aggregate.Key, values []float64) bool { return !isValue(values[0]) })
-		l.found[p.key] = slices.SortedFunc(maps.Keys(groups), aggregate.Key.Compare)
-		if err := l.reportMissing(&covered[i], l.set); err != nil {
+		l.found[p.key] = mergers[i].Groups()
+		if err := l.reportMissing(&outcomes[i].Coverage, l.set); err != nil {
 			return err
 		}
 	}
@@ -221,25 +222,22 @@ func (l *listing) yield(ctx context.Context, p probe, ms []*labels.Matcher, each
 	if p.family.isPerCore() {
 		cores = l.cores(ctx)
 	}
-	keys := l.found[p.key]
-	if p.family.name == upName {
+	groups := l.found[p.key]
+	if p.family.Name == upName {
 		down, err := l.downNodes(ctx, p)
 		if err != nil {
 			return err
 		}
-		keys = slices.Concat(keys, down)
+		groups = slices.Concat(groups, down)
 	}
-	for _, key := range keys {
-		entity := query.Series{Kind: p.request.Of, Node: cmp.Or(key.Node, anyValue)}
-		if entity.Kind != model.Nodes {
-			entity.Namespace, entity.Pod = cmp.Or(key.Namespace, anyValue), cmp.Or(key.Pod, anyValue)
+	for _, g := range groups {
+		entity := summary.Entity(p.Of, g.Labels)
+		for _, name := range []*string{&entity.Node, &entity.Namespace, &entity.Pod, &entity.Container} {
+			*name = cmp.Or(*name, anyValue) // The series gets only the labels of its kind.
 		}
-		if entity.Kind == model.Containers {
-			entity.Container = cmp.Or(key.Container, anyValue)
-		}
-		all := []labels.Labels{p.family.labelsOf(&b, &entity)}
+		all := []labels.Labels{p.family.Labels(&b, &entity)}
 		if p.family.isPerCore() {
-			all = coreLabels(all[0], ms, cores[key.Node])
+			all = coreLabels(all[0], ms, cores[entity.Node])
 		}
 		for _, series := range all {
 			if err := cmp.Or(ctx.Err(), each(series)); err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // An operand is an expression that nodes can compute for each series. The fields are those of
-// [aggregate.Request].
+// [eval.Operation].
 type operand struct {
 	selector         *parser.VectorSelector
 	function         aggregate.Function

@@ -34,15 +34,13 @@ func (s steps) before(t int64) int {
 	return sort.Search(s.count(), func(i int) bool { return s.at(i) >= t })
 }
 
-// A plan is an aggregation that nodes compute.
+// A plan is an expression that is computed before the engine runs. It has one of the last three fields.
 type plan struct {
 	steps steps
-	parts []part
-	// objects replaces parts in an aggregation over Kubernetes objects.
-	objects *objectPlan
-	// collected replaces parts in an aggregation over a collected metric.
-	collected *collectedPlan
-	// side replaces parts in an operand of a binary operator that is a query of its own.
+	// pushdown is an aggregation over samples, and objects one over Kubernetes objects.
+	pushdown *pushdown
+	objects  *objectPlan
+	// side is an operand of a binary operator that is a query of its own.
 	side *sidePlan
 }
 
@@ -192,15 +190,11 @@ func (p *planner) planOf(a *parser.AggregateExpr, at steps) *plan {
 	if !ok || a.Param != nil || !slices.Contains(aggregate.Operators, aggregate.Operator(a.Op.String())) {
 		return nil
 	}
-	switch m := p.newSelector(p.ctx, o.selector.LabelMatchers); {
-	case m.families() == 1 && len(m.hardware)+len(m.states) == 1 && o.lookback == 0:
+	m := p.newSelector(p.ctx, o.selector.LabelMatchers)
+	if m.families() == 1 && len(m.hardware)+len(m.states) == 1 && o.lookback == 0 {
 		return p.planObjects(a, o, m, at)
-	case m.families() == 1 && len(m.collected) == 1:
-		return p.planCollected(a, o, m, at)
-	case len(m.samples) > 0 && m.families() == len(m.samples):
-		return planSamples(a, o, m.samples, at)
 	}
-	return nil
+	return p.planPushdown(a, o, m, at)
 }
 
 // fetch adds the groups to the set.
@@ -212,14 +206,8 @@ func (p *plan) fetch(ctx context.Context, e *evaluation, set *seriesSet) error {
 	if p.objects != nil {
 		return p.objects.fetch(ctx, q, p.steps, set)
 	}
-	if p.collected != nil {
-		if err := e.aggregatedCollected(); err != nil {
-			return err
-		}
-		return p.collected.fetch(ctx, q, p.steps, set)
-	}
-	if err := e.aggregated(); err != nil {
+	if err := e.awaitPushdowns(); err != nil {
 		return err
 	}
-	return p.fetchParts(q, set)
+	return p.pushdown.fetch(ctx, q, p.steps, set)
 }

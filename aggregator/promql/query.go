@@ -102,7 +102,10 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 		}
 	}
 	p := planner{Evaluator: e, ctx: ctx, lookback: s.opts.Lookback}
-	rewritten := p.rewrite(expr, steps{start.UnixMilli(), end.UnixMilli(), step.Milliseconds()})
+	rewritten := expr
+	if !e.cfg.NoPushdown {
+		rewritten = p.rewrite(expr, steps{start.UnixMilli(), end.UnixMilli(), step.Milliseconds()})
+	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}

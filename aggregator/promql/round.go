@@ -2,7 +2,6 @@ package promql
 
 import (
 	"math"
-	"slices"
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -16,7 +15,7 @@ func (e *evaluation) isEstimate(expr parser.Expr) bool {
 		return false
 	}
 	p := e.planned(v.LabelMatchers)
-	return p != nil && slices.ContainsFunc(p.parts, func(one part) bool { return one.request.Function.Estimates() && !one.request.PerSeries })
+	return p != nil && p.pushdown != nil && p.pushdown.op.Rounds()
 }
 
 // roundMatrix rounds the result of a range query. Agents send estimates with nine significant

@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -64,12 +64,12 @@ func grouped(names ...string) labelSet { return labelSet{entity: names, unchange
 
 // fromCadvisor describes a kind of cAdvisor's series.
 func fromCadvisor(kind model.Kinds, names ...string) labelSet {
-	return labelSet{entity: append(names, "node", "instance"), constant: kubeletLabels(kind, exposition.Cadvisor)}
+	return labelSet{entity: append(names, "node", "instance"), constant: summary.KubeletLabels(kind, exposition.Cadvisor)}
 }
 
 // fromKubelet describes the series that a kubelet reports about itself.
 func fromKubelet(more map[string]string) labelSet {
-	constant := kubeletLabels(model.Nodes, exposition.Kubelet)
+	constant := summary.KubeletLabels(model.Nodes, exposition.Kubelet)
 	maps.Copy(constant, more)
 	return labelSet{entity: []string{"node", "instance"}, constant: constant}
 }
@@ -77,7 +77,7 @@ func fromKubelet(more map[string]string) labelSet {
 var (
 	ofContainer = grouped("namespace", "pod", "container", "node")
 	ofCadvisor  = fromCadvisor(model.Containers, "namespace", "pod", "container")
-	ofExporter  = labelSet{entity: nodeLabels, constant: map[string]string{"job": kubestate.NodeExporter}}
+	ofExporter  = labelSet{entity: nodeLabels, constant: map[string]string{"job": summary.NodeExporter}}
 )
 
 const (

@@ -1,13 +1,11 @@
 package promql
 
 import (
-	"math"
 	"slices"
 	"sort"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/util/annotations"
@@ -31,16 +29,10 @@ func sampled(l labels.Labels, points []aggregate.Point) *series {
 	return &series{labels: l, len: len(points), at: func(i int) aggregate.Point { return points[i] }}
 }
 
-// stepped returns a series with a value at each step. Times are in milliseconds. A NaN becomes a
-// stale marker, so that the lookback does not find the previous value.
-func stepped(l labels.Labels, values []float64, start, step int64) *series {
-	return &series{labels: l, len: len(values), at: func(i int) aggregate.Point {
-		v := values[i]
-		if math.IsNaN(v) {
-			v = math.Float64frombits(value.StaleNaN)
-		}
-		return aggregate.Point{T: start + int64(i)*step, V: v}
-	}}
+// stepped returns a series with a point at each step. A step without a value must have a stale marker, so
+// that the lookback does not find the previous value.
+func stepped(l labels.Labels, values []float64, at steps) *series {
+	return &series{labels: l, len: len(values), at: func(i int) aggregate.Point { return aggregate.Point{T: at.at(i), V: values[i]} }}
 }
 
 // values yields each value of the series at least once.

@@ -1,11 +1,9 @@
 package promql
 
 import (
-	"maps"
-	"time"
-
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
@@ -23,24 +21,16 @@ func (p *planner) planSeries(e parser.Expr, at steps) *plan {
 		return nil // The window is short.
 	}
 	found := p.planEach(e, at)
-	if found == nil {
+	if found == nil || found.pushdown == nil {
+		return found
+	}
+	op := &found.pushdown.op
+	if newest && op.Summary && p.snapshotHas(summary.FamilyOf(op.Matchers.Required(nameLabel)).Metric, op.End) {
 		return nil
 	}
-	if newest && len(found.parts) > 0 && p.snapshotHas(found.parts[0].request.Metric, found.parts[0].request.End) {
+	slots := (at.end - at.start + max(op.Window, op.Lookback).Milliseconds()) / p.cfg.Resolution.Milliseconds()
+	if !filters && slots < int64(at.count())*slotsPerStep {
 		return nil
-	}
-	fewSamples := func(window time.Duration) bool {
-		return !filters && (at.end-at.start+window.Milliseconds())/p.cfg.Resolution.Milliseconds() < int64(at.count())*slotsPerStep
-	}
-	if c := found.collected; c != nil && fewSamples(max(c.op.Window, c.op.Lookback)) {
-		return nil
-	}
-	for i := range found.parts {
-		q := &found.parts[i].request
-		if fewSamples(q.Window) {
-			return nil
-		}
-		q.PerSeries = true
 	}
 	return found
 }
@@ -55,21 +45,15 @@ func (p *planner) planEach(e parser.Expr, at steps) *plan {
 	if found == nil {
 		return nil
 	}
-	if c := found.collected; c != nil {
-		c.op.Operator, c.op.Without, c.text = "", false, e.String()
+	if each := found.pushdown; each != nil {
+		each.op.Operator, each.op.Without = "", false
+		each.text = e.String()
 	}
 	if objects := found.objects; objects != nil {
 		if objects.op.Function == "" && objects.op.Compare.Op == "" { // The spans of a series are smaller than its steps.
 			return nil
 		}
 		objects.op.Operator = kubeseries.PerSeries
-	}
-	for i := range found.parts {
-		one := &found.parts[i]
-		if f := one.request.Function; f == "" || f == "last_over_time" { // These keep the metric name.
-			one.by, one.constant = append(one.by, nameLabel), maps.Clone(one.constant)
-			one.constant[nameLabel] = one.name
-		}
 	}
 	return found
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // maxNarrowing limits the text that the values of one label add to an expression, in bytes.
@@ -95,7 +97,7 @@ func (p *sidePlan) narrowed(q *querier) (string, error) {
 	eachSelector(expr, func(*parser.VectorSelector) { selectors++ })
 	for _, name := range narrowingLabels {
 		if values := valuesOf(found, name, maxNarrowing/max(1, selectors)); values != nil && matchesOn(p.matching, name) {
-			narrow(expr, oneOf(name, values))
+			narrow(expr, model.OneOf(name, values))
 		}
 	}
 	return expr.String(), nil

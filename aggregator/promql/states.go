@@ -12,6 +12,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -62,21 +64,12 @@ func (e *Evaluator) watched(m Selector) Selector {
 }
 
 // selectionOf returns the selection of some families. It lacks the matchers on the metric name.
-func selectionOf(ms []*labels.Matcher, families ...*kubeseries.Family) kubeseries.Selection {
+func selectionOf(ms model.Matchers, families ...*kubeseries.Family) kubeseries.Selection {
 	s := kubeseries.Selection{Now: time.Now().Unix()}
 	for _, f := range families {
 		s.Families = append(s.Families, f.Name)
 	}
-	for _, m := range ms {
-		if m.Name == nameLabel {
-			continue
-		}
-		converted, err := kubeseries.NewMatcher(m.Name, m.Type.String(), m.Value)
-		if err != nil { // Prometheus has validated it.
-			panic(err)
-		}
-		s.Matchers = append(s.Matchers, converted)
-	}
+	s.Matchers = ms.Without(nameLabel)
 	return s
 }
 
@@ -162,7 +155,8 @@ func (q *querier) eachState(ctx context.Context, op *kubeseries.Select, p period
 	memory := q.newSet()
 	defer memory.release()
 	collector := kubeseries.NewCollector(p, memory.take)
-	covered, err := q.readStates(ctx, states.Query{Filter: op.Filter(p), Select: op}, func(_ string, record []byte) error {
+	filter := q.ownersInView(op.Filter(p), op.Families)
+	covered, err := q.readStates(ctx, states.Query{Filter: filter, Select: op}, func(_ string, record []byte) error {
 		return collector.Add(record)
 	})
 	if err != nil {
@@ -177,6 +171,15 @@ func (q *querier) eachState(ctx context.Context, op *kubeseries.Select, p period
 		}
 	}
 	return q.reportMissing(&covered, set)
+}
+
+// ownersInView limits the filter for the owners of pods to the logs of the view's nodes. It returns the filter
+// for other families unchanged; see [Evaluator.newSelector].
+func (q *querier) ownersInView(f state.Filter, families []string) state.Filter {
+	if q.view.nodes != nil && slices.Equal(families, []string{eval.OwnersFamily}) {
+		f.Where = f.Where.With(q.view.nodes)
+	}
+	return f
 }
 
 func labelsOfState(b *labels.ScratchBuilder, pairs state.Labels) labels.Labels {

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
@@ -49,7 +50,8 @@ func (p *objectPlan) fetch(ctx context.Context, q *querier, at steps, set *serie
 		return p.fetchLocal(ctx, q, at, set)
 	}
 	merger := kubeseries.NewMerger(&p.op, q.cfg.MaxSamples, set.take)
-	covered, err := q.readStates(ctx, states.Query{Filter: p.op.Filter(), Aggregate: &p.op}, func(_ string, record []byte) error {
+	filter := q.ownersInView(p.op.Filter(), p.op.Families)
+	covered, err := q.readStates(ctx, states.Query{Filter: filter, Aggregate: &p.op}, func(_ string, record []byte) error {
 		return merger.Add(record)
 	})
 	if err != nil {
@@ -60,12 +62,22 @@ func (p *objectPlan) fetch(ctx context.Context, q *querier, at steps, set *serie
 		if err := set.take(int64(len(values)) * valueBytes); err != nil {
 			return err
 		}
-		if err := set.add(stepped(labelsOfState(&b, pairs), slices.Clone(values), at.start, at.every)); err != nil {
+		if err := set.add(stepped(labelsOfState(&b, pairs), withStaleMarkers(slices.Clone(values)), at)); err != nil {
 			return err
 		}
 	}
 	set.sort() // Nodes respond in any order.
 	return q.reportMissing(&covered, set)
+}
+
+// withStaleMarkers replaces each NaN, which means that an object has no value, by a stale marker.
+func withStaleMarkers(values []float64) []float64 {
+	for i, v := range values {
+		if math.IsNaN(v) {
+			values[i] = eval.Absent()
+		}
+	}
+	return values
 }
 
 // fetchLocal aggregates the series in the aggregator, one at a time.
@@ -74,7 +86,7 @@ func (p *objectPlan) fetchLocal(ctx context.Context, q *querier, at steps, set *
 	if err := set.take(int64(n) * valueBytes); err != nil {
 		return err
 	}
-	one, groups := absent(n), map[labels.Labels][]float64{}
+	one, groups := make([]float64, n), map[labels.Labels][]float64{}
 	needed := period.Period{From: p.op.Start / 1000, To: p.op.End/1000 + 1}
 	err := q.eachObject(ctx, p.selector, kubeseries.Select{}, needed, set, func(l labels.Labels, spans []kubeseries.Span) error {
 		if !p.valuesOf(one, spans) {
@@ -95,7 +107,7 @@ func (p *objectPlan) fetchLocal(ctx context.Context, q *querier, at steps, set *
 		return err
 	}
 	for _, l := range slices.SortedFunc(maps.Keys(groups), labels.Compare) {
-		if err := set.add(stepped(l, groups[l], at.start, at.every)); err != nil {
+		if err := set.add(stepped(l, withStaleMarkers(groups[l]), at)); err != nil {
 			return err
 		}
 	}

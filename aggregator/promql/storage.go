@@ -80,7 +80,7 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 		m = q.available(m)
 		q := q.reading(m)
 		for _, s := range m.samples {
-			fetches[s.family.name] = append(fetches[s.family.name], func(ctx context.Context, set *seriesSet) error { return q.fetch(ctx, s, hints, set) })
+			fetches[s.family.Name] = append(fetches[s.family.Name], func(ctx context.Context, set *seriesSet) error { return q.fetch(ctx, s, hints, set) })
 		}
 		objects := func(name string, one Selector) {
 			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesSet) error { return q.fetchObjects(ctx, one, hints, set) })

@@ -3,7 +3,7 @@ package promql
 import (
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 )
 
 // planTop returns a plan for the operand of topk or bottomk, in which nodes drop most groups that
@@ -11,28 +11,28 @@ import (
 // may be among the largest although neither of its parts is.
 func (p *planner) planTop(a *parser.AggregateExpr, at steps) *plan {
 	k, ok := unwrap(a.Param).(*parser.NumberLiteral)
-	if !ok || (a.Op != parser.TOPK && a.Op != parser.BOTTOMK) || a.Without || len(a.Grouping) > 0 || !(1 <= k.Val && k.Val <= aggregate.MaxTop) {
+	if !ok || (a.Op != parser.TOPK && a.Op != parser.BOTTOMK) || a.Without || len(a.Grouping) > 0 || !(1 <= k.Val && k.Val <= eval.MaxTop) {
 		return nil
 	}
 	var found *plan
 	if inner, grouped := unwrap(a.Expr).(*parser.AggregateExpr); grouped {
-		if found = p.planOf(p.simplify(inner), at); found != nil && len(found.parts) != 1 {
+		found = p.planOf(p.simplify(inner), at)
+		if found == nil || found.pushdown == nil || found.needsCounts() {
 			return nil
 		}
 	} else {
 		found = p.planEach(a.Expr, at)
+		if found == nil || found.pushdown == nil {
+			return found
+		}
 	}
-	if found == nil {
+	op := &found.pushdown.op
+	if !op.GroupsByNode() {
 		return nil
 	}
-	for i := range found.parts {
-		one := &found.parts[i]
-		if !one.byNode() {
-			return nil
-		}
-		if one.request.Top = int(k.Val); a.Op == parser.BOTTOMK {
-			one.request.Top *= -1
-		}
+	op.Top = int(k.Val)
+	if a.Op == parser.BOTTOMK {
+		op.Top = -op.Top
 	}
 	return found
 }

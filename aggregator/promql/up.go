@@ -11,6 +11,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -85,7 +87,7 @@ func (q *querier) fetchUp(ctx context.Context, s selection, hints *storage.Selec
 		if q.points.Add(int64(len(points))) > int64(q.cfg.MaxSamples) {
 			return &TooManySamplesError{q.cfg.MaxSamples}
 		}
-		l := s.family.labelsOf(&b, &query.Series{Node: name, Kind: model.Nodes})
+		l := s.family.Labels(&b, &query.Series{Node: name, Kind: model.Nodes})
 		if err := cmp.Or(set.take(int64(cap(points))*pointBytes), set.add(sampled(l, points))); err != nil {
 			return err
 		}
@@ -104,24 +106,24 @@ func (q *querier) fetchUp(ctx context.Context, s selection, hints *storage.Selec
 	return q.reportMissing(&unknown, set)
 }
 
-// downNodes returns the keys of the nodes that a probe of up does not find, because they have only
+// downNodes returns groups for the nodes that a probe of up does not find, because they have only
 // zeros: those that are down now, and were so before the period ended.
-func (l *listing) downNodes(ctx context.Context, p probe) ([]aggregate.Key, error) {
+func (l *listing) downNodes(ctx context.Context, p probe) ([]eval.Group, error) {
 	if !p.byNode && len(l.found[p.key]) > 0 {
 		return nil, nil
 	}
-	req := query.Request{Query: model.Query{Where: p.request.Where}, Timeout: l.session.opts.Timeout}
+	req := query.Request{Query: model.Query{Where: p.Where}, Timeout: l.session.opts.Timeout}
 	req.Newest(l.cfg.Resolution)
 	scratch := l.newSet()
 	defer scratch.release()
 	_, covered, err := l.measurements(ctx, req, scratch)
-	var keys []aggregate.Key
+	var groups []eval.Group
 	for _, m := range covered.Missing {
 		if m.DownSince != 0 && m.DownSince*1000 <= l.period.End && req.Where.Match(model.NodeLabel, m.Node) {
-			keys = append(keys, aggregate.Key{Node: m.Node})
+			groups = append(groups, eval.Group{Labels: labels.FromStrings(model.NodeLabel, m.Node)})
 		}
 	}
-	return keys, err
+	return groups, err
 }
 
 // responded reports whether a node is missing only because it lacks samples.
@@ -138,7 +140,7 @@ func (q *querier) silence() int64 {
 // upHistory reads the measurements of the nodes that respond in full, or whose copy does. down holds
 // the nodes that are known to be down.
 func (q *querier) upHistory(ctx context.Context, req query.Request, hints *storage.SelectHints, down map[string]int64, set *seriesSet) (map[string]*nodeHistory, coverage.Coverage, error) {
-	req.From, req.To = aggregate.Span(model.Measured, max(0, hints.Start)-q.silence(), hints.End, q.cfg.Resolution)
+	req.From, req.To = summary.Span(model.Measured, max(0, hints.Start)-q.silence(), hints.End, q.cfg.Resolution)
 	nodes, covered, err := q.measurements(ctx, req, set)
 	if err != nil {
 		return nil, covered, err
@@ -191,8 +193,8 @@ func (q *querier) measurements(ctx context.Context, req query.Request, set *seri
 		return nil, coverage.Coverage{}, err
 	}
 	defer a.Close()
-	for found := range query.NewReader(req, a, aggregate.Columns(model.Measured)).Series() {
-		points := aggregate.Measurements(nil, found, model.Measured)
+	for found := range query.NewReader(req, a, summary.Columns(model.Measured)).Series() {
+		points := summary.Measurements(nil, found, model.Measured)
 		if err := set.take(entryBytes + int64(cap(points))*pointBytes); err != nil {
 			return nil, coverage.Coverage{}, err
 		}

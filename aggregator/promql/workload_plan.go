@@ -5,10 +5,10 @@ import (
 
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/join"
 	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
@@ -19,40 +19,45 @@ import (
 //	[8 *] X [* on (namespace, pod) group_left () kube_pod_info]
 //	  * on (namespace, pod) group_left (workload, workload_type) namespace_workload_pod:kube_pod_owner:relabel
 func (p *planner) planWorkloads(a *parser.AggregateExpr, at steps) parser.Expr {
-	owners, ok := p.podFactor(a.Expr, join.Owners)
+	owners, ok := p.podFactor(a.Expr, eval.OwnersFamily)
 	if !ok || a.Without || a.Param != nil || p.fleet.Unrecorded(state.KindPod) != nil ||
-		slices.ContainsFunc(owners.included, func(name string) bool { return !slices.Contains(workloadLabels, name) }) {
+		slices.ContainsFunc(owners.included, func(name string) bool { return !slices.Contains(eval.WorkloadLabels(), name) }) {
 		return nil
 	}
-	x, op := owners.left, join.Workloads{Owners: owners.selection}
-	if info, ok := p.podFactor(x, join.Info); ok && len(info.included) == 0 && info.offset == owners.offset {
-		x, op.Info = info.left, &info.selection
+	x, join := owners.left, &eval.Join{Owners: owners.selection, Labels: owners.included}
+	if info, ok := p.podFactor(x, eval.InfoFamily); ok && len(info.included) == 0 && info.offset == owners.offset {
+		x, join.Info = info.left, &info.selection
 	}
 	x, factor := withoutFactor(x)
 	if factor != nil && (a.Op == parser.COUNT || a.Op == parser.GROUP) {
 		return nil
 	}
 	found := p.planPods(&parser.AggregateExpr{Op: a.Op, Grouping: a.Grouping, Expr: x}, at)
-	if found == nil || found.parts[0].request.Start != at.start-owners.offset {
+	if found == nil || found.pushdown.op.Start != at.start-owners.offset {
 		return nil
 	}
-	groups := func(name string) bool {
-		return slices.Contains(a.Grouping, name) && slices.Contains(owners.included, name)
+	if factor != nil && found.pushdown.op.OnlyEnabled {
+		return nil // The imitation's part would have the factor twice.
 	}
-	for i := range found.parts {
-		one := &found.parts[i]
-		one.by = append(slices.DeleteFunc(one.by, func(name string) bool { return slices.Contains(workloadLabels, name) }), workloadLabels...)
-		one.request.By.Workload, one.request.By.WorkloadType = groups(workloadLabels[0]), groups(workloadLabels[1])
-		one.join = &op
+	if found.needsCounts() {
+		return p.rewrite(asQuotient(a), at)
+	}
+	found.pushdown.text = a.String()
+	op := &found.pushdown.op
+	op.Join = join
+	for _, name := range owners.included { // planPods removes the labels that an inner aggregation lacks.
+		if slices.Contains(a.Grouping, name) && !slices.Contains(op.Grouping, name) {
+			op.Grouping = append(op.Grouping, name)
+		}
+	}
+	if namespace := owners.selection.Matchers.Required(model.NamespaceLabel); namespace != "" { // It rules out nodes.
+		op.Matchers = op.Matchers.With(model.Equal(model.NamespaceLabel, namespace))
 	}
 	if factor != nil {
 		return &parser.ParenExpr{Expr: &parser.BinaryExpr{Op: parser.MUL, LHS: p.selector(found), RHS: factor}}
 	}
 	return p.selector(found)
 }
-
-// workloadLabels are the labels that a join can add to samples.
-var workloadLabels = []string{"workload", "workload_type"}
 
 // A podFactor is the multiplication of an expression with a family that is 1 for each pod.
 type podFactor struct {
@@ -75,14 +80,15 @@ func (p *planner) podFactor(e parser.Expr, family string) (f podFactor, ok bool)
 		return f, false
 	}
 	v, ok := withoutDeduplication(product.RHS, matching.Include).(*parser.VectorSelector)
-	if !ok || !isPlain(v) {
+	if !ok || !isPlain(v) || model.Matchers(v.LabelMatchers).Required(nameLabel) != family {
 		return f, false
 	}
 	m := p.newSelector(p.ctx, v.LabelMatchers)
-	if m.families() != 1 || len(m.states) != 1 || m.states[0].Name != family {
+	if m.families() != 1 || len(m.states) != 1 {
 		return f, false
 	}
-	return podFactor{product.LHS, selectionOf(m.matchers, m.states...), v.OriginalOffset.Milliseconds(), matching.Include}, true
+	// The selection lacks the nodes of the view. They are many, and the left side already selects them.
+	return podFactor{product.LHS, selectionOf(v.LabelMatchers, m.states...), v.OriginalOffset.Milliseconds(), matching.Include}, true
 }
 
 func identifiesPod(names []string) bool {
@@ -116,9 +122,11 @@ func withoutFactor(e parser.Expr) (rest parser.Expr, factor *parser.NumberLitera
 	return e, nil
 }
 
-// planPods returns the plan of an aggregation whose operand has series of single pods or containers, or
-// nil. It removes inner aggregations that do not change the result. It modifies a, but not its operand.
+// planPods returns the pushdown of an aggregation over series of pods or containers, or nil. It removes inner
+// aggregations that do not change the result. It modifies a, but not its operand.
 func (p *planner) planPods(a *parser.AggregateExpr, at steps) *plan {
+	a.Grouping = slices.Clone(a.Grouping)
+	needsSummary := false
 	for p.inline(a); ; p.inline(a) {
 		inner, ok := unwrap(a.Expr).(*parser.AggregateExpr)
 		if !ok {
@@ -130,15 +138,17 @@ func (p *planner) planPods(a *parser.AggregateExpr, at steps) *plan {
 		if inner.Without || !identifiesPod(inner.Grouping) || !merges && !single {
 			return nil
 		}
-		a.Grouping = slices.DeleteFunc(slices.Clone(a.Grouping), func(name string) bool { return !slices.Contains(inner.Grouping, name) })
+		needsSummary = needsSummary || !merges // A source may have several series of a container.
+		a.Grouping = slices.DeleteFunc(a.Grouping, func(name string) bool { return !slices.Contains(inner.Grouping, name) })
 		a.Expr = inner.Expr
 	}
 	found := p.planOf(a, at)
-	if found == nil {
+	if found == nil || found.pushdown == nil {
 		return nil
 	}
-	found.parts = slices.DeleteFunc(found.parts, func(one part) bool { return one.request.Of&(model.Pods|model.Containers) == 0 })
-	if len(found.parts) == 0 {
+	op := &found.pushdown.op
+	op.Matchers = op.Matchers.With(model.Present(model.PodLabel))
+	if !op.Subjects().Pods || needsSummary && !op.Summary {
 		return nil
 	}
 	return found

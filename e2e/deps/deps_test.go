@@ -124,10 +124,12 @@ func TestBinariesExist(t *testing.T) {
 	}
 }
 
-func TestModelNeedsOnlyTheStandardLibrary(t *testing.T) {
-	out := list(t, "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", "./pkg/model")
-	if got := strings.Fields(out); !slices.Equal(got, []string{module + "pkg/model"}) {
-		t.Errorf("pkg/model depends on %v", got)
+func TestModelNeedsOnlyPrometheusLabels(t *testing.T) {
+	const matchers = "github.com/prometheus/prometheus/model/labels"
+	for _, path := range strings.Fields(list(t, "-f", `{{join .Imports " "}}`, "./pkg/model")) {
+		if isStandard := !strings.Contains(path, "."); !isStandard && path != matchers {
+			t.Errorf("pkg/model imports %s", path)
+		}
 	}
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -32,7 +31,7 @@ func (f *fleet) requestsDuring(do func()) map[string][]string {
 		}
 		handler := n.handler
 		n.answering(func(w http.ResponseWriter, r *http.Request) {
-			if slices.Contains([]string{wire.BundlePath, wire.ChunksPath, aggregate.Path, eval.Path, states.QueryPath}, r.URL.Path) {
+			if slices.Contains([]string{wire.BundlePath, wire.ChunksPath, eval.Path, states.QueryPath}, r.URL.Path) {
 				mu.Lock()
 				paths[name] = append(paths[name], r.URL.Path)
 				mu.Unlock()
@@ -117,6 +116,18 @@ func TestBatchSharesOneRequestPerNode(t *testing.T) {
 		}
 		if r := results[len(queries)/2+1]; r.Err != nil || r.Result.Value.String() != "" {
 			t.Errorf("a query within a namespace sees nodes: %s", describeResult(r.Result, r.Err))
+		}
+
+		c.log("an agent that cannot evaluate the summary", "node-2")
+		c.nodes["node-2"].lacks = roster.CanEvaluate
+		c.nodes["node-2"].restart(true)
+		c.wait(30 * time.Second)
+		without, _ := c.wantBatch(queries)
+		for i, r := range without {
+			got, want := describeResult(r.Result, r.Err), describeResult(results[i].Result, results[i].Err)
+			if got != want {
+				t.Errorf("%s in %q: got %s, want %s", queries[i].Text, queries[i].Namespace, got, want)
+			}
 		}
 
 		c.log("an agent without bundles", "node-2")

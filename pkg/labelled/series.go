@@ -64,7 +64,8 @@ type Reader interface {
 	// Collections describes each source that was enabled at some time in p. It is limited to p.
 	Collections(ctx context.Context, p period.Period) ([]Collection, error)
 	// Select returns each series that satisfies all matchers and has a point from start through end, in
-	// Unix milliseconds. It returns only those points. The series are sorted by metric name, and then by
-	// labels. Points is valid until the next iteration, and may be modified. The sequence ends after an error.
+	// Unix milliseconds. It returns only those points. The series of one metric are adjacent, and their
+	// order is always the same. Points is valid until the next iteration, and may be modified.
+	// The sequence ends after an error.
 	Select(ctx context.Context, start, end int64, matchers []*labels.Matcher) iter.Seq2[Series, error]
 }

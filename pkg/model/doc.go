@@ -10,5 +10,5 @@
 // unsigned integers in the unit of each [Metric]. A metric that the kubelet did
 // not report is absent, never 0.
 //
-// The package depends only on the standard library.
+// The package depends only on the standard library and Prometheus' package labels.
 package model

@@ -3,184 +3,137 @@ package model
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
 )
-
-// A Label is the name of a label that identifies series.
-type Label string
-
-// The labels.
-const (
-	NodeLabel      Label = "node"
-	NamespaceLabel Label = "namespace"
-	PodLabel       Label = "pod"
-	ContainerLabel Label = "container"
-)
-
-// A Matcher is a condition on the value of one label. A label that an entity
-// lacks is empty: for example, the container label of a pod's own series.
-type Matcher struct {
-	Label Label
-	// Op is =, !=, =~ or !~. As in Prometheus, a regular expression must match
-	// the whole value.
-	Op    string
-	Value string
-
-	pattern *regexp.Regexp
-	// literals is the set of matching values if the pattern is only a list of
-	// alternatives. Dashboards send lists of hundreds of names.
-	literals map[string]bool
-}
-
-// NewMatcher returns a matcher. It fails if the operator or the regular
-// expression is invalid.
-func NewMatcher(label Label, op, value string) (Matcher, error) {
-	m := Matcher{Label: label, Op: op, Value: value}
-	switch op {
-	case "=", "!=":
-		return m, nil
-	case "=~", "!~":
-	default:
-		return m, fmt.Errorf("%q is not one of =, !=, =~, !~", op)
-	}
-	if m.literals = literals(value); m.literals != nil {
-		return m, nil
-	}
-	var err error
-	if m.pattern, err = regexp.Compile("^(?s:" + value + ")$"); err != nil && strings.Contains(value, `\Q`) {
-		m.pattern, err = regexp.Compile("^(?s:" + value + `\E)$`) // \Q is valid without a closing \E
-	}
-	return m, err
-}
-
-// literals returns the alternatives of a regular expression that is a list of
-// names. It returns nil for any other expression.
-func literals(pattern string) map[string]bool {
-	if strings.HasPrefix(pattern, "(") && strings.HasSuffix(pattern, ")") { // as Grafana sends it
-		pattern = pattern[1 : len(pattern)-1]
-	}
-	if strings.ContainsAny(pattern, `\.+*?()[]{}^$`) {
-		return nil
-	}
-	all := map[string]bool{}
-	for s := range strings.SplitSeq(pattern, "|") {
-		all[s] = true
-	}
-	return all
-}
-
-// Matches reports whether the value of the label meets the condition.
-func (m *Matcher) Matches(value string) bool {
-	switch m.Op {
-	case "=":
-		return value == m.Value
-	case "!=":
-		return value != m.Value
-	}
-	found := false
-	if m.literals != nil {
-		found = m.literals[value]
-	} else {
-		found = m.pattern.MatchString(value)
-	}
-	return found == (m.Op == "=~")
-}
 
 // A Selector matches the entities that meet all of its conditions. A nil
 // Selector matches all entities. A Selector is immutable and safe for
 // concurrent use.
-type Selector struct{ matchers []Matcher }
+type Selector struct {
+	matchers Matchers
+	lists    []valueList
+}
+
+// A valueList requires a label to have one of some values. It is not a matcher, because compiling the
+// regular expression for thousands of names would take hundreds of MiB.
+type valueList struct {
+	label  string
+	values []string // sorted
+}
 
 // Select returns a selector with the given matchers, or nil if there are none.
-func Select(matchers ...Matcher) *Selector {
+func Select(matchers ...*labels.Matcher) *Selector {
 	if len(matchers) == 0 {
 		return nil
 	}
-	return &Selector{slices.Clone(matchers)}
+	return &Selector{matchers: slices.Clone(matchers)}
+}
+
+// conditions returns a shallow copy of s, which may be nil.
+func (s *Selector) conditions() Selector {
+	if s == nil {
+		return Selector{}
+	}
+	return *s
+}
+
+// Matchers returns the conditions as matchers.
+func (s *Selector) Matchers() Matchers {
+	c := s.conditions()
+	all := slices.Clone(c.matchers)
+	for _, l := range c.lists {
+		all = append(all, OneOf(l.label, l.values))
+	}
+	return all
 }
 
 // Match reports whether the value of a label meets the conditions on it.
-func (s *Selector) Match(label Label, value string) bool {
+func (s *Selector) Match(label, value string) bool {
 	if s == nil {
 		return true
 	}
-	for i := range s.matchers {
-		if m := &s.matchers[i]; m.Label == label && !m.Matches(value) {
+	for _, l := range s.lists {
+		if l.label != label {
+			continue
+		}
+		if _, listed := slices.BinarySearch(l.values, value); !listed {
 			return false
 		}
 	}
-	return true
+	return s.matchers.Match(label, value)
 }
 
 // Pod reports whether a pod meets the conditions on the namespace and pod
 // labels.
 func (s *Selector) Pod(namespace, name string) bool {
-	return s == nil || s.Match(NamespaceLabel, namespace) && s.Match(PodLabel, name)
+	return s.Match(NamespaceLabel, namespace) && s.Match(PodLabel, name)
 }
 
 // Constrains reports whether s has a condition on label.
-func (s *Selector) Constrains(label Label) bool {
-	return s != nil && slices.ContainsFunc(s.matchers, func(m Matcher) bool { return m.Label == label })
+func (s *Selector) Constrains(label string) bool {
+	c := s.conditions()
+	return slices.ContainsFunc(c.matchers, func(m *labels.Matcher) bool { return m.Name == label }) ||
+		slices.ContainsFunc(c.lists, func(l valueList) bool { return l.label == label })
 }
 
 // Without returns a copy of s without the conditions on label, or nil if no
 // condition remains.
-func (s *Selector) Without(label Label) *Selector {
-	if s == nil {
+func (s *Selector) Without(label string) *Selector {
+	c := s.conditions()
+	c.matchers = c.matchers.Without(label)
+	c.lists = slices.DeleteFunc(slices.Clone(c.lists), func(l valueList) bool { return l.label == label })
+	if len(c.matchers) == 0 && len(c.lists) == 0 {
 		return nil
 	}
-	return Select(slices.DeleteFunc(slices.Clone(s.matchers), func(m Matcher) bool { return m.Label == label })...)
+	return &c
 }
 
 // And returns a copy of s that also requires label to have one of the values.
-func (s *Selector) And(label Label, values []string) *Selector {
-	m := Matcher{Label: label, Op: "=~", literals: map[string]bool{}}
-	quoted := make([]string, len(values))
-	for i, v := range values {
-		m.literals[v], quoted[i] = true, regexp.QuoteMeta(v)
+func (s *Selector) And(label string, values []string) *Selector {
+	if len(values) <= 1 {
+		return s.With(OneOf(label, values))
 	}
-	m.Value = strings.Join(quoted, "|")
-	return s.With(m)
+	c := s.conditions()
+	c.lists = append(slices.Clip(c.lists), valueList{label, slices.Sorted(slices.Values(values))})
+	return &c
 }
 
 // With returns a copy of s that also has the condition m.
-func (s *Selector) With(m Matcher) *Selector {
-	if s == nil {
-		return Select(m)
-	}
-	return Select(append(slices.Clone(s.matchers), m)...)
+func (s *Selector) With(m *labels.Matcher) *Selector {
+	c := s.conditions()
+	c.matchers = c.matchers.With(m)
+	return &c
 }
 
 // String returns the selector in PromQL syntax, without braces:
 // pod=~"cart-.*",node!="a".
 func (s *Selector) String() string {
-	if s == nil {
-		return ""
+	c := s.conditions()
+	var texts []string
+	for _, m := range c.matchers {
+		texts = append(texts, m.String())
 	}
-	var b strings.Builder
-	for i := range s.matchers {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		b.WriteString(string(s.matchers[i].Label) + s.matchers[i].Op + strconv.Quote(s.matchers[i].Value))
+	for _, l := range c.lists {
+		texts = append(texts, l.label+"=~"+strconv.Quote(alternatives(l.values)))
 	}
-	return b.String()
+	return strings.Join(texts, ",")
 }
 
 // ParseSelector is the inverse of [Selector.String].
 func ParseSelector(text string) (*Selector, error) {
-	var matchers []Matcher
+	var matchers Matchers
 	for text != "" {
 		at := strings.IndexAny(text, "=!")
 		quote := strings.IndexByte(text, '"')
 		if at < 0 || quote < at {
 			return nil, fmt.Errorf("%q is not a condition such as pod=\"cart\"", text)
 		}
-		label := Label(text[:at])
-		if !slices.Contains([]Label{NodeLabel, NamespaceLabel, PodLabel, ContainerLabel}, label) {
+		label := text[:at]
+		if !slices.Contains([]string{NodeLabel, NamespaceLabel, PodLabel, ContainerLabel}, label) {
 			return nil, fmt.Errorf("unknown label %q", label)
 		}
 		quoted, err := strconv.QuotedPrefix(text[quote:])
@@ -193,10 +146,11 @@ func ParseSelector(text string) (*Selector, error) {
 		}
 		m, err := NewMatcher(label, text[at:quote], value)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", label, err)
+			return nil, err
 		}
 		matchers = append(matchers, m)
-		if text = text[quote+len(quoted):]; text != "" {
+		text = text[quote+len(quoted):]
+		if text != "" {
 			if text[0] != ',' || len(text) == 1 {
 				return nil, errors.New("conditions are not separated by a comma")
 			}

@@ -1,10 +1,8 @@
 package model
 
 import (
-	"regexp"
 	"slices"
 	"testing"
-	"unicode/utf8"
 )
 
 func TestSelector(t *testing.T) {
@@ -41,22 +39,29 @@ func TestSelector(t *testing.T) {
 	}
 }
 
-// Lists of names are not matched by the regular expression that they are, but the same.
-func FuzzMatcher(f *testing.F) {
-	for _, s := range []string{"a|b", "", "|", "a||b", "(?i)a", "a|b.", "\xff", "-|[a]", `\Qa`, "(a|b)"} {
-		f.Add(s, "a")
+func TestOneOf(t *testing.T) {
+	for _, values := range [][]string{nil, {""}, {"a.b"}, {"a.b", "c|d", ""}} {
+		m := OneOf(PodLabel, values)
+		for _, value := range []string{"", "a.b", "axb", "c|d", "c"} {
+			if want := slices.Contains(values, value); m.Matches(value) != want {
+				t.Errorf("%s matches %q: %t, want %t", m, value, !want, want)
+			}
+		}
 	}
-	f.Fuzz(func(t *testing.T, pattern, value string) {
-		re, err := regexp.Compile("(?s)" + pattern)
-		if err != nil || !utf8.ValidString(value) {
-			return
+}
+
+func TestAnd(t *testing.T) {
+	s := Select(Present(PodLabel)).And(NodeLabel, []string{"b.c", "a"})
+	parsed, err := ParseSelector(s.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for node, want := range map[string]bool{"a": true, "b.c": true, "bxc": false, "": false} {
+		if s.Match(NodeLabel, node) != want || parsed.Match(NodeLabel, node) != want || s.Matchers().Match(NodeLabel, node) != want {
+			t.Errorf("%s does not always return %t for %q", s, want, node)
 		}
-		m, err := NewMatcher(PodLabel, "=~", pattern)
-		if err != nil {
-			t.Fatalf("%q: %v", pattern, err)
-		}
-		if re.Longest(); m.Matches(value) != slices.Equal(re.FindStringIndex(value), []int{0, len(value)}) {
-			t.Errorf("%q of %q: %v", pattern, value, m.Matches(value))
-		}
-	})
+	}
+	if !s.Constrains(NodeLabel) || s.Without(PodLabel).Match(NodeLabel, "x") || s.Without(PodLabel).Without(NodeLabel) != nil {
+		t.Errorf("the list of nodes in %s is not treated as a condition", s)
+	}
 }

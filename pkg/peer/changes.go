@@ -65,14 +65,22 @@ func (p *server) states(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s := p.source(r.Context(), node)
-	if s.history != nil && req.Tail.Partial && !p.cfg.Changes.Watched(node, req.Tail.Watched.Bounds().From) {
-		http.Error(w, state.ErrGap.Error(), http.StatusConflict)
+	if p.rejectGap(w, s, &req.Tail) {
 		return
 	}
 	s.queue = p.queueFor(s, req.Query.Period)
 	p.respond(w, r, s, func(ctx context.Context, out *wire.Writer) (bool, error) {
 		return true, s.states(ctx, out, p.cfg.Changes, &req)
 	})
+}
+
+// rejectGap responds with [state.ErrGap] if a tail does not continue the stored log, and reports whether it did.
+func (p *server) rejectGap(w http.ResponseWriter, s *source, tail *state.Update) bool {
+	if s.history == nil || !tail.Partial || p.cfg.Changes.Watched(s.node, tail.Watched.Bounds().From) {
+		return false
+	}
+	http.Error(w, state.ErrGap.Error(), http.StatusConflict)
+	return true
 }
 
 // states writes the watched periods of the selected log, and the records of the operation.

@@ -18,17 +18,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // Capabilities are the optional parts of the peer API that [Handler] serves. An agent
 // announces them in the roster.
-const Capabilities = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch |
-	roster.CanBundle | roster.CanCompare
+const Capabilities = roster.CanSelectExtended | roster.CanFilter | roster.CanBundle | roster.CanSum | roster.CanEvaluate
 
 // A History provides the stored samples of one node. It must be safe for concurrent use.
 type History interface {
@@ -92,7 +89,7 @@ type Config struct {
 	// may be nil.
 	Changes Changes
 	// Series returns the labelled series of the own node or of a node in Copy, or nil if there are none.
-	// It enables the route of package eval, and the agent then announces [roster.CanServeSeries]. It may be nil.
+	// The agent then announces [roster.CanServeSeries]. It may be nil.
 	Series func(node string) labelled.Reader
 }
 
@@ -153,21 +150,15 @@ func newServer(cfg Config, r Ring, log *slog.Logger) *server {
 // routes has the operations by method and path.
 var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
 	"GET " + wire.ChunksPath: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(wire.ParseQuery), periodOfQuery, (*source).chunks)
+		serve(p, w, r, wire.ParseQuery, periodOfQuery, (*source).chunks)
 	},
 	"GET " + wire.LatestPath: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(wire.ParseLatest), nil, func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
+		serve(p, w, r, wire.ParseLatest, nil, func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
 			return p.latest(ctx, out, q)
 		})
 	},
-	"GET " + aggregate.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, aggregate.ParseRequests, periodOfAggregations, (*source).aggregateAll)
-	},
 	"GET " + sum.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(sum.ParseQuery), periodOfQuery, (*source).sums)
-	},
-	"GET " + usage.Path: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, values(usage.ParseQuery), periodOfQuery, (*source).usage)
+		serve(p, w, r, sum.ParseQuery, periodOfQuery, (*source).sums)
 	},
 	"POST " + states.UpdatePath: (*server).update,
 	"POST " + states.QueryPath:  (*server).states,
@@ -176,33 +167,22 @@ var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
 
 // serves reports whether a route exists, and the configuration has what it needs.
 func (cfg *Config) serves(pattern string) bool {
-	switch pattern {
-	case "POST " + states.UpdatePath, "POST " + states.QueryPath:
+	if pattern == "POST "+states.UpdatePath || pattern == "POST "+states.QueryPath {
 		return cfg.Changes != nil
-	case "POST " + eval.Path:
-		return cfg.Series != nil
 	}
 	return routes[pattern] != nil
 }
 
-// values adapts a parser of URL parameters to an encoded query. Like net/http, it skips malformed
-// parameters.
-func values[Q any](parse func(url.Values) (Q, error)) func(string) (Q, error) {
-	return func(encoded string) (Q, error) {
-		v, _ := url.ParseQuery(encoded)
-		return parse(v)
-	}
-}
-
 // serve parses a request and writes the response. See [server.respond] for operation. If periodOf
 // is nil, the operation does not wait for a turn.
-func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(string) (Q, error), periodOf func(Q) period.Period,
+func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(url.Values) (Q, error), periodOf func(Q) period.Period,
 	operation func(*source, context.Context, *wire.Writer, Q) (known bool, err error),
 ) {
 	node, encoded, err := p.cutNode(r.URL)
 	var q Q
 	if err == nil {
-		q, err = parse(encoded)
+		values, _ := url.ParseQuery(encoded) // Like net/http, it skips malformed parameters.
+		q, err = parse(values)
 	}
 	if err != nil {
 		p.reject(w, err)

@@ -4,52 +4,93 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // series serves [eval.Path].
 func (p *server) series(w http.ResponseWriter, r *http.Request) {
-	var body []byte
-	var req *eval.Request
-	node, _, err := p.cutNode(r.URL)
-	if err == nil {
-		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, eval.MaxBody))
-	}
-	if err == nil {
-		req, err = eval.ParseRequest(body)
-	}
+	node, req, err := p.parseSeries(w, r)
 	if err != nil {
 		p.reject(w, fmt.Errorf("invalid query: %w", err))
 		return
 	}
 	s := p.source(r.Context(), node)
+	if p.rejectGap(w, s, &req.Tail) {
+		return
+	}
 	s.queue = p.queueFor(s, req.Period(s.resolution))
 	p.respond(w, r, s, func(ctx context.Context, out *wire.Writer) (bool, error) {
-		n := eval.Node{
-			Reader: p.cfg.Series(node), Resolution: s.resolution, Sampled: s.periods, Copy: node != p.cfg.Node,
-			Progress: func() { _ = s.progress(ctx, out) }, // Run checks ctx
-		}
-		if !s.hasPeriods {
-			n.Sampled = period.Set{{To: time.Now().Unix() + 1}}
-		}
-		var frame []byte
-		report, err := n.Run(ctx, req, func(operation int, record []byte) error {
-			frame = append(binary.AppendUvarint(frame[:0], uint64(operation)), record...)
-			return out.Group(frame)
-		})
-		if err != nil {
-			return true, err
-		}
-		s.reportSilence(ctx, out, model.Query{From: report.Period.From, To: report.Period.To - 1})
-		encoded, _ := json.Marshal(report) // cannot fail for strings and numbers
-		return true, out.Group(encoded)
+		return true, p.runSeries(ctx, out, s, req)
 	})
+}
+
+// parseSeries returns a valid request, and the node that it is about.
+func (p *server) parseSeries(w http.ResponseWriter, r *http.Request) (node string, _ *eval.Request, err error) {
+	node, _, err = p.cutNode(r.URL)
+	if err != nil {
+		return "", nil, err
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, states.MaxBody)) // It may have a change log.
+	if err != nil {
+		return "", nil, err
+	}
+	req, err := eval.ParseRequest(body)
+	if err != nil {
+		return "", nil, err
+	}
+	if p.cfg.Changes == nil && (req.LogFilter() != nil || req.Tail.Partial) {
+		return "", nil, errors.New("this agent has no change log")
+	}
+	return node, req, validateLog(&req.Tail.Log, node)
+}
+
+// runSeries writes the records and the report.
+func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req *eval.Request) error {
+	progress := func() error { return s.progress(ctx, out) }
+	n := eval.Node{
+		Name: s.node, Resolution: s.resolution, Sampled: s.periods, Copy: s.node != p.cfg.Node,
+		Progress: func() { _ = progress() }, // Run checks ctx.
+		Summary: query.Stored{
+			Node: s.node, Progress: progress,
+			Chunks: func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
+		},
+	}
+	if !s.hasPeriods {
+		n.Sampled = period.Set{{To: time.Now().Unix() + 1}}
+	}
+	if p.cfg.Series != nil {
+		n.Sources = p.cfg.Series(s.node)
+	}
+	if filter := req.LogFilter(); filter != nil {
+		log, err := p.cfg.Changes.Read(ctx, s.node, filter, req.Tail, n.Progress)
+		if err != nil {
+			return err
+		}
+		n.Log = log
+	}
+	var frame []byte
+	report, err := n.Run(ctx, req, func(operation int, record []byte) error {
+		frame = binary.AppendUvarint(frame[:0], uint64(operation))
+		frame = append(frame, record...)
+		return out.Group(frame)
+	})
+	if err != nil {
+		return err
+	}
+	read := req.Period(s.resolution)
+	s.reportSilence(ctx, out, model.Query{From: read.From, To: read.To - 1})
+	encoded, _ := json.Marshal(report) // cannot fail for strings and numbers
+	return out.Group(encoded)
 }

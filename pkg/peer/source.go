@@ -9,11 +9,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/series"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -120,52 +117,10 @@ func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (k
 	return known, failed
 }
 
-// aggregateAll writes the groups of each request; see [wire.Separator]. It stops at the first
-// failure, because the aggregator discards an incomplete response.
-func (s *source) aggregateAll(ctx context.Context, out *wire.Writer, all []aggregate.Request) (known bool, failed error) {
-	for i, q := range all {
-		if i > 0 {
-			failed = cmp.Or(failed, out.Group(nil))
-		}
-		if failed == nil {
-			var found bool
-			found, failed = s.aggregate(ctx, out, q)
-			known = known || found
-		}
-	}
-	return known, failed
-}
-
-// aggregate writes the aggregated groups of the node's series.
-func (s *source) aggregate(ctx context.Context, out *wire.Writer, q aggregate.Request) (known bool, failed error) {
-	stored := query.Stored{
-		Node:     s.node,
-		Chunks:   func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
-		Progress: func() error { return s.progress(ctx, out) },
-	}
-	req := q.Select(s.resolution)
-	known, failed = stored.Read(req, aggregate.Columns(q.Metric), func(r *query.Reader) error {
-		return aggregate.Node(&q, r, s.resolution, out.Group)
-	})
-	s.reportSilence(ctx, out, req.Query)
-	return known, failed
-}
-
 // sums writes the sum of each namespace.
 func (s *source) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
 	var gone error
 	known, failed = sum.Node(q, s.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
-	s.reportSilence(ctx, out, q)
-	return known, cmp.Or(gone, failed)
-}
-
-// usage writes a usage summary for each container.
-func (s *source) usage(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	var gone error
-	known, failed = usage.Node(q, s.read(ctx, out, q), func(b []byte) bool {
-		gone = out.Group(b)
-		return gone == nil
-	})
 	s.reportSilence(ctx, out, q)
 	return known, cmp.Or(gone, failed)
 }

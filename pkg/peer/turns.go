@@ -3,7 +3,6 @@ package peer
 import (
 	"context"
 	"errors"
-	"math"
 	"net/http"
 	"runtime"
 	"runtime/debug"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -61,15 +59,6 @@ func (p *server) queueFor(s *source, needed period.Period) *queue {
 }
 
 func periodOfQuery(q model.Query) period.Period { return period.Period{From: q.From, To: q.To} }
-
-func periodOfAggregations(all []aggregate.Request) period.Period {
-	needed := period.Period{From: math.MaxInt64}
-	for _, q := range all {
-		needed.From = min(needed.From, (q.Start-q.Window.Milliseconds())/1000)
-		needed.To = max(needed.To, q.End/1000)
-	}
-	return needed
-}
 
 // enter waits until an operation may run. Meanwhile it reports progress, but only while the running
 // operations make some, so that the aggregator still notices a hanging disk.

@@ -29,8 +29,8 @@ type Stored struct {
 // Read calls use with a reader of the whole series that match a request. The reader's series can be
 // iterated once. Read holds the chunks of all pods only if they are few, and otherwise reads one pod at a time.
 //
-// It reports whether there was any chunk. After an error, the series that use has seen are incomplete.
-func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error) (known bool, _ error) {
+// After an error, the series that use has seen are incomplete.
+func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error) error {
 	var timeline Timeline
 	var timelineErr error
 	if q.Ends { // A slot that is sampled after the pods were read would end every series.
@@ -38,10 +38,10 @@ func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error)
 	}
 	found, err := s.scan(q.Query)
 	if err != nil {
-		return found.any, err
+		return err
 	}
 	if found.any && timelineErr != nil {
-		return true, timelineErr
+		return timelineErr
 	}
 
 	var failed error
@@ -64,7 +64,7 @@ func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error)
 		}
 	}
 	err = use(NewReader(q, result, columns))
-	return found.any, cmp.Or(err, failed, result.firstError())
+	return cmp.Or(err, failed, result.firstError())
 }
 
 // firstError returns the error of the first missing node, or nil.

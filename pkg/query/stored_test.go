@@ -66,7 +66,7 @@ func TestStoredReadsOnePodAtATime(t *testing.T) {
 	read := func(to int64) (series []string, err error) {
 		reads = 0
 		q := query.Request{Query: model.Query{Pods: true, To: to}}
-		_, err = stored.Read(q, []model.Metric{model.CPU}, func(r *query.Reader) error {
+		err = stored.Read(q, []model.Metric{model.CPU}, func(r *query.Reader) error {
 			for s := range r.Series() {
 				series = append(series, fmt.Sprint(s.Namespace, s.Pod, len(s.Points())))
 			}

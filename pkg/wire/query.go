@@ -17,9 +17,6 @@ const (
 	// DebugPath is the peer API's prefix of the agent's debug pages:
 	// DebugPath + "ring" is the agent's /debug/ring.
 	DebugPath = "/peer/v1/debug/"
-	// Separator joins the encoded parameters of several aggregations in one request. In the
-	// response, an empty group separates their groups.
-	Separator = "&and&"
 	// ContentType is the type of a stream of frames.
 	ContentType = "application/vnd.rollcall.frames"
 )

@@ -170,7 +170,7 @@ type Frame_Pod struct {
 }
 
 type Frame_Group struct {
-	// A group that the node has aggregated; see pkg/query/aggregate.
+	// A group that the node has aggregated; see pkg/labelled/eval.
 	Group []byte `protobuf:"bytes,6,opt,name=group,proto3,oneof"`
 }
 

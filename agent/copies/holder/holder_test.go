@@ -17,9 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
-	"github.com/rollcall-metrics/rollcall/pkg/query/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -50,7 +48,7 @@ func TestAgentsNeedAGrant(t *testing.T) {
 				t.Errorf("%s: status %d, want %d", name, status, tt.want)
 			}
 		}
-		for _, path := range []string{wire.ChunksPath, wire.LatestPath, aggregate.Path, sum.Path, usage.Path, wire.DebugPath, copies.Path, heldPath} {
+		for _, path := range []string{wire.ChunksPath, wire.LatestPath, sum.Path, wire.DebugPath, copies.Path, heldPath} {
 			for _, method := range []string{http.MethodGet, http.MethodPost} {
 				for _, id := range []*identity.Source{b, a.cfg.ID} {
 					if status, _ := a.request(id, method, path, valid, nil); (status != 403) != (id == a.cfg.ID && method+path == "GET"+heldPath) {

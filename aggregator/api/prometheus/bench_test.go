@@ -2,7 +2,6 @@ package prometheus
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,44 +11,37 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 )
 
 // manyPods is a fleet in which each node returns one pod, all with the same values.
 type manyPods struct {
 	*fakeFleet
-	nodes int
-	group []byte // of no labels
+	nodes  int
+	values []byte // of one group, encoded
 }
 
-func (f *manyPods) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
-	return oneByOne(ctx, all, timeout, f.aggregate)
-}
-
-func (f *manyPods) aggregate(_ context.Context, q aggregate.Request, m *aggregate.Merger, _ time.Duration) (coverage.Coverage, error) {
-	if f.group == nil {
-		alone := q
-		alone.By = aggregate.Labels{}
-		asked := query.Request{Query: alone.Query(resolution)}
-		a := query.Collect(&asked, []query.Reply{{Chunks: f.chunksOf(&f.replies[0], asked.Query)}}, coverage.Coverage{})
-		if err := aggregate.Node(&alone, query.NewReader(asked, a, aggregate.Columns(q.Metric)), resolution, func(b []byte) error {
-			f.group = append([]byte(nil), b...)
-			return nil
-		}); err != nil {
-			return coverage.Coverage{}, err
+func (f *manyPods) Series(ctx context.Context, all []*eval.Merger, _ time.Duration) ([]eval.Outcome, error) {
+	if f.values == nil {
+		op := all[0].Operation()
+		op.Grouping, op.Scope.AllNamespaces = nil, true
+		history := labelledtest.Summary("", func(q model.Query) [][]byte { return f.chunksOf(&f.replies[0], q) })
+		records, _, err := labelledtest.Evaluate(ctx, &eval.Node{Summary: history, Resolution: resolution}, &eval.Request{Operations: []eval.Operation{op}})
+		if err != nil {
+			return nil, err
 		}
+		f.values = records[0][0][1:] // It begins with the number of labels.
 	}
-	var b []byte
+	var record []byte
 	for i := range f.nodes {
-		pod := fmt.Sprintf("checkout-7d9fc6b94d-%05d", i)
-		b = append(binary.AppendUvarint(append(b[:0], 0), uint64(len(pod))), pod...)
-		if err := m.Add("", append(b, f.group[2:]...)); err != nil { // which begins with three empty labels
-			return coverage.Coverage{}, err
+		record = fmt.Appendf(record[:0], "\x01\x03pod\x19checkout-7d9fc6b94d-%05d%s", i, f.values)
+		if err := all[0].Add(record); err != nil {
+			return nil, err
 		}
 	}
-	return coverage.Coverage{}, nil
+	return make([]eval.Outcome, 1), nil
 }
 
 // discardResponse is an [http.ResponseWriter] that keeps only the status.

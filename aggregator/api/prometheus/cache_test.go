@@ -12,41 +12,25 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
-
-// counting counts the steps that nodes are asked for.
-type counting struct {
-	*fakeFleet
-	steps int
-}
-
-func (c *counting) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
-	return oneByOne(ctx, all, timeout, c.aggregate)
-}
-
-func (c *counting) aggregate(ctx context.Context, q aggregate.Request, m *aggregate.Merger, timeout time.Duration) (coverage.Coverage, error) {
-	c.steps += q.Steps()
-	return c.fakeFleet.aggregate(ctx, q, m, timeout)
-}
 
 // A dashboard that refreshes costs its new steps only, and shows the same.
 func TestCache(t *testing.T) { still(t, testCache) }
 
 func testCache(t *testing.T) {
-	f := &counting{fakeFleet: newFleet(t, 2)}
+	f := newFleet(t, 2)
 	h := handlerOf(f)
 	end := time.Now().Unix()
 	ask := func(h http.Handler, start, end, step int64) map[string]float64 {
-		f.steps = 0
+		f.steps.Store(0)
 		return values(t, get(h, "/api/v1/query_range", "query", `sum by (namespace, container) (rate(container_cpu_usage_seconds_total{container!=""}[5m]))`,
 			"start", fmt.Sprint(start), "end", fmt.Sprint(end), "step", fmt.Sprint(step)))
 	}
 	for _, c := range []struct {
 		name             string
 		start, end, step int64
-		steps            int
+		steps            int64
 	}{
 		{"the first time", 3600, 60, 15, 237},
 		{"again", 3600, 60, 15, 4},         // those of the last two minutes may change
@@ -61,8 +45,8 @@ func testCache(t *testing.T) {
 		{"the hour after that", 3600, 0, 15, 8},
 	} {
 		got := ask(h, end-c.start, end-c.end, c.step)
-		if f.steps != c.steps {
-			t.Errorf("%s: nodes were asked for %d steps, want %d", c.name, f.steps, c.steps)
+		if f.steps.Load() != c.steps {
+			t.Errorf("%s: nodes were asked for %d steps, want %d", c.name, f.steps.Load(), c.steps)
 		}
 		if want := ask(handlerOf(f), end-c.start, end-c.end, c.step); len(want) == 0 || !maps.Equal(got, want) {
 			t.Errorf("%s: %d values, %d by who has never been asked; or others", c.name, len(got), len(want))
@@ -70,8 +54,8 @@ func testCache(t *testing.T) {
 	}
 	f.missing = []coverage.Missing{{Node: "node-3", Outcome: coverage.Timeout}}
 	for range 2 { // what lacks a node is not kept
-		if ask(h, end-3600, end, 60); f.steps != 61 {
-			t.Errorf("with a node missing, nodes were asked for %d steps", f.steps)
+		if ask(h, end-3600, end, 60); f.steps.Load() != 61 {
+			t.Errorf("with a node missing, nodes were asked for %d steps", f.steps.Load())
 		}
 	}
 }
@@ -97,12 +81,12 @@ func (authenticated) Policy() query.Policy { return query.Policy{} }
 func TestCacheIsKeyedByScope(t *testing.T) { still(t, testCacheIsKeyedByScope) }
 
 func testCacheIsKeyedByScope(t *testing.T) {
-	f := &counting{fakeFleet: newFleet(t, 1)}
+	f := newFleet(t, 1)
 	open := promql.New(promql.Config{Resolution: resolution, Timeout: time.Minute, Memory: budget.NewMemory(1<<30, 1<<30)}, f, slog.New(slog.DiscardHandler))
 	secure, end := open.WithFleet(authenticated{f}), time.Now().Add(-10*time.Minute)
 	as := func(r namespaceRights) context.Context { return query.WithCaller(t.Context(), query.NewCaller(r)) }
 	run := func(ctx context.Context, e *promql.Evaluator) error {
-		f.steps = 0
+		f.steps.Store(0)
 		_, err := e.Range(ctx, `sum(container_memory_working_set_bytes{container!=""})`, end.Add(-time.Minute), end, resolution, promql.Options{})
 		return err
 	}
@@ -116,8 +100,8 @@ func testCacheIsKeyedByScope(t *testing.T) {
 		rights namespaceRights
 		cached bool
 	}{{nil, true}, {namespaceRights{"shop"}, false}, {namespaceRights{"batch"}, false}, {namespaceRights{"shop"}, true}} {
-		if err := run(as(c.rights), secure); err != nil || (f.steps == 0) != c.cached {
-			t.Errorf("query %d, for %v: %v, %d steps computed, want cached = %t", i, c.rights, err, f.steps, c.cached)
+		if err := run(as(c.rights), secure); err != nil || (f.steps.Load() == 0) != c.cached {
+			t.Errorf("query %d, for %v: %v, %d steps computed, want cached = %t", i, c.rights, err, f.steps.Load(), c.cached)
 		}
 	}
 }

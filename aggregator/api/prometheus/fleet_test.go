@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -27,7 +26,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -44,6 +42,8 @@ type fakeFleet struct {
 	// selected their operations that return samples.
 	collected             map[string]*eval.Memory
 	seriesCalls, selected atomic.Int32
+	// steps counts the steps that nodes have computed.
+	steps atomic.Int64
 }
 
 func (*fakeFleet) Revision() uint64 { return 0 }
@@ -86,42 +86,6 @@ func (f *fakeFleet) chunksOf(r *query.Reply, q model.Query) [][]byte {
 	})
 }
 
-func (f *fakeFleet) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
-	return oneByOne(ctx, all, timeout, f.aggregate)
-}
-
-func (f *fakeFleet) aggregate(_ context.Context, q aggregate.Request, m *aggregate.Merger, _ time.Duration) (coverage.Coverage, error) {
-	for _, r := range f.replies {
-		if !q.Where.Match(model.NodeLabel, r.Node) {
-			continue
-		}
-		parsed, err := aggregate.ParseRequest(aggregate.Values(q)) // as it goes over the wire
-		if err != nil {
-			return coverage.Coverage{}, err
-		}
-		asked := parsed.Select(resolution)
-		a := query.Collect(&asked, []query.Reply{f.fetch(&r, &asked)}, coverage.Coverage{})
-		err = aggregate.Node(&parsed, query.NewReader(asked, a, aggregate.Columns(q.Metric)), resolution, func(b []byte) error { return m.Add(r.Node, b) })
-		if err != nil {
-			return coverage.Coverage{}, err
-		}
-	}
-	return f.covered(), nil
-}
-
-// oneByOne implements Aggregate with a function for one aggregation.
-func oneByOne(ctx context.Context, all []*aggregate.Merger, timeout time.Duration,
-	run func(context.Context, aggregate.Request, *aggregate.Merger, time.Duration) (coverage.Coverage, error),
-) (covered []coverage.Coverage, err error) {
-	covered = make([]coverage.Coverage, len(all))
-	for i, m := range all {
-		if covered[i], err = run(ctx, m.Request(), m, timeout); err != nil {
-			return nil, err
-		}
-	}
-	return covered, nil
-}
-
 // still runs a test whose clock stands still, some minutes into a block: all that it asks is
 // about one time, and is the same each time.
 func still(t *testing.T, test func(t *testing.T)) {
@@ -133,7 +97,8 @@ func still(t *testing.T, test func(t *testing.T)) {
 }
 
 // newFleet makes nodes with pods whose counters grow, begin anew, and have gaps.
-func newFleet(t testing.TB, nodes int) *fakeFleet {
+// Each function in extend may add metrics to a sample.
+func newFleet(t testing.TB, nodes int, extend ...func(*model.Sample)) *fakeFleet {
 	t.Helper()
 	r := rand.New(rand.NewPCG(3, 4))
 	f := &fakeFleet{}
@@ -166,6 +131,9 @@ func newFleet(t testing.TB, nodes int) *fakeFleet {
 						s.Set(model.Measured, uint64(slot)-r.Uint64N(10))
 						s.Set(model.CPUTotal, total[i])
 						s.Set(model.WorkingSet, r.Uint64N(1e9))
+						for _, add := range extend {
+							add(s)
+						}
 						if slot%60 == 0 && name == "" {
 							s.Set(model.NetworkRx, total[i]/1e3)
 						}
@@ -255,9 +223,7 @@ func TestAggregatedAsPulled(t *testing.T) {
 				f.pulled.Store(0)
 				text := fmt.Sprintf("%s %s (%s)", operator, by, of)
 				got := values(t, get(h, path, append(span, "query", text)...))
-				// Nodes have series without a container, too: means of both cannot be joined.
-				several := strings.Contains(of, "working_set") && !strings.Contains(of, `container!=""`)
-				if f.pulled.Load() > 0 && (!several || operator != "avg") {
+				if f.pulled.Load() > 0 {
 					t.Errorf("%s: samples were pulled", text)
 				}
 				f.pulled.Store(0)

@@ -4,15 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"iter"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -69,6 +68,21 @@ func (f *recordedFleet) Unrecorded(kind state.Kind) error {
 	return nil
 }
 
+// selected returns a part of a node's log, which was watched for the last day.
+func (all logs) selected(node string, f *state.Filter) state.Log {
+	log, now := all[node], time.Now().Unix()
+	log.Watched = period.Set{{From: now - 24*3600, To: now + 1}}
+	return log.Select(f)
+}
+
+func (f *recordedFleet) Series(ctx context.Context, mergers []*eval.Merger, timeout time.Duration) ([]eval.Outcome, error) {
+	if mergers[0].Operation().Join == nil {
+		return f.Fleet.Series(ctx, mergers, timeout)
+	}
+	f.joins.Add(1)
+	return f.Fleet.(*fakeFleet).runSeries(ctx, mergers, eval.Scope{AllNamespaces: true}, f.logs)
+}
+
 func (f *recordedFleet) States(ctx context.Context, sent states.Query, _ time.Duration, add func(string, []byte) error) (c coverage.Coverage, _ error) {
 	if f.Unrecorded(sent.Kinds[0]) != nil {
 		return unwatched{}.States(ctx, sent, 0, add)
@@ -78,27 +92,11 @@ func (f *recordedFleet) States(ctx context.Context, sent states.Query, _ time.Du
 	if err = errors.Join(err, json.Unmarshal(b, &q)); err != nil {
 		return c, err
 	}
-	if q.Join != nil {
-		f.joins.Add(1)
-	}
-	now := time.Now().Unix()
-	for node, log := range f.logs {
+	for node := range f.logs {
 		if !q.Where.Match(model.NodeLabel, node) {
 			continue
 		}
-		log.Watched = period.Set{{From: now - 24*3600, To: now + 1}}
-		source := state.Source{Node: node, Log: log.Select(&q.Filter), Resolution: resolution, Chunks: func(of model.Query) iter.Seq2[[]byte, error] {
-			return func(yield func([]byte, error) bool) {
-				samples := f.Fleet.(*fakeFleet)
-				if i := slices.IndexFunc(samples.replies, func(r query.Reply) bool { return r.Node == node }); i >= 0 {
-					for _, b := range samples.chunksOf(&samples.replies[i], of) {
-						if !yield(b, nil) {
-							return
-						}
-					}
-				}
-			}
-		}}
+		source := state.Source{Node: node, Log: f.logs.selected(node, &q.Filter), Resolution: resolution}
 		if err := q.Run(&source, func(record []byte) error { return add(node, record) }); err != nil {
 			c.Missing = append(c.Missing, coverage.Missing{Node: node, Err: err.Error()})
 		}

@@ -15,23 +15,20 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // scopedFleet applies the caller's scope to aggregations, as the real fleet does.
 type scopedFleet struct{ *fakeFleet }
 
-func (f scopedFleet) Aggregate(ctx context.Context, all []*aggregate.Merger, timeout time.Duration) ([]coverage.Coverage, error) {
-	return oneByOne(ctx, all, timeout, func(ctx context.Context, q aggregate.Request, m *aggregate.Merger, timeout time.Duration) (coverage.Coverage, error) {
-		g, err := f.Policy().Scope(ctx).Samples(ctx, query.Subject{Pods: true, Namespace: q.Namespace})
-		if err != nil || g.Empty() {
-			return coverage.Coverage{}, err
-		}
-		q.Where = g.Narrow(q.Where)
-		return f.aggregate(ctx, q, m, timeout)
-	})
+func (f scopedFleet) Series(ctx context.Context, mergers []*eval.Merger, _ time.Duration) ([]eval.Outcome, error) {
+	g, err := f.Policy().Scope(ctx).Samples(ctx, query.Subject{Pods: true})
+	if err != nil {
+		return nil, err
+	}
+	names, all := g.Namespaces()
+	return f.runSeries(ctx, mergers, eval.Scope{AllNamespaces: all, Namespaces: names, Nodes: all}, nil)
 }
 
 // within serves requests as a caller who may see one namespace.

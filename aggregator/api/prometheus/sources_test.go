@@ -2,76 +2,84 @@ package prometheus
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 )
 
-// Series runs the operations on the series in f.collected. A node without an entry has no source.
+// Series runs the operations on the summary, and on the series in f.collected. A node without an entry
+// there has no source.
 func (f *fakeFleet) Series(ctx context.Context, mergers []*eval.Merger, _ time.Duration) ([]eval.Outcome, error) {
-	f.seriesCalls.Add(1)
-	var sent eval.Request
-	outcomes := make([]eval.Outcome, len(mergers))
-	for i, m := range mergers {
+	return f.runSeries(ctx, mergers, eval.Scope{AllNamespaces: true, Nodes: true}, nil)
+}
+
+// runSeries implements Series within a scope. logs is needed only for joins.
+func (f *fakeFleet) runSeries(ctx context.Context, mergers []*eval.Merger, scope eval.Scope, logs logs) (outcomes []eval.Outcome, _ error) {
+	if !mergers[0].Operation().Summary {
+		f.seriesCalls.Add(1)
+	}
+	for _, m := range mergers {
 		op := m.Operation()
-		op.Scope = eval.Scope{AllNamespaces: true, Nodes: true}
-		for _, family := range eval.Families(op.Matchers) {
-			if !slices.Contains(op.Sources, family.Source) {
-				op.Sources = append(op.Sources, family.Source)
-			}
-		}
+		op.Scope, op.Sources = scope, op.Subjects().Sources
 		if op.Kind == eval.Select {
 			f.selected.Add(1)
 		}
-		sent.Operations = append(sent.Operations, op)
-		outcomes[i] = eval.Outcome{Coverage: f.covered(), Disabled: map[string]map[labelled.Source]period.Set{}}
-	}
-	body, err := json.Marshal(sent)
-	if err != nil {
-		return nil, err
-	}
-	received, err := eval.ParseRequest(body)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range f.replies {
-		first, err := query.Parse(r.Chunks[0], false)
-		if err != nil {
-			return nil, err
-		}
-		sampled := period.Set{{From: first.Block, To: time.Now().Unix() + 1}}
-		node := eval.Node{Resolution: resolution, Sampled: sampled}
-		if stored := f.collected[r.Node]; stored != nil {
-			node.Reader = stored
-		}
-		report, err := node.Run(ctx, received, func(i int, record []byte) error { return mergers[i].Add(record) })
-		if err != nil {
-			return nil, err
-		}
-		for i := range outcomes {
-			op, o := &sent.Operations[i], &outcomes[i]
-			if !op.Matchers.Match("node", r.Node) || !op.Matchers.Match("instance", r.Node) {
-				continue
-			}
-			o.Coverage.Uncollected = append(o.Coverage.Uncollected, report.Uncollected(op, r.Node, sampled, "")...)
-			if disabled := report.Disabled(op); disabled != nil {
-				o.Disabled[r.Node] = disabled
-			}
-			if slices.Contains(report.Skipped, i) {
-				o.Skipped = append(o.Skipped, r.Node)
+		f.steps.Add(int64(op.Steps()))
+		outcome := eval.Outcome{Coverage: f.covered(), Disabled: map[string]map[labelled.Source]period.Set{}}
+		for i := range f.replies {
+			if err := f.runOn(ctx, &f.replies[i], op, logs, m, &outcome); err != nil {
+				return nil, err
 			}
 		}
+		outcomes = append(outcomes, outcome)
 	}
 	return outcomes, nil
+}
+
+// runOn runs an operation on one node, if it selects that.
+func (f *fakeFleet) runOn(ctx context.Context, r *query.Reply, op eval.Operation, logs logs, m *eval.Merger, outcome *eval.Outcome) error {
+	if !op.NodeMatchers(op.Subjects().OfKubelet).Match(model.NodeLabel, r.Node) {
+		return nil
+	}
+	var first chunk.Chunk
+	if len(r.Chunks) > 0 {
+		first, _ = chunk.Parse(r.Chunks[0]) // The engine reports invalid chunks.
+	}
+	node := eval.Node{
+		Name: r.Node, Resolution: resolution, Sampled: period.Set{{From: first.Block, To: time.Now().Unix() + 1}},
+		Summary: labelledtest.Summary(r.Node, func(q model.Query) [][]byte { return f.chunksOf(r, q) }),
+	}
+	if stored := f.collected[r.Node]; stored != nil {
+		node.Sources = stored
+	}
+	sent, filter := op.Split(agents.MaxWhere)
+	if op.Join != nil {
+		node.Log = logs.selected(r.Node, new(sent.LogFilter()))
+	}
+	records, report, err := labelledtest.Evaluate(ctx, &node, &eval.Request{Operations: []eval.Operation{sent}})
+	if err != nil {
+		return err
+	}
+	outcome.Coverage.Uncollected = append(outcome.Coverage.Uncollected, report.Uncollected(&op, r.Node, node.Sampled, "")...)
+	if disabled := report.Disabled(&op); disabled != nil {
+		outcome.Disabled[r.Node] = disabled
+	}
+	if len(report.Skipped) > 0 {
+		outcome.Skipped = append(outcome.Skipped, r.Node)
+	}
+	return m.Add(filter.Apply(records[0])...)
 }
 
 // collect adds a series of a node with a point in each interval of its source within enabled. pairs

@@ -30,7 +30,7 @@ func deployed(node, deployment, phase string) *state.Object {
 
 // rolledOut returns the pods of newFleet(t, 2). On each node, pod 0 is deleted, pod 1 is pending at
 // first and then finishes, pod 2 changes its owner, pod 3 uses the host's network, and pod 4 is unknown.
-func rolledOut(t *testing.T) *recordedFleet {
+func rolledOut(t *testing.T, extend ...func(*model.Sample)) *recordedFleet {
 	all, now := logs{}, time.Now().Unix()
 	for n := 1; n <= 2; n++ {
 		node := fmt.Sprint("node-", n)
@@ -44,7 +44,7 @@ func rolledOut(t *testing.T) *recordedFleet {
 		all.add(node, ref(2), at(3000, "web", "Running"), at(900, "cart", "Running"))
 		all.add(node, ref(3), at(3000, "proxy", "Running"))
 	}
-	return &recordedFleet{Fleet: newFleet(t, 2), logs: all}
+	return &recordedFleet{Fleet: newFleet(t, 2, extend...), logs: all}
 }
 
 func TestStates(t *testing.T) { still(t, testStates) }

@@ -10,14 +10,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -84,7 +83,7 @@ func increase(metric, namespace string, p period.Period) eval.Operation {
 	op := eval.Operation{
 		Kind: eval.Aggregate, Start: p.To * 1000, End: p.To * 1000, Window: time.Duration(min(p.To-p.From, maxWindow)) * time.Second,
 		Function: "increase", Operator: aggregate.Sum, Grouping: []string{"node", "namespace", "pod", "container"},
-		Matchers: eval.Matchers{labels.MustNewMatcher(labels.MatchEqual, "__name__", metric), labels.MustNewMatcher(labels.MatchNotEqual, "container", "")},
+		Matchers: model.Matchers{labels.MustNewMatcher(labels.MatchEqual, "__name__", metric), labels.MustNewMatcher(labels.MatchNotEqual, "container", "")},
 	}
 	if namespace != "" {
 		op.Matchers = append(op.Matchers, labels.MustNewMatcher(labels.MatchEqual, "namespace", namespace))
@@ -96,9 +95,9 @@ func increase(metric, namespace string, p period.Period) eval.Operation {
 func oneOf(label string, groups []eval.Group) *labels.Matcher {
 	values := make([]string, len(groups))
 	for i, g := range groups {
-		values[i] = regexp.QuoteMeta(strings.ToValidUTF8(g.Labels.Get(label), "")) // Invalid UTF-8 would not compile.
+		values[i] = g.Labels.Get(label)
 	}
-	return labels.MustNewMatcher(labels.MatchRegexp, label, strings.Join(slices.Compact(values), "|"))
+	return model.OneOf(label, slices.Compact(values))
 }
 
 func (r Reader) run(ctx context.Context, op eval.Operation, timeout time.Duration) (groups []eval.Group, lacks string, err error) {

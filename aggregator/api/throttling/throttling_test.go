@@ -48,7 +48,7 @@ func (f *fleet) Series(ctx context.Context, mergers []*eval.Merger, _ time.Durat
 	if err := request.Validate(); err != nil {
 		return nil, err
 	}
-	_, err := (&eval.Node{Reader: &f.Memory, Resolution: 15 * time.Second}).Run(ctx, request, func(_ int, record []byte) error {
+	_, err := (&eval.Node{Sources: &f.Memory, Resolution: 15 * time.Second}).Run(ctx, request, func(_ int, record []byte) error {
 		f.records++
 		return mergers[0].Add(record)
 	})

@@ -97,7 +97,7 @@ func (r *run) fetchKills(ctx context.Context) (kills []events.Event, note string
 	q := states.Query{
 		Filter: state.Filter{
 			Period: during, Kinds: []state.Kind{state.KindPod}, Namespace: r.request.Namespace,
-			Where: model.Select(model.Matcher{Label: model.NodeLabel, Op: "!="}),
+			Where: model.Select(model.Present(model.NodeLabel)),
 		},
 		Events: &events.Request{Period: during, Types: []events.Type{events.OOMKill}, Limit: events.MaxLimit},
 	}

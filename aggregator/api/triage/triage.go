@@ -189,7 +189,7 @@ func (r *run) explain(ctx context.Context, all []problems.Problem) error {
 	}
 	filter := state.Filter{
 		Period: r.since(problems.Window), Namespace: r.request.Namespace, Kinds: []state.Kind{state.KindEvent},
-		Where: model.Select(model.Matcher{Label: model.NodeLabel, Op: "="}),
+		Where: model.Select(model.Equal(model.NodeLabel, "")),
 	}
 	newest := map[problems.Name]int64{}
 	_, err = r.Fleet.Current(ctx, filter, func(log state.Log) {

@@ -58,7 +58,7 @@ func filter(namespace string, from, to int64) state.Filter {
 // scheduled excludes the log of unscheduled pods. They have no samples, and their log may have gaps that
 // would make a result incomplete.
 func scheduled(f state.Filter) state.Filter {
-	f.Where = f.Where.With(model.Matcher{Label: model.NodeLabel, Op: "!="})
+	f.Where = f.Where.With(model.Present(model.NodeLabel))
 	return f
 }
 

@@ -34,7 +34,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	// Unscheduled pods count only at the end of the period.
 	end := min(q.To, time.Now().Unix())
 	pending := filter(q.Namespace, end, end)
-	pending.Where = model.Select(model.Matcher{Label: model.NodeLabel, Op: "="})
+	pending.Where = model.Select(model.Equal(model.NodeLabel, ""))
 	var result *apiv1.WorkloadResult
 	err := s.run(ctx, scheduled(f), q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (bool, error) {
 		m := merger{only: q.Workload, groups: map[name]*group{}, unseen: map[workload.Key]*workload.Record{}, limited: map[problems.Name][]revisionOf{}}

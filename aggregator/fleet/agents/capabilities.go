@@ -1,18 +1,15 @@
 package agents
 
 import (
-	"time"
-
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// maxPushdown is the longest window, step or period that agents accept in a
-// pushed-down request. They also reject a window below a millisecond. The client
-// evaluates such requests itself, from the agent's samples.
-const maxPushdown = 366 * 24 * time.Hour
+// MaxWhere limits the conditions that are sent to agents, in bytes. A list of thousands of pods would
+// otherwise be sent to thousands of nodes. The aggregator applies longer ones.
+const MaxWhere = 4 << 10
 
 // negotiate calls send with those of the wanted capabilities that the node's agent has.
 //
@@ -23,8 +20,13 @@ func (c *Client) negotiate(node string, want roster.Capabilities, send func(rost
 	if want == 0 {
 		return send(0)
 	}
-	if m, _ := c.roster.Lookup(identity.Agent, c.agentFor(node)); m.Capabilities != 0 {
-		return send(want & m.Capabilities)
+	m, _ := c.roster.Lookup(identity.Agent, c.agentFor(node))
+	have := m.Capabilities
+	if have.Has(roster.CanBatch) {
+		have |= roster.CanSum
+	}
+	if have != 0 {
+		return send(want & have)
 	}
 	if err := send(want); Outcome(err) != coverage.VersionSkew {
 		return err
@@ -41,7 +43,7 @@ func required(q model.Query) (need roster.Capabilities) {
 		need |= roster.CanFilter
 	}
 	if q.Sum {
-		need |= roster.CanBatch
+		need |= roster.CanSum
 	}
 	return need
 }
@@ -52,7 +54,7 @@ func restrict(q model.Query, have roster.Capabilities) (_ model.Query, ok bool) 
 	if !have.Has(roster.CanFilter) {
 		q.Where = nil // the aggregator filters the larger response
 	}
-	if q.Sum && !have.Has(roster.CanBatch) {
+	if q.Sum && !have.Has(roster.CanSum) {
 		q.Sum, q.Step, q.Agg = false, 0, "" // the aggregator needs the slots to add them up
 	}
 	if have.Has(roster.CanSelectExtended) || !required(q).Has(roster.CanSelectExtended) {

@@ -1,6 +1,7 @@
 package agents
 
 import (
+	"io"
 	"net/http"
 	"path"
 	"strings"
@@ -8,17 +9,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // The client chooses its requests by the announced capabilities. Only an agent that
 // announces none gets a second request after it rejects the first.
 func TestCapabilities(t *testing.T) {
-	const all = roster.CanAggregate | roster.CanSumUsage | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch | roster.CanCompare
+	const all = peer.Capabilities
+	const thirdRelease = roster.CanAggregate | roster.CanSelectExtended | roster.CanFilter | roster.CanBatch | roster.CanServeSeries
 	where, err := model.ParseSelector(`pod=~"cart.*"`)
 	if err != nil {
 		t.Fatal(err)
@@ -26,28 +31,23 @@ func TestCapabilities(t *testing.T) {
 	selects := func(q model.Query) func(*Client) error {
 		return func(c *Client) error { _, err := c.Select(t.Context(), node, q, nil); return err }
 	}
-	requestOf := func(m model.Metric, window, step time.Duration) aggregate.Request {
-		return aggregate.Request{Of: model.Pods, Metric: m, Function: "max_over_time", Window: window, Step: step, Operator: aggregate.Sum, Start: 1795230000e3, End: 1795230000e3}
-	}
-	batch := func(all ...aggregate.Request) func(*Client) error {
+	aggregates := func(metric string, f aggregate.Function) func(*Client) error {
+		o := labelledtest.OfSummary(metric, 1795230000e3, model.Present("pod"))
+		if f != "" {
+			o.Function, o.Window, o.Lookback = f, time.Minute, 0
+		}
 		return func(c *Client) error {
-			_, err := c.Aggregate(t.Context(), node, all, nil, func(int, []byte) error { return nil })
+			_, err := c.Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{o}}, nil, nil, nil)
 			return err
 		}
 	}
-	aggregates := func(m model.Metric, window, step time.Duration) func(*Client) error {
-		return batch(requestOf(m, window, step))
-	}
-	short := requestOf(model.WorkingSet, time.Minute, 0)
-	long := short
-	long.Namespace = strings.Repeat("n", maxBatch/2)
 	full := selects(model.Query{Pods: true, Where: where, Metrics: model.MetricsOf(model.CPU, model.NetworkRxErrors)})
 	volumes := selects(model.Query{Pods: true, Volumes: true})
-	sum := aggregates(model.WorkingSet, time.Minute, 0)
-	selector := requestOf(model.WorkingSet, time.Minute, 0)
-	selector.Function = ""
-	compared := short
-	compared.Compare = aggregate.Comparison{Op: ">", Number: 1e9}
+	rate := aggregates("container_cpu_usage_seconds_total", "rate")
+	sums := func(c *Client) error {
+		_, err := c.Sum(t.Context(), node, model.Query{Pods: true, Sum: true, Metrics: model.MetricsOf(model.CPU)}, nil, nil)
+		return err
+	}
 
 	for name, tt := range map[string]struct {
 		announces, serves roster.Capabilities
@@ -59,37 +59,22 @@ func TestCapabilities(t *testing.T) {
 		"select, no extended metrics": {roster.CanFilter, all, full, "chunks+where"},
 		"volumes":                     {all, all, volumes, "chunks+extended"},
 		"volumes, not stored":         {roster.CanFilter, all, volumes, ""},
-		"aggregate":                   {all, all, sum, "aggregate"},
-		"aggregate, not served":       {all &^ roster.CanAggregate, all, sum, "chunks"},
-		"aggregate, not stored":       {roster.CanAggregate, all, aggregates(model.NetworkRxErrors, time.Minute, 0), "chunks"},
-		"announced but rejected":      {all, 0, sum, "aggregate!"},
+		"announced but rejected":      {all, 0, full, "chunks+extended+where!"},
 
-		"batch":                 {all, all, batch(short, short, long), "aggregate"},
-		"batch, not served":     {all &^ roster.CanBatch, all, batch(short, short), "aggregate aggregate"},
-		"batch, too long":       {all, all, batch(long, long), "aggregate aggregate"},
-		"batch, partly local":   {all, all, batch(short, requestOf(model.WorkingSet, time.Microsecond, 0)), "aggregate chunks"},
-		"batch, second release": {0, all, batch(short, short), "aggregate aggregate"},
-		"batch, first release":  {0, 0, batch(short, short), "aggregate! chunks aggregate! chunks"},
+		"aggregate":                 {all, all, rate, "series"},
+		"aggregate, unknown metric": {all, all &^ roster.CanEvaluate, rate, "series! chunks+where"},
+		"sums":                      {all, all, sums, "sums"},
+		"sums, not served":          {all &^ roster.CanSum, all, sums, "chunks"},
 
-		"ends":                 {all, all, batch(selector), "aggregate"},
-		"ends, not served":     {all &^ roster.CanBatch, all, batch(selector), "chunks chunks"},
-		"ends, second release": {0, all &^ roster.CanBatch, batch(selector), "aggregate! chunks chunks"},
-
-		"comparison":                 {all, all, batch(short, compared), "aggregate"},
-		"comparison, not served":     {all &^ roster.CanCompare, all, batch(short, compared), "aggregate chunks"},
-		"comparison, second release": {0, all &^ roster.CanCompare, batch(compared), "aggregate! chunks"},
-
-		"longest window":   {all, all, aggregates(model.WorkingSet, maxPushdown, maxPushdown), "aggregate"},
-		"window too long":  {all, all, aggregates(model.WorkingSet, maxPushdown+time.Second, 0), "chunks"},
-		"window too short": {all, all, aggregates(model.WorkingSet, time.Microsecond, 0), "chunks"},
-		"step too long":    {all, all, aggregates(model.WorkingSet, time.Minute, maxPushdown+time.Second), "chunks"},
-
+		"third release, aggregate":  {thirdRelease, thirdRelease, rate, "chunks+where"},
+		"third release, selector":   {thirdRelease, thirdRelease, aggregates("container_memory_working_set_bytes", ""), "chunks chunks+where"},
+		"third release, sums":       {thirdRelease, thirdRelease, sums, "sums"},
 		"second release, select":    {0, all, full, "chunks+extended+where"},
-		"second release, aggregate": {0, all, sum, "aggregate"},
+		"second release, aggregate": {0, all, rate, "chunks+where"},
 		"first release, plain":      {0, 0, selects(model.Query{}), "chunks"},
 		"first release, select":     {0, 0, full, "chunks+extended+where! chunks"},
 		"first release, volumes":    {0, 0, volumes, "chunks+extended!"},
-		"first release, aggregate":  {0, 0, sum, "aggregate! chunks"},
+		"first release, aggregate":  {0, 0, rate, "chunks+where! chunks"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, agent := newFleet(t), &limitedAgent{serves: tt.serves}
@@ -99,7 +84,7 @@ func TestCapabilities(t *testing.T) {
 			f.known[node] = m
 
 			want := coverage.OK
-			if !tt.serves.Has(tt.announces) {
+			if tt.serves == 0 && tt.announces != 0 {
 				want = coverage.VersionSkew
 			}
 			if err := tt.call(f.client(Config{})); Outcome(err) != want {
@@ -127,20 +112,11 @@ func (a *limitedAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var need roster.Capabilities
-	name, operations := path.Base(r.URL.Path), 1
+	name := path.Base(r.URL.Path)
 	q, err := wire.ParseQuery(r.URL.Query())
-	switch r.URL.Path {
-	case aggregate.Path:
-		var all []aggregate.Request
-		if all, err = aggregate.ParseRequests(r.URL.RawQuery); err == nil {
-			q, need, operations = all[0].Query(15*time.Second), roster.CanAggregate, len(all)
-			if r.URL.Query().Has("lookback") {
-				need |= roster.CanBatch
-			}
-			if all[0].Compares() {
-				need |= roster.CanCompare
-			}
-		}
+	if r.URL.Path == eval.Path {
+		_, err = io.ReadAll(r.Body)
+		need = roster.CanEvaluate
 	}
 	if q.Volumes || q.Metrics&model.Extended != 0 {
 		name, need = name+"+extended", need|roster.CanSelectExtended
@@ -155,8 +131,8 @@ func (a *limitedAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	a.requests = append(a.requests, name)
 	out := begin(w, node)
-	for range operations - 1 {
-		_ = out.Group(nil)
+	if r.URL.Path == eval.Path {
+		_ = out.Group([]byte("{}"))
 	}
 	_ = out.End(false, nil)
 }

@@ -81,7 +81,7 @@ type shared struct {
 	encoded    Encodings
 	latest     queryCache[wire.Latest]
 	sums       queryCache[model.Query]
-	buffers    sync.Pool // of *groupBuffer
+	buffers    sync.Pool // of *[]byte
 	resolution time.Duration
 	startup    startup
 }
@@ -165,6 +165,15 @@ type request struct {
 	reserve func(bytes int) bool // may be nil
 	// memory, if not nil, is the read buffer. It is replaced if a larger one was needed.
 	memory *[]byte
+}
+
+// buffer returns a read buffer, which the caller must put back into c.buffers. A query of one hour reads
+// thousands of responses of about 40 KB.
+func (c *Client) buffer() *[]byte {
+	if b, ok := c.buffers.Get().(*[]byte); ok {
+		return b
+	}
+	return new([]byte)
 }
 
 // fetch sends a request to a node and reads the response. Its results are those of

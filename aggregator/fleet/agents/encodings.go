@@ -4,22 +4,17 @@ import (
 	"encoding/json"
 	"net/url"
 	"reflect"
-	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // Encodings caches the most recent request of each kind. The operations of a round alternate, so each
 // needs its own. The zero value is empty, and it is safe for concurrent use.
 type Encodings struct {
-	chunks     queryCache[model.Query]
-	aggregates queryCache[aggregate.Request]
-	series     atomic.Pointer[cachedSeries]
+	chunks queryCache[model.Query]
+	series atomic.Pointer[cachedSeries]
 }
 
 func (c *Client) encodings() *Encodings {
@@ -53,19 +48,15 @@ type queryCache[Q comparable] struct {
 }
 
 type cachedQuery[Q comparable] struct {
-	queries []Q
-	raw     string
+	query Q
+	raw   string
 }
 
-// of returns the encoding of one query, or of several that are sent in one request.
-func (e *queryCache[Q]) of(values func(Q) url.Values, queries ...Q) string {
+// of returns the encoding of a query.
+func (e *queryCache[Q]) of(values func(Q) url.Values, q Q) string {
 	last := e.last.Load()
-	if last == nil || !slices.Equal(last.queries, queries) {
-		var encoded []string
-		for _, q := range queries {
-			encoded = append(encoded, values(q).Encode())
-		}
-		last = &cachedQuery[Q]{slices.Clone(queries), strings.Join(encoded, wire.Separator)}
+	if last == nil || last.query != q {
+		last = &cachedQuery[Q]{q, values(q).Encode()}
 		e.last.Store(last)
 	}
 	return last.raw

@@ -17,10 +17,11 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -177,8 +178,9 @@ func TestReleasedAgentsWithoutLater(t *testing.T) {
 			t.Errorf("%+v: %+v, %v; want nothing", q, got, err)
 		}
 	}
-	volumes := aggregate.Request{Of: model.Volumes, Metric: model.FSUsed, Window: time.Minute, Operator: aggregate.Sum, End: released.Begin * 1000}
-	_, err := client.Aggregate(t.Context(), released.Node, []aggregate.Request{volumes}, nil, func(_ int, b []byte) error { return fmt.Errorf("group %x", b) })
+	volumes := labelledtest.OfSummary("kubelet_volume_stats_used_bytes", released.Begin*1000)
+	_, err := client.Series(t.Context(), released.Node, &eval.Request{Operations: []eval.Operation{volumes}}, nil, nil,
+		func(_ int, records [][]byte) error { return fmt.Errorf("groups %x", records) })
 	if err != nil {
 		t.Error(err)
 	}

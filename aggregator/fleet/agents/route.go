@@ -10,10 +10,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// joinedBudgets is the factor by which the response for one piece of a joined route may exceed the
-// node budget. Such a response has raw samples, even if the operation's result is small. A day of a
-// full node takes twice the default budget.
-const joinedBudgets = 4
+// inputBudgets is the factor by which a response may exceed the node budget if it is the input of an
+// operation that the client runs. Such a response has raw samples, even if the operation's result is small. A
+// day of a full node takes twice the default budget.
+const inputBudgets = 4
 
 // A Piece is a period of a node's history, and the agent that serves it.
 type Piece struct {
@@ -35,7 +35,7 @@ type Route struct {
 	Part *Part
 }
 
-// Via returns a client whose Select, Aggregate, Sum, States and Series read a node's history along r. The
+// Via returns a client whose Select, Sum, States and Series read a node's history along r. The
 // Node of an [*Error] is the agent that failed. The result shares the connections of c.
 func (c *Client) Via(r Route) *Client { return &Client{c.shared, r} }
 
@@ -68,7 +68,7 @@ func (c *Client) selectJoined(ctx context.Context, node string, q model.Query, r
 			continue
 		}
 		one := c.Via(Route{Pieces: c.route.Pieces[i : i+1], Check: c.route.Check})
-		reply, err := one.selectFrom(ctx, node, part, joinedBudgets*c.budget, reserve)
+		reply, err := one.selectFrom(ctx, node, part, inputBudgets*c.budget, reserve)
 		if err != nil {
 			return query.Reply{Node: node}, err
 		}

@@ -1,175 +1,166 @@
 package agents
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // A SeriesReply describes the input from which the records of [Client.Series] were computed.
 type SeriesReply struct {
 	eval.Report
-	// Unable is the reason why an agent of the route has no labelled series at all, with the remedy. It
+	// Unable is the reason why an agent of the route has no sources at all, with the remedy. It
 	// is empty if all agents were queried.
-	Unable  string
-	Silence query.Silence
+	Unable string
+	// Outdated is set if the request has a join, and an agent of the route is too old to store logs.
+	Outdated bool
+	Silence  query.Silence
 }
 
-// A seriesRecord is a record of the operation with that index.
-type seriesRecord struct {
-	operation int
-	bytes     []byte
+// A RecordsFunc receives all records of the operation with an index, of which there is at least one. It may
+// modify the slice, and must not retain the bytes.
+type RecordsFunc func(operation int, records [][]byte) error
+
+// A seriesResult is the result of a request on one node.
+type seriesResult struct {
+	SeriesReply
+	records [][][]byte // by operation
 }
 
-// Series runs a valid request on a node's labelled series. Once the result is whole, it calls each for
-// every record, with the index of its operation. If the route is joined, Series fetches the points and
-// runs the request locally. An agent without [roster.CanServeSeries] gets no request, and counts as one
-// whose sources are off. Cancellation, reserve and errors work as in [Client.Select].
-func (c *Client) Series(ctx context.Context, node string, r *eval.Request, reserve func(bytes int) bool, each func(int, []byte) error) (reply SeriesReply, err error) {
-	var records []seriesRecord
-	if c.joined() || c.unableToServeSeries(c.agentFor(node)) != "" {
-		reply, records, err = c.seriesLocally(ctx, node, r, reserve)
-	} else {
-		reply, records, err = c.fetchSeries(ctx, node, r, c.budget, reserve)
+// Series runs a valid request on a node, and calls each once the result is whole. tail is needed only for
+// a join. If the route is joined, or if the agent cannot run the request, Series fetches its input and runs
+// it locally. An agent without [roster.CanServeSeries] counts as one whose sources are off. Cancellation,
+// reserve and errors work as in [Client.Select].
+func (c *Client) Series(ctx context.Context, node string, r *eval.Request, tail Tail, reserve func(bytes int) bool, each RecordsFunc) (SeriesReply, error) {
+	buffer := c.buffer()
+	defer c.buffers.Put(buffer)
+	var result seriesResult
+	var err error
+	local := !c.canRun(node, r)
+	if !local {
+		result, err = c.sendSeries(ctx, node, *r, tail, request{limit: c.budget, reserve: reserve, memory: buffer})
+		local = r.ReadsSummary() && Outcome(err) == coverage.VersionSkew // The agent may not know the metric's name.
+	}
+	if local {
+		result, err = c.seriesLocally(ctx, node, r, tail, reserve)
 	}
 	if err != nil {
 		return SeriesReply{}, err
 	}
-	for _, record := range records {
-		if err := each(record.operation, record.bytes); err != nil {
+	for operation, records := range result.records {
+		if len(records) == 0 {
+			continue
+		}
+		if err := each(operation, records); err != nil {
 			return SeriesReply{}, &Error{Node: node, Outcome: coverage.Truncated, Err: err}
 		}
 	}
-	return reply, nil
+	return result.SeriesReply, nil
 }
 
-// unableToServeSeries returns the value of [SeriesReply.Unable] for an agent. It is empty for one that is
-// not alive, so that the request fails as usual.
-func (c *Client) unableToServeSeries(agent string) string {
-	switch m, s := c.roster.Lookup(identity.Agent, agent); {
-	case s != roster.Alive || m.Capabilities.Has(roster.CanServeSeries):
-		return ""
-	case c.local(agent) != nil:
-		return "only agents read this source, and the node has none"
+// canRun reports whether the route has one agent, which can run a request. That is true for one that is not
+// alive, so that the request fails as usual.
+func (c *Client) canRun(node string, r *eval.Request) bool {
+	if c.joined() {
+		return false
 	}
-	return "the agent is too old to store this source; update it"
+	var need roster.Capabilities
+	if r.ReadsSources() {
+		need |= roster.CanServeSeries
+	}
+	if r.ReadsSummary() {
+		need |= roster.CanEvaluate
+	}
+	if r.Operations[0].Join != nil {
+		need |= roster.CanEvaluate | roster.CanRecord
+	}
+	m, s := c.roster.Lookup(identity.Agent, c.agentFor(node))
+	return s != roster.Alive || m.Capabilities.Has(need)
 }
 
-// fetchSeries sends a request to the only agent of the route. The response may have limit bytes for each
-// operation.
-func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, limit int64, reserve func(int) bool) (reply SeriesReply, records []seriesRecord, _ error) {
-	body, err := c.encodings().ofSeries(r)
-	if err == nil && len(body) > eval.MaxBody {
-		err = fmt.Errorf("its matchers and namespaces take %d bytes, and the limit is %d", len(body), eval.MaxBody)
+// sendSeries is like fetchSeries, and adds the tail of a join.
+func (c *Client) sendSeries(ctx context.Context, node string, r eval.Request, tail Tail, q request) (seriesResult, error) {
+	if r.Operations[0].Join == nil {
+		return c.fetchSeries(ctx, node, &r, q)
 	}
+	r.Tail = tail(false)
+	result, err := c.fetchSeries(ctx, node, &r, q)
+	if errors.Is(err, state.ErrGap) {
+		r.Tail = tail(true)
+		return c.fetchSeries(ctx, node, &r, q)
+	}
+	return result, err
+}
+
+// fetchSeries sends a request to the only agent of the route. q has the options for the response, whose
+// limit applies to each operation.
+func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, q request) (result seriesResult, err error) {
+	q.body, err = c.encodeSeries(node, r)
 	if err != nil {
-		return reply, nil, &Error{Node: node, Outcome: coverage.OverBudget, Err: fmt.Errorf("encode the request: %w", err)}
+		return result, err
 	}
+	q.path = eval.Path
+	q.limit *= int64(len(r.Operations))
+	q.hint = "; select fewer series, aggregate by fewer labels, or use a larger step or a shorter time range"
 	var frames [][]byte
-	in, err := c.fetch(ctx, node, request{
-		path: eval.Path, body: body, limit: limit * int64(len(r.Operations)), reserve: reserve,
-		hint: "; select fewer series, aggregate them, or use a shorter time range",
-	}, func(item wire.Item) {
+	in, err := c.fetch(ctx, node, q, func(item wire.Item) {
 		if len(item.Group) > 0 {
 			frames = append(frames, item.Group)
 		}
 	})
 	if err != nil {
-		return reply, nil, err
+		return result, err
 	}
-	if reply.Report, records, err = splitSeries(frames, len(r.Operations)); err != nil {
-		return reply, nil, &Error{Node: c.agentFor(node), Outcome: coverage.Truncated, Err: err}
+	if err := result.parse(frames, len(r.Operations)); err != nil {
+		return result, &Error{Node: c.agentFor(node), Outcome: coverage.Truncated, Err: err}
 	}
-	reply.Silence = silence(in)
-	return reply, records, nil
+	result.Silence = silence(in)
+	return result, nil
 }
 
-// splitSeries parses the frames of the response to some operations.
-func splitSeries(frames [][]byte, operations int) (report eval.Report, records []seriesRecord, err error) {
+func (c *Client) encodeSeries(node string, r *eval.Request) ([]byte, error) {
+	if r.Operations[0].Join != nil { // Each node has another tail.
+		return encodeBody(node, *r)
+	}
+	body, err := c.encodings().ofSeries(r)
+	if err == nil && len(body) > eval.MaxBody {
+		err = fmt.Errorf("its matchers and namespaces take %d bytes, and the limit is %d", len(body), eval.MaxBody)
+	}
+	if err != nil {
+		return nil, &Error{Node: node, Outcome: coverage.OverBudget, Err: fmt.Errorf("encode the request: %w", err)}
+	}
+	return body, nil
+}
+
+// parse sets the report and the records from the frames of the response to some operations.
+func (r *seriesResult) parse(frames [][]byte, operations int) (err error) {
 	if len(frames) == 0 {
-		return report, nil, errors.New("the response lacks the report on its sources")
+		return errors.New("the response lacks its report")
 	}
-	if report, err = eval.ParseReport(frames[len(frames)-1]); err != nil {
-		return report, nil, err
+	r.Report, err = eval.ParseReport(frames[len(frames)-1])
+	if err != nil {
+		return err
 	}
-	for i := range report.Collections {
-		report.Collections[i].Why = oneLine(report.Collections[i].Why, maxSilent)
+	for i := range r.Collections {
+		r.Collections[i].Why = oneLine(r.Collections[i].Why, maxSilent)
 	}
+	r.records = make([][][]byte, operations)
 	for _, frame := range frames[:len(frames)-1] {
 		i, n := binary.Uvarint(frame)
-		if n <= 0 || i >= uint64(operations) || slices.Contains(report.Skipped, int(i)) {
-			return report, nil, errors.New("the response has a record of no operation")
+		if n <= 0 || i >= uint64(operations) || slices.Contains(r.Skipped, int(i)) {
+			return errors.New("the response has a record of no operation")
 		}
-		records = append(records, seriesRecord{int(i), frame[n:]})
+		r.records[i] = append(r.records[i], frame[n:])
 	}
-	return report, records, nil
-}
-
-// seriesLocally merges the points of the route's agents, and runs the request on the result. Each agent
-// returns all that it has, because the times of points need not lie in the slot in which they were read.
-func (c *Client) seriesLocally(ctx context.Context, node string, r *eval.Request, reserve func(int) bool) (reply SeriesReply, records []seriesRecord, err error) {
-	if reserve == nil {
-		reserve = func(int) bool { return true }
-	}
-	var input eval.Request
-	for i := range r.Operations {
-		input.Operations = append(input.Operations, r.Operations[i].Input(c.resolution))
-	}
-	pieces := c.route.Pieces
-	if len(pieces) == 0 {
-		pieces = []Piece{{node, period.Period{To: time.Now().Unix() + 1}}}
-	}
-	var memory eval.Memory
-	local := eval.Node{Reader: &memory, Resolution: c.resolution, Copy: pieces[len(pieces)-1].Agent != node}
-	for i, piece := range pieces {
-		if why := c.unableToServeSeries(piece.Agent); why != "" {
-			reply.Unable = why
-			local.Sampled = local.Sampled.Union(period.Of(piece.Period).Within(period.Period{To: time.Now().Unix() + 1}))
-			continue
-		}
-		if slices.ContainsFunc(pieces[:i], func(p Piece) bool { return p.Agent == piece.Agent }) {
-			continue
-		}
-		part, points, err := c.Via(Route{Pieces: pieces[i : i+1], Check: c.route.Check}).fetchSeries(ctx, node, &input, joinedBudgets*c.budget, reserve)
-		if err != nil {
-			return reply, nil, err
-		}
-		for _, record := range points {
-			size, err := memory.Add(record.bytes)
-			if err == nil && !reserve(size) {
-				err = errOverBudget
-			}
-			if err != nil {
-				return reply, nil, &Error{Node: piece.Agent, Outcome: Outcome(err), Err: err}
-			}
-		}
-		for _, collection := range part.Collections {
-			memory.AddCollection(collection)
-		}
-		local.Sampled = local.Sampled.Union(part.Sampled)
-		reply.Silence.Add(part.Silence)
-	}
-	reply.Report, err = local.Run(ctx, r, func(operation int, record []byte) error {
-		if !reserve(len(record)) {
-			return errOverBudget
-		}
-		records = append(records, seriesRecord{operation, bytes.Clone(record)})
-		return nil
-	})
-	if err != nil {
-		return reply, nil, &Error{Node: node, Outcome: Outcome(err), Err: fmt.Errorf("evaluate its series: %w", err)}
-	}
-	return reply, records, nil
+	return nil
 }

@@ -2,6 +2,7 @@ package agents
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"log/slog"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -21,6 +23,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 )
 
 // An emptyHistory covers some periods without samples. It implements [peer.Ring] and [peer.Copy].
@@ -84,8 +87,8 @@ func TestSeries(t *testing.T) {
 				Scope: eval.Scope{Nodes: true}, Sources: []labelled.Source{labelled.Proc},
 			}
 			mergers := []*eval.Merger{eval.NewMerger(o, 10), eval.NewMerger(o, 10)}
-			reply, err := f.client(Config{}).Via(Route{Pieces: c.pieces}).Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{o, o}}, nil,
-				func(i int, record []byte) error { return mergers[i].Add(record) })
+			reply, err := f.client(Config{}).Via(Route{Pieces: c.pieces}).Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{o, o}}, nil, nil,
+				func(i int, records [][]byte) error { return mergers[i].Add(records...) })
 			if err != nil || requests.Load() != c.requests {
 				t.Fatalf("%d requests, want %d: %v", requests.Load(), c.requests, err)
 			}
@@ -99,6 +102,52 @@ func TestSeries(t *testing.T) {
 				t.Errorf("uncollected %v, want %d s of %q", got, c.seconds, c.uncollected)
 			}
 		})
+	}
+}
+
+// A podHistory has one sample of each of three pods.
+type podHistory struct {
+	emptyHistory
+	chunks [][]byte
+}
+
+func (h podHistory) Chunks(_ context.Context, q model.Query) iter.Seq2[[]byte, error] {
+	return labelledtest.Summary(node, func(model.Query) [][]byte {
+		if !q.Pods {
+			return nil
+		}
+		return h.chunks
+	}).Chunks(q)
+}
+
+// The result is the same whether the agent or the client computes it.
+func TestSummary(t *testing.T) {
+	const block = 1795230000
+	var history podHistory
+	for i, pod := range []model.PodRef{{Namespace: "batch", Name: "a"}, {Namespace: "shop", Name: "b"}, {Namespace: "shop", Name: "c"}} {
+		b := chunk.NewBuilder(chunk.Header{Pod: pod, Block: block, Resolution: 15 * time.Second})
+		s := model.Sample{Name: "app"}
+		s.Set(model.WorkingSet, uint64(i+1))
+		if err := b.Append(block, []model.Sample{s}); err != nil {
+			t.Fatal(err)
+		}
+		history.chunks = append(history.chunks, b.AppendChunk(nil))
+	}
+	o := labelledtest.OfSummary("container_memory_working_set_bytes", block*1000, model.Present("container"))
+	o.Grouping = []string{"namespace"}
+	for _, announces := range []roster.Capabilities{0, roster.CanFilter | roster.CanServeSeries, peer.Capabilities} {
+		f := newFleet(t)
+		h := peer.Handler(peer.Config{Node: node, Resolution: 15 * time.Second}, history, nil, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		f.serve(f.agentTLS(node), h.ServeHTTP)
+		member := f.known[node]
+		member.Capabilities = announces
+		f.known[node] = member
+		m := eval.NewMerger(o, 10)
+		_, err := f.client(Config{}).Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{o}}, nil, nil,
+			func(_ int, records [][]byte) error { return m.Add(records...) })
+		if got, want := fmt.Sprint(m.Groups()), `[{{namespace="batch"} [1] []} {{namespace="shop"} [5] []}]`; err != nil || got != want {
+			t.Errorf("with the capabilities %b: got %s, %v; want %s", announces, got, err, want)
+		}
 	}
 }
 
@@ -122,7 +171,7 @@ func TestMalformedSeriesResponses(t *testing.T) {
 			member := f.known[node]
 			member.Capabilities = roster.CanServeSeries
 			f.known[node] = member
-			_, err := f.client(Config{}).Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{{Kind: eval.List}}}, nil, func(int, []byte) error {
+			_, err := f.client(Config{}).Series(t.Context(), node, &eval.Request{Operations: []eval.Operation{{Kind: eval.List}}}, nil, nil, func(int, [][]byte) error {
 				t.Error("a record was delivered")
 				return nil
 			})

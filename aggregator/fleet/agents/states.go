@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -56,7 +57,7 @@ func (c *Client) cannotRecord(agent string) bool {
 	return s == roster.Alive && !m.Capabilities.Has(roster.CanRecord)
 }
 
-func encodeBody[T state.Update | states.Request](node string, v T) ([]byte, error) {
+func encodeBody[T state.Update | states.Request | eval.Request](node string, v T) ([]byte, error) {
 	body, err := json.Marshal(v)
 	if err == nil && len(body) > states.MaxBody {
 		err = fmt.Errorf("its changes take %d bytes, and the limit is %d", len(body), states.MaxBody)
@@ -129,26 +130,13 @@ func (c *Client) fetchStates(ctx context.Context, node string, r states.Request,
 
 // statesLocally merges memory with the logs of the route's agents, and runs the query on the result.
 func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query, memory state.Log, reserve func(int) bool) (reply StatesReply, records [][]byte, _ error) {
-	logs, holders := []state.Log{memory}, []string{c.agentFor(node)}
-	for _, piece := range c.route.Pieces {
-		if !slices.Contains(holders, piece.Agent) {
-			holders = append(holders, piece.Agent)
-		}
+	log, outdated, err := c.mergedLog(ctx, node, &q.Filter, memory, reserve)
+	if err != nil {
+		return reply, nil, err
 	}
-	for _, holder := range holders {
-		if c.cannotRecord(holder) {
-			reply.Outdated = true
-			continue
-		}
-		log, err := c.Via(Route{Pieces: []Piece{{holder, q.Period}}, Check: c.route.Check}).fetchLog(ctx, node, q.Filter, reserve)
-		if err != nil {
-			return reply, nil, err
-		}
-		logs = append(logs, log)
-	}
-	merged := state.Merge(logs...)
+	reply.Outdated = outdated
 	var failed error // of a request for samples
-	source := state.Source{Node: node, Log: merged.Select(&q.Filter), Resolution: c.resolution}
+	source := state.Source{Node: node, Log: log, Resolution: c.resolution}
 	source.Chunks = func(q model.Query) iter.Seq2[[]byte, error] {
 		return func(yield func([]byte, error) bool) {
 			samples, err := c.Select(ctx, node, q, reserve)
@@ -165,7 +153,7 @@ func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query
 			}
 		}
 	}
-	err := q.Run(&source, func(record []byte) error {
+	err = q.Run(&source, func(record []byte) error {
 		if reserve != nil && !reserve(len(record)) {
 			return errOverBudget
 		}
@@ -179,9 +167,33 @@ func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query
 	return reply, records, cmp.Or(failed, err)
 }
 
+// mergedLog returns the selected part of memory and of the logs of the route's agents. outdated is set if
+// one of them stores no logs.
+func (c *Client) mergedLog(ctx context.Context, node string, f *state.Filter, memory state.Log, reserve func(int) bool) (_ state.Log, outdated bool, _ error) {
+	logs, holders := []state.Log{memory}, []string{c.agentFor(node)}
+	for _, piece := range c.route.Pieces {
+		if !slices.Contains(holders, piece.Agent) {
+			holders = append(holders, piece.Agent)
+		}
+	}
+	for _, holder := range holders {
+		if c.cannotRecord(holder) {
+			outdated = true
+			continue
+		}
+		log, err := c.Via(Route{Pieces: []Piece{{holder, f.Period}}, Check: c.route.Check, Part: c.route.Part}).fetchLog(ctx, node, *f, reserve)
+		if err != nil {
+			return state.Log{}, outdated, err
+		}
+		logs = append(logs, log)
+	}
+	merged := state.Merge(logs...)
+	return merged.Select(f), outdated, nil
+}
+
 // fetchLog returns the selected part of the log that the only agent of the route has stored.
 func (c *Client) fetchLog(ctx context.Context, node string, f state.Filter, reserve func(int) bool) (log state.Log, _ error) {
-	_, records, err := c.fetchStates(ctx, node, states.Request{Query: states.Query{Filter: f, Whole: true}}, joinedBudgets*c.budget, reserve)
+	_, records, err := c.fetchStates(ctx, node, states.Request{Query: states.Query{Filter: f, Whole: true}}, inputBudgets*c.budget, reserve)
 	if err != nil {
 		return log, err
 	}

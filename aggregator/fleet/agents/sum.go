@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -12,17 +13,42 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// Sum adds up a node's pods by namespace and calls each for every record of [sum.Node]. If
-// the agent cannot add them up, Sum fetches the samples and does so locally. The silence,
+// Sum adds up a node's pods by namespace. Once the result is whole, it calls each for every record of
+// [sum.Node]. If the agent cannot add them up, Sum fetches the samples and does so locally. The silence,
 // cancellation, reserve and errors work as in [Client.Select].
 func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) (query.Silence, error) {
-	return c.groups(ctx, node, []call{{
-		request: request{
-			path: sum.Path, rawQuery: c.sums.of(wire.Values, q),
+	buffer := c.buffer()
+	defer c.buffers.Put(buffer)
+	var records [][]byte
+	var silent query.Silence
+	need := required(q)
+	err := c.negotiate(node, need, func(have roster.Capabilities) (err error) {
+		if c.joined() || !have.Has(need) {
+			records, silent, err = c.sumLocally(ctx, node, q, reserve)
+			return err
+		}
+		in, err := c.fetch(ctx, node, request{
+			path: sum.Path, rawQuery: c.sums.of(wire.Values, q), memory: buffer,
 			limit: c.budget, hint: "; select a namespace or a shorter window", reserve: reserve,
-		},
-		operations: 1, need: required(q), local: func() ([][]byte, query.Silence, error) { return c.sumLocally(ctx, node, q, reserve) },
-	}}, func(_ int, b []byte) error { return each(b) })
+		}, func(item wire.Item) {
+			if len(item.Group) > 0 {
+				records = append(records, item.Group)
+			}
+		})
+		if err == nil {
+			silent = silence(in)
+		}
+		return err
+	})
+	if err != nil {
+		return silent, err
+	}
+	for _, record := range records {
+		if err := each(record); err != nil {
+			return silent, &Error{Node: node, Outcome: coverage.Truncated, Err: err}
+		}
+	}
+	return silent, nil
 }
 
 // A day of a full node's slots exceeds DefaultNodeBudget. sumLocally therefore fetches them in

@@ -1,10 +1,6 @@
 package kubestate
 
-// NodeExporter is the job label that node_exporter's series usually have in Prometheus.
-const NodeExporter = "node-exporter"
-
-// ExporterNode is a label with the node's name that only series of [NodeExporter] have.
-const ExporterNode = "kubernetes_node"
+import "github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 
 // A Family is a gauge that describes a node's hardware or kernel.
 type Family struct {
@@ -24,16 +20,16 @@ var families = []*Family{
 	machine("machine_cpu_cores", "Cores of the node.", "cpu"),
 	machine("machine_memory_bytes", "Memory of the node.", "memory"),
 	{
-		Name: "node_memory_MemTotal_bytes", Job: NodeExporter, Help: "Memory of the node.", Labels: []string{"node", "instance", ExporterNode},
+		Name: "node_memory_MemTotal_bytes", Job: summary.NodeExporter, Help: "Memory of the node.", Labels: []string{"node", "instance", summary.ExporterNodeLabel},
 		Series: func(n *Node) (float64, []string) { return AmountOf(n.Capacity, "memory"), exporterLabels(n) },
 	},
 	{
-		Name: "node_exporter_build_info", Job: NodeExporter, Help: "1 for each node. Dashboards read the node names from it.", Labels: []string{"node", "instance", ExporterNode},
+		Name: "node_exporter_build_info", Job: summary.NodeExporter, Help: "1 for each node. Dashboards read the node names from it.", Labels: []string{"node", "instance", summary.ExporterNodeLabel},
 		Series: func(n *Node) (float64, []string) { return 1, exporterLabels(n) },
 	},
 	{
-		Name: "node_uname_info", Job: NodeExporter, Help: "1, with the node's name, kernel and architecture.",
-		Labels: []string{"node", "instance", ExporterNode, "nodename", "sysname", "release", "machine"},
+		Name: "node_uname_info", Job: summary.NodeExporter, Help: "1, with the node's name, kernel and architecture.",
+		Labels: []string{"node", "instance", summary.ExporterNodeLabel, "nodename", "sysname", "release", "machine"},
 		Series: func(n *Node) (float64, []string) {
 			if n.Kernel == "" {
 				return 0, nil
@@ -45,7 +41,7 @@ var families = []*Family{
 
 // exporterLabels returns the labels that identify a node in node_exporter's series, followed by more.
 func exporterLabels(n *Node, more ...string) []string {
-	return append([]string{"node", n.Name, "instance", n.Name, ExporterNode, n.Name}, more...)
+	return append([]string{"node", n.Name, "instance", n.Name, summary.ExporterNodeLabel, n.Name}, more...)
 }
 
 // machine returns one of the kubelet's families for a node's capacity.

@@ -96,7 +96,7 @@ func (a *agent) runQueries(t *testing.T) {
 		{"aggregate of rates", a.rates, truth.namespaceCPU},
 		{"aggregate of one window", a.averages, truth.podMemory.means()},
 		{"sums", a.sums, truth.namespaceMemory},
-		{"states with Join", a.join, truth.workloadMemory},
+		{"series with a join", a.join, truth.workloadMemory},
 		{"states with Top", a.top, truth.workloadMemory.means()},
 		{"states with Workloads", a.workloads, truth.workloadMemory.means()},
 		{"series", a.series, truth.nodeCPU},

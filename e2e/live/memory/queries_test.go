@@ -17,7 +17,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/join"
 	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
@@ -30,10 +29,14 @@ func (h *history) hourlyMemory() model.Query {
 	return model.Query{Pods: true, From: h.From, To: h.last(), Metrics: model.MetricsOf(model.WorkingSet), Step: hour, Agg: model.Mean}
 }
 
-// hourlySum returns a sum of containers whose windows are the hours.
-func (h *history) hourlySum(f aggregate.Function, m model.Metric, by aggregate.Labels) aggregate.Request {
-	return aggregate.Request{
-		Of: model.Containers, Metric: m, Function: f, Window: time.Hour, Operator: aggregate.Sum, By: by,
+const cpuTotal, workingSet = "container_cpu_usage_seconds_total", "container_memory_working_set_bytes"
+
+// hourlySum returns a sum of containers by one label, whose windows are the hours.
+func (h *history) hourlySum(f aggregate.Function, metric, by string) eval.Operation {
+	return eval.Operation{
+		Kind: eval.Aggregate, Summary: true, Scope: eval.Scope{AllNamespaces: true},
+		Matchers: model.Matchers{model.Equal(model.NameLabel, metric), model.Present(model.ContainerLabel)},
+		Function: f, Window: time.Hour, Operator: aggregate.Sum, Grouping: []string{by},
 		Start: (h.From + hour - slot) * 1000, End: h.last() * 1000, Step: time.Hour,
 	}
 }
@@ -90,46 +93,41 @@ func stepsOf(s *series.Series) (steps []float64) {
 
 // rates returns the CPU usage of each namespace in each hour.
 func (a *agent) rates(ctx context.Context) (values, error) {
-	return a.aggregate(ctx, a.history.hourlySum("rate", model.CPUTotal, aggregate.Labels{Namespace: true}))
+	return a.aggregate(ctx, a.history.hourlySum("rate", cpuTotal, "namespace"))
 }
 
 // averages returns the mean memory of each pod, from one window that spans the history.
 func (a *agent) averages(ctx context.Context) (values, error) {
-	q := a.history.hourlySum("avg_over_time", model.WorkingSet, aggregate.Labels{Pod: true})
+	q := a.history.hourlySum("avg_over_time", workingSet, "pod")
 	q.Window = time.Duration(a.history.hours()) * time.Hour
 	q.Start = q.End
 	q.Step = 0
 	return a.aggregate(ctx, q)
 }
 
-func (a *agent) aggregate(ctx context.Context, q aggregate.Request) (values, error) {
-	merger := aggregate.NewMerger(&q, false, maxValues)
-	_, err := a.client.Aggregate(ctx, node, []aggregate.Request{q}, nil, func(_ int, group []byte) error {
-		return merger.Add(node, group)
+// aggregate returns the result of an aggregation by one label. A group without labels has the node's name.
+func (a *agent) aggregate(ctx context.Context, o eval.Operation) (values, error) {
+	merger := eval.NewMerger(o, maxValues)
+	_, err := a.client.Series(ctx, node, &eval.Request{Operations: []eval.Operation{o}}, noTail, nil, func(_ int, records [][]byte) error {
+		return merger.Add(records...)
 	})
-	return groupsOf(merger), err
+	got := values{}
+	for _, g := range merger.Groups() {
+		name := node
+		g.Labels.Range(func(l labels.Label) { name = l.Value })
+		got.add(name, g.Values...)
+	}
+	return got, err
 }
 
-// groupsOf returns the result of an aggregation by one label.
-func groupsOf(m *aggregate.Merger) values {
-	got := values{}
-	for key, steps := range m.Groups() {
-		got.add(key.Namespace+key.Pod+key.Workload, steps...)
-	}
-	return got
-}
+func noTail(bool) state.Update { return state.Update{} }
 
 // join returns the memory of each workload in each hour.
 func (a *agent) join(ctx context.Context) (values, error) {
-	q := a.history.hourlySum("avg_over_time", model.WorkingSet, aggregate.Labels{Workload: true})
-	var owners join.Workloads
-	owners.Owners.Families = []string{join.Owners}
-	operation, filter := owners.For(q, resolution)
-	merger := aggregate.NewMerger(&q, false, maxValues)
-	err := a.states(ctx, states.Query{Filter: filter, Join: operation}, func(group []byte) error {
-		return merger.Add(node, group)
-	})
-	return groupsOf(merger), err
+	o := a.history.hourlySum("avg_over_time", workingSet, "workload")
+	o.Join = &eval.Join{Labels: o.Grouping}
+	o.Join.Owners.Families = []string{eval.OwnersFamily}
+	return a.aggregate(ctx, o)
 }
 
 // top returns the mean memory of each workload, from a ranking with curves.
@@ -171,7 +169,6 @@ func (a *agent) workloads(ctx context.Context) (values, error) {
 }
 
 func (a *agent) states(ctx context.Context, q states.Query, each func([]byte) error) error {
-	noTail := func(bool) state.Update { return state.Update{} }
 	_, err := a.client.States(ctx, node, &q, noTail, nil, each)
 	return err
 }
@@ -185,17 +182,9 @@ func (a *agent) series(ctx context.Context) (values, error) {
 func (a *agent) seriesUntil(ctx context.Context, end int64) (values, error) {
 	o := eval.Operation{
 		Kind: eval.Aggregate, Function: "rate", Window: time.Hour, Operator: aggregate.Sum,
-		Matchers: eval.Matchers{labels.MustNewMatcher(labels.MatchEqual, "__name__", "node_cpu_seconds_total")},
+		Matchers: model.Matchers{labels.MustNewMatcher(labels.MatchEqual, "__name__", "node_cpu_seconds_total")},
 		Start:    (a.history.From + hour - slot) * 1000, End: (end - slot) * 1000, Step: time.Hour,
 		Scope: eval.Scope{Nodes: true}, Sources: []labelled.Source{labelled.Proc},
 	}
-	merger := eval.NewMerger(o, maxValues)
-	_, err := a.client.Series(ctx, node, &eval.Request{Operations: []eval.Operation{o}}, nil, func(_ int, record []byte) error {
-		return merger.Add(record)
-	})
-	got := values{}
-	for _, g := range merger.Groups() {
-		got.add(node, g.Values...)
-	}
-	return got, err
+	return a.aggregate(ctx, o)
 }

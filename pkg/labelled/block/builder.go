@@ -96,7 +96,7 @@ func (b *Builder) Add(batch *labelled.Batch, since int64) {
 		if s == nil {
 			s = b.newSeries(key, sample.Labels)
 			if end, ok := r.EndOf(key.metric); ok && end < sample.T { // it may have begun in an earlier block
-				b.add(s, Stale(end))
+				b.add(s, aggregate.Stale(end))
 			}
 		}
 		s.seen = b.batches
@@ -165,7 +165,7 @@ func (b *Builder) endMissing(source labelled.Source, dropped map[string]bool, no
 		}
 		for _, s := range section {
 			if s.seen != 0 && s.seen != b.batches {
-				b.add(s, Stale(max(now, s.last+1)))
+				b.add(s, aggregate.Stale(max(now, s.last+1)))
 				s.seen = 0
 				b.ended++
 			}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
@@ -92,11 +91,6 @@ func (c Chunk) AppendPoints(points []aggregate.Point) ([]aggregate.Point, error)
 		return points, invalid("a chunk is cut short")
 	}
 	return points, nil
-}
-
-// Stale returns a stale marker at t, in Unix milliseconds.
-func Stale(t int64) aggregate.Point {
-	return aggregate.Point{T: t, V: math.Float64frombits(value.StaleNaN)}
 }
 
 // A Filter selects series.

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -24,7 +25,7 @@ func randomNode(r *rand.Rand, name string) *Node {
 	var m Memory
 	for i := range 6 {
 		s := labelled.Series{
-			Labels:   labels.FromStrings(nameLabel, counter, "node", name, "namespace", strconv.Itoa(i%2), "pod", strconv.Itoa(i)),
+			Labels:   labels.FromStrings(model.NameLabel, counter, "node", name, "namespace", strconv.Itoa(i%2), "pod", strconv.Itoa(i)),
 			Interval: []time.Duration{slot, time.Minute}[r.IntN(2)],
 		}
 		v, odd := r.Float64()*100, r.IntN(3) == 0
@@ -46,7 +47,7 @@ func randomNode(r *rand.Rand, name string) *Node {
 		}
 		m.AddSeries(s)
 	}
-	return &Node{Reader: &m, Resolution: slot}
+	return &Node{Sources: &m, Resolution: slot}
 }
 
 type seriesSet struct {
@@ -122,13 +123,13 @@ func TestAggregateEqualsTheEngine(t *testing.T) {
 		want := map[string]float64{}
 		for _, s := range matrix {
 			for _, p := range s.Floats {
-				want[fmt.Sprint(labels.NewBuilder(s.Metric).Del(nameLabel).Labels(), p.T)] = p.F
+				want[fmt.Sprint(labels.NewBuilder(s.Metric).Del(model.NameLabel).Labels(), p.T)] = p.F
 			}
 		}
 		q.Close()
 		for _, g := range run(t, o, nodes...).Groups() {
 			for i, got := range g.Values {
-				key := fmt.Sprint(labels.NewBuilder(g.Labels).Del(nameLabel).Labels(), o.Start+int64(i)*o.Step.Milliseconds())
+				key := fmt.Sprint(labels.NewBuilder(g.Labels).Del(model.NameLabel).Labels(), o.Start+int64(i)*o.Step.Milliseconds())
 				v, ok := want[key]
 				equal := got == v || math.IsNaN(got) && math.IsNaN(v) || !math.IsInf(v, 0) && math.Abs(got-v) <= 1e-10*max(1, math.Abs(v))
 				if ok == IsAbsent(got) || ok && !equal {

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -24,7 +25,7 @@ type Memory struct {
 
 // Add adds a record of [Select], and returns the bytes that it retains at most.
 func (m *Memory) Add(record []byte) (bytes int, _ error) {
-	s, err := decodeSeries(record)
+	s, err := decodeSeries(record, new(labels.ScratchBuilder))
 	if err != nil {
 		return 0, err
 	}
@@ -83,14 +84,15 @@ func (m *Memory) Select(_ context.Context, start, end int64, matchers []*labels.
 	return func(yield func(labelled.Series, error) bool) {
 		var points []aggregate.Point
 		for _, s := range slices.SortedFunc(maps.Values(m.series), func(a, b *labelled.Series) int {
-			return cmp.Or(strings.Compare(a.Labels.Get(nameLabel), b.Labels.Get(nameLabel)), labels.Compare(a.Labels, b.Labels))
+			return cmp.Or(strings.Compare(a.Labels.Get(model.NameLabel), b.Labels.Get(model.NameLabel)), labels.Compare(a.Labels, b.Labels))
 		}) {
-			if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(s.Labels.Get(m.Name)) }) {
+			if !model.Matchers(matchers).MatchSeries(s.Labels) {
 				continue
 			}
 			part := *s
-			points = append(points[:0], between(s.Points, start, min(end, 2*maxTime))...)
-			if part.Points = points; len(points) > 0 && !yield(part, nil) {
+			points = append(points[:0], aggregate.Between(s.Points, start, end)...)
+			part.Points = points
+			if len(points) > 0 && !yield(part, nil) {
 				return
 			}
 		}

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -12,104 +13,166 @@ import (
 const (
 	valueBytes, pointBytes = 8, 16
 	// entryBytes is the memory of a series or a group without its labels and values.
-	entryBytes = 192
+	entryBytes = 256
 )
 
 // A Merger combines the records of all nodes for one operation. It is not safe for concurrent use.
 type Merger struct {
 	operation Operation
+	grouping  grouping
 	limit     int
-	values    int // held so far
-	take      func(bytes int64) error
+	reserve   func(bytes int64) error
 	err       error
 
 	series []labelled.Series
-	groups map[string]*group // by encoded labels
+	groups map[string]*Group // by the encoding of their labels in a record, so that most need no decoding
+	top    *ranking
+	// pruneAt is the number of groups at which outranked ones are dropped next.
+	pruneAt int
 
-	one     *group // the part that is being added
-	builder *labels.Builder
+	// values and bytes are held now. reserved is the maximum of bytes so far.
+	values, bytes, reserved int
+
+	part    *Group   // the record that is being added
+	created []string // the keys of the groups that the current node has added
+	builder labels.ScratchBuilder
 	key     []byte
 }
 
 // NewMerger returns a merger that holds at most limit values or points. A listed series counts as one.
 func NewMerger(o Operation, limit int) *Merger {
-	return &Merger{operation: o, limit: limit, groups: map[string]*group{}, builder: labels.NewBuilder(labels.EmptyLabels())}
+	return &Merger{operation: o, grouping: o.grouping(), limit: limit, groups: map[string]*Group{}}
 }
 
 // Operation returns the operation that the merger was created for.
 func (m *Merger) Operation() Operation { return m.operation }
 
-// Charge makes the merger call take for the memory that it retains.
-func (m *Merger) Charge(take func(bytes int64) error) { m.take = take }
+// Charge makes the merger call reserve for the memory that it retains.
+func (m *Merger) Charge(reserve func(bytes int64) error) { m.reserve = reserve }
 
 // Err returns the error that concerns the whole query and not one node, if there was one. It is an
 // [aggregate.TooMuchError], or an error of the function passed to [Merger.Charge].
 func (m *Merger) Err() error { return m.err }
 
-// Add validates and adds a record. It does not retain the bytes. The operation must be valid.
-func (m *Merger) Add(record []byte) error {
+// Add validates and adds all records of one node. It does not retain their bytes. The operation must be
+// valid. After an error, the merger has the records before the one that failed.
+func (m *Merger) Add(records ...[]byte) (err error) {
+	add := m.addSeries
 	if m.operation.Kind == Aggregate {
-		if err := m.part().decode(record); err != nil {
-			return err
-		}
-		return m.addPart()
+		add = m.addPart
 	}
-	s, err := decodeSeries(record)
+	for _, record := range records {
+		err = cmp.Or(m.err, add(record))
+		if err != nil {
+			break
+		}
+	}
+	m.rank()
+	return cmp.Or(m.err, err)
+}
+
+func (m *Merger) addSeries(record []byte) error {
+	s, err := decodeSeries(record, &m.builder)
 	if err != nil {
 		return err
 	}
-	return m.addSeries(s)
+	m.series = append(m.series, s)
+	m.values += max(1, len(s.Points))
+	m.bytes += entryBytes + int(s.Labels.ByteSize()) + pointBytes*len(s.Points)
+	return m.checkLimits()
 }
 
-// AddPoints adds a series that the caller has computed, as a node would add it. It applies neither
-// matchers nor the scope, and adds no points. It does not retain points.
-func (m *Merger) AddPoints(series labels.Labels, points []aggregate.Point) error {
-	switch m.operation.Kind {
-	case Select:
-		return m.addSeries(labelled.Series{Labels: series, Points: slices.Clone(points)})
-	case List:
-		return m.addSeries(labelled.Series{Labels: series})
+func (m *Merger) addPart(record []byte) error {
+	if m.part == nil {
+		m.part = newGroup(&m.operation)
+		m.top = newRanking(&m.operation)
+		m.bytes += m.sizeOf("") + m.top.bytes()
 	}
-	if !m.part().evaluate(&m.operation, points, points) {
+	encoded, err := m.part.decode(&m.operation, record)
+	if err != nil {
+		return err
+	}
+	if g := m.groups[string(encoded)]; g != nil {
+		g.add(m.operation.Operator, m.part)
 		return nil
 	}
-	m.one.Labels = series
-	return m.addPart()
-}
 
-func (m *Merger) part() *group {
-	if m.one == nil {
-		m.one = newGroup(&m.operation)
+	// The group is new, or the node has grouped by more labels.
+	d := decoder{b: encoded}
+	l := m.grouping.labels(&m.builder, d.labels(&m.builder))
+	if err := d.end(); err != nil {
+		return err
 	}
-	return m.one
-}
-
-func (m *Merger) addSeries(s labelled.Series) error {
-	if m.hold(max(1, len(s.Points)), int(s.Labels.ByteSize())+pointBytes*len(s.Points)) == nil {
-		m.series = append(m.series, s)
-	}
-	return m.err
-}
-
-func (m *Merger) addPart() error {
-	m.one.Labels = m.operation.groupOf(m.builder, m.one.Labels)
-	m.key = m.one.Labels.Bytes(m.key)
+	m.key = appendLabels(m.key[:0], l)
 	if g := m.groups[string(m.key)]; g != nil {
-		g.join(m.operation.Operator, m.one)
-	} else if m.hold(len(m.one.Values), 2*len(m.key)+valueBytes*(len(m.one.Values)+len(m.one.counts))) == nil {
-		m.groups[string(m.key)] = m.one.clone()
+		g.add(m.operation.Operator, m.part)
+		return nil
 	}
-	return m.err
+	key := string(m.key)
+	m.groups[key] = m.part.clone(l)
+	m.values += len(m.part.Values)
+	m.bytes += m.sizeOf(key)
+	if m.top != nil {
+		m.created = append(m.created, key)
+		return m.reserveBytes() // The group may be dropped before it counts.
+	}
+	return m.checkLimits()
 }
 
-// hold accounts for a new series or group.
-func (m *Merger) hold(values, bytes int) error {
-	switch m.values += values; {
-	case m.err != nil:
-	case m.values > m.limit:
-		m.err = &aggregate.TooMuchError{Most: m.limit}
-	case m.take != nil:
-		m.err = m.take(int64(entryBytes + bytes))
+// sizeOf returns the memory of the group with a key.
+func (m *Merger) sizeOf(key string) int {
+	return entryBytes + 2*len(key) + valueBytes*(len(m.part.Values)+len(m.part.Counts))
+}
+
+// rank drops groups that topk cannot choose. The current node's groups are complete, because none spans nodes.
+func (m *Merger) rank() {
+	if m.top == nil || m.err != nil {
+		return
+	}
+	for _, key := range m.created {
+		m.top.add(m.groups[key])
+	}
+	for _, key := range m.created {
+		m.dropOutranked(key)
+	}
+	m.created = m.created[:0]
+	if len(m.groups) >= m.pruneAt || m.values > m.limit {
+		m.prune()
+		m.pruneAt = 2 * len(m.groups)
+		if m.values > m.limit/4*3 { // Avoid pruning for every node.
+			m.top = nil
+		}
+	}
+	_ = m.checkLimits() // It sets m.err.
+}
+
+func (m *Merger) prune() {
+	for key := range m.groups {
+		m.dropOutranked(key)
+	}
+}
+
+func (m *Merger) dropOutranked(key string) {
+	if !m.top.accepts(m.groups[key]) {
+		delete(m.groups, key)
+		m.values -= len(m.part.Values)
+		m.bytes -= m.sizeOf(key)
+	}
+}
+
+// checkLimits sets and returns m.err.
+func (m *Merger) checkLimits() error {
+	if m.err == nil && m.values > m.limit {
+		m.err = &aggregate.TooMuchError{Limit: m.limit}
+	}
+	return m.reserveBytes()
+}
+
+// reserveBytes sets and returns m.err.
+func (m *Merger) reserveBytes() error {
+	if m.err == nil && m.reserve != nil && m.bytes > m.reserved {
+		m.err = m.reserve(int64(m.bytes - m.reserved))
+		m.reserved = m.bytes
 	}
 	return m.err
 }
@@ -122,15 +185,14 @@ func (m *Merger) Series() []labelled.Series {
 
 // Groups returns the result of [Aggregate], sorted by labels. Nothing may be added afterwards.
 func (m *Merger) Groups() []Group {
+	m.prune()
 	all := make([]Group, 0, len(m.groups))
 	for _, g := range m.groups {
-		for i, n := range g.counts {
-			if !IsAbsent(g.Values[i]) {
-				g.Values[i] /= n
-			}
+		for step := range g.Counts {
+			g.Values[step] = g.value(step)
 		}
-		g.counts = nil
-		all = append(all, g.Group)
+		g.Counts = nil
+		all = append(all, *g)
 	}
 	slices.SortFunc(all, func(a, b Group) int { return labels.Compare(a.Labels, b.Labels) })
 	return all

@@ -1,9 +1,12 @@
 package eval
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,37 +15,46 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
 const (
-	counter       = "container_cpu_cfs_periods_total"
-	begin   int64 = 1_800_000_000_000
-	slot          = 15 * time.Second
+	counter          = "container_cpu_cfs_periods_total"
+	begin      int64 = 1_800_000_000_000
+	slot             = 15 * time.Second
+	splitLimit       = 100 // bytes
 )
 
 var everything = Scope{AllNamespaces: true, Nodes: true}
 
-func matching(name string) Matchers {
-	return Matchers{labels.MustNewMatcher(labels.MatchEqual, nameLabel, name)}
-}
+func matching(name string) model.Matchers { return model.Matchers{model.Equal(model.NameLabel, name)} }
 
 // run sends an operation through its encoding to the nodes, and merges their records.
 func run(t *testing.T, o Operation, nodes ...*Node) *Merger {
 	t.Helper()
-	body, _ := json.Marshal(Request{Operations: []Operation{o}})
+	sent, filter := o.Split(splitLimit)
+	body, _ := json.Marshal(Request{Operations: []Operation{sent}})
 	r, err := ParseRequest(body)
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := NewMerger(o, 1e8)
 	for _, n := range nodes {
-		if _, err := n.Run(t.Context(), r, func(_ int, record []byte) error {
-			if !o.Permits(record) {
-				t.Errorf("the record %q is outside the scope", record)
-			}
-			return m.Add(record)
-		}); err != nil {
+		var records [][]byte
+		_, err := n.Run(t.Context(), r, func(_ int, record []byte) error {
+			records = append(records, bytes.Clone(record))
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		sentRecords := len(records)
+		records = filter.Apply(records)
+		if len(filter.matchers) == 0 && sent.Scope.AllNamespaces == o.Scope.AllNamespaces && len(records) < sentRecords {
+			t.Errorf("the node sent %d records outside the scope", sentRecords-len(records))
+		}
+		if err := m.Add(records...); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -54,11 +66,11 @@ func minutely(namespaces ...string) *Node {
 	var m Memory
 	for _, namespace := range namespaces {
 		m.AddSeries(labelled.Series{
-			Labels: labels.FromStrings(nameLabel, counter, "namespace", namespace).WithoutEmpty(), Source: labelled.Cadvisor, Interval: time.Minute,
+			Labels: labels.FromStrings(model.NameLabel, counter, "namespace", namespace).WithoutEmpty(), Source: labelled.Cadvisor, Interval: time.Minute,
 			Points: []aggregate.Point{{T: begin, V: 0}, {T: begin + 60_000, V: 60}, {T: begin + 120_000, V: 120}},
 		})
 	}
-	return &Node{Reader: &m, Resolution: slot}
+	return &Node{Sources: &m, Resolution: slot}
 }
 
 func TestPointsOfSelectors(t *testing.T) {
@@ -77,7 +89,7 @@ func TestPointsOfSelectors(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := Operation{Kind: Select, Scope: everything, Start: begin + 90_000, End: begin + 600_000, Window: c.window, Lookback: c.lookback}
 			m := NewMerger(o, 100)
-			if _, err := minutely("shop").Run(t.Context(), &Request{[]Operation{o}, c.ended}, func(_ int, b []byte) error { return m.Add(b) }); err != nil {
+			if _, err := minutely("shop").Run(t.Context(), &Request{Operations: []Operation{o}, Ended: c.ended}, func(_ int, b []byte) error { return m.Add(b) }); err != nil {
 				t.Fatal(err)
 			}
 			var got []string
@@ -107,6 +119,44 @@ func TestHavingOmitsOnlyWholeGroups(t *testing.T) {
 		}
 		if got := run(t, o, minutely("shop", "vault")).Groups(); len(got) != c.want || c.want > 0 && got[0].Values[0] != 240 {
 			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
+
+func TestRankingWithinOneNamespace(t *testing.T) {
+	o := Operation{
+		Kind: Aggregate, Scope: Scope{Namespaces: []string{"0"}}, Start: begin, End: begin, Lookback: time.Minute,
+		Operator: aggregate.Sum, Grouping: []string{"node", "pod"}, Top: 1,
+	}
+	var sent []float64
+	err := gauges("a", 1, 9, 3, 9, 2).Aggregate(t.Context(), &o, 0, func(g *Group) error {
+		sent = append(sent, g.Values[0])
+		return nil
+	})
+	if err != nil || !slices.Equal(sent, []float64{3}) {
+		t.Errorf("the node sent %v, %v; want only 3", sent, err)
+	}
+}
+
+func TestLongListsOfNodesAreNotSent(t *testing.T) {
+	for _, label := range []string{"node", "instance", "kubernetes_node"} {
+		list := model.OneOf(label, []string{"a", strings.Repeat("b", splitLimit)})
+		o := Operation{Kind: Aggregate, Matchers: matching("node_load1").With(list), Operator: aggregate.Sum, Grouping: []string{label}}
+		if sent, _ := o.Split(splitLimit); len(sent.Matchers) != 1 || !o.GroupsByNode() {
+			t.Errorf("%s: sent %v; groups by node: %t", label, sent.Matchers, o.GroupsByNode())
+		}
+	}
+}
+
+func TestOversizedRequests(t *testing.T) {
+	pattern := strings.Repeat("x{1000}", 200)
+	for want, operations := range map[string]string{
+		"bytes, and the limit": strings.Repeat("{},", MaxBody/3) + "{}",
+		"are not between":      strings.Repeat("{},", MaxOperations) + "{}",
+		"counting repetitions": `{"join":{"info":{"matchers":[["pod","=~","` + pattern + `"]]}}}`,
+	} {
+		if _, err := ParseRequest([]byte(`{"operations":[` + operations + `]}`)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }
@@ -144,7 +194,7 @@ func TestGroupsBeyondTheMemoryOfANode(t *testing.T) {
 	all := run(t, Operation{
 		Kind: Aggregate, Scope: everything, Start: begin, End: begin + (aggregate.MaxSteps-1)*1000, Step: time.Second,
 		Lookback: time.Minute, Operator: aggregate.Avg, Grouping: []string{"b"},
-	}, &Node{Reader: &m}).Groups()
+	}, &Node{Sources: &m}).Groups()
 	if len(all) != groups {
 		t.Fatalf("%d groups, want %d", len(all), groups)
 	}
@@ -155,11 +205,55 @@ func TestGroupsBeyondTheMemoryOfANode(t *testing.T) {
 	}
 }
 
+// gauges returns a node with one series for each value. Its pods alternate between two namespaces.
+func gauges(node string, values ...float64) *Node {
+	var m Memory
+	for i, v := range values {
+		m.AddSeries(labelled.Series{
+			Labels: labels.FromStrings("node", node, "namespace", strconv.Itoa(i%2), "pod", node+strconv.Itoa(i)),
+			Points: []aggregate.Point{{T: begin, V: v}},
+		})
+	}
+	return &Node{Sources: &m}
+}
+
+func TestTopAndLongConditions(t *testing.T) {
+	padding := strings.Repeat("x", splitLimit)
+	byNode := Operation{Operator: aggregate.Sum, Grouping: []string{"node"}, Top: 1}
+	for name, c := range map[string]struct {
+		Operation
+		scope    Scope
+		matchers model.Matchers
+		want     string
+	}{
+		"largest":                 {Operation{Top: 2}, everything, nil, "[6 9]"},
+		"smallest, with a tie":    {Operation{Top: -1}, everything, nil, "[1 1]"},
+		"NaN is last":             {Operation{Top: 5}, everything, nil, "[1 1 5 6 9]"},
+		"NaN fills the ranking":   {Operation{Top: -6}, everything, nil, "[NaN 1 1 5 6 9]"},
+		"groups in several parts": {byNode, Scope{Namespaces: []string{"0", "1"}}, nil, "[11]"},
+		"long list of pods":       {byNode, everything, model.Matchers{model.OneOf("pod", []string{"a0", "b1", padding})}, "[5]"},
+		"long scope":              {byNode, Scope{Namespaces: []string{"1", padding}}, nil, "[6]"},
+		"long list, each series":  {Operation{Top: 1}, everything, model.Matchers{model.OneOf("pod", []string{"a0", "b1", padding})}, "[5]"},
+	} {
+		o := c.Operation
+		o.Kind, o.Start, o.End, o.Lookback = Aggregate, begin, begin, time.Minute
+		o.Scope, o.Matchers = c.scope, c.matchers
+		var got []float64
+		for _, g := range run(t, o, gauges("b", 9, 1), gauges("a", 5, 6), gauges("c", math.NaN(), 1)).Groups() {
+			got = append(got, g.Values[0])
+		}
+		slices.Sort(got)
+		if fmt.Sprint(got) != c.want {
+			t.Errorf("%s: got %v, want %s", name, got, c.want)
+		}
+	}
+}
+
 func TestMergerLimits(t *testing.T) {
 	o := Operation{Kind: Aggregate, Start: begin, End: begin + 1000, Step: time.Second, Lookback: time.Minute}
 	add := func(m *Merger) (err error) {
 		for i := range 3 {
-			err = m.AddPoints(labels.FromStrings("a", strconv.Itoa(i)), []aggregate.Point{{T: begin, V: 1}})
+			err = m.Add(appendGroup(nil, &o, &Group{Labels: labels.FromStrings("a", strconv.Itoa(i)), Values: []float64{1, 1}}))
 		}
 		return err
 	}

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -35,8 +35,11 @@ const (
 
 // An Operation is a query of labelled series.
 type Operation struct {
-	Kind     Kind     `json:"kind"`
-	Matchers Matchers `json:"matchers"`
+	Kind Kind `json:"kind"`
+	// Summary selects the series of package summary instead of those of sources; some names exist in both.
+	// Matchers must then require one metric name.
+	Summary  bool           `json:"summary,omitempty"`
+	Matchers model.Matchers `json:"matchers"`
 	// Start and End are the inclusive bounds of the points or, for [Aggregate], of the steps. They are in
 	// Unix milliseconds.
 	Start int64 `json:"start"`
@@ -55,6 +58,8 @@ type Operation struct {
 	Horizon float64 `json:"horizon,omitempty"`
 	// Compare is applied to each series at each step, before the operator.
 	Compare aggregate.Comparison `json:"compare,omitzero"`
+	// Join, if not nil, is applied after Compare. It needs an operator.
+	Join *Join `json:"join,omitempty"`
 	// Operator combines the series of a group. If it is empty, each series is a group, with all its labels.
 	Operator aggregate.Operator `json:"operator,omitempty"`
 	// Grouping names the labels of a group or, with Without, those that it omits besides the metric name.
@@ -62,37 +67,18 @@ type Operation struct {
 	Without  bool     `json:"without,omitempty"`
 	// Having lets nodes omit the groups that fail it at every step. No group may span nodes.
 	Having aggregate.Comparison `json:"having,omitzero"`
+	// Top, if positive, lets nodes and the merger omit the groups that are not among the Top largest at any
+	// step. A negative value selects the smallest. No group may span nodes.
+	Top int `json:"top,omitempty"`
 
 	// Optional keeps the time in which a source was not enabled out of the coverage.
 	Optional bool `json:"-"`
 	// OnlyEnabled skips the nodes on which a source was not enabled throughout; see [Outcome.Skipped].
 	OnlyEnabled bool `json:"onlyEnabled,omitempty"`
 
-	// Scope and Sources are set by the planner. Sources are those of the metrics that Matchers select.
+	// Scope and Sources are set by the planner. Sources is [Subjects.Sources].
 	Scope   Scope             `json:"scope"`
 	Sources []labelled.Source `json:"sources,omitempty"`
-}
-
-// A Scope is the set of series that an operation may read. The zero Scope is empty.
-type Scope struct {
-	// AllNamespaces allows every series that has a namespace. Otherwise Namespaces, which is sorted,
-	// lists those that are allowed.
-	AllNamespaces bool     `json:"allNamespaces,omitempty"`
-	Namespaces    []string `json:"namespaces,omitempty"`
-	// Nodes allows the series without a namespace.
-	Nodes bool `json:"nodes,omitempty"`
-}
-
-const namespaceLabel = "namespace"
-
-// has reports whether a series is in the scope.
-func (s *Scope) has(series labels.Labels) bool {
-	namespace := series.Get(namespaceLabel)
-	if namespace == "" {
-		return s.Nodes
-	}
-	_, listed := slices.BinarySearch(s.Namespaces, namespace)
-	return s.AllNamespaces || listed
 }
 
 // Validate returns an error unless nodes can run the operation.
@@ -106,6 +92,10 @@ func (o *Operation) Validate() error {
 		return errors.New("the namespaces of the scope are not sorted")
 	case len(o.Sources) > maxSources:
 		return fmt.Errorf("more than %d sources", maxSources)
+	case o.Summary && o.family() == nil:
+		return fmt.Errorf("the summary has no metric %.64q", o.Matchers.Required(model.NameLabel))
+	case o.Join != nil && (o.Kind != Aggregate || o.Operator == ""):
+		return errors.New("a join needs an aggregate with an operator")
 	case o.Kind != Aggregate:
 		return nil
 	case o.Start > o.End || o.Start < -maxTime || o.End > maxTime:
@@ -120,6 +110,13 @@ func (o *Operation) Validate() error {
 		return fmt.Errorf("the operator %.32q is not one of %s", o.Operator, aggregate.Operators)
 	case len(o.Grouping) > maxGrouping:
 		return fmt.Errorf("a grouping has more than %d labels", maxGrouping)
+	case o.Top < -MaxTop || o.Top > MaxTop:
+		return fmt.Errorf("top exceeds %d in magnitude", MaxTop)
+	}
+	if o.Join != nil {
+		if err := o.Join.validate(); err != nil {
+			return err
+		}
 	}
 	_, err := aggregate.ParseFunction(string(o.Function))
 	return err
@@ -148,40 +145,53 @@ func (o *Operation) Period() period.Period {
 	return period.Period{From: start / 1000, To: end/1000 + 1}
 }
 
-// groupOf returns the labels of the group of a series. It overwrites b.
-func (o *Operation) groupOf(b *labels.Builder, series labels.Labels) labels.Labels {
-	if o.Operator == "" {
-		return series
+// Slots returns the time of the node's samples that the operation depends on.
+func (o *Operation) Slots(resolution time.Duration) period.Period {
+	if f := o.family(); f != nil {
+		start, end := o.bounds()
+		from, to := summary.Span(f.Metric, start, end, resolution)
+		return period.Period{From: from, To: to + 1}
 	}
-	if b.Reset(series); o.Without {
-		return b.Del(o.Grouping...).Del(nameLabel).Labels()
+	p := o.Period()
+	if slices.Contains(o.Sources, labelled.Cadvisor) || slices.Contains(o.Sources, labelled.Kubelet) {
+		p.From -= seconds(Reach(resolution)) // The series of a pod outlast its samples until the next reading.
+	} else {
+		p.From -= seconds(2 * resolution)
 	}
-	return b.Keep(o.Grouping...).Labels()
+	return p
 }
 
-// partOf is like groupOf, but returns the labels under which a node sends the series. If the scope
-// lists namespaces, they include the namespace, so that the aggregator can check it.
-func (o *Operation) partOf(b *labels.Builder, series labels.Labels) labels.Labels {
-	group := o.groupOf(b, series)
-	if o.Scope.AllNamespaces || o.Operator == "" {
-		return group
+// Input returns the operation that selects the measurements from which a node computes o.
+func (o *Operation) Input(resolution time.Duration) Operation {
+	start, end := o.bounds()
+	switch reach := Reach(resolution); {
+	case o.Summary: // Its reader adds points itself.
+	case 0 < o.Window && o.Window < reach: // Extrapolation needs two earlier points, and interpolation the next.
+		start, end = start-2*reach.Milliseconds(), end+reach.Milliseconds()
+	case 0 < o.Lookback && o.Lookback < reach:
+		start -= reach.Milliseconds()
 	}
-	b.Reset(group)
-	return b.Set(namespaceLabel, series.Get(namespaceLabel)).Labels()
+	return Operation{Kind: Select, Summary: o.Summary, Matchers: o.Matchers, Start: start, End: end, Scope: o.Scope, Sources: o.Sources}
 }
 
-// splitsGroups reports whether a node may send a group in one part per namespace.
-func (o *Operation) splitsGroups() bool {
-	return !o.Scope.AllNamespaces && o.Operator != "" && slices.Contains(o.Grouping, namespaceLabel) == o.Without
+// family returns the family of the summary that the operation reads, or nil.
+func (o *Operation) family() *summary.Family {
+	if !o.Summary {
+		return nil
+	}
+	return summary.FamilyOf(o.Matchers.Required(model.NameLabel))
 }
 
-// Permits reports whether the labels of a record are within the scope. It is true for a record
-// without readable labels, which [Merger.Add] rejects.
-func (o *Operation) Permits(record []byte) bool {
-	if o.Scope.AllNamespaces && (o.Scope.Nodes || o.Kind == Aggregate && o.Operator != "" && slices.Contains(o.Grouping, namespaceLabel) == o.Without) {
-		return true // No series is excluded, or the record has no namespace to check.
-	}
-	d := decoder{b: record}
-	series := d.labels()
-	return d.failed || o.Scope.has(series)
+// needsEnds reports whether the result depends on where series end. Functions ignore stale markers.
+func (o *Operation) needsEnds() bool { return o.Function == "" || o.Lookback > 0 }
+
+// GroupsByNode reports whether each group of an aggregate lies on one node.
+func (o *Operation) GroupsByNode() bool {
+	return slices.ContainsFunc(o.NodeLabels(), o.grouping().keeps)
+}
+
+// Rounds reports whether nodes round the values to nine significant digits. They do so for the summary's
+// rates, which are estimates and the most common large responses.
+func (o *Operation) Rounds() bool {
+	return o.Summary && o.Function.Estimates() && (o.Operator != "" || o.Top != 0)
 }

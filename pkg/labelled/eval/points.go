@@ -1,11 +1,10 @@
 package eval
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -27,7 +26,8 @@ func held(buffer *[]aggregate.Point, s *labelled.Series, lookback time.Duration)
 	}
 	points, every := (*buffer)[:0], lookback.Milliseconds()
 	for i, p := range s.Points {
-		if points = append(points, p); p.IsStale() {
+		points = append(points, p)
+		if p.IsStale() {
 			continue
 		}
 		end := p.T + Lifetime(s.Interval).Milliseconds()
@@ -47,23 +47,15 @@ func held(buffer *[]aggregate.Point, s *labelled.Series, lookback time.Duration)
 }
 
 // filled returns the points for a range selector. If the window may hold fewer than two measurements,
-// the series gets a point in each slot, as by [aggregate.Points]. It may overwrite *buffer.
+// the series gets a point in each slot, as by [summary.Points]. It may overwrite *buffer.
 func filled(buffer *[]aggregate.Point, s *labelled.Series, window, resolution time.Duration) []aggregate.Point {
 	if window >= Lifetime(s.Interval) || s.Interval <= resolution || resolution < time.Millisecond {
 		return s.Points
 	}
-	family := labelled.FamilyOf(s.Labels.Get(nameLabel))
+	family := labelled.FamilyOf(s.Labels.Get(model.NameLabel))
 	*buffer = aggregate.Fill{
 		Slot: resolution, Gap: Lifetime(s.Interval), After: s.Interval + max(resolution, s.Interval/4),
 		Counter: family != nil && family.Type != labelled.Gauge,
 	}.Append((*buffer)[:0], s.Points)
 	return *buffer
-}
-
-// between returns the points from start through end.
-func between(points []aggregate.Point, start, end int64) []aggregate.Point {
-	byTime := func(p aggregate.Point, t int64) int { return cmp.Compare(p.T, t) }
-	from, _ := slices.BinarySearchFunc(points, start, byTime)
-	to, _ := slices.BinarySearchFunc(points, end+1, byTime)
-	return points[from:max(from, to)]
 }

@@ -17,7 +17,8 @@ import (
 // A record holds a series, or a node's part of a group. Counts and lengths are uvarints.
 //
 //	series: labels, source, interval in milliseconds, count of points, times, values
-//	group:  labels, the value of each step and, for an average, the count of each step
+//	group:  labels, the value of each step and, for an average, the count of each step; for the summary,
+//	        both are packed as in packed.go
 //	labels: count, then each name and value with its length, sorted by name
 //	times:  for each point, the change of the distance to the previous one, as a varint
 //	values: for each value, its bits XOR those of the previous one. A byte has the number of leading zero
@@ -77,9 +78,14 @@ func appendSeries(b []byte, s *labelled.Series) []byte {
 	return appendValues(b, len(s.Points), func(i int) float64 { return s.Points[i].V })
 }
 
-func appendGroup(b []byte, g *group) []byte {
-	b = appendValues(appendLabels(b, g.Labels), len(g.Values), func(i int) float64 { return g.Values[i] })
-	return appendValues(b, len(g.counts), func(i int) float64 { return g.counts[i] })
+func appendGroup(b []byte, o *Operation, g *Group) []byte {
+	b = appendLabels(b, g.Labels)
+	if o.Summary {
+		b = appendPacked(b, g.Values, o.Rounds())
+		return appendPacked(b, g.Counts, false)
+	}
+	b = appendValues(b, len(g.Values), func(i int) float64 { return g.Values[i] })
+	return appendValues(b, len(g.Counts), func(i int) float64 { return g.Counts[i] })
 }
 
 // A decoder reads an untrusted record. After a failure, its results are meaningless.
@@ -123,18 +129,42 @@ func (d *decoder) text() string {
 	return strings.ToValidUTF8(string(d.bytes(d.number(maxText))), "\uFFFD")
 }
 
-func (d *decoder) labels() labels.Labels {
-	n, last := d.number(maxGrouping), ""
-	all := labels.NewScratchBuilder(n)
-	for range n {
+// labels reads labels. It overwrites b.
+func (d *decoder) labels(b *labels.ScratchBuilder) labels.Labels {
+	b.Reset()
+	last := ""
+	for range d.number(maxGrouping) {
 		name, value := d.text(), d.text()
 		if !d.require(name > last && value != "") {
 			return labels.EmptyLabels()
 		}
-		all.Add(name, value)
+		b.Add(name, value)
 		last = name
 	}
-	return all.Labels()
+	return b.Labels()
+}
+
+// label returns the value of one of the labels that follow, and leaves them unread.
+func (d *decoder) label(name string) (value []byte) {
+	all := d.b
+	for range d.number(maxGrouping) {
+		n := d.bytes(d.number(maxText))
+		v := d.bytes(d.number(maxText))
+		if string(n) == name {
+			value = v
+		}
+	}
+	d.b = all
+	return value
+}
+
+// encodedLabels reads labels without decoding or validating them.
+func (d *decoder) encodedLabels() []byte {
+	all := d.b
+	for range 2 * d.number(maxGrouping) {
+		d.bytes(d.number(maxText))
+	}
+	return all[:len(all)-len(d.b)]
 }
 
 // values reads n values.
@@ -159,10 +189,10 @@ func (d *decoder) values(n int, set func(i int, v float64)) {
 	}
 }
 
-// decodeSeries decodes a series, whose points must be in the order of time.
-func decodeSeries(record []byte) (s labelled.Series, _ error) {
+// decodeSeries decodes a series, whose points must be in the order of time. It overwrites b.
+func decodeSeries(record []byte, b *labels.ScratchBuilder) (s labelled.Series, _ error) {
 	d := decoder{b: record}
-	s.Labels, s.Source = d.labels(), labelled.Source(d.text())
+	s.Labels, s.Source = d.labels(b), labelled.Source(d.text())
 	s.Interval = time.Duration(d.number(int(maxInterval.Milliseconds()))) * time.Millisecond
 	s.Points = make([]aggregate.Point, d.number(len(d.b))) // A time takes at least a byte.
 	var last, distance int64
@@ -179,14 +209,19 @@ func decodeSeries(record []byte) (s labelled.Series, _ error) {
 	return s, d.end()
 }
 
-// decode overwrites the group with a record of the same operation.
-func (g *group) decode(record []byte) error {
+// decode overwrites the values of the part with those of a record, and returns the record's encoded labels.
+func (g *Group) decode(o *Operation, record []byte) (encodedLabels []byte, _ error) {
 	d := decoder{b: record}
-	g.Labels = d.labels()
-	d.values(len(g.Values), func(i int, v float64) { g.Values[i] = v })
-	d.values(len(g.counts), func(i int, v float64) {
-		d.require(v >= 0)
-		g.counts[i] = v
-	})
-	return d.end()
+	encodedLabels = d.encodedLabels()
+	for _, values := range [][]float64{g.Values, g.Counts} {
+		if o.Summary {
+			d.packed(values)
+		} else {
+			d.values(len(values), func(i int, v float64) { values[i] = v })
+		}
+	}
+	for _, n := range g.Counts {
+		d.require(n >= 0)
+	}
+	return encodedLabels, d.end()
 }

@@ -18,7 +18,7 @@ func someRecords() (series, part []byte) {
 	name := labels.FromStrings("a", "b", "namespace", "shop")
 	points := []aggregate.Point{{T: -1, V: 0}, {T: begin, V: math.NaN()}, {T: begin + 1, V: 0.1}, {T: begin + 9, V: 0.1}, {T: begin + 17, V: Absent()}}
 	return appendSeries(nil, &labelled.Series{Labels: name, Source: labelled.Proc, Interval: slot, Points: points}),
-		appendGroup(nil, &group{Group{name, []float64{Absent(), math.Inf(-1), 3}}, []float64{0, 1, 2}})
+		appendGroup(nil, &average, &Group{name, []float64{Absent(), math.Inf(-1), 3}, []float64{0, 1, 2}})
 }
 
 func TestMalformedRecords(t *testing.T) {
@@ -48,10 +48,16 @@ func FuzzRecord(f *testing.F) {
 	f.Add(part)
 	f.Add([]byte{0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0x0f})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		average.Permits(b)
-		if s, err := decodeSeries(b); err == nil && len(b) < maxText/3 { // Replacing invalid UTF-8 lengthens a text.
+		Filter{scope: new(Scope)}.Apply([][]byte{b})
+		ranked := average
+		ranked.Summary, ranked.Top = true, 1
+		if m := NewMerger(ranked, 100); m.Add(b) == nil && len(m.Groups()) > 1 {
+			t.Errorf("one record became %v", m.Groups())
+		}
+		var builder labels.ScratchBuilder
+		if s, err := decodeSeries(b, &builder); err == nil && len(b) < maxText/3 { // Replacing invalid UTF-8 lengthens a text.
 			encoded := appendSeries(nil, &s)
-			if again, err := decodeSeries(encoded); err != nil || !bytes.Equal(appendSeries(nil, &again), encoded) {
+			if again, err := decodeSeries(encoded, &builder); err != nil || !bytes.Equal(appendSeries(nil, &again), encoded) {
 				t.Errorf("%v became %v: %v", s, again, err)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -16,15 +17,18 @@ import (
 // maxSources limits the sources of an operation or a report. It leaves room for later versions.
 const maxSources = 32
 
-// A Report describes the input from which a node computed its records.
+// A Report describes the input from which a node computed its records. If the request reads no sources,
+// only Watched is set.
 type Report struct {
 	// Period is the time that the report describes. It is a few minutes wider than the operations.
-	Period      period.Period         `json:"period"`
+	Period      period.Period         `json:"period,omitzero"`
 	Collections []labelled.Collection `json:"collections,omitempty"`
 	// Sampled, Resolution and Copy are those of the [Node].
 	Sampled    period.Set    `json:"sampled,omitempty"`
-	Resolution time.Duration `json:"resolution"`
+	Resolution time.Duration `json:"resolution,omitempty"`
 	Copy       bool          `json:"copy,omitempty"`
+	// Watched is the time that the change log covers, if the request has a join.
+	Watched period.Set `json:"watched,omitempty"`
 	// Skipped has the indexes of the operations that did not run, because of [Operation.OnlyEnabled].
 	Skipped []int `json:"skipped,omitempty"`
 }
@@ -45,7 +49,7 @@ func ParseReport(b []byte) (r Report, _ error) {
 		return Report{}, fmt.Errorf("malformed report on its sources: %w", err)
 	}
 	valid := len(r.Collections) <= maxSources && r.Resolution >= 0 && r.Resolution <= maxInterval
-	r.Sampled = period.Of(r.Sampled...)
+	r.Sampled, r.Watched = period.Of(r.Sampled...), period.Of(r.Watched...)
 	for i := range r.Collections {
 		c := &r.Collections[i]
 		valid = valid && c.Interval >= 0 && c.Interval <= maxInterval
@@ -135,7 +139,7 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		add(uncopied.Intersect(r.Sampled), "the copy of the node's series ends earlier", "")
 		add(c.Enabled.Subtract(c.Stored), "the agent could not read or store the source", c.Why)
 		for _, metric := range slices.Sorted(maps.Keys(c.Dropped)) {
-			if labelled.FamilyOf(metric) != nil && o.Matchers.Match(nameLabel, metric) {
+			if labelled.FamilyOf(metric) != nil && o.Matchers.Match(model.NameLabel, metric) {
 				add(c.Dropped[metric], metric+whyDropped(source), "")
 			}
 		}

@@ -42,7 +42,7 @@ func TestReport(t *testing.T) {
 				Kind: Select, Matchers: matching(counter), Start: 1000_000, End: 1999_999, Sources: []labelled.Source{labelled.Cadvisor},
 				Optional: c.optional, OnlyEnabled: true,
 			}
-			r, err := (&Node{Reader: &m, Resolution: slot, Sampled: c.sampled, Copy: c.copy}).Run(t.Context(), &Request{Operations: []Operation{o}}, nil)
+			r, err := (&Node{Sources: &m, Resolution: slot, Sampled: c.sampled, Copy: c.copy}).Run(t.Context(), &Request{Operations: []Operation{o}}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -2,65 +2,139 @@ package eval
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"math"
 	"regexp/syntax"
 	"slices"
+	"strings"
+	"time"
 
-	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/series"
 )
 
-// Path is the route of the peer API to which a [Request] is posted, in JSON.
+// Path is the route of the peer API to which a [Request] is posted, in JSON. It responds with status 409
+// for [state.ErrGap].
 const Path = "/peer/v1/series"
 
 const (
-	// MaxBody limits an encoded request, in bytes.
+	// MaxBody limits the encoded operations of a request, in bytes. The tail may be larger.
 	MaxBody = 1 << 20
 	// MaxOperations limits the operations of a request.
 	MaxOperations = 256
 	// maxPatternSize limits the distinct regular expressions of a request, in characters and operators
 	// after repetitions are expanded. That bounds the memory of their programs, and allows a list of 2000 pods.
 	maxPatternSize = 128 << 10
-
-	nameLabel = model.MetricNameLabel
 )
 
-// A Request is a batch of operations on one node.
+// A Request is a batch of operations on one node. An operation with a join must be the only one.
 type Request struct {
 	Operations []Operation `json:"operations"`
 	// Ended is the end of the last slot of a node that is gone for good, in Unix seconds, and otherwise 0.
 	// All its series end there.
 	Ended int64 `json:"ended,omitempty"`
+	// Tail has the changes that the node's log may lack, for a join. It must not be filtered by time.
+	Tail state.Update `json:"tail,omitzero"`
 }
+
+// ReadsSummary reports whether any operation reads the kubelet's summary.
+func (r *Request) ReadsSummary() bool {
+	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Summary })
+}
+
+// ReadsSources reports whether any operation reads the series of sources.
+func (r *Request) ReadsSources() bool {
+	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return !o.Summary })
+}
+
+// LogFilter returns the filter for the change log that a valid request reads, or nil if it reads none.
+func (r *Request) LogFilter() *state.Filter {
+	if r.Operations[0].Join == nil {
+		return nil
+	}
+	return new(r.Operations[0].LogFilter())
+}
+
+// Period returns the time that a valid request reads. For sources, its margin shows whether one was only
+// just started or is only a little late.
+func (r *Request) Period(resolution time.Duration) period.Period {
+	all := period.Period{From: math.MaxInt64, To: math.MinInt64}
+	for i := range r.Operations {
+		o := &r.Operations[i]
+		p := o.Slots(resolution)
+		if !o.Summary {
+			margin := seconds(2 * Reach(resolution))
+			p = period.Period{From: o.Period().From - margin, To: o.Period().To + margin}
+		}
+		all = period.Period{From: min(all.From, p.From), To: max(all.To, p.To)}
+	}
+	return all
+}
+
+func seconds(d time.Duration) int64 { return int64(d / time.Second) }
 
 // Validate returns an error unless agents accept the request.
 func (r *Request) Validate() error {
-	if len(r.Operations) == 0 || len(r.Operations) > MaxOperations {
-		return fmt.Errorf("%d operations are not between 1 and %d", len(r.Operations), MaxOperations)
+	if err := checkOperations(len(r.Operations)); err != nil {
+		return err
 	}
 	if r.Ended < 0 || r.Ended > maxTime/1000 {
 		return fmt.Errorf("the end of the node, %d, is out of range", r.Ended)
 	}
-	size, counted := 0, map[string]bool{}
+	var all patterns
 	for i := range r.Operations {
-		if err := r.Operations[i].Validate(); err != nil {
+		o := &r.Operations[i]
+		if err := o.Validate(); err != nil {
 			return err
 		}
-		for _, m := range r.Operations[i].Matchers {
-			if m.Type != labels.MatchRegexp && m.Type != labels.MatchNotRegexp || counted[m.String()] {
-				continue
-			}
-			counted[m.String()] = true
-			parsed, err := syntax.Parse(m.Value, syntax.Perl)
-			if err != nil {
-				return fmt.Errorf("the matcher of %.64q: %w", m.Name, err)
-			}
-			if size += patternSize(parsed); size > maxPatternSize {
-				return fmt.Errorf("the regular expressions have more than %d characters, counting repetitions", maxPatternSize)
+		if o.Join != nil && len(r.Operations) > 1 {
+			return errors.New("a join must be the only operation")
+		}
+		for _, m := range o.Matchers.With(o.Join.matchers()...) {
+			if err := all.add(matcherText{m.Name, m.Type.String(), m.Value}); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+func checkOperations(n int) error {
+	if n == 0 || n > MaxOperations {
+		return fmt.Errorf("%d operations are not between 1 and %d", n, MaxOperations)
+	}
+	return nil
+}
+
+// A matcherText is the label name, the operator and the value of a matcher.
+type matcherText [3]string
+
+// patterns limits the size of the distinct regular expressions of a request.
+type patterns struct {
+	size    int
+	counted map[matcherText]bool
+}
+
+func (p *patterns) add(m matcherText) error {
+	if !strings.HasSuffix(m[1], "~") || p.counted[m] {
+		return nil
+	}
+	if p.counted == nil {
+		p.counted = map[matcherText]bool{}
+	}
+	p.counted[m] = true
+	parsed, err := syntax.Parse(m[2], syntax.Perl)
+	if err != nil {
+		return fmt.Errorf("the matcher of %.64q: %w", m[0], err)
+	}
+	p.size += patternSize(parsed)
+	if p.size > maxPatternSize {
+		return fmt.Errorf("the regular expressions have more than %d characters, counting repetitions", maxPatternSize)
 	}
 	return nil
 }
@@ -77,75 +151,98 @@ func patternSize(re *syntax.Regexp) int {
 	return size
 }
 
-// ParseRequest decodes and validates a request. It compiles regular expressions only once it has
-// checked their size.
+// ParseRequest decodes and validates a request, apart from its tail. It checks the size of the operations
+// and of their regular expressions before it decodes or compiles them.
 func ParseRequest(body []byte) (*Request, error) {
-	var r Request
-	if err := json.Unmarshal(body, &r); err != nil {
+	var decoded struct {
+		Request
+		Operations json.RawMessage `json:"operations"`
+	}
+	if err := json.Unmarshal(body, &decoded); err != nil {
 		return nil, err
+	}
+	if len(decoded.Operations) > MaxBody {
+		return nil, fmt.Errorf("the operations take %d bytes, and the limit is %d", len(decoded.Operations), MaxBody)
+	}
+	var operations []json.RawMessage
+	if len(decoded.Operations) > 0 {
+		if err := json.Unmarshal(decoded.Operations, &operations); err != nil {
+			return nil, err
+		}
+	}
+	if err := checkOperations(len(operations)); err != nil {
+		return nil, err
+	}
+	r := decoded.Request
+	p := operationParser{compiled: map[matcherText]*labels.Matcher{}}
+	for _, encoded := range operations {
+		o, err := p.parse(encoded)
+		if err != nil {
+			return nil, err
+		}
+		r.Operations = append(r.Operations, o)
 	}
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
-	compiled := map[string]*labels.Matcher{}
-	for _, o := range r.Operations {
-		for i, m := range o.Matchers {
-			key := m.String()
-			if compiled[key] == nil {
-				var err error
-				if compiled[key], err = labels.NewMatcher(m.Type, m.Name, m.Value); err != nil {
-					return nil, fmt.Errorf("the matcher of %.64q: %w", m.Name, err)
-				}
-			}
-			o.Matchers[i] = compiled[key]
-		}
-	}
 	return &r, nil
 }
 
-// Matchers selects the series that satisfy all of its elements. In JSON, each is an array of the label
-// name, the operator and the value. Decoded matchers are usable only after [ParseRequest].
-type Matchers []*labels.Matcher
-
-// MarshalJSON implements [json.Marshaler].
-func (all Matchers) MarshalJSON() ([]byte, error) {
-	texts := make([][3]string, len(all))
-	for i, m := range all {
-		texts[i] = [3]string{m.Name, m.Type.String(), m.Value}
-	}
-	return json.Marshal(texts)
+// An operationParser decodes the operations of one request. They share their compiled matchers.
+type operationParser struct {
+	patterns patterns
+	compiled map[matcherText]*labels.Matcher
 }
 
-// UnmarshalJSON implements [json.Unmarshaler].
-func (all *Matchers) UnmarshalJSON(b []byte) error {
-	var texts [][3]string
-	if err := json.Unmarshal(b, &texts); err != nil {
-		return err
+// A selectionText is a selection whose matchers are not compiled yet.
+type selectionText struct {
+	series.Selection
+	Matchers []matcherText `json:"matchers"`
+}
+
+func (p *operationParser) parse(encoded []byte) (o Operation, err error) {
+	var text struct {
+		Operation
+		Matchers []matcherText `json:"matchers"`
+		Join     *struct {
+			Join
+			Owners selectionText  `json:"owners"`
+			Info   *selectionText `json:"info"`
+		} `json:"join"`
 	}
-	types := []labels.MatchType{labels.MatchEqual, labels.MatchNotEqual, labels.MatchRegexp, labels.MatchNotRegexp}
-	*all = nil
+	if err := json.Unmarshal(encoded, &text); err != nil {
+		return o, err
+	}
+	o = text.Operation
+	o.Matchers, err = p.matchers(text.Matchers)
+	if err != nil || text.Join == nil {
+		return o, err
+	}
+	o.Join = &text.Join.Join
+	o.Join.Owners = text.Join.Owners.Selection
+	o.Join.Owners.Matchers, err = p.matchers(text.Join.Owners.Matchers)
+	if err != nil || text.Join.Info == nil {
+		return o, err
+	}
+	o.Join.Info = &text.Join.Info.Selection
+	o.Join.Info.Matchers, err = p.matchers(text.Join.Info.Matchers)
+	return o, err
+}
+
+// matchers compiles the matchers that are new, after it has checked their size.
+func (p *operationParser) matchers(texts []matcherText) (all model.Matchers, _ error) {
 	for _, text := range texts {
-		i := slices.IndexFunc(types, func(t labels.MatchType) bool { return t.String() == text[1] })
-		if i < 0 {
-			return fmt.Errorf("the operator %.8q is not one of %s", text[1], types)
+		if p.compiled[text] == nil {
+			if err := p.patterns.add(text); err != nil {
+				return nil, err
+			}
+			m, err := model.NewMatcher(text[0], text[1], text[2])
+			if err != nil {
+				return nil, err
+			}
+			p.compiled[text] = m
 		}
-		*all = append(*all, &labels.Matcher{Type: types[i], Name: text[0], Value: text[2]})
+		all = append(all, p.compiled[text])
 	}
-	return nil
-}
-
-// Match reports whether the value of a label satisfies the matchers of that label.
-func (all Matchers) Match(name, value string) bool {
-	return !slices.ContainsFunc(all, func(m *labels.Matcher) bool { return m.Name == name && !m.Matches(value) })
-}
-
-// Families returns the families of the catalogue that have a metric whose name satisfies the matchers.
-func Families(matchers Matchers) (selected []*labelled.Family) {
-	all := labelled.Families()
-	for i := range all {
-		if slices.ContainsFunc(all[i].Metrics(), func(name string) bool { return matchers.Match(nameLabel, name) }) {
-			selected = append(selected, &all[i])
-		}
-	}
-	return selected
+	return all, nil
 }

@@ -11,20 +11,24 @@ const rateFields = `"kind":"aggregate","function":"rate","window":60000000000`
 
 func TestParseRequestRejects(t *testing.T) {
 	for name, c := range map[string]struct{ body, want string }{
-		"no operation":       {`{}`, "0 operations"},
-		"many operations":    {`{"operations":[` + strings.Repeat(`{},`, MaxOperations) + `{}]}`, "257 operations"},
-		"kind":               {requestOf(`"kind":"drop"`), "unknown kind"},
-		"negative window":    {requestOf(`"kind":"select","window":-1`), "negative"},
-		"match operator":     {requestOf(`"kind":"list","matchers":[["a","<","b"]]`), "not one of"},
-		"invalid expression": {requestOf(`"kind":"list","matchers":[["a","=~","("]]`), "missing closing"},
-		"huge expression":    {requestOf(`"kind":"list","matchers":[["a","!~","` + strings.Repeat("a{1000}b{999}", 100) + `"]]`), "counting repetitions"},
-		"unsorted scope":     {requestOf(`"kind":"list","scope":{"namespaces":["b","a"]}`), "not sorted"},
-		"many steps":         {requestOf(rateFields + `,"step":1000000,"end":11000`), "steps"},
-		"overflowing steps":  {requestOf(rateFields + `,"step":1000000,"start":-9223372036854775808,"end":9223372036854775807`), "out of range"},
-		"tiny step":          {requestOf(rateFields + `,"step":1`), "milliseconds"},
-		"no window":          {requestOf(`"kind":"aggregate","function":"rate"`), "needs a function with a window"},
-		"function":           {requestOf(`"kind":"aggregate","function":"ln","window":1`), `"ln"`},
-		"operator":           {requestOf(rateFields + `,"operator":"stddev"`), "stddev"},
+		"no operation":          {`{}`, "0 operations"},
+		"many operations":       {`{"operations":[` + strings.Repeat(`{},`, MaxOperations) + `{}]}`, "257 operations"},
+		"kind":                  {requestOf(`"kind":"drop"`), "unknown kind"},
+		"negative window":       {requestOf(`"kind":"select","window":-1`), "negative"},
+		"match operator":        {requestOf(`"kind":"list","matchers":[["a","<","b"]]`), "not one of"},
+		"invalid expression":    {requestOf(`"kind":"list","matchers":[["a","=~","("]]`), "missing closing"},
+		"huge expression":       {requestOf(`"kind":"list","matchers":[["a","!~","` + strings.Repeat("a{1000}b{999}", 100) + `"]]`), "counting repetitions"},
+		"unsorted scope":        {requestOf(`"kind":"list","scope":{"namespaces":["b","a"]}`), "not sorted"},
+		"many steps":            {requestOf(rateFields + `,"step":1000000,"end":11000`), "steps"},
+		"overflowing steps":     {requestOf(rateFields + `,"step":1000000,"start":-9223372036854775808,"end":9223372036854775807`), "out of range"},
+		"tiny step":             {requestOf(rateFields + `,"step":1`), "milliseconds"},
+		"no window":             {requestOf(`"kind":"aggregate","function":"rate"`), "needs a function with a window"},
+		"function":              {requestOf(`"kind":"aggregate","function":"ln","window":1`), `"ln"`},
+		"top":                   {requestOf(rateFields + `,"top":101`), "top exceeds"},
+		"metric of the summary": {requestOf(rateFields + `,"summary":true,"matchers":[["__name__","=","up"]]`), `no metric "up"`},
+		"join without operator": {requestOf(rateFields + `,"join":{}`), "a join needs"},
+		"families of a join":    {requestOf(rateFields + `,"operator":"sum","join":{}`), "selections of a join"},
+		"operator":              {requestOf(rateFields + `,"operator":"stddev"`), "stddev"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := ParseRequest([]byte(c.body)); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -7,20 +7,17 @@ package roster
 type Capabilities uint16
 
 // The values are bits in the gossip metadata, so they must not change.
-// Bit 0 is flagLeaving.
+// Bit 0 is flagLeaving. An agent withdraws a route by no longer announcing its bit, which is never reused.
 const (
-	// CanAggregate means that the agent evaluates aggregations (package aggregate).
+	// CanAggregate and CanSumUsage are announced by agents of 52dc209, for routes that are withdrawn.
 	CanAggregate Capabilities = 1 << (iota + 1)
-	// CanSumUsage means that the agent summarizes its containers' usage (package usage).
 	CanSumUsage
 	// CanSelectExtended means that the agent serves volumes and the metrics in model.Extended.
 	CanSelectExtended
 	// CanFilter means that the agent applies a query's label matchers (model.Query.Where).
 	CanFilter
-	// CanBatch means that the agent evaluates several aggregations in one request (wire.Separator).
-	// It also ends the series of an aggregation with their pods (aggregate.Request.Ends), and
-	// computes single series (aggregate.Request.PerSeries).
-	// It adds up containers (model.Query.Sum) and namespaces (package sum).
+	// CanBatch is announced by agents of 52dc209, and implies CanSum. Later agents must not announce it:
+	// aggregators of that release would compute only the first aggregation of a batch.
 	CanBatch
 	// CanHold means that the agent stores copies of other nodes' history (package copies). It serves
 	// queries from them, gives its history to holders, and lists its periods in each response.
@@ -33,8 +30,13 @@ const (
 	CanServeSeries
 	// CanBundle means that the agent serves several queries of any kind in one request (wire.BundlePath).
 	CanBundle
-	// CanCompare means that the agent evaluates the aggregations of aggregate.Request.Compares.
+	// CanCompare is announced by agents of 52dc209, for the route of CanAggregate.
 	CanCompare
+	// CanSum means that the agent adds up containers (model.Query.Sum) and namespaces (package sum).
+	CanSum
+	// CanEvaluate means that the agent runs the operations of package eval on the kubelet's summary, and
+	// that it applies their rankings and joins.
+	CanEvaluate
 )
 
 // Has reports whether c includes every capability in want.

@@ -1,10 +1,5 @@
-// Package aggregate computes PromQL aggregations on the nodes that hold the samples.
+// Package aggregate has the parts of PromQL that nodes compute: points, the functions of a window, comparisons
+// with a number, and the operators of aggregations. Their results equal those of Prometheus' engine.
 //
-// A [Request] applies a function to each series at every step, and aggregates the results by
-// labels. [Node] evaluates it on one node, and returns a few groups instead of thousands of series.
-// A [Merger] combines the groups of all nodes. The result equals that of Prometheus' engine over
-// all samples. Rates agree to nine significant digits.
-//
-// [Points] converts stored series to PromQL samples. Any other evaluator must use it too, to get
-// the same results.
+// Package eval applies them to labelled series, and the metrics of package state to spans.
 package aggregate

@@ -50,7 +50,7 @@ type Query struct {
 	// Select returns series of kube-state-metrics, and Aggregate aggregates them.
 	Select    *series.Select    `json:"select,omitempty"`
 	Aggregate *series.Aggregate `json:"aggregate,omitempty"`
-	// Join aggregates samples by workload.
+	// Join aggregates samples by workload. Only aggregators of 52dc209 send it.
 	Join *join.Workloads `json:"join,omitempty"`
 	// Workloads summarizes pods by workload, and Pods selects them by label or workload.
 	Workloads *workload.Usage     `json:"workloads,omitempty"`

@@ -10,9 +10,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// BenchmarkNode sums up a day of a node with 30 pods and 45 containers, and says how large
+// BenchmarkRead sums up a day of a node with 30 pods and 45 containers, and says how large
 // the answer is.
-func BenchmarkNode(b *testing.B) {
+func BenchmarkRead(b *testing.B) {
 	dice := rand.New(rand.NewPCG(1, 1))
 	var chunks [][]byte
 	for block := range int64(96) {
@@ -36,17 +36,10 @@ func BenchmarkNode(b *testing.B) {
 		}
 	}
 	q := Query("", t0, t0+86399)
-	var size int
 	b.ReportAllocs()
 	for b.Loop() {
-		size = 0
-		_, err := Node(q, stored(chunks...), func(b []byte) bool {
-			size += len(b)
-			return true
-		})
-		if err != nil {
+		if _, err := read(b, q, stored(chunks...)); err != nil {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64(size), "bytes")
 }

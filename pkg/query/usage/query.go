@@ -1,15 +1,11 @@
 package usage
 
 import (
-	"errors"
-	"net/url"
+	"iter"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/wire"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
-
-// Path is the peer API's endpoint for usage summaries.
-const Path = "/peer/v1/usage"
 
 // columns lists the metrics that are summarized.
 var columns = []model.Metric{model.CPU, model.WorkingSet}
@@ -20,19 +16,12 @@ func Query(namespace string, from, to int64) model.Query {
 	return model.Query{Pods: true, NoOwn: true, Namespace: namespace, From: from, To: to, Metrics: model.MetricsOf(columns...)}
 }
 
-// maxRange limits a query's time range to a year, in seconds.
-const maxRange = 366 * 24 * 60 * 60
-
-// ParseQuery parses a usage query that [wire.Values] encoded.
-func ParseQuery(v url.Values) (model.Query, error) {
-	q, err := wire.ParseQuery(v)
-	switch {
-	case err != nil:
-		return q, err
-	case !q.Pods, q.Step != 0, q.Sum:
-		return q, errors.New("a usage query must select pods and have no step or sum")
-	case uint64(q.To)-uint64(q.From) > maxRange: // cannot overflow, because From is not after To
-		return q, errors.New("from and to are more than a year apart")
-	}
-	return q, nil
+// Read calls visit with the CPU and memory of each container in each block. It works like
+// [query.ReadBlocks]. q must be a result of [Query].
+func Read(q model.Query, chunks iter.Seq2[[]byte, error], visit func(*query.Series)) (known bool, failed error) {
+	return query.ReadBlocks(q, chunks, columns, func(s *query.Series) {
+		if s.Container != "" { // the pod's own series would count its containers twice
+			visit(s)
+		}
+	})
 }

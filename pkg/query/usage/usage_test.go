@@ -13,7 +13,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/wire"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 // exact is the smallest of the values that a share of them do not exceed.
@@ -106,23 +106,30 @@ func stored(chunks ...[]byte) iter.Seq2[[]byte, error] {
 	}
 }
 
-// read is what a node answers.
-func read(t *testing.T, q model.Query, chunks iter.Seq2[[]byte, error]) (map[Container]*Use, error) {
+// read returns the use of each container, after encoding and decoding it.
+func read(t testing.TB, q model.Query, chunks iter.Seq2[[]byte, error]) (map[Container]*Use, error) {
 	t.Helper()
 	all := map[Container]*Use{}
-	_, failed := Node(q, chunks, func(b []byte) bool {
-		u := &Use{}
-		of, err := u.Read(b)
-		if err != nil {
-			t.Fatal(err)
+	_, failed := Read(q, chunks, func(s *query.Series) {
+		container := Container{s.Namespace, s.Pod, s.Container}
+		if all[container] == nil {
+			all[container] = &Use{}
 		}
-		all[of] = u
-		return true
+		for _, p := range s.Points() {
+			all[container].Add(&q, p.Slot, p.Has, s.Values(&p))
+		}
 	})
+	for container, u := range all {
+		decoded := &Use{}
+		if got, err := decoded.Read(u.Append(nil, container)); err != nil || got != container {
+			t.Fatal(got, err)
+		}
+		all[container] = decoded
+	}
 	return all, failed
 }
 
-func TestNode(t *testing.T) {
+func TestRead(t *testing.T) {
 	h := &history{cpu: map[Container][]uint64{}, memory: map[Container][]uint64{}}
 	dice := rand.New(rand.NewPCG(3, 4))
 	for block := range 8 {
@@ -191,24 +198,6 @@ func TestUnreadableChunk(t *testing.T) {
 	}
 	if u := all[Container{"shop", "web", "app"}]; u == nil || u.Memory.Len() != 60 {
 		t.Errorf("the other pod: %+v", u)
-	}
-}
-
-func TestParseQuery(t *testing.T) {
-	want := Query("shop", 100, 200)
-	if got, err := ParseQuery(wire.Values(want)); err != nil || got != want {
-		t.Errorf("got %+v, %v", got, err)
-	}
-	for name, change := range map[string]func(*model.Query){
-		"of the node":  func(q *model.Query) { q.Pods, q.NoOwn, q.Namespace = false, false, "" },
-		"with a step":  func(q *model.Query) { q.Step, q.Agg = 60, model.Max },
-		"of all times": func(q *model.Query) { q.From, q.To = math.MinInt64, math.MaxInt64 },
-	} {
-		q := want
-		change(&q)
-		if _, err := ParseQuery(wire.Values(q)); err == nil {
-			t.Errorf("%s: no error", name)
-		}
 	}
 }
 

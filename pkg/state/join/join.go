@@ -1,148 +1,155 @@
-// Package join aggregates a node's samples by the workloads of their pods.
-//
-// The node has both the samples and the change log of its pods, so it returns one series per group
-// instead of one per pod. An [aggregate.Merger] decodes the records.
+// Package join serves the join with workloads to aggregators of 52dc209. They send it to every agent that
+// stores change logs, and cannot compute it themselves. The package translates their request to an
+// [eval.Operation], and its groups to their encoding. Later aggregators send [eval.Join].
 package join
 
 import (
 	"cmp"
-	"encoding/json"
+	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
+	"math"
+	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// The families that samples are joined with.
-const (
-	Owners = "namespace_workload_pod:kube_pod_owner:relabel"
-	Info   = "kube_pod_info"
-)
-
-// Workloads is the operation that aggregates the samples of pods or containers by workload. A series
-// counts at the steps at which its pod has a series in Owners and, unless that is nil, in Info.
+// Workloads is the operation that aggregates the samples of pods or containers by workload.
 type Workloads struct {
-	// Request is an [aggregate.Request], encoded by [aggregate.Values].
+	// Request is the aggregation, as URL parameters.
 	Request string            `json:"request"`
 	Owners  series.Selection  `json:"owners"`
 	Info    *series.Selection `json:"info,omitempty"`
 }
 
-// scheduled excludes the log of unscheduled pods, which have no samples.
-var scheduled = model.Matcher{Label: model.NodeLabel, Op: "!="}
-
-// For returns the operation for a request, and the filter of its query.
-func (w Workloads) For(q aggregate.Request, resolution time.Duration) (*Workloads, state.Filter) {
-	from, _ := aggregate.Span(q.Metric, q.Start-q.Window.Milliseconds(), q.End, resolution)
-	filter := state.Filter{
-		Period: period.Period{From: from, To: q.End/1000 + 1}, Kinds: []state.Kind{state.KindPod},
-		Name: q.Pod, Where: q.Where.Without(model.ContainerLabel),
-	}
-	filter.Namespace = cmp.Or(q.Namespace, w.Owners.Filter(filter.Period).Namespace)
-	filter.Where = filter.Where.With(scheduled)
-	q.Where = q.Where.Without(model.NodeLabel)
-	w.Request = aggregate.Values(q).Encode()
-	return &w, filter
-}
-
-// Key identifies the pods that the operation selects, for a cache. It is empty if w is nil.
-func (w *Workloads) Key() string {
-	if w == nil {
-		return ""
-	}
-	selections := [2]*series.Selection{{Matchers: w.Owners.Matchers}}
-	if w.Info != nil {
-		selections[1] = &series.Selection{Matchers: w.Info.Matchers}
-	}
-	key, _ := json.Marshal(selections) // Strings always encode.
-	return string(key)
-}
-
-// Run calls yield with each group.
+// Run calls yield with each part of a group.
 func (w *Workloads) Run(s *state.Source, yield func([]byte) error) error {
-	q, err := w.request()
+	o, err := w.operation()
 	if err != nil {
 		return fmt.Errorf("aggregation by workload: %w", err)
 	}
-	pods, err := w.memberships(&s.Log)
-	if err != nil || len(pods) == 0 {
-		return err
+	n := eval.Node{
+		Name: s.Node, Log: s.Log, Resolution: s.Resolution,
+		Summary: query.Stored{Node: s.Node, Chunks: s.Chunks, Progress: s.Progress},
 	}
-	names := map[string]bool{}
-	for pod := range pods {
-		names[pod.Name] = true
+	names := []string{model.NamespaceLabel, model.PodLabel, model.ContainerLabel}
+	if slices.ContainsFunc(o.Grouping, func(name string) bool { return slices.Contains(eval.WorkloadLabels(), name) }) {
+		names = append(names, eval.WorkloadLabels()...)
 	}
-	q.Where = q.Where.And(model.PodLabel, slices.Sorted(maps.Keys(names)))
-	stored := query.Stored{Node: s.Node, Chunks: s.Chunks, Progress: s.Progress}
-	_, err = stored.Read(q.Select(s.Resolution), aggregate.Columns(q.Metric), func(r *query.Reader) error {
-		return aggregate.Joined(&q, r, s.Resolution, pods, yield)
+	var record []byte
+	// The functions of the source end with the request's context.
+	return n.Aggregate(context.Background(), &o, 0, func(g *eval.Group) error {
+		record = record[:0]
+		for _, name := range names {
+			record = protowire.AppendString(record, g.Labels.Get(name))
+		}
+		record = appendValues(record, g.Values, o.Rounds())
+		record = appendValues(record, g.Counts, false)
+		return yield(record)
 	})
-	return err
 }
 
-// request validates the operation, and returns its request.
-func (w *Workloads) request() (aggregate.Request, error) {
-	all, err := aggregate.ParseRequests(w.Request)
-	switch {
-	case err != nil:
-		return aggregate.Request{}, err
-	case len(all) != 1 || all[0].Of&(model.Pods|model.Containers) == 0 || all[0].PerSeries:
-		return aggregate.Request{}, errors.New("the request must be one aggregation of pods or containers")
-	case !slices.Equal(w.Owners.Families, []string{Owners}) || w.Info != nil && !slices.Equal(w.Info.Families, []string{Info}):
-		return aggregate.Request{}, fmt.Errorf("the selections must be of %s and %s", Owners, Info)
+// appendValues appends 32 bits for each value: the difference between its high bits and those of the
+// previous one, a mark that it is absent, or a mark that it follows in 64 bits. If round is set, it rounds
+// the values to their high bits.
+func appendValues(b []byte, values []float64, round bool) []byte {
+	const (
+		lowBits = 21
+		lowMask = 1<<lowBits - 1
+
+		absent, full = math.MinInt32, math.MaxInt32
+	)
+	var last int64
+	for _, v := range values {
+		if math.IsNaN(v) {
+			b = binary.LittleEndian.AppendUint32(b, -absent)
+			continue
+		}
+		bits := math.Float64bits(v)
+		if round {
+			bits = (bits + lowMask/2 + 1) &^ lowMask
+		}
+		next := int64(bits >> lowBits)
+		if difference := next - last; bits&lowMask == 0 && absent < difference && difference < full {
+			b = binary.LittleEndian.AppendUint32(b, uint32(difference))
+		} else {
+			b = binary.LittleEndian.AppendUint32(b, full)
+			b = binary.LittleEndian.AppendUint64(b, bits)
+		}
+		last = next
 	}
-	return all[0], nil
+	return b
 }
 
-// memberships returns when the selected pods of a log belonged to which workload.
-func (w *Workloads) memberships(log *state.Log) (map[aggregate.Pod][]aggregate.Membership, error) {
-	selected := map[aggregate.Pod]period.Set{}
-	if w.Info != nil {
-		err := w.Info.Each(log, func(s series.Series) error {
-			selected[podOf(s)] = selected[podOf(s)].Union(periodsOf(s))
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
+// operation returns the valid operation that the request stands for.
+func (w *Workloads) operation() (eval.Operation, error) {
+	values, err := url.ParseQuery(w.Request)
+	if err != nil {
+		return eval.Operation{}, err
 	}
-	pods := map[aggregate.Pod][]aggregate.Membership{}
-	err := w.Owners.Each(log, func(s series.Series) error {
-		pod, m := podOf(s), aggregate.Membership{Periods: periodsOf(s)}
-		m.Workload, _ = s.Labels.Get("workload")
-		m.Type, _ = s.Labels.Get("workload_type")
-		if w.Info != nil {
-			m.Periods = m.Periods.Intersect(selected[pod])
-		}
-		for _, other := range pods[pod] { // Two pods of one name must not count the same samples.
-			m.Periods = m.Periods.Subtract(other.Periods)
-		}
-		if len(m.Periods) > 0 {
-			pods[pod] = append(pods[pod], m)
-		}
-		return nil
-	})
-	return pods, err
-}
-
-func podOf(s series.Series) (pod aggregate.Pod) {
-	pod.Namespace, _ = s.Labels.Get("namespace")
-	pod.Name, _ = s.Labels.Get("pod")
-	return pod
-}
-
-func periodsOf(s series.Series) period.Set {
-	all := make([]period.Period, len(s.Spans))
-	for i, span := range s.Spans {
-		all[i] = span.Period
+	p := parameters{Values: values}
+	o := eval.Operation{
+		Kind: eval.Aggregate, Summary: true, Scope: eval.Scope{AllNamespaces: true},
+		Join:     &eval.Join{Owners: w.Owners, Info: w.Info, Labels: eval.WorkloadLabels()},
+		Function: aggregate.Function(p.cut("function")),
+		Operator: aggregate.Operator(p.cut("operator")),
+		Grouping: strings.Split(p.cut("by"), ","),
+		Window:   p.milliseconds("window"),
+		Lookback: p.milliseconds("lookback"),
+		Step:     p.milliseconds("every"),
+		Horizon:  p.number("horizon"),
 	}
-	return period.Of(all...)
+	if o.Function == "" {
+		o.Window, o.Lookback = 0, o.Window
+	}
+	if text := p.cut("compare"); text != "" {
+		p.err = cmp.Or(p.err, o.Compare.UnmarshalText([]byte(text)))
+	}
+	of := model.Kinds(p.number("of"))
+	selected, err := wire.ParseQuery(p.Values)
+	if err = cmp.Or(p.err, err); err != nil {
+		return o, err
+	}
+	if selected.Metrics.Len() != 1 || of&(model.Pods|model.Containers) == 0 {
+		return o, errors.New("the request must be of one metric of pods or containers")
+	}
+	o.Start, o.End = selected.From, selected.To
+	o.Matchers = summary.Selection{Of: of, Query: selected}.Matchers(selected.Metrics.List()[0])
+	return o, o.Validate()
+}
+
+// parameters removes URL parameters as it parses them, and keeps the first error. An absent one is zero.
+type parameters struct {
+	url.Values
+	err error
+}
+
+func (p *parameters) cut(name string) string {
+	value := p.Get(name)
+	p.Del(name)
+	return value
+}
+
+func (p *parameters) number(name string) float64 {
+	v, err := strconv.ParseFloat(cmp.Or(p.cut(name), "0"), 64)
+	p.err = cmp.Or(p.err, err)
+	return v
+}
+
+func (p *parameters) milliseconds(name string) time.Duration {
+	return time.Duration(p.number(name)) * time.Millisecond
 }

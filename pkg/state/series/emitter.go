@@ -3,6 +3,7 @@ package series
 import (
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -12,10 +13,10 @@ import (
 type emitter struct {
 	log      *state.Log
 	watched  period.Set
-	matchers []Matcher
+	matchers model.Matchers
 
 	// The matchers on the labels that identify an object, and the others.
-	identifying, varying []*Matcher
+	identifying, varying model.Matchers
 
 	family  *Family
 	ref     *state.Ref      // the current object
@@ -31,8 +32,8 @@ type emitter struct {
 // modify a series, but must not retain it.
 func (e *emitter) each(f *Family, yield func(*Series) error) error {
 	e.identifying, e.varying = e.identifying[:0], e.varying[:0]
-	for i := range e.matchers {
-		if m := &e.matchers[i]; f.identity.has(m.label()) {
+	for _, m := range e.matchers {
+		if f.identity.has(m.Name) {
 			e.identifying = append(e.identifying, m)
 		} else {
 			e.varying = append(e.varying, m)
@@ -65,7 +66,7 @@ func (e *emitter) each(f *Family, yield func(*Series) error) error {
 func (e *emitter) object(f *Family, h *state.History) {
 	e.family, e.ref, e.fixed = f, &h.Ref, e.fixed[:0]
 	for _, m := range e.identifying {
-		if !m.matches(e.identify()) {
+		if !matches(m, e.identify()) {
 			return
 		}
 	}
@@ -111,7 +112,7 @@ func (e *emitter) add(value float64, labels ...string) {
 // addLabels is like add for labels that all have a value.
 func (e *emitter) addLabels(value float64, extra state.Labels) {
 	for _, m := range e.varying {
-		if !m.matches(extra) {
+		if !matches(m, extra) {
 			return
 		}
 	}

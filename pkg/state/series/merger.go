@@ -58,7 +58,7 @@ func (m *Merger) Add(record []byte) error {
 		g.values, m.values = g.values+more, m.values+more
 	}
 	if m.values > m.limit {
-		return &aggregate.TooMuchError{Most: m.limit}
+		return &aggregate.TooMuchError{Limit: m.limit}
 	}
 	if size += spanBytes * (cap(g.runs) - had); m.take == nil || size == 0 {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -91,8 +92,8 @@ func TestSelectRejectsBadParameters(t *testing.T) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
-	for _, text := range []string{`["pod","=~","("]`, `["pod","<","a"]`, `["","=","a"]`, `null`, `{}`} {
-		if err := new(Matcher).UnmarshalJSON([]byte(text)); err == nil {
+	for _, text := range []string{`["pod","=~","("]`, `["pod","<","a"]`, `null`, `{}`} {
+		if err := new(model.Matchers).UnmarshalJSON([]byte("[" + text + "]")); err == nil {
 			t.Errorf("the matcher %s was accepted", text)
 		}
 	}

@@ -1,50 +1,20 @@
 package series
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// A Matcher is a condition on any label, as in PromQL. A label that a series lacks is empty.
-type Matcher struct{ m model.Matcher }
-
-// NewMatcher returns a matcher with one of the operators =, !=, =~ and !~.
-func NewMatcher(label, op, value string) (Matcher, error) {
-	if label == "" {
-		return Matcher{}, errors.New("a matcher has no label")
-	}
-	m, err := model.NewMatcher(model.Label(label), op, value)
-	if err != nil {
-		return Matcher{}, fmt.Errorf("matcher of label %.100q: %w", label, err)
-	}
-	return Matcher{m}, nil
-}
-
-func (m *Matcher) label() string { return string(m.m.Label) }
-
-func (m *Matcher) matches(labels state.Labels) bool {
-	value, _ := labels.Get(m.label())
-	return m.m.Matches(value)
-}
-
-// MarshalJSON encodes the label, the operator and the value as an array.
-func (m Matcher) MarshalJSON() ([]byte, error) {
-	return json.Marshal([3]string{m.label(), m.m.Op, m.m.Value})
-}
-
-// UnmarshalJSON implements [json.Unmarshaler].
-func (m *Matcher) UnmarshalJSON(b []byte) (err error) {
-	var parts [3]string
-	if err = json.Unmarshal(b, &parts); err == nil {
-		*m, err = NewMatcher(parts[0], parts[1], parts[2])
-	}
-	return err
+// matches reports whether some labels satisfy a matcher.
+func matches(m *labels.Matcher, all state.Labels) bool {
+	value, _ := all.Get(m.Name)
+	return m.Matches(value)
 }
 
 // ahead is how long the current states last into the future, in seconds. It is Prometheus' default
@@ -54,8 +24,8 @@ const ahead = 300
 // A Selection chooses series.
 type Selection struct {
 	// Families holds metric names.
-	Families []string  `json:"families,omitempty"`
-	Matchers []Matcher `json:"matchers,omitempty"`
+	Families []string       `json:"families,omitempty"`
+	Matchers model.Matchers `json:"matchers,omitempty"`
 	// Now, if set, is the current time. The series of a log that is watched then continue for five
 	// minutes, instead of ending in the next second.
 	Now int64 `json:"now,omitempty"`
@@ -93,27 +63,28 @@ func (s *Selection) filter(all []*Family, p period.Period) state.Filter {
 	every := func(is func(*Family) bool) bool {
 		return !slices.ContainsFunc(all, func(f *Family) bool { return !is(f) })
 	}
-	var where []model.Matcher
+	var where model.Matchers
 	if every(func(f *Family) bool { return f.scheduled }) {
 		// Gaps in the log of unscheduled pods must not make the result incomplete.
-		where = append(where, model.Matcher{Label: model.NodeLabel, Op: "!="})
+		where = append(where, model.Present(model.NodeLabel))
 	}
 	for _, m := range s.Matchers {
 		// A condition selects objects if its label has the same meaning in all families.
-		switch label := m.label(); {
+		switch label := m.Name; {
 		case label == nodeLabel && every(func(f *Family) bool { return slices.Contains(f.Labels, nodeLabel) }):
 		case every(func(f *Family) bool { return f.identity.namespace == label }):
-			if m.m.Op == "=" {
-				filter.Namespace = m.m.Value
+			if m.Type == labels.MatchEqual {
+				filter.Namespace = m.Value
 			}
 		case every(func(f *Family) bool { return f.identity.name == label }):
-			if m.m.Label = model.PodLabel; m.m.Op == "=" {
-				filter.Name = m.m.Value
+			m = model.Renamed(m, model.PodLabel)
+			if m.Type == labels.MatchEqual {
+				filter.Name = m.Value
 			}
 		default:
 			continue
 		}
-		where = append(where, m.m)
+		where = append(where, m)
 	}
 	filter.Where = model.Select(where...)
 	return filter

@@ -7,16 +7,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // matchers parses conditions such as `pod = a`.
-func matchers(t *testing.T, conditions ...string) (all []Matcher) {
+func matchers(t *testing.T, conditions ...string) (all model.Matchers) {
 	t.Helper()
 	for _, c := range conditions {
 		parts := strings.SplitN(c, " ", 3)
-		m, err := NewMatcher(parts[0], parts[1], parts[2])
+		m, err := model.NewMatcher(parts[0], parts[1], parts[2])
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,4 @@
-package aggregate
+package summary
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -50,7 +51,7 @@ func TestStaleMarkers(t *testing.T) {
 				}
 				return encode(model.PodRef{}, model.CPU, map[int64]uint64{15: 15, 30: 30, 45: 45, 60: 60}), nil
 			})
-			var points []Point
+			var points []aggregate.Point
 			for s := range query.NewReader(q, query.Collect(&q, []query.Reply{reply}, coverage.Coverage{}), Columns(tt.metric)).Series() {
 				points = Points(points, s, tt.metric, 15*time.Second)
 			}

@@ -1,0 +1,161 @@
+package eval
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+// A node holds at most maxHeldValues values (8 MiB) in at most maxHeldGroups groups. It then sends
+// them as parts of their groups, and starts over.
+const maxHeldValues, maxHeldGroups = 1 << 20, 4096
+
+// Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
+// until yield returns. ended is [Request.Ended].
+func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield func(*Group) error) error {
+	a := newAggregation(n, o, yield)
+	selected := *o
+	if o.Join != nil {
+		var err error
+		a.pods, err = o.Join.memberships(&n.Log)
+		if err != nil || len(a.pods) == 0 {
+			return err
+		}
+		selected.Matchers = o.Matchers.With(a.pods.matcher())
+	}
+	if err := n.read(ctx, &selected, ended, a.addSeries); err != nil {
+		return err
+	}
+	return a.flush()
+}
+
+// An aggregation is one run of an aggregate on one node.
+type aggregation struct {
+	*Operation
+	node  *Node
+	pods  memberships // nil without a join
+	yield func(*Group) error
+
+	partsBy   grouping
+	groups    []*Group
+	byKey     map[string]*Group
+	maxGroups int
+	// complete is set while the groups are not just parts, so that Having and Top apply to them.
+	complete bool
+	top      *ranking
+
+	// Buffers for one series.
+	series, member *Group
+	plain          []float64
+	points         []aggregate.Point
+	builder        labels.ScratchBuilder
+	key            []byte
+}
+
+func newAggregation(n *Node, o *Operation, yield func(*Group) error) *aggregation {
+	a := &aggregation{
+		Operation: o, node: n, yield: yield, partsBy: o.grouping(), byKey: map[string]*Group{},
+		complete: true, top: newRanking(o), series: newGroup(o),
+	}
+	if !o.Scope.AllNamespaces { // The aggregator checks the namespace of each record.
+		a.complete = a.partsBy.keeps(model.NamespaceLabel) || len(o.Scope.listed()) <= 1
+		a.partsBy = a.partsBy.keeping(model.NamespaceLabel)
+	}
+	a.maxGroups = min(maxHeldGroups, maxHeldValues/(len(a.series.Values)+len(a.series.Counts)))
+	if o.Join != nil {
+		a.member = newGroup(o)
+	}
+	if o.Window > 0 && o.Lookback > 0 {
+		a.plain = make([]float64, o.Steps())
+	}
+	return a
+}
+
+func (a *aggregation) addSeries(s *labelled.Series) error {
+	a.evaluate(s)
+	if a.Join == nil {
+		return a.addValues(s.Labels, a.series)
+	}
+	for _, m := range a.pods[podOf(s.Labels.Get)] {
+		m.copyValues(a.member.Values, a.series.Values, a.Operation)
+		if err := a.addValues(m.label(s.Labels), a.member); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// evaluate sets the values of a.series to those of a series at each step.
+func (a *aggregation) evaluate(s *labelled.Series) {
+	values, step := a.series.Values, a.Step.Milliseconds()
+	length := cmp.Or(a.Window, a.Lookback).Milliseconds()
+	a.Function.StepsOr(Absent(), values, a.node.points(&a.points, a.Operation, s), a.Start, step, length, a.Horizon)
+	if a.plain != nil {
+		aggregate.Function("").StepsOr(Absent(), a.plain, held(&a.points, s, a.Lookback), a.Start, step, a.Lookback.Milliseconds(), 0)
+		for i, v := range a.plain {
+			if IsAbsent(v) {
+				values[i] = v
+			}
+		}
+	}
+	if a.Compare.Op != "" {
+		for i, v := range values {
+			if !IsAbsent(v) {
+				values[i] = a.Compare.Apply(v, Absent())
+			}
+		}
+	}
+}
+
+// addValues adds the values of one series to its group. It modifies part.
+func (a *aggregation) addValues(series labels.Labels, part *Group) error {
+	if !HasValue(part.Values) {
+		return nil
+	}
+	if a.Operator == "" && a.top == nil {
+		part.Labels = series
+		return a.yield(part)
+	}
+	part.prepare(a.Operator)
+	a.key = a.partsBy.key(a.key, series)
+	if g := a.byKey[string(a.key)]; g != nil {
+		g.add(a.Operator, part)
+		return nil
+	}
+	if len(a.groups) == a.maxGroups {
+		a.complete = a.Operator == ""
+		if err := a.flush(); err != nil {
+			return err
+		}
+	}
+	g := part.clone(a.partsBy.labels(&a.builder, series))
+	a.byKey[string(a.key)] = g
+	a.groups = append(a.groups, g)
+	return nil
+}
+
+// flush yields and drops the groups.
+func (a *aggregation) flush() error {
+	groups := a.groups
+	a.groups = nil
+	clear(a.byKey)
+	if a.complete {
+		groups = slices.DeleteFunc(groups, func(g *Group) bool { return !g.passes(a.Having) })
+		for _, g := range groups {
+			a.top.add(g)
+		}
+		groups = slices.DeleteFunc(groups, func(g *Group) bool { return !a.top.accepts(g) })
+	}
+	for _, g := range groups {
+		if err := a.yield(g); err != nil {
+			return err
+		}
+	}
+	return nil
+}

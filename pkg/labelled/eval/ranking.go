@@ -1,0 +1,81 @@
+package eval
+
+import (
+	"math"
+	"slices"
+)
+
+// MaxTop limits [Operation.Top]. A ranking holds that many values per step.
+const MaxTop = 100
+
+// A ranking holds the best values of each step. It determines which groups topk or bottomk can choose.
+// A nil ranking accepts all groups.
+type ranking struct {
+	size int
+	sign float64     // of values, so that larger is better
+	best [][]float64 // by step, ascending
+}
+
+// newRanking returns the ranking for an operation, or nil if that needs all groups.
+func newRanking(o *Operation) *ranking {
+	if o.Top == 0 {
+		return nil
+	}
+	size := max(o.Top, -o.Top)
+	return &ranking{size: size, sign: float64(o.Top / size), best: make([][]float64, o.Steps())}
+}
+
+// bytes returns the memory of the full ranking, whose slices grow by doubling.
+func (r *ranking) bytes() int {
+	if r == nil {
+		return 0
+	}
+	const sliceBytes = 24
+	return len(r.best) * (sliceBytes + 2*r.size*valueBytes)
+}
+
+// add adds a group that is complete.
+func (r *ranking) add(g *Group) {
+	if r == nil {
+		return
+	}
+	for step, best := range r.best {
+		score, ok := r.score(g, step)
+		if !ok {
+			continue
+		}
+		if len(best) == r.size {
+			best = slices.Delete(best, 0, 1)
+		}
+		at, _ := slices.BinarySearch(best, score)
+		r.best[step] = slices.Insert(best, at, score)
+	}
+}
+
+// accepts reports whether a group is among the best at any step, or as good as one of them.
+func (r *ranking) accepts(g *Group) bool {
+	if r == nil {
+		return true
+	}
+	for step := range r.best {
+		if _, ok := r.score(g, step); ok {
+			return true
+		}
+	}
+	return false
+}
+
+// score returns a number that orders the values of a step, and whether it is good enough. PromQL chooses
+// NaN last.
+func (r *ranking) score(g *Group, step int) (float64, bool) {
+	v := g.value(step)
+	if IsAbsent(v) {
+		return 0, false
+	}
+	score := r.sign * v
+	if math.IsNaN(v) {
+		score = math.Inf(-1)
+	}
+	best := r.best[step]
+	return score, len(best) < r.size || score >= best[0]
+}

@@ -1,0 +1,100 @@
+package summary
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+// A History has the samples of one node. [query.Stored] implements it.
+type History interface {
+	// Read calls use with a reader of the whole series that match a request. After an error, the series
+	// that use has seen are incomplete.
+	Read(q query.Request, columns []model.Metric, use func(*query.Reader) error) error
+}
+
+// A Reader is the [labelled.Reader] of a node's summary. Its series have the points of [Points], and no
+// source and no interval.
+type Reader struct {
+	History History
+	// Node is the name of the node, and Resolution its sampling interval.
+	Node       string
+	Resolution time.Duration
+	// Ends adds a stale marker where a pod, container or volume ends. That takes another read, which the
+	// functions of PromQL do not need. Rare metrics always have markers, which stop their additional points.
+	Ends bool
+}
+
+// Collections implements [labelled.Reader]. It returns none, because each response of an agent reports the
+// gaps of the summary; see [query.Silence].
+func (*Reader) Collections(context.Context, period.Period) ([]labelled.Collection, error) {
+	return nil, nil
+}
+
+// errStopped means that the caller of Select needs no more series.
+var errStopped = errors.New("stopped")
+
+// Select implements [labelled.Reader].
+func (r *Reader) Select(ctx context.Context, start, end int64, matchers []*labels.Matcher) iter.Seq2[labelled.Series, error] {
+	return func(yield func(labelled.Series, error) bool) {
+		use := func(s labelled.Series) error {
+			if !yield(s, nil) {
+				return errStopped
+			}
+			return context.Cause(ctx)
+		}
+		for _, f := range readable {
+			if !model.Matchers(matchers).Match(model.NameLabel, f.Name) {
+				continue
+			}
+			for _, s := range f.Select(matchers) {
+				err := r.read(f, s, start, end, use)
+				if err != nil {
+					if !errors.Is(err, errStopped) {
+						yield(labelled.Series{}, err)
+					}
+					return
+				}
+			}
+		}
+	}
+}
+
+// read calls use with each series of a selection.
+func (r *Reader) read(f *Family, s Selection, start, end int64, use func(labelled.Series) error) error {
+	if !s.Where.Match(model.NodeLabel, r.Node) {
+		return nil
+	}
+	columns := Columns(f.Metric)
+	q := query.Request{Query: s.Query, Ends: s.Pods && (r.Ends || IsRare(f.Metric))}
+	q.Where = s.Where.Without(model.NodeLabel)
+	q.Metrics = model.MetricsOf(columns...)
+	q.From, q.To = Span(f.Metric, start, end, r.Resolution)
+	return r.History.Read(q, columns, func(entities *query.Reader) error {
+		var b labels.ScratchBuilder
+		var points []aggregate.Point
+		for entity := range entities.Series() {
+			if entity.Kind&s.Of == 0 {
+				continue
+			}
+			points = Points(points[:0], entity, f.Metric, r.Resolution)
+			selected := aggregate.Between(points, start, end)
+			if len(selected) == 0 {
+				continue
+			}
+			if err := use(labelled.Series{Labels: f.Labels(&b, entity), Points: selected}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

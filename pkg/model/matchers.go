@@ -1,0 +1,146 @@
+package model
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+// The labels that identify a series. A label that an entity lacks is empty, such as the container of a
+// pod's own series.
+const (
+	NameLabel      = "__name__"
+	NodeLabel      = "node"
+	NamespaceLabel = "namespace"
+	PodLabel       = "pod"
+	ContainerLabel = "container"
+)
+
+// NewMatcher returns a matcher with one of the operators =, !=, =~ and !~.
+func NewMatcher(label, operator, value string) (*labels.Matcher, error) {
+	for _, t := range []labels.MatchType{labels.MatchEqual, labels.MatchNotEqual, labels.MatchRegexp, labels.MatchNotRegexp} {
+		if t.String() != operator {
+			continue
+		}
+		m, err := labels.NewMatcher(t, label, value)
+		if err != nil {
+			return nil, fmt.Errorf("the matcher of %.64q: %w", label, err)
+		}
+		return m, nil
+	}
+	return nil, fmt.Errorf("the operator %.8q is not one of =, !=, =~, !~", operator)
+}
+
+// Equal returns the matcher label=value.
+func Equal(label, value string) *labels.Matcher {
+	return labels.MustNewMatcher(labels.MatchEqual, label, value)
+}
+
+// Present returns the matcher label!="".
+func Present(label string) *labels.Matcher {
+	return labels.MustNewMatcher(labels.MatchNotEqual, label, "")
+}
+
+// OneOf returns a matcher for a list of values. If the list is empty, it matches nothing.
+func OneOf(label string, values []string) *labels.Matcher {
+	switch len(values) {
+	case 0:
+		return labels.MustNewMatcher(labels.MatchNotRegexp, label, ".*")
+	case 1:
+		return Equal(label, values[0])
+	}
+	return labels.MustNewMatcher(labels.MatchRegexp, label, alternatives(values))
+}
+
+// alternatives returns the regular expression that matches any of the values.
+func alternatives(values []string) string {
+	quoted := make([]string, len(values))
+	for i, v := range values {
+		quoted[i] = regexp.QuoteMeta(strings.ToValidUTF8(v, "\uFFFD")) // Invalid UTF-8 would not compile.
+	}
+	return strings.Join(quoted, "|")
+}
+
+// Renamed returns the same condition on another label. It shares the compiled expression with m.
+func Renamed(m *labels.Matcher, label string) *labels.Matcher {
+	renamed := *m
+	renamed.Name = label
+	return &renamed
+}
+
+// Matchers selects the series that satisfy all of its elements. In JSON, each is an array of the label
+// name, the operator and the value.
+type Matchers []*labels.Matcher
+
+// Match reports whether the value of a label satisfies the matchers of that label.
+func (all Matchers) Match(label, value string) bool {
+	for _, m := range all {
+		if m.Name == label && !m.Matches(value) {
+			return false
+		}
+	}
+	return true
+}
+
+// MatchSeries reports whether the labels of a series satisfy all matchers.
+func (all Matchers) MatchSeries(series labels.Labels) bool {
+	for _, m := range all {
+		if !m.Matches(series.Get(m.Name)) {
+			return false
+		}
+	}
+	return true
+}
+
+// Required returns the value of the first matcher label=value whose value is not empty, or "".
+func (all Matchers) Required(label string) string {
+	for _, m := range all {
+		if m.Name == label && m.Type == labels.MatchEqual && m.Value != "" {
+			return m.Value
+		}
+	}
+	return ""
+}
+
+// Only returns a copy with the matchers of some labels.
+func (all Matchers) Only(names ...string) Matchers {
+	return slices.DeleteFunc(slices.Clone(all), func(m *labels.Matcher) bool { return !slices.Contains(names, m.Name) })
+}
+
+// Without returns a copy without the matchers of some labels.
+func (all Matchers) Without(names ...string) Matchers {
+	return slices.DeleteFunc(slices.Clone(all), func(m *labels.Matcher) bool { return slices.Contains(names, m.Name) })
+}
+
+// With returns a copy with more matchers.
+func (all Matchers) With(more ...*labels.Matcher) Matchers { return slices.Concat(all, more) }
+
+// MarshalJSON implements [json.Marshaler].
+func (all Matchers) MarshalJSON() ([]byte, error) {
+	texts := make([][3]string, len(all))
+	for i, m := range all {
+		texts[i] = [3]string{m.Name, m.Type.String(), m.Value}
+	}
+	return json.Marshal(texts)
+}
+
+// UnmarshalJSON implements [json.Unmarshaler]. It compiles the regular expressions.
+func (all *Matchers) UnmarshalJSON(b []byte) error {
+	var texts [][3]string
+	if err := json.Unmarshal(b, &texts); err != nil {
+		return err
+	}
+	*all = nil
+	for _, text := range texts {
+		m, err := NewMatcher(text[0], text[1], text[2])
+		if err != nil {
+			return err
+		}
+		*all = append(*all, m)
+	}
+	return nil
+}

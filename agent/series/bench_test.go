@@ -60,3 +60,39 @@ func BenchmarkFullNode(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkLongQuery reads up to a day of one metric with 9600 series. The time per point should not grow.
+func BenchmarkLongQuery(b *testing.B) {
+	const day = 24 * 3600
+	n, rnd := newNode(b), rand.New(rand.NewPCG(1, 2))
+	n.close()
+	n.budget = 1 << 30
+	n.start()
+	samples := make([]labelled.Sample, 9600)
+	for i := range samples {
+		samples[i] = labelledtest.Sample("requests_total", 0, "namespace", "shop", "node", "node-1", "pod", fmt.Sprint("web-5d8f7c9b6-", i/96), "path", fmt.Sprint("/", i%96))
+	}
+	for at := int64(start); at < start+day; at += 60 {
+		for i := range samples {
+			samples[i].T = at * 1000
+			samples[i].V += float64(rnd.IntN(100))
+		}
+		n.Append(labelledtest.Batch(labelled.Cadvisor, at, time.Minute, samples...))
+		if (at-start)%900 == 0 {
+			must(b, n.Flush(b.Context()))
+		}
+	}
+	b.Logf("%d KiB on disk", n.Status().UsedBytes>>10)
+	for _, hours := range []int64{3, 6, 12, 24} {
+		b.Run(fmt.Sprint(hours, "h"), func(b *testing.B) {
+			points := 0
+			for b.Loop() {
+				for s, err := range n.Reader("a").Select(b.Context(), (start+day-hours*3600)*1000, (start+day)*1000, nil) {
+					must(b, err)
+					points += len(s.Points)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(points), "ns/point")
+		})
+	}
+}

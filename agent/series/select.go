@@ -3,9 +3,11 @@ package series
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -17,7 +19,8 @@ import (
 
 const (
 	// maxGathered limits the encoded series that a query holds in memory, in bytes. A query that selects
-	// more reads the blocks again for the rest.
+	// more takes several passes, each of which reads its own sections of the blocks. Each pass also reads
+	// the index of every block, which dominates once a pass has fewer series than a section.
 	maxGathered = 4 << 20
 	// seriesOverhead and chunkOverhead estimate the memory besides labels and points, in bytes.
 	seriesOverhead, chunkOverhead = 160, 48
@@ -28,58 +31,69 @@ const (
 // Select implements [labelled.Reader].
 func (r *reader) Select(ctx context.Context, start, end int64, matchers []*labels.Matcher) iter.Seq2[labelled.Series, error] {
 	return func(yield func(labelled.Series, error) bool) {
-		var points []aggregate.Point
-		for from := (&key{}); from != nil; {
-			p := &pass{reader: r, start: start, end: end, from: *from, series: map[labels.Labels]*gathered{}}
-			err := p.gather(ctx, matchers)
-			for _, g := range p.sorted() {
-				if err == nil {
-					points, err = p.points(g, points[:0])
-				}
-				if err = cmp.Or(err, context.Cause(ctx)); err != nil {
-					break
-				}
-				s := labelled.Series{Labels: g.labels, Source: g.chunks[0].of.Source, Interval: g.chunks[0].of.Interval, Points: points}
-				if len(points) > 0 && !yield(s, nil) {
-					return
-				}
-			}
-			if err != nil {
+		p := r.newPass(start, end, block.Filter{Matchers: matchers})
+		for {
+			err := p.run(ctx, func(s labelled.Series) bool { return yield(s, nil) })
+			if err != nil && !errors.Is(err, errStopped) {
 				yield(labelled.Series{}, fmt.Errorf("read the series of %s: %w", r.node, err))
+			}
+			if err != nil || p.filter.Until == nil {
 				return
 			}
-			from = p.until
+			p = p.next()
 		}
 	}
 }
 
-// A key is the position of a series in a result.
-type key struct {
-	metric string
-	labels labels.Labels
-}
-
-func (k key) compare(o key) int {
-	if k.metric != o.metric {
-		return cmp.Compare(k.metric, o.metric)
-	}
-	return labels.Compare(k.labels, o.labels)
-}
+var errStopped = errors.New("the caller needs no more series")
 
 // A pass reads the blocks once, and gathers the chunks of as many series as fit into its memory.
 type pass struct {
 	*reader
 	records
 	start, end int64
-	// The pass has the series from the key from up to but not including until, which is nil if it has all.
-	from   key
-	until  *key
-	series map[labels.Labels]*gathered
-	bytes  int
+	// filter has the keys of the pass. Its upper limit falls whenever the pass is too large.
+	filter    block.Filter
+	series    map[labels.Labels]*gathered
+	bytes     int
+	maxSeries int
+}
+
+func (r *reader) newPass(start, end int64, f block.Filter) *pass {
+	return &pass{reader: r, start: start, end: end, filter: f, series: map[labels.Labels]*gathered{}, maxSeries: math.MaxInt}
+}
+
+// next returns the pass for the series after those of p. It limits their number, because it would otherwise
+// gather all of them from its first blocks, only to drop most again. Half of the limit is more than p had, so
+// passes grow when series become shorter.
+func (p *pass) next() *pass {
+	next := p.newPass(p.start, p.end, block.Filter{Matchers: p.filter.Matchers, From: *p.filter.Until})
+	next.maxSeries = 3 * len(p.series)
+	return next
+}
+
+// run gathers the series of the pass, and yields those that have points.
+func (p *pass) run(ctx context.Context, yield func(labelled.Series) bool) error {
+	if err := p.gather(ctx); err != nil {
+		return err
+	}
+	var points []aggregate.Point
+	for _, g := range p.sorted() {
+		var err error
+		points, err = p.points(g, points[:0])
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+		newest := g.chunks[0].of
+		if len(points) > 0 && !yield(labelled.Series{Labels: g.Labels, Source: newest.Source, Interval: newest.Interval, Points: points}) {
+			return errStopped
+		}
+	}
+	return nil
 }
 
 type gathered struct {
-	key
+	block.Key
 	chunks []chunk // newest first
 	bytes  int
 }
@@ -91,10 +105,7 @@ type chunk struct {
 
 // gather reads the blocks of the period, newest first. If a block's first reading lies in the period, it also
 // reads the previous block with that source, whose series may end there.
-func (p *pass) gather(ctx context.Context, matchers []*labels.Matcher) error {
-	filter := &block.Filter{Matchers: matchers, Metric: func(name string) bool {
-		return name >= p.from.metric && (p.until == nil || name <= p.until.metric)
-	}}
+func (p *pass) gather(ctx context.Context) error {
 	needPrevious := map[labelled.Source]bool{}
 	for _, at := range slices.Backward(p.blocks()) {
 		before := (at.id.To+margin)*1000 < p.start
@@ -109,14 +120,15 @@ func (p *pass) gather(ctx context.Context, matchers []*labels.Matcher) error {
 					continue
 				}
 				needed = needed || needPrevious[r.Source]
-				if delete(needPrevious, r.Source); r.First >= p.start {
+				delete(needPrevious, r.Source)
+				if r.First >= p.start {
 					needPrevious[r.Source] = true
 				}
 			}
 			if err != nil || !needed {
 				return err
 			}
-			if err := c.Select(filter, func(s block.Series) { p.keep(s, added) }); err != nil {
+			if err := c.Select(&p.filter, func(s block.Series) { p.keep(s, added) }); err != nil {
 				return err
 			}
 			if p.bytes > maxPoints*16 { // Only a single series can exceed maxGathered.
@@ -132,35 +144,41 @@ func (p *pass) gather(ctx context.Context, matchers []*labels.Matcher) error {
 	return nil
 }
 
-// keep adds the chunk of a series, given the records of its block. If the pass is then too large, it leaves the
-// second half of its series to the next pass.
+// keep adds the chunk of a series, given the records of its block.
 func (p *pass) keep(s block.Series, records []*record) {
-	k, i := key{s.Metric, s.Labels}, slices.IndexFunc(records, func(r *record) bool { return r.Source == s.Source })
-	if i < 0 || k.compare(p.from) < 0 || p.until != nil && k.compare(*p.until) >= 0 {
+	i := slices.IndexFunc(records, func(r *record) bool { return r.Source == s.Source })
+	if i < 0 {
 		return
 	}
-	g, size := p.series[s.Labels], len(s.Chunk)+chunkOverhead
+	size := len(s.Chunk) + chunkOverhead
+	g := p.series[s.Labels]
 	if g == nil {
-		g, size = &gathered{key: k}, size+int(s.Labels.ByteSize())+seriesOverhead
+		g = &gathered{Key: s.Key}
 		p.series[s.Labels] = g
+		size += int(s.Labels.ByteSize()) + seriesOverhead
 	} else if g.chunks[len(g.chunks)-1].of.id == records[i].id {
 		return // The block repeats the series.
 	}
 	g.chunks = append(g.chunks, chunk{slices.Clone(s.Chunk), records[i]})
 	g.bytes += size
-	if p.bytes += size; p.bytes <= p.maxGathered || len(p.series) == 1 {
-		return
+	p.bytes += size
+	if len(p.series) > 1 && (p.bytes > p.maxGathered || len(p.series) > p.maxSeries) {
+		p.halve()
 	}
+}
+
+// halve leaves the second half of the series to the next pass.
+func (p *pass) halve() {
 	rest := p.sorted()[len(p.series)/2:]
-	p.until = new(rest[0].key)
+	p.filter.Until = new(rest[0].Key)
 	for _, g := range rest {
-		delete(p.series, g.labels)
+		delete(p.series, g.Labels)
 		p.bytes -= g.bytes
 	}
 }
 
 func (p *pass) sorted() []*gathered {
-	return slices.SortedFunc(maps.Values(p.series), func(a, b *gathered) int { return a.compare(b.key) })
+	return slices.SortedFunc(maps.Values(p.series), func(a, b *gathered) int { return a.Compare(b.Key) })
 }
 
 // points decodes and merges the chunks of a series into an empty slice, and returns the points of the period.
@@ -168,16 +186,19 @@ func (p *pass) points(g *gathered, points []aggregate.Point) (_ []aggregate.Poin
 	has := make(map[*record]bool, len(g.chunks))
 	for _, c := range slices.Backward(g.chunks) {
 		n := len(points)
-		if points, err = c.AppendPoints(points); err != nil {
+		points, err = c.AppendPoints(points)
+		if err != nil {
 			return nil, err
 		}
-		if points = points[:n+len(slices.DeleteFunc(points[n:], c.of.hides))]; len(points) > maxPoints {
+		visible := slices.DeleteFunc(points[n:], c.of.hides)
+		points = points[:n+len(visible)]
+		if len(points) > maxPoints {
 			return nil, errTooLong
 		}
 		has[c.of] = true
 	}
 	for _, r := range p.bySource[g.chunks[0].of.Source] {
-		if t, ok := r.EndOf(g.metric); ok && !has[r] && !r.hides(aggregate.Stale(t)) {
+		if t, ok := r.EndOf(g.Metric); ok && !has[r] && !r.hides(aggregate.Stale(t)) {
 			points = append(points, aggregate.Stale(t))
 		}
 	}
@@ -189,7 +210,8 @@ func (p *pass) points(g *gathered, points []aggregate.Point) (_ []aggregate.Poin
 		if point.T <= previous.T || point.IsStale() && previous.IsStale() {
 			continue
 		}
-		if previous = point; point.T >= p.start && point.T <= p.end {
+		previous = point
+		if point.T >= p.start && point.T <= p.end {
 			selected = append(selected, point)
 		}
 	}

@@ -58,6 +58,30 @@ func TestRandomHistories(t *testing.T) {
 	}
 }
 
+func TestManySeriesInSeveralPasses(t *testing.T) {
+	simulate(t, func(t *testing.T, n *node) {
+		rnd, model := rand.New(rand.NewPCG(1, 2)), &labelledtest.Memory{}
+		for minute := range int64(35) {
+			var samples []labelled.Sample
+			for i := range 900 {
+				if rnd.IntN(10) > 0 && i%3 != int(minute/15) { // Each block lacks a third.
+					samples = append(samples, labelledtest.Sample([]string{"m", "n"}[i%2], float64(minute), "pod", fmt.Sprint(i)))
+				}
+			}
+			b := labelledtest.Batch(labelled.Cadvisor, start+minute*60+10, time.Minute, samples...)
+			model.Append(b)
+			n.Append(b)
+		}
+		want := labelledtest.Describe(t, model, start, 0, 3600)
+		for _, limit := range []int{8 << 10, 100 << 10, maxGathered} {
+			got := labelledtest.Describe(t, &reader{store: n.Store, node: "a", maxGathered: limit}, start, 0, 3600)
+			if !slices.Equal(got, want) {
+				t.Errorf("passes of %d bytes return %d lines that differ from the expected %d", limit, len(got), len(want))
+			}
+		}
+	})
+}
+
 func TestRestart(t *testing.T) {
 	simulate(t, func(t *testing.T, n *node) {
 		n.collect(0, 3, "stays", "goes")

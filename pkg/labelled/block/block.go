@@ -11,8 +11,6 @@ import (
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/prometheus/prometheus/model/labels"
-
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
 var (
@@ -100,34 +98,6 @@ func (b *Block) part(at int64, limit int) (contents []byte, end int64, err error
 	return contents, at + partHeaderSize + length, nil
 }
 
-// Select calls yield for each series that f selects. The chunk is valid during the call.
-func (b *Block) Select(f *Filter, yield func(Series)) error {
-	index, at, err := b.part(b.index, maxIndex)
-	if err != nil {
-		return err
-	}
-	d := decoder{rest: index}
-	d.readSymbols()
-	for len(d.rest) > 0 {
-		metric, source, length := d.symbol(), labelled.Source(d.symbol()), int64(d.number(int(b.size)))
-		if !d.failed && f.matchesMetric(metric) {
-			section, end, err := b.part(at, maxSection)
-			if err != nil {
-				return err
-			}
-			in := decoder{rest: section, symbols: d.symbols}
-			if end != at+length || !in.readSection(Series{Metric: metric, Source: source}, f, yield) {
-				return invalid("a section is malformed")
-			}
-		}
-		at += length
-	}
-	if d.failed {
-		return invalid("the index is malformed")
-	}
-	return nil
-}
-
 // A decoder reads a part. After a failure, it is empty and returns zero values.
 type decoder struct {
 	rest    []byte
@@ -173,32 +143,32 @@ func (d *decoder) readSymbols() {
 	}
 }
 
-// readSection yields the selected series of a section, whose metric and source are in s. It reports whether
-// the section is valid.
-func (d *decoder) readSection(s Series, f *Filter, yield func(Series)) bool {
-	var all []labels.Label
-	get := func(name string) string {
-		if i := slices.IndexFunc(all, func(l labels.Label) bool { return l.Name == name }); i >= 0 {
-			return all[i].Value
+// series reads the labels and the chunk of a series of a metric. It overwrites buffer.
+func (d *decoder) series(metric string, buffer labelList) (labelList, Chunk) {
+	all := buffer[:0]
+	size, previous := 0, ""
+	for range d.number(maxLabelBytes) {
+		l := labels.Label{Name: d.symbol(), Value: d.symbol()}
+		size += len(l.Name) + len(l.Value)
+		if size > maxLabelBytes || l.Name <= previous {
+			d.fail()
+			break
 		}
-		return ""
+		all = append(all, l)
+		previous = l.Name
 	}
-	for count := 0; len(d.rest) > 0; count++ {
-		all = all[:0]
-		for n, size, previous := d.number(maxLabelBytes), 0, ""; n > 0; n-- {
-			l := labels.Label{Name: d.symbol(), Value: d.symbol()}
-			if size += len(l.Name) + len(l.Value); size > maxLabelBytes || l.Name <= previous {
-				return false
-			}
-			all, previous = append(all, l), l.Name
-		}
-		if s.Chunk = d.bytes(); d.failed || count == maxSeries || get(metricLabel) != s.Metric {
-			return false
-		}
-		if f.matches(get) {
-			s.Labels = labels.New(all...)
-			yield(s)
-		}
+	if all.get(metricLabel) != metric {
+		d.fail()
 	}
-	return true
+	return all, d.bytes()
+}
+
+// A labelList holds labels that need not be copied to be matched.
+type labelList []labels.Label
+
+func (all labelList) get(name string) string {
+	if i := slices.IndexFunc(all, func(l labels.Label) bool { return l.Name == name }); i >= 0 {
+		return all[i].Value
+	}
+	return ""
 }

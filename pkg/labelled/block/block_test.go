@@ -101,6 +101,43 @@ func TestLongLabelsDropTheMetric(t *testing.T) {
 	}
 }
 
+// A countingReader counts the bytes that are read.
+type countingReader struct {
+	*bytes.Reader
+	count int
+}
+
+func (r *countingReader) ReadAt(b []byte, at int64) (int, error) {
+	r.count += len(b)
+	return r.Reader.ReadAt(b, at)
+}
+
+func TestSelectReadsOnlyItsSections(t *testing.T) {
+	const n = 100 * sectionSeries
+	samples := make([]labelled.Sample, n)
+	for i := range samples {
+		samples[i] = labelledtest.Sample("m", float64(i), "a", fmt.Sprintf("%03d", i/100), "b", fmt.Sprintf("%02d", i%100))
+	}
+	builder := &Builder{}
+	builder.Add(new(labelledtest.Batch(labelled.Proc, 900, time.Minute, samples...)), 900)
+	encoded := encode(t, builder)
+	for _, from := range []int{0, sectionSeries - 1, sectionSeries, n / 2, n - 201} {
+		in := &countingReader{Reader: bytes.NewReader(encoded)}
+		b, err := Open(in, int64(len(encoded)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := Filter{From: Key{"m", samples[from].Labels}, Until: &Key{"m", samples[from+200].Labels}}
+		var got []Key
+		if err := b.Select(&f, func(s Series) { got = append(got, s.Key) }); err != nil {
+			t.Fatal(err)
+		}
+		if len(got) != 200 || got[0].Compare(f.From) != 0 || in.count > len(encoded)/5 {
+			t.Errorf("from %d: %d series from %d of %d bytes", from, len(got), in.count, len(encoded))
+		}
+	}
+}
+
 const validHead = `[{"source":"proc","interval":15000000000,"enabled":[{"from":0,"to":15}]}]`
 
 // assemble returns a block with correct checksums and one section, whose metric and source are the

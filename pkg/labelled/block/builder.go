@@ -193,8 +193,8 @@ func (b *Builder) Select(f *Filter, yield func(Series)) error {
 			continue
 		}
 		for ls, s := range section {
-			if f.matches(ls.Get) {
-				yield(Series{Metric: key.metric, Labels: ls, Source: key.source, Chunk: s.chunk.Bytes()})
+			if k := (Key{key.metric, ls}); f.matches(ls.Get) && f.spans(k) {
+				yield(Series{Key: k, Source: key.source, Chunk: s.chunk.Bytes()})
 			}
 		}
 	}

@@ -16,8 +16,9 @@
 //	string  = uvarint(length) bytes
 //
 // Numbers of fixed size are big-endian. The length and the checksum of a part are those of its compressed
-// bytes. A section has the series of one metric, so a query reads only the metrics that it matches. Labels
-// are sorted by name. A chunk has Prometheus' XOR encoding.
+// bytes. A section has series of one metric, so a query reads only the metrics that it matches. A metric may
+// have several adjacent sections. Its series are sorted across them, so a query can begin in the middle.
+// Labels are sorted by name. A chunk has Prometheus' XOR encoding.
 //
 // # The end of a series
 //

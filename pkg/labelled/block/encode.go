@@ -16,6 +16,10 @@ import (
 // format is the first byte of a block.
 const format = 1
 
+// sectionSeries is the number of series that are written to one section. A query that needs one of them
+// decodes all, and fewer would compress less well.
+const sectionSeries = 128
+
 // These limits bound the memory that it takes to read a block from any source.
 const (
 	partHeaderSize = 8 // bytes
@@ -42,18 +46,19 @@ func (b *Builder) Encode() ([]byte, error) {
 	sections := make([]byte, 0, b.chunkBytes)
 	for _, key := range slices.SortedFunc(maps.Keys(b.sections), compareKeys) {
 		all := b.sections[key]
-		section = section[:0]
-		for _, ls := range slices.SortedFunc(maps.Keys(all), labels.Compare) { // similar neighbours compress well
-			section = binary.AppendUvarint(section, uint64(ls.Len()))
-			ls.Range(func(l labels.Label) { section = e.appendSymbols(section, l.Name, l.Value) })
-			section = appendString(section, all[ls].chunk.Bytes())
+		sorted := slices.SortedFunc(maps.Keys(all), labels.Compare)
+		for some := range slices.Chunk(sorted, sectionSeries) {
+			section = section[:0]
+			for _, ls := range some {
+				section = binary.AppendUvarint(section, uint64(ls.Len()))
+				ls.Range(func(l labels.Label) { section = e.appendSymbols(section, l.Name, l.Value) })
+				section = appendString(section, all[ls].chunk.Bytes())
+			}
+			before := len(sections)
+			sections = e.appendPart(sections, section)
+			entries = e.appendSymbols(entries, key.metric, string(key.source))
+			entries = binary.AppendUvarint(entries, uint64(len(sections)-before))
 		}
-		if len(section) > maxSection || len(all) > maxSeries {
-			return nil, errTooLarge
-		}
-		before := len(sections)
-		sections = e.appendPart(sections, section)
-		entries = binary.AppendUvarint(e.appendSymbols(entries, key.metric, string(key.source)), uint64(len(sections)-before))
 	}
 	index := slices.Concat(binary.AppendUvarint(nil, uint64(len(e.symbols))), e.strings, entries)
 	if len(head) > maxHead || len(b.records) > maxSources || len(index) > maxIndex || len(e.symbols) > maxSymbols {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
@@ -62,8 +61,7 @@ func shorten(why string) string { return strings.ToValidUTF8(why[:min(len(why), 
 
 // A Series is the part of a series that one block has.
 type Series struct {
-	Metric string
-	Labels labels.Labels
+	Key
 	Source labelled.Source
 	Chunk  Chunk
 }
@@ -91,30 +89,4 @@ func (c Chunk) AppendPoints(points []aggregate.Point) ([]aggregate.Point, error)
 		return points, invalid("a chunk is cut short")
 	}
 	return points, nil
-}
-
-// A Filter selects series.
-type Filter struct {
-	// Metric, if not nil, must accept the metric's name.
-	Metric   func(name string) bool
-	Matchers []*labels.Matcher
-}
-
-func (f *Filter) matchesMetric(name string) bool {
-	for _, m := range f.Matchers {
-		if m.Name == metricLabel && !m.Matches(name) {
-			return false
-		}
-	}
-	return f.Metric == nil || f.Metric(name)
-}
-
-// matches checks the labels other than the metric's name. get returns the value of a label.
-func (f *Filter) matches(get func(name string) string) bool {
-	for _, m := range f.Matchers {
-		if m.Name != metricLabel && !m.Matches(get(m.Name)) {
-			return false
-		}
-	}
-	return true
 }

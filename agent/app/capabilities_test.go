@@ -3,7 +3,7 @@ package app
 import (
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
+	"github.com/rollcall-metrics/rollcall/agent/holder"
 )
 
 // Without the announcement, queries would still succeed through the aggregator's

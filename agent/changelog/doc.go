@@ -17,7 +17,7 @@
 //
 // # Files
 //
-// The blocks are files of the kind "states" in package store, which verifies, expires, evicts and
+// The blocks are files of the kind "states" in package filestore, which verifies, expires, evicts and
 // sends them. Those of the own node have their own store, so they do not depend on the orders for
 // copies or on their budget. Blocks that were restored from a holder are part of the node's copy,
 // and queries read both.

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -58,16 +58,16 @@ func newNode(t testing.TB, budget int64) *node {
 
 func (n *node) start() {
 	log := slog.New(slog.DiscardHandler)
-	cfg := store.Config{Dir: "changes", Node: "a", Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour}
+	cfg := filestore.Config{Dir: "changes", Node: "a", Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour}
 	cfg.FS = errorfs.Wrap(n.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if f := n.fault.Load(); f != nil {
 			return (*f)(op)
 		}
 		return nil
 	}))
-	own := store.Open(cfg, log)
+	own := filestore.Open(cfg, log)
 	cfg.Dir, cfg.Budget = "copies", 0
-	n.Store = New(Config{Node: "a", Retention: cfg.Retention, Sampled: n.ring.Periods, Own: own, Copies: store.Open(cfg, log)}, log, prometheus.NewRegistry())
+	n.Store = New(Config{Node: "a", Retention: cfg.Retention, Sampled: n.ring.Periods, Own: own, Copies: filestore.Open(cfg, log)}, log, prometheus.NewRegistry())
 }
 
 func (n *node) close() { must(n.t, errors.Join(n.cfg.Own.Close(), n.cfg.Copies.Close())) }
@@ -95,7 +95,7 @@ func (n *node) read(from, to int64, tail state.Update) state.Log {
 	return l
 }
 
-func (n *node) ids() []store.ID { return n.cfg.Own.Blocks("a", Kind) }
+func (n *node) ids() []filestore.ID { return n.cfg.Own.Blocks("a", Kind) }
 
 func span(from, to int64) period.Period { return period.Period{From: start + from, To: start + to} }
 

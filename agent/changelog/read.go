@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -17,14 +17,14 @@ var errTooMany = fmt.Errorf("the node's change log has more than %d changes in t
 
 // A block is the address of a file.
 type block struct {
-	files *store.Store
+	files *filestore.Store
 	node  string
-	id    store.ID
+	id    filestore.ID
 }
 
 // blocks lists the blocks of a node that overlap a period, sorted by their start within each store.
 func (s *Store) blocks(node string, p period.Period) (all []block) {
-	for _, files := range []*store.Store{s.cfg.Copies, s.cfg.Own} {
+	for _, files := range []*filestore.Store{s.cfg.Copies, s.cfg.Own} {
 		if files == s.cfg.Own && node != s.cfg.Node {
 			continue // The disk came from another node.
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -35,7 +35,7 @@ type Config struct {
 	Retention time.Duration
 	Sampled   func() period.Set
 	// Own has the blocks that this node's agents wrote, and Copies those of all held nodes.
-	Own, Copies *store.Store
+	Own, Copies *filestore.Store
 }
 
 // A Store updates the log of the agent's node, and reads that of any node. It is safe for concurrent
@@ -50,7 +50,7 @@ type Store struct {
 
 	// turn has an element while an update runs, and guards open.
 	turn chan struct{}
-	open store.ID // the block that this process wrote last
+	open filestore.ID // the block that this process wrote last
 }
 
 // New returns a store. It does not access the disk.

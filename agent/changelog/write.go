@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -76,7 +76,7 @@ func (s *Store) write(ctx context.Context, u state.Update) error {
 
 // newID returns the ID of an empty block. Its number is random, because holders may have a block with
 // the same start from an earlier agent of the node.
-func newID(from int64) (id store.ID) {
+func newID(from int64) (id filestore.ID) {
 	id.Kind, id.Seq, id.From, id.To = Kind, rand.Uint64(), from, from
 	return id
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 const (
@@ -72,7 +72,7 @@ func familiesOf(kind model.Kinds) []family {
 }
 
 // addSeries adds the series of an entity, from a slot on. Its columns must be all metrics.
-func (e *encoder) addSeries(r *request, pod model.PodRef, s *series.Series, ticks []tick, from int64) {
+func (e *encoder) addSeries(r *request, pod model.PodRef, s *columnar.Series, ticks []tick, from int64) {
 	s.Finish()
 	e.observations = appendObservations(e.observations[:0], e.kind, s.Points(), ticks)
 	var name *exposition.Label

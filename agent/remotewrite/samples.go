@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 const (
@@ -18,13 +18,13 @@ const (
 
 // An observation is the state of an entity in one slot.
 type observation struct {
-	slot  int64         // Unix seconds
-	point *series.Point // nil if the entity has no sample
-	ended bool          // the entity no longer exists
+	slot  int64           // Unix seconds
+	point *columnar.Point // nil if the entity has no sample
+	ended bool            // the entity no longer exists
 }
 
 // appendObservations merges the points of an entity with the node's ticks, by slot.
-func appendObservations(all []observation, kind model.Kinds, points []series.Point, ticks []tick) []observation {
+func appendObservations(all []observation, kind model.Kinds, points []columnar.Point, ticks []tick) []observation {
 	for len(points) > 0 || len(ticks) > 0 {
 		if len(points) == 0 || len(ticks) > 0 && ticks[0].slot < points[0].Slot {
 			all = append(all, observation{slot: ticks[0].slot, ended: ticks[0].complete&kind != 0})
@@ -42,7 +42,7 @@ func appendObservations(all []observation, kind model.Kinds, points []series.Poi
 
 // value returns the family's value in a point, in base units, and when it was measured,
 // in Unix milliseconds. The point may be nil.
-func (f *family) value(s *series.Series, p *series.Point) (x float64, at int64, ok bool) {
+func (f *family) value(s *columnar.Series, p *columnar.Point) (x float64, at int64, ok bool) {
 	if p == nil {
 		return 0, 0, false
 	}
@@ -59,7 +59,7 @@ func (f *family) value(s *series.Series, p *series.Point) (x float64, at int64, 
 // appendSamples appends a sample for each measurement, however often it was sampled, and a stale
 // marker where the series ends. Observations before the slot from were sent earlier. They
 // determine the store's newest sample, which all further samples must follow.
-func (f *family) appendSamples(b []byte, s *series.Series, observations []observation, from int64) (_ []byte, samples int) {
+func (f *family) appendSamples(b []byte, s *columnar.Series, observations []observation, from int64) (_ []byte, samples int) {
 	var (
 		last   int64 // time of the newest sample or marker, in Unix milliseconds
 		live   bool  // the newest is a sample

@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // A History provides the node's samples. *ring.Ring implements it.
@@ -33,8 +33,8 @@ type seriesBuilder struct {
 	columns    []model.Metric // all metrics in order, so a metric is its own index
 
 	decoder  chunk.Decoder
-	ticks    []tick          // of the last call of groups
-	entities []series.Series // of one pod
+	ticks    []tick            // of the last call of groups
+	entities []columnar.Series // of one pod
 }
 
 func newSeriesBuilder(h History, a Agent, external map[string]string) *seriesBuilder {
@@ -100,13 +100,13 @@ func kindOf(pod model.PodRef, container string) model.Kinds {
 
 // addVolumes adds the node's volumes, which are few.
 func (m *seriesBuilder) addVolumes(ctx context.Context, r *request, from, to int64) error {
-	all := map[model.PodRef]*series.Series{}
+	all := map[model.PodRef]*columnar.Series{}
 	err := m.withLookback(from, func(from int64) error {
 		clear(all)
 		q := model.Query{Pods: true, Volumes: true, From: from, To: to, Metrics: model.AllMetrics}
 		return m.rows(ctx, q, nil, func(h *chunk.Header, slot int64, sample *model.Sample) {
 			if all[h.Pod] == nil {
-				all[h.Pod] = &series.Series{}
+				all[h.Pod] = &columnar.Series{}
 				all[h.Pod].Reset("", m.columns)
 			}
 			all[h.Pod].Add(slot, sample.Start, &sample.Values)

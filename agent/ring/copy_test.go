@@ -15,7 +15,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
@@ -64,7 +64,7 @@ func conforms(t *testing.T, name string, rng *rand.Rand, got, want source) {
 type agent struct {
 	cfg    ring.Config
 	ring   *ring.Ring
-	copies *store.Store
+	copies *filestore.Store
 }
 
 func newAgent(t *testing.T, node string) *agent {
@@ -76,7 +76,7 @@ func newAgent(t *testing.T, node string) *agent {
 
 func (a *agent) start() {
 	a.ring = quiet(a.cfg)
-	a.copies = store.Open(store.Config{
+	a.copies = filestore.Open(filestore.Config{
 		Dir: "data/copies", FS: a.cfg.FS, Node: a.cfg.Node, Ring: a.ring, Budget: 64 << 20, Retention: a.cfg.Retention,
 	}, slog.New(slog.DiscardHandler))
 }
@@ -108,7 +108,7 @@ func (a *agent) fetch(t *testing.T, from *agent) (stop func()) {
 	}
 }
 
-func (a *agent) history() *store.History {
+func (a *agent) history() *filestore.History {
 	h, _ := a.copies.History("n")
 	return h
 }

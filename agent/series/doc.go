@@ -8,7 +8,7 @@
 // version of the open block is written once a minute and when the agent stops, so a crash loses at most
 // that minute.
 //
-// The blocks are files of the kind "series" in package store, which verifies, expires, evicts and sends
+// The blocks are files of the kind "series" in package filestore, which verifies, expires, evicts and sends
 // them. Those of the own node have their own store and budget. Blocks that were restored from a holder are
 // part of the node's copy, and queries read both.
 //

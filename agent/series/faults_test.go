@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -149,7 +149,7 @@ func TestDamagedFile(t *testing.T) {
 
 func TestLaterFormat(t *testing.T) {
 	simulate(t, func(t *testing.T, n *node) {
-		id := store.ID{Kind: store.KindSeries, BlockID: ring.BlockID{Period: period.Period{From: start, To: start + 900}}}
+		id := filestore.ID{Kind: filestore.KindSeries, BlockID: ring.BlockID{Period: period.Period{From: start, To: start + 900}}}
 		must(t, n.cfg.Own.Put(t.Context(), id, []byte("\x02 of a later version")))
 		n.collect(15, 20, "a")
 		n.expect(0, 99, line("a", 15, 20))

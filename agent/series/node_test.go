@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -71,17 +71,17 @@ func newNode(t testing.TB) *node {
 }
 
 func (n *node) start() {
-	cfg := store.Config{Dir: "data/series", Node: n.name, Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour, Kind: store.KindSeries}
+	cfg := filestore.Config{Dir: "data/series", Node: n.name, Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour, Kind: filestore.KindSeries}
 	cfg.FS = errorfs.Wrap(n.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if f := n.fault.Load(); f != nil {
 			return (*f)(op)
 		}
 		return nil
 	}))
-	own := store.Open(cfg, quiet)
+	own := filestore.Open(cfg, quiet)
 	cfg.Dir, cfg.Budget = "data/copies", 0
 	n.Store = New(Config{
-		Node: n.name, Retention: cfg.Retention, Sampled: func() period.Set { return n.sampled }, Own: own, Copies: store.Open(cfg, quiet),
+		Node: n.name, Retention: cfg.Retention, Sampled: func() period.Set { return n.sampled }, Own: own, Copies: filestore.Open(cfg, quiet),
 	}, quiet, prometheus.NewRegistry())
 }
 
@@ -165,7 +165,7 @@ func (n *node) expectCollected(from, to int64, want string) {
 
 // files returns the paths of the own node's blocks, oldest first.
 func (n *node) files() (paths []string) {
-	for _, id := range n.cfg.Own.Blocks(n.name, store.KindSeries) {
+	for _, id := range n.cfg.Own.Blocks(n.name, filestore.KindSeries) {
 		paths = append(paths, fmt.Sprintf("data/series/%s/series-%d-%d-%d", n.name, id.From, id.To, id.Seq))
 	}
 	return paths

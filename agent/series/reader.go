@@ -10,7 +10,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
@@ -44,10 +44,10 @@ type reader struct {
 
 // A location is where a version of a block is. Only one of open, payload and files is set.
 type location struct {
-	id      store.ID
+	id      filestore.ID
 	open    *block.Builder
 	payload []byte
-	files   *store.Store
+	files   *filestore.Store
 }
 
 // contents is an open or an encoded block.
@@ -58,9 +58,9 @@ type contents interface {
 
 // blocks lists the longest version of each block, sorted by start.
 func (r *reader) blocks() (all []location) {
-	s, stores := r.store, []*store.Store{r.store.cfg.Copies}
+	s, stores := r.store, []*filestore.Store{r.store.cfg.Copies}
 	if r.node == s.cfg.Node { // Other nodes in the own store came with the disk.
-		stores = []*store.Store{s.cfg.Own, s.cfg.Copies}
+		stores = []*filestore.Store{s.cfg.Own, s.cfg.Copies}
 		s.mu.RLock() // Memory comes first, because blocks move from there to the disk.
 		if s.open != nil {
 			all = append(all, location{id: s.open.id, open: s.open.Builder})
@@ -71,7 +71,7 @@ func (r *reader) blocks() (all []location) {
 		s.mu.RUnlock()
 	}
 	for _, files := range stores {
-		for _, id := range files.Blocks(r.node, store.KindSeries) {
+		for _, id := range files.Blocks(r.node, filestore.KindSeries) {
 			all = append(all, location{id: id, files: files})
 		}
 	}
@@ -116,7 +116,7 @@ func (r *reader) read(ctx context.Context, at location, f func(contents) error) 
 // A record is that of one source in one block.
 type record struct {
 	block.Record
-	id store.ID
+	id filestore.ID
 	// hidden is the part of Stored that a later block has too. It is set by hideOverlaps.
 	hidden period.Set
 }
@@ -128,7 +128,7 @@ type records struct {
 }
 
 // add adds the records of a block, and returns them.
-func (rs *records) add(id store.ID, c contents) (added []*record, err error) {
+func (rs *records) add(id filestore.ID, c contents) (added []*record, err error) {
 	if rs.bySource == nil {
 		rs.bySource = map[labelled.Source][]*record{}
 	}
@@ -169,7 +169,7 @@ func (r *reader) Collections(ctx context.Context, p period.Period) (all []labell
 			_, err := rs.add(at.id, c)
 			return err
 		})
-		if err != nil && !store.IsGone(err) {
+		if err != nil && !filestore.IsGone(err) {
 			return nil, fmt.Errorf("read the series of %s: %w", r.node, err)
 		}
 		if at.id.From-margin-maxPause >= p.To { // The first block after p reports whether earlier ones are lost.

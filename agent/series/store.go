@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -43,7 +43,7 @@ type Config struct {
 	Retention time.Duration
 	Sampled   func() period.Set
 	// Own has the blocks that this node's agents wrote, and Copies those of all held nodes.
-	Own, Copies *store.Store
+	Own, Copies *filestore.Store
 }
 
 // A Store appends to the series of the agent's node, and reads those of any node. It is safe for concurrent
@@ -70,13 +70,13 @@ type Store struct {
 
 type openBlock struct {
 	*block.Builder
-	id      store.ID
+	id      filestore.ID
 	encoded int64 // the end of the last version that was encoded
 	unsaved bool
 }
 
 type closedBlock struct {
-	id      store.ID
+	id      filestore.ID
 	payload []byte
 }
 
@@ -117,7 +117,7 @@ func (s *Store) Append(batch labelled.Batch) {
 	if s.open == nil {
 		s.seq++
 		s.open = &openBlock{Builder: &block.Builder{}}
-		s.open.id.Kind, s.open.id.Seq, s.open.id.From = store.KindSeries, s.seq, p.From
+		s.open.id.Kind, s.open.id.Seq, s.open.id.From = filestore.KindSeries, s.seq, p.From
 	}
 	o := s.open
 	o.Add(&batch, r.since)
@@ -242,7 +242,7 @@ func (s *Store) write() {
 			failed = err
 		}
 	}
-	if errors.Is(failed, store.ErrNoRoom) {
+	if errors.Is(failed, filestore.ErrNoRoom) {
 		failed = fmt.Errorf("%w (--max-series-disk)", failed)
 	}
 	if failed != nil {

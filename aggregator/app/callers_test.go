@@ -29,17 +29,17 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/states"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
@@ -210,10 +210,10 @@ func (objects) Validate(*app.Config) error { return nil }
 
 func (o objects) Connect(app.Env) (app.Connection, error) { return app.Connection{Objects: o}, nil }
 
-func (o objects) Nodes() iter.Seq[*kubestate.Node] {
-	return func(yield func(*kubestate.Node) bool) {
+func (o objects) Nodes() iter.Seq[*hardware.Node] {
+	return func(yield func(*hardware.Node) bool) {
 		for _, name := range o.of.Nodes() {
-			if !yield(&kubestate.Node{Name: name, Capacity: []kubestate.Amount{{Resource: "cpu", Value: float64(o.of.busy)}}}) {
+			if !yield(&hardware.Node{Name: name, Capacity: []hardware.Amount{{Resource: "cpu", Value: float64(o.of.busy)}}}) {
 				return
 			}
 		}

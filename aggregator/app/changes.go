@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"

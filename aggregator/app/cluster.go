@@ -12,12 +12,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/direct"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -62,7 +62,7 @@ type Connection struct {
 	// as expected; it may list them as unsupported.
 	Direct *direct.Config
 	// Objects lists the hardware of the cluster's nodes.
-	Objects kubestate.Source
+	Objects hardware.Source
 	// Nodes has the zones, ages and states by which copies are placed. Without it, all agents of
 	// expected nodes are alike.
 	Nodes *placement.Nodes

@@ -8,7 +8,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 )
 
 // Sum lets the agents add up their pods by namespace, and passes each record of [sum.Node]

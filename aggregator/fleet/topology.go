@@ -6,8 +6,8 @@ import (
 	"time"
 	"weak"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/sources"
 	"github.com/rollcall-metrics/rollcall/pkg/period"

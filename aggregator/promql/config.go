@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -34,7 +34,7 @@ type Config struct {
 	Memory *budget.Memory
 	// Objects provides the nodes for the series about hardware. It may be nil.
 	Objects interface {
-		Nodes() iter.Seq[*kubestate.Node]
+		Nodes() iter.Seq[*hardware.Node]
 	}
 	// Recordings returns the users' current recording rules. It may be nil.
 	Recordings func() *Recordings

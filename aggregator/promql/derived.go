@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -60,7 +60,7 @@ func (q *querier) cores(ctx context.Context) map[string]int {
 	all := map[string]int{}
 	if nodes := q.nodes(ctx); nodes != nil {
 		for n := range nodes {
-			all[n.Name] = int(kubestate.AmountOf(n.Capacity, "cpu"))
+			all[n.Name] = int(hardware.AmountOf(n.Capacity, "cpu"))
 		}
 	}
 	return all

@@ -13,7 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	stored "github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // A core that is always busy never idles, though its seconds are measured in whole ones.
@@ -24,7 +24,7 @@ func TestBusyCores(t *testing.T) {
 	}
 	defer account.Close()
 	idle := derivedFamilies()[0]
-	s := &stored.Series{}
+	s := &columnar.Series{}
 	s.Reset("", summary.Columns(model.CPUTotal))
 	var points []aggregate.Point
 	for i := range int64(40) {

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // A family is all series of one name that follow from the kubelet's summary.
@@ -72,10 +72,10 @@ func Metadata() map[string]Description {
 	for i := range rules {
 		all[rules[i].name] = Description{Type: "gauge", Help: rules[i].help}
 	}
-	for _, f := range kubestate.Families() {
+	for _, f := range hardware.Families() {
 		all[f.Name] = Description{Type: "gauge", Help: f.Help}
 	}
-	for _, f := range kubeseries.Families() {
+	for _, f := range kubemetrics.Families() {
 		d := Description{Type: "gauge", Help: f.Help}
 		if f.Counter {
 			d.Type = "counter"

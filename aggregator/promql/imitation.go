@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -74,7 +74,7 @@ func (m *Selector) removeImitations() (names []string) {
 		return true
 	}
 	m.samples = slices.DeleteFunc(m.samples, func(s selection) bool { return imitates(s.family.Name) })
-	m.hardware = slices.DeleteFunc(m.hardware, func(f *kubestate.Family) bool { return imitates(f.Name) })
+	m.hardware = slices.DeleteFunc(m.hardware, func(f *hardware.Family) bool { return imitates(f.Name) })
 	m.rules = slices.DeleteFunc(m.rules, func(r *rule) bool { return imitates(r.name) })
 	slices.Sort(names)
 	return slices.Compact(names)

@@ -9,13 +9,13 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // inferred lists the families that follow from the current samples if their kind is not watched. Each
@@ -30,7 +30,7 @@ var inferred = map[string]func(*query.Series) (float64, []string){
 
 // eachInferred calls each with the matching series of an inferred family. They belong to the pods or
 // nodes that currently have samples, and begin when those started.
-func (q *querier) eachInferred(ctx context.Context, f *kubeseries.Family, ms []*labels.Matcher, p period.Period, set *seriesSet, each spanFunc) error {
+func (q *querier) eachInferred(ctx context.Context, f *kubemetrics.Family, ms []*labels.Matcher, p period.Period, set *seriesSet, each spanFunc) error {
 	of := summary.Selection{Of: model.Nodes}
 	if f.Kind == state.KindPod {
 		of = summary.Selection{Of: model.Pods, Query: model.Query{Pods: true, Namespace: namespaceOf(ms), Where: model.Select(model.Equal(model.ContainerLabel, ""))}}
@@ -43,17 +43,17 @@ func (q *querier) eachInferred(ctx context.Context, f *kubeseries.Family, ms []*
 }
 
 // hardwareFamilies returns the families about hardware that can have matching series.
-func hardwareFamilies(ms []*labels.Matcher) []*kubestate.Family {
-	return slices.DeleteFunc(slices.Clone(kubestate.Families()), func(f *kubestate.Family) bool { return !canMatch(ms, f.Name, f.Job, f.Labels) })
+func hardwareFamilies(ms []*labels.Matcher) []*hardware.Family {
+	return slices.DeleteFunc(slices.Clone(hardware.Families()), func(f *hardware.Family) bool { return !canMatch(ms, f.Name, f.Job, f.Labels) })
 }
 
 // eachHardware calls each with the matching series of families about hardware. They have their current
 // values for as long as their node has existed.
-func (q *querier) eachHardware(ctx context.Context, families []*kubestate.Family, ms []*labels.Matcher, p period.Period, set *seriesSet, each spanFunc) error {
+func (q *querier) eachHardware(ctx context.Context, families []*hardware.Family, ms []*labels.Matcher, p period.Period, set *seriesSet, each spanFunc) error {
 	if len(families) == 0 {
 		return nil
 	}
-	add := func(n *kubestate.Node) error {
+	add := func(n *hardware.Node) error {
 		periods := n.Periods
 		if periods == nil {
 			periods = period.Set{{From: n.Start, To: math.MaxInt64}}
@@ -70,7 +70,7 @@ func (q *querier) eachHardware(ctx context.Context, families []*kubestate.Family
 	nodes := q.nodes(ctx)
 	if nodes == nil {
 		return q.newest(ctx, &summary.Selection{Of: model.Nodes}, set, func(s *query.Series) error {
-			return add(&kubestate.Node{Name: s.Node, Start: startOf(s)})
+			return add(&hardware.Node{Name: s.Node, Start: startOf(s)})
 		})
 	}
 	for n := range nodes {
@@ -82,7 +82,7 @@ func (q *querier) eachHardware(ctx context.Context, families []*kubestate.Family
 }
 
 // nodes returns the nodes of [Config.Objects], or nil if they are unknown or outside the caller's scope.
-func (e *Evaluator) nodes(ctx context.Context) iter.Seq[*kubestate.Node] {
+func (e *Evaluator) nodes(ctx context.Context) iter.Seq[*hardware.Node] {
 	if g, err := e.fleet.Policy().Scope(ctx).Objects(ctx, query.Subject{}); err != nil || g.Empty() || e.cfg.Objects == nil {
 		return nil
 	}
@@ -97,9 +97,9 @@ func (q *querier) constant(pairs []string, value float64, periods period.Set, ms
 	if len(periods) == 0 || slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return !m.Matches(l.Get(m.Name)) }) {
 		return nil
 	}
-	spans := make([]kubeseries.Span, len(periods))
+	spans := make([]kubemetrics.Span, len(periods))
 	for i, p := range periods {
-		spans[i] = kubeseries.Span{Period: p, Value: value}
+		spans[i] = kubemetrics.Span{Period: p, Value: value}
 	}
 	return each(l, spans)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // The metrics that other packages supply to a [Journal].
@@ -60,14 +60,14 @@ type Journal struct {
 	suppliers []Supplier
 	// since is the start of the complete record, and read the time of the last reading, in Unix seconds.
 	since, read int64
-	current     map[labels.Labels]kubeseries.Span // without their ends
-	past        []pastValue                       // in the order of their ends
-	bytes       int                               // of past
+	current     map[labels.Labels]kubemetrics.Span // without their ends
+	past        []pastValue                        // in the order of their ends
+	bytes       int                                // of past
 }
 
 type pastValue struct {
 	labels labels.Labels
-	kubeseries.Span
+	kubemetrics.Span
 }
 
 func (v *pastValue) size() int { return pastBytes + int(v.labels.ByteSize()) }
@@ -110,13 +110,13 @@ func (j *Journal) update() {
 		j.since = now
 	}
 	before := j.current
-	j.read, j.current = now, make(map[labels.Labels]kubeseries.Span, len(before))
+	j.read, j.current = now, make(map[labels.Labels]kubemetrics.Span, len(before))
 	for _, supply := range j.suppliers {
 		supply(func(l labels.Labels, v float64) {
 			if span, ok := before[l]; ok && span.Value == v {
 				j.current[l] = span
 			} else {
-				j.current[l] = kubeseries.Span{Period: period.Period{From: now}, Value: v}
+				j.current[l] = kubemetrics.Span{Period: period.Period{From: now}, Value: v}
 			}
 		})
 	}
@@ -134,7 +134,7 @@ func (j *Journal) update() {
 }
 
 // spans returns the wanted series in a period, and the time before which the journal has none.
-func (j *Journal) spans(p period.Period, wanted func(labels.Labels) bool) (_ map[labels.Labels][]kubeseries.Span, since int64) {
+func (j *Journal) spans(p period.Period, wanted func(labels.Labels) bool) (_ map[labels.Labels][]kubemetrics.Span, since int64) {
 	j.mu.Lock()
 	j.update()
 	values, since := slices.Clone(j.past), j.since
@@ -143,7 +143,7 @@ func (j *Journal) spans(p period.Period, wanted func(labels.Labels) bool) (_ map
 		values = append(values, pastValue{l, span})
 	}
 	j.mu.Unlock() // Matching can be slow.
-	found := map[labels.Labels][]kubeseries.Span{}
+	found := map[labels.Labels][]kubemetrics.Span{}
 	for _, v := range values {
 		if v.From, v.To = max(v.From, p.From, since), min(v.To, p.To); !v.Empty() && wanted(v.labels) {
 			found[v.labels] = append(found[v.labels], v.Span)

@@ -12,12 +12,12 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // ErrTruncated is the warning that a limit has cut a result short.
@@ -30,8 +30,8 @@ const nameBytes = 96
 type Selector struct {
 	matchers model.Matchers
 	samples  []selection
-	hardware []*kubestate.Family
-	states   []*kubeseries.Family
+	hardware []*hardware.Family
+	states   []*kubemetrics.Family
 	rules    []*rule
 	// recorded holds the users' rules, and supplied the names of the journal's metrics.
 	recorded []*recording
@@ -165,12 +165,12 @@ func KnownLabels() []string {
 			names[name] = true
 		}
 	}
-	for _, f := range kubestate.Families() {
+	for _, f := range hardware.Families() {
 		for _, name := range f.Labels {
 			names[name] = true
 		}
 	}
-	for _, f := range kubeseries.Families() {
+	for _, f := range kubemetrics.Families() {
 		for _, name := range f.Labels {
 			names[name] = true
 		}
@@ -182,7 +182,7 @@ func KnownLabels() []string {
 			}
 		}
 	}
-	delete(names, kubeseries.ObjectLabels)
+	delete(names, kubemetrics.ObjectLabels)
 	return sortedKeys(names)
 }
 

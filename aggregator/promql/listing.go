@@ -18,7 +18,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 const (
@@ -75,7 +75,7 @@ type listing struct {
 	period Period
 	by     grouping
 	// form is the counterpart of by for the change logs.
-	form kubeseries.Select
+	form kubemetrics.Select
 	// set accounts for the memory, and collects the warnings.
 	set *seriesSet
 	// found holds the sorted result of each probe. Many families share a metric.
@@ -85,7 +85,7 @@ type listing struct {
 func (s *Session) listing(p Period, by grouping) *listing {
 	now, q := time.Now(), s.querier()
 	p = Period{max(p.Start, now.Add(-longestPeriod).UnixMilli()), min(p.End, now.UnixMilli())}
-	return &listing{querier: q, period: p, by: by, form: kubeseries.Select{LabelsOnly: true}, set: q.newSet(), found: map[string][]eval.Group{}}
+	return &listing{querier: q, period: p, by: by, form: kubemetrics.Select{LabelsOnly: true}, set: q.newSet(), found: map[string][]eval.Group{}}
 }
 
 // reading returns the listing for a selector; see [querier.reading].
@@ -251,7 +251,7 @@ func (l *listing) yield(ctx context.Context, p probe, ms []*labels.Matcher, each
 // listObjects lists a selector's series about hardware and Kubernetes objects.
 func (l *listing) listObjects(ctx context.Context, m Selector, each func(labels.Labels) error) error {
 	within := period.Period{From: l.period.Start / 1000, To: l.period.End/1000 + 1}
-	return l.eachObject(ctx, m, l.form, within, l.set, func(series labels.Labels, _ []kubeseries.Span) error { return each(series) })
+	return l.eachObject(ctx, m, l.form, within, l.set, func(series labels.Labels, _ []kubemetrics.Span) error { return each(series) })
 }
 
 // listComputed lists the series of a rule. Rules only aggregate and join, so an entity has such a
@@ -267,7 +267,7 @@ func (l *listing) listComputed(ctx context.Context, r *rule, ms []*labels.Matche
 		}
 	}
 	inner.by.labels = slices.Compact(slices.Sorted(slices.Values(inner.by.labels)))
-	inner.form = kubeseries.Select{LabelsOnly: true, Label: inner.by.only()}
+	inner.form = kubemetrics.Select{LabelsOnly: true, Label: inner.by.only()}
 	matched, memory := map[labels.Labels]int{}, l.newSet() // the number of selectors, by entity
 	defer memory.release()
 	b := labels.NewBuilder(labels.EmptyLabels())

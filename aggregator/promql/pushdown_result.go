@@ -17,7 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // groupValues holds the value of each group at each step; see [eval.IsAbsent].
@@ -170,7 +170,7 @@ func (q *querier) cacheKey(ctx context.Context, op eval.Operation) (string, erro
 		join := *op.Join
 		join.Owners.Now = 0
 		if join.Info != nil {
-			join.Info = &kubeseries.Selection{Matchers: join.Info.Matchers}
+			join.Info = &kubemetrics.Selection{Matchers: join.Info.Matchers}
 		}
 		op.Join = &join
 	}

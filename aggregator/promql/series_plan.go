@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // slotsPerStep is how many slots a series must have per step for nodes to compute its steps. An
@@ -53,7 +53,7 @@ func (p *planner) planEach(e parser.Expr, at steps) *plan {
 		if objects.op.Function == "" && objects.op.Compare.Op == "" { // The spans of a series are smaller than its steps.
 			return nil
 		}
-		objects.op.Operator = kubeseries.PerSeries
+		objects.op.Operator = kubemetrics.PerSeries
 	}
 	return found
 }

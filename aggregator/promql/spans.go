@@ -11,7 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // denseMatrix is the longest range selector that has a point at every slot if it is the whole query.
@@ -62,7 +62,7 @@ const runBytes = 32
 
 // add adds a series to the set if it has any points: one where a span begins, one at each slot, and
 // a stale marker where no span follows. The points are computed when they are read.
-func (s sampling) add(set *seriesSet, l labels.Labels, spans []kubeseries.Span) error {
+func (s sampling) add(set *seriesSet, l labels.Labels, spans []kubemetrics.Span) error {
 	var runs []run
 	n, slot, sparse := 0, s.slot, s.sparse
 	for i, span := range spans {

@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // The points of a selector must be those over which nodes compute functions.
@@ -21,10 +21,10 @@ func TestPointsOfSpans(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer account.Close()
-	span := func(from, to int64, v float64) kubeseries.Span {
-		return kubeseries.Span{Period: period.Period{From: from, To: to}, Value: v}
+	span := func(from, to int64, v float64) kubemetrics.Span {
+		return kubemetrics.Span{Period: period.Period{From: from, To: to}, Value: v}
 	}
-	spans := []kubeseries.Span{span(5, 30, 1), span(30, 33, 2), span(33, 34, 3), span(41, 45, 3), span(60, 101, 4)}
+	spans := []kubemetrics.Span{span(5, 30, 1), span(30, 33, 2), span(33, 34, 3), span(41, 45, 3), span(60, 101, 4)}
 	pointsOf := func(s sampling) (points []aggregate.Point) {
 		set := &seriesSet{memory: account}
 		if err := s.add(set, labels.EmptyLabels(), spans); err != nil {
@@ -39,7 +39,7 @@ func TestPointsOfSpans(t *testing.T) {
 	}
 	for start := int64(0); start < 110_000; start += 2500 {
 		for end := start; end < 110_000; end += 2500 {
-			want := slices.DeleteFunc(kubeseries.Points(nil, spans, 10*time.Second), func(p aggregate.Point) bool { return p.T < start || p.T > end })
+			want := slices.DeleteFunc(kubemetrics.Points(nil, spans, 10*time.Second), func(p aggregate.Point) bool { return p.T < start || p.T > end })
 			for len(want) > 0 && want[0].IsStale() {
 				want = want[1:]
 			}

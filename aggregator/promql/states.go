@@ -14,18 +14,18 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/states"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // stateFamilies returns the families of the change logs that can have matching series. The result is
 // incomplete if ctx has ended.
-func stateFamilies(ctx context.Context, ms []*labels.Matcher) (found []*kubeseries.Family) {
-	for _, f := range kubeseries.Families() {
+func stateFamilies(ctx context.Context, ms []*labels.Matcher) (found []*kubemetrics.Family) {
+	for _, f := range kubemetrics.Families() {
 		if ctx.Err() == nil && canMatch(ms, f.Name, f.Job, f.Labels) {
 			found = append(found, f)
 		}
@@ -37,7 +37,7 @@ func stateFamilies(ctx context.Context, ms []*labels.Matcher) (found []*kubeseri
 func canMatch(ms []*labels.Matcher, name, job string, names []string) bool {
 	return matches(ms, nameLabel, name) && matches(ms, "job", job) && !slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
 		has := m.Name == nameLabel || m.Name == "job" || slices.Contains(names, m.Name) ||
-			strings.HasPrefix(m.Name, "label_") && slices.Contains(names, kubeseries.ObjectLabels)
+			strings.HasPrefix(m.Name, "label_") && slices.Contains(names, kubemetrics.ObjectLabels)
 		return !has && !m.Matches("")
 	})
 }
@@ -54,7 +54,7 @@ func (e *Evaluator) available(m Selector) Selector {
 // watched returns the selector without the metrics of kinds that are not watched.
 func (e *Evaluator) watched(m Selector) Selector {
 	rest := m
-	rest.states = slices.DeleteFunc(slices.Clone(m.states), func(f *kubeseries.Family) bool {
+	rest.states = slices.DeleteFunc(slices.Clone(m.states), func(f *kubemetrics.Family) bool {
 		return e.fleet.Unrecorded(f.Kind) != nil && inferred[f.Name] == nil && (!f.FromPods || e.fleet.Unrecorded(state.KindPod) != nil)
 	})
 	if len(m.rules) > 0 && e.fleet.Unrecorded(state.KindPod) != nil {
@@ -64,8 +64,8 @@ func (e *Evaluator) watched(m Selector) Selector {
 }
 
 // selectionOf returns the selection of some families. It lacks the matchers on the metric name.
-func selectionOf(ms model.Matchers, families ...*kubeseries.Family) kubeseries.Selection {
-	s := kubeseries.Selection{Now: time.Now().Unix()}
+func selectionOf(ms model.Matchers, families ...*kubemetrics.Family) kubemetrics.Selection {
+	s := kubemetrics.Selection{Now: time.Now().Unix()}
 	for _, f := range families {
 		s.Families = append(s.Families, f.Name)
 	}
@@ -97,26 +97,26 @@ func (q *querier) readStates(ctx context.Context, query states.Query, add func(n
 }
 
 // A spanFunc receives a piecewise constant series. The spans are valid until it returns.
-type spanFunc func(labels.Labels, []kubeseries.Span) error
+type spanFunc func(labels.Labels, []kubemetrics.Span) error
 
 // fetchObjects adds a selector's series about Kubernetes objects to the set.
 func (q *querier) fetchObjects(ctx context.Context, m Selector, hints *storage.SelectHints, set *seriesSet) error {
 	at := q.samplingOf(hints)
-	return q.eachObject(ctx, m, kubeseries.Select{}, at.period, set, func(l labels.Labels, spans []kubeseries.Span) error {
+	return q.eachObject(ctx, m, kubemetrics.Select{}, at.period, set, func(l labels.Labels, spans []kubemetrics.Span) error {
 		return at.add(set, l, spans)
 	})
 }
 
 // eachObject calls each with the selector's series about hardware and Kubernetes objects in a period,
 // and with those of the journal. form has the options for the change logs. The set gets the warnings.
-func (q *querier) eachObject(ctx context.Context, m Selector, form kubeseries.Select, p period.Period, set *seriesSet, each spanFunc) error {
+func (q *querier) eachObject(ctx context.Context, m Selector, form kubemetrics.Select, p period.Period, set *seriesSet, each spanFunc) error {
 	if err := q.eachHardware(ctx, m.hardware, m.matchers, p, set, each); err != nil {
 		return err
 	}
 	if err := q.eachSupplied(ctx, m, p, set, each); err != nil {
 		return err
 	}
-	byKind := map[state.Kind][]*kubeseries.Family{}
+	byKind := map[state.Kind][]*kubemetrics.Family{}
 	for _, f := range m.states {
 		if infer := inferred[f.Name]; infer == nil || q.fleet.Unrecorded(f.Kind) == nil {
 			byKind[f.Kind] = append(byKind[f.Kind], f)
@@ -135,7 +135,7 @@ func (q *querier) eachObject(ctx context.Context, m Selector, form kubeseries.Se
 // selectOf returns the operation that reads families of one kind. Pods record the owners of their
 // ReplicaSets and Jobs, and their logs are on disk. They therefore complete the history of those
 // families, and stand in for a kind that is not watched.
-func (q *querier) selectOf(form kubeseries.Select, families []*kubeseries.Family, ms []*labels.Matcher, p period.Period) *kubeseries.Select {
+func (q *querier) selectOf(form kubemetrics.Select, families []*kubemetrics.Family, ms []*labels.Matcher, p period.Period) *kubemetrics.Select {
 	form.Selection = selectionOf(ms)
 	for _, f := range families {
 		unrecorded := q.fleet.Unrecorded(f.Kind) != nil
@@ -151,10 +151,10 @@ func (q *querier) selectOf(form kubeseries.Select, families []*kubeseries.Family
 }
 
 // eachState calls each with the series that an operation selects in the change logs.
-func (q *querier) eachState(ctx context.Context, op *kubeseries.Select, p period.Period, set *seriesSet, each spanFunc) error {
+func (q *querier) eachState(ctx context.Context, op *kubemetrics.Select, p period.Period, set *seriesSet, each spanFunc) error {
 	memory := q.newSet()
 	defer memory.release()
-	collector := kubeseries.NewCollector(p, memory.take)
+	collector := kubemetrics.NewCollector(p, memory.take)
 	filter := q.ownersInView(op.Filter(p), op.Families)
 	covered, err := q.readStates(ctx, states.Query{Filter: filter, Select: op}, func(_ string, record []byte) error {
 		return collector.Add(record)
@@ -164,7 +164,7 @@ func (q *querier) eachState(ctx context.Context, op *kubeseries.Select, p period
 	}
 	var b labels.ScratchBuilder
 	found := collector.Series()
-	slices.SortFunc(found, func(a, b kubeseries.Series) int { return compareLabels(a.Labels, b.Labels) }) // Nodes respond in any order.
+	slices.SortFunc(found, func(a, b kubemetrics.Series) int { return compareLabels(a.Labels, b.Labels) }) // Nodes respond in any order.
 	for _, s := range found {
 		if err := cmp.Or(ctx.Err(), each(labelsOfState(&b, s.Labels), s.Spans)); err != nil {
 			return err

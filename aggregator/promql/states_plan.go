@@ -11,17 +11,17 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
-	"github.com/rollcall-metrics/rollcall/pkg/query/states"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // An objectPlan is an aggregation over series about objects. Their values rarely change, but the
 // engine would hold one for each step of each pod.
 type objectPlan struct {
 	selector Selector
-	op       kubeseries.Aggregate
+	op       kubemetrics.Aggregate
 	// local is set if the series do not come from one kind's logs, so that the aggregator has to
 	// aggregate them. The plan then has no function and no comparison.
 	local bool
@@ -31,7 +31,7 @@ type objectPlan struct {
 // has to compute it.
 func (p *planner) planObjects(a *parser.AggregateExpr, o operand, m Selector, at steps) *plan {
 	offset := o.selector.OriginalOffset.Milliseconds()
-	found := &objectPlan{selector: m, op: kubeseries.Aggregate{
+	found := &objectPlan{selector: m, op: kubemetrics.Aggregate{
 		Selection: selectionOf(m.matchers, m.states...), Resolution: p.cfg.Resolution,
 		Function: o.function, Window: o.window, Horizon: o.horizon, Compare: o.compare,
 		Start: at.start - offset, End: at.end - offset, Step: time.Duration(at.every) * time.Millisecond,
@@ -49,7 +49,7 @@ func (p *objectPlan) fetch(ctx context.Context, q *querier, at steps, set *serie
 	if p.local {
 		return p.fetchLocal(ctx, q, at, set)
 	}
-	merger := kubeseries.NewMerger(&p.op, q.cfg.MaxSamples, set.take)
+	merger := kubemetrics.NewMerger(&p.op, q.cfg.MaxSamples, set.take)
 	filter := q.ownersInView(p.op.Filter(), p.op.Families)
 	covered, err := q.readStates(ctx, states.Query{Filter: filter, Aggregate: &p.op}, func(_ string, record []byte) error {
 		return merger.Add(record)
@@ -88,7 +88,7 @@ func (p *objectPlan) fetchLocal(ctx context.Context, q *querier, at steps, set *
 	}
 	one, groups := make([]float64, n), map[labels.Labels][]float64{}
 	needed := period.Period{From: p.op.Start / 1000, To: p.op.End/1000 + 1}
-	err := q.eachObject(ctx, p.selector, kubeseries.Select{}, needed, set, func(l labels.Labels, spans []kubeseries.Span) error {
+	err := q.eachObject(ctx, p.selector, kubemetrics.Select{}, needed, set, func(l labels.Labels, spans []kubemetrics.Span) error {
 		if !p.valuesOf(one, spans) {
 			return nil
 		}
@@ -116,7 +116,7 @@ func (p *objectPlan) fetchLocal(ctx context.Context, q *querier, at steps, set *
 
 // valuesOf sets a series' contribution to its group at each step, or NaN. It reports whether there
 // is any.
-func (p *objectPlan) valuesOf(values []float64, spans []kubeseries.Span) (found bool) {
+func (p *objectPlan) valuesOf(values []float64, spans []kubemetrics.Span) (found bool) {
 	for i := range values {
 		t := (p.op.Start + int64(i)*p.op.Step.Milliseconds()) / 1000
 		for len(spans) > 0 && spans[0].To <= t {

@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	kubeseries "github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // planWorkloads returns the replacement of an aggregation over samples that are joined with their
@@ -62,7 +62,7 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at steps) parser.Expr {
 // A podFactor is the multiplication of an expression with a family that is 1 for each pod.
 type podFactor struct {
 	left      parser.Expr
-	selection kubeseries.Selection
+	selection kubemetrics.Selection
 	offset    int64    // milliseconds
 	included  []string // the labels of group_left
 }

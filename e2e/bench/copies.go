@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 )
 

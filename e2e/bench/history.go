@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
-	copystore "github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
+	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/e2e/bench/kubelets"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
@@ -25,14 +25,14 @@ import (
 type disk struct {
 	node   string
 	ring   *ring.Ring
-	copies *copystore.Store
+	copies *filestore.Store
 }
 
 // withDisk opens the data directory of a node, calls use, and closes it.
 func (c *cluster) withDisk(node string, use func(disk) error) error {
 	dir, log := c.dataDir(node), slog.New(slog.DiscardHandler)
 	r := ring.Open(ring.Config{Dir: dir, Node: node, Resolution: resolution, Retention: retention, DiskTimeout: time.Minute}, log, prometheus.NewRegistry())
-	s := copystore.Open(copystore.Config{Dir: filepath.Join(dir, "copies"), Node: node, Ring: r, Budget: holder.DefaultBudget, Retention: retention}, log)
+	s := filestore.Open(filestore.Config{Dir: filepath.Join(dir, "copies"), Node: node, Ring: r, Budget: holder.DefaultBudget, Retention: retention}, log)
 	err := use(disk{node, r, s})
 	return errors.Join(err, s.Close(), r.Close())
 }

@@ -96,7 +96,7 @@ func (s *story) kubeNames(server string) []string {
 
 // checkNames checks the list from which the reference derives the metrics that Rollcall lacks.
 func (s *story) checkNames() {
-	const file = "../../pkg/state/series/testdata/kube-state-metrics.txt"
+	const file = "../../pkg/state/kubemetrics/testdata/kube-state-metrics.txt"
 	listed := strings.Fields(s.readFile(file))
 	_, exposition, err := send(s.Context(), plainClient(), "http://"+referenceAddress+"/metrics", "")
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -17,13 +17,13 @@ type objects struct{ *Fleet }
 // nodeCores and nodeMemory are what nodes have for pods. The recorded node had two cores.
 const nodeCores, nodeMemory = 1.93, 15 << 29
 
-// Nodes implements [kubestate.Source].
-func (o objects) Nodes() iter.Seq[*kubestate.Node] {
-	return func(yield func(*kubestate.Node) bool) {
+// Nodes implements [hardware.Source].
+func (o objects) Nodes() iter.Seq[*hardware.Node] {
+	return func(yield func(*hardware.Node) bool) {
 		for _, n := range o.present() {
 			object := nodeObject(n, time.Now().Unix())
 			is := object.Node
-			node := &kubestate.Node{
+			node := &hardware.Node{
 				Name: n.name, Labels: maps.All(map[string]string{"kubernetes.io/hostname": n.name, "topology.kubernetes.io/zone": n.facts.Zone}),
 				System: "Linux", Kernel: is.Kernel, OS: is.OS, Arch: is.Arch, Runtime: is.Runtime, Kubelet: is.Kubelet,
 				Address: is.Address, Capacity: amounts(is.Capacity), Allocatable: amounts(is.Allocatable),
@@ -38,9 +38,9 @@ func (o objects) Nodes() iter.Seq[*kubestate.Node] {
 	}
 }
 
-func amounts(all state.Amounts) (converted []kubestate.Amount) {
+func amounts(all state.Amounts) (converted []hardware.Amount) {
 	for _, a := range all {
-		converted = append(converted, kubestate.Amount(a))
+		converted = append(converted, hardware.Amount(a))
 	}
 	return converted
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	seriesstore "github.com/rollcall-metrics/rollcall/agent/series"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -31,9 +31,9 @@ type disk struct {
 	node   *node
 	fs     vfs.FS
 	ring   *ring.Ring
-	copies *store.Store
+	copies *filestore.Store
 	// ownSeries has the blocks of the labelled series.
-	ownSeries *store.Store
+	ownSeries *filestore.Store
 }
 
 // writePast writes the story's history into the data directories. The node that has died gets none:
@@ -100,11 +100,11 @@ func (n *node) past(begin int64) period.Period {
 func openDisk(n *node) disk {
 	d, c := disk{node: n, fs: vfs.NewMem()}, &n.cfg
 	d.ring = ring.Open(ring.Config{Dir: c.DataDir, FS: d.fs, Node: n.name, Resolution: c.Resolution, Retention: c.Duration, DiskTimeout: time.Minute}, n.log, prometheus.NewRegistry())
-	d.ownSeries = store.Open(store.Config{
-		Dir: filepath.Join(c.DataDir, "series"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: seriesstore.DefaultBudget, Retention: c.Duration, Kind: store.KindSeries,
+	d.ownSeries = filestore.Open(filestore.Config{
+		Dir: filepath.Join(c.DataDir, "series"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: seriesstore.DefaultBudget, Retention: c.Duration, Kind: filestore.KindSeries,
 	}, n.log)
-	d.copies = store.Open(store.Config{
-		Dir: filepath.Join(c.DataDir, "copies"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: c.MaxCopiesDisk, Retention: c.Duration, Own: []*store.Store{d.ownSeries},
+	d.copies = filestore.Open(filestore.Config{
+		Dir: filepath.Join(c.DataDir, "copies"), FS: d.fs, Node: n.name, Ring: d.ring, Budget: c.MaxCopiesDisk, Retention: c.Duration, Own: []*filestore.Store{d.ownSeries},
 	}, n.log)
 	return d
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -42,8 +42,8 @@ func (d disk) writeSeries(ctx context.Context, past period.Period) error {
 		if next := slot + storySlot; next%model.BlockSeconds != 0 && next < past.To {
 			continue
 		}
-		var id store.ID
-		id.Kind, id.Seq, id.From, id.To = store.KindSeries, uint64(open.covered.From), open.covered.From, open.covered.To
+		var id filestore.ID
+		id.Kind, id.Seq, id.From, id.To = filestore.KindSeries, uint64(open.covered.From), open.covered.From, open.covered.To
 		payload, err := open.Encode()
 		if err == nil {
 			err = d.ownSeries.Put(ctx, id, payload)

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 )
 
 // An alertmanager records the starts and ends of the alerts that aggregators post. As in the real one, the

@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
+	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 )
 

@@ -23,7 +23,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
-	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
+	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/kubectl-rollcall/kubectl"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -19,15 +19,15 @@ import (
 // The capacity of every node.
 const nodeCores, nodeMemory = 8, 32 << 30
 
-// objects implements [kubestate.Source] for an aggregator.
+// objects implements [hardware.Source] for an aggregator.
 type objects struct{ fleet *fleet }
 
-func (o objects) Nodes() iter.Seq[*kubestate.Node] {
-	var all []*kubestate.Node
+func (o objects) Nodes() iter.Seq[*hardware.Node] {
+	var all []*hardware.Node
 	for _, name := range o.fleet.expected.Nodes() {
-		all = append(all, &kubestate.Node{
+		all = append(all, &hardware.Node{
 			Name: name, Start: o.fleet.epoch,
-			Capacity: []kubestate.Amount{{Resource: "cpu", Value: nodeCores}, {Resource: "memory", Value: nodeMemory}},
+			Capacity: []hardware.Amount{{Resource: "cpu", Value: nodeCores}, {Resource: "memory", Value: nodeMemory}},
 		})
 	}
 	return slices.Values(all)

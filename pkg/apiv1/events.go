@@ -13,7 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/state/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 )
 
 // eventWindow is the default window for events.

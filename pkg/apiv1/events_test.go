@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/events"
 )
 
 // someEvents returns one event that repeats the request.

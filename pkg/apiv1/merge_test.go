@@ -17,7 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // unread returns the source with all chunks of pods yet to be read.
@@ -271,7 +271,7 @@ func binned(t *testing.T, f *fake, q model.Query) *fake {
 		n := &changed.nodes[i]
 		chunks := n.Chunks
 		n.Chunks = nil
-		r := series.NewPushdown(q, nodeOut{n})
+		r := columnar.NewPushdown(q, nodeOut{n})
 		for _, b := range chunks {
 			if err := r.Add(b); err != nil {
 				t.Fatal(err)

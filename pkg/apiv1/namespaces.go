@@ -12,9 +12,9 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 )
 
 // Sums adds up the history of namespaces without holding that of their pods.
@@ -83,8 +83,8 @@ func (h *handler) sumOnNodes(c *gin.Context, a *response) (served bool) {
 // namespaces downsamples the totals, and writes the body of a namespace response.
 func (r *renderer) namespaces(a *response, totals iter.Seq[*sum.Total]) {
 	r.buf = append(r.buf, `{"namespaces":[`...)
-	var bins series.Bins
-	var steps series.Series
+	var bins columnar.Bins
+	var steps columnar.Series
 	first := true
 	for t := range totals {
 		if !strings.Contains(t.Namespace, r.choice.text) {

@@ -12,9 +12,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/state/events"
-	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
 // An object is a part of the OpenAPI document.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // Problems lists what is wrong now. It returns the same errors as a [query.Source].

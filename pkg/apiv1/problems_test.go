@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // someProblems reports a missing node, and records the last request.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
 )
 
 // flushAt is the buffer size at which JSON is written, in bytes: a few packets.
@@ -100,7 +100,7 @@ func (r *renderer) pods(a *response) {
 		}
 	}
 	if q := &a.request; !open && a.hasState() && strings.Contains(q.Namespace+"/"+q.Pod, r.choice.text) {
-		r.begin(&query.Series{Node: a.state.Node, Namespace: q.Namespace, Pod: q.Pod, Series: new(series.Series)}, a)
+		r.begin(&query.Series{Node: a.state.Node, Namespace: q.Namespace, Pod: q.Pod, Series: new(columnar.Series)}, a)
 		open, a.total = true, 1
 	}
 	if open {
@@ -216,7 +216,7 @@ func (r *renderer) name(s string) {
 }
 
 // points appends a series' points as the member "metrics".
-func (r *renderer) points(s *series.Series) {
+func (r *renderer) points(s *columnar.Series) {
 	points := s.Points()
 	b := append(r.buf, `,"metrics":[`...)
 	for i := range points {
@@ -237,7 +237,7 @@ func (r *renderer) points(s *series.Series) {
 }
 
 // point appends the present columns of a slot or step.
-func (r *renderer) point(b []byte, s *series.Series, p *series.Point) []byte {
+func (r *renderer) point(b []byte, s *columnar.Series, p *columnar.Point) []byte {
 	b = strconv.AppendInt(append(b, `{"timestamp":`...), p.Slot, 10)
 	for col, v := range s.Values(p) {
 		if p.Has&(1<<col) == 0 {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 

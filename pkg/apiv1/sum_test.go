@@ -17,9 +17,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 )
 
 // churn is a source of three nodes with short-lived pods in the namespace ci.
@@ -96,7 +96,7 @@ func (c *churn) Select(_ context.Context, q query.Request) (*query.Result, error
 		reply := within(query.Reply{Node: node, Chunks: chunks}, q)
 		if c.pushdown {
 			out := &replyOut{query.Reply{Node: node, Known: reply.Known}}
-			p := series.NewPushdown(q.Query, out)
+			p := columnar.NewPushdown(q.Query, out)
 			for _, b := range reply.Chunks {
 				if err := p.Add(b); err != nil {
 					return nil, err

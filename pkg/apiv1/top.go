@@ -16,7 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
 // topWindow is the default window for rankings.

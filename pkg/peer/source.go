@@ -9,8 +9,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -95,7 +95,7 @@ func (s *source) reportSilence(ctx context.Context, out *wire.Writer, q model.Qu
 // chunks writes exactly the data that a query selects. A damaged chunk does not prevent
 // the others from being written.
 func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	n := series.NewPushdown(q, out)
+	n := columnar.NewPushdown(q, out)
 	for c, err := range s.read(ctx, out, q) {
 		if err == nil {
 			// The object is known even if the query selects nothing from this chunk.

@@ -5,7 +5,7 @@
 // that the nodes sent, with their coverage. A [Reader] decodes it into series.
 //
 // A Reader decodes one node or pod at a time, so the points of a result are never all in
-// memory. Agents may filter and downsample chunks before sending them (see package series).
+// memory. Agents may filter and downsample chunks before sending them (see package columnar).
 // The Reader does whatever remains, with the same result.
 //
 // Each port has a [Policy], which gives every request a [Scope]. The scope combines the served

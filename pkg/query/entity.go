@@ -6,7 +6,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // An entity holds the points of one node, pod, container or volume.
@@ -14,8 +14,8 @@ type entity struct {
 	name string
 	// slots holds the raw points. When downsampling, it holds only those of the current node:
 	// two samples of one slot are duplicates only within a node.
-	slots series.Series
-	steps series.Bins
+	slots columnar.Series
+	steps columnar.Bins
 	// node holds the newest point. newest is its slot, and start is the start time of its
 	// entity.
 	node          string
@@ -31,8 +31,8 @@ type entities struct {
 	columns    []model.Metric
 	used, free []*entity
 	byName     map[string]*entity
-	node       string        // the node being read
-	total      series.Series // scratch
+	node       string          // the node being read
+	total      columnar.Series // scratch
 }
 
 // maxNames limits the distinct container names in a pod or chunk, so that a faulty agent

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // A Series holds the points of a node, pod, container or volume. Its columns are the metrics
@@ -24,7 +24,7 @@ type Series struct {
 	Kind model.Kinds
 	// Timeline is that of the node, if the request has Ends set.
 	Timeline Timeline
-	*series.Series
+	*columnar.Series
 }
 
 // A Reader decodes a result into series. It holds one node or pod at a time, and reuses that
@@ -33,8 +33,8 @@ type Reader struct {
 	request Request
 	result  *Result
 	decoder chunk.Decoder
-	steps   series.Binned
-	points  series.Series // scratch
+	steps   columnar.Binned
+	points  columnar.Series // scratch
 	yielded Series
 	entities
 }
@@ -155,7 +155,7 @@ func (r *Reader) yield(of *Part, yield func(*Series) bool) bool {
 }
 
 // pointsOf returns an entity's points, or only the newest one if the request has Latest set.
-func (r *Reader) pointsOf(e *entity) *series.Series {
+func (r *Reader) pointsOf(e *entity) *columnar.Series {
 	s := &e.slots
 	if r.request.Step > 0 {
 		e.steps.Points(&r.points)

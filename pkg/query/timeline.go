@@ -7,7 +7,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // A Timeline holds the slots in which a node listed its pods, or its volumes. A pod, container or
@@ -100,7 +100,7 @@ func timelineQuery(q model.Query) model.Query {
 // timelineOf derives the timeline for the pods or volumes of q from the node's own chunks.
 func timelineOf(q model.Query, chunks iter.Seq2[[]byte, error]) (t Timeline, failed error) {
 	columns := timelineColumns(q)
-	var node series.Series
+	var node columnar.Series
 	node.Reset("", columns)
 	var d chunk.Decoder
 	d.Only(model.MetricsOf(columns...), nil)

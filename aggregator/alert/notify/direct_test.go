@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 )
 
 const (

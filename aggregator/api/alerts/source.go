@@ -10,7 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // A Manager holds the state of rules. [alert.Manager] implements it.

@@ -8,8 +8,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
 )
 
 // A subject holds one node's data of a pod, or of the node itself.
@@ -66,7 +66,7 @@ func (w *window) store(s *source, a query.Reply, from, to int64, partly error) e
 var errTooMuch = errors.New("the cache is full, see rollcall_dashboard_kept_bytes: pages request too many containers, or --dashboard-window is too long")
 
 // add adds the points of a container or a node. It reports whether there was room.
-func (s *subject) add(w *window, points *series.Series) bool {
+func (s *subject) add(w *window, points *columnar.Series) bool {
 	all := points.Points()
 	if len(all) == 0 {
 		return true

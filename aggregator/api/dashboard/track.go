@@ -5,7 +5,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // columns are the queried metrics, in the order of the constants below. The first two are
@@ -59,7 +59,7 @@ func newTrack(name string, cells int) *track {
 
 // add adds a point with the metrics in columns. It ignores duplicates, and points between
 // two slots, which come from nodes with a shorter sampling interval.
-func (t *track) add(p *series.Point, values []uint64, resolution int64) {
+func (t *track) add(p *columnar.Point, values []uint64, resolution int64) {
 	if p.Slot <= t.last || p.Slot%resolution != 0 {
 		return
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // Each slot is "cpu/memory" in millicores and bytes, "-" where there is none; the
@@ -30,7 +30,7 @@ func TestTrack(t *testing.T) {
 		{"a gap longer than that", "1/1        9/9", "-/- -/- -/- -/- -/- 9/9"},
 	} {
 		track := newTrack("app", 6)
-		var s series.Series
+		var s columnar.Series
 		s.Reset("app", columns)
 		for i, text := range strings.Split(c.slots, " ") {
 			if text == "" {

@@ -18,13 +18,13 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // fullCluster has two nodes with a pod each, and every field that a metric needs.
@@ -53,17 +53,17 @@ func (c fullCluster) logs() map[string]state.Log {
 	return all
 }
 
-// someStates has a family of the change logs for each way in which they are read. Package series tests the others.
+// someStates has a family of the change logs for each way in which they are read. Package kubemetrics tests the others.
 var someStates = []string{
 	"kube_pod_info", "kube_pod_labels", "kube_pod_status_phase", "kube_pod_container_resource_requests", "kube_pod_container_status_restarts_total",
 	"kube_node_status_condition", "kube_replicaset_owner", "kube_deployment_spec_replicas", "namespace_workload_pod:kube_pod_owner:relabel",
 }
 
-func (c fullCluster) Nodes() iter.Seq[*kubestate.Node] {
-	var all []*kubestate.Node
+func (c fullCluster) Nodes() iter.Seq[*hardware.Node] {
+	var all []*hardware.Node
 	for i := range 2 {
-		amounts := []kubestate.Amount{{Resource: "cpu", Value: 2}, {Resource: "memory", Value: float64(i+1) * 8e9}}
-		all = append(all, &kubestate.Node{
+		amounts := []hardware.Amount{{Resource: "cpu", Value: 2}, {Resource: "memory", Value: float64(i+1) * 8e9}}
+		all = append(all, &hardware.Node{
 			Name: fmt.Sprint("node-", i+1), Start: c.started, Kernel: "6.12", Capacity: amounts, Allocatable: amounts,
 			Labels: maps.All(map[string]string{"node-role.kubernetes.io/worker": "true"}),
 		})
@@ -208,7 +208,7 @@ func testEveryMetricInEveryForm(t *testing.T) {
 	}
 	everything := c.instant(`{__name__=~".+"}`, now)
 	for _, name := range names {
-		if series.Lookup(name) != nil && !slices.Contains(someStates, name) {
+		if kubemetrics.Lookup(name) != nil && !slices.Contains(someStates, name) {
 			continue
 		}
 		want := everything.where("__name__", func(v string) bool { return v == name })

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -39,10 +39,10 @@ func (cluster) logs() map[string]state.Log {
 	return all
 }
 
-func (cluster) Nodes() iter.Seq[*kubestate.Node] {
-	return slices.Values([]*kubestate.Node{
-		{Name: "node-1", Start: 1, Capacity: []kubestate.Amount{{Resource: "cpu", Value: 4}, {Resource: "memory", Value: 16e9}}},
-		{Name: "node-2", Start: 1, Capacity: []kubestate.Amount{{Resource: "cpu", Value: 2}, {Resource: "memory", Value: 8e9}}},
+func (cluster) Nodes() iter.Seq[*hardware.Node] {
+	return slices.Values([]*hardware.Node{
+		{Name: "node-1", Start: 1, Capacity: []hardware.Amount{{Resource: "cpu", Value: 4}, {Resource: "memory", Value: 16e9}}},
+		{Name: "node-2", Start: 1, Capacity: []hardware.Amount{{Resource: "cpu", Value: 2}, {Resource: "memory", Value: 8e9}}},
 	})
 }
 
@@ -154,7 +154,7 @@ type many logs
 
 func (m many) logs() map[string]state.Log { return m }
 
-func (many) Nodes() iter.Seq[*kubestate.Node] { return slices.Values([]*kubestate.Node{}) }
+func (many) Nodes() iter.Seq[*hardware.Node] { return slices.Values([]*hardware.Node{}) }
 
 // BenchmarkObjects asks for an hour of requests by namespace, and joins what pods use now.
 func BenchmarkObjects(b *testing.B) {

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -58,7 +58,7 @@ func TestReferenceMetrics(t *testing.T) {
 			for _, label := range f.Labels {
 				labels[label] = true
 			}
-		} else if f := series.Lookup(name); f != nil {
+		} else if f := kubemetrics.Lookup(name); f != nil {
 			if !strings.Contains(name, ":") {
 				table = &objects
 			}
@@ -68,9 +68,9 @@ func TestReferenceMetrics(t *testing.T) {
 			if f.Job != "" {
 				labels["job"] = true
 			}
-		} else if i := slices.IndexFunc(kubestate.Families(), func(f *kubestate.Family) bool { return f.Name == name }); i >= 0 {
+		} else if i := slices.IndexFunc(hardware.Families(), func(f *hardware.Family) bool { return f.Name == name }); i >= 0 {
 			table = &objects
-			for _, label := range kubestate.Families()[i].Labels {
+			for _, label := range hardware.Families()[i].Labels {
 				labels[label] = true
 			}
 		}

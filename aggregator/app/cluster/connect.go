@@ -8,17 +8,16 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"iter"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/prometheusrules"
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/configmap"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/prometheusrules"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/registerstore"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -55,8 +54,8 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 	result := app.Connection{Services: conn.services}
 	if env.Rules != nil && c.namespace != "" {
 		configMaps := kube.CoreV1().ConfigMaps(c.namespace)
-		result.AlertStates = registerstore.NewState(configMaps, registerstore.Alerts)
-		result.Notifications = registerstore.NewState(configMaps, registerstore.Notifications)
+		result.AlertStates = configmap.NewState(configMaps, configmap.Alerts)
+		result.Notifications = configmap.NewState(configMaps, configmap.Notifications)
 	}
 	if c.authority {
 		var names []string
@@ -82,8 +81,8 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 			Nodes: kube.CoreV1().Nodes(), DaemonSets: kube.AppsV1().DaemonSets(c.namespace), Namespace: c.namespace, DaemonSet: c.daemonSet,
 			AddressTypes: c.agentless.preferredTypes(), Feed: conn.objects.Nodes,
 		}, expected.FromRoster(env.Roster), watches, env.Log, env.Registry)
-		result.Expected, result.Objects, result.Allocatable = conn.nodes, hardware{conn.nodes}, conn.nodes.Allocatable
-		result.Register = registerstore.New(kube.CoreV1().ConfigMaps(c.namespace))
+		result.Expected, result.Objects, result.Allocatable = conn.nodes, hardware.SourceFunc(conn.nodes.States), conn.nodes.Allocatable
+		result.Register = configmap.New(kube.CoreV1().ConfigMaps(c.namespace))
 		result.Nodes, result.Listed = conn.nodes.Placement(), conn.nodes.Listed
 		if c.agentless.on {
 			result.Direct = c.agentless.config(conn.nodes, kube.CoreV1().ServiceAccounts(c.namespace))
@@ -120,8 +119,3 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 	}
 	return s, nil
 }
-
-// hardware implements [kubestate.Source].
-type hardware struct{ nodes *nodes.Store }
-
-func (h hardware) Nodes() iter.Seq[*kubestate.Node] { return h.nodes.States() }

@@ -12,8 +12,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -71,7 +71,7 @@ func TestJoinedRoute(t *testing.T) {
 		}
 	}
 	got := &totals.Sorted()[0].Slots
-	if got.Len() != 60 || slices.ContainsFunc(got.Points(), func(p series.Point) bool { return got.Values(&p)[0] != 7 }) {
+	if got.Len() != 60 || slices.ContainsFunc(got.Points(), func(p columnar.Point) bool { return got.Values(&p)[0] != 7 }) {
 		t.Errorf("%d slots, want 60 with the value 7", got.Len())
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 

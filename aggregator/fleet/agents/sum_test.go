@@ -8,8 +8,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -45,7 +45,7 @@ func TestSumOfReleasedAgent(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := &totals.Sorted()[0].Slots
-	if got.Len() != day/15 || slices.ContainsFunc(got.Points(), func(p series.Point) bool { return got.Values(&p)[0] != 7 }) {
+	if got.Len() != day/15 || slices.ContainsFunc(got.Points(), func(p columnar.Point) bool { return got.Values(&p)[0] != 7 }) {
 		t.Errorf("%d slots, want %d with the value 7", got.Len(), day/15)
 	}
 

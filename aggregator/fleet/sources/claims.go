@@ -3,8 +3,8 @@ package sources
 import (
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 

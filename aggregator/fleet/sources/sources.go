@@ -16,9 +16,9 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/inventory"
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/register"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 

@@ -10,7 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 )
 
 // A node holds the parts of a Node that decide whether it should run an agent, and
@@ -18,8 +18,8 @@ import (
 type node struct {
 	labels []label // by key
 	taints []corev1.Taint
-	reason string          // why the node is unsupported; empty if it is supported
-	state  *kubestate.Node // the hardware; States fills in its labels
+	reason string         // why the node is unsupported; empty if it is supported
+	state  *hardware.Node // the hardware; States fills in its labels
 
 	endpoint Endpoint
 
@@ -47,15 +47,15 @@ func nodeOf(n *corev1.Node) node {
 }
 
 // stateOf returns the hardware of a node, for the register and PromQL.
-func stateOf(n *corev1.Node) *kubestate.Node {
+func stateOf(n *corev1.Node) *hardware.Node {
 	shared := func(s string) string { return unique.Make(s).Value() }
 	info := &n.Status.NodeInfo
-	s := &kubestate.Node{
+	s := &hardware.Node{
 		Name: n.Name, Start: max(0, n.CreationTimestamp.Unix()),
 		System: shared(strings.ToUpper(info.OperatingSystem[:min(1, len(info.OperatingSystem))]) + info.OperatingSystem[min(1, len(info.OperatingSystem)):]),
 		Kernel: shared(info.KernelVersion), OS: shared(info.OSImage), Arch: shared(info.Architecture),
 		Runtime: shared(info.ContainerRuntimeVersion), Kubelet: shared(info.KubeletVersion),
-		Capacity: kubestate.Amounts(n.Status.Capacity), Allocatable: kubestate.Amounts(n.Status.Allocatable),
+		Capacity: hardware.Amounts(n.Status.Capacity), Allocatable: hardware.Amounts(n.Status.Allocatable),
 	}
 	for _, a := range n.Status.Addresses {
 		if a.Type == corev1.NodeInternalIP && s.Address == "" {

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
 
@@ -98,7 +98,7 @@ func TestStates(t *testing.T) {
 	}
 	for got := range c.States() {
 		if got.Name != n.Name || got.System != "Linux" || got.Address != "10.0.0.3" || len(maps.Collect(got.Labels)) != 24 ||
-			kubestate.AmountOf(got.Capacity, "memory") != 32<<30 || kubestate.AmountOf(got.Allocatable, "cpu") != 7.91 ||
+			hardware.AmountOf(got.Capacity, "memory") != 32<<30 || hardware.AmountOf(got.Allocatable, "cpu") != 7.91 ||
 			got.Kernel != "7.0" {
 			t.Errorf("%+v", got)
 		}

@@ -5,7 +5,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 )
 
 // Placement returns the nodes as the placement of copies needs them. The store keeps them current.

@@ -16,8 +16,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/placement"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -141,13 +141,13 @@ func (c *Store) Labels(node string) (l Labels, ok bool) {
 
 // States returns all expected and unsupported nodes, in no particular order. It returns nil
 // if the API server has not listed them.
-func (c *Store) States() iter.Seq[*kubestate.Node] {
+func (c *Store) States() iter.Seq[*hardware.Node] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.nodes == nil {
 		return nil
 	}
-	all := make([]*kubestate.Node, 0, len(c.nodes))
+	all := make([]*hardware.Node, 0, len(c.nodes))
 	for _, n := range c.nodes {
 		state := *n.state
 		state.Labels = Labels{n.labels}.All
@@ -165,8 +165,8 @@ func (c *Store) Allocatable(node string) model.Resources {
 		return model.Resources{}
 	}
 	return model.Resources{
-		CPU:    uint64(1e9 * kubestate.AmountOf(n.state.Allocatable, "cpu")),
-		Memory: uint64(kubestate.AmountOf(n.state.Allocatable, "memory")),
+		CPU:    uint64(1e9 * hardware.AmountOf(n.state.Allocatable, "cpu")),
+		Memory: uint64(hardware.AmountOf(n.state.Allocatable, "memory")),
 	}
 }
 

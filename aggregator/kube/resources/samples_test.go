@@ -14,7 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -71,7 +71,7 @@ func examples(t *testing.T) *state.Log {
 func TestSamplesAreInTheCatalogue(t *testing.T) {
 	for _, h := range examples(t).Histories {
 		for _, s := range h.Last().Resource.Samples {
-			f := series.Lookup(s.Metric)
+			f := kubemetrics.Lookup(s.Metric)
 			if f == nil || f.Kind != h.Kind || slices.ContainsFunc(s.Labels, func(l [2]string) bool { return !slices.Contains(f.Labels, l[0]) }) {
 				t.Errorf("the catalogue lacks %v of %v", s, h.Ref)
 			}
@@ -82,12 +82,12 @@ func TestSamplesAreInTheCatalogue(t *testing.T) {
 func TestSeries(t *testing.T) {
 	log := examples(t)
 	var got strings.Builder
-	for _, f := range series.Families() {
+	for _, f := range kubemetrics.Families() {
 		if f.Kind == state.KindPod || f.Kind == state.KindNode {
 			continue
 		}
 		before := got.Len()
-		err := (&series.Selection{Families: []string{f.Name}}).Each(log, func(s series.Series) error {
+		err := (&kubemetrics.Selection{Families: []string{f.Name}}).Each(log, func(s kubemetrics.Series) error {
 			var pairs []string
 			for _, l := range s.Labels {
 				if l[0] != "__name__" && l[0] != "job" {

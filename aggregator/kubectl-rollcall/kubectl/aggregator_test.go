@@ -13,9 +13,9 @@ import (
 	"time"
 
 	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/events"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 )
 
 // now is when commands run in tests. node-4 died at died, and its pods were deleted at deleted.

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
 // busiest is the number of pods that the node command lists.

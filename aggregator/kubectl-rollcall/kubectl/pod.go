@@ -13,7 +13,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
 // newPod returns the command that shows the containers, the state and the events of a pod.

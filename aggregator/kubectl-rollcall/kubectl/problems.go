@@ -13,7 +13,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // newProblems returns the command that lists what is wrong now.

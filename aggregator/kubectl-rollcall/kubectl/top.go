@@ -15,7 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
 // sorts are the values of --sort. Without a metric, max, mean and change are those of CPU.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"strings"
 
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
 )
 
 // A usage summarizes CPU usage in millicores, or memory usage in bytes. A nil field is

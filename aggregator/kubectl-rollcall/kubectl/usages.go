@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
 // usages is a report of the usage of entities.

@@ -3,7 +3,6 @@ package trial
 import (
 	"context"
 	"fmt"
-	"iter"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -16,7 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/app"
 	"github.com/rollcall-metrics/rollcall/aggregator/direct"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
-	"github.com/rollcall-metrics/rollcall/aggregator/kube/kubestate"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
@@ -56,7 +55,7 @@ func (c *cluster) Connect(env app.Env) (app.Connection, error) {
 			Nodes: c.nodes.Nodes, Kubelet: c.kubelet, Retention: retention, MaxNodes: maxClusterNodes, MaxBytes: maxHistory,
 			Concurrency: maxInFlight / 2, MaxSlow: maxInFlight / 2,
 		},
-		Objects: hardware{c.nodes}, Allocatable: c.nodes.Allocatable, Placements: c.pods,
+		Objects: hardware.SourceFunc(c.nodes.States), Allocatable: c.nodes.Allocatable, Placements: c.pods,
 		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
 			b.Ready.Add("pods", c.pods.Synced)
 			return app.Services{Work: []func(context.Context){c.nodes.Run, c.pods.Run, others.Run}}, nil
@@ -97,8 +96,3 @@ func (c counted) Close() {
 	c.Kubelet.Close()
 	c.open.Add(-1)
 }
-
-// hardware implements [kubestate.Source].
-type hardware struct{ nodes *nodes.Store }
-
-func (h hardware) Nodes() iter.Seq[*kubestate.Node] { return h.nodes.States() }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 const (
@@ -146,7 +146,7 @@ func (s *session) statement(columns []string, rows int) string {
 
 // append appends the values of one row. It appends nothing if the point has no value for a
 // NOT NULL column.
-func (s *session) append(args []any, of *query.Series, p *series.Point) []any {
+func (s *session) append(args []any, of *query.Series, p *columnar.Point) []any {
 	before := len(args)
 	args = append(args, time.Unix(p.Slot, 0).UTC())
 	for _, l := range s.labels {

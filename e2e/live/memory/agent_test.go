@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"sigs.k8s.io/yaml"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/holder"
+	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/agent/copies/store"
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
@@ -94,8 +94,8 @@ func (h *history) write(ctx context.Context, dir string) error {
 	r := ring.Open(ring.Config{
 		Dir: dir, FS: fs, Node: node, Resolution: resolution, Retention: h.retention(), MaxDisk: maxDisk, DiskTimeout: patience,
 	}, log, prometheus.NewRegistry())
-	s := store.Open(store.Config{
-		Dir: filepath.Join(dir, "series"), FS: fs, Node: node, Ring: r, Retention: h.retention(), Budget: maxSeriesDisk, Kind: store.KindSeries,
+	s := filestore.Open(filestore.Config{
+		Dir: filepath.Join(dir, "series"), FS: fs, Node: node, Ring: r, Retention: h.retention(), Budget: maxSeriesDisk, Kind: filestore.KindSeries,
 	}, log)
 	if err := errors.Join(h.writeSamples(r), h.writeSeries(ctx, s), s.Close(), r.Close()); err != nil {
 		return err
@@ -170,7 +170,7 @@ func (h *history) set(s *model.Sample, at int64, u usage) {
 }
 
 // writeSeries stores node_cpu_seconds_total. The two modes of a core add up to one second per second.
-func (h *history) writeSeries(ctx context.Context, s *store.Store) error {
+func (h *history) writeSeries(ctx context.Context, s *filestore.Store) error {
 	var samples []labelled.Sample
 	for core := range cores {
 		for _, mode := range []string{"idle", "user"} {
@@ -179,8 +179,8 @@ func (h *history) writeSeries(ctx context.Context, s *store.Store) error {
 		}
 	}
 	for from := h.From; from < h.To; from += model.BlockSeconds {
-		var id store.ID
-		id.Kind, id.Seq = store.KindSeries, uint64(from)
+		var id filestore.ID
+		id.Kind, id.Seq = filestore.KindSeries, uint64(from)
 		id.From, id.To = from, from+model.BlockSeconds
 		var b block.Builder
 		for at := id.From; at < id.To; at += slot {

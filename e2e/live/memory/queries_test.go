@@ -10,15 +10,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/query/series"
-	"github.com/rollcall-metrics/rollcall/pkg/query/states"
-	"github.com/rollcall-metrics/rollcall/pkg/query/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
-	"github.com/rollcall-metrics/rollcall/pkg/state/workload"
 )
 
 // maxValues is the limit of a merger. No result reaches it.
@@ -73,10 +73,10 @@ func (a *agent) sums(ctx context.Context) (values, error) {
 	})
 	got := values{}
 	for _, total := range totals.Sorted() {
-		var bins series.Bins
+		var bins columnar.Bins
 		bins.Reset("", q.Step, q.Agg, q.Metrics.List())
 		bins.AddSeries(&total.Slots)
-		var means series.Series
+		var means columnar.Series
 		bins.Points(&means)
 		got.add(total.Namespace, stepsOf(&means)...)
 	}
@@ -84,7 +84,7 @@ func (a *agent) sums(ctx context.Context) (values, error) {
 }
 
 // stepsOf returns the values of a series that has one metric.
-func stepsOf(s *series.Series) (steps []float64) {
+func stepsOf(s *columnar.Series) (steps []float64) {
 	for _, p := range s.Points() {
 		steps = append(steps, float64(s.Values(&p)[0]))
 	}

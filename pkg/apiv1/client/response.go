@@ -5,9 +5,9 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
-	"github.com/rollcall-metrics/rollcall/pkg/state/events"
-	"github.com/rollcall-metrics/rollcall/pkg/state/problems"
-	"github.com/rollcall-metrics/rollcall/pkg/state/top"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
 // A Response has the fields of all routes, as docs/api.md describes them.

@@ -9,7 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // The families of the change log that series are joined with.
@@ -25,8 +25,8 @@ func WorkloadLabels() []string { return []string{"workload", "workload_type"} }
 // group instead of one per pod. A series counts at the steps at which its pod has a series in Owners and,
 // unless that is nil, in Info.
 type Join struct {
-	Owners series.Selection  `json:"owners"`
-	Info   *series.Selection `json:"info,omitempty"`
+	Owners kubemetrics.Selection  `json:"owners"`
+	Info   *kubemetrics.Selection `json:"info,omitempty"`
 	// Labels are those of [WorkloadLabels] that the series get.
 	Labels []string `json:"labels,omitempty"`
 }
@@ -83,7 +83,7 @@ type memberships map[pod][]membership
 func (j *Join) memberships(log *state.Log) (memberships, error) {
 	selected := map[pod]period.Set{}
 	if j.Info != nil {
-		err := j.Info.Each(log, func(s series.Series) error {
+		err := j.Info.Each(log, func(s kubemetrics.Series) error {
 			p := podOf(labelsOf(s))
 			selected[p] = selected[p].Union(periodsOf(s))
 			return nil
@@ -93,7 +93,7 @@ func (j *Join) memberships(log *state.Log) (memberships, error) {
 		}
 	}
 	all := memberships{}
-	err := j.Owners.Each(log, func(s series.Series) error {
+	err := j.Owners.Each(log, func(s kubemetrics.Series) error {
 		label := labelsOf(s)
 		p := podOf(label)
 		m := membership{periods: periodsOf(s)}
@@ -114,14 +114,14 @@ func (j *Join) memberships(log *state.Log) (memberships, error) {
 	return all, err
 }
 
-func labelsOf(s series.Series) func(name string) string {
+func labelsOf(s kubemetrics.Series) func(name string) string {
 	return func(name string) string {
 		value, _ := s.Labels.Get(name)
 		return value
 	}
 }
 
-func periodsOf(s series.Series) period.Set {
+func periodsOf(s kubemetrics.Series) period.Set {
 	all := make([]period.Period, len(s.Spans))
 	for i, span := range s.Spans {
 		all[i] = span.Period

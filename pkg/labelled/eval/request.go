@@ -15,7 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
-	"github.com/rollcall-metrics/rollcall/pkg/state/series"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // Path is the route of the peer API to which a [Request] is posted, in JSON. It responds with status 409
@@ -196,7 +196,7 @@ type operationParser struct {
 
 // A selectionText is a selection whose matchers are not compiled yet.
 type selectionText struct {
-	series.Selection
+	kubemetrics.Selection
 	Matchers []matcherText `json:"matchers"`
 }
 

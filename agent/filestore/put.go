@@ -1,0 +1,130 @@
+package filestore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Put stores a block of the agent's own node, and deletes its earlier versions. Unlike a received
+// block, it is synced, because no other agent has it yet. The error wraps [ErrNoRoom] if the block
+// does not fit. Once Put has begun to write, it ignores ctx.
+func (s *Store) Put(ctx context.Context, id ID, payload []byte) error {
+	switch {
+	case !id.isBlock() || len(payload) > maxPayload:
+		return fmt.Errorf("the block %s of %d bytes is invalid", id.fileName(), len(payload))
+	case s.tooNew(id):
+		return fmt.Errorf("the block ends more than %v after this node's time", maxAhead)
+	}
+	return s.change(ctx, func() error {
+		if err := s.Hold(s.cfg.Node, ""); err != nil {
+			return err
+		}
+		c, f := s.copyOf(s.cfg.Node), &file{ID: id, size: headerSize + int64(len(payload))}
+		if c == nil {
+			return ErrNotHeld
+		}
+		if !s.makeRoom(c, id, diskSpace(f.size)) {
+			return ErrNoRoom
+		}
+		s.sweep()
+		temp, err := s.writeTemp(func(w io.Writer) error {
+			_, err := w.Write(newFrame(id, payload))
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		if err := syncFile(s.fs.OpenReadWrite(temp, vfs.WriteCategoryUnspecified)); err != nil {
+			s.discard(temp)
+			return err
+		}
+		if f.path, err = s.install(temp, c, id.fileName()); err != nil {
+			return err
+		}
+		dirs := []string{c.dir}
+		if len(s.ids(c)) == 0 { // the directories may be new too
+			dirs = append(dirs, s.cfg.Dir, s.fs.PathDir(s.cfg.Dir))
+		}
+		for _, dir := range dirs {
+			if err := syncFile(s.fs.OpenDir(dir)); err != nil {
+				s.discard(f.path)
+				return err
+			}
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.add(c, f, nil)
+		return nil
+	})
+}
+
+// syncFile syncs and closes a file, unless opening it has failed with err.
+func syncFile(f vfs.File, err error) error {
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// Blocks lists a node's blocks of one kind, sorted by their start. It never waits for the disk.
+func (s *Store) Blocks(node, kind string) []ID {
+	return slices.DeleteFunc(s.ids(s.copyOf(node)), func(id ID) bool { return id.Kind != kind })
+}
+
+// Read calls read with the contents of a block, or of a later version of it, unless the block has expired.
+// It does not verify them. If read returns an error that wraps [ring.ErrDamaged], the block is deleted.
+func (s *Store) Read(node string, id ID, read func(in io.ReaderAt, size int64) error) error {
+	c := s.copyOf(node)
+	if c == nil {
+		return errDeleted
+	}
+	in, f, err := s.open(c, id)
+	if in == nil {
+		return err
+	}
+	defer in.Close()
+	watched := &watchedReader{in: in}
+	err = read(io.NewSectionReader(watched, headerSize, f.size-headerSize), f.size-headerSize)
+	if watched.failed || isDamage(err) || err == nil && !f.failing.IsZero() {
+		s.noteRead(c, f.path, err)
+	}
+	return err
+}
+
+// A watchedReader distinguishes the errors of a file from those of the code that reads it.
+type watchedReader struct {
+	in     io.ReaderAt
+	failed bool
+}
+
+func (r *watchedReader) ReadAt(b []byte, at int64) (int, error) {
+	n, err := r.in.ReadAt(b, at)
+	r.failed = r.failed || n < len(b)
+	return n, err
+}
+
+// IsGone reports whether an error of [Store.Read] means that the store no longer has the block.
+func IsGone(err error) bool { return isDamage(err) || errors.Is(err, errDeleted) }
+
+// Payload returns the contents of a block, or of a later version of it. It returns nil without an
+// error if the block is gone or damaged.
+func (s *Store) Payload(node string, id ID) ([]byte, error) {
+	c := s.copyOf(node)
+	if c == nil {
+		return nil, nil
+	}
+	var frame bytes.Buffer
+	switch err := s.sendFile(&frame, c, id); {
+	case IsGone(err):
+		return nil, nil
+	case err != nil || frame.Len() == 0:
+		return nil, err
+	}
+	return frame.Bytes()[headerSize:], nil
+}

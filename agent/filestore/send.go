@@ -1,0 +1,299 @@
+package filestore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/agent/ring"
+)
+
+const (
+	// maxHave limits the files in a Want. It allows for 170 days of samples, or 85 days with series.
+	maxHave = 1 << 14
+	// MaxWant is an upper bound on the size of a [Want] as JSON, in bytes.
+	MaxWant = maxHave * 128
+)
+
+// A Want selects the files that a holder lacks.
+type Want struct {
+	// Have lists the holder's files.
+	Have []ID `json:"have,omitempty"`
+	// After excludes the blocks that end at or before this time, in Unix seconds. The holder has
+	// expired or evicted them.
+	After int64 `json:"after,omitempty"`
+	// SeriesAfter is like After, but applies only to [KindSeries]. Older agents ignore it.
+	SeriesAfter int64 `json:"seriesAfter,omitempty"`
+	// Kind, if not empty, excludes the blocks of other kinds. Older agents ignore it.
+	Kind string `json:"kind,omitempty"`
+}
+
+// ParseWant decodes a holder's [Want] from JSON. It first limits the number of values, because three
+// bytes of JSON can become one [ID].
+func ParseWant(text []byte) (w Want, err error) {
+	const fields = 4 // of an ID
+	if bytes.Count(text, []byte(",")) > maxHave*fields+1 {
+		return w, fmt.Errorf("it has more than %d files", maxHave)
+	}
+	err = json.Unmarshal(text, &w)
+	return w, err
+}
+
+// Want returns the argument for a source's [Store.Send]. For the agent's own node, it also excludes
+// the blocks of the ring and of [Config.Own].
+func (s *Store) Want(node string) Want {
+	w := Want{Have: slices.Concat(s.ids(s.copyOf(node)), s.ringIDs(node), s.ownIDs(node)), Kind: s.cfg.Kind}
+	w.limit()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w.After = s.horizon
+	if c := s.copies[node]; c != nil {
+		w.After, w.SeriesAfter = max(w.After, c.EvictedBefore), max(w.SeriesAfter, c.SeriesEvictedBefore)
+	}
+	return w
+}
+
+// ids lists the files of a copy, which may be nil.
+func (s *Store) ids(c *nodeCopy) (ids []ID) {
+	if c == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range c.files {
+		ids = append(ids, f.ID)
+	}
+	return ids
+}
+
+// ringIDs lists the ring's blocks if node is the agent's own.
+func (s *Store) ringIDs(node string) (ids []ID) {
+	if node == s.cfg.Node {
+		for _, b := range s.cfg.Ring.Blocks() {
+			ids = append(ids, ID{kindSamples, b})
+		}
+	}
+	return ids
+}
+
+// ownIDs lists the blocks of [Config.Own] if node is the agent's own.
+func (s *Store) ownIDs(node string) (ids []ID) {
+	for _, own := range s.ownStores(node) {
+		ids = append(ids, own.ids(own.copyOf(node))...)
+	}
+	return ids
+}
+
+func (s *Store) ownStores(node string) []*Store {
+	if node != s.cfg.Node {
+		return nil
+	}
+	return s.cfg.Own
+}
+
+// Send writes the wanted part of a node's history to w, for [Store.Receive]. The history of the
+// agent's own node is its ring, its restored copy and the blocks of [Config.Own].
+//
+// If follow is set and the node is the agent's own, Send continues with each new slot until ctx is
+// done or an error occurs. It then writes at least once for each slot that is appended or missed.
+// A reader that falls a whole block behind ends it with [ring.ErrCutOff].
+//
+// Send calls the Flush method of w, if there is one. The caller must limit how long a write blocks.
+func (s *Store) Send(ctx context.Context, w io.Writer, node string, want Want, follow bool) error {
+	if node != s.cfg.Node && s.copyOf(node) == nil {
+		return ErrNotHeld
+	}
+	out := &sender{store: s, w: w, node: node, after: want.After, seriesAfter: want.SeriesAfter, kind: want.Kind, has: map[ID]int64{}}
+	for _, id := range want.Have {
+		out.sent(id)
+	}
+	if follow && node == s.cfg.Node {
+		out.follower = s.cfg.Ring.Follow()
+	}
+	if err := out.run(ctx); err != nil {
+		return fmt.Errorf("send the history of %s: %w", node, err)
+	}
+	return nil
+}
+
+// A sender is the state of one call of Send.
+type sender struct {
+	store              *Store
+	w                  io.Writer
+	node               string
+	after, seriesAfter int64
+	kind               string
+	has                map[ID]int64   // the end of each block that the holder has, by its ID without the end
+	follower           *ring.Follower // nil unless the holder follows
+	wake               <-chan struct{}
+}
+
+func (o *sender) sent(id ID) {
+	to := id.To
+	id.To = 0
+	o.has[id] = max(o.has[id], to)
+}
+
+func (o *sender) wanted(id ID) bool {
+	to := id.To
+	id.To = 0
+	return to > o.after && (!id.isSeries() || to > o.seriesAfter) && to > o.has[id] && (o.kind == "" || o.kind == id.Kind)
+}
+
+func (o *sender) run(ctx context.Context) error {
+	own := o.store.ringIDs(o.node) // later blocks of the ring come from the follower
+	for ; ; own = nil {
+		// A restored copy may grow while the holder follows.
+		if err := o.files(ctx, own); err != nil {
+			return err
+		}
+		if err := o.ownFiles(); err != nil {
+			return err
+		}
+		if _, err := o.w.Write(newFrame(ID{Kind: kindCurrent}, nil)); err != nil {
+			return err
+		}
+		if err := flush(o.w); err != nil || o.follower == nil {
+			return err
+		}
+		select {
+		case <-o.wake:
+		case <-ctx.Done(): // a stopping agent still sends its last slot and its last changes
+			return cmp.Or(o.records(), o.ownFiles(), ctx.Err())
+		}
+	}
+}
+
+// files writes the wanted blocks among own and those of the copy, newest first and series last. New
+// records take precedence.
+func (o *sender) files(ctx context.Context, own []ID) error {
+	c := o.store.copyOf(o.node)
+	ids := slices.DeleteFunc(append(o.store.ids(c), own...), func(id ID) bool { return !o.wanted(id) })
+	slices.SortStableFunc(ids, func(a, b ID) int { return cmp.Or(seriesLast(a, b), cmp.Compare(b.To, a.To)) })
+	for _, id := range ids {
+		if err := cmp.Or(ctx.Err(), o.records()); err != nil {
+			return err
+		}
+		if !o.wanted(id) {
+			continue
+		}
+		var err error
+		if slices.Contains(own, id) {
+			err = o.ringBlock(id)
+		} else if err = o.store.sendFile(o.w, c, id); errors.Is(err, errDeleted) && o.store.copyOf(o.node) == c {
+			continue // evicted, so it is no longer part of the copy
+		}
+		if err != nil {
+			return err
+		}
+		o.sent(id)
+	}
+	return o.records()
+}
+
+// ownFiles writes the wanted blocks of [Config.Own], newest first. It skips a block that cannot be
+// read until its next call, so that a failing disk does not interrupt the samples.
+func (o *sender) ownFiles() error {
+	for _, own := range o.store.ownStores(o.node) {
+		if err := o.filesOf(own); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *sender) filesOf(own *Store) error {
+	c := own.copyOf(o.node)
+	for _, id := range slices.Backward(own.ids(c)) {
+		if !o.wanted(id) {
+			continue
+		}
+		if err := o.records(); err != nil {
+			return err
+		}
+		var frame bytes.Buffer
+		if own.sendFile(&frame, c, id) != nil {
+			continue
+		}
+		if _, err := o.w.Write(frame.Bytes()); err != nil {
+			return err
+		}
+		o.sent(id)
+	}
+	return nil
+}
+
+func (o *sender) ringBlock(id ID) error {
+	table, now, err := o.store.cfg.Ring.Export(id.BlockID)
+	if err == nil {
+		_, err = o.w.Write(newFrame(ID{kindSamples, now}, table))
+	}
+	return err
+}
+
+// records writes the samples that are new in the ring.
+func (o *sender) records() error {
+	for o.follower != nil {
+		record, id, wake, err := o.follower.Next()
+		if o.wake = wake; record == nil {
+			return err
+		}
+		if _, err := o.w.Write(newFrame(ID{kindRecord, id}, record)); err != nil {
+			return err
+		}
+		o.sent(ID{kindSamples, id})
+	}
+	return nil
+}
+
+// sendFile writes a block of a copy as one frame. A log is sent as a closed block.
+func (s *Store) sendFile(w io.Writer, c *nodeCopy, id ID) error {
+	in, f, err := s.open(c, id)
+	if in == nil {
+		return err
+	}
+	defer in.Close()
+	if f.isLog() {
+		table, err := logTable(in, f.size)
+		if s.noteRead(c, f.path, err); err == nil {
+			_, err = w.Write(newFrame(f.ID, table))
+		}
+		return err
+	}
+	out := &watchedWriter{w: w}
+	h, err := readFileHeader(in, f.ID)
+	if err == nil {
+		err = h.copyFrame(out, in)
+	}
+	if !out.failed {
+		s.noteRead(c, f.path, err)
+	}
+	return err
+}
+
+// A watchedWriter distinguishes the errors of a writer from those of a file that is copied to it.
+type watchedWriter struct {
+	w      io.Writer
+	failed bool
+}
+
+func (w *watchedWriter) Write(b []byte) (int, error) {
+	n, err := w.w.Write(b)
+	w.failed = w.failed || err != nil
+	return n, err
+}
+
+func flush(w io.Writer) error {
+	switch w := w.(type) {
+	case interface{ Flush() error }:
+		return w.Flush()
+	case interface{ Flush() }:
+		w.Flush()
+	}
+	return nil
+}

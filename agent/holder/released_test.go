@@ -1,0 +1,167 @@
+package holder
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/series"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
+)
+
+// A successor is an agent that has opened the data directory of a released agent.
+type successor struct {
+	*Holder
+	t       *testing.T
+	handler http.Handler
+}
+
+// succeed opens a node's recorded data directory, after deleting some of its subdirectories.
+func succeed(t *testing.T, v released.Version, node string, deleted ...string) *successor {
+	t.Helper()
+	const retention = 24 * time.Hour
+	dir := filepath.Join(v.Unpack(t), node)
+	for _, name := range deleted {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	reg := prometheus.NewRegistry()
+	r := ring.Open(ring.Config{Dir: dir, Node: node, Resolution: slot, Retention: retention}, quiet, reg)
+	t.Cleanup(func() { _ = r.Close() })
+	h := New(Config{
+		Node: node, Resolution: slot, Retention: retention, Dir: dir, Ring: r, Budget: DefaultBudget, SeriesBudget: series.DefaultBudget,
+	}, quiet, reg)
+	t.Cleanup(func() { _ = h.Close() })
+	return &successor{h, t, h.Handler(nil)}
+}
+
+// repeat sends a recorded request as an aggregator, checks the status, and returns the response.
+func (s *successor) repeat(c *released.Call) []byte {
+	s.t.Helper()
+	client := identity.Peer{Role: identity.Aggregator, Name: "aggregator"}
+	r := httptest.NewRequest(c.Method, c.URL, bytes.NewReader(c.Body))
+	r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{URIs: []*url.URL{client.URI()}}}}
+	w := httptest.NewRecorder()
+	s.handler.ServeHTTP(w, r)
+	if w.Code != c.Status {
+		s.t.Fatalf("%s: status %d, want %d: %.300s", c.URL, w.Code, c.Status, w.Body)
+	}
+	return w.Body.Bytes()
+}
+
+// expectResponses repeats the queries that match, and compares their responses with the recorded ones.
+func (s *successor) expectResponses(queries []released.Call, match func(*released.Call) bool) {
+	s.t.Helper()
+	queries = slices.DeleteFunc(slices.Clone(queries), func(c released.Call) bool { return !match(&c) })
+	if len(queries) == 0 {
+		s.t.Fatal("no recorded query matches")
+	}
+	for _, c := range queries {
+		const withdrawn = "/peer/v1/aggregate" // The release calls it only on agents that announce it.
+		if strings.HasPrefix(c.URL, withdrawn) {
+			c.Status = http.StatusNotFound
+			s.repeat(&c)
+			continue
+		}
+		if bytes.Contains(c.Body, []byte(withdrawn)) { // a bundle
+			continue
+		}
+		if difference := c.Differs(s.t, s.repeat(&c)); difference != "" {
+			s.t.Errorf("%s, for %s: %s", c.URL, c.Cause, difference)
+		}
+	}
+}
+
+func readsCopy(c *released.Call) bool {
+	return strings.Contains(c.URL, copies.NodeParam+"="+released.Departed)
+}
+
+// atRecording runs a test for each release that has copies, at the time when its agents were killed.
+func atRecording(t *testing.T, test func(*testing.T, released.Version, released.Traffic)) {
+	released.Since(t, released.FirstWithCopies, func(t *testing.T, v released.Version) {
+		traffic := v.Traffic(t)
+		synctest.Test(t, func(t *testing.T) {
+			released.SleepUntil(traffic.Time)
+			test(t, v, traffic)
+		})
+	})
+}
+
+// With the ring, change log, labelled series and copies of a released agent, today's agent responds
+// to the release's queries as that agent did.
+func TestReleasedDataDirectory(t *testing.T) {
+	atRecording(t, func(t *testing.T, v released.Version, traffic released.Traffic) {
+		for _, node := range released.Histories {
+			succeed(t, v, node).expectResponses(traffic.Queries, func(c *released.Call) bool { return c.Agent == node })
+		}
+	})
+}
+
+// The updates of a released aggregator rebuild the change log.
+func TestReleasedUpdates(t *testing.T) {
+	atRecording(t, func(t *testing.T, v released.Version, traffic released.Traffic) {
+		node := released.Histories[0]
+		s := succeed(t, v, node, "changes")
+		for _, c := range traffic.Updates {
+			s.repeat(&c)
+		}
+		s.expectResponses(traffic.Queries, func(c *released.Call) bool {
+			return c.Agent == node && strings.HasPrefix(c.URL, states.QueryPath) && !readsCopy(c)
+		})
+	})
+}
+
+// The blocks that a released agent sent rebuild the copy of its node.
+func TestReleasedTransfers(t *testing.T) {
+	atRecording(t, func(t *testing.T, v released.Version, traffic released.Traffic) {
+		s := succeed(t, v, released.Histories[0], "copies")
+		if err := s.store.Hold(released.Departed, "grant"); err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range traffic.Transfers {
+			if err := s.store.Receive(t.Context(), released.Departed, bytes.NewReader(c.Response), nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s.expectResponses(traffic.Queries, readsCopy)
+	})
+}
+
+// The orders that a released agent saved lose no field when they are read and saved again.
+func TestReleasedOrders(t *testing.T) {
+	released.Since(t, released.FirstWithCopies, func(t *testing.T, v released.Version) {
+		saved, err := os.ReadFile(filepath.Join(v.Unpack(t), released.Histories[0], ordersFile))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var orders []copies.Hold
+		if err := json.Unmarshal(saved, &orders); err != nil || len(orders) == 0 {
+			t.Fatalf("got %d orders, %v", len(orders), err)
+		}
+		written, err := json.Marshal(orders)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if m := released.Missing(t, saved, written); m != "" {
+			t.Error(m)
+		}
+	})
+}

@@ -1,0 +1,204 @@
+// Package triage serves /api/v1/problem. It gathers the facts that package problems checks.
+//
+// The current states and the newest samples are in memory. Only volumes, throttling and past OOM kills need
+// requests to agents, and their results are cached.
+package triage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// The checks by the facts that they need.
+var (
+	ofNodes     = []problems.Type{problems.NodeNotReady, problems.NodeMissing, problems.NodeHot}
+	ofPodStates = []problems.Type{problems.CrashLoop, problems.OOMKill, problems.CannotStart, problems.Pending, problems.NearMemoryLimit}
+)
+
+// A Fleet queries samples and states. *fleet.Scoped implements it.
+type Fleet interface {
+	query.Source
+	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
+	Current(ctx context.Context, f state.Filter, visit func(state.Log)) ([]coverage.Unwatched, error)
+	Unrecorded(kind state.Kind) error
+	Policy() query.Policy
+}
+
+// Throttling finds throttled containers. throttling.Reader implements it.
+type Throttling interface {
+	Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration) (all []problems.Throttling, lacks string, err error)
+}
+
+// Alerts returns the firing alerts that the caller may see. alerts.Source implements it.
+type Alerts interface {
+	Problems(ctx context.Context, namespace string) ([]problems.Firing, *problems.Alerting, error)
+}
+
+// A Source serves queries for problems. It is safe for concurrent use, and must not be copied.
+type Source struct {
+	Fleet      Fleet
+	Throttling Throttling
+	// Alerts may be nil.
+	Alerts Alerts
+	// Resolution is the sampling interval.
+	Resolution time.Duration
+	// Timeout is the default timeout. The result of a query with a shorter one is not cached.
+	Timeout time.Duration
+	// Allocatable, if not nil, returns the resources that a node offers to pods.
+	Allocatable func(node string) model.Resources
+	// Log receives panics. It may be nil.
+	Log *slog.Logger
+
+	cache cache
+}
+
+// A run is one query.
+type run struct {
+	*Source
+	request  apiv1.ProblemRequest
+	deadline time.Time
+	// pods and nodes are the caller's grants. The latter is empty in a query for a namespace.
+	pods, nodes query.Grant
+
+	facts     problems.Facts
+	covered   coverage.Coverage
+	unchecked []problems.Unchecked
+	alerting  *problems.Alerting
+}
+
+// Select implements [apiv1.Problems].
+func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.List, coverage.Coverage, error) {
+	now := time.Now()
+	r := run{Source: s, request: q, deadline: now.Add(q.Timeout), facts: problems.Facts{Now: now.Unix()}}
+	for _, step := range []func(context.Context) error{r.authorize, r.readStates, r.readNodes, r.readPods, r.readAgents, r.readAlerts} {
+		if err := step(ctx); err != nil {
+			return problems.List{}, coverage.Coverage{}, err
+		}
+	}
+	list := problems.Find(&r.facts, q.Limit)
+	list.Unchecked, list.Alerting = r.unchecked, r.alerting
+	r.covered.LeftOut = r.leftOut()
+	err := r.explain(ctx, list.Problems)
+	return list, r.covered, err
+}
+
+func (r *run) skip(why string, types ...problems.Type) {
+	r.unchecked = append(r.unchecked, problems.Unchecked{Types: types, Why: why})
+}
+
+func (r *run) authorize(ctx context.Context) (err error) {
+	scope := r.Fleet.Policy().Scope(ctx)
+	r.pods, err = scope.Samples(ctx, query.Subject{Pods: true, Namespace: r.request.Namespace})
+	if err = cmp.Or(err, r.pods.Refusal); err != nil || r.request.Namespace != "" {
+		return err
+	}
+	if r.pods.Empty() {
+		r.skip("you may not see the pods of any namespace", append(slices.Clone(ofPodStates), problems.VolumeFull, problems.Throttled)...)
+	}
+	if r.nodes, err = scope.Samples(ctx, query.Subject{}); r.nodes.Empty() {
+		r.skip("you may not see nodes", ofNodes...)
+	}
+	return err
+}
+
+// leftOut returns the notes about the data that the caller may not see.
+func (r *run) leftOut() []string {
+	var notes coverage.Coverage
+	if r.pods.Redact(&notes); r.request.Namespace == "" {
+		r.nodes.Redact(&notes)
+	}
+	return notes.LeftOut
+}
+
+// readStates reads the current pods and nodes.
+func (r *run) readStates(ctx context.Context) (err error) {
+	f := &r.facts
+	f.Pods, f.Nodes = map[problems.Name]*state.Object{}, map[string]*state.Object{}
+	filter := state.Filter{Period: r.since(0), Namespace: r.request.Namespace, Kinds: []state.Kind{state.KindPod, state.KindNode}}
+	r.covered.Unwatched, err = r.Fleet.Current(ctx, filter, func(log state.Log) {
+		for i := range log.Histories {
+			switch h := &log.Histories[i]; {
+			case h.Ended() != 0:
+			case h.Kind == state.KindNode:
+				f.Nodes[h.Name] = h.Last()
+			default:
+				f.Pods[problems.Name{Namespace: h.Namespace, Name: h.Name}] = h.Last()
+			}
+		}
+	})
+	for _, u := range r.covered.Unwatched {
+		if u.Kind == string(state.KindNode) {
+			r.skip(u.Why, problems.NodeNotReady)
+		} else {
+			r.skip(u.Why, append(slices.Clone(ofPodStates), problems.Throttled)...)
+		}
+	}
+	return err
+}
+
+func (r *run) readAlerts(ctx context.Context) (err error) {
+	if r.Alerts == nil {
+		return nil
+	}
+	r.facts.Alerts, r.alerting, err = r.Alerts.Problems(ctx, r.request.Namespace)
+	if errors.Is(err, problems.ErrAlertsNotRestored) {
+		r.skip(problems.ErrAlertsNotRestored.Error(), problems.Alert)
+		return nil
+	}
+	return err
+}
+
+// since returns the last seconds, and the time in which the query runs.
+func (r *run) since(seconds int64) period.Period {
+	return period.Period{From: r.facts.Now - seconds, To: r.deadline.Unix() + 1}
+}
+
+// explain adds the scheduler's last message to the pods without a node, if the caller may read it.
+func (r *run) explain(ctx context.Context, all []problems.Problem) error {
+	waiting := map[problems.Name]*problems.Problem{}
+	var namespaces []string
+	for i := range all {
+		if p := &all[i]; p.Type == problems.Pending && p.Node == "" {
+			waiting[problems.Name{Namespace: p.Namespace, Name: p.Name}], namespaces = p, append(namespaces, p.Namespace)
+		}
+	}
+	if len(waiting) == 0 {
+		return nil
+	}
+	slices.Sort(namespaces)
+	namespaces = slices.Compact(namespaces)
+	readable, err := r.Fleet.Policy().Scope(ctx).Messages(ctx, namespaces)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(namespaces, func(name string) bool { return !readable.Has(name) }) {
+		r.covered.LeftOut = append(r.covered.LeftOut, "the scheduler's messages are left out where you may not list events")
+	}
+	filter := state.Filter{
+		Period: r.since(problems.Window), Namespace: r.request.Namespace, Kinds: []state.Kind{state.KindEvent},
+		Where: model.Select(model.Equal(model.NodeLabel, "")),
+	}
+	newest := map[problems.Name]int64{}
+	_, err = r.Fleet.Current(ctx, filter, func(log state.Log) {
+		for _, e := range log.Events {
+			pod := problems.Name{Namespace: e.Object.Namespace, Name: e.Object.Name}
+			if p := waiting[pod]; p != nil && e.Reason == "FailedScheduling" && e.Last >= max(p.Since, newest[pod]) && readable.Has(pod.Namespace) {
+				p.Message, newest[pod] = e.Message, e.Last
+			}
+		}
+	})
+	return err
+}

@@ -1,0 +1,203 @@
+package triage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// report summarizes a response: its problems, then what it leaves unchecked.
+func report(ctx context.Context, s *Source, namespace string) string {
+	list, _, err := s.Select(ctx, apiv1.ProblemRequest{Namespace: namespace, Limit: 100, Timeout: 5 * time.Second})
+	if err != nil {
+		return err.Error()
+	}
+	var parts []string
+	for _, p := range list.Problems {
+		parts = append(parts, strings.TrimSpace(fmt.Sprint(p.Type, " ", p.Name, " ", p.Message)))
+	}
+	for _, u := range list.Unchecked {
+		parts = append(parts, fmt.Sprint("not ", u.Types))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// rights implements [query.Rights].
+type rights struct {
+	nodes        bool
+	pods, events []string
+}
+
+func (r rights) Nodes(context.Context) (bool, error) { return r.nodes, nil }
+
+func (r rights) Pods(context.Context, string) (query.Namespaces, error) {
+	return query.Namespaces{Names: r.pods}, nil
+}
+
+func (r rights) Events(context.Context, []string) (query.Namespaces, error) {
+	return query.Namespaces{Names: r.events}, nil
+}
+
+func TestCallersSeeTheirOwnProblems(t *testing.T) {
+	const (
+		shop     = "oom_kill shop-gone, pending shop-big%s, volume_full shop-data, near_memory_limit shop-0"
+		noNodes  = ", not [node_not_ready node_missing node_hot]"
+		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit volume_full throttled]"
+		together = "oom_kill shop-gone, oom_kill vault-gone, pending shop-big no room, pending vault-big no room, volume_full shop-data, " +
+			"volume_full vault-data, near_memory_limit shop-0, near_memory_limit vault-0, node_hot node-0"
+	)
+	synctest.Test(t, func(t *testing.T) {
+		_, s := troubled(t, 1)
+		tenant, reader := rights{pods: []string{"shop"}}, rights{pods: []string{"shop"}, events: []string{"shop"}}
+		for _, tt := range []struct { // All share the cache.
+			caller          *query.Caller
+			namespace, want string
+		}{
+			{nil, "", together},
+			{nil, "shop", fmt.Sprintf(shop, " no room")},
+			{query.NewCaller(tenant), "", fmt.Sprintf(shop, "") + noNodes},
+			{query.NewCaller(reader), "shop", fmt.Sprintf(shop, " no room")},
+			{query.NewCaller(rights{nodes: true}), "", "node_hot node-0" + noPods},
+		} {
+			if got := report(query.WithCaller(t.Context(), tt.caller), s, tt.namespace); got != tt.want {
+				t.Errorf("got  %s\nwant %s", got, tt.want)
+			}
+		}
+		_, _, err := s.Select(query.WithCaller(t.Context(), query.NewCaller(tenant)), apiv1.ProblemRequest{Namespace: "vault"})
+		if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.Forbidden {
+			t.Errorf("another tenant's namespace: got %v", err)
+		}
+	})
+}
+
+func TestAgentsAreQueriedOnceAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := troubled(t, 3)
+		for range 8 {
+			for range 5 {
+				go report(t.Context(), s, "")
+			}
+			time.Sleep(15 * time.Second)
+		}
+		if got := c.selects.Load(); got != 2*3 {
+			t.Errorf("got %d requests for volumes to 3 nodes in 2 minutes, want 6", got)
+		}
+	})
+}
+
+func TestMissingFactsAreNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := troubled(t, 2)
+		c.down, c.fleet.Recorder, s.Allocatable = "node-1", nil, nil
+		want := "node_missing node-1, volume_full shop-data, volume_full vault-data, not [crash_loop oom_kill cannot_start pending near_memory_limit throttled], " +
+			"not [node_not_ready], not [node_hot], not [volume_full]"
+		if got := report(t.Context(), s, ""); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	})
+}
+
+// unrestored implements [Alerts] for an aggregator that has just started.
+type unrestored struct{}
+
+func (unrestored) Problems(context.Context, string) ([]problems.Firing, *problems.Alerting, error) {
+	return nil, nil, problems.ErrAlertsNotRestored
+}
+
+func TestAlertsAreUncheckedUntilRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, s := troubled(t, 2)
+		s.Alerts = unrestored{}
+		if got := report(t.Context(), s, ""); !strings.HasSuffix(got, "not [alert]") {
+			t.Errorf("got %s, want alerts to be unchecked", got)
+		}
+	})
+}
+
+func TestThrottling(t *testing.T) {
+	counts := func(pod string, throttled, periods float64) problems.Throttling {
+		return problems.Throttling{Pod: problems.Name{Namespace: "shop", Name: pod}, Container: "app", Throttled: throttled, Periods: periods}
+	}
+	const found = "shop-1: Container app was throttled in 80 % of its CPU periods in the last 5 minutes: raise or remove its CPU limit of 200m."
+	for name, tt := range map[string]struct {
+		counts      []problems.Throttling
+		lacks, want string
+	}{
+		"throttled":     {counts: []problems.Throttling{counts("shop-1", 2400, 3000)}, want: found},
+		"a quarter":     {counts: []problems.Throttling{counts("shop-1", 750, 3000)}},
+		"a short burst": {counts: []problems.Throttling{counts("shop-1", 40, 50)}},
+		"a deleted pod": {counts: []problems.Throttling{counts("shop-gone", 2400, 3000)}},
+		"source off":    {lacks: "it is off", want: "[throttled]: it is off"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c, s := troubled(t, 2)
+				c.throttling, c.noThrottling = tt.counts, tt.lacks
+				list, covered, err := s.Select(t.Context(), apiv1.ProblemRequest{Limit: 100, Timeout: 5 * time.Second})
+				var got strings.Builder
+				for _, p := range list.Problems {
+					if p.Type == problems.Throttled {
+						fmt.Fprint(&got, p.Name, ": ", p.Detail)
+					}
+				}
+				for _, u := range list.Unchecked {
+					fmt.Fprint(&got, u.Types, ": ", u.Why)
+				}
+				if err != nil || !covered.Complete() || got.String() != tt.want {
+					t.Errorf("got %q, %v and %+v, want %q", &got, err, covered, tt.want)
+				}
+			})
+		})
+	}
+}
+
+func TestCacheSharesOnlyWholeResults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c cache
+		var calls atomic.Int32
+		get := func(ctx context.Context, keep bool, timeout time.Duration) fetched {
+			f, _ := c.get(ctx, "", time.Now().Add(timeout), func() (fetched, bool) {
+				calls.Add(1)
+				time.Sleep(2 * time.Second)
+				return fetched{}, keep
+			})
+			return f
+		}
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		get(canceled, true, time.Minute)
+		get(t.Context(), false, time.Minute)
+		go get(t.Context(), true, time.Minute)
+		synctest.Wait()
+		impatient, patient := get(t.Context(), true, time.Second), get(t.Context(), true, time.Minute)
+		if calls.Load() != 3 || impatient.noVolumes == "" || patient.noVolumes != "" {
+			t.Errorf("got %d calls, %+v and %+v", calls.Load(), impatient, patient)
+		}
+	})
+}
+
+// BenchmarkSelect checks 5000 nodes with 150,000 pods, with the snapshot and the cache in place.
+func BenchmarkSelect(b *testing.B) {
+	c, s := newCluster(b, 5000, 15)
+	c.fleet.Recorder.Replace(state.KindPod, c.pods())
+	s.Allocatable = func(string) model.Resources { return model.Resources{CPU: 1e12, Memory: 1e12} }
+	report(b.Context(), s, "")
+	b.ReportAllocs()
+	for b.Loop() {
+		if got := report(b.Context(), s, ""); !slices.Contains(strings.Split(got, ", "), "near_memory_limit shop-0") {
+			b.Fatal(got)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package inventory
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// A published is a view, and a channel that is closed when another replaces it.
+type published struct {
+	view     *View
+	replaced chan struct{}
+}
+
+// publish replaces the view if anything has changed. inv.mu must be held.
+func (inv *Inventory) publish() {
+	old, nodes := inv.current.Load(), inv.register.View()
+	if !inv.stale && nodes == old.view.Register {
+		return
+	}
+	agents := make([]*Agent, 0, len(inv.agents))
+	for _, a := range inv.agents {
+		if a.canHold() {
+			agents = append(agents, a.public(nodes))
+		}
+	}
+	v := NewView(nodes, agents...)
+	v.Ready, v.Awaiting = inv.ready, inv.awaiting
+	inv.stale = false
+	inv.current.Store(&published{v, make(chan struct{})})
+	close(old.replaced)
+}
+
+// public returns the agent as a view shows it.
+func (a *agent) public(nodes *register.View) *Agent {
+	p := &Agent{Name: a.name, Alive: a.alive, Stale: true, Stopping: a.alive && a.member.Stopping}
+	if a.err != nil {
+		p.Err = a.err.Error()
+	}
+	r := a.report
+	if r == nil {
+		return p
+	}
+	same := sameProcess(r.from, a.member)
+	p.At, p.Stale, p.Stopping = r.at, a.err != nil || !same, p.Stopping || a.alive && same && r.stopping
+	p.Ring, p.RingBytes, p.Budget, p.Used, p.Rejected = r.ring, r.ringBytes, r.budget, r.used, r.rejected
+	p.Newest, p.RingFull = r.ring.Bounds().To, r.ringFull
+	switch {
+	case !a.alive:
+	case len(r.ring) == 0:
+		p.Ring = period.Set{{From: min(startOf(r.from, r.at), r.at.Unix()), To: register.Forever}}
+	default:
+		p.Ring = extended(r.ring)
+	}
+	p.Copies = make([]*Copy, len(r.copies))
+	for i, c := range r.copies {
+		p.Copies[i] = clipped(c, nodes.Node(c.Node), a.alive && same)
+	}
+	return p
+}
+
+// clipped returns a copy with the periods that count for n, which may be nil. If its holder is not
+// running, it does not follow.
+func clipped(c *Copy, n *register.Node, running bool) *Copy {
+	if n != nil && !c.Following && n.Periods.Contains(c.Reported) {
+		return c // the usual case of a departed node
+	}
+	own := *c
+	own.Following = c.Following && running
+	switch {
+	case n == nil:
+		own.Periods = nil
+	case own.Following && n.Open:
+		own.Periods = extended(c.Reported).Intersect(n.Periods)
+	default:
+		own.Periods = c.Reported.Intersect(n.Periods)
+	}
+	return &own
+}
+
+// extended returns s with an open last period.
+func extended(s period.Set) period.Set {
+	if s = slices.Clone(s); len(s) > 0 {
+		s[len(s)-1].To = register.Forever
+	}
+	return s
+}

@@ -1,0 +1,207 @@
+package inventory
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unique"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+const (
+	// fetchTimeout limits a poll or an order. An agent responds from memory.
+	fetchTimeout = 3 * time.Second
+	// grantMargin is how long a grant is accepted beyond the retention, and how far it may have been
+	// issued in the future by another aggregator's clock.
+	grantMargin = time.Hour
+	// firstSampleWithin is how long an agent without samples is polled more often.
+	firstSampleWithin = 2 * time.Minute
+	// lastSlotWithin is how long after a node's departure its last slot may still reach a holder.
+	lastSlotWithin = 5 * time.Second
+
+	// These limit the memory and the CPU time that one report takes.
+	maxRejected = 64  // grants that fail verification; the remaining new ones wait for the next poll
+	maxPeriods  = 512 // of a ring or a copy; the newest are kept
+	maxName     = 253 // bytes, as in Kubernetes
+	maxError    = 200 // bytes
+	maxBytes    = 1 << 50
+)
+
+// A report is a validated [copies.Report]. It is immutable.
+type report struct {
+	from                    roster.Member
+	at                      time.Time
+	ring                    period.Set
+	ringBytes, budget, used int64
+	resolution, retention   int64
+	stopping, ringFull      bool
+	copies                  []*Copy // Periods equals Reported
+	// grants holds a digest of the grant of each copy. A grant is verified only once, so it stays
+	// valid after its CA is withdrawn, which gives placement the time to replace it.
+	grants   [][16]byte
+	rejected []string
+}
+
+// fetch sends orders to an agent, or polls it if orders is nil, and records the result.
+func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Orders) error {
+	inv.mu.Lock()
+	a := inv.agents[name]
+	ok := a != nil && a.alive && a.canHold()
+	inv.mu.Unlock()
+	if !ok {
+		return fmt.Errorf("%s has no running agent that can hold copies", name)
+	}
+	select {
+	case a.turn <- struct{}{}:
+		defer func() { <-a.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	inv.mu.Lock()
+	from, previous := a.member, a.report
+	inv.mu.Unlock()
+
+	bounded, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	at := time.Now()
+	var raw copies.Report
+	var err error
+	if orders != nil {
+		raw, err = inv.cfg.Agents.Order(bounded, name, *orders)
+	} else {
+		raw, err = inv.cfg.Agents.Report(bounded, name)
+	}
+	if err != nil && ctx.Err() != nil {
+		return err // the agent is not at fault
+	}
+	var r *report
+	if err == nil {
+		r = inv.validate(name, &raw, previous)
+		r.from, r.at = from, at
+	}
+	inv.countPoll(err)
+	inv.record(a, r, err)
+	inv.notify()
+	return err
+}
+
+// validate bounds a report, and separates the copies with a valid grant from the others.
+func (inv *Inventory) validate(holder string, raw *copies.Report, previous *report) *report {
+	r := &report{
+		ring: periodsOf(raw.Ring), ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget),
+		resolution: min(max(raw.Resolution, 1), 3600), retention: raw.Retention, stopping: raw.Stopping, ringFull: raw.RingFull,
+	}
+	all := slices.SortedStableFunc(slices.Values(raw.Copies), func(a, b copies.Copy) int { return strings.Compare(a.Node, b.Node) })
+	all = slices.CompactFunc(all, func(a, b copies.Copy) bool { return a.Node == b.Node })
+	oldest := time.Now().Add(-time.Duration(inv.View().Register.Retention())*time.Second - grantMargin)
+	for _, c := range all {
+		r.used += size(c.Bytes)
+		if len(c.Node) > maxName {
+			continue
+		}
+		sum := sha256.Sum256([]byte(c.Grant))
+		digest := [16]byte(sum[:16])
+		issued, valid := previous.verified(c.Node, digest)
+		if !valid {
+			if len(r.rejected) >= maxRejected {
+				continue
+			}
+			var err error
+			issued, err = c.Grant.Verify(inv.cfg.Identity, c.Node, holder)
+			valid = err == nil
+		}
+		if !valid || issued.Before(oldest) || time.Until(issued) > grantMargin {
+			r.rejected = append(r.rejected, c.Node)
+			continue
+		}
+		for i, name := range c.Namespaces {
+			c.Namespaces[i] = unique.Make(name).Value()
+		}
+		slices.Sort(c.Namespaces)
+		periods := periodsOf(c.History)
+		r.grants, r.copies = append(r.grants, digest), append(r.copies, &Copy{
+			Node: c.Node, Holder: holder, Periods: periods, Reported: periods, Issued: issued, Bytes: size(c.Bytes), Namespaces: slices.Clone(slices.Compact(c.Namespaces)),
+			Following: c.Following, Followed: c.Followed, Kept: c.Kept, EvictedBefore: c.EvictedBefore, Error: strings.Clone(strings.ToValidUTF8(c.Error[:min(len(c.Error), maxError)], "")),
+		})
+	}
+	return r
+}
+
+// verified returns the time of issue of a grant that r has accepted for a node. r may be nil.
+func (r *report) verified(node string, digest [16]byte) (issued time.Time, ok bool) {
+	if r == nil {
+		return time.Time{}, false
+	}
+	i, ok := slices.BinarySearchFunc(r.copies, node, func(c *Copy, node string) int { return strings.Compare(c.Node, node) })
+	if !ok || r.grants[i] != digest {
+		return time.Time{}, false
+	}
+	return r.copies[i].Issued, true
+}
+
+func periodsOf(h copies.History) period.Set {
+	s := period.Of(h.Periods...)
+	return s[max(0, len(s)-maxPeriods):].Within(period.Period{From: 1, To: register.Forever})
+}
+
+func size(bytes int64) int64 { return min(max(bytes, 0), maxBytes) }
+
+// record stores the result of a request, passes it to the register, and schedules the next poll.
+func (inv *Inventory) record(a *agent, r *report, err error) {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	now := time.Now()
+	again := func(after time.Duration) {
+		if at := now.Add(after); at.Before(a.due) {
+			a.due = at
+		}
+	}
+	a.tried, a.err, inv.stale = true, err, true
+	if err != nil {
+		again(pollSoon << min(a.failures, 5))
+		a.failures++
+		inv.log.Debug("report of copies not received", "node", a.name, "err", err)
+		// An agent that never reports may sample all the same.
+		if n := inv.View().Register.Node(a.name); a.failures > 1 && a.counts(now) && (n == nil || !n.Open) {
+			inv.register.Running(a.name, startOf(a.member, now))
+		}
+		return
+	}
+	start := startOf(r.from, now)
+	if a.counts(now) {
+		inv.register.Sampled(a.name, register.Ring{Periods: r.ring, Start: start, Retention: r.retention})
+	}
+	// The holders have the last samples of the previous process. Its period is presumed to end where
+	// the new ring begins, so they are polled again once that exists.
+	if old := a.report; old == nil || !sameProcess(old.from, r.from) || len(old.ring) == 0 && len(r.ring) > 0 {
+		inv.pollHolders(a.name)
+	}
+	a.report, a.failures = r, 0
+	if r.stopping || len(r.ring) == 0 && now.Sub(time.Unix(start, 0)).Abs() < firstSampleWithin {
+		again(pollSoon)
+	}
+	running := r.ring
+	if end := r.ring.Bounds().To; end >= r.at.Unix()-r.resolution {
+		running = extended(running) // its next slot is not due yet
+	}
+	for _, c := range r.copies {
+		if absent, ok := inv.missed[c.Node]; ok && c.Following && now.Sub(absent.since) < lastSlotWithin {
+			again(pollSoon)
+		}
+		inv.register.Held(c.Node, register.Holding{
+			Periods: c.Reported, Followed: c.Followed, Holder: running, At: r.at.Unix(), EvictedBefore: c.EvictedBefore, Retention: r.retention,
+			GrantAge: now.Unix() - c.Issued.Unix(),
+		})
+	}
+}
+
+func sameProcess(a, b roster.Member) bool {
+	return a.Start.Equal(b.Start) && a.Addr == b.Addr && a.PeerPort == b.PeerPort
+}

@@ -1,0 +1,109 @@
+package inventory
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// An Agent is the last report of an agent that can hold copies.
+type Agent struct {
+	Name string
+	// Alive is set while the agent is in the roster. An agent that is not is listed as long as its
+	// node is expected, because it may return with its disk.
+	Alive bool
+	// At is when the request for the report was sent. It is zero if the agent has never reported.
+	At time.Time
+	// Stale is set if the report is not from the running process, or if the last poll failed. The
+	// agent may then have other periods and copies than those listed.
+	Stale bool
+	// Err is the reason why the last poll failed, or empty.
+	Err string
+	// Ring is the time that the agent's own ring covers, without a restored copy. While the agent
+	// is alive, its last period ends at [register.Forever].
+	Ring period.Set
+	// Newest is the end of the ring as reported, in Unix seconds, or 0 if it is empty.
+	Newest int64
+	// RingFull is [copies.Report.RingFull].
+	RingFull bool
+	// RingBytes is the size of the ring, Budget the disk space for copies, and Used the size of all
+	// copies, trusted or not. All are in bytes.
+	RingBytes, Budget, Used int64
+	// Stopping is set while the agent waits to be released.
+	Stopping bool
+	// Copies lists the copies with a valid grant, sorted by node.
+	Copies []*Copy
+	// Rejected names the nodes of the other copies, sorted.
+	Rejected []string
+}
+
+// A Copy is a node's history on a holder, with a valid grant. If Holder is Node, it is a restored
+// copy.
+type Copy struct {
+	Node, Holder string
+	// Periods is the part of the reported periods that the register has for the node. It may be
+	// empty. While the copy is Following and the node's last period is open, it ends at
+	// [register.Forever].
+	Periods period.Set
+	// Reported is the time that the holder has reported, without clipping or extension.
+	Reported period.Set
+	// Issued is when the grant was issued.
+	Issued time.Time
+	// The remaining fields are those of [copies.Copy].
+	Bytes                     int64
+	Namespaces                []string
+	Following, Followed, Kept bool
+	EvictedBefore             int64
+	Error                     string
+}
+
+// A View is the inventory and the register at one time. It is immutable, and so is everything that
+// it returns.
+type View struct {
+	// Register is never nil.
+	Register *register.View
+	// Ready is set once the aggregator has read the stored register and polled the agents, or has
+	// given up waiting for them. Until then, the view says nothing about the past.
+	Ready bool
+	// Awaiting is set while a new aggregator waits for the first reports of agents, which may hold any copy.
+	// It waits for a minority only for a limited time.
+	Awaiting bool
+
+	agents     []*Agent // sorted by name
+	byName     map[string]*Agent
+	copies     map[string][]*Copy
+	unreported int
+}
+
+// NewView returns a ready view of the agents. It uses their periods as they are, and owns the slice.
+func NewView(r *register.View, agents ...*Agent) *View {
+	slices.SortFunc(agents, func(a, b *Agent) int { return strings.Compare(a.Name, b.Name) })
+	v := &View{Register: r, Ready: true, agents: agents, byName: make(map[string]*Agent, len(agents)), copies: map[string][]*Copy{}}
+	for _, a := range agents {
+		v.byName[a.Name] = a
+		if a.Alive && a.At.IsZero() {
+			v.unreported++
+		}
+		for _, c := range a.Copies {
+			v.copies[c.Node] = append(v.copies[c.Node], c)
+		}
+	}
+	return v
+}
+
+// Agent returns the agent of a node. It returns nil if there is none, or if it cannot hold copies,
+// as older agents cannot.
+func (v *View) Agent(name string) *Agent { return v.byName[name] }
+
+// Agents returns all agents, sorted by name.
+func (v *View) Agents() []*Agent { return v.agents }
+
+// Copies returns the copies of a node, sorted by holder. It includes those of holders that are not
+// [Agent.Alive].
+func (v *View) Copies(node string) []*Copy { return v.copies[node] }
+
+// Unreported returns the number of live agents that have never reported. They may hold any copy.
+func (v *View) Unreported() int { return v.unreported }

@@ -1,0 +1,248 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+const (
+	// stallAfter is the time without a new block after which a copy is ordered elsewhere. If the
+	// holder reports an error, failAfter applies, which still allows it a few attempts.
+	stallAfter, failAfter = 45 * time.Second, 15 * time.Second
+	// retryAfter is the interval at which the order for a stalled copy is repeated.
+	retryAfter = time.Minute
+	// freshGrant is the age up to which a grant shows that another aggregator has just ordered
+	// the transfer.
+	freshGrant = 10 * time.Second
+	// refusedFor is how long an agent that ignored a Hold is not chosen for that node again.
+	refusedFor = 10 * time.Minute
+	// releaseReport is the age up to which the report of a stopping agent allows its release.
+	releaseReport = maxPause + time.Second
+	// maxSources limits the sources of one Hold.
+	maxSources = 8
+)
+
+// A transfer is the memory of a copy that is not complete.
+type transfer struct {
+	holder string
+	// exists is set once the holder has reported the copy, and had is what it reported last.
+	exists bool
+	had    period.Set
+	// progressed is when the copy last gained a period, or got other sources.
+	progressed time.Time
+	// ordered is the time of the last Hold with sources, and from lists these.
+	ordered time.Time
+	from    []string
+}
+
+// track sets the state of a copy that is not complete, by its progress since the last round.
+func (r *round) track(c *holding) {
+	t := transfer{holder: c.Holder, progressed: r.now}
+	earlier := r.last.transfers[c.Node]
+	if i := slices.IndexFunc(earlier, func(t transfer) bool { return t.holder == c.Holder }); i >= 0 {
+		t = earlier[i]
+		gained := c.Reported.Subtract(t.had)
+		if c.Following && len(t.had) > 0 { // new slots do not bring the missing blocks
+			gained = gained.Within(period.Period{To: t.had.Bounds().To})
+		}
+		if len(gained) > 0 {
+			t.progressed = r.now
+		}
+	}
+	t.exists, t.had = c.exists(), c.Reported
+	c.state, c.transfer = making, t
+	refused := !t.exists && c.agent.At.After(t.ordered)
+	if idle := r.since(t.progressed); refused || idle >= stallAfter || c.Error != "" && idle >= failAfter {
+		c.state = stalled
+	}
+}
+
+// continueTransfers gives the unfinished copies of a node the sources that they need.
+func (r *round) continueTransfers(h *history) {
+	r.restore(h)
+	for _, c := range h.all() {
+		if c.state != making && c.state != stalled {
+			continue
+		}
+		if c.wanted && c.agent.reachable && !c.agent.Stopping {
+			t, from := &c.transfer, h.sources(c.agent, c.lacks)
+			switch {
+			case len(from) == 0:
+			case t.from == nil && r.since(c.Issued) < freshGrant && c.Error == "" && len(c.Reported) == 0:
+				t.ordered, t.from = c.Issued, names(from)
+			case t.from == nil || r.needsOther(c, from):
+				t.progressed, c.state = r.now, making
+				r.hold(c, from)
+			case c.state == stalled && c.exists() && r.since(t.ordered) >= retryAfter:
+				r.hold(c, from)
+			}
+		}
+		r.account(c)
+	}
+}
+
+// all returns the holdings, including the restored copy.
+func (h *history) all() []*holding {
+	if h.restored == nil {
+		return h.holdings
+	}
+	return append(slices.Clip(h.holdings), h.restored)
+}
+
+// restore starts or tracks the copy on the node's own agent, if holders have periods that it lacks.
+func (r *round) restore(h *history) {
+	own := h.own
+	if own == nil || own.Stopping || !own.reachable || own.Budget == 0 || slices.Contains(own.Rejected, h.node) {
+		return
+	}
+	// Holders may have newer reports than the agent, and so slots that it has taken since. A
+	// minute covers the slot that was under way.
+	span := period.Period{To: register.Forever}
+	if own.Newest == 0 {
+		span.To = own.At.Add(-time.Minute).Unix()
+	} else if own.RingFull {
+		span.From = own.Ring[0].From
+	}
+	if h.restored != nil {
+		span.From = max(span.From, h.restored.EvictedBefore)
+	}
+	lacks := h.available.Subtract(h.ownHas).Within(span)
+	if len(lacks) == 0 {
+		return
+	}
+	if h.restored == nil {
+		h.add(own, &inventory.Copy{Node: h.node, Holder: h.node})
+	}
+	c := h.restored
+	c.lacks, c.wanted = lacks, true
+	r.track(c)
+	if !c.exists() && r.since(c.transfer.ordered) >= retryAfter {
+		c.transfer.from = nil
+	}
+}
+
+// sources returns the agents from which to should fetch the periods that it lacks. The node's own
+// agent comes first, and then the holders that add the most to it.
+func (h *history) sources(to *agent, lacks period.Set) (from []*agent) {
+	if h.own != nil && h.own != to {
+		from, lacks = append(from, h.own), lacks.Subtract(h.ownHas)
+	}
+	if len(lacks) == 0 {
+		return from
+	}
+	adds := func(c *holding) int64 { return lacks.Intersect(c.has).Seconds() }
+	useful := slices.DeleteFunc(slices.Clone(h.holdings), func(c *holding) bool { return c.agent == to || adds(c) == 0 })
+	slices.SortStableFunc(useful, func(a, b *holding) int {
+		return cmp.Or(cmp.Compare(bit(!a.agent.reachable), bit(!b.agent.reachable)), cmp.Compare(adds(b), adds(a)), cmp.Compare(a.agent.giving, b.agent.giving))
+	})
+	for _, c := range useful[:min(len(useful), maxSources-len(from))] {
+		from = append(from, c.agent)
+	}
+	return from
+}
+
+// needsOther reports whether the sources of the last Hold cannot complete c, and from has others.
+func (r *round) needsOther(c *holding, from []*agent) bool {
+	h, ordered := c.of, c.transfer.from
+	if !slices.ContainsFunc(from, func(a *agent) bool { return !slices.Contains(ordered, a.Name) }) {
+		return false
+	}
+	rest := c.lacks
+	if h.own != nil && h.own != c.agent {
+		if !slices.Contains(ordered, h.node) {
+			return true
+		}
+		rest = rest.Subtract(h.ownHas)
+	}
+	for _, source := range h.holdings {
+		if slices.Contains(ordered, source.Holder) {
+			rest = rest.Subtract(source.has)
+		}
+	}
+	return len(rest) > 0
+}
+
+// hold orders the holder of c to fetch from the sources.
+func (r *round) hold(c *holding, from []*agent) {
+	c.transfer.ordered, c.transfer.from = r.now, names(from)
+	o := r.to(c.agent)
+	o.Hold = append(o.Hold, copies.Hold{Node: c.Node, From: c.transfer.from})
+}
+
+// account remembers an unfinished copy, adds it to the agents' loads, and polls its progress.
+func (r *round) account(c *holding) {
+	a := c.agent
+	r.memory.transfers[c.Node] = append(r.memory.transfers[c.Node], c.transfer)
+	switch {
+	case !c.wanted:
+	case c.state == stalled:
+		a.troubled = true
+	default:
+		a.taking++
+		if c != c.of.restored {
+			a.load += max(0, c.of.size-c.Bytes)
+		}
+		if from := c.transfer.from; len(from) > 0 && r.byName[from[0]] != nil {
+			r.byName[from[0]].giving++
+		}
+		if r.pending = true; a.reachable {
+			r.to(a)
+		}
+		// What a follower lacks may be a gap in the ring that the agent has not reported yet.
+		if own := c.of.own; c.Following && own != nil && own.reachable {
+			r.to(own)
+		}
+	}
+}
+
+// release lets each stopping agent exit, unless history that no staying agent has is still being
+// copied from it.
+func (r *round) release() {
+	for _, h := range r.histories {
+		underWay := h.deferred || slices.ContainsFunc(h.all(), func(c *holding) bool { return c.state == making && c.wanted && !c.agent.Stopping })
+		if !underWay {
+			continue
+		}
+		safe := h.safe()
+		if h.own != nil && !safe.Contains(h.ownHas) {
+			h.own.needed = true
+		}
+		for _, c := range h.holdings {
+			c.agent.needed = c.agent.needed || !safe.Contains(c.has)
+		}
+	}
+	for _, a := range r.agents {
+		if a.Stopping && a.reachable {
+			// An older report may lack copies that another aggregator has ordered since.
+			r.to(a).Release = !a.needed && r.since(a.At) <= releaseReport
+			r.pending = r.pending || !r.to(a).Release
+		}
+	}
+}
+
+// safe returns the time that staying agents have, by their current reports.
+func (h *history) safe() (safe period.Set) {
+	if h.own != nil && h.own.stays && !h.own.Stale {
+		safe = h.ownHas
+	}
+	for _, c := range h.holdings {
+		if c.agent.stays && !c.agent.Stale {
+			safe = union(safe, c.has)
+		}
+	}
+	return safe
+}
+
+func names(agents []*agent) []string {
+	names := make([]string, len(agents))
+	for i, a := range agents {
+		names[i] = a.Name
+	}
+	return names
+}

@@ -1,0 +1,135 @@
+package register
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// Forever is the end of a period that is still open, in Unix seconds. Adding a duration to it does
+// not overflow.
+const Forever int64 = 1 << 60
+
+// DefaultRetention is the retention of a node whose agent has reported none, in seconds. It is the
+// agents' default.
+const DefaultRetention int64 = 24 * 60 * 60
+
+// A Node is a node name that has had an agent during the retention.
+type Node struct {
+	Name string
+	// Periods is the time that the node has sampled, or may have sampled shortly before it was
+	// noticed to be gone. If Open is set, the last period ends at [Forever]. Periods may begin
+	// before the retention; see [Node.Within].
+	Periods period.Set
+	// Open is set until an aggregator notices that the node's agent is gone.
+	Open bool
+	// Unreported is set if the node's agent does not report its ring, as older agents do not.
+	// Its history may then begin before Periods, and may have gaps.
+	Unreported bool
+	// Retention is how long the node's history is kept, in seconds.
+	Retention int64
+	// Copied is set if another agent has held a copy of the node.
+	Copied bool
+	// EvictedBefore is the latest time before which a holder has deleted blocks for lack of room,
+	// in Unix seconds, or 0.
+	EvictedBefore int64
+	// Machine is nil without Kubernetes.
+	Machine *Machine
+	// Address is the node's internal IP address, or empty.
+	Address string
+}
+
+// A Machine holds the facts that nodes of one type share.
+type Machine struct {
+	Zone                                       string
+	System, Kernel, OS, Arch, Runtime, Kubelet string
+	Capacity, Allocatable                      []hardware.Amount
+}
+
+// Within returns the part of p that the node has sampled and that has not expired yet. Whatever
+// part of it no agent can serve is lost. Agents may still have older samples.
+func (n *Node) Within(p period.Period) period.Set {
+	p.From = max(p.From, time.Now().Unix()-n.Retention)
+	return n.Periods.Within(p)
+}
+
+// A Count is the number of nodes that sampled during a period and whose names did not fit into the
+// stored register. Their history is lost.
+type Count struct {
+	period.Period
+	Nodes int `json:"nodes"`
+}
+
+// A View is the register at one time. It is immutable, and so is everything that it returns. The
+// zero View is empty.
+type View struct {
+	nodes     []*Node // sorted by name
+	bounds    []period.Period
+	since     int64
+	retention int64
+	unnamed   []Count
+}
+
+// NewView returns a view of the nodes, which is known since the given time in Unix seconds. A node
+// without a Retention gets the default. The view owns the nodes.
+func NewView(since int64, nodes []*Node, unnamed ...Count) *View {
+	v := &View{nodes: nodes, since: since, unnamed: unnamed, bounds: make([]period.Period, len(nodes))}
+	slices.SortFunc(nodes, func(a, b *Node) int { return byName(a, b.Name) })
+	for i, n := range nodes {
+		if n.Retention == 0 {
+			n.Retention = DefaultRetention
+		}
+		v.bounds[i], v.retention = n.Periods.Bounds(), max(v.retention, n.Retention)
+	}
+	return v
+}
+
+func byName(n *Node, name string) int { return strings.Compare(n.Name, name) }
+
+// Node returns the node with this name, or nil.
+func (v *View) Node(name string) *Node {
+	if i, ok := slices.BinarySearchFunc(v.nodes, name, byName); ok {
+		return v.nodes[i]
+	}
+	return nil
+}
+
+// Nodes returns all nodes, sorted by name.
+func (v *View) Nodes() []*Node { return v.nodes }
+
+// Overlapping yields the nodes that have a period that overlaps p, sorted by name. It does not
+// allocate, and reads 16 bytes for each of the other nodes.
+func (v *View) Overlapping(p period.Period) iter.Seq[*Node] {
+	overlaps := func(q period.Period) bool { return max(q.From, p.From) < min(q.To, p.To) }
+	return func(yield func(*Node) bool) {
+		for i, b := range v.bounds {
+			if overlaps(b) && slices.ContainsFunc(v.nodes[i].Periods, overlaps) && !yield(v.nodes[i]) {
+				return
+			}
+		}
+	}
+}
+
+// Unnamed returns the counts that overlap p, sorted by time. There are none unless the register
+// has outgrown its store.
+func (v *View) Unnamed(p period.Period) []Count {
+	var counts []Count
+	for _, c := range v.unnamed {
+		if max(c.From, p.From) < min(c.To, p.To) {
+			counts = append(counts, c)
+		}
+	}
+	return counts
+}
+
+// Since returns the time at which the register began, in Unix seconds. A node that departed before
+// that, or before the retention, may be absent.
+func (v *View) Since() int64 { return v.since }
+
+// Retention returns the longest retention of any node, in seconds.
+func (v *View) Retention() int64 { return cmp.Or(v.retention, DefaultRetention) }

@@ -1,0 +1,49 @@
+package columnar
+
+import (
+	"sort"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// Sum adds the values of o to those of s, slot by slot. Both series must be
+// sorted and have the same metrics. s stays sorted.
+func (s *Series) Sum(o *Series) { s.merge(o, false) }
+
+// Fill is like Sum, but leaves the values that s already has unchanged.
+func (s *Series) Fill(o *Series) { s.merge(o, true) }
+
+func (s *Series) merge(o *Series, onlyAbsent bool) {
+	if o.Len() == 0 {
+		return
+	}
+	added := make([]Point, 0, model.BlockSeconds/15) // a block at the default interval needs no allocation
+	i := sort.Search(s.Len(), func(i int) bool { return s.points[i].Slot >= o.points[0].Slot })
+	for _, p := range o.points {
+		for i < s.Len() && s.points[i].Slot < p.Slot {
+			i++
+		}
+		if i == s.Len() || s.points[i].Slot != p.Slot {
+			added = append(added, Point{p.Slot, p.Has, p.start, len(s.values)})
+			s.values = append(s.values, o.Values(&p)...)
+			continue
+		}
+		sum := &s.points[i]
+		for col, v := range o.Values(&p) {
+			if !onlyAbsent || sum.Has&(1<<col) == 0 {
+				s.values[sum.at+col] += v
+			}
+		}
+		sum.Has, sum.start = sum.Has|p.Has, max(sum.start, p.start)
+	}
+	// Merge the new points from the end, so that each old point moves once.
+	old := s.Len()
+	s.points = append(s.points, added...)
+	for n := len(added); n > 0; {
+		if to := old + n - 1; old > 0 && s.points[old-1].Slot > added[n-1].Slot {
+			s.points[to], old = s.points[old-1], old-1
+		} else {
+			s.points[to], n = added[n-1], n-1
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package problems
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+const (
+	// Full is the used share at which a resource is a problem. The page marks nodes as hot at the same share.
+	Full = 0.9
+	// Window is how long an OOM kill remains a problem, in seconds.
+	Window = 3600
+	// patience is how long a pod may be pending and a new node not ready, in seconds. An autoscaler
+	// needs a few minutes to add a node.
+	patience = 300
+	// fewMissing is the number of missing nodes that have an entry each. More would bury the other problems.
+	fewMissing = 5
+)
+
+// Facts are the input of the checks. Any of them may be absent.
+type Facts struct {
+	// Now is in Unix seconds.
+	Now int64
+	// Pods and Nodes are the current objects.
+	Pods  map[Name]*state.Object
+	Nodes map[string]*state.Object
+	// Kills are the OOM kills in the change logs. The current pods may show them again, and newer ones.
+	Kills []events.Event
+	// Missing lists the nodes without a sample of the newest slot.
+	Missing []coverage.Missing
+	// Loads, Memory and Volumes are the newest samples. Those below [Full] may be omitted.
+	Loads   []Load
+	Memory  []Memory
+	Volumes []Volume
+	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
+	Throttling []Throttling
+	Alerts     []Firing
+}
+
+// A Name identifies a pod or a claim.
+type Name struct{ Namespace, Name string }
+
+// checks lists the functions that find problems. Each returns one problem per object or container.
+var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, oomKills, fullVolumes, nearLimits, throttled, hotNodes}
+
+// Find runs all checks, and returns the worst problems up to a limit. The pods of a workload that have
+// the same problem share an entry.
+func Find(f *Facts, limit int) List {
+	var all []Problem
+	for _, check := range checks {
+		all = append(all, check(f)...)
+	}
+	slices.SortFunc(all, compare)
+	all = withAlerts(f, group(withoutEchoes(all)))
+	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
+	for _, p := range all {
+		list.Counts[p.Type]++
+	}
+	return list
+}
+
+// compare orders the worst problem first.
+func compare(a, b Problem) int {
+	return cmp.Or(cmp.Compare(a.Severity, b.Severity), // "critical" precedes "warning"
+		cmp.Compare(slices.Index(Types, a.Type), slices.Index(Types, b.Type)), cmp.Compare(b.weight, a.weight),
+		cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Container, b.Container))
+}
+
+// A subject is one container in all pods of a workload, or those pods as a whole.
+type subject struct {
+	namespace string
+	workload  state.Owner
+	container string
+}
+
+// withoutEchoes keeps only the worst sign that a container lacks memory: a crash loop of OOM kills, an
+// OOM kill, or usage near the limit. The problems must be sorted.
+func withoutEchoes(all []Problem) []Problem {
+	worst := map[subject]Type{}
+	return slices.DeleteFunc(all, func(p Problem) bool {
+		if p.Reason != state.OOMKilled && p.Type != NearMemoryLimit {
+			return false
+		}
+		for _, container := range []string{p.Container, ""} {
+			if s := (subject{p.Namespace, p.Workload, container}); worst[s] == "" {
+				worst[s] = p.Type
+			}
+		}
+		return worst[subject{p.Namespace, p.Workload, p.Container}] != p.Type
+	})
+}
+
+// group merges the same problem of a workload's pods into its first entry, and counts the pods.
+func group(all []Problem) []Problem {
+	type key struct {
+		subject
+		Type
+		reason string
+	}
+	type member struct {
+		entry int
+		pod   string
+	}
+	grouped, entries, counted := []Problem{}, map[key]int{}, map[member]bool{}
+	missing := 0
+	for _, p := range all {
+		if p.Type == NodeMissing {
+			missing++
+		}
+	}
+	for _, p := range all {
+		k := key{subject: subject{p.Namespace, p.Workload, p.Container}, Type: p.Type}
+		switch p.Type {
+		case CannotStart: // Containers often share an image or a Secret.
+			k.container = ""
+		case Pending:
+			k.reason = p.Reason
+		}
+		i, ok := entries[k]
+		shared := p.Kind == state.KindPod || p.Type == NodeMissing && missing > fewMissing
+		if !ok || !shared {
+			i, grouped = len(grouped), append(grouped, p)
+		}
+		if shared {
+			entries[k] = i
+		}
+		if m := (member{i, p.Name}); !counted[m] {
+			counted[m] = true
+			grouped[i].Count++
+		}
+	}
+	return grouped
+}
+
+func condition(all []state.Condition, name string) state.Condition {
+	if i := slices.IndexFunc(all, func(c state.Condition) bool { return c.Type == name }); i >= 0 {
+		return all[i]
+	}
+	return state.Condition{}
+}

@@ -1,0 +1,116 @@
+package sum
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
+)
+
+// A Total is the usage of all pods of a namespace.
+type Total struct {
+	Namespace string
+	// Pods is the number of distinct pod names.
+	Pods int
+	// Slots has the sum in each slot. Its columns are the query's metrics, in
+	// ascending order. If the query is for means of steps, only those means are
+	// meaningful, not the single slots.
+	Slots columnar.Series
+}
+
+// Read adds up the series of a reader whose request has Sum set and no step. It
+// yields the namespaces sorted by name, each valid until the next iteration.
+//
+// If newest is not 0, each series must have one point, and that point counts
+// for the slot newest. The newest values of nodes can be from different slots.
+func Read(r *query.Reader, columns []model.Metric, newest int64) iter.Seq[*Total] {
+	return func(yield func(*Total) bool) {
+		var t Total
+		var pod string
+		for s := range r.Series() {
+			if t.Pods == 0 || s.Namespace != t.Namespace {
+				if t.Pods > 0 && !yield(&t) {
+					return
+				}
+				t.Namespace, t.Pods = s.Namespace, 0
+				t.Slots.Reset("", columns)
+			}
+			if t.Pods == 0 || s.Pod != pod {
+				t.Pods, pod = t.Pods+1, s.Pod
+			}
+			if newest != 0 {
+				s.Points()[0].Slot = newest
+			}
+			t.Slots.Sum(s.Series)
+		}
+		if t.Pods > 0 {
+			yield(&t)
+		}
+	}
+}
+
+// Totals adds up the records of many nodes. It is not safe for concurrent use.
+type Totals struct {
+	query   model.Query
+	columns []model.Metric
+	byName  map[string]*Total
+	pods    map[[2]string]bool // by namespace and name
+	table   chunk.Table        // scratch
+	record  columnar.Series    // scratch
+}
+
+// NewTotals returns empty totals for the query that the nodes received.
+func NewTotals(q model.Query) *Totals {
+	return &Totals{query: q, columns: q.Metrics.List(), byName: map[string]*Total{}, pods: map[[2]string]bool{}}
+}
+
+// The approximate memory of a namespace or pod without its name, of a point
+// without its values, and of a value, in bytes.
+const entryBytes, pointBytes, valueBytes = 128, 32, 8
+
+// Add adds a record of [Node], and returns by about how many bytes t has grown.
+// It does not panic on any input, and does not retain the record. After an
+// error, t is unchanged.
+func (t *Totals) Add(record []byte) (grown int, err error) {
+	d := decoder{b: record}
+	namespace := d.name()
+	var pods []string
+	for n := d.number(uint64(len(record))); n > 0 && d.err == nil; n-- {
+		pods = append(pods, d.name())
+	}
+	if d.points(&t.table, &t.query); d.err != nil || namespace == "" {
+		return 0, errCorrupt
+	}
+	total := t.byName[namespace]
+	if total == nil {
+		total = &Total{Namespace: namespace}
+		total.Slots.Reset("", t.columns)
+		t.byName[namespace] = total
+		grown += entryBytes + len(namespace)
+	}
+	for _, pod := range pods {
+		if key := [2]string{total.Namespace, pod}; !t.pods[key] {
+			t.pods[key] = true
+			total.Pods++
+			grown += entryBytes + len(pod)
+		}
+	}
+	before := total.Slots.Len()
+	t.record.Reset("", t.columns)
+	t.record.AddTable(&t.table)
+	total.Slots.Sum(&t.record)
+	return grown + (total.Slots.Len()-before)*(pointBytes+valueBytes*len(t.columns)), nil
+}
+
+// Sorted returns the totals, sorted by namespace.
+func (t *Totals) Sorted() []*Total {
+	all := make([]*Total, 0, len(t.byName))
+	for _, name := range slices.Sorted(maps.Keys(t.byName)) {
+		all = append(all, t.byName[name])
+	}
+	return all
+}

@@ -1,0 +1,285 @@
+package top
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// An Operation is one node's part of a ranking.
+type Operation struct {
+	Request
+	// Curves requests the curves of nodes, pods and containers. Groups always have theirs.
+	Curves bool `json:"curves,omitempty"`
+	// Only, if not empty, is the sorted list of the pods to read, as namespace/name.
+	Only []string `json:"only,omitempty"`
+}
+
+// Run yields the records for [Rank]: the node's best items, those of which other nodes may have parts,
+// and its sum. If some samples are unreadable, it yields the records and then returns the error.
+func (o *Operation) Run(s *state.Source, f *state.Filter, yield func([]byte) error) error {
+	if err := o.validate(); err != nil {
+		return err
+	}
+	n := node{Operation: o, name: s.Node, buckets: o.buckets(), workloads: map[key]state.Owner{}, parts: map[key]*part{}, groups: map[key]*summary{}}
+	if err := n.readLog(s); err != nil {
+		return err
+	}
+	var unreadable error
+	if s.Node != "" && o.From <= o.End && (o.Selection == nil || len(n.selected) > 0) {
+		unreadable = n.readSamples(s, f)
+	}
+	var b []byte
+	for _, item := range n.summaries() {
+		b = item.append(b[:0])
+		if err := yield(b); err != nil {
+			return err
+		}
+	}
+	return unreadable
+}
+
+// A node holds the state of one run of an operation.
+type node struct {
+	*Operation
+	name    string
+	buckets grid
+	// workloads and selected are keyed by pod.
+	workloads map[key]state.Owner
+	selected  map[string]bool
+	// timeline holds the slots in which the node itself has samples.
+	timeline period.Set
+	parts    map[key]*part
+	groups   map[key]*summary
+	sum      summary
+}
+
+// A part is the node itself, a pod or a container.
+type part struct {
+	summary
+	// group is the namespace or workload that the pod counts for, if those are ranked.
+	group *summary
+	// isNew is set if the first sample is of something that started in the period.
+	isNew bool
+}
+
+// keyOf returns the key of the item that a pod counts for, without a container.
+func (n *node) keyOf(pod key) key {
+	switch w, known := n.workloads[pod]; {
+	case n.Of == Namespaces:
+		return key{name: pod.namespace}
+	case n.Of != Workloads:
+		return pod
+	case known:
+		return key{namespace: pod.namespace, name: w.Name, kind: w.Kind}
+	default:
+		return key{namespace: pod.namespace, name: cmp.Or(strings.TrimSuffix(workload.PatternOf(pod.name, n.name).Prefix, "-"), pod.name)}
+	}
+}
+
+// wants reports whether a pod matches the filters of the operation.
+func (n *node) wants(pod key) bool {
+	if _, found := slices.BinarySearch(n.Only, pod.text()); !found && len(n.Only) > 0 {
+		return false
+	}
+	return (n.Selection == nil || n.selected[pod.text()]) && (n.Text == "" || strings.Contains(n.keyOf(pod).text(), n.Text))
+}
+
+func (n *node) part(pod key, container string) *part {
+	k := pod
+	if n.Of == Containers {
+		k.container = container
+	}
+	p := n.parts[k]
+	if p != nil {
+		return p
+	}
+	p = &part{summary: summary{key: k, workload: n.workloads[pod]}}
+	if n.parts[k] = p; !n.Of.grouped() {
+		p.use = new(usage.Use)
+		return p
+	}
+	of := n.keyOf(pod)
+	if n.groups[of] == nil {
+		n.groups[of] = &summary{key: of}
+	}
+	p.group = n.groups[of]
+	return p
+}
+
+// readLog selects the pods, and counts their restarts.
+func (n *node) readLog(s *state.Source) error {
+	if n.Selection != nil {
+		n.selected = map[string]bool{}
+		if err := n.Selection.Run(s, func(pod []byte) error { n.selected[string(pod)] = true; return nil }); err != nil {
+			return err
+		}
+	}
+	var lives []workload.Life
+	for i := range s.Log.Histories {
+		// A pod that has left the log of unscheduled pods counts on its node.
+		if l, ok := workload.LifeOf(&s.Log.Histories[i], n.Period); ok && (s.Node != "" || l.End == 0) {
+			lives = append(lives, l)
+		}
+	}
+	slices.SortStableFunc(lives, func(a, b workload.Life) int { return cmp.Compare(a.Created, b.Created) })
+	for _, l := range lives {
+		n.workloads[key{namespace: l.Namespace, name: l.Name}] = l.Workload(l.Name)
+	}
+	for _, l := range lives {
+		pod := key{namespace: l.Namespace, name: l.Name}
+		if !l.Overlaps() || !n.wants(pod) {
+			continue
+		}
+		for _, c := range l.Pod.Spec.Containers {
+			p := n.part(pod, c.Name)
+			p.restarts, p.exists = p.restarts+l.Restarts(c.Name), p.exists || l.End == 0 && c.Role != state.Init
+			for _, t := range l.Terminations(c.Name) {
+				if t.Reason == state.OOMKilled {
+					p.oomKills++
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// readSamples reads the node's own samples before those of its pods. Otherwise a slot that is stored in
+// between would end every pod.
+func (n *node) readSamples(s *state.Source, f *state.Filter) error {
+	columns := []model.Metric{cpu: model.CPU, memory: model.WorkingSet}
+	q := model.Query{From: n.From, To: n.End, Metrics: model.MetricsOf(columns...)}
+	if n.Of == Nodes && !strings.Contains(n.name, n.Text) {
+		return nil
+	}
+	var slots track
+	_, ownErr := query.ReadBlocks(q, s.Chunks(q), columns, func(own *query.Series) {
+		for _, point := range own.Points() {
+			if point.Slot >= slots.sampled.Bounds().To {
+				slots.add(point.Slot, n.Resolution, 0)
+			}
+		}
+		if n.Of == Nodes {
+			n.add(n.part(key{name: n.name}, ""), own)
+		}
+	})
+	if n.timeline = slots.sampled; n.Of == Nodes {
+		return ownErr
+	}
+	q.Pods, q.Namespace, q.Where = true, f.Namespace, f.Where.Without(model.NodeLabel)
+	q.Sum, q.NoOwn = n.Of != Containers, n.Of == Containers
+	stored := q
+	stored.Sum = false // a source that is another agent would add up the containers itself
+	_, err := query.ReadBlocks(q, n.wanted(s.Chunks(stored)), columns, func(of *query.Series) {
+		if q.Sum || of.Container != "" {
+			n.add(n.part(key{namespace: of.Namespace, name: of.Pod}, of.Container), of)
+		}
+	})
+	return cmp.Or(ownErr, err)
+}
+
+// wanted drops the chunks of other pods before they are decoded.
+func (n *node) wanted(chunks iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for b, err := range chunks {
+			c, invalid := chunk.Parse(b)
+			if (err != nil || invalid != nil || n.wants(key{namespace: c.Pod.Namespace, name: c.Pod.Name})) && !yield(b, err) {
+				return
+			}
+		}
+	}
+}
+
+// add adds the samples of a part in one block.
+func (n *node) add(p *part, s *query.Series) {
+	points := s.Points()
+	if len(points) > 0 && p.until() == 0 {
+		p.isNew = points[0].Start() > n.From
+	}
+	for i := range points {
+		point := &points[i]
+		for m, value := range s.Values(point) {
+			t, v := &p.tracks[m], float64(value)
+			if point.Has&(1<<m) == 0 || point.Slot < t.sampled.Bounds().To {
+				continue
+			}
+			t.add(point.Slot, n.Resolution, v)
+			if n.Step > 0 {
+				n.sum.tracks[m].curve.add(n.buckets.index(point.Slot), v, false)
+			}
+			switch {
+			case p.group != nil:
+				p.group.tracks[m].curve.add(n.buckets.index(point.Slot), v, false)
+				continue
+			case m == cpu:
+				p.use.CPU.Add((value + nanocores/2) / nanocores)
+			default:
+				p.use.Memory.Add(value)
+			}
+			if n.Curves && n.Step > 0 {
+				t.curve.add(n.buckets.index(point.Slot), v, n.Max)
+			}
+		}
+	}
+}
+
+// finish determines when a part did not exist. A slot in which the whole node has no sample says nothing
+// about that, unless the node has been silent for too long at the end of the period.
+func (n *node) finish(p *part) {
+	newest := n.timeline.Bounds().To - n.Resolution
+	if newest < n.End-model.StaleSlots*n.Resolution {
+		newest = n.End
+	}
+	for m := range p.tracks {
+		t := &p.tracks[m]
+		if t.hasLast = len(t.sampled) > 0 && t.sampled.Bounds().To > newest; t.hasLast {
+			p.current = 1
+		} else {
+			t.last = 0
+		}
+	}
+	sampled := p.sampled()
+	if len(sampled) == 0 {
+		return
+	}
+	p.absent = n.timeline.Subtract(sampled)
+	if first := (n.From + n.Resolution - 1) / n.Resolution * n.Resolution; p.isNew {
+		p.absent = p.absent.Union(period.Of(period.Period{From: first, To: sampled[0].From}))
+	}
+}
+
+// summaries returns what the node sends.
+func (n *node) summaries() (all []*summary) {
+	var own []*summary
+	for _, p := range n.parts {
+		n.finish(p)
+		for m := range p.tracks {
+			n.sum.tracks[m].sampled = n.sum.tracks[m].sampled.Union(p.tracks[m].sampled)
+		}
+		switch {
+		case p.group != nil:
+			p.group.merge(&p.summary, false)
+		case n.Of.spansNodes(p.key, n.name):
+			all = append(all, &p.summary)
+		case n.listed(&p.summary):
+			p.score, own = n.score(&p.summary), append(own, &p.summary)
+		}
+	}
+	for _, g := range n.groups {
+		all = append(all, g)
+	}
+	best, others := n.best(own)
+	if n.sum.current = len(others); len(n.parts) == 0 {
+		return nil
+	}
+	return append(append(all, best...), &n.sum)
+}

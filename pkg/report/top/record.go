@@ -1,0 +1,137 @@
+package top
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A record is a summary in varints. It is not JSON, because an aggregator may decode one for each pod of
+// the cluster. The last record of a node has no name: it holds the sum, and current counts the items that
+// the node has left out.
+
+// maxCount limits the counts in a record, so that their sums do not overflow.
+const maxCount = math.MaxInt32
+
+var errCorrupt = errors.New("corrupt summary of a ranking")
+
+func (s *summary) append(b []byte) []byte {
+	for _, name := range []string{s.namespace, s.name, s.container, string(s.kind), string(s.workload.Kind), s.workload.Name} {
+		b = append(binary.AppendVarint(b, int64(len(name))), name...)
+	}
+	b = appendSet(appendNumbers(b, int64(s.restarts), int64(s.oomKills), int64(s.current), flag(s.exists)), s.absent)
+	for m := range s.tracks {
+		t := &s.tracks[m]
+		b = appendNumbers(appendSet(b, t.sampled), whole(t.total), whole(t.last), flag(t.hasLast), whole(t.low), whole(t.peak), t.peakAt)
+		b = appendNumbers(b, int64(t.curve.first), int64(len(t.curve.values)))
+		var before int64
+		for _, v := range t.curve.values {
+			b, before = binary.AppendVarint(b, whole(v)-before), whole(v)
+		}
+	}
+	if s.use != nil {
+		b = s.use.Append(b, usage.Container{})
+	}
+	return b
+}
+
+func whole(v float64) int64 { return int64(min(v, 1<<62)) }
+
+func flag(set bool) int64 {
+	if set {
+		return 1
+	}
+	return 0
+}
+
+func appendNumbers(b []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		b = binary.AppendVarint(b, n)
+	}
+	return b
+}
+
+func appendSet(b []byte, s period.Set) []byte {
+	b = appendNumbers(b, int64(len(s)))
+	var before int64
+	for _, p := range s {
+		b, before = appendNumbers(b, p.From-before, p.To-p.From), p.To
+	}
+	return b
+}
+
+// read decodes a record. It does not panic on any input, and does not retain b.
+func (r *Request) read(b []byte) (*summary, error) {
+	d, s, buckets := decoder{rest: b}, new(summary), int64(r.buckets().n)
+	s.key = key{d.name(), d.name(), d.name(), state.Kind(d.name())}
+	s.workload = state.Owner{Kind: state.Kind(d.name()), Name: d.name()}
+	s.restarts, s.oomKills, s.current = int(d.number(0, maxCount)), int(d.number(0, maxCount)), int(d.number(0, maxCount))
+	s.exists, s.absent = d.number(0, 1) == 1, d.set(r)
+	for m := range s.tracks {
+		t := &s.tracks[m]
+		t.sampled, t.total, t.last, t.hasLast = d.set(r), d.value(), d.value(), d.number(0, 1) == 1
+		t.low, t.peak, t.peakAt = d.value(), d.value(), d.number(0, r.End)
+		first := d.number(0, buckets)
+		t.curve = curve{int(first), make([]float64, d.number(0, buckets-first))}
+		var v int64
+		for i := range t.curve.values {
+			v += d.number(-v, math.MaxInt64-v)
+			t.curve.values[i] = float64(v)
+		}
+	}
+	if d.failed {
+		return nil, errCorrupt
+	}
+	if len(d.rest) > 0 {
+		s.use = new(usage.Use)
+		if _, err := s.use.Read(d.rest); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// A decoder returns zeros after its first failure.
+type decoder struct {
+	rest   []byte
+	failed bool
+}
+
+func (d *decoder) number(least, most int64) int64 {
+	n, size := binary.Varint(d.rest)
+	if size <= 0 || n < least || n > most {
+		d.rest, d.failed = nil, true
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return n
+}
+
+func (d *decoder) value() float64 { return float64(d.number(0, math.MaxInt64)) }
+
+func (d *decoder) name() string {
+	n := d.number(0, int64(len(d.rest)))
+	if n > int64(len(d.rest)) {
+		d.rest, d.failed = nil, true
+		return ""
+	}
+	name := string(d.rest[:n])
+	d.rest = d.rest[n:]
+	return name
+}
+
+// set reads slots of a request's period.
+func (d *decoder) set(r *Request) period.Set {
+	s := make(period.Set, d.number(0, int64(len(d.rest)/2)))
+	var before int64
+	for i := range s {
+		s[i].From = before + d.number(max(1, r.From-before), r.End-before)
+		s[i].To = s[i].From + d.number(1, r.End+r.Resolution-s[i].From)
+		before = s[i].To
+	}
+	return s
+}

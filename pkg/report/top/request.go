@@ -1,0 +1,148 @@
+// Package top ranks nodes, namespaces, workloads, pods and containers by their usage over a period.
+//
+// Each node summarizes its own samples ([Operation]), and [Rank] merges the summaries as they arrive. The
+// node's change log adds workloads, restarts and pods without samples, and may be empty.
+package top
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
+)
+
+// A Level is the kind of the items of a ranking.
+type Level string
+
+// The levels.
+const (
+	Nodes      Level = "nodes"
+	Namespaces Level = "namespaces"
+	Workloads  Level = "workloads"
+	Pods       Level = "pods"
+	Containers Level = "containers"
+)
+
+// Valid reports whether l is one of the levels.
+func (l Level) Valid() bool {
+	return slices.Contains([]Level{Nodes, Namespaces, Workloads, Pods, Containers}, l)
+}
+
+// grouped reports whether an item is a sum over several nodes.
+func (l Level) grouped() bool { return l == Namespaces || l == Workloads }
+
+// A Sort is the metric that orders the items, largest first, or their name.
+type Sort string
+
+// The orders.
+const (
+	CPU    Sort = "cpu"
+	Memory Sort = "memory"
+	Name   Sort = "name"
+)
+
+// A Statistic is the field of [Stats] that orders the items.
+type Statistic string
+
+// The statistics.
+const (
+	Last   Statistic = "last"
+	Mean   Statistic = "mean"
+	Peak   Statistic = "peak"
+	Change Statistic = "change"
+)
+
+const (
+	// MaxSteps limits the points of a curve. It allows a day at one minute.
+	MaxSteps = 2000
+	// groupBuckets is the number of parts of the period for which a node reports the sum of a namespace
+	// or workload, unless there are more steps. An hour then has a bucket for each slot of 15 s.
+	groupBuckets = 240
+	// maxTime bounds times and durations, in seconds, so that no arithmetic on them overflows.
+	maxTime = 1 << 40
+)
+
+// A Request describes a ranking. Times are in Unix seconds, and durations in seconds.
+type Request struct {
+	period.Period
+	// End is the last slot of the period that all nodes should have sampled. Later samples are ignored.
+	End int64 `json:"end"`
+	// Resolution is the sampling interval.
+	Resolution int64 `json:"resolution"`
+	Of         Level `json:"of"`
+	// Text must occur in an item's namespace/name. If it is set, items without samples are listed too.
+	Text string `json:"text,omitempty"`
+	// Selection, if not nil, selects the pods that count.
+	Selection *workload.Selection `json:"selection,omitempty"`
+	Sort      Sort                `json:"sort"`
+	By        Statistic           `json:"by"`
+	// Limit is the number of items, or 0 for all.
+	Limit int `json:"limit,omitempty"`
+	// Step, if not 0, requests points. Max makes those of items maxima.
+	Step int64 `json:"step,omitempty"`
+	Max  bool  `json:"max,omitempty"`
+}
+
+// NeedsStates reports whether the values depend on the change log.
+func (r *Request) NeedsStates() bool { return r.Of == Workloads || r.Selection != nil }
+
+func (r *Request) validate() error {
+	switch {
+	case !r.Of.Valid(), r.Limit < 0:
+		return errors.New("the level or the limit of the ranking is invalid")
+	case r.From < 0, r.To > maxTime, r.End < 0, r.End >= r.To, r.From >= r.To, r.Resolution < 1, r.Resolution > maxTime:
+		return errors.New("the period of the ranking is invalid")
+	case r.Step < 0, r.Step > maxTime, r.Step%r.Resolution != 0, r.Step > 0 && (r.End-r.From)/r.Step > MaxSteps:
+		return errors.New("the step of the ranking is invalid")
+	}
+	return nil
+}
+
+// A grid divides the sampled part of a period into n buckets of equal width. The first one begins at a
+// multiple of the width.
+type grid struct {
+	start, width int64
+	n            int
+}
+
+func (r *Request) grid(width int64) grid {
+	if width == 0 {
+		return grid{}
+	}
+	return grid{start: r.From - r.From%width, width: width, n: int(max(0, r.End/width-r.From/width+1))}
+}
+
+func (g grid) index(slot int64) int { return int((slot - g.start) / g.width) }
+
+// buckets returns the grid of the items' curves. For groups it is the finest that divides the step and
+// has no more than about groupBuckets buckets.
+func (r *Request) buckets() grid {
+	if !r.Of.grouped() {
+		return r.grid(r.Step)
+	}
+	slots := max(1, (r.End-r.From-1)/(groupBuckets*r.Resolution)+1)
+	if r.Step == 0 {
+		return r.grid(slots * r.Resolution)
+	}
+	perStep := r.Step / r.Resolution
+	parts := max(1, min(perStep/slots, groupBuckets))
+	for perStep%parts != 0 {
+		parts--
+	}
+	return r.grid(r.Step / parts)
+}
+
+// slots returns the number of slots of a set in each bucket of a grid.
+func (r *Request) slots(sampled period.Set, g grid) []int {
+	counts := make([]int, g.n)
+	for _, p := range sampled {
+		for from := p.From; from < p.To && g.index(from) < g.n; {
+			i := g.index(from)
+			n := (min(p.To, g.start+int64(i+1)*g.width) - from + r.Resolution - 1) / r.Resolution
+			counts[i] += int(n)
+			from += n * r.Resolution
+		}
+	}
+	return counts
+}

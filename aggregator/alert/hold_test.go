@@ -16,15 +16,15 @@ func TestHolding(t *testing.T) {
 	const plain, absence = "kube_pod_created", "kube_pod_created unless kube_pod_deletion_timestamp"
 	always := func(c coverage.Coverage) func(int) coverage.Coverage { return func(int) coverage.Coverage { return c } }
 	dead := always(lacking(10, "a"))
-	unwatched := func(u coverage.Unwatched, to int) func(int) coverage.Coverage {
+	unwatched := func(u coverage.Absence, to int) func(int) coverage.Coverage {
 		return func(n int) coverage.Coverage {
 			u.To = minute(min(n, to)).Unix()
-			return coverage.Coverage{Expected: 10, Answered: 10, Unwatched: []coverage.Unwatched{u}}
+			return coverage.Coverage{Expected: 10, Answered: 10, Unwatched: []coverage.Absence{u}}
 		}
 	}
 	uncollected := func(nodes int) func(int) coverage.Coverage {
 		return func(n int) coverage.Coverage {
-			return coverage.Coverage{Expected: nodes, Answered: nodes, Uncollected: []coverage.Uncollected{{Source: "host", Node: "a", To: minute(n).Unix()}}}
+			return coverage.Coverage{Expected: nodes, Answered: nodes, Uncollected: []coverage.Absence{{Source: "host", Node: "a", To: minute(n).Unix()}}}
 		}
 	}
 	// The coverage applies from minute 5 to minute 29. The series is returned before that, or only then if during is set.
@@ -49,9 +49,9 @@ func TestHolding(t *testing.T) {
 		"no subject, 1 % missing":    {series: "x=y", coverage: always(lacking(100, "a")), want: []string{"A 0-", "A 0-5"}},
 		"its node lacks a source":    {series: "node=a", coverage: uncollected(10), want: []string{"A 0-", "A 0-30"}},
 		"all nodes lack a source":    {series: "node=a", coverage: uncollected(1), want: []string{"A 0-", "A 0-20"}, note: "lacks a metric"},
-		"its node is unwatched":      {series: "node=a", coverage: unwatched(coverage.Unwatched{Node: "a"}, 99), want: []string{"A 0-", "A 0-30"}},
-		"a kind is unwatched":        {series: "node=b", coverage: unwatched(coverage.Unwatched{Kind: "Pod"}, 99), want: []string{"A 0-", "A 0-30"}},
-		"an old hole does not count": {series: "node=b", coverage: unwatched(coverage.Unwatched{Kind: "Pod"}, 7), want: []string{"A 0-", "A 0-12"}},
+		"its node is unwatched":      {series: "node=a", coverage: unwatched(coverage.Absence{Node: "a"}, 99), want: []string{"A 0-", "A 0-30"}},
+		"a kind is unwatched":        {series: "node=b", coverage: unwatched(coverage.Absence{Kind: "Pod"}, 99), want: []string{"A 0-", "A 0-30"}},
+		"an old hole does not count": {series: "node=b", coverage: unwatched(coverage.Absence{Kind: "Pod"}, 7), want: []string{"A 0-", "A 0-12"}},
 		"the rule fails":             {series: "node=b", coverage: dead, fail: true, want: []string{"A 0-", "A 0-30"}},
 		"the node is back with a gap": {series: "node=a", want: []string{"A 0-", "A 0-14"}, coverage: func(n int) coverage.Coverage {
 			if n < 10 {
@@ -63,7 +63,7 @@ func TestHolding(t *testing.T) {
 		"absence on a missing node":         {expr: absence, series: "namespace=n,pod=on-a", during: true, coverage: dead},
 		"absence on another node":           {expr: absence, series: "namespace=n,pod=on-b", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},
 		"absence without a subject":         {expr: "absent(kube_pod_created)", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
-		"absence while a kind is unwatched": {expr: absence, series: "x=y", during: true, coverage: unwatched(coverage.Unwatched{Kind: "Pod"}, 99)},
+		"absence while a kind is unwatched": {expr: absence, series: "x=y", during: true, coverage: unwatched(coverage.Absence{Kind: "Pod"}, 99)},
 		"a low count":                       {expr: "count(kube_pod_created) < 3", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
 		"a low sum on the right":            {expr: "3 > sum(kube_pod_created)", series: "x=y", during: true, coverage: dead, want: []string{"A 20-", "A 20-30"}},
 		"a high count":                      {expr: "count(kube_pod_created < 1) > 3", series: "x=y", during: true, coverage: dead, want: []string{"A 5-", "A 5-30"}},

@@ -166,7 +166,7 @@ func TestVirtualKubeletsAreNotMissing(t *testing.T) {
 func (c *agentless) expect(path string, want ...string) (covered struct {
 	Complete    bool
 	Missing     []struct{ Node, Error string }
-	Lost        []coverage.Lost
+	Lost        []coverage.Absence
 	Unsupported []coverage.Unsupported
 },
 ) {
@@ -231,14 +231,14 @@ func TestAgentlessHistoryIsShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now().Unix()
 		c := startAgentless(t, "a", "b")
-		check := func(path string, want ...coverage.Lost) {
+		check := func(path string, want ...coverage.Absence) {
 			t.Helper()
 			if got := c.expect(path); !slices.Equal(got.Lost, want) || got.Complete != (len(want) == 0) || len(got.Missing) > 0 {
 				t.Errorf("%s: got %+v, want lost %v", path, got, want)
 			}
 		}
-		unkept := func(node string, from, to int64) coverage.Lost {
-			return coverage.Lost{Node: node, From: began + from, To: began + to, Why: coverage.NoAgent}
+		unkept := func(node string, from, to int64) coverage.Absence {
+			return coverage.Absence{Node: node, From: began + from, To: began + to, Why: coverage.NoAgent}
 		}
 		span := func(from, to int64) string { return fmt.Sprintf("?start=%d&end=%d", began+from, began+to) }
 		time.Sleep(time.Minute)

@@ -132,7 +132,7 @@ func TestFailingCopyLeavesItsHolderAlone(t *testing.T) {
 			if len(c.Missing) != 1 || c.Missing[0].Node != "y" || c.Missing[0].Err != "its copy on a: unreadable" {
 				t.Errorf("missing %+v", c.Missing)
 			}
-			if want := []coverage.Lost{{Node: "z", From: h.hour.From, To: h.hour.To, Why: coverage.NoCopy}}; !slices.Equal(c.Lost, want) {
+			if want := []coverage.Absence{{Node: "z", From: h.hour.From, To: h.hour.To, Why: coverage.NoCopy}}; !slices.Equal(c.Lost, want) {
 				t.Errorf("lost %+v, want %+v", c.Lost, want)
 			}
 		}

@@ -19,7 +19,7 @@ type operation struct {
 	// idle is set if no node has data for the operation, whatever the caller's rights.
 	idle bool
 	// unwatched is the time that all nodes lack of the change logs.
-	unwatched []coverage.Unwatched
+	unwatched []coverage.Absence
 	// report, if not nil, adds to the coverage of each counted node before its name is redacted. It may
 	// remove the parts of the silence that do not concern the operation.
 	report func(*coverage.Coverage, *nodeQuery, *query.Silence)

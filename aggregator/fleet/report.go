@@ -12,7 +12,7 @@ func (p *plan) coverage() coverage.Coverage {
 	c := coverage.Coverage{Nodes: make([]string, 0, len(p.targets)), KnownSince: p.knownSince}
 	for _, u := range p.unnamed {
 		c.Expected, c.Answered = c.Expected+1, c.Answered+1
-		c.Lost = append(c.Lost, coverage.Lost{Node: obs.Count(u.Nodes, "unnamed node"), From: u.From, To: u.To, Why: coverage.NoRoom})
+		c.Lost = append(c.Lost, coverage.Absence{Node: obs.Count(u.Nodes, "unnamed node"), From: u.From, To: u.To, Why: coverage.NoRoom})
 	}
 	return c
 }
@@ -42,7 +42,7 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	rest := r.sources.Rest(p, accounted)
 	c.Lost = append(c.Lost, rest.Lost...)
 	for _, u := range unkept {
-		c.Lost = append(c.Lost, coverage.Lost{Node: r.node, From: u.From, To: u.To, Why: coverage.NoAgent})
+		c.Lost = append(c.Lost, coverage.Absence{Node: r.node, From: u.From, To: u.To, Why: coverage.NoAgent})
 	}
 	if len(rest.Missing) == 0 {
 		c.Answered++

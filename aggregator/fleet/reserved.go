@@ -153,9 +153,9 @@ func (r *nodeQuery) lack(t Target) (final bool, _ error) {
 	case len(c.Missing) > 0:
 		return false, fmt.Errorf("%s: %s", c.Missing[0].Outcome, c.Missing[0].Err)
 	case coverage.OnlyUnkept(c.Lost):
-		return true, errors.New(coverage.NoAgent.Text())
+		return true, errors.New(c.Lost[0].Reason())
 	case len(c.Lost) > 0:
-		return true, fmt.Errorf("a part of its history is lost: %s", c.Lost[0].Why.Text())
+		return true, fmt.Errorf("a part of its history is lost: %s", c.Lost[0].Reason())
 	}
 	return false, nil
 }

@@ -102,7 +102,7 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merge
 	outcomes := make([]eval.Outcome, len(ops))
 	for i, o := range r.operations {
 		o.outcome.Coverage = covered[i]
-		o.outcome.Coverage.Unwatched = coverage.MergeUnwatched(covered[i].Unwatched)
+		o.outcome.Coverage.Unwatched = coverage.Merge(covered[i].Unwatched)
 		if len(o.leftOut) > 0 {
 			o.outcome.Coverage.LeftOut = o.leftOut
 		}

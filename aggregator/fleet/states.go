@@ -36,7 +36,7 @@ func (s *Scoped) States(ctx context.Context, q states.Query, timeout time.Durati
 			return coverage.Coverage{}, err
 		}
 	}
-	run.covered.Unwatched = coverage.MergeUnwatched(run.covered.Unwatched)
+	run.covered.Unwatched = coverage.Merge(run.covered.Unwatched)
 	scope.redact(&run.covered)
 	return run.covered, nil
 }
@@ -118,7 +118,7 @@ func (r *statesRun) readKinds() error {
 			}
 		}
 		for _, g := range gaps {
-			r.covered.Unwatched = append(r.covered.Unwatched, coverage.Unwatched{Kind: string(kind), From: g.From, To: g.To, Why: g.Reason})
+			r.covered.Unwatched = append(r.covered.Unwatched, coverage.Absence{Kind: string(kind), From: g.From, To: g.To, Why: g.Reason})
 		}
 	}
 	return nil

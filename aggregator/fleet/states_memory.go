@@ -13,16 +13,16 @@ import (
 // Current passes the selected part of each log in memory to visit, and sends no request. The logs have
 // all current objects, but only the history that is still in memory. The result lists the kinds that
 // are not watched now. The scope applies as in [Scoped.States].
-func (s *Scoped) Current(ctx context.Context, f state.Filter, visit func(state.Log)) ([]coverage.Unwatched, error) {
+func (s *Scoped) Current(ctx context.Context, f state.Filter, visit func(state.Log)) ([]coverage.Absence, error) {
 	scope, err := scopeStates(ctx, s.policy.Scope(ctx), f)
 	if err != nil {
 		return nil, err
 	}
 	recorder, now := s.fleet.recorder(), time.Now().Unix()
-	var unwatched []coverage.Unwatched
+	var unwatched []coverage.Absence
 	for _, kind := range scope.filter.Kinds {
 		for _, g := range recorder.Gaps(kind, period.Period{From: now, To: now + 1}) {
-			unwatched = append(unwatched, coverage.Unwatched{Kind: string(kind), From: g.From, To: g.To, Why: g.Reason})
+			unwatched = append(unwatched, coverage.Absence{Kind: string(kind), From: g.From, To: g.To, Why: g.Reason})
 		}
 		if kind != state.KindNode && scope.wants("") {
 			log, _ := recorder.KindLog(kind, &scope.filter)

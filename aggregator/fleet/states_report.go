@@ -49,7 +49,7 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 
 // unwatched returns the time that the log of a node lacks. stored is set if the node has or had an agent, and
 // outdated if that stores no logs.
-func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, outdated bool) (all []coverage.Unwatched) {
+func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, outdated bool) (all []coverage.Absence) {
 	sampled := from.sources.Needed(r.elapsed)
 	why := "no aggregator recorded them, or the record is lost"
 	switch {
@@ -68,7 +68,7 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 	}
 	needed = needed.Within(period.Period{From: r.start(from.node), To: register.Forever})
 	for _, p := range r.reportable(watched).Intersect(needed).Subtract(r.explained) {
-		all = append(all, coverage.Unwatched{Node: from.node, From: p.From, To: p.To, Why: why})
+		all = append(all, coverage.Absence{Node: from.node, From: p.From, To: p.To, Why: why})
 	}
 	return all
 }

@@ -84,26 +84,7 @@ func (s *Session) Warning() string { return describe(s.covered.coverage()) }
 
 // describe returns the text for all that a coverage lacks, or "" if it lacks nothing.
 func describe(c *coverage.Coverage) string {
-	return strings.Join(slices.DeleteFunc([]string{describeLacking(c), describeLost(c), c.UnwatchedText(), c.UncollectedText()}, func(s string) bool { return s == "" }), "; ")
-}
-
-// describeLost counts the nodes with lost samples, and names the first three periods.
-func describeLost(c *coverage.Coverage) string {
-	if len(c.Lost) == 0 {
-		return ""
-	}
-	format := func(t int64) string { return time.Unix(t, 0).UTC().Format(time.RFC3339) }
-	var some []string
-	for _, l := range c.Lost[:min(3, len(c.Lost))] {
-		some = append(some, strings.TrimSpace(fmt.Sprintf("%s from %s to %s: %s", l.Node, format(l.From), format(l.To), l.Why))) // The name may be hidden.
-	}
-	if len(some) < len(c.Lost) {
-		some = append(some, "…")
-	}
-	if coverage.OnlyUnkept(c.Lost) {
-		return fmt.Sprintf("the result lacks earlier samples of %d of %d nodes: %s (%s)", c.LostNodes(), c.Expected, coverage.NoAgent.Text(), strings.Join(some, ", "))
-	}
-	return fmt.Sprintf("samples of %d of %d nodes are lost, and are not in the result (%s)", c.LostNodes(), c.Expected, strings.Join(some, ", "))
+	return strings.Join(slices.DeleteFunc([]string{describeLacking(c), c.LostText(), c.UnwatchedText(), c.UncollectedText()}, func(s string) bool { return s == "" }), "; ")
 }
 
 // describeLacking counts the nodes that lack samples, and names the first three.

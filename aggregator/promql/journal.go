@@ -190,7 +190,7 @@ func (q *querier) eachSupplied(ctx context.Context, m Selector, p period.Period,
 	}
 	var covered coverage.Coverage
 	for _, name := range m.supplied {
-		covered.Unwatched = append(covered.Unwatched, coverage.Unwatched{
+		covered.Unwatched = append(covered.Unwatched, coverage.Absence{
 			Kind: name, From: p.From, To: min(p.To, since), Why: coverage.WhyOnlyInMemory,
 		})
 	}

@@ -198,6 +198,8 @@ func schemas(t *testing.T) object {
 	ranking["coverage"] = ref("Coverage")
 	wrong := schemaOf(reflect.TypeFor[problems.List]())["properties"].(object)
 	wrong["coverage"] = ref("Coverage")
+	unwatched := record(object{"node": text, "kind": text, "from": number, "to": number, "why": text}, "from", "to", "why")
+	uncollected := record(object{"source": text, "node": text, "from": number, "to": number, "why": text, "error": text}, "source", "from", "to", "why")
 	return object{
 		"Problems": record(wrong, "problems", "total", "counts", "coverage"),
 		"Tops":     record(ranking, "items", "total", "coverage"),
@@ -215,15 +217,15 @@ func schemas(t *testing.T) object {
 			"behind": missing, "behindNotListed": number, "gaps": missing, "gapsNotListed": number,
 			"unsupported": schemaOf(reflect.TypeFor[[]coverage.Unsupported]()), "unsupportedNotListed": number, "leftOut": array(text),
 			"fromCopies": number, "lost": array(ref("Lost")), "lostNotListed": number, "lostNodes": number, "knownSince": number,
-			"unwatched": schemaOf(reflect.TypeFor[[]coverage.Unwatched]()), "unwatchedNotListed": number,
-			"uncollected": schemaOf(reflect.TypeFor[[]coverage.Uncollected]()), "uncollectedNotListed": number,
+			"unwatched": array(unwatched), "unwatchedNotListed": number,
+			"uncollected": array(uncollected), "uncollectedNotListed": number,
 		}, "expected", "asked", "answered", "complete", "missing"),
 		"Missing": record(object{
 			"node": text, "outcome": object{"type": "string", "enum": names}, "elapsedMs": number, "ageSeconds": number, "copyUntil": number, "error": text,
 		}, "node", "outcome", "elapsedMs"),
 		"Lost": record(object{
 			"node": text, "from": number, "to": number,
-			"why": object{"type": "string", "enum": []string{string(coverage.NoCopy), string(coverage.HoldersGone), string(coverage.NoRoom), string(coverage.NoAgent)}},
+			"why": object{"type": "string", "enum": []string{coverage.NoCopy, coverage.HoldersGone, coverage.NoRoom, coverage.NoAgent}},
 		}, "node", "from", "to", "why"),
 		"Error": record(object{"error": record(object{"code": text, "message": text}, "code", "message"), "coverage": ref("Coverage")}, "error"),
 	}

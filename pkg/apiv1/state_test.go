@@ -51,7 +51,7 @@ func crashing() *PodState {
 
 func TestStates(t *testing.T) {
 	known, cart := &someStates{pod: crashing()}, &someStates{selected: []string{"cart"}}
-	unwatched := &someStates{selected: cart.selected, coverage: coverage.Coverage{Unwatched: []coverage.Unwatched{{Node: "node-1", From: t0, To: t0 + 9, Why: "down"}}}}
+	unwatched := &someStates{selected: cart.selected, coverage: coverage.Coverage{Unwatched: []coverage.Absence{{Node: "node-1", From: t0, To: t0 + 9, Why: "down"}}}}
 	var all strings.Builder
 	for _, c := range []struct {
 		name, path string

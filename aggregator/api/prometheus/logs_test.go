@@ -25,7 +25,7 @@ var errUnwatched = errors.New("there is no API server")
 func (unwatched) Unrecorded(state.Kind) error { return errUnwatched }
 
 func (unwatched) States(_ context.Context, q states.Query, _ time.Duration, _ func(string, []byte) error) (coverage.Coverage, error) {
-	return coverage.Coverage{Unwatched: []coverage.Unwatched{{Kind: string(q.Kinds[0]), From: q.From, To: q.To, Why: errUnwatched.Error()}}}, nil
+	return coverage.Coverage{Unwatched: []coverage.Absence{{Kind: string(q.Kinds[0]), From: q.From, To: q.To, Why: errUnwatched.Error()}}}, nil
 }
 
 // A recording is a source of nodes for which handlerOf also adds change logs to the fleet.

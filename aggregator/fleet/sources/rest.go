@@ -21,7 +21,7 @@ type Rest struct {
 	Missing period.Set
 	Agent   string
 	// Lost is the time that no agent has.
-	Lost []coverage.Lost
+	Lost []coverage.Absence
 }
 
 // Rest explains the needed time in p that is not in served.
@@ -61,9 +61,9 @@ func (n *Node) Rest(p period.Period, served period.Set) (r Rest) {
 	if n.entry.Copied {
 		why = coverage.HoldersGone
 	}
-	add := func(part period.Period, why coverage.Cause) {
+	add := func(part period.Period, why string) {
 		for _, q := range left.Within(part) {
-			r.Lost = append(r.Lost, coverage.Lost{Node: n.name, From: q.From, To: q.To, Why: why})
+			r.Lost = append(r.Lost, coverage.Absence{Node: n.name, From: q.From, To: q.To, Why: why})
 		}
 	}
 	add(period.Period{From: always.From, To: n.entry.EvictedBefore}, coverage.NoRoom)

@@ -181,7 +181,7 @@ func TestChoose(t *testing.T) {
 					got = append(got, "missing "+text(m.From, m.To)+" on "+rest.Agent)
 				}
 				for _, l := range rest.Lost {
-					got = append(got, string(l.Why)+" "+text(l.From, l.To))
+					got = append(got, l.Why+" "+text(l.From, l.To))
 				}
 				if got := strings.Join(got, ", "); got != c.want {
 					t.Errorf("got %q, want %q", got, c.want)

@@ -200,7 +200,7 @@ func aggregator(t *testing.T) string {
 		}
 		switch {
 		case strings.Contains(query, importer):
-			off := covered.Coverage{Uncollected: []covered.Uncollected{{Source: "cadvisor", Node: "node-4", From: 1, To: 2, Why: "turn on the component kubelet-metrics"}}}
+			off := covered.Coverage{Uncollected: []covered.Absence{{Source: "cadvisor", Node: "node-4", From: 1, To: 2, Why: "turn on the component kubelet-metrics"}}}
 			return fmt.Sprintf(`"data":{"result":[]},"warnings":[%q]`, "PromQL warning: "+off.UncollectedText())
 		case strings.Contains(query, "node-4"): // as from an earlier release
 			return `"data":{"result":[]}`

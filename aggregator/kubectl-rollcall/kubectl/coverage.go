@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // namedInRemark is the number of nodes that a remark names.
@@ -39,10 +40,12 @@ func merge(a, b client.Coverage) client.Coverage {
 	a.Behind, a.BehindNotListed = union(a.Behind, b.Behind), max(a.BehindNotListed, b.BehindNotListed)
 	a.Gaps, a.GapsNotListed = union(a.Gaps, b.Gaps), max(a.GapsNotListed, b.GapsNotListed)
 	a.Expected = max(a.Expected, b.Expected, absent(a))
-	a.Lost, a.LostNotListed = mergeLost(a.Lost, b.Lost), max(a.LostNotListed, b.LostNotListed)
+	a.Lost = covered.Merge(slices.Concat(a.Lost, b.Lost))
+	a.LostNotListed = max(a.LostNotListed, b.LostNotListed)
 	a.LostNodes = max(a.LostNodes, b.LostNodes, len(lostNodes(a.Lost)))
 	a.FromCopies, a.KnownSince = max(a.FromCopies, b.FromCopies), max(a.KnownSince, b.KnownSince)
-	a.Unwatched, a.UnwatchedNotListed = mergeUnwatched(a.Unwatched, b.Unwatched), max(a.UnwatchedNotListed, b.UnwatchedNotListed)
+	a.Unwatched = covered.Merge(slices.Concat(a.Unwatched, b.Unwatched))
+	a.UnwatchedNotListed = max(a.UnwatchedNotListed, b.UnwatchedNotListed)
 	a.Answered, a.Complete = a.Expected-absent(a), absent(a)+a.LostNodes+len(a.Unwatched) == 0
 	if len(a.Unsupported) == 0 {
 		a.Unsupported = b.Unsupported
@@ -85,7 +88,7 @@ func (c coverage) ofNodes(names []string) coverage {
 			part.Expected = min(part.Expected, len(names))
 		}
 		if part.LostNotListed == 0 {
-			part.Lost = slices.DeleteFunc(slices.Clone(part.Lost), func(l client.Lost) bool { return isNode(l.Node) && !slices.Contains(names, l.Node) })
+			part.Lost = slices.DeleteFunc(slices.Clone(part.Lost), func(l covered.Absence) bool { return isNode(l.Node) && !slices.Contains(names, l.Node) })
 			part.LostNodes = len(lostNodes(part.Lost))
 		}
 	}
@@ -185,21 +188,21 @@ func tableRemarks(c client.Coverage) (lines []string) {
 // A verdict is the coverage of a report in JSON and YAML. Its fields mean the same as in
 // [client.Coverage].
 type verdict struct {
-	Complete        bool             `json:"complete"`
-	Missing         []client.Missing `json:"missing"`
-	NotListed       map[string]int   `json:"notListed,omitempty"`
-	Behind          []client.Missing `json:"behind,omitempty"`
-	BehindNotListed int              `json:"behindNotListed,omitempty"`
-	Gaps            []client.Missing `json:"gaps,omitempty"`
-	GapsNotListed   int              `json:"gapsNotListed,omitempty"`
-	FromCopies      int              `json:"fromCopies,omitempty"`
-	Lost            []client.Lost    `json:"lost,omitempty"`
-	LostNotListed   int              `json:"lostNotListed,omitempty"`
-	LostNodes       int              `json:"lostNodes,omitempty"`
-	KnownSince      int64            `json:"knownSince,omitempty"`
+	Complete        bool              `json:"complete"`
+	Missing         []client.Missing  `json:"missing"`
+	NotListed       map[string]int    `json:"notListed,omitempty"`
+	Behind          []client.Missing  `json:"behind,omitempty"`
+	BehindNotListed int               `json:"behindNotListed,omitempty"`
+	Gaps            []client.Missing  `json:"gaps,omitempty"`
+	GapsNotListed   int               `json:"gapsNotListed,omitempty"`
+	FromCopies      int               `json:"fromCopies,omitempty"`
+	Lost            []covered.Absence `json:"lost,omitempty"`
+	LostNotListed   int               `json:"lostNotListed,omitempty"`
+	LostNodes       int               `json:"lostNodes,omitempty"`
+	KnownSince      int64             `json:"knownSince,omitempty"`
 
-	Unwatched          []client.Unwatched `json:"unwatched,omitempty"`
-	UnwatchedNotListed int                `json:"unwatchedNotListed,omitempty"`
+	Unwatched          []covered.Absence `json:"unwatched,omitempty"`
+	UnwatchedNotListed int               `json:"unwatchedNotListed,omitempty"`
 }
 
 func (c coverage) verdict() verdict {

@@ -13,11 +13,8 @@ import (
 	covered "github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// mergeLost returns the lost periods of two responses, sorted by node and time.
-func mergeLost(a, b []client.Lost) []client.Lost { return covered.MergeLost(slices.Concat(a, b)) }
-
 // lostNodes returns the set of nodes that have a lost period.
-func lostNodes(lost []client.Lost) map[string]bool {
+func lostNodes(lost []covered.Absence) map[string]bool {
 	nodes := map[string]bool{}
 	for _, l := range lost {
 		nodes[l.Node] = true
@@ -31,25 +28,20 @@ func isNode(name string) bool { return !strings.Contains(name, " ") }
 // lostRemarks describes the first few lost periods, and counts the others.
 func lostRemarks(c client.Coverage, zone *time.Location) (lines []string) {
 	if covered.OnlyUnkept(c.Lost) && len(c.Lost) > 1 {
-		last := slices.MaxFunc(c.Lost, func(a, b client.Lost) int { return cmp.Compare(a.To, b.To) })
-		return []string{fmt.Sprintf("%d of %d nodes lack history before %s: %s.", c.LostNodes, c.Expected, moment(last.To, zone), last.Why.Text())}
+		last := slices.MaxFunc(c.Lost, func(a, b covered.Absence) int { return cmp.Compare(a.To, b.To) })
+		return []string{fmt.Sprintf("%d of %d nodes lack history before %s: %s.", c.LostNodes, c.Expected, moment(last.To, zone), last.Reason())}
 	}
 	for _, l := range c.Lost[:min(len(c.Lost), namedInRemark)] {
 		fate := "is lost"
 		if l.Why == covered.NoAgent {
 			fate = "is not available"
 		}
-		lines = append(lines, fmt.Sprintf("The history of %s from %s to %s %s: %s.", l.Node, moment(l.From, zone), moment(l.To, zone), fate, l.Why.Text()))
+		lines = append(lines, fmt.Sprintf("The history of %s from %s to %s %s: %s.", l.Node, moment(l.From, zone), moment(l.To, zone), fate, l.Reason()))
 	}
 	if len(c.Lost)+c.LostNotListed > len(lines) {
 		lines = append(lines, fmt.Sprintf("In total, %d of %d nodes have lost history in this period.", c.LostNodes, c.Expected))
 	}
 	return lines
-}
-
-// mergeUnwatched returns the unwatched periods of two responses.
-func mergeUnwatched(a, b []client.Unwatched) []client.Unwatched {
-	return covered.MergeUnwatched(slices.Concat(a, b))
 }
 
 // unwatchedRemarks describes the first few periods without states, and counts the others.

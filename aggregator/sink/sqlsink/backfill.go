@@ -154,7 +154,7 @@ func (w *writer) writeCopied(ctx context.Context, s *session, node string, from,
 }
 
 // recordLost reports the slots of a lost period that are due and not in the table.
-func (w *writer) recordLost(l coverage.Lost, to int64, have map[nodeSlot]bool) {
+func (w *writer) recordLost(l coverage.Absence, to int64, have map[nodeSlot]bool) {
 	g, slots := w.progress.nodes[l.Node], 0
 	for slot := w.pace.next(max(l.From, g.from) - 1); slot < l.To && slot <= min(to, g.to); slot = w.pace.next(slot) {
 		if !have[nodeSlot{l.Node, slot}] {
@@ -170,10 +170,10 @@ func (w *writer) recordLost(l coverage.Lost, to int64, have map[nodeSlot]bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.status.LostSlots += slots
-	if all := coverage.MergeLost(append(slices.Clone(w.lost), l)); len(all) <= coverage.MaxListed {
+	if all := coverage.Merge(append(slices.Clone(w.lost), l)); len(all) <= coverage.MaxListed {
 		w.lost = all
 	} else {
-		slices.SortFunc(all, func(a, b coverage.Lost) int { return cmp.Compare(b.To, a.To) })
+		slices.SortFunc(all, func(a, b coverage.Absence) int { return cmp.Compare(b.To, a.To) })
 		w.lost = all[:coverage.MaxListed]
 	}
 }

@@ -32,7 +32,7 @@ func TestDepartedNode(t *testing.T) {
 			f.tick()
 			w.must(t)
 		}
-		want := []coverage.Lost{{Node: "b", From: until, To: until + 15, Why: coverage.NoCopy}}
+		want := []coverage.Absence{{Node: "b", From: until, To: until + 15, Why: coverage.NoCopy}}
 		if nodes, _ := w.progress.behind(); nodes != 0 || w.status.LostSlots != 1 || !slices.Equal(w.lost, want) {
 			t.Errorf("after its removal: %d nodes behind, %d slots lost: %v, want %v", nodes, w.status.LostSlots, w.lost, want)
 		}

@@ -75,7 +75,7 @@ func (f *fleet) Select(_ context.Context, q query.Request) (*query.Result, error
 			if q.To >= until && f.down[node] {
 				c.Missing = append(c.Missing, coverage.Missing{Node: node, Outcome: coverage.Dead, CopyUntil: until})
 			} else if q.To >= until {
-				c.Lost = append(c.Lost, coverage.Lost{Node: node, From: until, To: until + 15, Why: coverage.NoCopy})
+				c.Lost = append(c.Lost, coverage.Absence{Node: node, From: until, To: until + 15, Why: coverage.NoCopy})
 			}
 		case f.copies[node] != 0 && !f.down[node]:
 		case f.down[node]:

@@ -65,7 +65,7 @@ func (s *Sink) data() any {
 		t, lost := w.status, w.lost
 		w.mu.Unlock()
 		for _, l := range lost {
-			page.Lost = append(page.Lost, lostPeriod{w.table.name, l.Node, unix(l.From), unix(l.To), l.Why.Text()})
+			page.Lost = append(page.Lost, lostPeriod{w.table.name, l.Node, unix(l.From), unix(l.To), l.Reason()})
 		}
 		t.Database, t.Table = w.server.name(), w.table.name
 		if err := w.log.Err(); err != nil {

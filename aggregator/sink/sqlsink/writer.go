@@ -49,7 +49,7 @@ type writer struct {
 
 	mu     sync.Mutex
 	status tableStatus
-	lost   []coverage.Lost // the newest periods for which the table has no rows; replaced, not modified
+	lost   []coverage.Absence // the newest periods for which the table has no rows; replaced, not modified
 }
 
 // run writes until ctx ends.

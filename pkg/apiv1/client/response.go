@@ -154,26 +154,20 @@ type Coverage struct {
 	FromCopies int
 	// Lost lists up to 100 periods that were sampled but are no longer stored.
 	// LostNotListed counts the others, and LostNodes the nodes of all of them.
-	Lost                     []Lost
+	Lost                     []coverage.Absence
 	LostNotListed, LostNodes int
 	// KnownSince is set if the queried range starts before the aggregator's
 	// record of nodes does. It is the start of that record, in Unix seconds.
 	KnownSince int64
 	// Unwatched lists up to 100 periods for which the states of objects are unknown.
 	// UnwatchedNotListed counts the others.
-	Unwatched          []Unwatched
+	Unwatched          []coverage.Absence
 	UnwatchedNotListed int
 	// Uncollected lists up to 100 periods in which nodes lack a source of labelled series.
 	// UncollectedNotListed counts the others.
-	Uncollected          []coverage.Uncollected
+	Uncollected          []coverage.Absence
 	UncollectedNotListed int
 }
-
-// An Unwatched is a period for which the states of some objects are unknown.
-type Unwatched = coverage.Unwatched
-
-// A Lost is a period of a node's history that no agent has any longer.
-type Lost = coverage.Lost
 
 // A Missing is a node that did not respond.
 type Missing struct {

@@ -116,13 +116,13 @@ func (r *Report) Complete(o *Operation) bool {
 
 // Uncollected returns the periods within served for which an operation lacks series of a node. whyOff
 // replaces the usual reason for a source that was not enabled, unless it is empty.
-func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOff string) (all []coverage.Uncollected) {
+func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOff string) (all []coverage.Absence) {
 	p := o.Period()
 	served = served.Within(p)
 	for _, source := range o.Sources {
 		add := func(periods period.Set, why, detail string) {
 			for _, q := range periods.Intersect(served) {
-				all = append(all, coverage.Uncollected{Source: string(source), Node: node, From: q.From, To: q.To, Why: why, Err: detail})
+				all = append(all, coverage.Absence{Source: string(source), Node: node, From: q.From, To: q.To, Why: why, Err: detail})
 			}
 		}
 		c := r.collection(source)

@@ -102,16 +102,16 @@ type Coverage struct {
 	// missing either.
 	Gaps []Missing
 	// Lost lists the periods of the queried range that were sampled but are no
-	// longer stored anywhere. They make the coverage incomplete.
-	Lost []Lost
+	// longer stored anywhere, or were not kept because of [NoAgent]. They make the coverage incomplete.
+	Lost []Absence
 	// Unwatched lists the periods of the queried range for which the states of
 	// objects are unknown. It is set only for queries that read states, and makes
 	// the coverage incomplete.
-	Unwatched []Unwatched
+	Unwatched []Absence
 	// Uncollected lists the periods of the queried range in which nodes that
 	// responded lack a source of labelled series that the query needs. It makes
 	// the coverage incomplete.
-	Uncollected []Uncollected
+	Uncollected []Absence
 	// KnownSince is the time since which the aggregator has a record of the
 	// cluster's nodes, in Unix seconds. A node that left earlier is not counted.
 	// It is set only if the queried range starts before it, and does not make the
@@ -146,20 +146,9 @@ func (c *Coverage) HideNodes() {
 		return stripped
 	}
 	c.Nodes, c.Missing, c.Behind, c.Gaps = nil, strip(c.Missing), strip(c.Behind), strip(c.Gaps)
-	c.Lost = slices.Clone(c.Lost)
-	for i := range c.Lost {
-		c.Lost[i].Node = ""
-	}
-	c.Unwatched = slices.Clone(c.Unwatched)
-	for i := range c.Unwatched {
-		c.Unwatched[i].Node = ""
-	}
-	c.Unwatched = MergeUnwatched(c.Unwatched)
-	c.Uncollected = slices.Clone(c.Uncollected)
-	for i := range c.Uncollected {
-		c.Uncollected[i].Node, c.Uncollected[i].Err = "", ""
-	}
-	c.Uncollected = MergeUncollected(c.Uncollected)
+	c.Lost = withoutNodes(c.Lost)
+	c.Unwatched = Merge(withoutNodes(c.Unwatched))
+	c.Uncollected = Merge(withoutNodes(c.Uncollected))
 }
 
 // Lacking returns the nodes that lack samples for some or all of the queried
@@ -205,11 +194,11 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 	missing, rest := listed(c.Missing, limit)
 	behind, more := listed(c.Behind, limit)
 	gaps, moreGaps := listed(c.Gaps, limit)
-	lost := MergeLost(cmp.Or(c.named, c).Lost)
+	lost := Merge(cmp.Or(c.named, c).Lost)
 	lostListed := min(len(lost), limit)
-	unwatched := MergeUnwatched(c.Unwatched)
+	unwatched := Merge(c.Unwatched)
 	unwatchedListed := min(len(unwatched), MaxListed)
-	uncollected := MergeUncollected(c.Uncollected)
+	uncollected := Merge(c.Uncollected)
 	uncollectedListed := min(len(uncollected), MaxListed)
 	out := struct {
 		Expected             int             `json:"expected"`
@@ -226,13 +215,13 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		UnsupportedNotListed int             `json:"unsupportedNotListed,omitempty"`
 		LeftOut              []string        `json:"leftOut,omitempty"`
 		FromCopies           int             `json:"fromCopies,omitempty"`
-		Lost                 []Lost          `json:"lost,omitempty"`
+		Lost                 []Absence       `json:"lost,omitempty"`
 		LostNotListed        int             `json:"lostNotListed,omitempty"`
 		LostNodes            int             `json:"lostNodes,omitempty"`
 		KnownSince           int64           `json:"knownSince,omitempty"`
-		Unwatched            []Unwatched     `json:"unwatched,omitempty"`
+		Unwatched            []Absence       `json:"unwatched,omitempty"`
 		UnwatchedNotListed   int             `json:"unwatchedNotListed,omitempty"`
-		Uncollected          []Uncollected   `json:"uncollected,omitempty"`
+		Uncollected          []Absence       `json:"uncollected,omitempty"`
 		UncollectedNotListed int             `json:"uncollectedNotListed,omitempty"`
 	}{
 		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps),

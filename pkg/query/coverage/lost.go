@@ -2,68 +2,29 @@ package coverage
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
-
-	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"strings"
 )
 
-// A Cause classifies why history is lost.
-type Cause string
-
+// The causes of lost samples.
 const (
 	// NoCopy means that the samples were not copied before the node's disk was gone.
-	NoCopy Cause = "no_copy"
+	NoCopy = "no_copy"
 	// HoldersGone means that the agents that held copies are gone too.
-	HoldersGone Cause = "holders_gone"
+	HoldersGone = "holders_gone"
 	// NoRoom means that the holders had no disk space for the samples.
-	NoRoom Cause = "no_room"
+	NoRoom = "no_room"
 	// NoAgent means that the node had no agent. The aggregator keeps the samples of such a node only in
 	// memory: since its own start, for a short time, and while it reads the node's kubelet.
-	NoAgent Cause = "no_agent"
+	NoAgent = "no_agent"
 )
 
-// Text returns the cause as a clause for messages.
-func (c Cause) Text() string {
-	switch c {
-	case NoCopy:
-		return "it was not copied"
-	case HoldersGone:
-		return "the nodes with its copies are gone"
-	case NoRoom:
-		return "there was no room for its copies"
-	case NoAgent:
-		return "the kubelet is read directly, and only recent samples are kept"
-	}
-	return string(c)
-}
-
-// A Lost is a period that a node sampled and that no agent has any longer, or one that was not kept
-// because of [NoAgent]. Unlike the samples of a [Missing] node, a retry does not return it.
-type Lost struct {
-	Node string `json:"node"`
-	// From and To are in Unix seconds. To is not part of the period.
-	From int64 `json:"from"`
-	To   int64 `json:"to"`
-	Why  Cause `json:"why"`
-}
-
-// MergeLost returns the periods sorted by node and time. It joins those that have the same node
-// and cause, and overlap or touch.
-func MergeLost(all []Lost) (merged []Lost) {
-	periods := map[Lost][]period.Period{}
-	for _, l := range all {
-		key := Lost{Node: l.Node, Why: l.Why}
-		periods[key] = append(periods[key], period.Period{From: l.From, To: l.To})
-	}
-	for key, list := range periods {
-		for _, p := range period.Of(list...) {
-			merged = append(merged, Lost{key.Node, p.From, p.To, key.Why})
-		}
-	}
-	slices.SortFunc(merged, func(x, y Lost) int {
-		return cmp.Or(cmp.Compare(x.Node, y.Node), cmp.Compare(x.From, y.From), cmp.Compare(x.Why, y.Why))
-	})
-	return merged
+var causeTexts = map[string]string{
+	NoCopy:      "it was not copied",
+	HoldersGone: "the nodes with its copies are gone",
+	NoRoom:      "there was no room for its copies",
+	NoAgent:     "the kubelet is read directly, and only recent samples are kept",
 }
 
 // LostNodes returns the number of nodes that have a lost period, also after [Coverage.HideNodes].
@@ -71,8 +32,8 @@ func (c *Coverage) LostNodes() int { return len(c.lostNodes()) }
 
 // OnlyUnkept reports whether there are lost periods, and all have the cause [NoAgent]. Nothing has
 // failed then, so messages avoid the word "lost".
-func OnlyUnkept(all []Lost) bool {
-	return len(all) > 0 && !slices.ContainsFunc(all, func(l Lost) bool { return l.Why != NoAgent })
+func OnlyUnkept(all []Absence) bool {
+	return len(all) > 0 && !slices.ContainsFunc(all, func(a Absence) bool { return a.Why != NoAgent })
 }
 
 func (c *Coverage) lostNodes() map[string]bool {
@@ -115,4 +76,24 @@ func (c *Coverage) Covered() int {
 		delete(lost, m.Node)
 	}
 	return max(0, c.Answered-len(lost))
+}
+
+// LostText counts the nodes with lost samples, and names the first three periods. It is empty if there are none.
+func (c *Coverage) LostText() string {
+	if len(c.Lost) == 0 {
+		return ""
+	}
+	var some []string
+	for _, a := range c.Lost[:min(maxDescribed, len(c.Lost))] {
+		text := fmt.Sprintf("%s from %s to %s: %s", a.Node, formatTime(a.From), formatTime(a.To), a.Why)
+		some = append(some, strings.TrimSpace(text)) // The name may be hidden.
+	}
+	if len(some) < len(c.Lost) {
+		some = append(some, "…")
+	}
+	list := strings.Join(some, ", ")
+	if OnlyUnkept(c.Lost) {
+		return fmt.Sprintf("the result lacks earlier samples of %d of %d nodes: %s (%s)", c.LostNodes(), c.Expected, c.Lost[0].Reason(), list)
+	}
+	return fmt.Sprintf("samples of %d of %d nodes are lost, and are not in the result (%s)", c.LostNodes(), c.Expected, list)
 }

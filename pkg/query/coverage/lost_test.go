@@ -9,7 +9,7 @@ func withLost() Coverage {
 	return Coverage{
 		Expected: 4, Asked: 3, Answered: 3, FromCopies: 2, KnownSince: 5,
 		Missing: []Missing{{Node: "a", Outcome: Dead, CopyUntil: 90}},
-		Lost:    []Lost{{"b", 60, 75, NoCopy}, {"a", 0, 30, NoRoom}, {"b", 15, 30, NoCopy}},
+		Lost:    []Absence{{Node: "b", From: 60, To: 75, Why: NoCopy}, {Node: "a", From: 0, To: 30, Why: NoRoom}, {Node: "b", From: 15, To: 30, Why: NoCopy}},
 	}
 }
 
@@ -25,7 +25,7 @@ func TestLostJSON(t *testing.T) {
 	if got := string(c.AppendJSON(nil)); got != want {
 		t.Errorf("hidden: got  %s\nwant %s", got, want)
 	}
-	if slices.ContainsFunc(c.Lost, func(l Lost) bool { return l.Node != "" }) {
+	if slices.ContainsFunc(c.Lost, func(l Absence) bool { return l.Node != "" }) {
 		t.Errorf("hidden: %v", c.Lost)
 	}
 }
@@ -36,17 +36,17 @@ func TestShareCountsEachNodeOnce(t *testing.T) {
 	if c.HideNodes(); named != .5 || c.Share() != .5 {
 		t.Errorf("share %v, hidden %v, want 0.5", named, c.Share())
 	}
-	if c := (Coverage{Expected: 1, Answered: 1, Lost: []Lost{{"a", 0, 15, NoCopy}}}); c.Complete() || c.Share() != 0 {
+	if c := (Coverage{Expected: 1, Answered: 1, Lost: []Absence{{Node: "a", From: 0, To: 15, Why: NoCopy}}}); c.Complete() || c.Share() != 0 {
 		t.Errorf("complete %v, share %v", c.Complete(), c.Share())
 	}
 }
 
 func TestUnionMergesLost(t *testing.T) {
 	var u Union
-	u.Add(&Coverage{Expected: 1, Answered: 1, FromCopies: 1, Lost: []Lost{{"a", 0, 30, NoCopy}}})
-	u.Add(&Coverage{Expected: 1, Answered: 1, KnownSince: 7, Lost: []Lost{{"a", 30, 60, NoCopy}, {"b", 0, 15, HoldersGone}}})
+	u.Add(&Coverage{Expected: 1, Answered: 1, FromCopies: 1, Lost: []Absence{{Node: "a", From: 0, To: 30, Why: NoCopy}}})
+	u.Add(&Coverage{Expected: 1, Answered: 1, KnownSince: 7, Lost: []Absence{{Node: "a", From: 30, To: 60, Why: NoCopy}, {Node: "b", From: 0, To: 15, Why: HoldersGone}}})
 	c := u.Coverage()
-	if want := []Lost{{"a", 0, 60, NoCopy}, {"b", 0, 15, HoldersGone}}; !slices.Equal(c.Lost, want) || c.Expected != 2 || c.FromCopies != 1 || c.KnownSince != 7 {
+	if want := []Absence{{Node: "a", From: 0, To: 60, Why: NoCopy}, {Node: "b", From: 0, To: 15, Why: HoldersGone}}; !slices.Equal(c.Lost, want) || c.Expected != 2 || c.FromCopies != 1 || c.KnownSince != 7 {
 		t.Errorf("%+v", c)
 	}
 }

@@ -9,11 +9,11 @@ import (
 func TestUncollected(t *testing.T) {
 	c := Coverage{Expected: 6000, Answered: 6000}
 	for i := range 5000 {
-		c.Uncollected = append(c.Uncollected, Uncollected{Source: "cadvisor", Node: fmt.Sprintf("node-%04d", i), From: 0, To: 60, Why: "it is off"})
+		c.Uncollected = append(c.Uncollected, Absence{Source: "cadvisor", Node: fmt.Sprintf("node-%04d", i), From: 0, To: 60, Why: "it is off"})
 	}
 	var u Union
 	u.Add(&c)
-	u.Add(&Coverage{Uncollected: []Uncollected{{"proc", "node-0001", 0, 30, "it failed", "secret"}, {"proc", "node-0001", 30, 60, "it failed", "secret"}}})
+	u.Add(&Coverage{Uncollected: []Absence{{Source: "proc", Node: "node-0001", From: 0, To: 30, Why: "it failed", Err: "secret"}, {Source: "proc", Node: "node-0001", From: 30, To: 60, Why: "it failed", Err: "secret"}}})
 	c = u.Coverage()
 	const during = "between 1970-01-01T00:00:00Z and 1970-01-01T00:01:00Z"
 	check := func(text, inJSON string) {

@@ -17,9 +17,9 @@ type Union struct {
 	nodes                 map[string]bool
 	expected              int // the largest count, for coverages without Nodes
 	missing, behind, gaps map[string]Missing
-	lost                  []Lost
-	unwatched             []Unwatched
-	uncollected           []Uncollected
+	lost                  []Absence
+	unwatched             []Absence
+	uncollected           []Absence
 	fromCopies            int // the largest count
 	knownSince            int64
 	hidden                bool
@@ -72,8 +72,8 @@ func (u *Union) Coverage() Coverage {
 	}
 	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
 	c.Answered, c.Nodes = c.Expected-len(c.Missing), slices.Collect(maps.Keys(u.nodes))
-	c.Lost, c.FromCopies, c.KnownSince = MergeLost(u.lost), u.fromCopies, u.knownSince
-	c.Unwatched, c.Uncollected = MergeUnwatched(u.unwatched), MergeUncollected(u.uncollected)
+	c.Lost, c.FromCopies, c.KnownSince = Merge(u.lost), u.fromCopies, u.knownSince
+	c.Unwatched, c.Uncollected = Merge(u.unwatched), Merge(u.uncollected)
 	if u.hidden {
 		c.HideNodes()
 	}

@@ -7,8 +7,8 @@ import (
 
 func TestUnwatched(t *testing.T) {
 	var u Union
-	u.Add(&Coverage{Expected: 4, Answered: 4, Unwatched: []Unwatched{{Node: "a", From: 0, To: 60, Why: "down"}, {Kind: "Job", From: 0, To: 60, Why: "forbidden"}}})
-	u.Add(&Coverage{Unwatched: []Unwatched{{Node: "a", From: 60, To: 120, Why: "down"}, {Node: "b", From: 0, To: 60, Why: "down"}}})
+	u.Add(&Coverage{Expected: 4, Answered: 4, Unwatched: []Absence{{Node: "a", From: 0, To: 60, Why: "down"}, {Kind: "Job", From: 0, To: 60, Why: "forbidden"}}})
+	u.Add(&Coverage{Unwatched: []Absence{{Node: "a", From: 60, To: 120, Why: "down"}, {Node: "b", From: 0, To: 60, Why: "down"}}})
 	c := u.Coverage()
 	const job = `{"kind":"Job","from":0,"to":60,"why":"forbidden"}`
 	check := func(want string) {

@@ -57,7 +57,7 @@ func (f *fleet) Series(ctx context.Context, mergers []*eval.Merger, _ time.Durat
 
 func TestRead(t *testing.T) {
 	off := newFleet()
-	off.covered = coverage.Coverage{Expected: 2, Uncollected: []coverage.Uncollected{{Source: "cadvisor", Node: "node-1", Why: "turn it on"}}}
+	off.covered = coverage.Coverage{Expected: 2, Uncollected: []coverage.Absence{{Source: "cadvisor", Node: "node-1", Why: "turn it on"}}}
 	for name, c := range map[string]struct {
 		fleet           *fleet
 		namespace, want string

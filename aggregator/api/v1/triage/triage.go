@@ -32,7 +32,7 @@ var (
 type Fleet interface {
 	query.Source
 	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
-	Current(ctx context.Context, f state.Filter, visit func(state.Log)) ([]coverage.Unwatched, error)
+	Current(ctx context.Context, f state.Filter, visit func(state.Log)) ([]coverage.Absence, error)
 	Unrecorded(kind state.Kind) error
 	Policy() query.Policy
 }

@@ -73,7 +73,7 @@ func (f *fleet) States(_ context.Context, sent states.Query, _ time.Duration, ad
 		c.Missing = []coverage.Missing{{Node: f.missing, Outcome: coverage.Timeout}}
 	}
 	if q.From < f.since {
-		c.Unwatched = []coverage.Unwatched{{Node: "node-1", From: q.From, To: min(q.To, f.since), Why: "no aggregator watched"}}
+		c.Unwatched = []coverage.Absence{{Node: "node-1", From: q.From, To: min(q.To, f.since), Why: "no aggregator watched"}}
 	}
 	return c, nil
 }

@@ -49,7 +49,7 @@ func (s *Source) SelectPods(ctx context.Context, q apiv1.PodRequest) (pods map[w
 		if err == nil && len(pods) > maxSelected {
 			err = query.Errorf(query.Invalid, "more than %d pods match: select fewer, or a namespace or a shorter period", maxSelected)
 		}
-		return slices.ContainsFunc(covered.Unwatched, func(u coverage.Unwatched) bool { return u.To >= q.To }), err
+		return slices.ContainsFunc(covered.Unwatched, func(u coverage.Absence) bool { return u.To >= q.To }), err
 	})
 	return pods, covered, err
 }

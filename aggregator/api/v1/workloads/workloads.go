@@ -54,7 +54,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 		if err != nil {
 			return false, err
 		}
-		covered.Unwatched = coverage.MergeUnwatched(append(covered.Unwatched, waiting.Unwatched...))
+		covered.Unwatched = coverage.Merge(append(covered.Unwatched, waiting.Unwatched...))
 		lacks := m.readThrottling(ctx, s.Throttling, q.Namespace, op.Period, timeout-time.Since(began))
 		if result, err = m.result(new(op.Samples(&f)), covered); err == nil {
 			result.ThrottlingUnknown = lacks

@@ -1,27 +1,24 @@
 package alert
 
 import (
-	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 const (
 	// format is the version of the stored document. Adding a field does not change it.
 	format = 1
-	// maxStored limits the compressed document, in bytes. A ConfigMap holds 1 MiB.
-	maxStored = 768 << 10
-	// maxDecoded limits its JSON, in bytes.
+	// maxDecoded limits the JSON of the document, in bytes.
 	maxDecoded = 16 << 20
 )
 
@@ -123,12 +120,9 @@ func (d *document) encode(limit int) ([]byte, error) {
 			return nil, err
 		}
 		if len(text) <= maxDecoded {
-			var b bytes.Buffer
-			w := gzip.NewWriter(&b)
-			_, _ = w.Write(text) // A bytes.Buffer does not fail.
-			_ = w.Close()
-			if b.Len() <= limit {
-				return b.Bytes(), nil
+			content := shared.Compress(text)
+			if len(content) <= limit {
+				return content, nil
 			}
 		}
 		switch {
@@ -155,11 +149,7 @@ func decode(content []byte) (d document, err error) {
 	if len(content) == 0 {
 		return documentOf(nil), nil
 	}
-	r, err := gzip.NewReader(bytes.NewReader(content))
-	if err != nil {
-		return document{}, err
-	}
-	err = json.NewDecoder(io.LimitReader(r, maxDecoded)).Decode(&d)
+	err = shared.Decode(content, maxDecoded, &d)
 	switch {
 	case d.Format > format:
 		return document{}, errLaterFormat

@@ -18,8 +18,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -154,7 +154,7 @@ func (n *inbox) latest() []Alert {
 
 // A link is one manager's connection to a store.
 type link struct {
-	register.Store
+	shared.Store
 	down func() bool
 }
 

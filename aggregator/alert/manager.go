@@ -16,8 +16,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 const (
@@ -48,7 +49,7 @@ type Env struct {
 	Rules     Rules
 	Evaluator Evaluator
 	// Store holds the states for all aggregators. Without it, alerts wait anew after a restart.
-	Store     register.Store
+	Store     shared.Store
 	Notifiers []Notifier
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
@@ -110,7 +111,7 @@ func New(cfg Config, env Env, log *slog.Logger, reg prometheus.Registerer) *Mana
 // Run evaluates the rules until ctx ends. It first waits until the aggregator is ready.
 func (m *Manager) Run(ctx context.Context) {
 	for m.env.Ready != nil && m.env.Ready() != nil {
-		if !sleep(ctx, time.Second) {
+		if !sleep.For(ctx, time.Second) {
 			return
 		}
 	}
@@ -123,7 +124,7 @@ func (m *Manager) Run(ctx context.Context) {
 	m.publish()
 	m.notify()
 	defer m.saveLast(ctx)
-	for sleep(ctx, m.untilNext()) {
+	for sleep.For(ctx, m.untilNext()) {
 		now := time.Now().Add(-m.env.Delay)
 		changed := m.reload(now)
 		due := m.due(now)
@@ -165,14 +166,6 @@ func (m *Manager) backfill(ctx context.Context) {
 	for left := backfillSteps; left >= 0; left-- {
 		m.evaluate(ctx, m.due(now.Add(-m.cfg.Backfill*time.Duration(left)/backfillSteps)))
 	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }
 
 // align returns the last multiple of interval since the Unix epoch that is not after t.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 // endsAtEight is a timeline for [scenario] whose alert fires from minute 5 to minute 8.
@@ -53,7 +53,7 @@ func TestEndIsStoredBeforeItIsSent(t *testing.T) {
 
 // A contended store has another writer, which precedes every second write with the old content.
 type contended struct {
-	register.Store
+	shared.Store
 	writes int
 }
 
@@ -181,7 +181,7 @@ func TestHeldAlertCausesNoExtraWrites(t *testing.T) {
 			})
 			start(t, Config{}, env, in)
 		}
-		store := env.Store.(*register.Memory)
+		store := env.Store.(*shared.Memory)
 		after(8)
 		before := store.Writes()
 		after(18)

@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
 
@@ -32,7 +32,7 @@ func testReleasedStates(t *testing.T, v released.Version) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		released.SleepUntil(recorded.Time)
-		store := new(register.Memory)
+		store := new(shared.Memory)
 		if err := store.Save(t.Context(), content, "0"); err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +63,7 @@ func testReleasedStates(t *testing.T, v released.Version) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	written, err := d.encode(maxStored)
+	written, err := d.encode(shared.MaxContent)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 const (
@@ -103,7 +103,7 @@ func (m *Manager) save(ctx context.Context) (conflict bool) {
 		s.err = nil
 		return false
 	}
-	content, err := d.encode(maxStored)
+	content, err := d.encode(shared.MaxContent)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
@@ -112,7 +112,7 @@ func (m *Manager) save(ctx context.Context) (conflict bool) {
 	switch {
 	case err == nil:
 		s.err, s.digest, s.omitted = nil, d.Digest, d.Omitted
-	case errors.Is(err, register.ErrConflict):
+	case errors.Is(err, shared.ErrConflict):
 		s.err = nil
 		return true
 	default:

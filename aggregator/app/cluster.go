@@ -13,11 +13,11 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/direct"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -67,10 +67,10 @@ type Connection struct {
 	// expected nodes are alike.
 	Nodes *placement.Nodes
 	// Register stores the register of nodes for all aggregators.
-	Register register.Store
+	Register shared.Store
 	// AlertStates stores the pending and firing alerts for all aggregators, and Notifications stores
 	// which messages they have sent.
-	AlertStates, Notifications register.Store
+	AlertStates, Notifications shared.Store
 	// Placements records where the pods of each namespace have run.
 	Placements fleet.Placements
 	// Allocatable returns the resources that a node offers to pods.

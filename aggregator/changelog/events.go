@@ -46,7 +46,7 @@ type occurrence struct {
 // AddEvent records an event, or a repetition of one. It sets Node and Workload from the object, if
 // that exists or was deleted in the last two minutes. It ignores what it has already recorded.
 func (r *Recorder) AddEvent(e state.Event) {
-	if !r.serves(e.Object) {
+	if !e.Object.Within(r.cfg.Namespaces) {
 		return
 	}
 	e.Last = cmp.Or(e.Last, time.Now().Unix())

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 // HandoverPath is the route at which an aggregator serves its memory to another. The response is a
@@ -104,7 +105,7 @@ func (h *Handover) peers() ([]roster.Member, error) {
 // Run merges the memory of the oldest aggregator that serves it, and returns.
 func (h *Handover) Run(ctx context.Context) {
 	peers, err := h.peers()
-	for err != nil && sleep(ctx, rosterPoll) {
+	for err != nil && sleep.For(ctx, rosterPoll) {
 		peers, err = h.peers()
 	}
 	status := handoverStatus{Started: time.Now()}
@@ -119,7 +120,7 @@ func (h *Handover) Run(ctx context.Context) {
 			break
 		}
 		h.setStatus(status)
-		if !sleep(ctx, retryWait) {
+		if !sleep.For(ctx, retryWait) {
 			break
 		}
 		peers, _ = h.peers() // A roster that no longer counts as settled has none.
@@ -144,7 +145,7 @@ func (h *Handover) setStatus(s handoverStatus) {
 func (h *Handover) fetchAny(ctx context.Context, peers []roster.Member, patience time.Time) (from string, failed error) {
 	for _, m := range peers {
 		err := h.fetch(ctx, m, time.Now().Before(patience))
-		for errors.Is(err, errEarly) && sleep(ctx, listPoll) {
+		for errors.Is(err, errEarly) && sleep.For(ctx, listPoll) {
 			err = h.fetch(ctx, m, time.Now().Before(patience))
 		}
 		if err == nil {
@@ -230,15 +231,5 @@ func (h *Handover) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if r.Context().Err() != nil || out.Encode(p) != nil {
 			return
 		}
-	}
-}
-
-// sleep waits, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -75,12 +75,12 @@ func (r *Recorder) inherit(s summary, p part) error {
 		r.forgotten = max(r.forgotten, s.Forgotten)
 	}
 	for _, h := range p.Log.Histories {
-		if w := r.watchOf(h.Kind); w.status.Unwatched == "" && r.serves(h.Ref) {
+		if w := r.watchOf(h.Kind); w.status.Unwatched == "" && h.Ref.Within(r.cfg.Namespaces) {
 			r.inheritHistory(w, l, h)
 		}
 	}
 	for _, e := range p.Log.Events {
-		if r.peek(state.KindEvent).status.Unwatched == "" && r.serves(e.Object) {
+		if r.peek(state.KindEvent).status.Unwatched == "" && e.Object.Within(r.cfg.Namespaces) {
 			r.insert(l, e)
 		}
 	}

@@ -110,7 +110,7 @@ func (r *Recorder) keepListed(w *watch, ref state.Ref) {
 // Record records a change. It ignores a version that equals the current one. A version with the
 // serial of the current one corrects it, unless it has fewer owners.
 func (r *Recorder) Record(c Change) {
-	if !r.serves(c.Ref) {
+	if !c.Ref.Within(r.cfg.Namespaces) {
 		return
 	}
 	c.At = cmp.Or(c.At, time.Now().Unix())
@@ -136,16 +136,6 @@ func (r *Recorder) Record(c Change) {
 	e = l.entry(c.Ref)
 	w.objects[nameOf(c.Ref)], e.list = e, w.lists
 	r.add(e, c.Version)
-}
-
-// serves reports whether an object is within [Config.Namespaces].
-func (r *Recorder) serves(ref state.Ref) bool {
-	namespace := ref.Namespace
-	if ref.Kind == state.KindNamespace {
-		namespace = ref.Name
-	}
-	_, listed := slices.BinarySearch(r.cfg.Namespaces, namespace)
-	return listed || namespace == "" || len(r.cfg.Namespaces) == 0
 }
 
 // logOf returns the log for a change that is not a deletion.

@@ -85,7 +85,7 @@ func (f *Fleet) seedRegister(dead []disk) error {
 			},
 		})
 	}
-	return f.register.Seed(f.story.Begin, departed)
+	return register.Seed(context.Background(), &f.register, f.story.Begin, departed)
 }
 
 // past returns the slots of a story's node until its agent takes over, or until it dies.

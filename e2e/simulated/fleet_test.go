@@ -20,9 +20,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	expectednodes "github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -43,11 +43,11 @@ type fleet struct {
 	all       []*aggregator
 	flags     []string        // of the aggregators, from their next start on
 	listed    placement.Nodes // the Node objects, as far as placement reads them
-	register  register.Memory // the ConfigMap
+	register  shared.Memory   // the ConfigMap
 	budget    int64           // of the agents for copies, in bytes; 0 means the default
 	released  []string        // the nodes that join with an agent that has no capabilities
 	// alertStates is the ConfigMap with the states of alerts.
-	alertStates register.Memory
+	alertStates shared.Memory
 }
 
 // inFleet runs a test with a fleet of these nodes, of which nothing runs yet.

@@ -45,6 +45,16 @@ func (r Ref) Compare(o Ref) int {
 	return cmp.Or(cmp.Compare(r.Kind, o.Kind), cmp.Compare(r.Namespace, o.Namespace), cmp.Compare(r.Name, o.Name), cmp.Compare(r.UID, o.UID))
 }
 
+// Within reports whether the object is one of some namespaces, belongs to one, or has no namespace. An empty
+// list stands for all namespaces.
+func (r Ref) Within(namespaces []string) bool {
+	namespace := r.Namespace
+	if r.Kind == KindNamespace {
+		namespace = r.Name
+	}
+	return namespace == "" || len(namespaces) == 0 || slices.Contains(namespaces, namespace)
+}
+
 // An Object is the state of an object between two changes. One of Pod, Node and Resource is set.
 type Object struct {
 	Created int64 `json:"created,omitempty"`

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 const (
@@ -81,7 +81,7 @@ type result struct {
 	err      error
 }
 
-func newDirect(cfg alert.Config, store register.Store, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) *direct {
+func newDirect(cfg alert.Config, store shared.Store, dial dialFunc, outcomes *prometheus.CounterVec, log *slog.Logger) *direct {
 	d := &direct{
 		cfg: cfg, dial: dial, outcomes: outcomes, log: log, id: rand.Text()[:12], inbox: make(inbox, 1),
 		shared: sharedLedger{store: store, log: log}, retries: map[string]retry{},

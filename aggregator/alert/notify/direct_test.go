@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 type cluster struct {
 	t *testing.T
 	mock
-	store    register.Memory
+	store    shared.Memory
 	file     string
 	replicas [2]*replica
 }
@@ -34,7 +34,7 @@ type cluster struct {
 // A replica is an aggregator, and its connection to the store.
 type replica struct {
 	*direct
-	store *register.Memory
+	store *shared.Memory
 	cut   atomic.Bool
 	stop  func()
 }
@@ -279,7 +279,7 @@ func TestDirect(t *testing.T) {
 		},
 		"a damaged store": func(c *cluster) {
 			_, version, _ := c.store.Load(c.t.Context())
-			if err := c.store.Save(c.t.Context(), compress([]byte(`{"groups":{"x":null}}`)), version); err != nil {
+			if err := c.store.Save(c.t.Context(), shared.Compress([]byte(`{"groups":{"x":null}}`)), version); err != nil {
 				c.t.Fatal(err)
 			}
 			c.evaluate(3, firing("shop", "a"))
@@ -343,7 +343,7 @@ func TestLedgerLimits(t *testing.T) {
 	if dropped := l.trim(receivers, time.Now()); dropped != 1 {
 		t.Errorf("dropped %d messages, want 1", dropped)
 	}
-	if size := len(compress(l.marshal())); size > 512<<10 {
+	if size := len(shared.Compress(l.marshal())); size > 512<<10 {
 		t.Errorf("the ledger has %d bytes", size)
 	}
 	if dropped := l.trim(receivers, time.Now().Add(maxAge+time.Minute)); dropped != maxMessages {

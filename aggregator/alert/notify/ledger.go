@@ -1,15 +1,14 @@
 package notify
 
 import (
-	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 // The limits keep a ledger within the 1 MiB of a ConfigMap.
@@ -94,25 +93,13 @@ func (l *ledger) marshal() []byte {
 	return text
 }
 
-func compress(text []byte) []byte {
-	var b bytes.Buffer
-	w := gzip.NewWriter(&b)
-	_, _ = w.Write(text) // a Buffer does not fail
-	_ = w.Close()
-	return b.Bytes()
-}
-
 // decodeLedger decodes the content of the store, which is empty at first.
 func decodeLedger(content []byte) (*ledger, error) {
 	l := newLedger()
 	if len(content) == 0 {
 		return l, nil
 	}
-	r, err := gzip.NewReader(bytes.NewReader(content))
-	if err == nil {
-		err = json.NewDecoder(io.LimitReader(r, maxLedgerBytes)).Decode(l)
-	}
-	if err != nil {
+	if err := shared.Decode(content, maxLedgerBytes, l); err != nil {
 		return nil, fmt.Errorf("decode the ledger: %w", err)
 	}
 	valid := l.Groups != nil && l.Receivers != nil && !slices.Contains(l.Outbox, nil) && !slices.Contains(slices.Collect(maps.Values(l.Receivers)), nil)

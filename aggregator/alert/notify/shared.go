@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // A sharedLedger keeps a ledger in a store, and in memory while the store fails.
 type sharedLedger struct {
-	store register.Store // may be nil
+	store shared.Store // may be nil
 	log   *slog.Logger
 
 	// content is the ledger after the last update.
@@ -46,14 +46,14 @@ func (s *sharedLedger) update(ctx context.Context, change func(*ledger)) *ledger
 		case err == nil:
 			s.err = nil
 			return l
-		case errors.Is(err, register.ErrConflict):
+		case errors.Is(err, shared.ErrConflict):
 			return nil
 		case s.err == nil:
 			s.failingSince = time.Now()
 			s.log.Warn("cannot share the state of notifications; messages may be late or repeated", "error", err)
 		}
 		s.err = err
-		if !errors.Is(err, register.ErrNoStore) && time.Since(s.failingSince) < aloneAfter {
+		if !errors.Is(err, shared.ErrNoStore) && time.Since(s.failingSince) < aloneAfter {
 			return nil
 		}
 	}
@@ -84,11 +84,11 @@ func (s *sharedLedger) updateStore(ctx context.Context, change func(*ledger)) (*
 		if err == nil {
 			s.content, s.stored = content, content
 		}
-		if !errors.Is(err, register.ErrConflict) {
+		if !errors.Is(err, shared.ErrConflict) {
 			return l, err
 		}
 	}
-	return nil, register.ErrConflict
+	return nil, shared.ErrConflict
 }
 
 // apply returns the changed ledger and its encoding, which is content if nothing changed.
@@ -101,7 +101,7 @@ func (s *sharedLedger) apply(content []byte, change func(*ledger)) (*ledger, []b
 	before := l.marshal()
 	change(l)
 	if after := l.marshal(); !bytes.Equal(before, after) {
-		content = compress(after)
+		content = shared.Compress(after)
 	}
 	return l, content
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -63,7 +64,7 @@ type Config struct {
 	Members  func() ([]roster.Member, <-chan struct{})
 	Expected Expected
 	// Store holds the register. If it is nil, the register is only in memory.
-	Store register.Store
+	Store shared.Store
 	// Objects provides the capacity and the zone of nodes. It may be nil.
 	Objects hardware.Source
 	// Settled returns an error while Members may still lack running agents. It may be nil.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
@@ -61,7 +62,7 @@ type fleet struct {
 	hardware.Source
 	t     *testing.T
 	id    *identity.Source
-	store register.Store
+	store shared.Store
 
 	mu       sync.Mutex
 	agents   map[string]*fake
@@ -69,7 +70,7 @@ type fleet struct {
 }
 
 func newFleet(t *testing.T, nodes ...string) *fleet {
-	f := &fleet{t: t, id: newIdentity(t), store: new(register.Memory), agents: map[string]*fake{}, expected: map[string]int64{}}
+	f := &fleet{t: t, id: newIdentity(t), store: new(shared.Memory), agents: map[string]*fake{}, expected: map[string]int64{}}
 	for _, name := range nodes {
 		f.add(name)
 	}
@@ -263,7 +264,7 @@ func TestNodeDies(t *testing.T) {
 }
 
 func TestNodeDiesWhileNoAggregatorRuns(t *testing.T) {
-	for name, store := range map[string]register.Store{"stored": new(register.Memory), "in memory": nil} {
+	for name, store := range map[string]shared.Store{"stored": new(shared.Memory), "in memory": nil} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFleet(t, "a", "b")
@@ -331,7 +332,7 @@ func TestAgentsWithoutAReport(t *testing.T) {
 }
 
 // A hanging store never responds.
-type hanging struct{ register.Store }
+type hanging struct{ shared.Store }
 
 func (hanging) Load(ctx context.Context) ([]byte, string, error) {
 	<-ctx.Done()

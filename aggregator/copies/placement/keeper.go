@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 const (
@@ -100,13 +101,13 @@ func (k *Keeper) Page() obs.Page {
 // Run places copies until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
 	for !k.from.Inventory.View().Ready {
-		if !sleep(ctx, minPause) {
+		if !sleep.For(ctx, minPause) {
 			return
 		}
 	}
 	k.started = time.Now()
 	for time.Since(k.started) < listWait && (k.from.Inventory.View().Unreported() > 0 || k.from.Nodes != nil && k.from.Nodes.All() == nil) {
-		if !sleep(ctx, minPause) {
+		if !sleep.For(ctx, minPause) {
 			return
 		}
 	}
@@ -122,7 +123,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		k.setStatus(res.status)
 		k.send(ctx, &res)
 		k.memory = res.memory
-		if !sleep(ctx, pause-time.Since(in.now)) || !res.pending && !k.await(ctx, nodesChanged, seed, fingerprint(seed, in.view)) {
+		if !sleep.For(ctx, pause-time.Since(in.now)) || !res.pending && !k.await(ctx, nodesChanged, seed, fingerprint(seed, in.view)) {
 			return
 		}
 	}
@@ -202,13 +203,4 @@ func issuerOf(id *identity.Source) string {
 		return ""
 	}
 	return string(cert.RawIssuer) + string(cert.AuthorityKeyId)
-}
-
-// sleep waits for d. It returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

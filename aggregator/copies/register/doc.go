@@ -11,7 +11,7 @@
 // need no leader, and agree after a partition. A wrong guess is corrected by adding to another set.
 //
 // The last period of a running agent is open. It needs no updates, so a quiet cluster causes no
-// writes. Queries read an immutable [View], and never the [Store].
+// writes. Queries read an immutable [View], and never the [shared.Store].
 //
 //	entry.go     one node, and how two versions of it merge
 //	observe.go   how observations change an entry

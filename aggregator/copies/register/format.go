@@ -1,25 +1,21 @@
 package register
 
 import (
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"unique"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 const (
 	// format is the number of the stored form, which docs/formats.md describes.
 	format = 1
-	// maxSize limits the stored form, in bytes. A ConfigMap holds 1 MiB.
-	maxSize = 768 << 10
 	// maxDecoded limits the stored form after decompression, in bytes.
 	maxDecoded = 32 << 20
 )
@@ -54,17 +50,13 @@ const (
 // of the closed entries of s by counts.
 func encode(s *state, limit int) ([]byte, error) {
 	for {
-		var b bytes.Buffer
-		w := gzip.NewWriter(&b)
 		text, err := json.Marshal(documentOf(s))
-		if err == nil {
-			_, err = w.Write(text)
-		}
-		if err = cmp.Or(err, w.Close()); err != nil {
+		if err != nil {
 			return nil, err
 		}
-		if b.Len() <= limit && len(text) <= maxDecoded {
-			return b.Bytes(), nil
+		content := shared.Compress(text)
+		if len(content) <= limit && len(text) <= maxDecoded {
+			return content, nil
 		}
 		if !s.dropOldest() {
 			return nil, fmt.Errorf("the %d running nodes take more than %d bytes", len(s.entries), limit)
@@ -144,16 +136,8 @@ func decode(content []byte) (*state, error) {
 	if len(content) == 0 {
 		return &state{}, nil
 	}
-	in, err := gzip.NewReader(bytes.NewReader(content))
-	if err != nil {
-		return nil, err
-	}
-	text, err := io.ReadAll(io.LimitReader(in, maxDecoded))
-	if err != nil {
-		return nil, err
-	}
 	var d document
-	err = json.Unmarshal(text, &d) // reads the number even if other fields have changed their type
+	err := shared.Decode(content, maxDecoded, &d)
 	switch n := len(d.Names); {
 	case d.Format > format:
 		return nil, fmt.Errorf("%w, %d", errNewerFormat, d.Format)

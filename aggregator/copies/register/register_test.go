@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -31,7 +32,7 @@ func set(bounds ...int64) (s period.Set) {
 // at sleeps until a number of seconds after the epoch.
 func at(seconds int64) { time.Sleep(time.Until(time.Unix(epoch+seconds, 0))) }
 
-func newRegister(store Store) *Register {
+func newRegister(store shared.Store) *Register {
 	return New(store, func() {}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
 
@@ -18,7 +19,7 @@ func testReleasedRegister(t *testing.T, v released.Version) {
 	content := recorded.Content(t, "rollcall-register")
 	synctest.Test(t, func(t *testing.T) {
 		released.SleepUntil(recorded.Time)
-		r := newRegister(&Memory{content: content})
+		r := newRegister(storeWith(content))
 		run(t, r)
 		nodes, err := json.Marshal(r.View().Nodes())
 		if err != nil {
@@ -36,7 +37,7 @@ func testReleasedRegister(t *testing.T, v released.Version) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	written, err := encode(s, maxSize)
+	written, err := encode(s, shared.MaxContent)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 )
 
 // A Status describes the register's store.
@@ -59,7 +61,7 @@ func (r *Register) countWrite(err error) {
 	switch {
 	case err == nil:
 		result = "ok"
-	case errors.Is(err, ErrConflict):
+	case errors.Is(err, shared.ErrConflict):
 		result = "conflict"
 	}
 	r.writes.WithLabelValues(result).Inc()

@@ -2,7 +2,6 @@ package register
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"fmt"
 	"log/slog"
@@ -13,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -29,7 +29,7 @@ func run(t *testing.T, r *Register) (stop func()) {
 
 func TestQuietClusterAndRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(Memory)
+		store := new(shared.Memory)
 		a, b := newRegister(store), newRegister(store)
 		stopA, stopB := run(t, a), run(t, b)
 		const end = 2 * day
@@ -59,7 +59,7 @@ func TestQuietClusterAndRestart(t *testing.T) {
 
 func TestRegisterReadLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(Memory)
+		store := new(shared.Memory)
 		a, b := newRegister(store), newRegister(store)
 		stop := run(t, a)
 		sample(a, 60, 0, 0, 60)
@@ -72,7 +72,7 @@ func TestRegisterReadLate(t *testing.T) {
 
 func TestPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := new(Memory)
+		store := new(shared.Memory)
 		a, b := newRegister(store), newRegister(store)
 		run(t, a)
 		run(t, b)
@@ -91,7 +91,7 @@ func TestPartition(t *testing.T) {
 
 // A racing store lets another register write before the first Save.
 type racing struct {
-	Memory
+	shared.Memory
 	before func()
 }
 
@@ -129,30 +129,32 @@ func TestConflictAndWriteRate(t *testing.T) {
 	})
 }
 
-type absent struct{ Memory }
+type absent struct{ shared.Memory }
 
-func (*absent) Load(context.Context) ([]byte, string, error) { return nil, "", ErrNoStore }
+func (*absent) Load(context.Context) ([]byte, string, error) { return nil, "", shared.ErrNoStore }
 
-func holding(text string) *Memory {
-	var b bytes.Buffer
-	w := gzip.NewWriter(&b)
-	_, _ = w.Write([]byte(text))
-	_ = w.Close()
-	return &Memory{content: b.Bytes()}
+func storeWith(content []byte) *shared.Memory {
+	store := new(shared.Memory)
+	_ = store.Save(context.Background(), content, "0") // An empty store has this version.
+	return store
+}
+
+func holding(text string) *shared.Memory {
+	return storeWith(shared.Compress([]byte(text)))
 }
 
 func TestUnusableStore(t *testing.T) {
 	for name, c := range map[string]struct {
 		store interface {
-			Store
+			shared.Store
 			Writes() int
 		}
-		writes int
+		writes int // including the one that stored the first content
 	}{
 		"absent":       {new(absent), 0},
-		"newer format": {holding(`{"format":2,"names":{}}`), 0},
-		"not gzip":     {&Memory{content: []byte("text")}, 1},
-		"short row":    {holding(`{"format":1,"machines":[""],"names":["x"],"addresses":[""],"facts":[[0,0,0]],"times":[[5,1,1,1,999999999999]]}`), 1},
+		"newer format": {holding(`{"format":2,"names":{}}`), 1},
+		"not gzip":     {storeWith([]byte("text")), 2},
+		"short row":    {holding(`{"format":1,"machines":[""],"names":["x"],"addresses":[""],"facts":[[0,0,0]],"times":[[5,1,1,1,999999999999]]}`), 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -195,7 +197,7 @@ func TestFormat(t *testing.T) {
 		nodes = 700
 	}
 	s := departed(nodes)
-	content, err := encode(s, maxSize)
+	content, err := encode(s, shared.MaxContent)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,7 +210,7 @@ func TestFormat(t *testing.T) {
 func TestOldestEntriesBecomeCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at(day)
-		store, all := new(Memory), departed(700)
+		store, all := new(shared.Memory), departed(700)
 		a, b := newRegister(store), newRegister(store)
 		a.maxSize = 8000
 		a.absorb(all)
@@ -216,8 +218,9 @@ func TestOldestEntriesBecomeCounts(t *testing.T) {
 		before := a.View()
 		run(t, a)
 		run(t, b)
-		if len(store.content) > a.maxSize || store.Writes() != 1 || len(b.View().Nodes()) == 700 {
-			t.Fatalf("got %d bytes in %d writes, and %d names", len(store.content), store.Writes(), len(b.View().Nodes()))
+		content, _, _ := store.Load(t.Context())
+		if len(content) > a.maxSize || store.Writes() != 1 || len(b.View().Nodes()) == 700 {
+			t.Fatalf("got %d bytes in %d writes, and %d names", len(content), store.Writes(), len(b.View().Nodes()))
 		}
 		for from := int64(epoch); from < epoch+day; from += block {
 			p := period.Period{From: from, To: from + block}

@@ -30,7 +30,7 @@ func (f *eventFeed) Convert(e *corev1.Event) (*state.Event, error) {
 	// The right to create events in one namespace must not add events to another.
 	foreign := about.Namespace != "" && about.Namespace != e.Namespace
 	event := f.all.converter.event(e)
-	if e.Type != corev1.EventTypeWarning || about.Name == "" || foreign || !f.all.serves(event.Object) {
+	if e.Type != corev1.EventTypeWarning || about.Name == "" || foreign || !event.Object.Within(f.all.cfg.Namespaces) {
 		return nil, nil
 	}
 	return event, nil

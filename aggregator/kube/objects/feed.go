@@ -51,7 +51,7 @@ func RunWith[L runtime.Object, O, T any](ctx context.Context, w *watcher.Watcher
 func (f *Feed[O]) Convert(o *O) (changelog.Change, error) {
 	m, object := f.convert(o)
 	ref := state.Ref{Kind: f.kind, Namespace: f.all.converter.str(m.GetNamespace()), Name: m.GetName(), UID: string(m.GetUID())}
-	if ref.Name == "" || !f.all.serves(ref) {
+	if ref.Name == "" || !ref.Within(f.all.cfg.Namespaces) {
 		return changelog.Change{}, nil
 	}
 	serial, _ := strconv.ParseUint(m.GetResourceVersion(), 10, 64) // If it is 0, the recorder chooses one.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
@@ -88,15 +87,6 @@ func (w *Watches) Run(ctx context.Context) {
 		wg.Go(func() { work(ctx) })
 	}
 	wg.Wait()
-}
-
-// serves reports whether an object belongs to the served namespaces, or to none.
-func (w *Watches) serves(ref state.Ref) bool {
-	namespace := ref.Namespace
-	if ref.Kind == state.KindNamespace {
-		namespace = ref.Name
-	}
-	return namespace == "" || len(w.cfg.Namespaces) == 0 || slices.Contains(w.cfg.Namespaces, namespace)
 }
 
 // addKind adds the watch of a kind that is recorded as a [state.Resource].

@@ -8,6 +8,8 @@ import (
 	_ "unsafe" // for linkname
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 // A gossiper makes memberlist send gossip only while messages are queued. memberlist's
@@ -44,7 +46,7 @@ func (g *gossiper) run(ctx context.Context, list *memberlist.Memberlist, interva
 		runtime.Gosched()
 		for before := g.sent.Load(); ; before = g.sent.Load() {
 			gossip(list)
-			if g.sent.Load() == before || !wait(ctx, interval) {
+			if g.sent.Load() == before || !sleep.For(ctx, interval) {
 				break
 			}
 		}

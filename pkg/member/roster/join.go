@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 const (
@@ -60,7 +61,7 @@ func (j *joiner) run(ctx context.Context) {
 		if j.cfg.Role == identity.Agent && j.table.met.Load() {
 			break
 		}
-		if !wait(ctx, at-time.Since(first)) {
+		if !sleep.For(ctx, at-time.Since(first)) {
 			return
 		}
 		if j.cfg.Role == identity.Aggregator {
@@ -74,7 +75,7 @@ func (j *joiner) run(ctx context.Context) {
 		j.watch(ctx)
 		return
 	}
-	for healed := time.Now(); wait(ctx, j.timing.Exchange); {
+	for healed := time.Now(); sleep.For(ctx, j.timing.Exchange); {
 		if time.Since(healed) >= j.timing.Heal {
 			healed = time.Now()
 			j.heal(ctx)
@@ -85,7 +86,7 @@ func (j *joiner) run(ctx context.Context) {
 
 // watch joins again whenever no aggregator is alive.
 func (j *joiner) watch(ctx context.Context) {
-	for wait(ctx, j.rejoinDelay()) {
+	for sleep.For(ctx, j.rejoinDelay()) {
 		if !j.settled() {
 			j.joinSeeds(ctx, nil)
 		}
@@ -116,7 +117,7 @@ func (j *joiner) jitter(ctx context.Context, most time.Duration) bool {
 	if j.cfg.Role == identity.Aggregator || most <= 0 {
 		return ctx.Err() == nil
 	}
-	return wait(ctx, rand.N(most))
+	return sleep.For(ctx, rand.N(most))
 }
 
 // greet joins members that ping this process's predecessor, until ctx ends.

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 // KeysInUse is the content of a member's debug page about its gossip keys.
@@ -64,7 +65,7 @@ func (k *keyring) ids() []string {
 // watch reloads the keys at each interval until ctx ends. After an error, the old keys
 // stay in use.
 func (k *keyring) watch(ctx context.Context, every time.Duration) {
-	for wait(ctx, every) {
+	for sleep.For(ctx, every) {
 		keys, err := k.read()
 		now := fingerprint(keys, err)
 		if now == k.seen {

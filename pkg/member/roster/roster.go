@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 // A Roster is this process's membership in the gossip cluster. It is safe for concurrent
@@ -218,7 +219,7 @@ func (r *Roster) leave(ctx context.Context) error {
 	if err := r.list.UpdateNode(r.remaining(ctx)); err != nil {
 		errs = append(errs, fmt.Errorf("announce leave: %w", err)) // it is still queued
 	}
-	if r.list.NumMembers() > 1 && !wait(ctx, r.timing.LeaveSpread) {
+	if r.list.NumMembers() > 1 && !sleep.For(ctx, r.timing.LeaveSpread) {
 		errs = append(errs, fmt.Errorf("announce leave: %w", ctx.Err()))
 	}
 	if err := r.list.Leave(r.remaining(ctx)); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 // joined is the event of a member that was not alive before.
@@ -154,7 +155,7 @@ func (t *table) publish(ctx context.Context, timing Timing) {
 			}
 			continue
 		}
-		wait(ctx, timing.Coalesce)
+		sleep.For(ctx, timing.Coalesce)
 	}
 }
 
@@ -256,16 +257,4 @@ func (t *table) aggregators() (known []netip.AddrPort, changes uint64) {
 		}
 	}
 	return known, t.changes
-}
-
-// wait sleeps for d. It returns false if ctx ends first.
-func wait(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }

@@ -1,15 +1,15 @@
-package register
+// Package shared stores the documents that aggregators share: the register, the states of alerts, and the
+// ledger of messages. Each has its own rules for merging, and for an outage of its store.
+package shared
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"strconv"
 	"sync"
 )
 
-// A Store holds the encoded register for all aggregators. It must be safe for concurrent use.
+// A Store holds one encoded document for all aggregators. It must be safe for concurrent use.
 type Store interface {
 	// Load returns the content, which is empty at first, and its version.
 	Load(ctx context.Context) (content []byte, version string, err error)
@@ -19,9 +19,9 @@ type Store interface {
 
 var (
 	// ErrConflict means that another aggregator has written to the store.
-	ErrConflict = errors.New("the register has changed since it was read")
+	ErrConflict = errors.New("the stored document has changed since it was read")
 	// ErrNoStore means that the store does not exist, or that this aggregator may not use it.
-	ErrNoStore = errors.New("the register has no store")
+	ErrNoStore = errors.New("the store is not available")
 )
 
 // A Memory is a [Store] that the aggregators of one process can share. The zero value is empty.
@@ -29,25 +29,6 @@ type Memory struct {
 	mu      sync.Mutex
 	content []byte
 	writes  int
-}
-
-// Seed stores a register that began at since, in Unix seconds, and has nodes that have departed. It
-// is for simulations of the past.
-func (m *Memory) Seed(since int64, departed []*Node) error {
-	s := &state{entries: map[string]entry{}, since: since}
-	for _, n := range departed {
-		machine, err := json.Marshal(n.Machine)
-		if err != nil {
-			return fmt.Errorf("encode the machine of %s: %w", n.Name, err)
-		}
-		end := n.Periods.Bounds().To
-		s.entries[n.Name] = entry{sampled: n.Periods, seen: end, gone: end, retention: n.Retention, machine: string(machine), address: n.Address, copied: n.Copied}
-	}
-	content, err := encode(s, maxSize)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.content = content
-	return err
 }
 
 // Load implements [Store].

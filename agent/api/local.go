@@ -95,7 +95,8 @@ func (l local) latest(ctx context.Context, q query.Request) *query.Result {
 	}
 	if len(reply.Chunks) == 0 && q.Namespace != "" {
 		known, err := l.ring.HasSamples(q.Namespace, q.Pod)
-		if reply.Known = known; err != nil {
+		reply.Known = known
+		if err != nil {
 			cov.MarkMissing(coverage.Missing{Node: l.node, Outcome: coverage.Truncated, Err: err.Error()})
 		}
 	}
@@ -142,7 +143,8 @@ func (r *reading) begin() (ctx context.Context, done func()) {
 // own reads the node's own chunks.
 func (r *reading) own() (chunks [][]byte, failed error) {
 	for c, err := range r.chunks(r.query) {
-		if failed = err; err == nil {
+		failed = err
+		if err == nil {
 			chunks = append(chunks, bytes.Clone(c))
 		}
 	}

@@ -33,7 +33,8 @@ func Series(target exposition.Target, r labelled.Reader, log *slog.Logger) http.
 		if req.Context().Err() != nil {
 			return // the client has disconnected
 		}
-		if reading.Set(err); err != nil {
+		reading.Set(err)
+		if err != nil {
 			http.Error(w, "The series cannot be read: "+sentence(err.Error()), http.StatusServiceUnavailable)
 			return
 		}

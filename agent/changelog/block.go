@@ -102,7 +102,8 @@ func openBlock(payload []byte) (h head, in *lines) {
 	}
 	in = &lines{scanner: bufio.NewScanner(io.LimitReader(z, maxText))}
 	in.scanner.Buffer(nil, maxText)
-	if h = parse[head](in, in.next()); in.err == nil && h.Format != format {
+	h = parse[head](in, in.next())
+	if in.err == nil && h.Format != format {
 		in.err = fmt.Errorf("the block has format %d, and this program reads %d", h.Format, format)
 	}
 	return h, in

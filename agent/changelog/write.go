@@ -96,7 +96,8 @@ func extent(u state.Update) period.Period {
 	p := u.Watched.Bounds()
 	for _, h := range u.Histories {
 		for i, v := range h.Versions {
-			if p.To = max(p.To, v.At+1); i > 0 {
+			p.To = max(p.To, v.At+1)
+			if i > 0 {
 				p.From = min(p.From, v.At)
 			}
 		}
@@ -112,7 +113,8 @@ func isFull(l *state.Log) bool {
 	objects, entries, end := 0, 0, l.Watched.Bounds().To
 	for i := range l.Histories {
 		h := &l.Histories[i]
-		if entries += len(h.Versions); h.Ended() == 0 {
+		entries += len(h.Versions)
+		if h.Ended() == 0 {
 			objects++
 		}
 	}

@@ -95,7 +95,8 @@ func (s *Samples) Omit(err error, prefixes ...string) {
 }
 
 func (s *Samples) put(family *labelled.Family, sample labelled.Sample) {
-	if s.key = sample.Labels.Bytes(s.key); len(s.key) > maxLabelBytes {
+	s.key = sample.Labels.Bytes(s.key)
+	if len(s.key) > maxLabelBytes {
 		s.drop(family)
 		return
 	}

@@ -55,7 +55,8 @@ func (s *Store) readDir() (found map[string]*nodeCopy, err error) {
 	for i := 0; i < len(names) && err == nil; i++ {
 		path := s.fs.PathJoin(s.cfg.Dir, names[i])
 		var info fs.FileInfo
-		switch info, err = s.fs.Stat(path); {
+		info, err = s.fs.Stat(path)
+		switch {
 		case err != nil || names[i] == lockName:
 		case info.IsDir() && ValidNode(names[i]):
 			found[names[i]], err = s.readCopy(names[i])
@@ -144,7 +145,8 @@ func (s *Store) inspect(f *file) (namespaces []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.size = info.Size(); !info.Mode().IsRegular() || f.size < headerSize || f.size > headerSize+maxPayload {
+	f.size = info.Size()
+	if !info.Mode().IsRegular() || f.size < headerSize || f.size > headerSize+maxPayload {
 		return nil, fmt.Errorf("%w: wrong size or type", ring.ErrDamaged)
 	}
 	if f.Kind != kindSamples {

@@ -120,7 +120,8 @@ func (s *Store) closeLog(c *nodeCopy, log file) error {
 		table, err = logTable(in, log.size)
 		_ = in.Close() // it was only read
 	}
-	if s.noteRead(c, log.path, err); err != nil {
+	s.noteRead(c, log.path, err)
+	if err != nil {
 		return err
 	}
 	frame := newFrame(log.ID, table)

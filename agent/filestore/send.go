@@ -240,7 +240,8 @@ func (o *sender) ringBlock(id ID) error {
 func (o *sender) records() error {
 	for o.follower != nil {
 		record, id, wake, err := o.follower.Next()
-		if o.wake = wake; record == nil {
+		o.wake = wake
+		if record == nil {
 			return err
 		}
 		if _, err := o.w.Write(newFrame(ID{kindRecord, id}, record)); err != nil {
@@ -260,7 +261,8 @@ func (s *Store) sendFile(w io.Writer, c *nodeCopy, id ID) error {
 	defer in.Close()
 	if f.isLog() {
 		table, err := logTable(in, f.size)
-		if s.noteRead(c, f.path, err); err == nil {
+		s.noteRead(c, f.path, err)
+		if err == nil {
 			_, err = w.Write(newFrame(f.ID, table))
 		}
 		return err

@@ -70,7 +70,8 @@ func (h *Holder) fetch(ctx context.Context, into *filestore.Store, from remote, 
 	req.Header.Set(grantHeader, string(grant))
 	return h.exchange(req, from, func(resp *http.Response, c *connection) error {
 		return into.Receive(ctx, node, resp.Body, func() {
-			if transferred(); follow != nil {
+			transferred()
+			if follow != nil {
 				seconds, _ := strconv.Atoi(resp.Header.Get(resolutionHeader))
 				c.timeout = max(stallTimeout, silentSlots*time.Duration(min(seconds, model.BlockSeconds))*time.Second)
 				follow()

@@ -94,7 +94,8 @@ func (h *Holder) round(ctx context.Context, t *task, from []string) (followed ti
 	for _, source := range from {
 		if source != t.node && ctx.Err() == nil {
 			err := h.fetchFrom(ctx, t, source, nil)
-			if h.record(t, source, err); err != nil {
+			h.record(t, source, err)
+			if err != nil {
 				failed = err
 			}
 		}
@@ -113,7 +114,8 @@ func (h *Holder) round(ctx context.Context, t *task, from []string) (followed ti
 	delete(h.followed, t.node)
 	h.mu.Unlock()
 	err := h.fetchFrom(ctx, t, t.node, nil)
-	if h.record(t, t.node, err); err != nil {
+	h.record(t, t.node, err)
+	if err != nil {
 		return 0, err
 	}
 	h.record(t, t.node, errTooManyFollowed)

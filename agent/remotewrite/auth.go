@@ -52,7 +52,8 @@ func (c *Config) basicAuth(req *http.Request, _ []byte) (string, error) {
 func (c *Config) bearerAuth(req *http.Request, _ []byte) (string, error) {
 	token, err := readLine("bearer-token-file", c.TokenFile)
 	// No token contains quotes or the scheme, but people copy them with it.
-	if token = strings.TrimPrefix(strings.Trim(token, `"'`), "Bearer "); token != "" {
+	token = strings.TrimPrefix(strings.Trim(token, `"'`), "Bearer ")
+	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	return token, err
@@ -133,7 +134,8 @@ func readSecret(setting, file string) (string, error) {
 		// Without the path, which may be the secret itself, given by mistake.
 		return "", fmt.Errorf("cannot read --%s: %w", flagPrefix+setting, errors.Unwrap(err))
 	}
-	if text = strings.TrimSpace(text); text == "" && file != "" {
+	text = strings.TrimSpace(text)
+	if text == "" && file != "" {
 		return "", fmt.Errorf("--%s names an empty file", flagPrefix+setting)
 	}
 	return text, nil

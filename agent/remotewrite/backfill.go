@@ -61,7 +61,8 @@ func (b Backfill) parse() (limits, error) {
 	}
 	if b.Rate != "" {
 		rate, err := strconv.Atoi(b.Rate)
-		if l.rate = float64(rate); err != nil || rate <= 0 {
+		l.rate = float64(rate)
+		if err != nil || rate <= 0 {
 			errs = append(errs, invalid("backfill-rate", "is %q, not a positive whole number such as 20000", b.Rate))
 		}
 	}

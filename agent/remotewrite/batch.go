@@ -108,7 +108,8 @@ func (s *Sender) sendPart(ctx context.Context, p part, b *batch) error {
 		if p.to == s.mark.To { // otherwise the pod has later slots to send
 			s.mark.After = &p.pods[n-1]
 		}
-		if p.pods = p.pods[n:]; len(p.pods) > 0 {
+		p.pods = p.pods[n:]
+		if len(p.pods) > 0 {
 			s.save()
 		}
 	}

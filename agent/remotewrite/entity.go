@@ -82,7 +82,8 @@ func (e *encoder) addSeries(r *request, pod model.PodRef, s *columnar.Series, ti
 			name = e.setLabels(pod, s.Name, f.style)
 		}
 		var n int
-		if e.samples, n = f.appendSamples(e.samples[:0], s, e.observations, from); n > 0 {
+		e.samples, n = f.appendSamples(e.samples[:0], s, e.observations, from)
+		if n > 0 {
 			name.Value = f.name
 			r.add(f.metadata(), e.labels, e.samples)
 			r.samples += n

@@ -42,7 +42,8 @@ func (p *Pairs) parse(text string) {
 		p.Values = map[string]string{}
 	}
 	for i, entry := range slices.Concat(lines...) {
-		if entry = strings.TrimSpace(entry); entry == "" {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
 			continue
 		}
 		end := strings.IndexAny(entry, "=:")

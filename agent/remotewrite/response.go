@@ -92,10 +92,10 @@ func checkResponse(resp *http.Response, r *request, secrets []string) error {
 
 // oneLine shortens a response's text to one line, for use in a sentence.
 func oneLine(text string) string {
-	const most = 300 // bytes
+	const maxLength = 300 // bytes
 	s := strings.Join(strings.Fields(strings.ToValidUTF8(text, "")), " ")
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "…"
+	if len(s) > maxLength {
+		s = strings.ToValidUTF8(s[:maxLength], "") + "…"
 	}
 	return s
 }

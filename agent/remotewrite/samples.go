@@ -81,7 +81,8 @@ func (f *family) appendSamples(b []byte, s *columnar.Series, observations []obse
 		case !live:
 			continue
 		default:
-			if missed++; !o.ended && missed <= maxMissed {
+			missed++
+			if !o.ended && missed <= maxMissed {
 				continue
 			}
 			x, at = math.Float64frombits(staleMarker), max(o.slot*1000, last+1)

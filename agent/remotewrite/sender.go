@@ -229,7 +229,8 @@ func (s *Sender) checkRead(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if s.readFailures++; s.readFailures > maxReadFailures {
+	s.readFailures++
+	if s.readFailures > maxReadFailures {
 		return nil
 	}
 	return fmt.Errorf("%w: %w", errRead, err)

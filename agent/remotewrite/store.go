@@ -84,7 +84,8 @@ func (s *store) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	resp, err := s.send(ctx, req)
-	if s.failure = err; err != nil {
+	s.failure = err
+	if err != nil {
 		return nil, err
 	}
 	s.failure = checkResponse(resp, s.message, s.secrets)
@@ -162,7 +163,8 @@ func (s *store) connect(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		if s.client = newClient(config); s.transport != nil {
+		s.client = newClient(config)
+		if s.transport != nil {
 			s.client.Transport = s.transport
 		}
 	}

@@ -170,7 +170,8 @@ func (s *Status) All() []BlockInfo {
 		a.Gaps = slices.DeleteFunc(slices.Clone(a.Gaps), func(g Gap) bool { return g.From > a.Last })
 		var gaps []Gap
 		for _, g := range b.Gaps {
-			if g.From = max(g.From, a.Last+a.Resolution); g.From <= g.To {
+			g.From = max(g.From, a.Last+a.Resolution)
+			if g.From <= g.To {
 				gaps = append(gaps, g)
 			}
 		}

@@ -140,7 +140,8 @@ func (t *Table) scan(buf *tableBuffer, prefix []byte, keysOnly bool, visit func(
 					return err
 				}
 			}
-			if e.value = buf.window[c.from-from : c.to-from]; crc32.Checksum(e.value, castagnoli) != c.sum {
+			e.value = buf.window[c.from-from : c.to-from]
+			if crc32.Checksum(e.value, castagnoli) != c.sum {
 				return fmt.Errorf("%w: the checksum of a chunk is wrong", ErrDamaged)
 			}
 		}

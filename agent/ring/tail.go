@@ -52,7 +52,8 @@ func (t Tail) add(record []byte, groups, extensions *rawGroups) (Tail, error) {
 		return t, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	step := int64(h.resolution / time.Second)
-	if t.Began = h.prev < 0; t.Began {
+	t.Began = h.prev < 0
+	if t.Began {
 		t.ID.From = h.start + int64(slots[0])*step
 	}
 	t.last, t.groups, t.extensions = slots[len(slots)-1], groups.n, extensions.n
@@ -91,7 +92,8 @@ type rawGroups struct {
 func (g *rawGroups) count() int { return g.n }
 
 func (g *rawGroups) add(pod model.PodRef) error {
-	if g.n++; g.n > maxGroups/2 { // a table holds two such lists
+	g.n++
+	if g.n > maxGroups/2 { // a table holds two such lists
 		return errors.New("too many groups")
 	}
 	g.namespaces = appendNamespace(g.namespaces, pod)

@@ -119,7 +119,8 @@ func (v *view) scanCopy(p piece, want []byte, match func(name []byte) bool, yiel
 			stopped = match(e.key[len(chunkPrefix(0)):]) && !yield(e, nil)
 			return !stopped
 		})
-		if done(err); stopped {
+		done(err)
+		if stopped {
 			return
 		}
 	}

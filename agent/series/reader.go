@@ -200,7 +200,8 @@ func collection(all []*record, p period.Period, horizon int64) labelled.Collecti
 			c.Interval = r.Interval
 		}
 		for metric, set := range r.Dropped {
-			if set = set.Subtract(r.hidden).Within(p); len(set) == 0 {
+			set = set.Subtract(r.hidden).Within(p)
+			if len(set) == 0 {
 				continue
 			}
 			if c.Dropped == nil {

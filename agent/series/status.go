@@ -67,7 +67,8 @@ func (s *Store) Status() Status {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if st.WaitingBytes = s.waitingBytes(); s.open != nil {
+	st.WaitingBytes = s.waitingBytes()
+	if s.open != nil {
 		st.OpenSeries = s.open.Len()
 	}
 	if s.failure != nil {

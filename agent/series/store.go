@@ -230,7 +230,8 @@ func (s *Store) write() {
 	var failed error
 	if o := s.open; o.unsaved {
 		b := closedBlock{id: o.id}
-		if b.payload, failed = o.Encode(); failed == nil {
+		b.payload, failed = o.Encode()
+		if failed == nil {
 			blocks, o.encoded = append(blocks, b), o.id.To
 		}
 	}

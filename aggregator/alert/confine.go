@@ -19,7 +19,7 @@ const (
 	maxQueried = 32
 )
 
-// maxNamespaceCost is the [promql.Budget] of a namespace's rules, which are parsed at each
+// maxNamespaceCost is the [recording.Budget] of a namespace's rules, which are parsed at each
 // evaluation.
 const maxNamespaceCost = 128 << 20
 
@@ -76,7 +76,8 @@ func (c *templateCheck) list(list *parse.ListNode, inLoop bool) error {
 		if err != nil {
 			return err
 		}
-		if c.actions++; c.actions > maxActions {
+		c.actions++
+		if c.actions > maxActions {
 			return fmt.Errorf("it has more than %d actions", maxActions)
 		}
 	}

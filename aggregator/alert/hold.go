@@ -125,7 +125,8 @@ type holder struct {
 
 // subjectOf returns the node that an alert names, or else its pod, or neither.
 func subjectOf(l labels.Labels) (node string, pod podName) {
-	if node = cmp.Or(l.Get(nodeLabel), l.Get(instanceLabel)); node != "" || !l.Has(podLabel) {
+	node = cmp.Or(l.Get(nodeLabel), l.Get(instanceLabel))
+	if node != "" || !l.Has(podLabel) {
 		return node, podName{}
 	}
 	return "", podName{l.Get(namespaceLabel), l.Get(podLabel)}

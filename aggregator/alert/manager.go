@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
@@ -215,7 +216,7 @@ func (m *Manager) reload(now time.Time) bool {
 	m.loaded, m.groups = loaded, nil
 	records := recordingsOf(loaded)
 	keys, twins := map[string]bool{}, map[string]int{}
-	budgets := map[string]*promql.Budget{}
+	budgets := map[string]*recording.Budget{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
 		g.Interval = m.cfg.intervalOf(&g.Group)
@@ -244,10 +245,10 @@ func (m *Manager) reload(now time.Time) bool {
 
 // analyze sets the needs of a rule that has been loaded. budgets has what the earlier rules of each
 // namespace have left.
-func (r *scheduled) analyze(records *promql.Recordings, budgets map[string]*promql.Budget) {
+func (r *scheduled) analyze(records *recording.Set, budgets map[string]*recording.Budget) {
 	if namespace := r.group.Namespace; r.confined {
 		if budgets[namespace] == nil {
-			budgets[namespace] = new(promql.Budget(maxNamespaceCost))
+			budgets[namespace] = new(recording.Budget(maxNamespaceCost))
 		}
 		if !records.For(namespace).Charge(budgets[namespace], r.rule.Expr) {
 			r.needs = &needs{err: errNamespaceCost}

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 )
 
 // A Catalogue reports which metrics have no series in this cluster. [promql.Evaluator] implements it.
@@ -33,9 +34,10 @@ type needs struct {
 }
 
 // needsOf analyzes a rule of a group with the given namespace.
-func needsOf(r rule.Rule, namespace string, records *promql.Recordings) *needs {
+func needsOf(r rule.Rule, namespace string, records *recording.Set) *needs {
 	n := &needs{}
-	if n.err = records.Check(r.Record, namespace); n.err != nil {
+	n.err = records.Check(r.Record, namespace)
+	if n.err != nil {
 		return n
 	}
 	n.exprs, n.unknown, n.err = records.For(namespace).Inputs(r.Expr)

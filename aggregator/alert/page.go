@@ -80,7 +80,8 @@ func (m *Manager) page() pageData {
 					row.Held++
 				}
 			}
-			if p.Rules = append(p.Rules, row); r.Health == Failing {
+			p.Rules = append(p.Rules, row)
+			if r.Health == Failing {
 				problem("the rule %s of %s fails: %s", r.Name(), g.Origin, r.Error)
 			}
 		}

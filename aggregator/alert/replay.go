@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -133,7 +134,7 @@ type replay struct {
 	room *int
 }
 
-func (r *replay) run(ctx context.Context, records *promql.Recordings, start, end time.Time) error {
+func (r *replay) run(ctx context.Context, records *recording.Set, start, end time.Time) error {
 	n := needsOf(r.rule, r.group.Namespace, records)
 	if err := errors.Join(n.err, checkTemplates(r.rule)); err != nil {
 		return err
@@ -234,7 +235,8 @@ func (r *replay) apply(ctx context.Context, t time.Time, samples prom.Vector) er
 			periods[len(periods)-1].To = t
 			delete(r.alerts, key)
 		case e.FiredAt.Equal(t):
-			if r.periods++; r.periods > maxReplayedPeriods || *r.room <= 0 {
+			r.periods++
+			if r.periods > maxReplayedPeriods || *r.room <= 0 {
 				return fmt.Errorf("the replay stopped at %s after %d firing periods, because its result is full", t.Format(time.RFC3339), r.periods-1)
 			}
 			if !known {

@@ -86,7 +86,8 @@ func (x *expander) annotate(e *entry) {
 			text = strings.ToValidUTF8(text[:n], "") + "…"
 		}
 		b.Set(name, text)
-		if room -= len(name) + len(text); room <= 0 {
+		room -= len(name) + len(text)
+		if room <= 0 {
 			break
 		}
 	}
@@ -145,7 +146,8 @@ func (x *expander) query(ctx context.Context, text string, _ time.Time) (prom.Ve
 	if len(x.queries) >= maxQueries {
 		return nil, fmt.Errorf("the templates of one rule may run %d different queries", maxQueries)
 	}
-	if q.samples, q.err = x.run(ctx, text); q.err == nil && x.tracker.confined {
+	q.samples, q.err = x.run(ctx, text)
+	if q.err == nil && x.tracker.confined {
 		q.err = checkQueried(q.samples)
 	}
 	if q.err != nil {

@@ -197,7 +197,8 @@ func (r *Recorder) shrink(l *log, limit int) {
 	slices.SortFunc(pieces, func(a, b piece) int { return cmp.Compare(a.ended, b.ended) })
 	size, rest := l.bytes, l.bytes
 	for _, p := range pieces {
-		if rest -= p.size; rest <= limit {
+		rest -= p.size
+		if rest <= limit {
 			r.evict(l, p.ended+1)
 			break
 		}

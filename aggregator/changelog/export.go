@@ -98,7 +98,8 @@ func split(p part, yield func(part) bool) bool {
 		if !yield(p) {
 			return false
 		}
-		if histories, events = histories[n:], events[m:]; len(histories)+len(events) == 0 {
+		histories, events = histories[n:], events[m:]
+		if len(histories)+len(events) == 0 {
 			return true
 		}
 	}

@@ -112,10 +112,12 @@ func (h *Handover) Run(ctx context.Context) {
 	for attempt := 1; ; attempt++ {
 		h.setStatus(status)
 		status.From, err = h.fetchAny(ctx, peers, status.Started.Add(listWait))
-		if status.Err = ""; err == nil {
+		status.Err = ""
+		if err == nil {
 			break
 		}
-		if status.Err = err.Error(); attempt == maxAttempts {
+		status.Err = err.Error()
+		if attempt == maxAttempts {
 			h.log.Warn("change logs were not taken over", "err", err)
 			break
 		}

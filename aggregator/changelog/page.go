@@ -95,7 +95,8 @@ func (s *Sender) describe(p *page) {
 func (h *Handover) describe(p *page) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if p.Handover = h.status; h.status.Err != "" && !h.status.Finished.IsZero() {
+	p.Handover = h.status
+	if h.status.Err != "" && !h.status.Finished.IsZero() {
 		p.Problems = append(p.Problems, fmt.Sprintf("This aggregator lacks the earlier history of objects without a node. Restart it to repeat the handover, which failed with %s.", h.status.Err))
 	}
 }

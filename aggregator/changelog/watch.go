@@ -111,7 +111,8 @@ func (w *watch) err() error {
 // gaps returns the parts of p in which the watch failed or did not run.
 func (w *watch) gaps(p period.Period) (gaps []Gap) {
 	for _, g := range w.failures {
-		if g.From, g.To = max(g.From, p.From), min(g.To, p.To); !g.Empty() {
+		g.From, g.To = max(g.From, p.From), min(g.To, p.To)
+		if !g.Empty() {
 			gaps = append(gaps, g)
 		}
 	}

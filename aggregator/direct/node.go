@@ -71,7 +71,8 @@ func (n *node) run(ctx context.Context) {
 		began := time.Now()
 		err := n.sampler.Sample(ctx, slot)
 		n.describe()
-		if early = max(0, early-1); time.Since(began) > resolution/5 {
+		early = max(0, early-1)
+		if time.Since(began) > resolution/5 {
 			early = earlySlots
 		}
 		now := time.Now()
@@ -162,7 +163,8 @@ func (r *Reader) admit(ctx context.Context) (done func(), _ error) {
 		}
 	})
 	return func() {
-		if close(ended); slow.Stop() {
+		close(ended)
+		if slow.Stop() {
 			<-r.turns
 		}
 	}, nil

@@ -138,7 +138,8 @@ func (r *Reader) expire() {
 	nodes, before := r.current.Load().nodes, time.Now().Add(-r.cfg.Retention).Unix()
 	sizes, total := r.sizes(), 0
 	for _, start := range slices.Backward(slices.Sorted(maps.Keys(sizes))) {
-		if total += sizes[start]; total > r.cfg.MaxBytes {
+		total += sizes[start]
+		if total > r.cfg.MaxBytes {
 			before = max(before, start+model.BlockSeconds)
 		}
 	}

@@ -51,7 +51,8 @@ func (r *Reader) Status() Status {
 		}
 		if why != nil {
 			one.Error = why.Error()
-			if all.Failing++; example == "" {
+			all.Failing++
+			if example == "" {
 				example = name + ": " + one.Error
 			}
 		}

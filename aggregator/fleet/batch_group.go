@@ -42,7 +42,8 @@ func (g *Group) Go(f func()) {
 		f()
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if g.pending--; g.pending == 0 { // The waiters go first, so that their query ends and frees its memory.
+		g.pending--
+		if g.pending == 0 { // The waiters go first, so that their query ends and frees its memory.
 			b.ready, g.waiters = slices.Concat(g.waiters, b.ready), nil
 		}
 		g.member.endTurn()

@@ -18,7 +18,7 @@ const roundTimeout = 20 * time.Second
 // Bundles sends several requests to a node in one. *agents.Client implements it.
 type Bundles interface {
 	CanBundle(node string) bool
-	SendBundle(ctx context.Context, node string, parts []agents.Part, take func(bytes int) bool) error
+	SendBundle(ctx context.Context, node string, parts []agents.Part, reserve func(bytes int) bool) error
 }
 
 // batchShares are the shares of the fan-out for batches. They and other queries therefore never wait for
@@ -89,7 +89,8 @@ func (f *Fleet) runRound(ctx context.Context, jobs []*job) {
 			byNode[node] = append(byNode[node], call{j, i})
 		}
 	}
-	if nodes = slices.DeleteFunc(nodes, func(node string) bool { return !f.Bundles.CanBundle(node) }); len(nodes) == 0 {
+	nodes = slices.DeleteFunc(nodes, func(node string) bool { return !f.Bundles.CanBundle(node) })
+	if len(nodes) == 0 {
 		return
 	}
 	q, err := f.shares().rounds.Begin(ctx, len(nodes), roundTimeout)
@@ -97,8 +98,8 @@ func (f *Fleet) runRound(ctx context.Context, jobs []*job) {
 		return // The jobs send their own requests, or report that they cannot.
 	}
 	defer q.End()
-	results := q.Do(ctx, nodes, func(ctx context.Context, i int, take func(int) bool) error {
-		return f.sendBundle(ctx, nodes[i], byNode[nodes[i]], take)
+	results := q.Do(ctx, nodes, func(ctx context.Context, i int, reserve func(int) bool) error {
+		return f.sendBundle(ctx, nodes[i], byNode[nodes[i]], reserve)
 	})
 	for i := range results {
 		if r := &results[i]; r.Outcome != coverage.OK && r.Outcome != coverage.OverBudget {
@@ -110,15 +111,15 @@ func (f *Fleet) runRound(ctx context.Context, jobs []*job) {
 }
 
 // sendBundle runs the calls of one node. It fails only if the bundle as a whole does.
-func (f *Fleet) sendBundle(ctx context.Context, node string, calls []call, take func(int) bool) error {
+func (f *Fleet) sendBundle(ctx context.Context, node string, calls []call, reserve func(int) bool) error {
 	parts := make([]agents.Part, len(calls))
 	for i, c := range calls {
 		parts[i].Encodings = &c.encodings
 		c.run(&parts[i])
 	}
 	held := 0
-	defer func() { take(-held) }()
-	if err := f.Bundles.SendBundle(ctx, node, parts, func(bytes int) bool { held += bytes; return take(bytes) }); err != nil {
+	defer func() { reserve(-held) }()
+	if err := f.Bundles.SendBundle(ctx, node, parts, func(bytes int) bool { held += bytes; return reserve(bytes) }); err != nil {
 		return err
 	}
 	for i, c := range calls {
@@ -133,7 +134,7 @@ func (c call) run(part *agents.Part) {
 	if c.settled[c.i] || c.ctx.Err() != nil {
 		return
 	}
-	err := c.budget.Read(func(take func(int) bool) error { return c.fleet.try(c.ctx, c.i, r, part, c.attempt, take) })
+	err := c.budget.Read(func(reserve func(int) bool) error { return c.fleet.try(c.ctx, c.i, r, part, c.attempt, reserve) })
 	if err == nil || r.merged {
 		c.settle(&fanout.Result{Outcome: agents.Outcome(err), Err: err, Asked: true})
 	}

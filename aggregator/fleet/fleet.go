@@ -50,10 +50,10 @@ type Fanout interface {
 
 // Agents sends a request to the agent of one node. *agents.Client implements it.
 type Agents interface {
-	Select(ctx context.Context, node string, q model.Query, take func(bytes int) bool) (query.Reply, error)
-	Sum(ctx context.Context, node string, q model.Query, take func(bytes int) bool, each func([]byte) error) (query.Silence, error)
-	States(ctx context.Context, node string, q *states.Query, tail agents.Tail, take func(bytes int) bool, each func([]byte) error) (agents.StatesReply, error)
-	Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, take func(bytes int) bool, each agents.RecordsFunc) (agents.SeriesReply, error)
+	Select(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (query.Reply, error)
+	Sum(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool, each func([]byte) error) (query.Silence, error)
+	States(ctx context.Context, node string, q *states.Query, tail agents.Tail, reserve func(bytes int) bool, each func([]byte) error) (agents.StatesReply, error)
+	Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(bytes int) bool, each agents.RecordsFunc) (agents.SeriesReply, error)
 }
 
 // A Snapshot holds the newest values of all nodes, and the index of their pods.

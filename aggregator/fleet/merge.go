@@ -35,7 +35,7 @@ type task struct {
 // A recordsFunc sends the tasks of one node to via, and passes the records of each task to each,
 // with its index. It returns the silence that the node reports. It must call each only
 // once the response is whole.
-type recordsFunc func(ctx context.Context, via Agents, tasks []task, take func(bytes int) bool, each agents.RecordsFunc) (query.Silence, error)
+type recordsFunc func(ctx context.Context, via Agents, tasks []task, reserve func(bytes int) bool, each agents.RecordsFunc) (query.Silence, error)
 
 // merge runs operations in one fan-out, and returns the coverage of each. All operations of a node
 // have the same sources. merge passes the records of each task to add, and serializes these calls. Only responses
@@ -73,10 +73,10 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 	}
 	var mu sync.Mutex
 	silences := make([]query.Silence, len(all))
-	release, err := f.run(ctx, f.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) error {
+	release, err := f.run(ctx, f.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 		held := 0
-		count := func(bytes int) bool { held += bytes; return take(bytes) }
-		defer func() { take(-held) }()
+		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
+		defer func() { reserve(-held) }()
 		silence, err := request(ctx, via, tasks[i], count, func(j int, records [][]byte) error {
 			t := tasks[i][j]
 			if !ops[t.operation].where.Match(model.NodeLabel, t.Node) { // see [query.Grant.Routing]

@@ -107,11 +107,11 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 	for i, t := range targets {
 		all[i] = known.nodeQuery(t)
 	}
-	release, err := r.fleet.run(ctx, r.share, all, s.Timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) (first error) {
+	release, err := r.fleet.run(ctx, r.share, all, s.Timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (first error) {
 		t, q, state := &left[i], s.Query, &all[i]
 		for t.From <= t.To {
 			q.From, q.To = t.From, min(t.To, t.From+page-slot)
-			reply, err := via.Select(ctx, t.Node, q, take)
+			reply, err := via.Select(ctx, t.Node, q, reserve)
 			if state.corrected || err != nil && state.sources.HasCopies() {
 				return err // the next attempt resumes here
 			}
@@ -123,7 +123,8 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 				_, p.Err = state.lack(Target{From: q.From, To: q.To})
 				p.Partial = p.Err != nil
 			}
-			if t.From = q.To + slot; !s.Deliver(i, p) {
+			t.From = q.To + slot
+			if !s.Deliver(i, p) {
 				t.From = t.To + 1
 			}
 		}
@@ -149,7 +150,8 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 func (r *nodeQuery) lack(t Target) (final bool, _ error) {
 	var c coverage.Coverage
 	t.named = true
-	switch r.report(&c, t); {
+	r.report(&c, t)
+	switch {
 	case len(c.Missing) > 0:
 		return false, fmt.Errorf("%s: %s", c.Missing[0].Outcome, c.Missing[0].Err)
 	case coverage.OnlyUnkept(c.Lost):

@@ -55,7 +55,7 @@ func (p topology) nodeQuery(t Target) nodeQuery {
 
 // An attemptFunc runs an operation for node i on the given agents. If it fails, it may be called
 // again with other agents.
-type attemptFunc func(ctx context.Context, i int, via Agents, take func(bytes int) bool) error
+type attemptFunc func(ctx context.Context, i int, via Agents, reserve func(bytes int) bool) error
 
 // run calls attempt for all nodes concurrently. It then chooses other sources for those that failed,
 // and repeats until each is delivered or has no source left. It fails only if the query is not admitted.
@@ -86,8 +86,8 @@ func (f *Fleet) runPending(ctx context.Context, share admission, all []nodeQuery
 		for j, i := range order {
 			to[j] = all[i].addressee()
 		}
-		results := q.DoWithCopies(ctx, to, own, func(ctx context.Context, j int, take func(int) bool) error {
-			return f.try(ctx, order[j], &all[order[j]], nil, attempt, take)
+		results := q.DoWithCopies(ctx, to, own, func(ctx context.Context, j int, reserve func(int) bool) error {
+			return f.try(ctx, order[j], &all[order[j]], nil, attempt, reserve)
 		})
 		pending = nil
 		for j, i := range order {
@@ -138,14 +138,14 @@ func (r *nodeQuery) fromCopy() bool { return r.addressee() != r.node }
 
 // try makes one attempt. A response that overturns the choice of sources is no failure of its agent.
 // part may be nil.
-func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part, attempt attemptFunc, take func(int) bool) error {
+func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part, attempt attemptFunc, reserve func(int) bool) error {
 	if f.Via == nil {
-		return attempt(ctx, i, f.Agents, take)
+		return attempt(ctx, i, f.Agents, reserve)
 	}
 	held := 0
-	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Check: r.check, Part: part}), func(bytes int) bool { held += bytes; return take(bytes) })
+	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Check: r.check, Part: part}), func(bytes int) bool { held += bytes; return reserve(bytes) })
 	if r.corrected {
-		take(-held)
+		reserve(-held)
 		return nil
 	}
 	return err
@@ -153,7 +153,8 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part,
 
 // check implements [agents.Route.Check].
 func (r *nodeQuery) check(agent string, stored period.Set) error {
-	if r.sources.Observe(agent, stored); !r.sources.Suffice(r.period, r.pieces) {
+	r.sources.Observe(agent, stored)
+	if !r.sources.Suffice(r.period, r.pieces) {
 		r.corrected = true
 		return errCorrected
 	}
@@ -166,7 +167,8 @@ func (r *nodeQuery) settle(result *fanout.Result) (again bool) {
 	switch {
 	case r.corrected:
 		r.corrected = false
-		if r.corrections++; r.corrections > maxCorrections {
+		r.corrections++
+		if r.corrections > maxCorrections {
 			r.abandoned = &fanout.Result{Outcome: coverage.Truncated, Err: errCorrected}
 		}
 	case result.Outcome == coverage.OK:

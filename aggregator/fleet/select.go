@@ -73,11 +73,11 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 	for i, t := range p.targets {
 		all[i], replies[i].Node = known.nodeQuery(t), t.Node
 	}
-	release, err := f.run(ctx, f.Fanout, all, p.timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) error {
+	release, err := f.run(ctx, f.Fanout, all, p.timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 		t, sent := p.targets[i], q.Query
 		sent.Where, sent.From, sent.To = where, t.From, t.To
-		reply, err := q.Fetch(sent, take, func(sent model.Query, take func(int) bool) (query.Reply, error) {
-			return via.Select(ctx, t.Node, sent, take)
+		reply, err := q.Fetch(sent, reserve, func(sent model.Query, reserve func(int) bool) (query.Reply, error) {
+			return via.Select(ctx, t.Node, sent, reserve)
 		})
 		if err == nil || !all[i].corrected && hasSamples(&reply) { // A partial reply stays unless another source delivers.
 			replies[i] = reply

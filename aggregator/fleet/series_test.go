@@ -124,9 +124,9 @@ func TestSeriesWithinTheScope(t *testing.T) {
 func TestSeriesOfASourceThatIsOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, a := seriesFleet(t, "a", "off", "silent")
-		imitated := counting()
-		imitated.Optional, imitated.OnlyEnabled = true, true
-		mergers := []*eval.Merger{eval.NewMerger(counting("node", "a"), 100), eval.NewMerger(counting(), 100), eval.NewMerger(imitated, 100)}
+		approximated := counting()
+		approximated.Optional, approximated.OnlyEnabled = true, true
+		mergers := []*eval.Merger{eval.NewMerger(counting("node", "a"), 100), eval.NewMerger(counting(), 100), eval.NewMerger(approximated, 100)}
 		outcomes, err := f.Scoped(anonymous).Series(t.Context(), mergers, time.Minute)
 		if err != nil || len(a.asked) != 3 {
 			t.Fatalf("requests to %v: %v", a.asked, err)

@@ -149,10 +149,10 @@ func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, time
 		all[i] = r.known.nodeQuery(t.Target)
 	}
 	var mu sync.Mutex
-	release, err := r.fleet.run(ctx, r.fleet.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, take func(int) bool) (err error) {
+	release, err := r.fleet.run(ctx, r.fleet.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {
 		held, node := 0, targets[i].Node
-		count := func(bytes int) bool { held += bytes; return take(bytes) }
-		defer func() { take(-held) }()
+		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
+		defer func() { reserve(-held) }()
 		replies[i], err = via.States(ctx, node, &r.query, r.tailOf(node), count, func(record []byte) error {
 			if !r.scope.wants(node) {
 				return nil

@@ -27,10 +27,10 @@ func (s *Scoped) Sum(ctx context.Context, q query.Request, add func([]byte) erro
 		q.Where = narrowed
 	}
 	covered, err := s.fleet.merge(ctx, []operation{{grant: g, selection: sel}}, q.Timeout,
-		func(ctx context.Context, via Agents, tasks []task, take func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
+		func(ctx context.Context, via Agents, tasks []task, reserve func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
 			sent := q.Query
 			sent.From, sent.To = tasks[0].From, tasks[0].To
-			return via.Sum(ctx, tasks[0].Node, sent, take, func(record []byte) error { return each(0, [][]byte{record}) })
+			return via.Sum(ctx, tasks[0].Node, sent, reserve, func(record []byte) error { return each(0, [][]byte{record}) })
 		},
 		func(_ task, records [][]byte) error {
 			record := records[0] // They are passed one by one.

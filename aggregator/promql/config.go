@@ -9,6 +9,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -37,9 +39,9 @@ type Config struct {
 		Nodes() iter.Seq[*hardware.Node]
 	}
 	// Recordings returns the users' current recording rules. It may be nil.
-	Recordings func() *Recordings
+	Recordings func() *recording.Set
 	// Journal provides ALERTS and Rollcall's own health. It may be nil.
-	Journal *Journal
+	Journal *journal.Journal
 	// NoPushdown makes Prometheus' engine compute everything from raw reads. Tests compare results with it.
 	NoPushdown bool
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -46,7 +47,7 @@ func (u *sharedUnion) coverage() *coverage.Coverage {
 // reportMissing records the coverage of one selector, and applies [Session.checkCoverage] to it.
 // The share applies to each selector, because a selector of many nodes would otherwise hide that
 // one of few nodes lacks half of them.
-func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
+func (q *querier) reportMissing(c *coverage.Coverage, set *seriesset.Set) error {
 	q.covered.add(c)
 	q.session.covered.add(c)
 	if len(c.Lacking()) == 0 && len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 {
@@ -57,7 +58,7 @@ func (q *querier) reportMissing(c *coverage.Coverage, set *seriesSet) error {
 	if q.warnsOnce {
 		return q.session.checkCoverage(own.coverage(), new(annotations.Annotations))
 	}
-	return q.session.checkCoverage(own.coverage(), &set.warnings)
+	return q.session.checkCoverage(own.coverage(), &set.Annotations)
 }
 
 // checkCoverage returns an error if too few nodes have samples for the whole period. Otherwise

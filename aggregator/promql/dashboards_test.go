@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 )
 
 // A dashboardQuery is a line of testdata/queries.txt.
@@ -39,7 +41,7 @@ func dashboardQueries(t *testing.T) []dashboardQuery {
 
 // With all sources on, nearly all queries of well-known dashboards have their metrics.
 func TestDashboardsHaveTheirMetrics(t *testing.T) {
-	described := Metadata()
+	described := catalog.Metadata()
 	known := func(name string) bool {
 		_, ok := described[name]
 		return ok

@@ -7,29 +7,25 @@
 //
 // A query passes through these steps:
 //
-//	limits.go      check the size of the text, and parse it
+//	parse.go       check the size of the text, and parse it
 //	subquery.go    remove the time before the history from long subqueries
-//	plan.go        replace aggregations that nodes can compute by placeholder selectors
-//	pushdown.go    describe such an aggregation as one operation, of the summary or of a source
-//	comparison.go  let nodes omit the series and groups that a comparison removes
-//	sides.go       evaluate a filter first, and narrow the other side of its operator to its result
-//	evaluation.go  read all selectors, reserve the engine's memory, and run the engine
+//	query.go       plan the query
+//	run*.go        compute the plans, mostly on the nodes
+//	read*.go       read the other selectors, with one file for each kind of series
+//	evaluation.go  reserve the engine's memory, and run the engine
 //
-// The selectors are read by:
+// The files list*.go find the series of a period without their samples.
 //
-//	selector.go    translates label matchers to queries of the fleet
-//	fetch.go       reads raw samples, and reports missing nodes
-//	up.go          builds up, which also has series of missing nodes
-//	cache.go       caches the aggregations that nodes have computed
-//	states.go      reads the kube_* series from the change logs, and spans.go gives them points
-//	inferred.go    builds the series about hardware, and some kube_* series if nothing is watched
-//	collected.go   reads the series of the agents' sources
-//	imitation.go   imitates those series where a source was off, and remainder.go does so for aggregations
-//	computed.go    evaluates rules, each as a query of its own
-//	recorded.go    does so for the users' recording rules, which recordings.go checks
-//	journal.go     keeps the series that other packages supply, such as ALERTS
-//	listing.go     finds the series of a period without their samples, for labels.go
+// The subpackages have all that needs no fleet:
 //
-// The metric families are listed in family.go, derived.go and rules.go, and in the packages
-// labelled, labelled/summary, state/series and kubestate.
+//	plan           which parts of a query the nodes compute
+//	limits         what a query may cost
+//	catalog        Rollcall's metrics, with the built-in rules
+//	recording      users' recording rules
+//	journal        the series that the aggregator supplies, such as ALERTS
+//	selector       the metrics that a selector matches
+//	approximation  the switch between a source's series and their approximations
+//	cache          the results of range queries
+//	seriesset      the series that the engine reads
+//	syntax         operations on syntax trees
 package promql

@@ -11,6 +11,9 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/limits"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -23,14 +26,17 @@ const maxFetches = 8
 type evaluation struct {
 	*querier
 	query promql.Query
-	plans []*plan
+	plans []*plan.Plan
+	// pushdowns and sides hold the results of the plans that have one.
+	pushdowns map[*plan.Pushdown]*pushdown
+	sides     map[*plan.Side]*side
 	// awaitPushdowns waits for the results of all pushdowns. Its first call queries the nodes.
 	awaitPushdowns func() error
 
 	statement *parser.EvalStmt
 	selectors []*parser.VectorSelector // in the order in which the engine selects them
 	nested    map[parser.Expr]bool     // the selectors within subqueries
-	sets      map[parser.Expr]*seriesSet
+	sets      map[parser.Expr]*seriesset.Set
 	reserved  int64 // bytes taken for the engine
 	fetches   *fleet.Group
 	// abort stops the engine and the fetches with an error.
@@ -41,15 +47,11 @@ type evaluation struct {
 func (e *evaluation) run(ctx context.Context) *promql.Result {
 	ctx, e.abort = context.WithCancelCause(ctx)
 	defer e.abort(nil)
-	e.awaitPushdowns = fleet.Once(ctx, func() error { return e.runPushdowns(ctx, e.plans) })
-	for _, p := range e.plans {
-		if p.side != nil {
-			p.side.evaluated = fleet.Once(ctx, func() error { return p.side.evaluate(ctx, e.querier, p.steps) })
-		}
-	}
+	e.preparePlans(ctx)
 	e.fetches = fleet.NewGroup(ctx, maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
-	e.sets, e.nested = map[parser.Expr]*seriesSet{}, map[parser.Expr]bool{}
+	e.sets = map[parser.Expr]*seriesset.Set{}
+	e.nested = map[parser.Expr]bool{}
 	parser.Inspect(e.statement.Expr, func(n parser.Node, path []parser.Node) error {
 		if v, ok := n.(*parser.VectorSelector); ok {
 			e.selectors = append(e.selectors, v)
@@ -71,12 +73,14 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 
 // reserve waits for the selectors, and takes the memory that the engine needs for them.
 func (e *evaluation) reserve(ctx context.Context) {
-	if e.fetches.Wait(); ctx.Err() != nil {
+	e.fetches.Wait()
+	if ctx.Err() != nil {
 		return
 	}
-	bytes, err := estimate(ctx, e.statement, e.sets, e.cfg.Resolution)
+	bytes, err := limits.EngineMemory(ctx, e.statement, e.sets, e.cfg.Resolution)
 	if err == nil {
-		e.reserved, err = bytes, e.memory.Take(bytes)
+		e.reserved = bytes
+		err = e.memory.Reserve(bytes)
 	}
 	if err != nil {
 		e.abort(err)
@@ -88,16 +92,9 @@ func (e *evaluation) release() {
 	e.query.Close()
 	e.memory.Release(e.reserved)
 	for _, set := range e.sets {
-		set.release()
+		set.Release()
 	}
-	for _, p := range e.plans {
-		if p.side != nil && p.side.result != nil {
-			p.side.result.evaluation.release()
-		}
-		if p.pushdown != nil && p.pushdown.memory != nil {
-			p.pushdown.memory.release()
-		}
-	}
+	e.releasePlans()
 }
 
 // Querier implements [storage.Queryable].
@@ -106,7 +103,8 @@ func (e *evaluation) Querier(int64, int64) (storage.Querier, error) { return e, 
 // Select implements [storage.Querier]. The engine calls it for all selectors before it reads
 // any set, so the sets are filled concurrently, and the last call waits for all of them.
 func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHints, ms ...*labels.Matcher) storage.SeriesSet {
-	set, v := e.newSet(), e.selectors[len(e.sets)]
+	set := e.newSet()
+	v := e.selectors[len(e.sets)]
 	e.sets[v] = set
 	if hints.Range == 0 && hints.Step > 0 {
 		hints.End = e.lastStep(v, e.nested[v], hints)
@@ -114,7 +112,7 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 	e.fetches.Go(func() {
 		err := obs.Guard(e.log, func() error {
 			if p := e.planned(ms); p != nil {
-				return p.fetch(ctx, e, set)
+				return e.fetchPlan(ctx, p, set)
 			}
 			return e.fetchAll(ctx, ms, hints, set)
 		})

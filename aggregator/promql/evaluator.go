@@ -3,7 +3,6 @@ package promql
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -13,6 +12,9 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -51,12 +53,10 @@ type Evaluator struct {
 	fleet    Fleet
 	engine   *promql.Engine
 	parser   parser.Parser
-	cache    *resultCache
+	cache    *cache.Cache
 	features features.Collector
-	view     view
+	resolver selector.Resolver
 	log      *slog.Logger
-	// recordings is set in the evaluator of a session.
-	recordings *Recordings
 }
 
 // New returns an evaluator. cfg.Resolution, cfg.Timeout and cfg.Memory must be set.
@@ -64,7 +64,8 @@ func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	cfg.MaxSamples = cmp.Or(cfg.MaxSamples, DefaultMaxSamples)
 	e := &Evaluator{
 		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(),
-		parser: expression.NewParser(), cache: newResultCache(cfg.Memory.CacheBytes()),
+		parser: expression.NewParser(), cache: cache.New(cfg.Memory.CacheBytes()),
+		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil},
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{
 		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.MaxTimeout(), LookbackDelta: lookback,
@@ -79,6 +80,7 @@ func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 func (e *Evaluator) WithFleet(fleet Fleet) *Evaluator {
 	other := *e
 	other.fleet = fleet
+	other.resolver.Kinds = fleet
 	return &other
 }
 
@@ -124,7 +126,7 @@ type Options struct {
 	// Account is charged for all memory. By default, a temporary account is used.
 	Account *budget.Account
 	// Recordings, if not nil, replace those of [Config.Recordings].
-	Recordings *Recordings
+	Recordings *recording.Set
 }
 
 // A Session is a sequence of operations with one deadline and one memory account. It is valid
@@ -162,7 +164,9 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 	defer cancel()
 	rules, failure := e.visibleRecordings(ctx, cmp.Or(opts.Recordings, e.Recordings()))
 	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
-		s := &Session{evaluator: e.withRecordings(rules), opts: opts}
+		own := *e
+		own.resolver.Recordings = rules
+		s := &Session{evaluator: &own, opts: opts}
 		s.covered = s.newUnion()
 		return cmp.Or(run(ctx, s), failure())
 	})
@@ -185,14 +189,3 @@ func (e *Evaluator) Range(ctx context.Context, text string, start, end time.Time
 	})
 	return r, err
 }
-
-// An InvalidError reports a malformed request, or one whose text exceeds a limit. It corresponds
-// to Prometheus' error type bad_data.
-type InvalidError struct{ Err error }
-
-func (e *InvalidError) Error() string { return e.Err.Error() }
-
-func (e *InvalidError) Unwrap() error { return e.Err }
-
-// Invalidf returns an [InvalidError] with the formatting of [fmt.Errorf].
-func Invalidf(format string, args ...any) error { return &InvalidError{fmt.Errorf(format, args...)} }

@@ -2,13 +2,13 @@ package promql
 
 import (
 	"regexp"
-	"slices"
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 )
 
 // counterName matches the names that the engine accepts as those of counters.
@@ -22,19 +22,14 @@ func ratesOfGauges(expr parser.Expr) (infos annotations.Annotations) {
 		if !ok || call.Func.Name != "rate" && call.Func.Name != "increase" {
 			return nil
 		}
-		if m, ok := unwrap(call.Args[0]).(*parser.MatrixSelector); ok {
-			if v, ok := m.VectorSelector.(*parser.VectorSelector); ok && hasFamily(v.Name) && !counterName.MatchString(v.Name) {
+		if m, ok := syntax.Unwrap(call.Args[0]).(*parser.MatrixSelector); ok {
+			if v, ok := m.VectorSelector.(*parser.VectorSelector); ok && catalog.HasFamily(v.Name) && !counterName.MatchString(v.Name) {
 				infos.Add(annotations.NewPossibleNonCounterInfo(v.Name, m.PositionRange()))
 			}
 		}
 		return nil
 	})
 	return infos
-}
-
-// hasFamily reports whether nodes store a metric.
-func hasFamily(name string) bool {
-	return labelled.FamilyOf(name) != nil || slices.ContainsFunc(families, func(f *family) bool { return f.Name == name })
 }
 
 // isEmpty reports whether a result has no series.

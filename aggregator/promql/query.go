@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -10,6 +9,10 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 	"github.com/prometheus/prometheus/util/stats"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/limits"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -83,33 +86,31 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if err != nil {
 		return nil, err
 	}
-	if err := resolveDurations(expr, start, end, step); err != nil {
-		return nil, err
+	if err := syntax.ResolveDurations(expr, start, end, step); err != nil {
+		return nil, Invalidf(`invalid parameter "query": %w`, err)
 	}
 	infos := ratesOfGauges(expr) // before the planner modifies expr
-	if err := e.checkSubqueries(expr, end.Sub(start).Seconds()); err != nil {
-		return nil, err
+	if err := limits.CheckSubqueries(expr, end.Sub(start).Seconds(), e.cfg.Resolution, e.cfg.MaxSamples); err != nil {
+		return nil, &InvalidError{err}
 	}
 	q := &evaluation{querier: s.querier()}
 	q.warnsOnce = true
-	if m, ok := unwrap(expr).(*parser.MatrixSelector); ok {
+	if m, ok := syntax.Unwrap(expr).(*parser.MatrixSelector); ok {
 		q.longMatrix = m.Range > denseMatrix
 	}
 	if step == 0 {
-		resolveTime(expr, start)
+		syntax.ResolveTime(expr, start)
 		if err := q.shortenSubqueries(ctx, expr, start.UnixMilli()); err != nil {
 			return nil, err
 		}
 	}
-	p := planner{Evaluator: e, ctx: ctx, lookback: s.opts.Lookback}
 	rewritten := expr
 	if !e.cfg.NoPushdown {
-		rewritten = p.rewrite(expr, steps{start.UnixMilli(), end.UnixMilli(), step.Milliseconds()})
+		rewritten, q.plans = plan.Rewrite(ctx, s.planConfig(), expr, seriesset.Steps{Start: start.UnixMilli(), End: end.UnixMilli(), Every: step.Milliseconds()})
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	q.plans = p.plans
 	options := promql.NewPrometheusQueryOpts(false, s.opts.Lookback)
 	if step == 0 {
 		q.query, err = e.engine.NewInstantQuery(ctx, q, options, rewritten.String(), start)
@@ -135,29 +136,4 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 		result.Warnings.Merge(infos)
 	}
 	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, evaluation: q}, nil
-}
-
-// checkSubqueries refuses subqueries with more steps than a query may have samples, in an
-// expression that is evaluated over so many seconds. Memory for all steps is taken at once.
-func (e *Evaluator) checkSubqueries(n parser.Node, seconds float64) error {
-	if sub, ok := n.(*parser.SubqueryExpr); ok {
-		seconds += sub.Range.Seconds()
-		if seconds/cmp.Or(sub.Step, e.cfg.Resolution).Seconds() > float64(e.cfg.MaxSamples) {
-			return Invalidf("a subquery has more than %d steps: take a larger step or a shorter time", e.cfg.MaxSamples)
-		}
-	}
-	for child := range parser.ChildrenIter(n) {
-		if err := e.checkSubqueries(child, seconds); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Parse returns the syntax tree of a query, for a client that displays it.
-func (s *Session) Parse(ctx context.Context, text string) (parser.Expr, error) {
-	if len(text) > maxFormatLength {
-		return nil, Invalidf(`invalid parameter "query": longer than %d bytes`, maxFormatLength)
-	}
-	return s.parse(ctx, text)
 }

@@ -5,17 +5,19 @@ import (
 
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 )
 
 // isEstimate reports whether expr is a single plan whose values are estimates,
 // such as a sum of rates.
 func (e *evaluation) isEstimate(expr parser.Expr) bool {
-	v, ok := unwrap(expr).(*parser.VectorSelector)
+	v, ok := syntax.Unwrap(expr).(*parser.VectorSelector)
 	if !ok {
 		return false
 	}
 	p := e.planned(v.LabelMatchers)
-	return p != nil && p.pushdown != nil && p.pushdown.op.Rounds()
+	return p != nil && p.Pushdown != nil && p.Pushdown.Op.Rounds()
 }
 
 // roundMatrix rounds the result of a range query. Agents send estimates with nine significant

@@ -12,6 +12,9 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -36,7 +39,7 @@ func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.Select
 		return storage.ErrSeriesSet(err)
 	}
 	if sorted {
-		set.sort()
+		set.Sort()
 	}
 	return set
 }
@@ -48,13 +51,13 @@ func rangeHints(start, end int64) *storage.SelectHints {
 
 // LabelNames implements [storage.LabelQuerier].
 func (q *querier) LabelNames(ctx context.Context, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	names, warnings, err := q.session.LabelNames(ctx, []Selector{q.newSelector(ctx, ms)}, q.period)
+	names, warnings, err := q.session.LabelNames(ctx, []selector.Selector{q.resolver.Resolve(ctx, ms)}, q.period)
 	return truncate(names, hints), warnings, err
 }
 
 // LabelValues implements [storage.LabelQuerier].
 func (q *querier) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, ms ...*labels.Matcher) ([]string, annotations.Annotations, error) {
-	values, warnings, err := q.session.LabelValues(ctx, name, []Selector{q.newSelector(ctx, ms)}, q.period)
+	values, warnings, err := q.session.LabelValues(ctx, name, []selector.Selector{q.resolver.Resolve(ctx, ms)}, q.period)
 	return truncate(values, hints), warnings, err
 }
 
@@ -71,42 +74,45 @@ func (*querier) Close() error { return nil }
 // Latest calls each with the latest measurement of every series that matches any selector, in order
 // of metric name. It omits ended series, and holds only one metric in memory at a time. It waits for
 // the memory of each metric separately, because the caller may already have sent the previous ones.
-func (s *Session) Latest(ctx context.Context, all []Selector, each func(name string, l labels.Labels, p aggregate.Point)) error {
-	q, now := s.querier(), time.Now()
+func (s *Session) Latest(ctx context.Context, all []selector.Selector, each func(name string, l labels.Labels, p aggregate.Point)) error {
+	q := s.querier()
+	now := time.Now()
 	q.measured = true
 	hints := &storage.SelectHints{Start: now.Add(-s.opts.Lookback).UnixMilli() + 1, End: now.UnixMilli()}
 	fetches := map[string][]fetchFunc{} // by metric name
 	for _, m := range all {
-		m = q.available(m)
+		m = q.resolver.Available(m)
 		q := q.reading(m)
-		for _, s := range m.samples {
-			fetches[s.family.Name] = append(fetches[s.family.Name], func(ctx context.Context, set *seriesSet) error { return q.fetch(ctx, s, hints, set) })
+		for _, s := range m.Samples {
+			fetches[s.Family.Name] = append(fetches[s.Family.Name], func(ctx context.Context, set *seriesset.Set) error { return q.fetch(ctx, s, hints, set) })
 		}
-		objects := func(name string, one Selector) {
-			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesSet) error { return q.fetchObjects(ctx, one, hints, set) })
+		objects := func(name string, one selector.Selector) {
+			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesset.Set) error { return q.fetchObjects(ctx, one, hints, set) })
 		}
-		for i, f := range m.hardware {
-			objects(f.Name, Selector{matchers: m.matchers, hardware: m.hardware[i : i+1]})
+		for i, f := range m.Hardware {
+			objects(f.Name, selector.Selector{Matchers: m.Matchers, Hardware: m.Hardware[i : i+1]})
 		}
-		for i, f := range m.states {
-			objects(f.Name, Selector{matchers: m.matchers, states: m.states[i : i+1]})
+		for i, f := range m.States {
+			objects(f.Name, selector.Selector{Matchers: m.Matchers, States: m.States[i : i+1]})
 		}
-		for i, name := range m.supplied {
-			objects(name, Selector{matchers: m.matchers, supplied: m.supplied[i : i+1]})
+		for i, name := range m.Supplied {
+			objects(name, selector.Selector{Matchers: m.Matchers, Supplied: m.Supplied[i : i+1]})
 		}
-		for _, rules := range byName(m.recorded) {
+		for _, rules := range recording.ByName(m.Recorded) {
 			name := rules[0].Name
-			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesSet) error {
-				return q.fetchRecorded(ctx, rules, m.matchers, hints, set)
+			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesset.Set) error {
+				return q.fetchRecorded(ctx, rules, m.Matchers, hints, set)
 			})
 		}
-		for _, name := range m.collected {
-			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesSet) error {
-				return q.fetchCollected(ctx, m.ofMetric(name), hints, set)
+		for _, name := range m.Collected {
+			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesset.Set) error {
+				return q.fetchCollected(ctx, m.OfMetric(name), hints, set)
 			})
 		}
-		for _, r := range m.rules {
-			fetches[r.name] = append(fetches[r.name], func(ctx context.Context, set *seriesSet) error { return q.fetchRule(ctx, r, m.matchers, hints, set) })
+		for _, r := range m.Rules {
+			fetches[r.Name] = append(fetches[r.Name], func(ctx context.Context, set *seriesset.Set) error {
+				return q.fetchRule(ctx, r, m.Matchers, hints, set)
+			})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fetches)) {
@@ -115,30 +121,30 @@ func (s *Session) Latest(ctx context.Context, all []Selector, each func(name str
 			return err
 		}
 		seen := map[uint64]bool{}
-		for _, s := range set.series {
-			if hash := s.labels.Hash(); !seen[hash] && !s.at(s.len-1).IsStale() {
+		for _, s := range set.Series {
+			if hash := s.Labels().Hash(); !seen[hash] && !s.At(s.Len-1).IsStale() {
 				seen[hash] = true
-				each(name, s.labels, s.at(s.len-1))
+				each(name, s.Labels(), s.At(s.Len-1))
 			}
 		}
-		set.release()
+		set.Release()
 	}
 	return nil
 }
 
 // A fetchFunc adds series to a set.
-type fetchFunc func(context.Context, *seriesSet) error
+type fetchFunc func(context.Context, *seriesset.Set) error
 
 // fetchPatiently returns the series of all fetches. If other queries hold the memory, it waits and
 // repeats the fetches.
-func (q *querier) fetchPatiently(ctx context.Context, fetches []fetchFunc) (set *seriesSet, err error) {
+func (q *querier) fetchPatiently(ctx context.Context, fetches []fetchFunc) (set *seriesset.Set, err error) {
 	points := q.points.Load()
 	err = q.memory.Do(ctx, q.session.opts.Timeout/2, func(ctx context.Context) error {
 		q.points.Store(points)
 		set = q.newSet()
 		for _, fetch := range fetches {
 			if err := fetch(ctx, set); err != nil {
-				*set = seriesSet{} // The account does not count it during the wait.
+				*set = seriesset.Set{} // The account does not count it during the wait.
 				return err
 			}
 		}
@@ -164,13 +170,15 @@ func (s *Session) Read(ctx context.Context, queries []*prompb.Query) (found [][]
 		if err := q.fetchAll(ctx, matchers, rangeHints(req.StartTimestampMs, req.EndTimestampMs), set); err != nil {
 			return nil, 0, err
 		}
-		set.sort()
-		list := make([]storage.Series, len(set.series))
-		for i, one := range set.series {
-			if samples += one.len; samples > q.cfg.MaxSamples { // A kube_* series has a sample in every slot.
+		set.Sort()
+		list := make([]storage.Series, len(set.Series))
+		for i, one := range set.Series {
+			samples += one.Len
+			if samples > q.cfg.MaxSamples { // A kube_* series has a sample in every slot.
 				return nil, 0, &TooManySamplesError{q.cfg.MaxSamples}
 			}
-			list[i], longest = one, max(longest, one.len)
+			list[i] = one
+			longest = max(longest, one.Len)
 		}
 		found = append(found, list)
 	}
@@ -196,7 +204,7 @@ func (q *querier) matchersOf(req []*prompb.LabelMatcher, size *expression.Size) 
 		if err := size.AddMatcher(kind, m.Name, m.Value); err != nil {
 			return nil, Invalidf("invalid request: %w", err)
 		}
-		if err := q.memory.Take(size.Memory - before); err != nil {
+		if err := q.memory.Reserve(size.Memory - before); err != nil {
 			return nil, err
 		}
 		matcher, err := labels.NewMatcher(kind, m.Name, m.Value)
@@ -205,7 +213,7 @@ func (q *querier) matchersOf(req []*prompb.LabelMatcher, size *expression.Size) 
 		}
 		all = append(all, matcher)
 	}
-	if err := size.AddMatching(q.recordings.matchingWork(all)); err != nil {
+	if err := size.AddMatching(q.resolver.Recordings.MatchingWork(all)); err != nil {
 		return nil, Invalidf("invalid request: %w", err)
 	}
 	return all, nil

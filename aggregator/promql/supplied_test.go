@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
 )
 
@@ -26,7 +27,7 @@ var notSupplied = map[string][]string{
 // All metrics that well-known dashboards and clients ask for are supplied, or known not to
 // be, and docs/prometheus.md says which are not.
 func TestSupplied(t *testing.T) {
-	described := Metadata()
+	described := catalog.Metadata()
 	known := func(name string) bool {
 		_, ok := described[name]
 		return ok

@@ -53,10 +53,7 @@ func TestDirection(t *testing.T) {
 			"github.com/prometheus/prometheus/storage", // which tsdb imports, unlike tsdb/chunkenc
 		}, false},
 	}
-	for _, layer := range []string{"aggregator/fleet", "aggregator/kube", "aggregator/pki"} {
-		rules = append(rules, rule{layer + " is below the protocols", layer, []string{"aggregator/api", "aggregator/promql", "aggregator/sink"}, true})
-	}
-	rules = append(rules, rule{"PromQL is below the protocols", "aggregator/promql", []string{"aggregator/api"}, false},
+	rules = append(rules,
 		rule{"the authenticated port does not need metrics.k8s.io", "aggregator/api/secure", []string{"aggregator/api/metricsapi"}, false})
 	noteSources(t)
 	built, tested := load(t, false), load(t, true)
@@ -76,6 +73,53 @@ func TestDirection(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// layers lists the folders of the aggregator, from the lowest to the highest.
+var layers = [][]string{
+	{"expression", "hardware", "shared"},
+	{"changelog", "copies", "direct"},
+	{"fleet"},
+	{"kube", "promql"},
+	{"alert", "pki", "sink"},
+	{"api", "check"},
+	{"app"},
+	{"kubectl-rollcall"},
+}
+
+// A folder of the aggregator may import only those of lower layers, also in its tests.
+func TestNoImportRunsUpward(t *testing.T) {
+	noteSources(t)
+	g := load(t, true)
+	layerOf := map[string]int{}
+	for i, folders := range layers {
+		for _, folder := range folders {
+			layerOf[folder] = i
+		}
+	}
+	entries, err := os.ReadDir("../../aggregator")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			continue
+		}
+		layer, ok := layerOf[entry.Name()]
+		if !ok {
+			t.Errorf("aggregator/%s has no layer", entry.Name())
+			continue
+		}
+		roots := g.below("aggregator/" + entry.Name())
+		for other, otherLayer := range layerOf {
+			if other == entry.Name() || otherLayer < layer {
+				continue
+			}
+			if chain := g.chain(roots, "aggregator/"+other); chain != nil {
+				t.Errorf("%s leads to %s:\n\t%s", entry.Name(), other, strings.Join(chain, "\n\timports "))
+			}
+		}
 	}
 }
 

@@ -31,7 +31,7 @@ func TestReferenceMetrics(t *testing.T) {
 		rows := map[string]string{}
 		walk(t, part[0], ".go", func(path string) {
 			// The journal's series exist only in PromQL.
-			if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(path, "promql/journal.go") {
+			if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(path, "promql/journal/journal.go") {
 				return
 			}
 			if text := readText(t, path); strings.Contains(text, `"rollcall_`) || strings.Contains(text, "gauge(") {

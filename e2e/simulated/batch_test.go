@@ -186,7 +186,7 @@ func TestBuiltinAlertsShareRequests(t *testing.T) {
 	withSources(t, "", func(c *churn) {
 		c.advance(2000) // beyond the longest window
 		results, requests := c.wantBatch(builtinQueries())
-		// The source host is off, and its imitations need a second round.
+		// The source host is off, and its approximations need a second round.
 		for name := range c.nodes {
 			if !slices.Equal(requests[name], []string{wire.BundlePath, wire.BundlePath}) {
 				t.Errorf("%s received %q, want two bundles", name, requests[name])

@@ -163,7 +163,7 @@ func TestSourceThatFailsOrIsOff(t *testing.T) {
 		reports(load, 550, "node-2")
 		reports(load, 550, "permission denied")
 		reports(`sum(container_cpu_cfs_periods_total{pod="web-node-2"})`, 590, "permission denied")
-		reports(busyCores, 550, "node-2") // No imitation hides the failure.
+		reports(busyCores, 550, "node-2") // No approximation hides the failure.
 		c.wantValue(load, 330, "4")
 		c.wantValue(load, 780, "4")
 	})
@@ -201,7 +201,7 @@ func TestTenantsSeeOnlyTheirLabelledSeries(t *testing.T) {
 	})
 }
 
-// The CPU of node-3 is imitated until its agent gets sources, and again after it has lost them.
+// The CPU of node-3 is approximated until its agent gets sources, and again after it has lost them.
 func TestMixedFleetCountsNothingTwice(t *testing.T) {
 	t.Parallel()
 	withSources(t, "node-3", func(c *churn) {
@@ -219,7 +219,7 @@ func TestMixedFleetCountsNothingTwice(t *testing.T) {
 			// A rate extrapolates a mode that begins or ends in its window.
 			c.wantValue(`abs(`+busyCores+` - 4.5) < bool 0.25`, second, "1")
 		}
-		const system = `count(node_cpu_seconds_total{mode="system"})` // The imitation lacks this mode.
+		const system = `count(node_cpu_seconds_total{mode="system"})` // The approximation lacks this mode.
 		c.wantValue(system, 600, fmt.Sprint(3*nodeCores))
 		c.wantValue(busyCores, 600, "4.5")
 		for _, second := range []int64{330, 930} {

@@ -75,7 +75,8 @@ func (c *choice) choose(q query.Request, a *query.Result, metrics []model.Metric
 		if last.name != "" && c.compare(i, last) > 0 {
 			continue
 		}
-		if best = append(best, i); len(best) == 2*c.limit {
+		best = append(best, i)
+		if len(best) == 2*c.limit {
 			cut()
 		}
 	}

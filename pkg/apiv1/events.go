@@ -76,7 +76,8 @@ func parseEvents(namespace string, v url.Values, cfg Config) (q EventRequest, p 
 		}
 	}
 	for name := range strings.FieldsFuncSeq(v.Get("type"), func(r rune) bool { return r == ',' }) {
-		if q.Types = append(q.Types, events.Type(name)); !slices.Contains(events.Types, events.Type(name)) {
+		q.Types = append(q.Types, events.Type(name))
+		if !slices.Contains(events.Types, events.Type(name)) {
 			return q, p, query.Errorf(query.Invalid, "parameter %q: %q is not one of %s", "type", name, events.Types)
 		}
 	}

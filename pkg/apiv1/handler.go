@@ -262,7 +262,8 @@ func writeHeader(c *gin.Context, a *query.Result) bool {
 func hasTag(h http.Header, tag string) bool {
 	for _, list := range h.Values("If-None-Match") {
 		for had := range strings.SplitSeq(list, ",") {
-			if had = strings.TrimSpace(had); had == "*" || strings.TrimPrefix(had, "W/") == tag {
+			had = strings.TrimSpace(had)
+			if had == "*" || strings.TrimPrefix(had, "W/") == tag {
 				return true
 			}
 		}

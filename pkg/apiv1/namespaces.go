@@ -103,7 +103,8 @@ func (r *renderer) namespaces(a *response, totals iter.Seq[*sum.Total]) {
 		}
 		r.points(points)
 		r.buf = append(r.buf, '}')
-		if r.flush(false); r.failed != nil {
+		r.flush(false)
+		if r.failed != nil {
 			return
 		}
 	}

@@ -73,14 +73,16 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 		case "exact":
 			p.exact, err = parseBool(value)
 		case "sum":
-			if p.sum, err = parseBool(value); p.sum && !pods {
+			p.sum, err = parseBool(value)
+			if p.sum && !pods {
 				err = query.Errorf(query.Invalid, "it is for pods")
 			}
 		case "metrics":
 			p.explicit = true
 			p.metrics, err = parseMetrics(value)
 		case "sort":
-			switch p.choice.sort, err = model.ParseMetric(value); p.choice.sort {
+			p.choice.sort, err = model.ParseMetric(value)
+			switch p.choice.sort {
 			case model.CPU, model.WorkingSet:
 			default:
 				err = query.Errorf(query.Invalid, "%q is neither cpu nor memory", value)
@@ -93,11 +95,13 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 		case "q":
 			p.choice.text = value
 		case "labelSelector":
-			if p.selector.Labels = value; len(value) > maxSelector {
+			p.selector.Labels = value
+			if len(value) > maxSelector {
 				err = query.Errorf(query.Invalid, "it is longer than %d bytes", maxSelector)
 			}
 		case "unsampled":
-			if p.unsampled, err = parseBool(value); !pods {
+			p.unsampled, err = parseBool(value)
+			if !pods {
 				err = query.Errorf(query.Invalid, "it is for pods")
 			}
 		case "workload":
@@ -113,7 +117,8 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 			if !pods {
 				return p, query.Errorf(query.Invalid, "parameter %q is for pods; the node is part of the path: /api/v1/node/%s", name, value)
 			}
-			if p.node = value; value == "" {
+			p.node = value
+			if value == "" {
 				err = query.Errorf(query.Invalid, "it is empty")
 			}
 		default:
@@ -196,7 +201,8 @@ func parseEnds(v url.Values, window time.Duration, now time.Time) (start, end ti
 		start, end, startErr, endErr = timetext.ParseRange(v.Get("start"), v.Get("end"), now)
 	case v.Has("start"):
 		start, startErr = timetext.ParseTime(v.Get("start"), now)
-		if end = now; v.Has("window") {
+		end = now
+		if v.Has("window") {
 			end = start.Add(window)
 		}
 	case v.Has("end"):

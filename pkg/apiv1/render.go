@@ -64,7 +64,8 @@ func (r *renderer) nodes(a *response) {
 		}
 		r.points(s.Series)
 		r.buf = append(r.buf, '}')
-		if r.flush(false); r.failed != nil {
+		r.flush(false)
+		if r.failed != nil {
 			return
 		}
 	}
@@ -95,7 +96,8 @@ func (r *renderer) pods(a *response) {
 			r.points(s.Series)
 			r.buf = append(r.buf, '}')
 		}
-		if r.flush(false); r.failed != nil {
+		r.flush(false)
+		if r.failed != nil {
 			return
 		}
 	}
@@ -227,7 +229,8 @@ func (r *renderer) points(s *columnar.Series) {
 		b = r.point(b, s, p)
 		if len(b) >= flushAt {
 			r.buf = b
-			if r.flush(false); r.failed != nil {
+			r.flush(false)
+			if r.failed != nil {
 				return
 			}
 			b = r.buf

@@ -170,7 +170,8 @@ func (d *Decoder) readSet() error {
 	rest = rest[n:]
 	for range defs {
 		var name []byte
-		if name, rest = readName(rest); rest == nil {
+		name, rest = readName(rest)
+		if rest == nil {
 			return corrupt("name of an entity")
 		}
 		start, n := binary.Uvarint(rest)

@@ -155,7 +155,8 @@ func parse(b []byte) (c Chunk, n Names, err error) {
 	b = b[m:]
 	c.Block = block * model.BlockSeconds
 	for _, name := range []*[]byte{&n.Namespace, &n.Name, &n.UID} {
-		if *name, b = readName(b); b == nil {
+		*name, b = readName(b)
+		if b == nil {
 			return c, n, corrupt("name of the pod")
 		}
 	}

@@ -197,10 +197,12 @@ func (e *entity) readRow(b []byte, i int) (changed uint32, next int) {
 	}
 	if head&1 != 0 {
 		var p uint64
-		if p, i = uvarint(b, i); i == 0 || p > allMetrics+1 {
+		p, i = uvarint(b, i)
+		if i == 0 || p > allMetrics+1 {
 			return 0, 0
 		}
-		if e.present, e.before = e.before, e.present; p > 0 {
+		e.present, e.before = e.before, e.present
+		if p > 0 {
 			e.present = uint32(p - 1)
 		}
 	}
@@ -226,7 +228,8 @@ func (e *entity) readRow(b []byte, i int) (changed uint32, next int) {
 		if bit&paged == 0 {
 			*v += unzigzag(z)
 		} else if *v += unzigzag(z>>1) << pageBits; z&1 != 0 {
-			if z, i = uvarint(b, i); i == 0 || z > pageMask {
+			z, i = uvarint(b, i)
+			if i == 0 || z > pageMask {
 				return 0, 0
 			}
 			*v = *v&^pageMask | z

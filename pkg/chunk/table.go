@@ -45,7 +45,8 @@ func (d *Decoder) Tables(c Chunk, columns []model.Metric, from, to int64) ([]Tab
 		}
 		for _, i := range d.state.live {
 			e := &entities[i]
-			if _, d.at = e.readRow(d.body, d.at); d.at == 0 {
+			_, d.at = e.readRow(d.body, d.at)
+			if d.at == 0 {
 				return d.tables, d.corruptRow(i)
 			}
 			if e.skip != allMetrics && from <= slot && slot <= to {

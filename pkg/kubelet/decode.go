@@ -90,7 +90,8 @@ func (d *decoder) document() error {
 	if d.scan.err != nil {
 		return fmt.Errorf("decode: %w", d.scan.err)
 	}
-	if d.scan.peek(); d.scan.pos < len(body) {
+	d.scan.peek()
+	if d.scan.pos < len(body) {
 		return fmt.Errorf("content after the JSON document, at byte %d of %d", d.scan.pos, len(body))
 	}
 	if !d.hasNode {

@@ -77,7 +77,8 @@ func (d *decoder) addPod() {
 	for i := range d.containers {
 		e.ended = appendLastCounter(e.ended, &d.containers[i])
 	}
-	if d.containers = slices.DeleteFunc(d.containers, isEmptyOrEnded); !isEmptyOrEnded(own) || len(d.containers) > 0 {
+	d.containers = slices.DeleteFunc(d.containers, isEmptyOrEnded)
+	if !isEmptyOrEnded(own) || len(d.containers) > 0 {
 		e.group.Samples = make([]model.Sample, 0, 1+len(d.containers))
 	}
 	if !isEmptyOrEnded(own) {
@@ -108,7 +109,8 @@ func (d *decoder) finish() (_ model.Scrape, ended []model.PodSamples) {
 		d.flaw("%d pods beyond %d skipped", d.morePods, maxPods)
 		d.flushFlaws(place{whole: true})
 	}
-	if d.dedupeVolumes(); d.moreVolumes > 0 {
+	d.dedupeVolumes()
+	if d.moreVolumes > 0 {
 		d.flaw("%d volumes beyond %d skipped", d.moreVolumes, maxVolumes)
 		d.flushFlaws(place{whole: true})
 	}

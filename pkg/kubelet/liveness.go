@@ -36,11 +36,11 @@ func livenessOfPod(own *model.Sample, containers []model.Sample) liveness {
 	if len(containers) == 0 {
 		return livenessOf(own)
 	}
-	most := ended
+	liveliest := ended
 	for i := range containers {
-		most = max(most, livenessOf(&containers[i]))
+		liveliest = max(liveliest, livenessOf(&containers[i]))
 	}
-	return most
+	return liveliest
 }
 
 // isEmptyOrEnded reports whether the sample of a pod or container has no values, or the entity has

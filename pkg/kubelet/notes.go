@@ -63,7 +63,8 @@ func (d *decoder) wrongType(path string) {
 // flushFlaws converts the pending flaws into notes about the given place.
 func (d *decoder) flushFlaws(where place) {
 	for _, f := range d.flaws {
-		if where.container = f.container; len(d.notes.lines) < maxNotes-1 {
+		where.container = f.container
+		if len(d.notes.lines) < maxNotes-1 {
 			d.notes.lines = append(d.notes.lines, where.String()+": "+f.text)
 		} else {
 			d.notes.more++

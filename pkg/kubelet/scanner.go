@@ -153,7 +153,8 @@ func (s *scanner) string() (quoted []byte, plain bool) {
 		case c == '\\':
 			i++
 		case c == '"':
-			if quoted = data[s.pos : i+1]; !plain && !json.Valid(quoted) {
+			quoted = data[s.pos : i+1]
+			if !plain && !json.Valid(quoted) {
 				s.fail("a string without invalid escapes")
 				return nil, false
 			}

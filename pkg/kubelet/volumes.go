@@ -13,7 +13,8 @@ const maxVolumes = 2048
 // a claim, since most hold only the pod's token.
 func (d *decoder) readVolumes() {
 	begin := d.scan.pos
-	if d.scan.skip(); d.scan.err != nil || !bytes.Contains(d.scan.data[begin:d.scan.pos], []byte(`"pvcRef"`)) {
+	d.scan.skip()
+	if d.scan.err != nil || !bytes.Contains(d.scan.data[begin:d.scan.pos], []byte(`"pvcRef"`)) {
 		return
 	}
 	d.scan.pos = begin

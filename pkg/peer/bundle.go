@@ -47,7 +47,8 @@ func (p *server) bundle(w http.ResponseWriter, r *http.Request) {
 		if time.Since(began) < bundleTimeout {
 			response = p.servePart(r.Context(), part, buffer, min(left, wire.MaxPart))
 		}
-		if left -= len(response); out.Group(response) != nil || r.Context().Err() != nil {
+		left -= len(response)
+		if out.Group(response) != nil || r.Context().Err() != nil {
 			return
 		}
 		out.Progress()
@@ -71,7 +72,8 @@ func (p *server) servePart(ctx context.Context, part wire.Part, w *partResponse,
 	ctx, cancel := context.WithTimeout(ctx, partTimeout)
 	defer cancel()
 	w.body, w.limit, w.failed = w.body[:0], limit, false
-	if routes[pattern](p, w, r.WithContext(ctx)); w.failed || ctx.Err() != nil {
+	routes[pattern](p, w, r.WithContext(ctx))
+	if w.failed || ctx.Err() != nil {
 		return nil
 	}
 	return w.body
@@ -89,7 +91,8 @@ func (w *partResponse) Header() http.Header    { return w.header }
 func (w *partResponse) WriteHeader(status int) { w.failed = w.failed || status != http.StatusOK }
 
 func (w *partResponse) Write(b []byte) (int, error) {
-	if w.failed = w.failed || len(w.body)+len(b) > w.limit; w.failed {
+	w.failed = w.failed || len(w.body)+len(b) > w.limit
+	if w.failed {
 		return 0, io.ErrShortWrite
 	}
 	w.body = append(w.body, b...)

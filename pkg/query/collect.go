@@ -37,11 +37,11 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 	slices.SortStableFunc(replies, func(x, y Reply) int { return cmp.Compare(x.Node, y.Node) })
 	a := &Result{Coverage: c, timelines: map[string]Timeline{}}
 	a.recordSilences(q, replies)
-	most := 0
+	capacity := 0
 	for i := range replies {
-		most += max(1, len(replies[i].Chunks)+len(replies[i].Steps))
+		capacity += max(1, len(replies[i].Chunks)+len(replies[i].Steps))
 	}
-	parts := make([]Part, 0, most)
+	parts := make([]Part, 0, capacity)
 	for i := range replies {
 		r := &replies[i]
 		a.Known = a.Known || r.Known

@@ -251,7 +251,8 @@ func (r *Reader) find(is func(*Part) bool) bool {
 		if !r.wants(p) {
 			continue
 		}
-		if r.result.markUnreadable(p.Node, err); err == nil && is(p) {
+		r.result.markUnreadable(p.Node, err)
+		if err == nil && is(p) {
 			return true
 		}
 	}

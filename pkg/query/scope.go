@@ -63,7 +63,8 @@ func (s Scope) Objects(ctx context.Context, of Subject) (Grant, error) {
 		if g.visible, err = c.SeesPods(ctx, of.Namespace); err != nil {
 			return Grant{}, err
 		}
-		if g.allowed = g.visible.Any(of.Namespace); !g.allowed && of.Namespace != "" {
+		g.allowed = g.visible.Any(of.Namespace)
+		if !g.allowed && of.Namespace != "" {
 			g.Refusal = c.forbidPods(of.Namespace)
 		}
 	default:

@@ -46,16 +46,16 @@ func (t *Timeline) add(slot int64) {
 // request has Ends set, the reply includes the node's timeline. With an error, the reply may be
 // partial.
 //
-// read runs a query on the node, and calls take, which may be nil, for the bytes of the response.
+// read runs a query on the node, and calls reserve, which may be nil, for the bytes of the response.
 // A negative amount returns bytes. The timeline does not refer to the chunks that read returned.
-func (q *Request) Fetch(sent model.Query, take func(bytes int) bool, read func(model.Query, func(bytes int) bool) (Reply, error)) (Reply, error) {
+func (q *Request) Fetch(sent model.Query, reserve func(bytes int) bool, read func(model.Query, func(bytes int) bool) (Reply, error)) (Reply, error) {
 	if !q.Ends {
-		return read(sent, take)
+		return read(sent, reserve)
 	}
 	// The timeline is read first. Otherwise a slot that is sampled between the two queries would
 	// end every series.
-	timeline, timelineErr := readTimeline(sent, take, read)
-	reply, err := read(sent, take)
+	timeline, timelineErr := readTimeline(sent, reserve, read)
+	reply, err := read(sent, reserve)
 	if err != nil { // The samples that are missing would look like ends.
 		return reply, cmp.Or(timelineErr, err)
 	}
@@ -67,11 +67,11 @@ func (q *Request) Fetch(sent model.Query, take func(bytes int) bool, read func(m
 }
 
 // readTimeline queries the timeline for the pods or volumes of q.
-func readTimeline(q model.Query, take func(int) bool, read func(model.Query, func(int) bool) (Reply, error)) (Timeline, error) {
-	count, held := take, 0
-	if take != nil {
-		count = func(bytes int) bool { held += bytes; return take(bytes) }
-		defer func() { take(-held) }()
+func readTimeline(q model.Query, reserve func(int) bool, read func(model.Query, func(int) bool) (Reply, error)) (Timeline, error) {
+	count, held := reserve, 0
+	if reserve != nil {
+		count = func(bytes int) bool { held += bytes; return reserve(bytes) }
+		defer func() { reserve(-held) }()
 	}
 	reply, err := read(timelineQuery(q), count)
 	t, decodeErr := timelineOf(q, func(yield func([]byte, error) bool) {

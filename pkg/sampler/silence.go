@@ -32,7 +32,8 @@ func (s *Sampler) Silence(to int64) (newest int64, reason error) {
 func (s *Sampler) recordAttempt(slot int64, failed error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.silence.err = failed; failed == nil {
+	s.silence.err = failed
+	if failed == nil {
 		s.silence.newest = slot
 	}
 }

@@ -39,7 +39,8 @@ func parseCalendar(s string, now time.Time) (c calendar, err error) {
 		return c, fmt.Errorf("is not a time such as 03:12, %q, RFC 3339, Unix seconds or -2h", now.Format(time.DateTime))
 	}
 	date, clock, zone := m[1], m[2], strings.TrimSpace(m[3])
-	switch c.zone = now.Location(); {
+	c.zone = now.Location()
+	switch {
 	case zone == "":
 	case slices.Contains([]string{"Z", "UTC", "GMT"}, strings.ToUpper(zone)):
 		c.zone = time.UTC
@@ -115,7 +116,8 @@ func (c calendar) find(anchor time.Time, direction int) (time.Time, error) {
 		case c.month == 0:
 			date = time.Date(year, month, day+step, 0, 0, 0, 0, time.UTC)
 		default:
-			if date = time.Date(year+step, c.month, c.day, 0, 0, 0, 0, time.UTC); date.Day() != c.day {
+			date = time.Date(year+step, c.month, c.day, 0, 0, 0, 0, time.UTC)
+			if date.Day() != c.day {
 				continue // February 29
 			}
 		}

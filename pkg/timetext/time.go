@@ -34,12 +34,14 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 // the occurrence next to the other end, so that 23:30 to 00:30 is an hour. The ends may be in the wrong order.
 func ParseRange(startText, endText string, now time.Time) (start, end time.Time, startErr, endErr error) {
 	if isTimeOfDay(endText) {
-		if start, startErr = ParseTime(startText, now); startErr == nil {
+		start, startErr = ParseTime(startText, now)
+		if startErr == nil {
 			end, endErr = parseTime(endText, now, start.In(now.Location()), forward)
 		}
 		return start, end, startErr, endErr
 	}
-	if end, endErr = ParseTime(endText, now); endErr == nil && isTimeOfDay(startText) {
+	end, endErr = ParseTime(endText, now)
+	if endErr == nil && isTimeOfDay(startText) {
 		now = end.In(now.Location())
 	}
 	start, startErr = ParseTime(startText, now)

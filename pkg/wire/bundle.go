@@ -40,7 +40,8 @@ func ParseBundle(b []byte) (parts []Part, _ error) {
 		var p Part
 		for _, field := range []*string{&p.Path, &p.RawQuery, &p.Body} {
 			var n int
-			if *field, n = protowire.ConsumeString(b); n < 0 {
+			*field, n = protowire.ConsumeString(b)
+			if n < 0 {
 				return nil, errors.New("its last part is truncated")
 			}
 			b = b[n:]

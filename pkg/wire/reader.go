@@ -200,12 +200,14 @@ func fields(b []byte, visit func(field protowire.Number, value []byte, number ui
 		switch kind {
 		case protowire.BytesType:
 			var value []byte
-			if value, n = protowire.ConsumeBytes(b); n >= 0 {
+			value, n = protowire.ConsumeBytes(b)
+			if n >= 0 {
 				visit(field, value, 0)
 			}
 		case protowire.VarintType:
 			var number uint64
-			if number, n = protowire.ConsumeVarint(b); n >= 0 {
+			number, n = protowire.ConsumeVarint(b)
+			if n >= 0 {
 				visit(field, nil, number)
 			}
 		default:

@@ -122,7 +122,8 @@ func (r *response) inHostNetwork() map[*cgroup]bool {
 	shared, inHost := map[*cgroup]int{}, map[*cgroup]bool{}
 	for _, v := range r.values {
 		if v.cgroup.owner.role == sandbox && v.name == "container_network_receive_packets_total" && used[v.nic] {
-			if shared[v.cgroup]++; shared[v.cgroup] > len(used)/2 {
+			shared[v.cgroup]++
+			if shared[v.cgroup] > len(used)/2 {
 				inHost[v.cgroup] = true
 			}
 		}

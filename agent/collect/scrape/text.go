@@ -68,7 +68,8 @@ func readText(r io.Reader, allowed allowList, add func(sample)) error {
 		if !ok {
 			continue
 		}
-		if kept, samples = kept+len(line), samples+1; kept > maxKept || samples > maxSamples {
+		kept, samples = kept+len(line), samples+1
+		if kept > maxKept || samples > maxSamples {
 			return fmt.Errorf("the metrics to keep exceed %d samples or %d MiB", maxSamples, maxKept>>20)
 		}
 		pending.text, pending.names = append(pending.text, line...), append(pending.names, name)
@@ -111,7 +112,8 @@ func (l *lines) parse() error {
 			return fmt.Errorf("invalid line of %s: it has the label %.*q twice", name, maxQuote, label)
 		}
 		var time *int64
-		if _, time, s.value = parser.Series(); time != nil {
+		_, time, s.value = parser.Series()
+		if time != nil {
 			s.time = *time
 		}
 		l.add(s)

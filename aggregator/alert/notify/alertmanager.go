@@ -102,7 +102,8 @@ func (a *alertmanager) run(ctx context.Context) {
 		if err == nil {
 			sent, failures = v, 0
 		} else {
-			if failures++; failures == 1 {
+			failures++
+			if failures == 1 {
 				a.log.Warn("cannot post alerts; retrying", "alertmanager", a.public, "error", err)
 			}
 			sent, retry = nil, time.After(backoff(failures))

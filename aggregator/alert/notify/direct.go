@@ -166,7 +166,8 @@ func (d *direct) round(ctx context.Context, stop <-chan struct{}) (wait time.Dur
 		for i, r := range d.unrecorded {
 			d.scheduleRetry(batches[i].receiver, r.err)
 		}
-		if l = d.shared.update(ctx, d.record); l == nil {
+		l = d.shared.update(ctx, d.record)
+		if l == nil {
 			return 0, true
 		}
 		d.unrecorded = nil
@@ -188,8 +189,10 @@ func (d *direct) reload() {
 	var err error
 	previous := d.fileError
 	d.receivers, err = readReceivers(d.cfg.NotifyFile)
-	if d.fileError = ""; err != nil {
-		if d.fileError = err.Error(); d.fileError != previous {
+	d.fileError = ""
+	if err != nil {
+		d.fileError = err.Error()
+		if d.fileError != previous {
 			d.log.Warn("cannot use some receivers of messages", "error", err)
 		}
 	}
@@ -244,7 +247,8 @@ func (d *direct) deliver(ctx context.Context, stop <-chan struct{}, b batch) res
 		}
 		res.requests++
 		outcome := "sent"
-		switch res.err = b.receiver.send(ctx, d.dial, m); {
+		res.err = b.receiver.send(ctx, d.dial, m)
+		switch {
 		case errors.Is(res.err, errRejected):
 			outcome = "dropped" // it would block all later messages
 		case res.err != nil:

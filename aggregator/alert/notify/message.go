@@ -88,7 +88,8 @@ func list(alerts []*alert.Alert, externalURL string) []listedAlert {
 	for _, a := range alerts[:min(len(alerts), maxListed)] {
 		set, setBytes := bounded(a.Labels, "alertname", "namespace", "severity")
 		annotations, annotationBytes := bounded(a.Annotations, "summary", "description", "action")
-		if size += setBytes + annotationBytes; size > maxListedBytes {
+		size += setBytes + annotationBytes
+		if size > maxListedBytes {
 			break
 		}
 		listed = append(listed, listedAlert{

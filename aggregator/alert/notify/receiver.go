@@ -91,7 +91,8 @@ func readReceivers(path string) ([]*receiver, error) {
 		}
 		for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
 			line, _, _ = strings.Cut(strings.ReplaceAll(line, "\t", " "), " #")
-			if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+			line = strings.TrimSpace(line)
+			if line == "" || line[0] == '#' {
 				continue
 			}
 			r, err := parseReceiver(strings.Trim(line, `"'<>`))

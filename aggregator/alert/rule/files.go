@@ -125,7 +125,8 @@ func (l *listing) walk(dir string, depth int) error {
 		if strings.HasPrefix(entry.Name(), ".") || strings.HasSuffix(entry.Name(), "~") {
 			continue
 		}
-		if l.entries++; l.entries > maxFiles {
+		l.entries++
+		if l.entries > maxFiles {
 			return fmt.Errorf("the directory has more than %d files", maxFiles)
 		}
 		name := filepath.Join(dir, entry.Name())

@@ -107,7 +107,8 @@ func NewLoader(cfg Config, log *slog.Logger) *Loader {
 	l := &Loader{cfg: cfg, log: log, fromObjects: set{incomplete: cfg.Objects}}
 	if cfg.Builtin {
 		for _, g := range Builtin() {
-			if g.Rules = slices.DeleteFunc(g.Rules, func(r Rule) bool { return slices.Contains(cfg.Disabled, r.Alert) }); len(g.Rules) > 0 {
+			g.Rules = slices.DeleteFunc(g.Rules, func(r Rule) bool { return slices.Contains(cfg.Disabled, r.Alert) })
+			if len(g.Rules) > 0 {
 				l.builtin = append(l.builtin, g)
 			}
 		}

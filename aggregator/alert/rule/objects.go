@@ -115,13 +115,15 @@ func (l *Loader) admitObjects() set {
 		case scope != "" && tenants.plus(o.size).exceeds(totalLimit()):
 			err = fmt.Errorf("the objects of all untrusted namespaces exceed the limit of %v", totalLimit())
 		default:
-			if used[o.namespace] = used[o.namespace].plus(o.size); scope != "" {
+			used[o.namespace] = used[o.namespace].plus(o.size)
+			if scope != "" {
 				tenants = tenants.plus(o.size)
 			}
 			result.add(o.origin, scope, o.version)
 			continue
 		}
-		if waiting[o.namespace] = waiting[o.namespace].plus(o.size); waiting[o.namespace].exceeds(limit) {
+		waiting[o.namespace] = waiting[o.namespace].plus(o.size)
+		if waiting[o.namespace].exceeds(limit) {
 			err = fmt.Errorf("%w; make room, and then create this object again", err)
 			o.version = version{err: err}
 		}

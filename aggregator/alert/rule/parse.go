@@ -279,7 +279,8 @@ func (p *parsing) rule(node *yaml.Node, subject string, groupLabels map[string]s
 		rule.Labels = maps.Clone(groupLabels)
 		maps.Copy(rule.Labels, r.Labels)
 	}
-	if p.used = p.used.plus(rule.size()); p.stopped() {
+	p.used = p.used.plus(rule.size())
+	if p.stopped() {
 		return rule
 	}
 	for _, problem := range validate(rule) {

@@ -107,7 +107,8 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 			counts.Pending++
 			continue
 		}
-		if counts.Firing++; rank(a.Labels) != harmless {
+		counts.Firing++
+		if rank(a.Labels) != harmless {
 			firing = append(firing, problems.Firing{
 				Name: a.Name(), Critical: rank(a.Labels) == critical, Object: objectOf(a.Labels), Container: a.Labels.Get("container"),
 				Since: a.ActiveAt.Unix(), Text: Text(a.Annotations),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 )
 
 // The values of [Rule.Type].
@@ -85,7 +86,7 @@ type Filter struct {
 	Type                 string
 	Names, Groups, Files []string
 	// Selectors select the rules whose own labels match one of them.
-	Selectors     []promql.Selector
+	Selectors     []selector.Selector
 	ExcludeAlerts bool
 	// GroupLimit, unless it is 0, is the size of a page. Token is [Rules.NextToken] of the previous one.
 	GroupLimit int
@@ -155,7 +156,7 @@ func (f *Filter) group(g alert.GroupStatus) Group {
 			status.Alerts = nil
 		}
 		r := newRule(status)
-		matches := len(f.Selectors) == 0 || slices.ContainsFunc(f.Selectors, func(s promql.Selector) bool { return s.Matches(r.Labels) })
+		matches := len(f.Selectors) == 0 || slices.ContainsFunc(f.Selectors, func(s selector.Selector) bool { return s.Matches(r.Labels) })
 		if matches && among(f.Names, r.Name) && (f.Type == "" || f.Type == r.Type) {
 			group.Rules = append(group.Rules, r)
 		}

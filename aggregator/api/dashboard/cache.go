@@ -17,11 +17,11 @@ const (
 	// keepFor is how long a window stays cached after its last request. Open pages refresh
 	// every 5 to 30 s.
 	keepFor = 2 * time.Minute
-	// keepMost limits the bytes of all windows, and allows 15 minutes of 50,000
+	// maxCacheBytes limits the bytes of all windows, and allows 15 minutes of 50,000
 	// containers. The most recently used window may grow until the total is holdTimes as
 	// much, so that a large namespace is not fetched for every request.
-	keepMost  = 64 << 20
-	holdTimes = 2
+	maxCacheBytes = 64 << 20
+	holdTimes     = 2
 	// fetchTimeout bounds a fetch. A fetch outlives the requests that wait for it, so that
 	// the next request finds its result. Each agent has its own, shorter timeout.
 	fetchTimeout = 5 * time.Second
@@ -36,10 +36,10 @@ const (
 
 // A cache holds one window for each recently requested namespace.
 type cache struct {
-	cfg    Config
-	fleet  *fleet.Reserved
-	most   int          // keepMost
-	tracks atomic.Int64 // of all windows
+	cfg      Config
+	fleet    *fleet.Reserved
+	maxBytes int          // maxCacheBytes
+	tracks   atomic.Int64 // of all windows
 
 	life    context.Context // context of the fetches
 	stop    context.CancelFunc
@@ -53,7 +53,7 @@ type cache struct {
 }
 
 func newCache(cfg Config, f *fleet.Reserved) *cache {
-	c := &cache{cfg: cfg, fleet: f, most: keepMost, all: map[string]*window{}}
+	c := &cache{cfg: cfg, fleet: f, maxBytes: maxCacheBytes, all: map[string]*window{}}
 	c.life, c.stop = context.WithCancel(context.Background())
 	return c
 }
@@ -82,7 +82,7 @@ func (c *cache) oldest(edge int64) int64 { return edge - c.cells()*c.resolution(
 
 // room reports whether another track fits.
 func (c *cache) room() bool {
-	return c.bytes(c.tracks.Load()+1) <= holdTimes*c.most
+	return c.bytes(c.tracks.Load()+1) <= holdTimes*c.maxBytes
 }
 
 // enter returns the window of a namespace, or of the nodes if namespace is empty. The
@@ -134,7 +134,7 @@ func (c *cache) trim() {
 	used := len(idle) < len(c.all)
 	for i, v := range idle {
 		last := i == len(idle)-1 && !used
-		if total > c.most && !last || time.Since(v.used) >= keepFor || v.empty() {
+		if total > c.maxBytes && !last || time.Since(v.used) >= keepFor || v.empty() {
 			total -= v.size()
 			delete(c.all, v.namespace)
 			v.drop()

@@ -213,7 +213,8 @@ func (f *Forwarder) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.err = failure; failure == nil {
+	f.err = failure
+	if failure == nil {
 		f.answered = time.Now()
 	}
 	return resp, err

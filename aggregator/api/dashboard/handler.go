@@ -113,10 +113,10 @@ func (h *Handler) respond(w http.ResponseWriter, r *http.Request) {
 // others' history has arrived, it waits for the snapshot once more.
 func (h *Handler) load(ctx context.Context, v *window, q *request) (edge int64) {
 	began := time.Now()
-	most := max(maxWait/4, maxWait-time.Duration(len(q.names))*writeName)
-	limited, cancel := context.WithDeadline(ctx, began.Add(most))
+	longest := max(maxWait/4, maxWait-time.Duration(len(q.names))*writeName)
+	limited, cancel := context.WithDeadline(ctx, began.Add(longest))
 	defer cancel()
-	for _, wait := range []time.Duration{min(viewWait, most), most} {
+	for _, wait := range []time.Duration{min(viewWait, longest), longest} {
 		soon, cancel := context.WithDeadline(ctx, began.Add(wait))
 		view := h.snapshot.Ready(soon)
 		cancel()
@@ -127,7 +127,7 @@ func (h *Handler) load(ctx context.Context, v *window, q *request) (edge int64) 
 		}
 		b := v.load(limited, view, targets)
 		edge = b.edge
-		if !b.late || wait == most || limited.Err() != nil {
+		if !b.late || wait == longest || limited.Err() != nil {
 			h.metrics.count(b.whole)
 			break
 		}

@@ -459,7 +459,7 @@ func TestTooLarge(t *testing.T) {
 		}, "n1")
 		for _, c := range []struct{ room, shown int }{{pods, pods}, {pods - 2, pods - 2}} {
 			h := f.open(t, Config{})
-			h.cache.most = h.cache.bytes(int64(c.room)) / holdTimes
+			h.cache.maxBytes = h.cache.bytes(int64(c.room)) / holdTimes
 			var names []string
 			for pod := range pods {
 				names = append(names, fmt.Sprint("pod-", pod))
@@ -496,14 +496,14 @@ func TestTooMuch(t *testing.T) {
 			return all
 		}, "n1")
 		h := f.open(t, Config{})
-		h.cache.most = 25 * trackSize(int(h.cache.cells())) // two and a half
+		h.cache.maxBytes = 25 * trackSize(int(h.cache.cells())) // two and a half
 		for ns, asked := range []int{1, 1, 1} {
 			time.Sleep(time.Millisecond)
 			_, _ = ask(t, h, fmt.Sprintf("namespaces/ns-%d/pod-list/pod-1/metrics/cpu/x", ns))
 			if got := len(f.questions()); got != asked {
 				t.Errorf("namespace %d: asked %d times", ns, got)
 			}
-			if kept := h.cache.kept(); kept > h.cache.most {
+			if kept := h.cache.kept(); kept > h.cache.maxBytes {
 				t.Errorf("namespace %d: %d bytes are kept", ns, kept)
 			}
 		}

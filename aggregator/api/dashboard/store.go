@@ -47,7 +47,7 @@ func (w *window) store(s *source, a query.Reply, from, to int64, partly error) e
 	if missing := result.Coverage.Missing; len(missing) > 0 {
 		return errors.New(missing[0].Err)
 	}
-	if !room && w.size() <= w.cache.most {
+	if !room && w.size() <= w.cache.maxBytes {
 		return errTooMuch // other windows use the memory for now
 	}
 	if !room {
@@ -127,7 +127,8 @@ func (w *window) prune(oldest int64) {
 			w.count(len(s.tracks) - had)
 			return len(s.tracks) == 0
 		})
-		if w.subjects[name] = all; len(all) == 0 {
+		w.subjects[name] = all
+		if len(all) == 0 {
 			delete(w.subjects, name)
 		}
 	}

@@ -71,7 +71,8 @@ func (f *Fleet) view(ctx context.Context, needs ...func() error) (*snapshot.View
 	var missing error
 	ready := func(context.Context) (bool, error) {
 		for _, need := range append(needs, f.Joined) {
-			if missing = need(); missing != nil {
+			missing = need()
+			if missing != nil {
 				break
 			}
 		}

@@ -69,11 +69,11 @@ func (s podStorage) List(ctx context.Context, options *internalversion.ListOptio
 		return nil, err
 	}
 	candidates := s.candidates(&want, request.NamespaceValue(ctx))
-	most := want.most(len(candidates))
-	if err := s.rooms.reserve(ctx, most); err != nil {
+	capacity := want.maxItems(len(candidates))
+	if err := s.rooms.reserve(ctx, capacity); err != nil {
 		return nil, err
 	}
-	list := &podList{Items: make([]podUsage, 0, most), formats: s.formats}
+	list := &podList{Items: make([]podUsage, 0, capacity), formats: s.formats}
 	r := readers.Get().(*reader)
 	defer readers.Put(r)
 	lost, now := absent{}, time.Now()
@@ -141,8 +141,8 @@ func (c *selection) hasFields(p *pods.Pod) bool {
 	})
 }
 
-// most returns how many of n objects a page holds at most, plus one to detect a next page.
-func (c *selection) most(n int) int {
+// maxItems returns how many of n objects a page holds at most, plus one to detect a next page.
+func (c *selection) maxItems(n int) int {
 	if c.limit > 0 {
 		n = int(min(int64(n), c.limit+1))
 	}

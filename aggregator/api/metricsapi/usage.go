@@ -103,7 +103,8 @@ func (r *reader) node(b []byte) (usage, error) {
 	if err != nil {
 		return usage{}, err
 	}
-	if r.decoder.Reset(c); r.decoder.Next() {
+	r.decoder.Reset(c)
+	if r.decoder.Next() {
 		return usageOf(&r.decoder.Row().Sample)
 	}
 	return usage{}, fmt.Errorf("its response has no sample: %w", r.decoder.Err())

@@ -68,7 +68,8 @@ func (m *metrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		defer a.Close()
-		if known = known || a.Any(); i == 1 && !known {
+		known = known || a.Any()
+		if i == 1 && !known {
 			http.Error(w, noSamples(&a.Coverage), http.StatusServiceUnavailable)
 			return
 		}

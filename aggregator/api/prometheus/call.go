@@ -138,7 +138,7 @@ type chargedBody struct {
 
 func (b chargedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	if refused := b.memory.Take(bodyCopies * int64(n)); refused != nil {
+	if refused := b.memory.Reserve(bodyCopies * int64(n)); refused != nil {
 		return 0, refused
 	}
 	return n, err

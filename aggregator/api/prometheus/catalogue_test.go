@@ -20,6 +20,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -201,7 +202,7 @@ func TestEveryMetricInEveryForm(t *testing.T) { still(t, testEveryMetricInEveryF
 
 func testEveryMetricInEveryForm(t *testing.T) {
 	c, _ := newCatalogueClient(t)
-	now, names := time.Now().Unix(), slices.Sorted(maps.Keys(promql.Metadata()))
+	now, names := time.Now().Unix(), slices.Sorted(maps.Keys(catalog.Metadata()))
 	var listed []string
 	if c.data(&listed, "label/__name__/values"); !slices.Equal(listed, names) {
 		t.Errorf("the names are %v, and the metadata has %v", listed, names)
@@ -294,7 +295,7 @@ func (c catalogueClient) checkExports(name string, want vector) {
 			c.Errorf("/federate lacks %v:\n%s", l, body)
 		}
 	}
-	if d := promql.Metadata()[name]; !strings.Contains(body, "# TYPE "+cmp.Or(d.Family, name)+" "+d.Type+"\n") || strings.Count(body, "\n"+name) != len(want) {
+	if d := catalog.Metadata()[name]; !strings.Contains(body, "# TYPE "+cmp.Or(d.Family, name)+" "+d.Type+"\n") || strings.Count(body, "\n"+name) != len(want) {
 		c.Errorf("/federate of %s, want a type and %d series:\n%s", name, len(want), body)
 	}
 	// Prometheus reads from the beginning of time for a request without a start.

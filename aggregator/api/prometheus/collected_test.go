@@ -13,12 +13,13 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// On node-1 the metrics are collected, and on node-2 some are imitated.
+// On node-1 the metrics are collected, and on node-2 some are approximated.
 func TestCollectedMetricsInEveryForm(t *testing.T) { still(t, testCollectedMetricsInEveryForm) }
 
 func testCollectedMetricsInEveryForm(t *testing.T) {
@@ -26,7 +27,7 @@ func testCollectedMetricsInEveryForm(t *testing.T) {
 	f.collectAll()
 	now := time.Now().Unix()
 	everything := c.instant(`{__name__=~".+"}`, now)
-	for name := range promql.Metadata() {
+	for name := range catalog.Metadata() {
 		if len(everything.where("__name__", func(v string) bool { return v == name })) == 0 && !strings.Contains(name, "kube_") {
 			t.Errorf("%s has no series", name)
 		}
@@ -49,7 +50,7 @@ func testCollectedMetricsInEveryForm(t *testing.T) {
 }
 
 // switchedClient returns a fleet of 37 minutes in which node-1 has had the sources in some periods,
-// counted in seconds from its start. Its cores are then 40% idle, with totals unlike the imitation's.
+// counted in seconds from its start. Its cores are then 40% idle, with totals unlike the approximation's.
 func switchedClient(t *testing.T, periods ...period.Period) (_ catalogueClient, _ *fakeFleet, started int64) {
 	started = model.BlockOf(time.Now().Unix()) - 2*model.BlockSeconds
 	f, enabled := fullFleet(t, started), period.Set{}
@@ -140,7 +141,7 @@ func testCollectedAggregatedAtNodes(t *testing.T) {
 		`histogram_quantile(0.5, sum by (le) (rate(kubelet_pleg_relist_duration_seconds_bucket[5m])))`:                  0.5,
 		`sum(rate(container_cpu_cfs_throttled_periods_total[1m])) / sum(increase(container_cpu_cfs_periods_total[5m]))`: 1.0 / 300,
 		`avg(rate(node_cpu_seconds_total{node="node-1"}[2m]))`:                                                          0.5,
-		`count(rate(node_network_receive_bytes_total[5m]))`:                                                             2, // with node-2's imitation
+		`count(rate(node_network_receive_bytes_total[5m]))`:                                                             2, // with node-2's approximation
 		`sum(topk(1, rate(node_disk_read_bytes_total[10m])))`:                                                           0.5,
 	} {
 		f.seriesCalls.Store(0)
@@ -221,7 +222,7 @@ func TestHistogramMetadata(t *testing.T) {
 		c, f := newCatalogueClient(t)
 		f.collectAll()
 		const name = "kubelet_pleg_relist_duration_seconds"
-		var described map[string][]promql.Description
+		var described map[string][]catalog.Description
 		if c.data(&described, "metadata", "metric", name); len(described[name]) != 1 || described[name][0].Type != string(labelled.Histogram) {
 			t.Errorf("the metadata is %v", described)
 		}

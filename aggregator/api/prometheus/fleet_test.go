@@ -157,7 +157,7 @@ func handlerOf(f promql.Fleet, change ...func(*promql.Config)) http.Handler {
 	for _, c := range change {
 		c(&cfg)
 	}
-	if c, ok := cfg.Objects.(recording); ok {
+	if c, ok := cfg.Objects.(logSource); ok {
 		f = &recordedFleet{Fleet: f, logs: c.logs()}
 	}
 	mux := http.NewServeMux()

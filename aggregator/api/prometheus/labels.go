@@ -13,11 +13,13 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 )
 
 // A listRequest holds the parameters of /api/v1/series and of the label routes.
 type listRequest struct {
-	selectors []promql.Selector
+	selectors []selector.Selector
 	period    promql.Period
 	limit     int
 }
@@ -41,9 +43,9 @@ func (c *call) parseList(ctx context.Context, s *promql.Session) (r listRequest,
 }
 
 // parseMatches parses the parameter match[].
-func (c *call) parseMatches(ctx context.Context, s *promql.Session) ([]promql.Selector, error) {
+func (c *call) parseMatches(ctx context.Context, s *promql.Session) ([]selector.Selector, error) {
 	selectors, err := s.ParseSelectors(ctx, c.r.Form["match[]"])
-	if err == nil && slices.ContainsFunc(selectors, promql.Selector.MatchesEmpty) {
+	if err == nil && slices.ContainsFunc(selectors, selector.Selector.MatchesEmpty) {
 		err = promql.Invalidf(`invalid parameter "match[]": match[] must contain at least one non-empty matcher`)
 	}
 	return selectors, err
@@ -91,7 +93,7 @@ func (c *call) labelNames(ctx context.Context, s *promql.Session) error {
 		return err
 	}
 	if r.wantsCatalogue() {
-		c.sendList(promql.KnownLabels(), nil, r.limit)
+		c.sendList(catalog.KnownLabels(), nil, r.limit)
 		return nil
 	}
 	names, warnings, err := s.LabelNames(ctx, r.selectors, r.period)
@@ -151,10 +153,10 @@ func (c *call) metadata(_ context.Context, s *promql.Session) error {
 		return err
 	}
 	wanted, known := c.r.FormValue("metric"), s.Metadata()
-	all := map[string][]promql.Description{}
+	all := map[string][]catalog.Description{}
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		if family := cmp.Or(known[name].Family, name); (wanted == "" || wanted == family) && (limit <= 0 || len(all) < limit) {
-			all[family] = []promql.Description{known[name]}
+			all[family] = []catalog.Description{known[name]}
 		}
 	}
 	succeed(c.w, all, nil)

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -99,7 +100,7 @@ func TestListsEqualQueries(t *testing.T) {
 		h := handlerOf(f, func(c *promql.Config) { c.Objects = cluster{} })
 		period := []string{"start", fmt.Sprint(time.Now().Unix() - 3000), "end", fmt.Sprint(time.Now().Unix())}
 		values := map[string]map[string]bool{}
-		for name := range promql.Metadata() {
+		for name := range catalog.Metadata() {
 			var want []string
 			for _, s := range dataOf[struct {
 				Result []struct{ Metric labels.Labels }

@@ -28,8 +28,8 @@ func (unwatched) States(_ context.Context, q states.Query, _ time.Duration, _ fu
 	return coverage.Coverage{Unwatched: []coverage.Absence{{Kind: string(q.Kinds[0]), From: q.From, To: q.To, Why: errUnwatched.Error()}}}, nil
 }
 
-// A recording is a source of nodes for which handlerOf also adds change logs to the fleet.
-type recording interface{ logs() map[string]state.Log }
+// A logSource is a source of nodes for which handlerOf also adds change logs to the fleet.
+type logSource interface{ logs() map[string]state.Log }
 
 // logs holds the log of each node. The key "" has the objects without a node.
 type logs map[string]state.Log

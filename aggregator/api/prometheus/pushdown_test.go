@@ -15,9 +15,9 @@ import (
 )
 
 // mixedFleet returns the fleet of rolledOut with series of sources. One metric has several series per
-// container, and NaN. Node-2 imitates the others, and node-1 did so until 20 minutes ago.
+// container, and NaN. Node-2 approximates the others, and node-1 did so until 20 minutes ago.
 func mixedFleet(t *testing.T) *recordedFleet {
-	recorded := rolledOut(t, func(s *model.Sample) { // The imitation of container_memory_cache needs these.
+	recorded := rolledOut(t, func(s *model.Sample) { // The approximation of container_memory_cache needs these.
 		memory, _ := s.Get(model.WorkingSet)
 		s.Set(model.Usage, 2*memory)
 		s.Set(model.RSS, memory/2)

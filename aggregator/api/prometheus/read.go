@@ -43,7 +43,7 @@ func (c *call) read(ctx context.Context, s *promql.Session) error {
 	}
 	found, longest, err := s.Read(ctx, req.Queries)
 	if err == nil {
-		err = c.opts.Account.Take(int64(longest) * sampleBytes)
+		err = c.opts.Account.Reserve(int64(longest) * sampleBytes)
 	}
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func readRequest(packed []byte, memory *budget.Account) (req prompb.ReadRequest,
 	if err == nil && size > expression.MaxLength {
 		return req, false, promql.Invalidf("the request is longer than %d bytes", expression.MaxLength)
 	}
-	if err := memory.Take(int64(size) * requestBytes); err != nil {
+	if err := memory.Reserve(int64(size) * requestBytes); err != nil {
 		return req, false, err
 	}
 	var plain []byte
@@ -125,13 +125,14 @@ func encodeSamples(ctx context.Context, memory *budget.Account, queries []*promp
 	for i, series := range found {
 		first, length := len(pieces), 0
 		for _, s := range series {
-			if samples = samplesOf(samples[:0], s, queries[i]); len(samples) == 0 {
+			samples = samplesOf(samples[:0], s, queries[i])
+			if len(samples) == 0 {
 				continue
 			}
 			one, err := (&prompb.TimeSeries{Labels: prompb.FromLabels(s.Labels(), nil), Samples: samples}).Marshal()
 			// The series exists as a piece, and in the joined message. Then the compressed
 			// message replaces the pieces.
-			if err = cmp.Or(err, ctx.Err(), memory.Take(int64(pieceBytes+len(one)+s2.MaxEncodedLen(len(one))))); err != nil {
+			if err = cmp.Or(err, ctx.Err(), memory.Reserve(int64(pieceBytes+len(one)+s2.MaxEncodedLen(len(one))))); err != nil {
 				return nil, err
 			}
 			prefix := header(len(one))

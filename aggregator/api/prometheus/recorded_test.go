@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -40,8 +42,8 @@ func within(h http.Handler, namespace string) http.Handler {
 
 const podMemory = "sum by (namespace, pod) (" + workingSet + ")"
 
-func someRecordings() *promql.Recordings {
-	all := []promql.Recording{
+func someRecordings() *recording.Set {
+	all := []recording.Rule{
 		{Name: "pod:memory", Expr: podMemory},
 		{Name: "pod:memory", Expr: podMemory}, // as if loaded twice
 		{Name: "pod:share", Expr: "pod:memory / on () group_left () sum(pod:memory)"},
@@ -62,19 +64,19 @@ func someRecordings() *promql.Recordings {
 		{Name: "double0", Expr: "vector(1)"},
 	}
 	for i := range 30 {
-		all = append(all, promql.Recording{Name: fmt.Sprint("double", i+1), Expr: fmt.Sprintf("double%d + double%[1]d", i)})
+		all = append(all, recording.Rule{Name: fmt.Sprint("double", i+1), Expr: fmt.Sprintf("double%d + double%[1]d", i)})
 	}
 	for range 50 {
-		all = append(all, promql.Recording{Name: "long:labels", Expr: "vector(1)", Labels: map[string]string{"p": strings.Repeat("a", 4000)}, Namespace: "batch"})
+		all = append(all, recording.Rule{Name: "long:labels", Expr: "vector(1)", Labels: map[string]string{"p": strings.Repeat("a", 4000)}, Namespace: "batch"})
 	}
-	return promql.NewRecordings(all)
+	return recording.NewSet(all)
 }
 
 func TestRecordings(t *testing.T) { still(t, testRecordings) }
 
 func testRecordings(t *testing.T) {
 	rules, f := someRecordings(), scopedFleet{newFleet(t, 2)}
-	h := handlerOf(f, func(c *promql.Config) { c.Recordings = func() *promql.Recordings { return rules } })
+	h := handlerOf(f, func(c *promql.Config) { c.Recordings = func() *recording.Set { return rules } })
 	plain, shop, end := handlerOf(f), within(h, "shop"), time.Now().Unix()/15*15
 	run := func(h http.Handler, text string) map[string]float64 {
 		return values(t, get(h, "/api/v1/query_range", "query", "("+text+") + 0", "start", fmt.Sprint(end-120), "end", fmt.Sprint(end), "step", "60"))
@@ -132,7 +134,7 @@ func testRecordings(t *testing.T) {
 
 func TestRemoteReadLimitsMatching(t *testing.T) {
 	rules := someRecordings()
-	h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Recordings = func() *promql.Recordings { return rules } })
+	h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Recordings = func() *recording.Set { return rules } })
 	w := remoteRead(t, h, "/api/v1/read", &prompb.ReadRequest{Queries: []*prompb.Query{{Matchers: []*prompb.LabelMatcher{
 		{Name: "__name__", Value: "long:labels"},
 		{Type: prompb.LabelMatcher_RE, Name: "p", Value: "(?:.*a){1000}[bc]"},
@@ -144,14 +146,14 @@ func TestRemoteReadLimitsMatching(t *testing.T) {
 
 func TestBudgetCountsAllMatching(t *testing.T) {
 	const selector = `long{p=~"(?:.*a){30}[bc]"}`
-	long := promql.Recording{Name: "long", Expr: "vector(1)", Labels: map[string]string{"p": strings.Repeat("a", 4000)}}
-	rules := promql.NewRecordings(append(slices.Repeat([]promql.Recording{long}, 10), promql.Recording{Name: "indirect", Expr: selector}))
+	long := recording.Rule{Name: "long", Expr: "vector(1)", Labels: map[string]string{"p": strings.Repeat("a", 4000)}}
+	rules := recording.NewSet(append(slices.Repeat([]recording.Rule{long}, 10), recording.Rule{Name: "indirect", Expr: selector}))
 	for _, text := range []string{selector, "indirect"} {
-		budget := promql.Budget(1 << 30)
+		budget := recording.Budget(1 << 30)
 		if !rules.Charge(&budget, text) || 1<<30-budget < 30*40_000 {
 			t.Errorf("%s costs %d, which is less than its matching", text, 1<<30-budget)
 		}
-		if budget := promql.Budget(30 * 40_000); rules.Charge(&budget, text) {
+		if budget := recording.Budget(30 * 40_000); rules.Charge(&budget, text) {
 			t.Errorf("%s fits into less than its matching", text)
 		}
 	}
@@ -177,20 +179,20 @@ func TestRecordingsAreChecked(t *testing.T) {
 func TestJournal(t *testing.T) { still(t, testJournal) }
 
 func testJournal(t *testing.T) {
-	journal, start := promql.NewJournal(), time.Now().Unix()
-	journal.Add(func(add func(labels.Labels, float64)) {
+	j, start := journal.New(), time.Now().Unix()
+	j.Add(func(add func(labels.Labels, float64)) {
 		elapsed := time.Now().Unix() - start
-		add(labels.FromStrings("__name__", promql.RulesFailing), float64(elapsed/120))
+		add(labels.FromStrings("__name__", journal.RulesFailing), float64(elapsed/120))
 		if elapsed < 60 {
-			add(labels.FromStrings("__name__", promql.Alerts, "namespace", "batch"), 1)
+			add(labels.FromStrings("__name__", journal.Alerts, "namespace", "batch"), 1)
 		} else {
-			add(labels.FromStrings("__name__", promql.Alerts, "namespace", "shop"), 1)
+			add(labels.FromStrings("__name__", journal.Alerts, "namespace", "shop"), 1)
 		}
 	})
 	ctx, stop := context.WithTimeout(t.Context(), 200*time.Second)
 	defer stop()
-	journal.Run(ctx, resolution)
-	h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Journal = journal })
+	j.Run(ctx, resolution)
+	h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Journal = j })
 	for _, c := range []struct {
 		h          http.Handler
 		text       string

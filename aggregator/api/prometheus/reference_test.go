@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/golden"
@@ -31,7 +31,7 @@ func TestReferenceMetrics(t *testing.T) {
 		f.collectAll()
 		everything = c.instant(`{__name__=~".+"}`, time.Now().Unix())
 	})
-	described := promql.Metadata()
+	described := catalog.Metadata()
 	var samples, objects, recorded string
 	collected := map[labelled.Source]*string{}
 	for _, source := range labelled.Sources() {

@@ -73,7 +73,8 @@ func (c *call) cardinality(ctx context.Context, s *promql.Session) error {
 		metrics[series.Get(model.MetricNameLabel)]++
 		series.Range(func(l labels.Label) {
 			pair := l.Name + "=" + l.Value
-			if pairs[pair]++; pairs[pair] == 1 {
+			pairs[pair]++
+			if pairs[pair] == 1 {
 				values[l.Name]++
 			}
 			bytes[l.Name] += len(l.Name) + len(l.Value)

@@ -155,7 +155,8 @@ func (w *writer) flush() {
 }
 
 func (w *writer) text(s string) {
-	if w.buf = append(w.buf, s...); len(w.buf) >= flushAt {
+	w.buf = append(w.buf, s...)
+	if len(w.buf) >= flushAt {
 		w.flush()
 	}
 }

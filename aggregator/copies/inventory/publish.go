@@ -81,7 +81,8 @@ func clipped(c *Copy, n *register.Node, running bool) *Copy {
 
 // extended returns s with an open last period.
 func extended(s period.Set) period.Set {
-	if s = slices.Clone(s); len(s) > 0 {
+	s = slices.Clone(s)
+	if len(s) > 0 {
 		s[len(s)-1].To = register.Forever
 	}
 	return s

@@ -239,7 +239,8 @@ func (inv *Inventory) startPolls(now time.Time) (delay time.Duration, tried bool
 		case a.due.After(now):
 			delay = min(delay, a.due.Sub(now))
 		case !a.canHold():
-			if a.due = nextRound(now); a.counts(now) {
+			a.due = nextRound(now)
+			if a.counts(now) {
 				inv.register.Running(a.name, startOf(a.member, now))
 			}
 		default:

@@ -128,7 +128,8 @@ func (h *history) choose(p pool, urgent bool, fits func(*agent) bool) (best *age
 		case best == nil || kind < bestKind:
 			best, bestKind, compared = a, kind, false
 		case kind == bestKind && !compared:
-			if compared = true; a.fullness() < best.fullness() {
+			compared = true
+			if a.fullness() < best.fullness() {
 				best = a
 			}
 		}

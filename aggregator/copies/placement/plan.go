@@ -185,7 +185,8 @@ func (r *round) caution() (want int, mayDrop bool) {
 		}
 	}
 	if r.status.Silent > r.status.Reachable {
-		if r.memory.minority = r.last.minority; r.memory.minority.IsZero() {
+		r.memory.minority = r.last.minority
+		if r.memory.minority.IsZero() {
 			r.memory.minority = r.now
 		}
 	}

@@ -34,7 +34,8 @@ func (k *Keeper) send(ctx context.Context, res *result) {
 	start := time.Now()
 	for i, agent := range agents {
 		requests.Go(func() error {
-			if sent[i] = time.Since(start) < sendFor && ctx.Err() == nil; sent[i] {
+			sent[i] = time.Since(start) < sendFor && ctx.Err() == nil
+			if sent[i] {
 				errs[i] = k.deliver(ctx, agent, res.orders[agent])
 			}
 			return nil

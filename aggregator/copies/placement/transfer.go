@@ -191,7 +191,8 @@ func (r *round) account(c *holding) {
 		if from := c.transfer.from; len(from) > 0 && r.byName[from[0]] != nil {
 			r.byName[from[0]].giving++
 		}
-		if r.pending = true; a.reachable {
+		r.pending = true
+		if a.reachable {
 			r.to(a)
 		}
 		// What a follower lacks may be a gap in the ring that the agent has not reported yet.

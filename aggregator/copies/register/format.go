@@ -104,7 +104,8 @@ func documentOf(s *state) *document {
 	for _, name := range d.Names {
 		e, end := s.entries[name], ends[name]
 		if _, ok := machines[e.machine]; !ok {
-			machines[e.machine], d.Machines = int64(len(d.Machines)), append(d.Machines, e.machine)
+			machines[e.machine] = int64(len(d.Machines))
+			d.Machines = append(d.Machines, e.machine)
 		}
 		var flags int64
 		if e.unreported {
@@ -115,7 +116,8 @@ func documentOf(s *state) *document {
 		}
 		times := []*int64{new(end - previous)}
 		for _, t := range []int64{e.seen, e.gone, e.evicted} {
-			if times = append(times, nil); t != 0 {
+			times = append(times, nil)
+			if t != 0 {
 				times[len(times)-1] = new(end - t)
 			}
 		}
@@ -125,7 +127,9 @@ func documentOf(s *state) *document {
 				times = append(times, new(end-p.From), new(end-p.To))
 			}
 		}
-		d.Addresses, d.Facts, d.Times = append(d.Addresses, e.address), append(d.Facts, [3]int64{machines[e.machine], e.retention, flags}), append(d.Times, times)
+		d.Addresses = append(d.Addresses, e.address)
+		d.Facts = append(d.Facts, [3]int64{machines[e.machine], e.retention, flags})
+		d.Times = append(d.Times, times)
 		previous = end
 	}
 	return d

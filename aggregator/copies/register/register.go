@@ -100,7 +100,8 @@ func (r *Register) horizon() int64 {
 func (r *Register) put(name string, e entry) (changed bool) {
 	r.retention = max(r.retention, e.retention)
 	old := r.nodes[name]
-	if e = e.trimmed(r.horizon()); e.end() == 0 || !e.open() && e.end() <= r.dropped {
+	e = e.trimmed(r.horizon())
+	if e.end() == 0 || !e.open() && e.end() <= r.dropped {
 		if old != nil {
 			delete(r.entries, name)
 			delete(r.nodes, name)
@@ -125,7 +126,8 @@ func (r *Register) put(name string, e entry) (changed bool) {
 func (r *Register) machine(text string) *Machine {
 	m, ok := r.machines[text]
 	if !ok {
-		if m = new(Machine); json.Unmarshal([]byte(text), m) != nil {
+		m = new(Machine)
+		if json.Unmarshal([]byte(text), m) != nil {
 			m = nil
 		}
 		r.machines[text] = m

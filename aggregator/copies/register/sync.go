@@ -43,7 +43,8 @@ func (r *Register) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			if s.pending = s.pending || len(r.dirty) > 0; s.pending && s.err == nil && r.store != nil {
+			s.pending = s.pending || len(r.dirty) > 0
+			if s.pending && s.err == nil && r.store != nil {
 				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTimeout)
 				s.paid = time.Time{}
 				_ = s.exchange(last) // nothing can be done about a failure now
@@ -126,7 +127,8 @@ func (s *syncer) sync(ctx context.Context) time.Duration {
 		s.retry = min(2*delay, readEvery)
 		return delay
 	}
-	if s.retry = gather; s.pending {
+	s.retry = gather
+	if s.pending {
 		return min(readEvery, max(gather, s.wait()))
 	}
 	return readEvery

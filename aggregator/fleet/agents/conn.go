@@ -71,7 +71,8 @@ func (d *Dialer) untrack(c *conn) (closed func()) {
 		return nil
 	}
 	delete(d.conns, c)
-	if d.targets[c.to]--; d.targets[c.to] == 0 {
+	d.targets[c.to]--
+	if d.targets[c.to] == 0 {
 		delete(d.targets, c.to)
 	}
 	d.metrics.connections.Dec()

@@ -90,7 +90,8 @@ func (h *head) field(line []byte) error {
 	value = bytes.Trim(value, " \t")
 	switch {
 	case is(name, "Content-Type"):
-		if h.contentType = wire.ContentType; string(value) != wire.ContentType {
+		h.contentType = wire.ContentType
+		if string(value) != wire.ContentType {
 			h.contentType = string(value)
 		}
 	case is(name, "Content-Length"):

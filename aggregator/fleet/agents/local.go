@@ -44,7 +44,8 @@ func (c *Client) send(ctx context.Context, to Target, q *request) (*Response, er
 		r.Method = http.MethodPost
 	}
 	w := &localResponse{header: http.Header{}, status: http.StatusOK, limit: q.limit}
-	if h.ServeHTTP(w, r.WithContext(ctx)); ctx.Err() != nil {
+	h.ServeHTTP(w, r.WithContext(ctx))
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return &Response{Status: w.status, ContentType: w.header.Get("Content-Type"), Length: int64(w.body.Len()), Body: io.NopCloser(&w.body)}, nil

@@ -178,7 +178,8 @@ func (s *pool) handOver(l *hostPool, c *pooledConn) {
 
 // decrement counts a closed connection. The caller must hold s.mu.
 func (s *pool) decrement(l *hostPool) {
-	if l.open--; l.open == 0 {
+	l.open--
+	if l.open == 0 {
 		delete(s.all, l.to)
 	}
 }

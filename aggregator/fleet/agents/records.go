@@ -25,7 +25,8 @@ type recordConn struct {
 func (c *recordConn) Read(b []byte) (int, error) {
 	if c.ahead != nil {
 		n := c.advance(b[:copy(b, c.ahead.Bytes())])
-		if c.ahead.Next(n); c.ahead.Len() == 0 {
+		c.ahead.Next(n)
+		if c.ahead.Len() == 0 {
 			readAhead.Put(c.ahead)
 			c.ahead = nil
 		}
@@ -52,7 +53,8 @@ func (c *recordConn) advance(b []byte) (n int) {
 		n++
 	}
 	body := min(int(c.left), len(b)-n)
-	if c.left -= uint16(body); c.left == 0 {
+	c.left -= uint16(body)
+	if c.left == 0 {
 		c.header = 0
 	}
 	return n + body

@@ -91,7 +91,8 @@ func silence(in *wire.Reader) (s query.Silence) {
 	for _, g := range in.End.GetGaps() {
 		s.Gaps = append(s.Gaps, query.Gap{From: int64(min(g.GetFrom(), math.MaxUint32)), To: int64(min(g.GetTo(), math.MaxUint32))})
 	}
-	if s.Why = oneLine(in.End.GetSilent(), maxSilent); s.Why != "" {
+	s.Why = oneLine(in.End.GetSilent(), maxSilent)
+	if s.Why != "" {
 		s.Newest = int64(min(in.End.GetNewest(), math.MaxInt64))
 		s.Resolution = time.Duration(in.Header.GetResolution()) * time.Second
 	}
@@ -127,7 +128,8 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 	}
 	// Read one extra byte, to distinguish a body that just fits from one that is too large.
 	n, err := b.r.Read(p[:min(int64(len(p)), b.left+1)])
-	if b.left -= int64(n); b.left < 0 {
+	b.left -= int64(n)
+	if b.left < 0 {
 		return 0, b.over()
 	}
 	if b.reserve != nil && n > 0 && !b.reserve(n) {

@@ -64,7 +64,8 @@ func (c *Client) selectJoined(ctx context.Context, node string, q model.Query, r
 	all := query.Reply{Node: node}
 	for i, piece := range c.route.Pieces {
 		part := q
-		if part.From, part.To = max(q.From, piece.From), min(q.To, piece.To-1); part.From > part.To {
+		part.From, part.To = max(q.From, piece.From), min(q.To, piece.To-1)
+		if part.From > part.To {
 			continue
 		}
 		one := c.Via(Route{Pieces: c.route.Pieces[i : i+1], Check: c.route.Check})

@@ -91,7 +91,7 @@ func (e *TooLargeError) Error() string {
 }
 
 // An Account counts the memory of one query. It reserves the query's peak usage until it is
-// closed. Take and Release are safe for concurrent use.
+// closed. Reserve and Release are safe for concurrent use.
 type Account struct {
 	memory         *Memory
 	used, reserved int64
@@ -170,10 +170,10 @@ func (m *Memory) busy() error {
 	return query.Errorf(query.TooManyRequests, "other queries are using the %s of memory that all queries share: try again later", obs.Bytes(m.total))
 }
 
-// Take counts n bytes that the caller is about to allocate. It never waits. If there is no
+// Reserve counts n bytes that the caller is about to allocate. It never waits. If there is no
 // room, it returns a [TooLargeError] or [query.TooManyRequests] and cancels the context of
 // [Account.Do]. The bytes count in either case.
-func (a *Account) Take(n int64) error {
+func (a *Account) Reserve(n int64) error {
 	m := a.memory
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -194,7 +194,7 @@ func (a *Account) Take(n int64) error {
 }
 
 // Release makes n bytes available to the rest of the same query.
-func (a *Account) Release(n int64) { _ = a.Take(-n) }
+func (a *Account) Release(n int64) { _ = a.Reserve(-n) }
 
 // Close returns the account's reservation to other queries.
 func (a *Account) Close() {

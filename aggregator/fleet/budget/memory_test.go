@@ -31,12 +31,12 @@ func TestQueryTooLarge(t *testing.T) {
 	err := runQuery(t, m, func(ctx context.Context, a *Account) error {
 		runs++
 		for range 3 {
-			if err := a.Take(90); err != nil {
+			if err := a.Reserve(90); err != nil {
 				t.Errorf("released bytes are not available again: %v", err)
 			}
 			a.Release(90)
 		}
-		_ = a.Take(91)
+		_ = a.Reserve(91)
 		return ctx.Err()
 	})
 	if _, ok := errors.AsType[*TooLargeError](err); !ok || runs != 1 || m.Reserved() != 0 {
@@ -53,7 +53,7 @@ func TestQueriesTakeTurns(t *testing.T) {
 			queries.Go(func() {
 				err := runQuery(t, m, func(_ context.Context, a *Account) error {
 					for range 6 {
-						if err := a.Take(100); err != nil {
+						if err := a.Reserve(100); err != nil {
 							return err
 						}
 						if n := m.Reserved(); n > 700 {
@@ -83,7 +83,7 @@ func TestWaitForMemoryEnds(t *testing.T) {
 		}
 		defer other.Close()
 		began := time.Now()
-		err = runQuery(t, m, func(_ context.Context, a *Account) error { return a.Take(200) })
+		err = runQuery(t, m, func(_ context.Context, a *Account) error { return a.Reserve(200) })
 		if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.TooManyRequests || time.Since(began) != time.Minute {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
@@ -98,7 +98,7 @@ func TestSmallQueryPassesWaitingOne(t *testing.T) {
 			t.Fatal(err)
 		}
 		large := make(chan error)
-		go func() { large <- runQuery(t, m, func(_ context.Context, a *Account) error { return a.Take(400) }) }()
+		go func() { large <- runQuery(t, m, func(_ context.Context, a *Account) error { return a.Reserve(400) }) }()
 		synctest.Wait()
 		small, err := m.Open(t.Context(), 50, 0)
 		if err != nil {

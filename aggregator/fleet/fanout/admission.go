@@ -34,9 +34,9 @@ func newAdmission(full, places int64) *admission {
 }
 
 // enter waits until the query is admitted, for at most most.
-func (a *admission) enter(ctx context.Context, weight int64, most time.Duration) error {
+func (a *admission) enter(ctx context.Context, weight int64, maxWait time.Duration) error {
 	if !a.places.TryAcquire(weight) {
-		limited, cancel := context.WithTimeout(ctx, most)
+		limited, cancel := context.WithTimeout(ctx, maxWait)
 		defer cancel()
 		a.waiting.Add(1)
 		err := a.places.Acquire(limited, weight)
@@ -45,7 +45,7 @@ func (a *admission) enter(ctx context.Context, weight int64, most time.Duration)
 		case ctx.Err() != nil && err != nil:
 			return fmt.Errorf("wait for other queries: %w", ctx.Err())
 		case err != nil:
-			return query.Errorf(query.TooManyRequests, "%d queries to many nodes are running and %d more are waiting; this one waited for %v: try again later, or query one node or pod", a.inside.Load(), waiting, most)
+			return query.Errorf(query.TooManyRequests, "%d queries to many nodes are running and %d more are waiting; this one waited for %v: try again later, or query one node or pod", a.inside.Load(), waiting, maxWait)
 		}
 	}
 	a.inside.Add(1)

@@ -147,7 +147,7 @@ func (f *Fanout) Begin(ctx context.Context, nodes int, timeout time.Duration) (*
 
 // begin waits until a admits q. The query may then receive bytes while all queries
 // together hold at most most.
-func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, most int64, nodes int, timeout time.Duration) (*Query, error) {
+func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, maxBytes int64, nodes int, timeout time.Duration) (*Query, error) {
 	weight := int64(min(nodes, f.places))
 	if err := a.enter(ctx, weight, timeout/2); err != nil {
 		if ctx.Err() == nil {
@@ -155,7 +155,7 @@ func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, most int64, 
 		}
 		return nil, err
 	}
-	q.admission, q.weight, q.most = a, weight, most
+	q.admission, q.weight, q.maxBytes = a, weight, maxBytes
 	return q, nil
 }
 
@@ -170,5 +170,5 @@ func (f *Fanout) Do(ctx context.Context, nodes []string, timeout time.Duration, 
 }
 
 func (f *Fanout) newQuery(timeout time.Duration) *Query {
-	return &Query{fanout: f, deadline: time.Now().Add(timeout), most: f.processBudget}
+	return &Query{fanout: f, deadline: time.Now().Add(timeout), maxBytes: f.processBudget}
 }

@@ -83,7 +83,7 @@ func TestResponsesAndAccountsShareMemory(t *testing.T) {
 func TestRefusalDoesNotOpenABreaker(t *testing.T) {
 	f, _ := newFanout(t, Config{QueryBudget: 1000}, new(nodes))
 	err := runQuery(t, f.Memory(), func(ctx context.Context, a *budget.Account) error {
-		f.Do(ctx, names(1), time.Minute, func(context.Context, int, func(int) bool) error { return a.Take(2000) })
+		f.Do(ctx, names(1), time.Minute, func(context.Context, int, func(int) bool) error { return a.Reserve(2000) })
 		return ctx.Err()
 	})
 	if n := f.history.broken(); err == nil || n != 0 {

@@ -39,7 +39,7 @@ type Query struct {
 	deadline  time.Time       // of the whole query
 	admission *admission
 	weight    int64 // held in the admission until Do returns; 0 if none
-	most      int64 // limit on the bytes of all queries when this one reserves more
+	maxBytes  int64 // limit on the bytes of all queries when this one reserves more
 	// shares is set if the responses share [budget.Memory] with accounts. Those of the snapshot and
 	// of [Reserved] do not, so that no query can displace them.
 	shares bool
@@ -143,7 +143,7 @@ func (q *Query) reserve(n int64) error {
 		q.fanout.memory.Hold(n)
 	}
 	if q.account != nil {
-		if err := q.account.Take(n * responseOverhead); err != nil {
+		if err := q.account.Reserve(n * responseOverhead); err != nil {
 			return err
 		}
 	}
@@ -151,8 +151,8 @@ func (q *Query) reserve(n int64) error {
 	case n <= 0:
 	case mine > q.fanout.queryBudget:
 		return fmt.Errorf("the responses of all nodes exceed %vB, the budget of one query%s", cli.Bytes(q.fanout.queryBudget), wayOut)
-	case all+q.displaced() > q.most:
-		return fmt.Errorf("the responses to all queries exceed the %vB budget of this process; try again later%s", cli.Bytes(q.most), orWayOut)
+	case all+q.displaced() > q.maxBytes:
+		return fmt.Errorf("the responses to all queries exceed the %vB budget of this process; try again later%s", cli.Bytes(q.maxBytes), orWayOut)
 	}
 	return nil
 }
@@ -179,8 +179,8 @@ func (q *Query) room() error {
 	switch {
 	case q.bytes.Load()+usual > q.fanout.queryBudget:
 		return fmt.Errorf("not queried: the responses of other nodes used up the %vB budget of one query%s", cli.Bytes(q.fanout.queryBudget), wayOut)
-	case q.fanout.held.Load()+q.displaced()+usual > q.most:
-		return fmt.Errorf("not queried: the responses to all queries used up the %vB budget of this process; try again later%s", cli.Bytes(q.most), orWayOut)
+	case q.fanout.held.Load()+q.displaced()+usual > q.maxBytes:
+		return fmt.Errorf("not queried: the responses to all queries used up the %vB budget of this process; try again later%s", cli.Bytes(q.maxBytes), orWayOut)
 	}
 	return nil
 }

@@ -28,7 +28,8 @@ func (f *Fanout) Reserve() *Reserved {
 func (r *Reserved) Begin(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
 	f := r.fanout
 	q := f.newQuery(timeout)
-	if q.account = budget.AccountOf(ctx); nodes <= fewNodes {
+	q.account = budget.AccountOf(ctx)
+	if nodes <= fewNodes {
 		return q, nil
 	}
 	return f.begin(ctx, q, r.admission, f.processBudget-f.processBudget/reservePart/2, nodes, timeout)

@@ -223,7 +223,8 @@ func (q *request) changes(a *scrape, before [][]byte, named []agents.PodName, wh
 	room := q.room
 	addEnded := func(namespace, pod string) (fits bool) {
 		into := &all
-		if room--; room < 0 {
+		room--
+		if room < 0 {
 			into = &overflow
 		}
 		*into = append(*into, change(namespace, pod, q.to))

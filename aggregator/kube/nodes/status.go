@@ -27,7 +27,8 @@ func (c *Store) Status() expected.Status {
 	c.mu.Lock()
 	absent := c.absent
 	c.mu.Unlock()
-	switch _, failed = c.daemonSetWatcher.State(); {
+	_, failed = c.daemonSetWatcher.State()
+	switch {
 	case failed != nil:
 		s.Problems = append(s.Problems, fmt.Sprintf("Requests to the API server for the agent's DaemonSet, %s in namespace %s, have failed since %s (%s: %v): %s.%s",
 			c.cfg.DaemonSet, c.cfg.Namespace, stamp(failed.Since), failed.Verb, failed.Err, c.daemonSetImpact(), failed.Hint("daemonsets (apps), with a Role in that namespace")))

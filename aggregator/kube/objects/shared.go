@@ -30,7 +30,8 @@ func (t *table[T]) share(key string, v T) T {
 	if known, ok := t.values[key]; ok {
 		return known
 	}
-	if t.size += len(key) + entrySize; t.values == nil || t.size > maxTable {
+	t.size += len(key) + entrySize
+	if t.values == nil || t.size > maxTable {
 		t.values, t.size = map[string]T{}, len(key)+entrySize
 	}
 	t.values[key] = v

@@ -65,7 +65,8 @@ func (d *placements) remove(p *Pod) {
 	defer d.mu.Unlock()
 	others := d.others[p.Namespace]
 	d.departLocked(placement{p.Namespace, others[p.Name]})
-	if delete(others, p.Name); len(others) == 0 {
+	delete(others, p.Name)
+	if len(others) == 0 {
 		delete(d.others, p.Namespace)
 	}
 }

@@ -111,7 +111,8 @@ func (s *Store) convert(p *corev1.Pod) *Pod {
 		return &kept
 	}
 	kept.running, kept.UID, kept.Labels, kept.Ended = true, uidOf(p), s.interner.labels(p.Labels), endedIn(p)
-	if kept.Containers = s.interner.shared(runningIn(p)); kept.Containers == "" {
+	kept.Containers = s.interner.shared(runningIn(p))
+	if kept.Containers == "" {
 		kept.Idle = s.interner.shared(idleIn(p))
 	}
 	if known := s.index().get(p.Namespace, p.Name); known != nil && *known == kept {

@@ -163,7 +163,8 @@ func (r *checkReport) replay(ctx context.Context, to *connection, all []candidat
 			return err
 		}
 		for _, one := range result.Rules {
-			if r.Rules = append(r.Rules, c.outcome(one)); one.Error != "" && len(one.Missing) == 0 {
+			r.Rules = append(r.Rules, c.outcome(one))
+			if one.Error != "" && len(one.Missing) == 0 {
 				r.failed++
 			}
 		}
@@ -207,7 +208,8 @@ func (r *checkReport) tables() []table {
 		for _, a := range shown {
 			start, end := "-", "firing"
 			if n := len(a.Periods); n > 0 {
-				if start = clock(a.Periods[n-1].From.Unix(), r.now); !a.Periods[n-1].To.IsZero() {
+				start = clock(a.Periods[n-1].From.Unix(), r.now)
+				if !a.Periods[n-1].To.IsZero() {
 					end = clock(a.Periods[n-1].To.Unix(), r.now)
 				}
 			}

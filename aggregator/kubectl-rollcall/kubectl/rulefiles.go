@@ -12,7 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 )
 
 // expandDirectories replaces each directory with the rule files that an aggregator would read in it.
@@ -64,7 +64,7 @@ func validateRecordings(groups []rule.Group) error {
 			if r.Record == "" {
 				continue
 			}
-			if err := (promql.Recording{Name: r.Record, Expr: r.Expr, Labels: r.Labels}).Validate(); err != nil {
+			if err := (recording.Rule{Name: r.Record, Expr: r.Expr, Labels: r.Labels}).Validate(); err != nil {
 				return err
 			}
 		}
@@ -107,7 +107,7 @@ func (c *candidate) needs(all []candidate) []rule.Rule {
 // missingMetrics returns the metrics that some rules read, and that neither they nor Rollcall provide.
 func missingMetrics(rules []rule.Rule) (missing []string, err error) {
 	for _, r := range rules {
-		names, err := promql.MissingMetrics(r.Expr)
+		names, err := recording.MissingMetrics(r.Expr)
 		if err != nil {
 			return nil, err
 		}

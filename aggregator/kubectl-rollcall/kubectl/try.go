@@ -98,7 +98,8 @@ func (o *options) try(ctx context.Context, cfg trial.Config, port uint16) error 
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return t.Run(ctx) })
 	group.Go(func() error { return serveLocally(ctx, listener, t.Handler()) })
-	if o.awaitValues(ctx, t, address); ctx.Err() == nil {
+	o.awaitValues(ctx, t, address)
+	if ctx.Err() == nil {
 		fmt.Fprintf(o.out, "Open %s/ in a browser.\n", address)
 		fmt.Fprintf(o.err, "PromQL has the same address, and other commands take --server %s.\nPress Ctrl-C to stop.\n", address)
 	}

@@ -92,14 +92,16 @@ func (in *inspection) listAndWatch(ctx context.Context, resource, scope string, 
 	}
 	client := in.objects.Resource(corev1.SchemeGroupVersion.WithResource(resource))
 	list, err := client.List(ctx, opts)
-	if in.record("list", resource, scope, err); in.failed != nil {
+	in.record("list", resource, scope, err)
+	if in.failed != nil {
 		return nil
 	}
 	if err != nil {
 		list = new(metav1.PartialObjectMetadataList)
 	}
 	events, err := client.Watch(ctx, metav1.ListOptions{ResourceVersion: list.ResourceVersion})
-	if in.record("watch", resource, scope, err); err == nil {
+	in.record("watch", resource, scope, err)
+	if err == nil {
 		events.Stop()
 	}
 	return list.Items

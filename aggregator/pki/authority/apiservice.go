@@ -101,7 +101,8 @@ func (r *apiService) reconcile(ctx context.Context) (settled bool, err error) {
 	}
 	o = o.DeepCopy()
 	o.Spec.CABundle, o.Spec.InsecureSkipTLSVerify = []byte(want), false
-	switch _, err = r.services.Update(ctx, o, meta.UpdateOptions{}); {
+	_, err = r.services.Update(ctx, o, meta.UpdateOptions{})
+	switch {
 	case err == nil:
 		r.log.Info("the API server trusts this fleet's CA for metrics.k8s.io", "apiservice", r.name)
 		return false, nil // until the watch shows it

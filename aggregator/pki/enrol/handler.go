@@ -177,7 +177,8 @@ func (h *handler) review(ctx context.Context, remote, token string) (Claims, err
 	defer func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.busy[address]--; h.busy[address] == 0 {
+		h.busy[address]--
+		if h.busy[address] == 0 {
 			delete(h.busy, address)
 		}
 	}()

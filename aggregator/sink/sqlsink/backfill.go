@@ -158,7 +158,8 @@ func (w *writer) recordLost(l coverage.Absence, to int64, have map[nodeSlot]bool
 	g, slots := w.progress.nodes[l.Node], 0
 	for slot := w.pace.next(max(l.From, g.from) - 1); slot < l.To && slot <= min(to, g.to); slot = w.pace.next(slot) {
 		if !have[nodeSlot{l.Node, slot}] {
-			if slots++; slots == 1 {
+			slots++
+			if slots == 1 {
 				l.From = slot
 			}
 		}

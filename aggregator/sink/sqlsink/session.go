@@ -118,10 +118,12 @@ func (s *session) insert(ctx context.Context, points *query.Reader, keep func(no
 			if !keep(nodeSlot{of.Node, p.Slot}) {
 				continue
 			}
-			if args = s.append(args, of, p); len(args) == whole {
+			args = s.append(args, of, p)
+			if len(args) == whole {
 				continue
 			}
-			if n++; len(args) == cap(args) {
+			n++
+			if len(args) == cap(args) {
 				if err := flush(); err != nil {
 					return 0, err
 				}

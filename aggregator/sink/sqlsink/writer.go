@@ -177,7 +177,8 @@ func (w *writer) writeNewest(ctx context.Context, s *session) error {
 	}
 	seen, all := map[string]int64{}, 0
 	n, err := s.insert(ctx, query.NewReader(q, a, s.metrics), func(p nodeSlot) bool {
-		if all++; missing[p.node] {
+		all++
+		if missing[p.node] {
 			return false
 		}
 		seen[p.node] = p.slot

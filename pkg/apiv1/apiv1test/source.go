@@ -166,7 +166,8 @@ func read(t *testing.T, q model.Query, a *query.Result) (text string, failed err
 		if p.Node != Node || q.Pods == (pod == model.PodRef{}) || pod.Compare(before) < 0 {
 			t.Errorf("%+v: a part of %q, %+v after %+v", q, p.Node, pod, before)
 		}
-		if before = pod; err != nil {
+		before = pod
+		if err != nil {
 			failed = err
 			continue
 		}

@@ -45,7 +45,8 @@ func Open(in io.ReaderAt, size int64) (*Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.index = end; json.Unmarshal(head, &b.records) != nil || len(b.records) > maxSources {
+	b.index = end
+	if json.Unmarshal(head, &b.records) != nil || len(b.records) > maxSources {
 		return nil, invalid("the head is not a short list of records")
 	}
 	for i := range b.records {

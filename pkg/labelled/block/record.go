@@ -73,7 +73,8 @@ type Chunk []byte
 func (c Chunk) AppendPoints(points []aggregate.Point) ([]aggregate.Point, error) {
 	const countSize = 2 // bytes
 	var xor chunkenc.XORChunk
-	if xor.Reset(c); len(c) < countSize || xor.NumSamples() > maxPoints {
+	xor.Reset(c)
+	if len(c) < countSize || xor.NumSamples() > maxPoints {
 		return points, invalid("a chunk is too short or has too many points")
 	}
 	points = slices.Grow(points, xor.NumSamples())

@@ -93,7 +93,8 @@ func (a *aggregation) addSeries(s *labelled.Series) error {
 
 // evaluate sets the values of a.series to those of a series at each step.
 func (a *aggregation) evaluate(s *labelled.Series) {
-	values, step := a.series.Values, a.Step.Milliseconds()
+	values := a.series.Values
+	step := a.Step.Milliseconds()
 	length := cmp.Or(a.Window, a.Lookback).Milliseconds()
 	a.Function.StepsOr(Absent(), values, a.node.points(&a.points, a.Operation, s), a.Start, step, length, a.Horizon)
 	if a.plain != nil {

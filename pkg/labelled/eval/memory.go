@@ -55,11 +55,14 @@ func (m *Memory) AddSeries(s labelled.Series) {
 func (m *Memory) AddCollection(c labelled.Collection) {
 	i := slices.IndexFunc(m.collections, func(known labelled.Collection) bool { return known.Source == c.Source })
 	if i < 0 {
-		i, m.collections = len(m.collections), append(m.collections, labelled.Collection{Source: c.Source, Dropped: map[string]period.Set{}})
+		i = len(m.collections)
+		m.collections = append(m.collections, labelled.Collection{Source: c.Source, Dropped: map[string]period.Set{}})
 	}
 	known := &m.collections[i]
-	known.Interval, known.Why = max(known.Interval, c.Interval), cmp.Or(c.Why, known.Why)
-	known.Enabled, known.Stored = known.Enabled.Union(c.Enabled), known.Stored.Union(c.Stored)
+	known.Interval = max(known.Interval, c.Interval)
+	known.Why = cmp.Or(c.Why, known.Why)
+	known.Enabled = known.Enabled.Union(c.Enabled)
+	known.Stored = known.Stored.Union(c.Stored)
 	for metric, periods := range c.Dropped {
 		known.Dropped[metric] = known.Dropped[metric].Union(periods)
 	}
@@ -68,7 +71,9 @@ func (m *Memory) AddCollection(c labelled.Collection) {
 // Collections implements [labelled.Reader].
 func (m *Memory) Collections(_ context.Context, p period.Period) (all []labelled.Collection, _ error) {
 	for _, c := range m.collections {
-		c.Enabled, c.Stored, c.Dropped = c.Enabled.Within(p), c.Stored.Within(p), maps.Clone(c.Dropped)
+		c.Enabled = c.Enabled.Within(p)
+		c.Stored = c.Stored.Within(p)
+		c.Dropped = maps.Clone(c.Dropped)
 		for metric, periods := range c.Dropped {
 			c.Dropped[metric] = periods.Within(p)
 		}

@@ -132,7 +132,8 @@ func (o *Operation) Steps() int {
 
 // bounds returns the times of the first and the last point that the operation uses.
 func (o *Operation) bounds() (start, end int64) {
-	start, end = min(max(o.Start, -maxTime), maxTime), min(max(o.End, -maxTime), maxTime)
+	start = min(max(o.Start, -maxTime), maxTime)
+	end = min(max(o.End, -maxTime), maxTime)
 	if o.Kind == Aggregate {
 		start -= max(o.Window, o.Lookback).Milliseconds() - 1
 	}
@@ -167,7 +168,8 @@ func (o *Operation) Input(resolution time.Duration) Operation {
 	switch reach := Reach(resolution); {
 	case o.Summary: // Its reader adds points itself.
 	case 0 < o.Window && o.Window < reach: // Extrapolation needs two earlier points, and interpolation the next.
-		start, end = start-2*reach.Milliseconds(), end+reach.Milliseconds()
+		start = start - 2*reach.Milliseconds()
+		end = end + reach.Milliseconds()
 	case 0 < o.Lookback && o.Lookback < reach:
 		start -= reach.Milliseconds()
 	}

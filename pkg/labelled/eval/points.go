@@ -24,7 +24,8 @@ func held(buffer *[]aggregate.Point, s *labelled.Series, lookback time.Duration)
 	if lookback < time.Second || lookback >= Lifetime(s.Interval) {
 		return s.Points
 	}
-	points, every := (*buffer)[:0], lookback.Milliseconds()
+	points := (*buffer)[:0]
+	every := lookback.Milliseconds()
 	for i, p := range s.Points {
 		points = append(points, p)
 		if p.IsStale() {

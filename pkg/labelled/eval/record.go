@@ -55,7 +55,8 @@ func appendValues(b []byte, n int, value func(i int) float64) []byte {
 			continue
 		}
 		changed := math.Float64bits(value(i)) ^ last
-		leading, trailing := bits.LeadingZeros64(changed)/8, bits.TrailingZeros64(changed)/8
+		leading := bits.LeadingZeros64(changed) / 8
+		trailing := bits.TrailingZeros64(changed) / 8
 		b = append(b, byte(leading<<4|trailing))
 		for at := trailing; at < 8-leading; at++ {
 			b = append(b, byte(changed>>(8*at)))
@@ -134,7 +135,8 @@ func (d *decoder) labels(b *labels.ScratchBuilder) labels.Labels {
 	b.Reset()
 	last := ""
 	for range d.number(maxGrouping) {
-		name, value := d.text(), d.text()
+		name := d.text()
+		value := d.text()
 		if !d.require(name > last && value != "") {
 			return labels.EmptyLabels()
 		}
@@ -171,7 +173,8 @@ func (d *decoder) encodedLabels() []byte {
 func (d *decoder) values(n int, set func(i int, v float64)) {
 	var last uint64
 	for i := 0; i < n; {
-		head, count := d.bytes(1), 1
+		head := d.bytes(1)
+		count := 1
 		if d.failed {
 			return
 		}
@@ -192,7 +195,8 @@ func (d *decoder) values(n int, set func(i int, v float64)) {
 // decodeSeries decodes a series, whose points must be in the order of time. It overwrites b.
 func decodeSeries(record []byte, b *labels.ScratchBuilder) (s labelled.Series, _ error) {
 	d := decoder{b: record}
-	s.Labels, s.Source = d.labels(b), labelled.Source(d.text())
+	s.Labels = d.labels(b)
+	s.Source = labelled.Source(d.text())
 	s.Interval = time.Duration(d.number(int(maxInterval.Milliseconds()))) * time.Millisecond
 	s.Points = make([]aggregate.Point, d.number(len(d.b))) // A time takes at least a byte.
 	var last, distance int64

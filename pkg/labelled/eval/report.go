@@ -49,11 +49,13 @@ func ParseReport(b []byte) (r Report, _ error) {
 		return Report{}, fmt.Errorf("malformed report on its sources: %w", err)
 	}
 	valid := len(r.Collections) <= maxSources && r.Resolution >= 0 && r.Resolution <= maxInterval
-	r.Sampled, r.Watched = period.Of(r.Sampled...), period.Of(r.Watched...)
+	r.Sampled = period.Of(r.Sampled...)
+	r.Watched = period.Of(r.Watched...)
 	for i := range r.Collections {
 		c := &r.Collections[i]
 		valid = valid && c.Interval >= 0 && c.Interval <= maxInterval
-		c.Enabled, c.Stored = period.Of(c.Enabled...), period.Of(c.Stored...)
+		c.Enabled = period.Of(c.Enabled...)
+		c.Stored = period.Of(c.Stored...)
 		for metric, periods := range c.Dropped {
 			c.Dropped[metric] = period.Of(periods...)
 		}

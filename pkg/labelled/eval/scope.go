@@ -131,7 +131,8 @@ func (o *Operation) Split(limit int) (sent Operation, f Filter) {
 		if o.Operator != "" {
 			sent.Grouping = sent.grouping().keeping(label).names
 		}
-		sent.Top, sent.Having = 0, aggregate.Comparison{}
+		sent.Top = 0
+		sent.Having = aggregate.Comparison{}
 	}
 	return sent, f
 }

@@ -43,13 +43,15 @@ func Span(m model.Metric, start, end int64, resolution time.Duration) (from, to 
 func Measurements(dst []aggregate.Point, s *query.Series, m model.Metric) []aggregate.Point {
 	d := m.Describe()
 	perBase := float64(d.Unit.PerBase)
-	samples, begin := s.Points(), len(dst)
+	samples := s.Points()
+	begin := len(dst)
 	dst = slices.Grow(dst, len(samples))
 	// Without the time of its measurements, a pod has no row in the slots between those of a rare metric.
 	sparse := IsRare(m) && s.Kind != model.Volumes
 	for i := range samples {
 		p := &samples[i]
-		values, timed := s.Values(p), p.Has&2 != 0
+		values := s.Values(p)
+		timed := p.Has&2 != 0
 		next := aggregate.Point{T: p.Slot * 1000, V: float64(values[0]) / perBase}
 		if timed {
 			next.T = int64(values[1]) * 1000

@@ -111,13 +111,13 @@ func (j *joiner) settled() bool {
 	return len(aggregators) > 0
 }
 
-// jitter makes an agent wait for a random time up to most, because agents start together.
+// jitter makes an agent wait for a random time up to longest, because agents start together.
 // It returns false if ctx has ended.
-func (j *joiner) jitter(ctx context.Context, most time.Duration) bool {
-	if j.cfg.Role == identity.Aggregator || most <= 0 {
+func (j *joiner) jitter(ctx context.Context, longest time.Duration) bool {
+	if j.cfg.Role == identity.Aggregator || longest <= 0 {
 		return ctx.Err() == nil
 	}
-	return sleep.For(ctx, rand.N(most))
+	return sleep.For(ctx, rand.N(longest))
 }
 
 // greet joins members that ping this process's predecessor, until ctx ends.

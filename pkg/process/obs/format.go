@@ -35,7 +35,8 @@ func Bytes(n int64) string {
 	}
 	size, unit := float64(n), ""
 	for _, unit = range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if size /= 1024; -1024 < size && size < 1024 {
+		size /= 1024
+		if -1024 < size && size < 1024 {
 			break
 		}
 	}

@@ -34,11 +34,13 @@ func (d *Binned) Next() bool {
 		return false
 	}
 	more := d.values.Next()
-	if d.err = d.values.Err(); d.err != nil || !d.weighted {
+	d.err = d.values.Err()
+	if d.err != nil || !d.weighted {
 		return more && d.err == nil
 	}
 	moreWeights := d.weights.Next()
-	if d.err = d.weights.Err(); d.err == nil && moreWeights != more {
+	d.err = d.weights.Err()
+	if d.err == nil && moreWeights != more {
 		d.err = fmt.Errorf("%w: steps and weights of different length", chunk.ErrCorrupt)
 	}
 	if d.err != nil || !more {

@@ -120,7 +120,8 @@ func (b *Bins) find(slot int64) *bin {
 	if i > 0 && b.bins[i-1].slot >= slot {
 		i = sort.Search(i, func(i int) bool { return b.bins[i].slot >= slot })
 	}
-	if b.found = i; i == len(b.bins) || b.bins[i].slot != slot {
+	b.found = i
+	if i == len(b.bins) || b.bins[i].slot != slot {
 		b.bins = slices.Insert(b.bins, i, bin{slot: slot, at: len(b.cells)})
 		for range b.metrics {
 			b.cells = append(b.cells, cell{})
@@ -163,7 +164,8 @@ func (b *Bins) Points(dst *Series) {
 			var v, n uint64
 			if c := &b.cells[x.at+col]; c.n > 0 {
 				p.Has |= 1 << col
-				if v = c.value(r); r == model.Mean {
+				v = c.value(r)
+				if r == model.Mean {
 					n = c.n
 				}
 			}

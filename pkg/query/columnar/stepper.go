@@ -142,7 +142,8 @@ func (s *stepper) write(pod model.PodRef, out Out) (sent bool, failed error) {
 				e.next++
 			}
 		}
-		if failed = s.values.Append(slot, s.v); failed == nil {
+		failed = s.values.Append(slot, s.v)
+		if failed == nil {
 			failed = s.weights.Append(slot, s.w)
 		}
 		if failed != nil {

@@ -145,7 +145,10 @@ func (c *Coverage) HideNodes() {
 		}
 		return stripped
 	}
-	c.Nodes, c.Missing, c.Behind, c.Gaps = nil, strip(c.Missing), strip(c.Behind), strip(c.Gaps)
+	c.Nodes = nil
+	c.Missing = strip(c.Missing)
+	c.Behind = strip(c.Behind)
+	c.Gaps = strip(c.Gaps)
 	c.Lost = withoutNodes(c.Lost)
 	c.Unwatched = Merge(withoutNodes(c.Unwatched))
 	c.Uncollected = Merge(withoutNodes(c.Uncollected))

@@ -39,7 +39,8 @@ func uncollectedClause(all []Absence, nameNodes bool) string {
 			nodes++
 		}
 	}
-	where, why := fmt.Sprintf("%d nodes", nodes), first.Why
+	where := fmt.Sprintf("%d nodes", nodes)
+	why := first.Why
 	switch {
 	case first.Node == "":
 		where = "some nodes"

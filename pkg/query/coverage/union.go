@@ -29,15 +29,19 @@ type Union struct {
 func (u *Union) Add(c *Coverage) {
 	if u.nodes == nil {
 		u.nodes = make(map[string]bool, c.Expected)
-		u.missing, u.behind, u.gaps = map[string]Missing{}, map[string]Missing{}, map[string]Missing{}
+		u.missing = map[string]Missing{}
+		u.behind = map[string]Missing{}
+		u.gaps = map[string]Missing{}
 	}
 	if c.named != nil {
 		c, u.hidden = c.named, true
 	}
 	u.expected = max(u.expected, c.Expected)
-	u.fromCopies, u.knownSince = max(u.fromCopies, c.FromCopies), max(u.knownSince, c.KnownSince)
+	u.fromCopies = max(u.fromCopies, c.FromCopies)
+	u.knownSince = max(u.knownSince, c.KnownSince)
 	for _, l := range c.Lost {
-		u.nodes[l.Node], u.lost = true, append(u.lost, l)
+		u.nodes[l.Node] = true
+		u.lost = append(u.lost, l)
 	}
 	u.unwatched = append(u.unwatched, c.Unwatched...)
 	u.uncollected = append(u.uncollected, c.Uncollected...)
@@ -65,15 +69,20 @@ func (u *Union) Coverage() Coverage {
 	list := func(nodes map[string]Missing) (all []Missing) {
 		for _, node := range slices.Sorted(maps.Keys(nodes)) {
 			if !listed[node] {
-				listed[node], all = true, append(all, nodes[node])
+				listed[node] = true
+				all = append(all, nodes[node])
 			}
 		}
 		return all
 	}
 	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
-	c.Answered, c.Nodes = c.Expected-len(c.Missing), slices.Collect(maps.Keys(u.nodes))
-	c.Lost, c.FromCopies, c.KnownSince = Merge(u.lost), u.fromCopies, u.knownSince
-	c.Unwatched, c.Uncollected = Merge(u.unwatched), Merge(u.uncollected)
+	c.Answered = c.Expected - len(c.Missing)
+	c.Nodes = slices.Collect(maps.Keys(u.nodes))
+	c.Lost = Merge(u.lost)
+	c.FromCopies = u.fromCopies
+	c.KnownSince = u.knownSince
+	c.Unwatched = Merge(u.unwatched)
+	c.Uncollected = Merge(u.uncollected)
 	if u.hidden {
 		c.HideNodes()
 	}

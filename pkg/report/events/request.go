@@ -45,7 +45,8 @@ func (r *Request) Run(s *state.Source, yield func([]byte) error) error {
 			list.Events = append(list.Events, e)
 		}
 	}
-	if list.Total = len(list.Events); list.Total == 0 {
+	list.Total = len(list.Events)
+	if list.Total == 0 {
 		return nil
 	}
 	list.cut(r.Limit)

@@ -87,7 +87,8 @@ func withAlerts(f *Facts, listed []Problem) []Problem {
 			added[Name{p.Namespace, a.Name}] = at
 		}
 		entry := &listed[at]
-		if entry.Severity = min(entry.Severity, p.Severity); !slices.Contains(entry.Alerts, a.Name) {
+		entry.Severity = min(entry.Severity, p.Severity)
+		if !slices.Contains(entry.Alerts, a.Name) {
 			entry.Alerts = append(entry.Alerts, a.Name)
 		}
 	}

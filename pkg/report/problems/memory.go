@@ -62,7 +62,8 @@ func oomKills(f *Facts) (all []Problem) {
 		if f.Now-at >= Window || slices.Contains(kills[c], at) {
 			return
 		}
-		if kills[c] = append(kills[c], at); at > last[c].Since {
+		kills[c] = append(kills[c], at)
+		if at > last[c].Since {
 			p.Since = at
 			last[c] = p
 		}

@@ -30,7 +30,8 @@ func fullVolumes(f *Facts) (all []Problem) {
 	for _, v := range f.Volumes {
 		p := Problem{Type: VolumeFull, Severity: Warning, Kind: state.KindClaim, Namespace: v.Claim.Namespace, Name: v.Claim.Name, Node: v.Node}
 		writer, mounted := writers[v.Claim]
-		if p.weight = max(v.Space, v.Inodes); p.weight < Full || mounted && writer == "" {
+		p.weight = max(v.Space, v.Inodes)
+		if p.weight < Full || mounted && writer == "" {
 			continue
 		}
 		if mounted {

@@ -62,7 +62,8 @@ func Node(q model.Query, chunks iter.Seq2[[]byte, error], yield func([]byte)) (k
 		before := n.total.Len()
 		n.pods[pod.Pod] = true
 		n.total.Sum(pod.Series)
-		if points += n.total.Len() - before; points >= heldPoints {
+		points += n.total.Len() - before
+		if points >= heldPoints {
 			flush()
 		}
 	})

@@ -94,7 +94,8 @@ func (d *decoder) points(t *chunk.Table, q *model.Query) {
 			values[col] += zigzag>>1 ^ -(zigzag & 1)
 		}
 		for row := values; n > 0; row, n = zeros, n-1 {
-			if slot += gap; gap == 0 || has == 0 || slot < q.From || slot > q.To {
+			slot += gap
+			if gap == 0 || has == 0 || slot < q.From || slot > q.To {
 				d.b, d.err = nil, errCorrupt
 				return
 			}

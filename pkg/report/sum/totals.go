@@ -82,7 +82,8 @@ func (t *Totals) Add(record []byte) (grown int, err error) {
 	for n := d.number(uint64(len(record))); n > 0 && d.err == nil; n-- {
 		pods = append(pods, d.name())
 	}
-	if d.points(&t.table, &t.query); d.err != nil || namespace == "" {
+	d.points(&t.table, &t.query)
+	if d.err != nil || namespace == "" {
 		return 0, errCorrupt
 	}
 	total := t.byName[namespace]

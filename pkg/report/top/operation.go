@@ -104,7 +104,8 @@ func (n *node) part(pod key, container string) *part {
 		return p
 	}
 	p = &part{summary: summary{key: k, workload: n.workloads[pod]}}
-	if n.parts[k] = p; !n.Of.grouped() {
+	n.parts[k] = p
+	if !n.Of.grouped() {
 		p.use = new(usage.Use)
 		return p
 	}
@@ -172,7 +173,8 @@ func (n *node) readSamples(s *state.Source, f *state.Filter) error {
 			n.add(n.part(key{name: n.name}, ""), own)
 		}
 	})
-	if n.timeline = slots.sampled; n.Of == Nodes {
+	n.timeline = slots.sampled
+	if n.Of == Nodes {
 		return ownErr
 	}
 	q.Pods, q.Namespace, q.Where = true, f.Namespace, f.Where.Without(model.NodeLabel)
@@ -241,7 +243,8 @@ func (n *node) finish(p *part) {
 	}
 	for m := range p.tracks {
 		t := &p.tracks[m]
-		if t.hasLast = len(t.sampled) > 0 && t.sampled.Bounds().To > newest; t.hasLast {
+		t.hasLast = len(t.sampled) > 0 && t.sampled.Bounds().To > newest
+		if t.hasLast {
 			p.current = 1
 		} else {
 			t.last = 0
@@ -278,7 +281,8 @@ func (n *node) summaries() (all []*summary) {
 		all = append(all, g)
 	}
 	best, others := n.best(own)
-	if n.sum.current = len(others); len(n.parts) == 0 {
+	n.sum.current = len(others)
+	if len(n.parts) == 0 {
 		return nil
 	}
 	return append(append(all, best...), &n.sum)

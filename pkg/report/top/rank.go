@@ -30,15 +30,15 @@ func (r *Ranking) All() iter.Seq[Item] {
 	}
 }
 
-// Rank computes a ranking. It calls take with each change of its memory, in bytes, and stops if that fails.
+// Rank computes a ranking. It calls reserve with each change of its memory, in bytes, and stops if that fails.
 //
 // Most of the items that nodes send do not make the limit. Their points are therefore fetched by a second
 // run, for the items that did.
-func Rank(r Request, run Runner, take func(bytes int64) error) (*Ranking, error) {
+func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, error) {
 	if err := r.validate(); err != nil {
 		return nil, err
 	}
-	m := merger{Request: &r, take: take, open: map[key]*summary{}}
+	m := merger{Request: &r, reserve: reserve, open: map[key]*summary{}}
 	if err := run(&Operation{Request: r, Curves: r.Limit == 0}, nil, m.add); err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func Rank(r Request, run Runner, take func(bytes int64) error) (*Ranking, error)
 // A merger merges the records of all nodes.
 type merger struct {
 	*Request
-	take func(bytes int64) error
+	reserve func(bytes int64) error
 	// open holds the items of which more parts may arrive, and ranked the best of the others.
 	open   map[key]*summary
 	ranked []*summary
@@ -98,17 +98,17 @@ func (m *merger) add(node string, record []byte) error {
 	into := m.open[s.key]
 	if into == nil {
 		m.open[s.key] = s
-		return m.take(s.size())
+		return m.reserve(s.size())
 	}
 	before := into.size()
 	into.merge(s, m.maxima())
-	return m.take(into.size() - before)
+	return m.reserve(into.size() - before)
 }
 
 // complete ranks an item that has all its parts. taken is the memory that has been counted for it.
 func (m *merger) complete(s *summary, taken int64) error {
 	if !m.listed(s) {
-		return m.take(-taken)
+		return m.reserve(-taken)
 	}
 	m.settle(s)
 	m.total, m.ranked = m.total+1, append(m.ranked, s)
@@ -121,7 +121,7 @@ func (m *merger) complete(s *summary, taken int64) error {
 		}
 		clear(others)
 	}
-	return m.take(grown)
+	return m.reserve(grown)
 }
 
 // fetchCurves adds their curves to nodes, pods or containers.
@@ -156,6 +156,6 @@ func (m *merger) fetchCurves(items []*summary, run Runner) error {
 		for i := range s.tracks {
 			into.tracks[i].curve.merge(&s.tracks[i].curve, m.Max)
 		}
-		return m.take(into.size() - before)
+		return m.reserve(into.size() - before)
 	})
 }

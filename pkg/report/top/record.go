@@ -101,9 +101,9 @@ type decoder struct {
 	failed bool
 }
 
-func (d *decoder) number(least, most int64) int64 {
+func (d *decoder) number(lowest, highest int64) int64 {
 	n, size := binary.Varint(d.rest)
-	if size <= 0 || n < least || n > most {
+	if size <= 0 || n < lowest || n > highest {
 		d.rest, d.failed = nil, true
 		return 0
 	}

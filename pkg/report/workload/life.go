@@ -126,7 +126,8 @@ func (l *Life) Terminations(container string) (all []state.Termination) {
 			// A termination belongs to the period in which it was seen, unless it was seen late. Otherwise
 			// one at the end of a period would be in no period's log.
 			ended, at := *t, during.From
-			if ended.Finished = cmp.Or(t.Finished, at); ended.Finished < at-maxDelay {
+			ended.Finished = cmp.Or(t.Finished, at)
+			if ended.Finished < at-maxDelay {
 				at = ended.Finished
 			}
 			if l.within(at) {

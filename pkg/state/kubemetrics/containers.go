@@ -34,7 +34,8 @@ func limits(c *state.Container) state.Amounts { return c.Limits }
 // containerFamilies returns the families of main containers, or those of init containers and sidecars.
 func containerFamilies(init bool) []*Family {
 	s, the, infoLabels := pods, "the container", "image_spec image image_id container_id"
-	if s.prefix = "kube_pod_container"; init {
+	s.prefix = "kube_pod_container"
+	if init {
 		s.prefix, the, infoLabels = "kube_pod_init_container", "the init container or sidecar", infoLabels+" restart_policy"
 	}
 	amounts := func(suffix, help string, of func(*state.Container) state.Amounts) *Family {
@@ -85,7 +86,8 @@ func containerFamilies(init bool) []*Family {
 			e.add(1, "container", c.Name, "image_spec", spec.Image, "image", c.Image, "image_id", c.ImageID, "container_id", c.ID, "restart_policy", policy)
 		}),
 		status("_state_started", "", "Start of the current run of "+the+", in Unix seconds.", func(e *emitter, _ *state.Container, c *state.ContainerStatus) {
-			if e.time(c.Running, "container", c.Name); c.Terminated != nil {
+			e.time(c.Running, "container", c.Name)
+			if c.Terminated != nil {
 				e.time(c.Terminated.Started, "container", c.Name)
 			}
 		}),

@@ -73,7 +73,8 @@ func (e *emitter) object(f *Family, h *state.History) {
 	for p, o := range h.States() {
 		e.periods = e.periods[:0]
 		for _, w := range e.watched {
-			if w = intersect(w, p); !w.Empty() {
+			w = intersect(w, p)
+			if !w.Empty() {
 				e.periods = append(e.periods, w)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 type Merger struct {
 	grid
 	limit, values int
-	take          func(bytes int64) error
+	reserve       func(bytes int64) error
 	index         map[string]int // into groups, by key
 	groups        []merged
 	read          []run // the runs of the last record
@@ -24,9 +24,9 @@ type merged struct {
 }
 
 // NewMerger returns a merger for a valid operation, whose result may have at most limit values. Unless
-// take is nil, the merger calls it with the memory that each record adds.
-func NewMerger(a *Aggregate, limit int, take func(bytes int64) error) *Merger {
-	return &Merger{grid: grid{operator: a.Operator, steps: a.Steps()}, limit: limit, take: take, index: map[string]int{}}
+// reserve is nil, the merger calls it with the memory that each record adds.
+func NewMerger(a *Aggregate, limit int, reserve func(bytes int64) error) *Merger {
+	return &Merger{grid: grid{operator: a.Operator, steps: a.Steps()}, limit: limit, reserve: reserve, index: map[string]int{}}
 }
 
 // Add adds a record. It does not retain it. An [aggregate.TooMuchError] or an error from take concerns
@@ -60,10 +60,11 @@ func (m *Merger) Add(record []byte) error {
 	if m.values > m.limit {
 		return &aggregate.TooMuchError{Limit: m.limit}
 	}
-	if size += spanBytes * (cap(g.runs) - had); m.take == nil || size == 0 {
+	size += spanBytes * (cap(g.runs) - had)
+	if m.reserve == nil || size == 0 {
 		return nil
 	}
-	return m.take(int64(size))
+	return m.reserve(int64(size))
 }
 
 // Groups yields the labels of each group, and its value at each step, or NaN where it has none. The

@@ -66,7 +66,8 @@ func (s *Select) Run(source *state.Source, yield func([]byte) error) error {
 		for i := 0; s.NamesOnly && i < len(series.Labels); i++ {
 			series.Labels[i][1] = "*"
 		}
-		if key = appendKey(key[:0], series.Labels); s.NamesOnly {
+		key = appendKey(key[:0], series.Labels)
+		if s.NamesOnly {
 			if sent[string(key)] {
 				return nil
 			}
@@ -101,16 +102,16 @@ const (
 
 // A Collector joins the records of a [Select] from all logs. It is not safe for concurrent use.
 type Collector struct {
-	period period.Period
-	take   func(bytes int64) error
-	index  map[string]int // into series, by key
-	series []Series
+	period  period.Period
+	reserve func(bytes int64) error
+	index   map[string]int // into series, by key
+	series  []Series
 }
 
-// NewCollector returns a collector of the spans within a period. Unless take is nil, the collector calls it
+// NewCollector returns a collector of the spans within a period. Unless reserve is nil, the collector calls it
 // with the memory that each record adds, and [Collector.Add] returns its error.
-func NewCollector(p period.Period, take func(bytes int64) error) *Collector {
-	return &Collector{period: p, take: take, index: map[string]int{}}
+func NewCollector(p period.Period, reserve func(bytes int64) error) *Collector {
+	return &Collector{period: p, reserve: reserve, index: map[string]int{}}
 }
 
 // Add adds a record. It does not retain it.
@@ -129,7 +130,8 @@ func (c *Collector) Add(record []byte) error {
 			return errRecord
 		}
 		end = s.To
-		if s.Period = intersect(s.Period, c.period); !s.Empty() {
+		s.Period = intersect(s.Period, c.period)
+		if !s.Empty() {
 			spans = append(spans, s)
 		}
 	}
@@ -147,10 +149,10 @@ func (c *Collector) Add(record []byte) error {
 		c.index[key], c.series = i, append(c.series, Series{Labels: labels})
 	}
 	c.series[i].Spans = append(c.series[i].Spans, spans...)
-	if c.take == nil {
+	if c.reserve == nil {
 		return nil
 	}
-	return c.take(int64(size))
+	return c.reserve(int64(size))
 }
 
 // Series returns the series in the order of their first records. The labels of each are sorted.

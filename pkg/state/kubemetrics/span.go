@@ -34,7 +34,8 @@ func normalize(spans []Span) []Span {
 	joined := spans[:0]
 	for _, s := range spans {
 		if n := len(joined) - 1; n >= 0 && joined[n].Value != s.Value {
-			if joined[n].To = min(joined[n].To, s.From); joined[n].Empty() {
+			joined[n].To = min(joined[n].To, s.From)
+			if joined[n].Empty() {
 				joined = joined[:n]
 			}
 		}

@@ -28,7 +28,8 @@ func Describe(t testing.TB, r labelled.Reader, origin, from, to int64, matchers 
 		var line strings.Builder
 		line.WriteString(s.Labels.Get("__name__") + s.Labels.DropReserved(func(name string) bool { return name == "__name__" }).String())
 		for _, p := range s.Points {
-			if fmt.Fprintf(&line, " %g=", float64(p.T-origin*1000)/1000); p.IsStale() {
+			fmt.Fprintf(&line, " %g=", float64(p.T-origin*1000)/1000)
+			if p.IsStale() {
 				line.WriteString("stale")
 			} else {
 				fmt.Fprint(&line, p.V)

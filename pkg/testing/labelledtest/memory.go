@@ -94,7 +94,8 @@ func (m *Memory) Collections(ctx context.Context, p period.Period) (all []labell
 	for _, c := range m.Collected {
 		within := labelled.Collection{Source: c.Source, Interval: c.Interval, Enabled: c.Enabled.Within(p), Stored: c.Stored.Within(p)}
 		for metric, set := range c.Dropped {
-			if set = set.Within(p); len(set) == 0 {
+			set = set.Within(p)
+			if len(set) == 0 {
 				continue
 			}
 			if within.Dropped == nil {

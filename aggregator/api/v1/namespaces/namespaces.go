@@ -40,7 +40,7 @@ func (s *Source) Sum(ctx context.Context, q query.Request, respond func(*apiv1.S
 		totals := sum.NewTotals(q.Query)
 		result.Coverage, err = s.Fleet.Sum(ctx, q, func(record []byte) error {
 			grown, err := totals.Add(record)
-			return cmp.Or(err, account.Take(int64(grown)))
+			return cmp.Or(err, account.Reserve(int64(grown)))
 		})
 		result.Totals = totals.Sorted()
 		return cmp.Or(err, ctx.Err())

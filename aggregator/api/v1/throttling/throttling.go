@@ -49,7 +49,8 @@ type Reader struct{ Fleet Fleet }
 // empty namespace selects all. lacks describes what is missing without naming a node, or is empty.
 func (r Reader) Read(ctx context.Context, namespace string, p period.Period, timeout time.Duration) (all []problems.Throttling, lacks string, err error) {
 	deadline := time.Now().Add(timeout)
-	if p.To = min(p.To, time.Now().Unix()); p.Empty() {
+	p.To = min(p.To, time.Now().Unix())
+	if p.Empty() {
 		return nil, "", nil
 	}
 	op := increase("container_cpu_cfs_throttled_periods_total", namespace, p)

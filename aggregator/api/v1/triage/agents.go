@@ -133,7 +133,8 @@ func (r *run) fetchVolumes(ctx context.Context) (full []problems.Volume, note st
 		if max(v.Space, v.Inodes) < problems.Full {
 			return
 		}
-		if total++; total <= maxVolumes {
+		total++
+		if total <= maxVolumes {
 			full = append(full, v)
 		}
 	})

@@ -58,7 +58,8 @@ func (c *cache) lookup(key string) (e *entry, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.entries, func(_ string, e *entry) bool { return time.Since(e.began) >= maxAge })
-	if e = c.entries[key]; e != nil {
+	e = c.entries[key]
+	if e != nil {
 		return e, true
 	}
 	if c.entries == nil {

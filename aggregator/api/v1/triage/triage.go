@@ -108,7 +108,8 @@ func (r *run) authorize(ctx context.Context) (err error) {
 	if r.pods.Empty() {
 		r.skip("you may not see the pods of any namespace", append(slices.Clone(ofPodStates), problems.VolumeFull, problems.Throttled)...)
 	}
-	if r.nodes, err = scope.Samples(ctx, query.Subject{}); r.nodes.Empty() {
+	r.nodes, err = scope.Samples(ctx, query.Subject{})
+	if r.nodes.Empty() {
 		r.skip("you may not see nodes", ofNodes...)
 	}
 	return err
@@ -117,7 +118,8 @@ func (r *run) authorize(ctx context.Context) (err error) {
 // leftOut returns the notes about the data that the caller may not see.
 func (r *run) leftOut() []string {
 	var notes coverage.Coverage
-	if r.pods.Redact(&notes); r.request.Namespace == "" {
+	r.pods.Redact(&notes)
+	if r.request.Namespace == "" {
 		r.nodes.Redact(&notes)
 	}
 	return notes.LeftOut

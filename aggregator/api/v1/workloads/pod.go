@@ -58,7 +58,8 @@ func (s *Source) readPod(ctx context.Context, f state.Filter, timeout time.Durat
 		}
 		return nil
 	})
-	if err = cmp.Or(err, lacking(&covered)); len(lives) == 0 {
+	err = cmp.Or(err, lacking(&covered))
+	if len(lives) == 0 {
 		return nil, err
 	}
 	// A pod that was scheduled has a second history, which has a node and sorts last.

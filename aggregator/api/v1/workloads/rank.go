@@ -40,7 +40,7 @@ func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top
 	var ranking *top.Ranking
 	var covered coverage.Coverage
 	err = account.Do(ctx, q.Timeout/2, func(ctx context.Context) (err error) {
-		ranking, err = top.Rank(q.Request, s.runner(ctx, &q, deadline, &covered), account.Take)
+		ranking, err = top.Rank(q.Request, s.runner(ctx, &q, deadline, &covered), account.Reserve)
 		return cmp.Or(err, ctx.Err())
 	})
 	if large, ok := errors.AsType[*budget.TooLargeError](err); ok {

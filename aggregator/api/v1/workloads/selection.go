@@ -44,7 +44,7 @@ func (s *Source) SelectPods(ctx context.Context, q apiv1.PodRequest) (pods map[w
 				return err
 			}
 			pods[pod] = true
-			return account.Take(int64(nameBytes + len(b)))
+			return account.Reserve(int64(nameBytes + len(b)))
 		})
 		if err == nil && len(pods) > maxSelected {
 			err = query.Errorf(query.Invalid, "more than %d pods match: select fewer, or a namespace or a shorter period", maxSelected)

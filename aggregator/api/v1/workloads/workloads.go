@@ -43,7 +43,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 			if err != nil {
 				return err
 			}
-			return account.Take(int64(m.add(node, r)))
+			return account.Reserve(int64(m.add(node, r)))
 		}
 		began := time.Now()
 		waiting, err := s.Fleet.States(ctx, states.Query{Filter: pending, Workloads: &workload.Usage{Period: op.Period, NoSamples: true}}, timeout/4, add)
@@ -170,7 +170,8 @@ func (m *merger) result(q *model.Query, covered coverage.Coverage) (*apiv1.Workl
 			continue
 		}
 		w := g.result(q, missing)
-		if containers += len(w.Containers); containers > maxContainers {
+		containers += len(w.Containers)
+		if containers > maxContainers {
 			return nil, query.Errorf(query.Invalid, "the workloads have more than %d containers: query one namespace at a time, /api/v1/workload/NAMESPACE, or a shorter period", maxContainers)
 		}
 		if m.only != (state.Owner{}) {

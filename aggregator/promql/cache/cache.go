@@ -1,0 +1,140 @@
+// Package cache keeps the aggregations that nodes have computed for range queries.
+package cache
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+)
+
+const (
+	// maxBytes bounds the cache if memory is plentiful. One entry may have 1/entryPart.
+	maxBytes, entryPart = 32 << 20, 4
+	// spanRetention is how long an entry keeps its longest range while only shorter ones are
+	// queried. Dashboards refresh at least every 15 minutes.
+	spanRetention = 20 * time.Minute
+)
+
+// A Cache holds the aggregations that nodes have computed. Dashboards repeat the same query
+// with a later end, so only the new steps have to be computed. It is safe for concurrent use.
+type Cache struct {
+	limit int64 // in bytes
+
+	mu      sync.Mutex
+	entries map[string]*Entry
+	bytes   int64
+}
+
+// New returns a cache of at most limit bytes.
+func New(limit int64) *Cache {
+	return &Cache{limit: min(limit, maxBytes), entries: map[string]*Entry{}}
+}
+
+// An Entry holds the values of the steps from Start to End, in Unix milliseconds. The values
+// are immutable.
+type Entry struct {
+	Start, End, Step int64
+	Groups           Groups
+	Used             time.Time
+	// Span is the longest range of recent queries, in milliseconds. SpanAt is when it was queried.
+	Span   int64
+	SpanAt time.Time
+}
+
+// extend returns e with the older cached steps prepended, as far back as the longest recent query
+// needs them. Panels for an hour and for a day may send the same query in turn.
+func (e *Entry) extend(cached *Entry) *Entry {
+	if cached == nil || cached.Span <= e.Span || e.Used.Sub(cached.SpanAt) > spanRetention || e.Start < cached.Start || e.Start > cached.End+e.Step {
+		return e
+	}
+	both := *e
+	both.Span, both.SpanAt = cached.Span, cached.SpanAt
+	both.Start = max(cached.Start, e.Start-(e.Start-(e.End-cached.Span))/e.Step*e.Step)
+	both.Groups = make(Groups, len(e.Groups))
+	before := int((e.Start - both.Start) / e.Step)
+	steps := before + int((e.End-e.Start)/e.Step) + 1
+	put := func(from *Entry, at, n int) {
+		for key, values := range from.Between(both.Start+int64(at)*e.Step, n) {
+			if both.Groups[key] == nil {
+				both.Groups[key] = eval.NoValues(steps)
+			}
+			copy(both.Groups[key][at:], values)
+		}
+	}
+	put(cached, 0, before)
+	put(e, before, steps-before)
+	return &both
+}
+
+// Between yields the values of each group at the given steps. It skips groups without a value
+// there, because most pods of a day have ended.
+func (e *Entry) Between(start int64, steps int) iter.Seq2[labels.Labels, []float64] {
+	from := int((start - e.Start) / e.Step)
+	return func(yield func(labels.Labels, []float64) bool) {
+		for key, values := range e.Groups {
+			values = values[from : from+steps]
+			if eval.HasValue(values) && !yield(key, values) {
+				return
+			}
+		}
+	}
+}
+
+// Size returns the memory of the entry, in bytes.
+func (e *Entry) Size() int64 {
+	n := 4 * seriesset.EntryBytes // the entry, its key and its empty map
+	for key, values := range e.Groups {
+		n += seriesset.EntryBytes + int(key.ByteSize()) + cap(values)*seriesset.ValueBytes
+	}
+	return int64(n)
+}
+
+// Get returns the entry for a key if it contains the step at start, and otherwise nil.
+func (c *Cache) Get(key string, start int64) *Entry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.entries[key]
+	if e == nil || start < e.Start || start > e.End {
+		return nil
+	}
+	e.Used = time.Now()
+	return e
+}
+
+// Put stores an entry, and evicts the least recently used ones to make room.
+func (c *Cache) Put(key string, e *Entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	cached := c.entries[key]
+	if cached != nil && e.End < cached.End && e.Span <= cached.Span && e.Used.Sub(cached.Used) < spanRetention {
+		return // A query for an older range must not replace a newer entry.
+	}
+	if both := e.extend(cached); both.Size() <= c.limit/entryPart {
+		e = both
+	}
+	size := e.Size()
+	if len(e.Groups) == 0 || size > c.limit/entryPart {
+		return
+	}
+	if cached != nil {
+		c.bytes -= cached.Size()
+		delete(c.entries, key)
+	}
+	for c.bytes+size > c.limit {
+		oldest := slices.MinFunc(slices.Collect(maps.Keys(c.entries)), func(a, b string) int { return c.entries[a].Used.Compare(c.entries[b].Used) })
+		c.bytes -= c.entries[oldest].Size()
+		delete(c.entries, oldest)
+	}
+	c.entries[key] = e
+	c.bytes += size
+}
+
+// Groups holds the value of each group at each step; see [eval.IsAbsent].
+type Groups map[labels.Labels][]float64

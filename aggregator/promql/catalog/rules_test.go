@@ -1,0 +1,15 @@
+package catalog
+
+import (
+	"testing"
+
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+func TestRulesParse(t *testing.T) {
+	for _, rule := range Rules {
+		if _, err := parser.NewParser(parser.Options{}).ParseExpr(rule.Expr); err != nil {
+			t.Errorf("%s: %v", rule.Name, err)
+		}
+	}
+}

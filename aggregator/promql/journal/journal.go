@@ -1,0 +1,160 @@
+// Package journal keeps the recent values of the series that the aggregator supplies itself, such as ALERTS.
+package journal
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+)
+
+// The metrics that other packages supply to a [Journal].
+const (
+	Alerts               = "ALERTS"
+	AlertsForState       = "ALERTS_FOR_STATE"
+	HistoryLost          = "rollcall_history_lost_seconds"
+	NotificationsFailing = "rollcall_notifications_failing"
+	RuleSourcesFailing   = "rollcall_rule_sources_failing"
+	RulesFailing         = "rollcall_rules_failing"
+	SinkFailing          = "rollcall_sink_failing"
+)
+
+// Help has the description of each of these metrics.
+var Help = map[string]string{
+	Alerts:               "1 for each pending or firing alert.",
+	AlertsForState:       "When the condition of a pending or firing alert began to hold, in Unix seconds.",
+	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
+	NotificationsFailing: "1 if the last delivery to a receiver or an Alertmanager failed, otherwise 0.",
+	RuleSourcesFailing:   "Files and PrometheusRule objects that fail to load.",
+	RulesFailing:         "Rules whose last evaluation failed.",
+	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",
+}
+
+const (
+	// maxSeconds and maxBytes limit the values that a journal keeps after they have ended.
+	maxSeconds = 24 * 3600
+	maxBytes   = 4 << 20
+	// pastBytes is the memory of such a value without its labels.
+	pastBytes = 96
+	// ahead is how long current values last into the future, in seconds, as for kube_* series.
+	ahead = 300
+)
+
+// A Supplier calls add with the current value of each of its series. The labels must be unique, and
+// include the name of a supplied metric. The label namespace decides who sees a series, as for an alert.
+type Supplier func(add func(labels.Labels, float64))
+
+// A Journal records the values of suppliers in memory, so that queries of the recent past return what
+// was true then. It is safe for concurrent use.
+type Journal struct {
+	// Begun, if not nil, delays the record until it returns true. Queries report the time before that as
+	// missing. It must be set before the first use.
+	Begun func() bool
+
+	mu        sync.Mutex
+	suppliers []Supplier
+	// since is the start of the complete record, and read the time of the last reading, in Unix seconds.
+	since, read int64
+	current     map[labels.Labels]kubemetrics.Span // without their ends
+	past        []pastValue                        // in the order of their ends
+	bytes       int                                // of past
+}
+
+type pastValue struct {
+	labels labels.Labels
+	kubemetrics.Span
+}
+
+func (v *pastValue) size() int { return pastBytes + int(v.labels.ByteSize()) }
+
+// New returns a journal without suppliers.
+func New() *Journal { return &Journal{} }
+
+// Add adds a supplier. It must not block or run queries. Its calls do not overlap.
+func (j *Journal) Add(s Supplier) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.suppliers = append(j.suppliers, s)
+}
+
+// Run reads the suppliers at each interval until ctx ends. Queries read them too.
+func (j *Journal) Run(ctx context.Context, interval time.Duration) {
+	for tick := time.Tick(interval); ; {
+		j.mu.Lock()
+		j.update()
+		j.mu.Unlock()
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// update reads the suppliers, at most once a second. It needs mu.
+func (j *Journal) update() {
+	now := time.Now().Unix()
+	if j.Begun != nil && !j.Begun() {
+		j.since = now + ahead
+		return
+	}
+	if now <= j.read {
+		return
+	}
+	if j.read == 0 {
+		j.since = now
+	}
+	before := j.current
+	j.read = now
+	j.current = make(map[labels.Labels]kubemetrics.Span, len(before))
+	for _, supply := range j.suppliers {
+		supply(func(l labels.Labels, v float64) {
+			if span, ok := before[l]; ok && span.Value == v {
+				j.current[l] = span
+			} else {
+				j.current[l] = kubemetrics.Span{Period: period.Period{From: now}, Value: v}
+			}
+		})
+	}
+	for l, span := range before {
+		if j.current[l] != span {
+			span.To = now
+			ended := pastValue{l, span}
+			j.past = append(j.past, ended)
+			j.bytes += ended.size()
+		}
+	}
+	for len(j.past) > 0 && (j.bytes > maxBytes || j.past[0].To < now-maxSeconds) {
+		j.since = j.past[0].To
+		j.bytes -= j.past[0].size()
+		j.past[0] = pastValue{}
+		j.past = j.past[1:]
+	}
+}
+
+// Spans returns the wanted series in a period, and the time before which the journal has none.
+func (j *Journal) Spans(p period.Period, wanted func(labels.Labels) bool) (_ map[labels.Labels][]kubemetrics.Span, since int64) {
+	j.mu.Lock()
+	j.update()
+	values := slices.Clone(j.past)
+	since = j.since
+	for l, span := range j.current {
+		span.To = j.read + ahead
+		values = append(values, pastValue{l, span})
+	}
+	j.mu.Unlock() // Matching can be slow.
+	found := map[labels.Labels][]kubemetrics.Span{}
+	for _, v := range values {
+		v.From = max(v.From, p.From, since)
+		v.To = min(v.To, p.To)
+		if !v.Empty() && wanted(v.labels) {
+			found[v.labels] = append(found[v.labels], v.Span)
+		}
+	}
+	return found, since
+}

@@ -1,0 +1,127 @@
+package promql
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+// A querier reads the series of one operation. It implements [storage.Querier].
+type querier struct {
+	*Evaluator
+	session *Session
+	memory  *budget.Account
+	period  Period        // the default time range; see [Session.Querier]
+	points  *atomic.Int64 // raw samples read so far
+	// measured is set if another system stores the samples. It gets no interpolated or extrapolated
+	// points, because a later measurement may contradict them.
+	measured bool
+	// longMatrix is set if the query is a range selector of more than [denseMatrix].
+	longMatrix bool
+
+	covered *sharedUnion // see [Result.Coverage]
+	// warnsOnce is set if one warning for covered replaces those of the selectors.
+	warnsOnce bool
+}
+
+func (s *Session) querier() *querier {
+	return &querier{Evaluator: s.evaluator, session: s, memory: s.opts.Account, points: new(atomic.Int64), covered: s.newUnion()}
+}
+
+func (q *querier) newSet() *seriesset.Set { return &seriesset.Set{Memory: q.memory} }
+
+// fetchAll adds the series that match to the set.
+func (q *querier) fetchAll(ctx context.Context, ms model.Matchers, hints *storage.SelectHints, set *seriesset.Set) error {
+	m := q.resolver.Available(q.resolver.Resolve(ctx, ms))
+	q = q.reading(m)
+	for _, s := range m.Samples {
+		if err := q.fetch(ctx, s, hints, set); err != nil {
+			return err
+		}
+	}
+	if err := q.fetchObjects(ctx, m, hints, set); err != nil {
+		return err
+	}
+	if err := q.fetchCollected(ctx, m, hints, set); err != nil {
+		return err
+	}
+	for _, r := range m.Rules {
+		if err := q.fetchRule(ctx, r, ms, hints, set); err != nil {
+			return err
+		}
+	}
+	for _, rules := range recording.ByName(m.Recorded) {
+		if err := q.fetchRecorded(ctx, rules, ms, hints, set); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// selectFleet queries the fleet. The parts of the result end early when ctx does, so the caller
+// must check ctx after it has read them.
+func (q *querier) selectFleet(ctx context.Context, req query.Request) (*query.Result, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	req.AnyDelay = true
+	a, err := q.fleet.Select(ctx, req)
+	if err == nil {
+		parts := a.Parts
+		a.Parts = func(yield func(*query.Part, error) bool) {
+			for p, err := range parts {
+				if ctx.Err() != nil || !yield(p, err) {
+					return
+				}
+			}
+		}
+	}
+	return a, err
+}
+
+// isHidden reports whether err is about a namespace that is not served, or that the caller may not
+// see. Such a namespace has no series.
+func isHidden(err error) bool {
+	known, ok := errors.AsType[*query.Error](err)
+	return ok && (known.Code == query.NotFound || known.Code == query.Forbidden)
+}
+
+// in returns a querier with another view. It shares the limits and the coverage with q.
+func (q *querier) in(v selector.View) *querier {
+	other := q.resolver
+	other.View = v
+	return q.using(other)
+}
+
+// using is like in, for any variant of the resolver.
+func (q *querier) using(r selector.Resolver) *querier {
+	evaluator, session, other := *q.Evaluator, *q.session, *q
+	evaluator.resolver = r
+	session.evaluator = &evaluator
+	other.Evaluator = &evaluator
+	other.session = &session
+	return &other
+}
+
+// reading returns the querier for a selector. A source that is off is no gap in the result if it has
+// an approximation, or if the selector also matches other metrics.
+func (q *querier) reading(m selector.Selector) *querier {
+	otherRules := slices.ContainsFunc(m.Rules, func(r *catalog.Rule) bool { return len(m.Collected) > 0 || r.Name != m.Rules[0].Name })
+	if len(m.Collected)+len(m.Rules) == 0 || len(m.Approximated)+len(m.Samples)+len(m.Hardware)+len(m.States) == 0 && !otherRules {
+		return q
+	}
+	v := q.resolver.View
+	v.Optional = true
+	return q.in(v)
+}

@@ -1,0 +1,158 @@
+package promql
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+// cores returns the number of cores of each node. It is empty if Node objects are unavailable.
+func (q *querier) cores(ctx context.Context) map[string]int {
+	all := map[string]int{}
+	if nodes := q.nodes(ctx); nodes != nil {
+		for n := range nodes {
+			all[n.Name] = int(hardware.AmountOf(n.Capacity, "cpu"))
+		}
+	}
+	return all
+}
+
+// resampleEvery returns the interval for resample, in milliseconds. It is 0 if only measurements
+// may be returned.
+func (q *querier) resampleEvery() int64 {
+	if q.measured {
+		return 0
+	}
+	return q.cfg.Resolution.Milliseconds()
+}
+
+// errTooNew reports that the newest values were measured after the time of a query.
+var errTooNew = errors.New("the newest values are too new")
+
+// fetch adds the series of a selection to the set.
+func (q *querier) fetch(ctx context.Context, s catalog.Selection, hints *storage.SelectHints, set *seriesset.Set) error {
+	if s.Family.Name == catalog.UpName {
+		return q.fetchUp(ctx, s, hints, set)
+	}
+	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
+	req.Metrics = model.MetricsOf(summary.Columns(s.Family.Metric)...)
+	var earlier time.Duration
+	if q.measured && s.Family.Derived != nil && s.Family.Derived.Idle {
+		earlier = catalog.IdleHistory
+	}
+	if hints.Step == 0 && hints.Range == 0 && earlier == 0 && plan.SnapshotHas(s.Family.Metric, hints.End, q.cfg.Resolution) {
+		newest, before := req, *set
+		newest.Newest(q.cfg.Resolution)
+		if err := q.read(ctx, s, newest, hints, set); !errors.Is(err, errTooNew) {
+			return err
+		}
+		set.Restore(before)
+	}
+	req.From, req.To = summary.Span(s.Family.Metric, hints.Start, hints.End, q.cfg.Resolution)
+	req.From -= int64(earlier / time.Second)
+	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || summary.IsRare(s.Family.Metric)) // see [summary.Reader.Ends]
+	return q.read(ctx, s, req, hints, set)
+}
+
+// read runs a request for a selection, and adds its series to the set. They have no points after
+// hints.End. If that would omit any of the newest values, read returns errTooNew.
+func (q *querier) read(ctx context.Context, s catalog.Selection, req query.Request, hints *storage.SelectHints, set *seriesset.Set) error {
+	end := hints.End
+	// Functions ignore stale markers, and a counter that is resampled must have none.
+	marksEnds := (hints.Range == 0 || hints.Func == "") && !s.Family.IsPerCore()
+	a, err := q.selectFleet(ctx, req)
+	if isHidden(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	if req.Latest && a.Slot*1000 > end { // Pods may have ended since.
+		return errTooNew
+	}
+	columns := summary.Columns(s.Family.Metric)
+	var b labels.ScratchBuilder
+	var points []aggregate.Point
+	var cores map[string]int
+	if d := s.Family.Derived; d != nil && d.PerCore {
+		cores = q.cores(ctx)
+	}
+	for found := range query.NewReader(req, a, columns).Series() {
+		if s.Of&found.Kind == 0 {
+			continue
+		}
+		if q.measured {
+			points = summary.Measurements(points[:0], found, s.Family.Metric)
+		} else {
+			points = summary.Points(points[:0], found, s.Family.Metric, q.cfg.Resolution)
+		}
+		if ended := a.Ended[found.Node]; ended != 0 && marksEnds {
+			points = aggregate.EndAt(points, ended*1000)
+		}
+		for len(points) > 0 && points[len(points)-1].T > end {
+			if req.Latest {
+				return errTooNew
+			}
+			points = points[:len(points)-1]
+		}
+		if len(points) == 0 {
+			continue
+		}
+		if q.points.Add(int64(len(points))) > int64(q.cfg.MaxSamples) {
+			return &TooManySamplesError{q.cfg.MaxSamples}
+		}
+		if err := set.Reserve(int64(len(points)) * seriesset.PointBytes); err != nil {
+			return err
+		}
+		l := s.Family.Labels(&b, found)
+		if d := s.Family.Derived; d != nil {
+			err = d.Derive(l, s.Original, found, points, cores, q.resampleEvery(), hints, set)
+		} else {
+			err = set.Add(seriesset.Sampled(l, slices.Clone(points)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return cmp.Or(ctx.Err(), q.reportMissing(&a.Coverage, set))
+}
+
+// newest calls each for each current node or pod of a selection. It reads the newest scrape, which
+// has a measurement time for every entity. A pod that has moved has one series.
+func (q *querier) newest(ctx context.Context, s *summary.Selection, set *seriesset.Set, each func(*query.Series) error) error {
+	req := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}
+	columns := []model.Metric{model.Measured}
+	req.Newest(q.cfg.Resolution)
+	a, err := q.selectFleet(ctx, req)
+	if isHidden(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer a.Close()
+	for found := range query.NewReader(req, a, columns).Series() {
+		if s.Of&found.Kind == 0 {
+			continue
+		}
+		if err := each(found); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(ctx.Err(), q.reportMissing(&a.Coverage, set))
+}

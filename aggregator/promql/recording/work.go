@@ -1,0 +1,113 @@
+package recording
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// MatchingWork returns an upper bound for the work of [Set.Matching] on some selectors: the size of
+// each regular expression times the length of the text that it may be matched with.
+func (s *Set) MatchingWork(selectors ...[]*labels.Matcher) (work int64) {
+	for _, ms := range selectors {
+		candidates := s.candidates(ms)
+		for _, m := range ms {
+			if len(candidates) == 0 || isLookup(m) {
+				continue
+			}
+			size := int64(len(m.Value) + expression.RepeatedIn(m.Value))
+			values, bytes := textOf(candidates, m.Name)
+			work += size * values
+			if !listOfValues.MatchString(m.Value) { // A list has no loop, so each of its bytes is compared once.
+				work += size * bytes
+			}
+		}
+	}
+	return work
+}
+
+// listOfValues matches a regular expression that only lists values, as Grafana writes it for a variable.
+var listOfValues = regexp.MustCompile(`^\(?(?:[^\\.+*?()\[\]{}^$]|\\\W)*\)?$`)
+
+// isLookup reports whether a matcher only looks a value up, and runs no regular expression.
+func isLookup(m *labels.Matcher) bool {
+	if m.Type != labels.MatchRegexp && m.Type != labels.MatchNotRegexp {
+		return true
+	}
+	return len(m.SetMatches()) > 0 || !strings.ContainsAny(m.Value, `\.+*?()[]{}^$`)
+}
+
+// textOf returns the number and the total length of a label's values in some rules, which are sorted by name.
+// Each name counts once.
+func textOf(rules []*Entry, label string) (values, bytes int64) {
+	for i, r := range rules {
+		value, ok := r.Labels[label]
+		if label == model.NameLabel {
+			value, ok = r.Name, i == 0 || r.Name != rules[i-1].Name
+		}
+		if ok {
+			values++
+			bytes += int64(len(value))
+		}
+	}
+	return values, bytes
+}
+
+// A Budget is the work that some expressions may cause, in the unit of [expression.Size.Compilation].
+type Budget int64
+
+func (b *Budget) spend(work int64) bool {
+	if work > int64(*b) {
+		return false
+	}
+	*b -= Budget(work)
+	return true
+}
+
+// Charge takes the work of an expression from a budget, and reports whether that suffices. The work is that of
+// parsing the expression, and of finding and parsing the rules that it uses, directly or not. Charge does only
+// work that it has taken, and does not return that if the rest is too much.
+func (s *Set) Charge(b *Budget, text string) bool {
+	if !b.spend(costOf(text)) {
+		return false
+	}
+	expr, err := expression.Parse(text)
+	if err != nil {
+		return true
+	}
+	selectors := parser.ExtractSelectors(expr)
+	work := s.MatchingWork(selectors...)
+	if work > expression.MaxMatching {
+		return true // The expression fails with a better message.
+	}
+	if !b.spend(work) {
+		return false
+	}
+	var cost int64
+	seen := map[*Entry]bool{}
+	var add func(rules []*Entry)
+	add = func(rules []*Entry) {
+		for _, r := range rules {
+			if !seen[r] {
+				seen[r] = true
+				cost += r.cost
+				add(r.uses)
+			}
+		}
+	}
+	for _, ms := range selectors {
+		add(s.Matching(ms))
+	}
+	return b.spend(cost)
+}
+
+func costOf(text string) int64 {
+	var size expression.Size
+	_ = size.AddText(text) // Beyond a limit, the text is not parsed.
+	return size.Memory + size.Compilation
+}

@@ -1,0 +1,109 @@
+package promql
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+)
+
+// aggregateObjects adds the groups of a plan to the set.
+func (q *querier) aggregateObjects(ctx context.Context, p *plan.Objects, at seriesset.Steps, set *seriesset.Set) error {
+	if p.InAggregator {
+		return q.aggregateHere(ctx, p, at, set)
+	}
+	merger := kubemetrics.NewMerger(&p.Op, q.cfg.MaxSamples, set.Reserve)
+	filter := q.ownersInView(p.Op.Filter(), p.Op.Families)
+	covered, err := q.readStates(ctx, states.Query{Filter: filter, Aggregate: &p.Op}, func(_ string, record []byte) error {
+		return merger.Add(record)
+	})
+	if err != nil {
+		return err
+	}
+	var b labels.ScratchBuilder
+	for pairs, values := range merger.Groups() {
+		if err := set.Reserve(int64(len(values)) * seriesset.ValueBytes); err != nil {
+			return err
+		}
+		if err := set.Add(seriesset.Stepped(labelsOfState(&b, pairs), withStaleMarkers(slices.Clone(values)), at)); err != nil {
+			return err
+		}
+	}
+	set.Sort() // Nodes respond in any order.
+	return q.reportMissing(&covered, set)
+}
+
+// withStaleMarkers replaces each NaN, which means that an object has no value, by a stale marker.
+func withStaleMarkers(values []float64) []float64 {
+	for i, v := range values {
+		if math.IsNaN(v) {
+			values[i] = eval.Absent()
+		}
+	}
+	return values
+}
+
+// aggregateHere aggregates the series in the aggregator, one at a time.
+func (q *querier) aggregateHere(ctx context.Context, p *plan.Objects, at seriesset.Steps, set *seriesset.Set) error {
+	n := at.Count()
+	if err := set.Reserve(int64(n) * seriesset.ValueBytes); err != nil {
+		return err
+	}
+	one := make([]float64, n)
+	groups := map[labels.Labels][]float64{}
+	needed := period.Period{From: p.Op.Start / 1000, To: p.Op.End/1000 + 1}
+	err := q.eachObject(ctx, p.Selector, kubemetrics.Select{}, needed, set, func(l labels.Labels, spans []kubemetrics.Span) error {
+		if !contribution(&p.Op, one, spans) {
+			return nil
+		}
+		l = l.MatchLabels(!p.Op.Without, p.Op.Labels...)
+		if had := groups[l]; had != nil {
+			p.Op.Operator.Join(had, one)
+			return nil
+		}
+		if (len(groups)+1)*n > q.cfg.MaxSamples {
+			return &TooManySamplesError{q.cfg.MaxSamples}
+		}
+		groups[l] = slices.Clone(one)
+		return set.Reserve(int64(seriesset.EntryBytes + n*seriesset.ValueBytes))
+	})
+	if err != nil {
+		return err
+	}
+	for _, l := range slices.SortedFunc(maps.Keys(groups), labels.Compare) {
+		if err := set.Add(seriesset.Stepped(l, withStaleMarkers(groups[l]), at)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// contribution sets a series' contribution to its group at each step, or NaN. It reports whether there
+// is any.
+func contribution(op *kubemetrics.Aggregate, values []float64, spans []kubemetrics.Span) (found bool) {
+	for i := range values {
+		t := (op.Start + int64(i)*op.Step.Milliseconds()) / 1000
+		for len(spans) > 0 && spans[0].To <= t {
+			spans = spans[1:]
+		}
+		switch {
+		case len(spans) == 0 || t < spans[0].From:
+			values[i] = math.NaN()
+		case op.Operator == aggregate.Count, op.Operator == aggregate.Group:
+			values[i], found = 1, true
+		default:
+			values[i], found = spans[0].Value, true
+		}
+	}
+	return found
+}

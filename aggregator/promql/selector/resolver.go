@@ -1,0 +1,148 @@
+package selector
+
+import (
+	"context"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+)
+
+// OnlyRules returns the rules that match, or nil if any other metric does.
+func (r Resolver) OnlyRules(ctx context.Context, ms model.Matchers) []*catalog.Rule {
+	if len(catalog.MatchingRules(ctx, ms)) == 0 {
+		return nil
+	}
+	if m := r.Resolve(ctx, ms); len(m.Rules) > 0 && len(m.Rules) == m.Count() {
+		return m.Rules
+	}
+	return nil
+}
+
+// A View changes how a query reads collected metrics.
+//
+// An approximation is a family or a rule that has the name of a collected metric. It stands in for that
+// metric on the nodes and in the periods in which the source was off. Selectors of the zero view do not
+// match approximations. The nodes' responses report where they are needed, and a query in the view of
+// approximations then reads them.
+type View struct {
+	// Approximations makes selectors match the approximations, at any time, and no collected series.
+	Approximations bool
+	// Raw keeps nodes from aggregating collected series.
+	Raw bool
+	// Optional omits a source that was off without a warning.
+	Optional bool
+	// Nodes, if not nil, is added to every selector.
+	Nodes *labels.Matcher
+}
+
+// suppliedMetrics returns the sorted names of the supplied metrics that match.
+func (r Resolver) suppliedMetrics(ms model.Matchers) (names []string) {
+	for name := range journal.Help {
+		if r.HasJournal && ms.Match(model.NameLabel, name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// A Resolver finds the metrics that label matchers select.
+type Resolver struct {
+	// Kinds reports why a kind of Kubernetes objects is not watched, or nil.
+	Kinds interface{ Unrecorded(state.Kind) error }
+	// HasJournal is set if the metrics of package journal exist.
+	HasJournal bool
+	// Recordings are the users' rules that selectors can match. It may be nil.
+	Recordings *recording.Set
+	View       View
+}
+
+// UsingRulesOf returns the resolver for the expression of a recording rule of a namespace.
+func (r Resolver) UsingRulesOf(namespace string) Resolver {
+	r.Recordings = r.Recordings.For(namespace)
+	return r
+}
+
+// Resolve returns the selector with the given matchers, in the resolver's view.
+func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
+	// The owners of pods have no label node. The query of their logs is limited instead.
+	if r.View.Nodes != nil && ms.Required(model.NameLabel) != eval.OwnersFamily {
+		ms = append(slices.Clip(ms), r.View.Nodes)
+	}
+	m := Selector{Matchers: ms, Samples: catalog.MatchingSummary(ctx, ms), Hardware: catalog.MatchingHardware(ms), States: catalog.MatchingStates(ctx, ms), Rules: catalog.MatchingRules(ctx, ms)}
+	if !r.View.Approximations {
+		m.Recorded = r.Recordings.Matching(ms)
+		m.Supplied = r.suppliedMetrics(ms)
+		m.Approximated = m.removeApproximations()
+		m.Collected = slices.Compact(slices.Sorted(slices.Values(append(catalog.MatchingCollected(ctx, ms), m.Approximated...))))
+	}
+	return m
+}
+
+// StoredInput is like [syntax.RequiredInput], but follows users' rules to a selector of other metrics.
+func (r Resolver) StoredInput(expr parser.Expr) *parser.VectorSelector {
+	input, _ := syntax.RequiredInput(expr)
+	if input == nil {
+		return nil
+	}
+	rules := r.Recordings.Matching(input.LabelMatchers)
+	if len(rules) == 0 {
+		return input
+	}
+	inner, err := rules[0].Expansion(input.LabelMatchers)
+	if len(rules) > 1 || err != nil {
+		return nil
+	}
+	return r.UsingRulesOf(rules[0].Namespace).StoredInput(inner)
+}
+
+// Available returns the selector without the metrics of kinds that are not watched, if it also matches
+// other metrics. A selector of such metrics alone is unchanged, so that its result has a warning.
+func (r Resolver) Available(m Selector) Selector {
+	if rest := r.watched(m); rest.Count() > 0 {
+		return rest
+	}
+	return m
+}
+
+// watched returns the selector without the metrics of kinds that are not watched.
+func (r Resolver) watched(m Selector) Selector {
+	rest := m
+	rest.States = slices.DeleteFunc(slices.Clone(m.States), func(f *kubemetrics.Family) bool {
+		return r.Kinds.Unrecorded(f.Kind) != nil && catalog.Inferred[f.Name] == nil && (!f.FromPods || r.Kinds.Unrecorded(state.KindPod) != nil)
+	})
+	if len(m.Rules) > 0 && r.Kinds.Unrecorded(state.KindPod) != nil {
+		rest.Rules = slices.DeleteFunc(slices.Clone(m.Rules), (*catalog.Rule).NeedsPods)
+	}
+	return rest
+}
+
+// IsInferred reports whether a family's series come from the current samples, because its kind is not watched.
+func (r Resolver) IsInferred(f *kubemetrics.Family) bool {
+	return catalog.Inferred[f.Name] != nil && r.Kinds.Unrecorded(f.Kind) != nil
+}
+
+// WhyUnwatched returns why none of a selector's metrics is available, or "" if one is.
+func (r Resolver) WhyUnwatched(m Selector) string {
+	if r.watched(m).Count() > 0 {
+		return ""
+	}
+	kind := state.KindPod // Rules need only pods.
+	if len(m.States) > 0 {
+		kind = m.States[0].Kind
+	}
+	if err := r.Kinds.Unrecorded(kind); err != nil {
+		return err.Error()
+	}
+	return ""
+}

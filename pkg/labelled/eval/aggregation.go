@@ -16,6 +16,10 @@ import (
 // them as parts of their groups, and starts over.
 const maxHeldValues, maxHeldGroups = 1 << 20, 4096
 
+// Parts cannot be ranked or filtered. To keep its groups whole, an aggregation with Top or Having instead
+// reads the series again for the groups that did not fit, in at most maxPasses passes.
+const maxPasses = 8
+
 // Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
 // until yield returns. ended is [Request.Ended].
 func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield func(*Group) error) error {
@@ -29,10 +33,21 @@ func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield f
 		}
 		selected.Matchers = o.Matchers.With(a.pods.matcher())
 	}
-	if err := n.read(ctx, &selected, ended, a.addSeries); err != nil {
-		return err
+	for a.pass = 1; ; a.pass++ {
+		a.postponed = false
+		if err := n.read(ctx, &selected, ended, a.addSeries); err != nil {
+			return err
+		}
+		if !a.postponed {
+			return a.flush()
+		}
+		for key := range a.byKey {
+			a.finished[key] = true
+		}
+		if err := a.flush(); err != nil {
+			return err
+		}
 	}
-	return a.flush()
 }
 
 // An aggregation is one run of an aggregate on one node.
@@ -50,6 +65,11 @@ type aggregation struct {
 	complete bool
 	top      *ranking
 
+	pass int
+	// postponed is set if a group has to wait for the next pass. finished has the keys of earlier passes.
+	postponed bool
+	finished  map[string]bool
+
 	// Buffers for one series.
 	series, member *Group
 	plain          []float64
@@ -61,7 +81,7 @@ type aggregation struct {
 func newAggregation(n *Node, o *Operation, yield func(*Group) error) *aggregation {
 	a := &aggregation{
 		Operation: o, node: n, yield: yield, partsBy: o.grouping(), byKey: map[string]*Group{},
-		complete: true, top: newRanking(o), series: newGroup(o),
+		complete: true, top: newRanking(o), series: newGroup(o), finished: map[string]bool{},
 	}
 	if !o.Scope.AllNamespaces { // The aggregator checks the namespace of each record.
 		a.complete = a.partsBy.keeps(model.NamespaceLabel) || len(o.Scope.listed()) <= 1
@@ -129,7 +149,14 @@ func (a *aggregation) addValues(series labels.Labels, part *Group) error {
 		g.add(a.Operator, part)
 		return nil
 	}
+	if a.finished[string(a.key)] {
+		return nil
+	}
 	if len(a.groups) == a.maxGroups {
+		if a.canPostpone() {
+			a.postponed = true
+			return nil
+		}
 		a.complete = a.Operator == ""
 		if err := a.flush(); err != nil {
 			return err
@@ -139,6 +166,12 @@ func (a *aggregation) addValues(series labels.Labels, part *Group) error {
 	a.byKey[string(a.key)] = g
 	a.groups = append(a.groups, g)
 	return nil
+}
+
+// canPostpone reports whether a group that does not fit should wait for another pass.
+func (a *aggregation) canPostpone() bool {
+	omitsGroups := a.top != nil || a.Having.Op != ""
+	return omitsGroups && a.complete && a.Operator != "" && a.pass < maxPasses
 }
 
 // flush yields and drops the groups.

@@ -205,6 +205,44 @@ func TestGroupsBeyondTheMemoryOfANode(t *testing.T) {
 	}
 }
 
+// Each group has two series that lie far apart, and its sum is twice its number.
+func TestNodeOmitsGroupsBeyondItsMemory(t *testing.T) {
+	const held = maxHeldValues / aggregate.MaxSteps
+	for name, c := range map[string]struct {
+		groups, top int
+		having      aggregate.Comparison
+		want        int // groups in the response
+	}{
+		"bottomk":         {groups: 3 * held, top: -1, want: 1},
+		"comparison":      {groups: 3 * held, having: aggregate.Comparison{Op: "<", Number: 1}, want: 1},
+		"too many passes": {groups: maxPasses*held + 1, top: -1, want: held + 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var m Memory
+			for i := range 2 * c.groups {
+				group := i % c.groups
+				m.AddSeries(labelled.Series{
+					Labels: labels.FromStrings("a", strconv.Itoa(i/c.groups), "b", fmt.Sprintf("%04d", group)),
+					Points: []aggregate.Point{{T: begin, V: float64(group)}},
+				})
+			}
+			all := run(t, Operation{
+				Kind: Aggregate, Scope: everything, Start: begin, End: begin + (aggregate.MaxSteps-1)*1000, Step: time.Second,
+				Lookback: time.Minute, Operator: aggregate.Sum, Grouping: []string{"b", "node"}, Top: c.top, Having: c.having,
+			}, &Node{Sources: &m}).Groups()
+			if len(all) == 0 || len(all) > c.want || all[0].Values[0] != 0 {
+				t.Fatalf("%d groups, want the first and at most %d", len(all), c.want)
+			}
+			for _, g := range all {
+				group, _ := strconv.Atoi(g.Labels.Get("b"))
+				if g.Values[0] != float64(2*group) {
+					t.Errorf("%v is %v", g.Labels, g.Values[0])
+				}
+			}
+		})
+	}
+}
+
 // gauges returns a node with one series for each value. Its pods alternate between two namespaces.
 func gauges(node string, values ...float64) *Node {
 	var m Memory

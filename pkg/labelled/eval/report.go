@@ -27,6 +27,8 @@ type Report struct {
 	Sampled    period.Set    `json:"sampled,omitempty"`
 	Resolution time.Duration `json:"resolution,omitempty"`
 	Copy       bool          `json:"copy,omitempty"`
+	// Departed is set by the aggregator if the node is gone for good.
+	Departed bool `json:"-"`
 	// Watched is the time that the change log covers, if the request has a join.
 	Watched period.Set `json:"watched,omitempty"`
 	// Skipped has the indexes of the operations that did not run, because of [Operation.OnlyEnabled].
@@ -75,13 +77,19 @@ func (r *Report) collection(source labelled.Source) labelled.Collection {
 
 // holes divides the time in p that a collection does not describe. uncopied is the end of a copy, whose
 // series arrive later than its other samples. In disabled, the source was off. Neither includes a hole
-// without samples, or one as short as a restart of the agent or as the wait for the next reading.
+// without samples.
+//
+// A hole as short as a restart of the agent, or as the wait for the next reading, does not count. At the
+// end of a copy it does, while the node may return with the reading that the copy lacks.
 func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncopied period.Set) {
 	for _, hole := range period.Of(r.Period).Subtract(c.Enabled) {
-		switch sampled := r.Sampled.Within(hole).Seconds(); {
+		sampled := r.Sampled.Within(hole).Seconds()
+		short := len(c.Enabled) > 0 && sampled <= seconds(c.Interval*3/2+r.Resolution)
+		endsCopy := len(c.Enabled) > 0 && r.Copy && hole.To == r.Period.To
+		switch {
 		case sampled == 0:
-		case len(c.Enabled) > 0 && sampled <= seconds(c.Interval*3/2+r.Resolution):
-		case len(c.Enabled) > 0 && r.Copy && hole.To == r.Period.To && sampled <= seconds(Reach(r.Resolution)):
+		case short && (!endsCopy || r.Departed):
+		case endsCopy && (short || sampled <= seconds(Reach(r.Resolution))):
 			uncopied = append(uncopied, hole)
 		default:
 			disabled = append(disabled, hole)

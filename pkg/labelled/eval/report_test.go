@@ -15,22 +15,24 @@ func TestReport(t *testing.T) {
 	whole := span(0, 2000)
 	for name, c := range map[string]struct {
 		enabled, failed, dropped, sampled period.Set
-		copy, optional                    bool
+		copy, departed, optional          bool
 		disabled, uncollected             string
 	}{
-		"throughout":        {enabled: whole, sampled: whole},
-		"off":               {sampled: whole, disabled: "[{1000 2000}]", uncollected: "1000-2000 the source was off"},
-		"off and optional":  {sampled: whole, optional: true, disabled: "[{1000 2000}]"},
-		"turned on":         {enabled: span(1500, 2000), sampled: whole, disabled: "[{1000 1500}]", uncollected: "1000-1500 the source was off"},
-		"turned off":        {enabled: span(0, 1860), sampled: whole, disabled: "[{1860 2000}]", uncollected: "1860-2000 the source was off"},
-		"new node":          {enabled: span(1560, 2000), sampled: span(1515, 2000)},
-		"not yet read":      {sampled: span(1950, 2000), disabled: "[{1000 2000}]", uncollected: "1950-2000 the source was off, or the new agent"},
-		"evicted run":       {enabled: span(1500, 2000), sampled: whole, disabled: "[{1000 1500}]", uncollected: "1000-1500 the source was off, or its series exceeded --max-series-disk"},
-		"not yet due":       {enabled: span(0, 1920), sampled: whole},
-		"agent was down":    {enabled: span(0, 1200).Union(span(1800, 2000)), sampled: span(0, 1200).Union(span(1800, 2000))},
-		"copy ends earlier": {enabled: span(0, 1860), sampled: whole, copy: true, optional: true, uncollected: "1860-2000 the copy"},
-		"failed":            {enabled: whole, failed: span(900, 1200), sampled: whole, optional: true, uncollected: "1000-1200 the agent could not"},
-		"dropped":           {enabled: whole, dropped: span(1200, 1260), sampled: whole, uncollected: "1200-1260 " + counter},
+		"throughout":           {enabled: whole, sampled: whole},
+		"off":                  {sampled: whole, disabled: "[{1000 2000}]", uncollected: "1000-2000 the source was off"},
+		"off and optional":     {sampled: whole, optional: true, disabled: "[{1000 2000}]"},
+		"turned on":            {enabled: span(1500, 2000), sampled: whole, disabled: "[{1000 1500}]", uncollected: "1000-1500 the source was off"},
+		"turned off":           {enabled: span(0, 1860), sampled: whole, disabled: "[{1860 2000}]", uncollected: "1860-2000 the source was off"},
+		"new node":             {enabled: span(1560, 2000), sampled: span(1515, 2000)},
+		"not yet read":         {sampled: span(1950, 2000), disabled: "[{1000 2000}]", uncollected: "1950-2000 the source was off, or the new agent"},
+		"evicted run":          {enabled: span(1500, 2000), sampled: whole, disabled: "[{1000 1500}]", uncollected: "1000-1500 the source was off, or its series exceeded --max-series-disk"},
+		"not yet due":          {enabled: span(0, 1920), sampled: whole},
+		"agent was down":       {enabled: span(0, 1200).Union(span(1800, 2000)), sampled: span(0, 1200).Union(span(1800, 2000))},
+		"copy ends earlier":    {enabled: span(0, 1860), sampled: whole, copy: true, optional: true, uncollected: "1860-2000 the copy"},
+		"copy lacks a reading": {enabled: span(0, 1980), sampled: whole, copy: true, uncollected: "1980-2000 the copy"},
+		"node has departed":    {enabled: span(0, 1980), sampled: whole, copy: true, departed: true},
+		"failed":               {enabled: whole, failed: span(900, 1200), sampled: whole, optional: true, uncollected: "1000-1200 the agent could not"},
+		"dropped":              {enabled: whole, dropped: span(1200, 1260), sampled: whole, uncollected: "1200-1260 " + counter},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var m Memory
@@ -46,6 +48,7 @@ func TestReport(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			r.Departed = c.departed
 			if got := r.Disabled(&o); (len(got) > 0 || c.disabled != "") && fmt.Sprint(got[labelled.Cadvisor]) != c.disabled || len(r.Skipped) != len(got) {
 				t.Errorf("disabled %v and skipped %v, want %s", got, r.Skipped, c.disabled)
 			}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
@@ -14,6 +15,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
+
+// maxSourceWindow is the longest window with which nodes join the series of a source. A node stops counting
+// a pod that has moved, so a longer window would lose the pod's earlier usage for that long.
+const maxSourceWindow = 5 * time.Minute
 
 // planWorkloads returns the replacement of an aggregation over samples that are joined with their
 // pods' workloads, or nil if nodes cannot compute it. The operand has this form, in which the parts in
@@ -38,6 +43,9 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 	}
 	found := p.planPods(&parser.AggregateExpr{Op: a.Op, Grouping: a.Grouping, Expr: x}, at)
 	if found == nil || found.Pushdown.Op.Start != at.Start-owners.offset {
+		return nil
+	}
+	if !found.Pushdown.Op.Summary && found.Pushdown.Op.Window > maxSourceWindow {
 		return nil
 	}
 	if factor != nil && found.Pushdown.Op.OnlyEnabled {

@@ -27,7 +27,7 @@ var (
 
 // tagDirective matches %TAG after a line break in UTF-8, and anywhere in UTF-16. The parser copies its prefix for each
 // use, before the cost is known.
-var tagDirective = regexp.MustCompile(`(?:^|[^\t -~])%TAG[ \t]|%\x00T\x00A\x00G`)
+var tagDirective = regexp.MustCompile(`(?:^|[\r\n\x{85}\x{2028}\x{2029}\x{FEFF}])%TAG[ \t]|%\x00T\x00A\x00G`)
 
 // decodingCost returns the work of decoding a node, or some value above maxDecodingCost. anchors caches the
 // results for the nodes that aliases refer to.
@@ -53,11 +53,16 @@ func decodingCost(node *yaml.Node, anchors map[*yaml.Node]int) int {
 
 // ownCost returns the work of decoding a node without its children.
 func ownCost(node *yaml.Node) int {
+	text := len(node.Value)
+	if node.Style&yaml.TaggedStyle != 0 { // An error about the node has a copy of its tag.
+		text += len(node.Tag)
+	}
+	cost := 1 + text/bytesPerNode
 	if node.Kind != yaml.MappingNode {
-		return 1 + len(node.Value)/bytesPerNode
+		return cost
 	}
 	keys := len(node.Content) / 2
-	cost := 1 + keys*keys/comparisonsPerNode
+	cost += keys * keys / comparisonsPerNode
 	seen := map[string]int{}
 	for pair := range slices.Chunk(node.Content, 2) {
 		key := pair[0].Value

@@ -46,9 +46,12 @@ func TestLimitsApplyBeforeTheWork(t *testing.T) {
 		"aliases of repeated keys": {
 			"{a: &a {" + strings.Repeat(strings.Repeat("k", 400)+": v,", 11) + "}, <<: [" + strings.Repeat("*a,", 20_000) + "]}", "repeated ones",
 		},
-		"aliases of a long number": {"{a: &a {? 0." + strings.Repeat("1", 60_000) + "}, <<: [" + strings.Repeat("*a,", 20_000) + "]}", "too many aliases"},
-		"tags in UTF-16":           {"\xff\xfe#\x00\x28\x20%\x00T\x00A\x00G\x00 \x00", "%TAG directive"},
-		"long prefix of tags":      {"%TAG ! " + strings.Repeat("x", 64_000) + "\n---\n[" + strings.Repeat("!a ,", 16_000) + "]", "%TAG directive"},
+		"aliases of a long number":         {"{a: &a {? 0." + strings.Repeat("1", 60_000) + "}, <<: [" + strings.Repeat("*a,", 20_000) + "]}", "too many aliases"},
+		"aliases of a long tag":            {"{a: &a {? !" + strings.Repeat("x", 64_000) + " [] : v}, <<: [" + strings.Repeat("*a,", 12_000) + "]}", "too many aliases"},
+		"directive after a line separator": {"#\u2028%TAG ! x\n---\n{}", "%TAG directive"},
+		"text that resembles a directive":  {"groups: [{name: g, rules: [{alert: A, expr: up, annotations: {a: „%TAG “}}]}]", ""},
+		"tags in UTF-16":                   {"\xff\xfe#\x00\x28\x20%\x00T\x00A\x00G\x00 \x00", "%TAG directive"},
+		"long prefix of tags":              {"%TAG ! " + strings.Repeat("x", 64_000) + "\n---\n[" + strings.Repeat("!a ,", 16_000) + "]", "%TAG directive"},
 		"many rules in a group with a long name": {
 			"groups: [{name: " + strings.Repeat("g", 480_000) + ", rules: [&a {alert: A, expr: up}" + strings.Repeat(",*a", 198) + "]}]", "exceed the limit",
 		},

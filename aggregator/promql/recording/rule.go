@@ -103,6 +103,6 @@ func (r *Entry) prepare() (selectors [][]*labels.Matcher, _ error) {
 	if len(selectors) > expression.MaxSelectors {
 		return nil, fmt.Errorf("recording rule %s: more than %d selectors", r.Name, expression.MaxSelectors)
 	}
-	r.cost = costOf(r.Expr)
+	r.cost = costOf(r.Expr) + catalogWork(selectors...)
 	return selectors, nil
 }

@@ -3,11 +3,13 @@ package recording
 import (
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -25,6 +27,30 @@ func (s *Set) MatchingWork(selectors ...[]*labels.Matcher) (work int64) {
 			work += size * values
 			if !listOfValues.MatchString(m.Value) { // A list has no loop, so each of its bytes is compared once.
 				work += size * bytes
+			}
+		}
+	}
+	return work
+}
+
+// namesLength returns the total length of the names of Rollcall's metrics.
+var namesLength = sync.OnceValue(func() (bytes int64) {
+	for name := range catalog.MetadataWithJournal() {
+		bytes += int64(len(name))
+	}
+	return bytes
+})
+
+// catalogWork is like [Set.MatchingWork], for finding Rollcall's own metrics. Without an exact name, each
+// regular expression may be matched with the name or with a constant label of every metric.
+func catalogWork(selectors ...[]*labels.Matcher) (work int64) {
+	for _, ms := range selectors {
+		if model.Matchers(ms).Required(model.NameLabel) != "" {
+			continue
+		}
+		for _, m := range ms {
+			if !isLookup(m) && !listOfValues.MatchString(m.Value) {
+				work += int64(len(m.Value)+expression.RepeatedIn(m.Value)) * namesLength()
 			}
 		}
 	}
@@ -70,7 +96,7 @@ func (b *Budget) spend(work int64) bool {
 }
 
 // Charge takes the work of an expression from a budget, and reports whether that suffices. The work is that of
-// parsing the expression, and of finding and parsing the rules that it uses, directly or not. Charge does only
+// parsing the expression and the rules that it uses, directly or not, and of finding their metrics. Charge does only
 // work that it has taken, and does not return that if the rest is too much.
 func (s *Set) Charge(b *Budget, text string) bool {
 	if !b.spend(costOf(text)) {
@@ -85,7 +111,7 @@ func (s *Set) Charge(b *Budget, text string) bool {
 	if work > expression.MaxMatching {
 		return true // The expression fails with a better message.
 	}
-	if !b.spend(work) {
+	if !b.spend(work + catalogWork(selectors...)) {
 		return false
 	}
 	var cost int64

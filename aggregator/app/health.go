@@ -40,12 +40,17 @@ func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, ale
 func lostHistory(f *fleet.Fleet) journal.Supplier {
 	var end int64
 	var lost map[string]int64
+	var undecided []string
 	return func(add func(labels.Labels, float64)) {
 		if minute := time.Now().Truncate(time.Minute).Unix(); minute != end {
-			end, lost = minute, f.Lost(period.Period{From: minute - 3600, To: minute})
+			end = minute
+			lost, undecided = f.Lost(period.Period{From: minute - 3600, To: minute})
 		}
 		for node, seconds := range lost {
 			add(labels.FromStrings(model.MetricNameLabel, journal.HistoryLost, "node", node), float64(seconds))
+		}
+		for _, node := range undecided {
+			add(labels.FromStrings(model.MetricNameLabel, journal.HistoryLost, "node", node), journal.Undecided)
 		}
 	}
 }

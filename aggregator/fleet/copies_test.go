@@ -233,7 +233,7 @@ func TestRevision(t *testing.T) {
 func TestLostCountsOnlyTimeWithoutACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHolding(t, map[string][]string{"y": {"a"}, "z": nil})
-		if lost := h.Lost(h.hour); len(lost) != 1 || lost["z"] != h.hour.To-h.hour.From {
+		if lost, undecided := h.Lost(h.hour); len(undecided) > 0 || len(lost) != 1 || lost["z"] != h.hour.To-h.hour.From {
 			t.Errorf("lost %v, want the hour of z", lost)
 		}
 	})

@@ -5,18 +5,23 @@ import (
 )
 
 // Lost returns, by node, how many seconds of a period were sampled and are no longer on any agent. It
-// queries no agent, and omits the nodes without such time.
-func (f *Fleet) Lost(p period.Period) map[string]int64 {
-	lost := map[string]int64{}
+// queries no agent, and omits the nodes without such time. undecided lists the nodes for which that depends
+// on an agent that has not reported its copies.
+func (f *Fleet) Lost(p period.Period) (lost map[string]int64, undecided []string) {
 	if f.Inventory == nil || !f.Inventory.View().Ready {
-		return lost
+		return nil, nil
 	}
+	lost = map[string]int64{}
 	known := topology{f.Expected.Nodes(), f.Inventory.View(), f.Direct}
 	for n := range known.inventory.Register.Overlapping(p) {
 		sources := known.sources(n.Name)
-		for _, l := range sources.Rest(p, nil).Lost {
+		rest := sources.Rest(p, nil)
+		if rest.Undecided {
+			undecided = append(undecided, n.Name)
+		}
+		for _, l := range rest.Lost {
 			lost[n.Name] += l.To - l.From
 		}
 	}
-	return lost
+	return lost, undecided
 }

@@ -1,17 +1,20 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // eachSupplied calls each with the selector's series in the journal. A selector of these metrics alone
@@ -31,19 +34,31 @@ func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p perio
 		return ctx.Err() == nil && slices.Contains(m.Supplied, l.Get(model.NameLabel)) && visible(l.Get("namespace")) &&
 			m.Matchers.MatchSeries(l)
 	})
+	var covered coverage.Coverage
 	for _, l := range slices.SortedFunc(maps.Keys(found), labels.Compare) {
-		if err := each(l, found[l]); err != nil {
+		var known []kubemetrics.Span
+		for _, span := range found[l] {
+			if span.Value != journal.Undecided {
+				known = append(known, span)
+				continue
+			}
+			covered.Unwatched = append(covered.Unwatched, coverage.Absence{
+				Kind: l.Get(model.NameLabel), From: span.From, To: span.To, Why: coverage.WhyUndecided,
+			})
+		}
+		if len(known) == 0 {
+			continue
+		}
+		if err := each(l, known); err != nil {
 			return err
 		}
 	}
-	if p.From >= since || len(m.Supplied) < m.Count() {
-		return ctx.Err()
+	if p.From < since && len(m.Supplied) == m.Count() {
+		for _, name := range m.Supplied {
+			covered.Unwatched = append(covered.Unwatched, coverage.Absence{
+				Kind: name, From: p.From, To: min(p.To, since), Why: coverage.WhyOnlyInMemory,
+			})
+		}
 	}
-	var covered coverage.Coverage
-	for _, name := range m.Supplied {
-		covered.Unwatched = append(covered.Unwatched, coverage.Absence{
-			Kind: name, From: p.From, To: min(p.To, since), Why: coverage.WhyOnlyInMemory,
-		})
-	}
-	return q.reportMissing(&covered, set)
+	return cmp.Or(ctx.Err(), q.reportMissing(&covered, set))
 }

@@ -84,13 +84,14 @@ type Inventory struct {
 	mu     sync.Mutex
 	agents map[string]*agent
 	// missed holds the nodes with an open period and without an agent.
-	missed    map[string]absence
-	settled   time.Time // zero until Config.Settled has succeeded
-	described time.Time // when the facts of all nodes were last recorded
-	awaiting  bool      // see [View.Awaiting]
-	joined    bool      // no agent is awaited any more
-	ready     bool
-	stale     bool // the view lacks a change of the agents
+	missed       map[string]absence
+	settled      time.Time // zero until Config.Settled has succeeded
+	described    time.Time // when the facts of all nodes were last recorded
+	awaiting     bool      // see [View.Awaiting]
+	halfReported time.Time // when half of the expected agents had first reported
+	joined       bool      // no agent is awaited any more
+	ready        bool
+	stale        bool // the view lacks a change of the agents
 }
 
 // New returns an Inventory, which is empty until [Inventory.Run]. It registers metrics with reg, so

@@ -169,7 +169,7 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 }
 
 // awaitsAgents reports whether an expected agent has never reported to this aggregator, while that may be due
-// to its start. It returns false for good once reportWithin has passed and half of them have reported.
+// to its start. It returns false for good once half of them have reported, and reportWithin has passed since.
 func (inv *Inventory) awaitsAgents(expected []string, now time.Time) bool {
 	if inv.joined {
 		return false
@@ -180,7 +180,10 @@ func (inv *Inventory) awaitsAgents(expected []string, now time.Time) bool {
 			unseen++
 		}
 	}
-	if !inv.settled.IsZero() && now.Sub(inv.settled) >= reportWithin && 2*unseen <= len(expected) {
+	if inv.halfReported.IsZero() && !inv.settled.IsZero() && 2*unseen <= len(expected) {
+		inv.halfReported = now
+	}
+	if !inv.halfReported.IsZero() && now.Sub(inv.halfReported) >= reportWithin {
 		inv.joined = true
 		return false
 	}

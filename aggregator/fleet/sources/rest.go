@@ -20,6 +20,8 @@ type Rest struct {
 	// possible. It is empty if the time may only be on an agent that has not reported its copies.
 	Missing period.Set
 	Agent   string
+	// Undecided is set if some of Missing is lost, unless an agent that has not reported has a copy.
+	Undecided bool
 	// Lost is the time that no agent has.
 	Lost []coverage.Absence
 }
@@ -55,6 +57,7 @@ func (n *Node) Rest(p period.Period, served period.Set) (r Rest) {
 	})
 	if n.view.Unreported() > 0 || n.view.Awaiting {
 		r.Missing = r.Missing.Union(left)
+		r.Undecided = len(left) > 0
 		return r
 	}
 	why := coverage.NoCopy

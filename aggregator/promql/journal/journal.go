@@ -45,6 +45,10 @@ const (
 	ahead = 300
 )
 
+// Undecided is the value of a series that is unknown until all agents have reported their copies. Queries
+// omit it, and report its time as missing. No supplied metric is negative.
+const Undecided = -1
+
 // A Supplier calls add with the current value of each of its series. The labels must be unique, and
 // include the name of a supplied metric. The label namespace decides who sees a series, as for an alert.
 type Supplier func(add func(labels.Labels, float64))

@@ -6,13 +6,18 @@ import (
 	"strings"
 )
 
-// WhyOnlyInMemory is the reason of an unwatched period whose Kind is the name of a metric, such as ALERTS.
-const WhyOnlyInMemory = "an aggregator keeps this metric only in memory, from its start and for up to a day"
+// The reasons of unwatched periods whose Kind is the name of a metric, such as ALERTS.
+const (
+	WhyOnlyInMemory = "an aggregator keeps this metric only in memory, from its start and for up to a day"
+	WhyUndecided    = "its value depends on agents that have not reported their copies"
+)
+
+func (a Absence) isOfMetric() bool { return a.Why == WhyOnlyInMemory || a.Why == WhyUndecided }
 
 // Subject names the metric, the kind or the node that an unwatched period concerns.
 func (a Absence) Subject() string {
 	switch {
-	case a.Why == WhyOnlyInMemory:
+	case a.isOfMetric():
 		return "metric " + a.Kind
 	case a.Kind != "":
 		return "kind " + a.Kind
@@ -36,7 +41,7 @@ func (c *Coverage) UnwatchedText() string {
 		clauses = append(clauses, fmt.Sprintf("and %d more", len(all)-maxDescribed))
 	}
 	problem := "the states of Kubernetes objects are incomplete: "
-	if slices.ContainsFunc(all, func(a Absence) bool { return a.Why == WhyOnlyInMemory }) {
+	if slices.ContainsFunc(all, Absence.isOfMetric) {
 		problem = "the history is incomplete: "
 	}
 	return problem + strings.Join(clauses, "; ")

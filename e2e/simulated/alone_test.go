@@ -3,6 +3,8 @@ package simulated
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -128,5 +130,42 @@ func TestHoldersThatJoinLate(t *testing.T) {
 		if body := a.respond("/api/v1/node/node-6?window=15m").Body.String(); !strings.Contains(body, `"complete":true`) {
 			t.Errorf("after the holders have joined: %.500s", body)
 		}
+	})
+}
+
+// An agent that has not reported may have a copy, so the new aggregators cannot tell whether the history is lost.
+func TestAlertOnLostHistoryOutlastsAnUnreachableAgent(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "rules.yaml")
+	rules := `groups: [{name: test, rules: [{alert: Lost, expr: 'count(rollcall_history_lost_seconds > 300)', labels: {pod: any}}]}]`
+	if err := os.WriteFile(file, []byte(rules), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var receiver *alertmanager
+	withChurn(t, 6, 8, func(c *churn) {
+		c.wait(6 * time.Minute)
+		c.destroy(append(c.holders("node-1"), "node-1")...)
+		c.wait(5 * time.Minute)
+		unreachable := c.expected.Nodes()[0]
+		for _, a := range c.all {
+			a.lose(unreachable, true)
+		}
+		c.restartAggregators()
+		c.wait(8 * time.Minute)
+		c.wantResponse(http.StatusServiceUnavailable, "have not reported their copies", strictInstantPath, "query", "rollcall_history_lost_seconds")
+
+		for _, a := range c.all {
+			a.lose(unreachable, false)
+		}
+		c.wait(3 * time.Minute)
+		c.wantResponse(http.StatusOK, `"node":"node-1"`, strictInstantPath, "query", "rollcall_history_lost_seconds")
+		receiver.mu.Lock()
+		defer receiver.mu.Unlock()
+		if len(receiver.changes) != 1 {
+			t.Errorf("the receiver has seen %q, want one alert that keeps firing", receiver.changes)
+		}
+	}, func(c *churn) {
+		c.flags = append(c.flags, "--alert-builtin=false", "--alert-rules="+file)
+		receiver = c.startAlertmanager()
 	})
 }

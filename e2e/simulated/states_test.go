@@ -106,7 +106,6 @@ func (f *fleet) launch(node string, meta metav1.ObjectMeta, limit string) *entit
 // wantStory checks that the first aggregator returns the whole story, with complete coverage.
 func (c *churn) wantStory() {
 	c.t.Helper()
-	const byWorkload = `sum by (workload) (container_memory_working_set_bytes{container="app"} * on (namespace, pod) group_left (workload) namespace_workload_pod:kube_pod_owner:relabel{workload="web"})`
 	for _, q := range []struct {
 		query  string
 		second int64
@@ -119,8 +118,8 @@ func (c *churn) wantStory() {
 		{`kube_pod_status_phase{pod="unschedulable",phase="Pending"}`, 200, "1"},
 		{`kube_pod_status_phase{pod="nightly",phase="Succeeded"}`, 325, "1"},
 		{`kube_job_owner{owner_name="report"}`, 300, "1"},
-		{byWorkload, 200, fmt.Sprint(usual.memory)},
-		{byWorkload, 360, fmt.Sprint(usual.memory)},
+		{byWorkload(appMemory, "web"), 200, fmt.Sprint(usual.memory)},
+		{byWorkload(appMemory, "web"), 360, fmt.Sprint(usual.memory)},
 	} {
 		c.wantValue(q.query, q.second, q.want)
 	}

@@ -369,6 +369,25 @@ func TestNewAggregatorAwaitsFirstReports(t *testing.T) {
 	}
 }
 
+func TestWaitForLateAgentsBeginsWhenHalfHaveReported(t *testing.T) {
+	var inv Inventory
+	start := time.Now()
+	inv.settled = start
+	expected := []string{"a", "b"}
+	if !inv.awaitsAgents(expected, start.Add(5*time.Minute)) {
+		t.Fatal("no agent is awaited, although none has reported")
+	}
+	inv.agents = map[string]*agent{"a": {}}
+	for _, c := range []struct {
+		after time.Duration
+		want  bool
+	}{{5 * time.Minute, true}, {6 * time.Minute, true}, {7 * time.Minute, false}} {
+		if got := inv.awaitsAgents(expected, start.Add(c.after)); got != c.want {
+			t.Errorf("after %v: got %t, want %t", c.after, got, c.want)
+		}
+	}
+}
+
 func TestStoreHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, "a")

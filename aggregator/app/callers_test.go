@@ -128,7 +128,7 @@ func (c *cluster) Select(ctx context.Context, node string, q model.Query, _ func
 }
 
 // States implements [fleet.Agents], for agents that have stored nothing.
-func (c *cluster) States(ctx context.Context, node string, q *states.Query, tail agents.Tail, take func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
+func (c *cluster) States(ctx context.Context, node string, q *states.Query, tail agents.Tail, reserve func(int) bool, each func([]byte) error) (agents.StatesReply, error) {
 	if err := c.Probe(ctx, node); err != nil {
 		return agents.StatesReply{}, err
 	}
@@ -136,7 +136,7 @@ func (c *cluster) States(ctx context.Context, node string, q *states.Query, tail
 	source := state.Source{Node: node, Log: log.Select(&q.Filter), Resolution: resolution}
 	source.Chunks = func(q model.Query) iter.Seq2[[]byte, error] {
 		return func(yield func([]byte, error) bool) {
-			reply, _ := c.Select(ctx, node, q, take)
+			reply, _ := c.Select(ctx, node, q, reserve)
 			for _, b := range reply.Chunks {
 				if !yield(b, nil) {
 					return
@@ -167,8 +167,8 @@ func (c *cluster) Series(ctx context.Context, node string, r *eval.Request, tail
 	return agents.SeriesReply{Report: report}, err
 }
 
-func (c *cluster) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
-	reply, err := c.Select(ctx, node, q, take)
+func (c *cluster) Sum(ctx context.Context, node string, q model.Query, reserve func(int) bool, each func([]byte) error) (query.Silence, error) {
+	reply, err := c.Select(ctx, node, q, reserve)
 	if err != nil {
 		return query.Silence{}, err
 	}

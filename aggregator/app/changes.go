@@ -20,8 +20,8 @@ type changes struct {
 	work     []func(context.Context)
 }
 
-func (a *Aggregator) wireChanges(recorder *changelog.Recorder, copies *inventory.Inventory, peers aggregatorClient) changes {
-	retention := func() time.Duration { return time.Duration(copies.View().Register.Retention()) * time.Second }
+func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.Inventory, peers aggregatorClient) changes {
+	retention := func() time.Duration { return time.Duration(inv.View().Register.Retention()) * time.Second }
 	sender := changelog.NewSender(changelog.SenderConfig{
 		Recorder: recorder, Agents: a.agents, Members: a.members.gossip.agents, Retention: retention,
 	}, changelog.NewMetrics(recorder, a.registry), a.log)

@@ -104,14 +104,14 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	fan := fanout.New(cfg.Fanout, client, reg)
 	newest := snapshot.New(cfg.Resolution, client, fan, reader, reg)
 	newest.Paused = func() bool { return members.search.err() != nil }
-	copies := inventory.New(inventory.Config{
+	inv := inventory.New(inventory.Config{
 		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.foundFleet,
 		Store: kube.Register, Objects: kube.Objects,
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,
 		Placements: kube.Placements, Recorder: recorder, Resolution: cfg.Resolution,
-		Inventory: copies, Bundles: client, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
+		Inventory: inv, Bundles: client, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
 	}
 	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}
 	all, restricted := a.fleet.Scoped(anyone), a.fleet.Scoped(callersOnly)
@@ -120,14 +120,14 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.closers = []func(){client.Close, fan.Close, newest.Close, board.Close}
 
 	// PromQL and the alerts, whose manager is nil if they are off.
-	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, copies.Objects(kube.Objects), fan.Memory()
+	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, inv.Objects(kube.Objects), fan.Memory()
 	if rules != nil {
 		cfg.PromQL.Recordings, cfg.PromQL.Journal = alert.Recordings(rules), journal.New()
 	}
 	evaluator := promql.New(cfg.PromQL, all, log)
 	a.evaluator = evaluator
 	ready := new(obs.Probes)
-	alerting, err := a.wireAlerts(cfg, rules, evaluator, kube, func() error { return errors.Join(members.search.err(), copies.Ready(), ready.Err()) })
+	alerting, err := a.wireAlerts(cfg, rules, evaluator, kube, func() error { return errors.Join(members.search.err(), inv.Ready(), ready.Err()) })
 	if err != nil {
 		return err
 	}
@@ -160,7 +160,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// The delivery of change logs to agents, and their handover between aggregators.
 	peers := aggregatorClient{id, cfg.Agents.Dial}
-	changes := a.wireChanges(recorder, copies, peers)
+	changes := a.wireChanges(recorder, inv, peers)
 
 	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
 	ready.Add("roster", members.settled)
@@ -170,7 +170,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if kube.Direct != nil {
 		ready.Add("kubelets", reader.Ready)
 	}
-	ready.Add("register", members.search.unlessAlone(copies.Ready))
+	ready.Add("register", members.search.unlessAlone(inv.Ready))
 	ready.Add("handover", changes.handover.Ready)
 
 	// The services in Kubernetes: enrolment, the authenticated port and metrics.k8s.io.
@@ -185,8 +185,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 			return err
 		}
 	}
-	a.servers, a.work = services.Servers, append(services.Work, copies.Run)
-	pages := append(services.Pages, copies.Page(), changes.page)
+	a.servers, a.work = services.Servers, append(services.Work, inv.Run)
+	pages := append(services.Pages, inv.Page(), changes.page)
 	a.work = append(a.work, changes.work...)
 	a.work, pages = append(a.work, alerting.work...), append(pages, alerting.pages...)
 	if kube.Direct != nil {
@@ -194,7 +194,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 
 	// The placement of copies.
-	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: copies, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
+	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: inv, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// The sink.
 	from := sqlsink.Source{Fleet: all, Slots: members.search.thenSlots(newest), Resolution: cfg.Resolution, Timeout: cfg.Timeout}
-	from.Register = func() *register.View { return copies.View().Register }
+	from.Register = func() *register.View { return inv.View().Register }
 	sink := sqlsink.New(cfg.SQL, from, log, reg)
 	if sink != nil {
 		a.work, pages = append(a.work, sink.Run), append(pages, sink.Page())

@@ -110,7 +110,7 @@ func (r *Recorder) keepListed(w *watch, ref state.Ref) {
 // Record records a change. It ignores a version that equals the current one. A version with the
 // serial of the current one corrects it, unless it has fewer owners.
 func (r *Recorder) Record(c Change) {
-	if !c.Ref.Within(r.cfg.Namespaces) {
+	if !c.Within(r.cfg.Namespaces) {
 		return
 	}
 	c.At = cmp.Or(c.At, time.Now().Unix())

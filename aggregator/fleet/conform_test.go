@@ -22,10 +22,10 @@ type oneAgent struct {
 	*apiv1test.History
 }
 
-func (a oneAgent) Select(_ context.Context, node string, q model.Query, take func(int) bool) (query.Reply, error) {
+func (a oneAgent) Select(_ context.Context, node string, q model.Query, reserve func(int) bool) (query.Reply, error) {
 	answer := query.Reply{Node: node, Chunks: a.Chunks(q)}
 	for _, c := range answer.Chunks {
-		take(len(c))
+		reserve(len(c))
 	}
 	answer.Known = q.Namespace != "" && a.HasSamples(q.Namespace, q.Pod)
 	return answer, a.Err

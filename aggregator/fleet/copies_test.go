@@ -91,8 +91,8 @@ func (r routed) Select(ctx context.Context, node string, _ model.Query, _ func(i
 	return query.Reply{Node: node, Known: agent != node}, r.route.Check(agent, period.Set{h.hour})
 }
 
-func (r routed) Sum(ctx context.Context, node string, q model.Query, take func(int) bool, each func([]byte) error) (query.Silence, error) {
-	if _, err := r.Select(ctx, node, q, take); err != nil {
+func (r routed) Sum(ctx context.Context, node string, q model.Query, reserve func(int) bool, each func([]byte) error) (query.Silence, error) {
+	if _, err := r.Select(ctx, node, q, reserve); err != nil {
 		return query.Silence{}, err
 	}
 	return query.Silence{}, each([]byte(node))

@@ -52,7 +52,8 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 		if q.Namespace == "" {
 			trusted = append(trusted, m)
 		} else {
-			m.Timeout, m.Tenant = e.cfg.Timeout, q.Namespace
+			m.Timeout = e.cfg.Timeout
+			m.Tenant = q.Namespace
 			confined = append(confined, m)
 		}
 	}

@@ -16,7 +16,7 @@
 //
 // The files list*.go find the series of a period without their samples.
 //
-// The subpackages have all that needs no fleet:
+// These subpackages do not query the fleet:
 //
 //	plan           which parts of a query the nodes compute
 //	limits         what a query may cost

@@ -37,7 +37,7 @@ type evaluation struct {
 	selectors []*parser.VectorSelector // in the order in which the engine selects them
 	nested    map[parser.Expr]bool     // the selectors within subqueries
 	sets      map[parser.Expr]*seriesset.Set
-	reserved  int64 // bytes taken for the engine
+	reserved  int64 // bytes reserved for the engine
 	fetches   *fleet.Group
 	// abort stops the engine and the fetches with an error.
 	abort context.CancelCauseFunc
@@ -71,7 +71,7 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 	return result
 }
 
-// reserve waits for the selectors, and takes the memory that the engine needs for them.
+// reserve waits for the selectors, and reserves the memory that the engine needs for them.
 func (e *evaluation) reserve(ctx context.Context) {
 	e.fetches.Wait()
 	if ctx.Err() != nil {

@@ -55,7 +55,7 @@ type Evaluator struct {
 	parser   parser.Parser
 	cache    *cache.Cache
 	features features.Collector
-	resolver selector.Resolver
+	resolver selector.Resolver // has Recordings only in the evaluator of a session
 	log      *slog.Logger
 }
 

@@ -3,7 +3,6 @@ package promql
 import (
 	"regexp"
 
-	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/util/annotations"
 
@@ -30,15 +29,4 @@ func ratesOfGauges(expr parser.Expr) (infos annotations.Annotations) {
 		return nil
 	})
 	return infos
-}
-
-// isEmpty reports whether a result has no series.
-func isEmpty(v parser.Value) bool {
-	switch v := v.(type) {
-	case promql.Vector:
-		return len(v) == 0
-	case promql.Matrix:
-		return len(v) == 0
-	}
-	return false
 }

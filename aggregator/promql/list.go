@@ -24,6 +24,9 @@ const (
 	anyValue = "*"
 )
 
+// A Period is the time from Start through End, in Unix milliseconds.
+type Period struct{ Start, End int64 }
+
 // errEnough ends a listing early.
 var errEnough = errors.New("enough series are listed")
 

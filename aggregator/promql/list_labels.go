@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -21,9 +20,6 @@ var ErrTruncated = errors.New("results truncated due to limit")
 
 // nameBytes is the memory of an entry in a set of label values or series, without its text.
 const nameBytes = 96
-
-// A Period is the time from Start through End, in Unix milliseconds.
-type Period struct{ Start, End int64 }
 
 // Series returns the sorted labels of the series that match any selector and have a sample in the
 // period. It returns at most limit series, and adds a warning if there are more. A limit of 0
@@ -121,17 +117,4 @@ func sortedKeys(set map[string]bool) []string {
 	keys := slices.AppendSeq(make([]string, 0, len(set)), maps.Keys(set))
 	slices.Sort(keys)
 	return keys
-}
-
-// Metadata is like [catalog.Metadata], but includes the metrics of the journal, and the recording
-// rules that the caller may see.
-func (s *Session) Metadata() map[string]catalog.Description {
-	all := catalog.Metadata()
-	if s.evaluator.cfg.Journal != nil {
-		all = catalog.MetadataWithJournal()
-	}
-	for _, name := range s.evaluator.resolver.Recordings.Names() {
-		all[name] = catalog.Description{Type: "unknown", Help: "Computed from a recording rule."}
-	}
-	return all
 }

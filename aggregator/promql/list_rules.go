@@ -72,7 +72,7 @@ func (l *listing) listComputed(ctx context.Context, r *catalog.Rule, ms model.Ma
 	return nil
 }
 
-// listedSteps is at how many times a listing evaluates a recording rule, at most.
+// listedSteps limits the steps at which a listing evaluates a recording rule.
 const listedSteps = 240
 
 var errSampledListing = fmt.Errorf("%w: the series of recording rules were searched at %d times of the period, so short ones may be missing", annotations.PromQLWarning, listedSteps)

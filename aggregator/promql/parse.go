@@ -54,7 +54,7 @@ func (s *Session) resolve(ctx context.Context, ms model.Matchers) (selector.Sele
 // maxFormatLength is lower than [expression.MaxLength], because formatting copies the text for each pair of levels.
 const maxFormatLength = 64 << 10
 
-// admit adds the text of a parameter to size, and takes the memory for parsing it.
+// admit adds the text of a parameter to size, and reserves the memory for parsing it.
 func (s *Session) admit(size *expression.Size, parameter, text string) error {
 	before := size.Memory
 	if err := size.AddText(text); err != nil {

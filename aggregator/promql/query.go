@@ -137,3 +137,14 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	}
 	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, evaluation: q}, nil
 }
+
+// isEmpty reports whether a result has no series.
+func isEmpty(v parser.Value) bool {
+	switch v := v.(type) {
+	case promql.Vector:
+		return len(v) == 0
+	case promql.Matrix:
+		return len(v) == 0
+	}
+	return false
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
@@ -124,4 +125,19 @@ func (q *querier) reading(m selector.Selector) *querier {
 	v := q.resolver.View
 	v.Optional = true
 	return q.in(v)
+}
+
+// firstStep returns the earliest time at which the engine may evaluate an instant selector.
+func (q *querier) firstStep(hints *storage.SelectHints) int64 {
+	return hints.Start + q.session.opts.Lookback.Milliseconds() - 1
+}
+
+// lastStep returns the last time at which the engine reads an instant selector with a step. The
+// steps of a subquery are the multiples of its step, and do not depend on the query's start.
+func (q *querier) lastStep(v *parser.VectorSelector, inSubquery bool, hints *storage.SelectHints) int64 {
+	step := q.firstStep(hints)
+	if inSubquery && v.Timestamp == nil {
+		step = -v.OriginalOffset.Milliseconds()
+	}
+	return hints.End - ((hints.End-step)%hints.Step+hints.Step)%hints.Step
 }

@@ -67,7 +67,7 @@ func (q *querier) approximate(ctx context.Context, name string, ms model.Matcher
 		}
 	}
 	join := approximation.Stitcher{Reach: eval.Reach(q.cfg.Resolution).Milliseconds(), Counter: labelled.FamilyOf(name).Type != labelled.Gauge}
-	if approximation.ReadsDifferences[hints.Func] {
+	if approximation.ReadsDifferences(hints.Func) {
 		join.Window = hints.Range
 	}
 	for _, node := range slices.Sorted(maps.Keys(off.Sometimes)) {

@@ -58,7 +58,7 @@ func (q *querier) fetchObjects(ctx context.Context, m selector.Selector, hints *
 }
 
 // eachObject calls each with the selector's series about hardware and Kubernetes objects in a period,
-// and with those of the journal. options applies to the change logs. The set gets the warnings.
+// and with those of the journal. The options apply to the change logs. The set gets the warnings.
 func (q *querier) eachObject(ctx context.Context, m selector.Selector, options kubemetrics.Select, p period.Period, set *seriesset.Set, each spanFunc) error {
 	if err := q.eachHardware(ctx, m.Hardware, m.Matchers, p, set, each); err != nil {
 		return err

@@ -85,9 +85,11 @@ func (q *querier) fetchRecorded(ctx context.Context, rules []*recording.Entry, m
 // at about that many of the steps. set gets the warnings, and memory accounts for the result.
 func (q *querier) evaluateRecording(ctx context.Context, r *recording.Entry, ms model.Matchers, at seriesset.Steps, maxSteps int64, set, memory *seriesset.Set) (_ recordedSeries, err error) {
 	if r.Namespace != "" {
-		if ctx, err = q.fleet.Policy().Scope(ctx).Confine(ctx, r.Namespace); isHidden(err) {
+		ctx, err = q.fleet.Policy().Scope(ctx).Confine(ctx, r.Namespace)
+		if isHidden(err) {
 			return nil, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

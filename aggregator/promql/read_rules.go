@@ -59,7 +59,7 @@ func (q *querier) evaluateAt(ctx context.Context, text string, at seriesset.Step
 }
 
 // firstInput returns a time before which a rule's expression has no result, because one of its
-// selectors has no series. The time is at least at.start. It narrows only ranges of more than maxSteps
+// selectors has no series. The time is at least at.Start. It narrows only ranges of more than maxSteps
 // steps: remote read may start in 1970, and the engine takes memory for every step.
 func (q *querier) firstInput(ctx context.Context, expr parser.Expr, at seriesset.Steps, maxSteps int64, set *seriesset.Set) (int64, error) {
 	const windows = 100 // per query
@@ -108,19 +108,4 @@ func (q *querier) stepsOf(hints *storage.SelectHints) seriesset.Steps {
 		return seriesset.Steps{Start: hints.End, End: hints.End}
 	}
 	return seriesset.Steps{Start: hints.End - span/hints.Step*hints.Step, End: hints.End, Every: hints.Step}
-}
-
-// firstStep returns the earliest time at which the engine may evaluate an instant selector.
-func (q *querier) firstStep(hints *storage.SelectHints) int64 {
-	return hints.Start + q.session.opts.Lookback.Milliseconds() - 1
-}
-
-// lastStep returns the last time at which the engine reads an instant selector with a step. The
-// steps of a subquery are the multiples of its step, and do not depend on the query's start.
-func (q *querier) lastStep(v *parser.VectorSelector, inSubquery bool, hints *storage.SelectHints) int64 {
-	step := q.firstStep(hints)
-	if inSubquery && v.Timestamp == nil {
-		step = -v.OriginalOffset.Milliseconds()
-	}
-	return hints.End - ((hints.End-step)%hints.Step+hints.Step)%hints.Step
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -31,7 +30,7 @@ func (q *querier) cores(ctx context.Context) map[string]int {
 	return all
 }
 
-// resampleEvery returns the interval for resample, in milliseconds. It is 0 if only measurements
+// resampleEvery returns the slot for [catalog.Derivation.Derive], in milliseconds. It is 0 if only measurements
 // may be returned.
 func (q *querier) resampleEvery() int64 {
 	if q.measured {
@@ -54,8 +53,9 @@ func (q *querier) fetch(ctx context.Context, s catalog.Selection, hints *storage
 	if q.measured && s.Family.Derived != nil && s.Family.Derived.Idle {
 		earlier = catalog.IdleHistory
 	}
-	if hints.Step == 0 && hints.Range == 0 && earlier == 0 && plan.SnapshotHas(s.Family.Metric, hints.End, q.cfg.Resolution) {
-		newest, before := req, *set
+	if hints.Step == 0 && hints.Range == 0 && earlier == 0 && catalog.SnapshotHas(s.Family.Metric, hints.End, q.cfg.Resolution) {
+		before := *set
+		newest := req
 		newest.Newest(q.cfg.Resolution)
 		if err := q.read(ctx, s, newest, hints, set); !errors.Is(err, errTooNew) {
 			return err
@@ -89,7 +89,7 @@ func (q *querier) read(ctx context.Context, s catalog.Selection, req query.Reque
 	var b labels.ScratchBuilder
 	var points []aggregate.Point
 	var cores map[string]int
-	if d := s.Family.Derived; d != nil && d.PerCore {
+	if s.Family.IsPerCore() {
 		cores = q.cores(ctx)
 	}
 	for found := range query.NewReader(req, a, columns).Series() {
@@ -132,7 +132,7 @@ func (q *querier) read(ctx context.Context, s catalog.Selection, req query.Reque
 	return cmp.Or(ctx.Err(), q.reportMissing(&a.Coverage, set))
 }
 
-// newest calls each for each current node or pod of a selection. It reads the newest scrape, which
+// newest calls each with every current node or pod of a selection. It reads the newest scrape, which
 // has a measurement time for every entity. A pod that has moved has one series.
 func (q *querier) newest(ctx context.Context, s *summary.Selection, set *seriesset.Set, each func(*query.Series) error) error {
 	req := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}

@@ -148,7 +148,10 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 	if len(late) == 0 || req.From <= longestOutage {
 		return nodes, covered, nil
 	}
-	req.From, req.To, req.Step, req.Agg = req.From-longestOutage, req.From, model.BlockSeconds, model.Last
+	req.To = req.From
+	req.From -= longestOutage
+	req.Step = model.BlockSeconds
+	req.Agg = model.Last
 	req.Where = req.Where.And(model.NodeLabel, late)
 	older, _, err := q.measurements(ctx, req, set)
 	for name, n := range older {

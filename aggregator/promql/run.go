@@ -21,7 +21,7 @@ func (e *evaluation) preparePlans(ctx context.Context) {
 			e.pushdowns[p.Pushdown] = one
 			pushdowns = append(pushdowns, one)
 		case p.Side != nil: // A left side precedes its right side.
-			one := &side{Side: p.Side, filter: e.sides[p.Side.Left]}
+			one := &side{Side: p.Side, left: e.sides[p.Side.Left]}
 			one.evaluated = fleet.Once(ctx, func() error { return one.evaluate(ctx, e.querier, p.Steps) })
 			e.sides[p.Side] = one
 		}

@@ -20,7 +20,7 @@ import (
 // aggregateObjects adds the groups of a plan to the set.
 func (q *querier) aggregateObjects(ctx context.Context, p *plan.Objects, at seriesset.Steps, set *seriesset.Set) error {
 	if p.InAggregator {
-		return q.aggregateHere(ctx, p, at, set)
+		return q.aggregateLocally(ctx, p, at, set)
 	}
 	merger := kubemetrics.NewMerger(&p.Op, q.cfg.MaxSamples, set.Reserve)
 	filter := q.ownersInView(p.Op.Filter(), p.Op.Families)
@@ -53,8 +53,8 @@ func withStaleMarkers(values []float64) []float64 {
 	return values
 }
 
-// aggregateHere aggregates the series in the aggregator, one at a time.
-func (q *querier) aggregateHere(ctx context.Context, p *plan.Objects, at seriesset.Steps, set *seriesset.Set) error {
+// aggregateLocally aggregates the series in the aggregator, one at a time.
+func (q *querier) aggregateLocally(ctx context.Context, p *plan.Objects, at seriesset.Steps, set *seriesset.Set) error {
 	n := at.Count()
 	if err := set.Reserve(int64(n) * seriesset.ValueBytes); err != nil {
 		return err
@@ -63,7 +63,7 @@ func (q *querier) aggregateHere(ctx context.Context, p *plan.Objects, at seriess
 	groups := map[labels.Labels][]float64{}
 	needed := period.Period{From: p.Op.Start / 1000, To: p.Op.End/1000 + 1}
 	err := q.eachObject(ctx, p.Selector, kubemetrics.Select{}, needed, set, func(l labels.Labels, spans []kubemetrics.Span) error {
-		if !contribution(&p.Op, one, spans) {
+		if !setContribution(&p.Op, one, spans) {
 			return nil
 		}
 		l = l.MatchLabels(!p.Op.Without, p.Op.Labels...)
@@ -88,9 +88,9 @@ func (q *querier) aggregateHere(ctx context.Context, p *plan.Objects, at seriess
 	return nil
 }
 
-// contribution sets a series' contribution to its group at each step, or NaN. It reports whether there
+// setContribution sets a series' contribution to its group at each step, or NaN. It reports whether there
 // is any.
-func contribution(op *kubemetrics.Aggregate, values []float64, spans []kubemetrics.Span) (found bool) {
+func setContribution(op *kubemetrics.Aggregate, values []float64, spans []kubemetrics.Span) (found bool) {
 	for i := range values {
 		t := (op.Start + int64(i)*op.Step.Milliseconds()) / 1000
 		for len(spans) > 0 && spans[0].To <= t {
@@ -100,9 +100,11 @@ func contribution(op *kubemetrics.Aggregate, values []float64, spans []kubemetri
 		case len(spans) == 0 || t < spans[0].From:
 			values[i] = math.NaN()
 		case op.Operator == aggregate.Count, op.Operator == aggregate.Group:
-			values[i], found = 1, true
+			values[i] = 1
+			found = true
 		default:
-			values[i], found = spans[0].Value, true
+			values[i] = spans[0].Value
+			found = true
 		}
 	}
 	return found

@@ -12,8 +12,8 @@ import (
 // A side is a [plan.Side] with its result.
 type side struct {
 	*plan.Side
-	// filter is the side of the plan's left operand, if this is the right one.
-	filter *side
+	// left is the left side, if this is the right one.
+	left *side
 	// evaluated waits for the result, which is nil if the side is skipped. Its first call computes it.
 	evaluated func() error
 	result    *Result
@@ -43,12 +43,12 @@ func (p *side) evaluate(ctx context.Context, q *querier, at seriesset.Steps) err
 
 // expression returns the expression to evaluate, or "" if no series of it is needed.
 func (p *side) expression() (string, error) {
-	if p.filter == nil {
+	if p.left == nil {
 		return p.Text, nil
 	}
-	if err := p.filter.evaluated(); err != nil {
+	if err := p.left.evaluated(); err != nil {
 		return "", err
 	}
-	found, _ := p.filter.result.Value.(promql.Vector)
+	found, _ := p.left.result.Value.(promql.Vector)
 	return p.Narrowed(found)
 }

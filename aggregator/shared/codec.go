@@ -10,7 +10,7 @@ import (
 // MaxContent limits the content of a store, in bytes. A ConfigMap holds 1 MiB.
 const MaxContent = 768 << 10
 
-// Compress returns the stored form of a document in JSON.
+// Compress returns the stored form of a document's JSON.
 func Compress(text []byte) []byte {
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)

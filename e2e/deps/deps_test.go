@@ -52,9 +52,9 @@ func TestDirection(t *testing.T) {
 			"github.com/prometheus/prometheus/scrape",
 			"github.com/prometheus/prometheus/storage", // which tsdb imports, unlike tsdb/chunkenc
 		}, false},
+		{"the authority does not need PromQL", "aggregator/pki", []string{"aggregator/promql"}, true},
+		{"the authenticated port does not need metrics.k8s.io", "aggregator/api/secure", []string{"aggregator/api/metricsapi"}, false},
 	}
-	rules = append(rules,
-		rule{"the authenticated port does not need metrics.k8s.io", "aggregator/api/secure", []string{"aggregator/api/metricsapi"}, false})
 	noteSources(t)
 	built, tested := load(t, false), load(t, true)
 	for _, r := range rules {

@@ -51,7 +51,7 @@ func (s Set) Intersect(o Set) Set { return s.Subtract(s.Subtract(o)) }
 func (s Set) Within(p Period) Set {
 	var within Set
 	for _, q := range s {
-		q = (Period{max(q.From, p.From), min(q.To, p.To)})
+		q = Period{max(q.From, p.From), min(q.To, p.To)}
 		if !q.Empty() {
 			within = append(within, q)
 		}

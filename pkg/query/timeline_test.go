@@ -29,8 +29,8 @@ func TestFetchReadsTheTimelineFirst(t *testing.T) {
 		q := Request{Query: model.Query{Pods: true, Volumes: volumes, To: 899}, Ends: true}
 		var pods []bool
 		held := 0
-		reply, err := q.Fetch(q.Query, func(n int) bool { held += n; return true }, func(q model.Query, take func(int) bool) (Reply, error) {
-			take(10)
+		reply, err := q.Fetch(q.Query, func(n int) bool { held += n; return true }, func(q model.Query, reserve func(int) bool) (Reply, error) {
+			reserve(10)
 			if pods = append(pods, q.Pods); q.Pods {
 				return Reply{Chunks: [][]byte{nil}}, nil
 			}

@@ -9,7 +9,7 @@ import (
 )
 
 // maxLatest limits the response to a request for the newest scrape, in bytes. 110 pods
-// reserve 20 KB, and the names of 10,000 other pods 600 KB.
+// take 20 KB, and the names of 10,000 other pods 600 KB.
 const maxLatest = 1 << 20
 
 // maxRetention caps the retention that an agent reports, in seconds, at one month.

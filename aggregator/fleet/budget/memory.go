@@ -143,11 +143,11 @@ func (a *Account) await(ctx context.Context, n int64, patience time.Duration) er
 func (a *Account) tryReserve(n int64) bool {
 	a.memory.mu.Lock()
 	defer a.memory.mu.Unlock()
-	return a.reserve(n)
+	return a.raiseTo(n)
 }
 
-// reserve raises the reservation to n bytes, if there is room. The caller holds the lock.
-func (a *Account) reserve(n int64) bool {
+// raiseTo raises the reservation to n bytes, if there is room. The caller holds the lock.
+func (a *Account) raiseTo(n int64) bool {
 	m, more := a.memory, max(0, n-a.reserved)
 	room := m.total
 	if m.responses > 0 {
@@ -184,7 +184,7 @@ func (a *Account) Reserve(n int64) error {
 	case n <= 0:
 	case a.used > m.perQuery:
 		err = &TooLargeError{m.perQuery}
-	case !a.reserve(a.used):
+	case !a.raiseTo(a.used):
 		err = &busyError{m.busy()}
 	}
 	if err != nil && a.abort != nil {

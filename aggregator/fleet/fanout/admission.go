@@ -33,7 +33,7 @@ func newAdmission(full, places int64) *admission {
 	return &admission{places: semaphore.NewWeighted(full * places)}
 }
 
-// enter waits until the query is admitted, for at most most.
+// enter waits until the query is admitted, for at most maxWait.
 func (a *admission) enter(ctx context.Context, weight int64, maxWait time.Duration) error {
 	if !a.places.TryAcquire(weight) {
 		limited, cancel := context.WithTimeout(ctx, maxWait)

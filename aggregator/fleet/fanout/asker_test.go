@@ -71,7 +71,7 @@ func (n *nodes) set(node string, w way) {
 	n.ways[node] = w
 }
 
-func (n *nodes) Select(ctx context.Context, node string, take func(int) bool) (query.Reply, error) {
+func (n *nodes) Select(ctx context.Context, node string, reserve func(int) bool) (query.Reply, error) {
 	n.mu.Lock()
 	n.asked = append(n.asked, node)
 	n.now++
@@ -82,10 +82,10 @@ func (n *nodes) Select(ctx context.Context, node string, take func(int) bool) (q
 		n.now--
 		n.mu.Unlock()
 	}()
-	return n.answer(ctx, node, take)
+	return n.answer(ctx, node, reserve)
 }
 
-func (n *nodes) answer(ctx context.Context, node string, take func(int) bool) (query.Reply, error) {
+func (n *nodes) answer(ctx context.Context, node string, reserve func(int) bool) (query.Reply, error) {
 	n.mu.Lock()
 	w := n.ways[node]
 	n.mu.Unlock()
@@ -94,7 +94,7 @@ func (n *nodes) answer(ctx context.Context, node string, take func(int) bool) (q
 	}
 	answer, err := w(ctx, node)
 	for _, c := range answer.Chunks {
-		if !take(len(c)) {
+		if !reserve(len(c)) {
 			return query.Reply{}, &agents.Error{Node: node, Outcome: coverage.OverBudget, Err: errors.New("no more")}
 		}
 	}
@@ -150,8 +150,8 @@ func ask(ctx context.Context, f *Fanout, a *nodes, all []string, timeout time.Du
 	answers := make([]query.Reply, len(all))
 	q := f.newQuery(timeout)
 	defer q.End()
-	results := q.Do(ctx, all, func(ctx context.Context, i int, take func(int) bool) (err error) {
-		answers[i], err = a.Select(ctx, all[i], take)
+	results := q.Do(ctx, all, func(ctx context.Context, i int, reserve func(int) bool) (err error) {
+		answers[i], err = a.Select(ctx, all[i], reserve)
 		return err
 	})
 	return slices.DeleteFunc(answers, func(a query.Reply) bool { return a.Chunks == nil }), coverageOf(all, results)

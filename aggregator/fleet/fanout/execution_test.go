@@ -94,8 +94,8 @@ func TestGentle(t *testing.T) {
 				t.Errorf("it begins with %d nodes", n)
 			}
 		})
-		f.Do(t.Context(), all, time.Second, func(ctx context.Context, i int, take func(int) bool) error {
-			_, err := silent.Select(ctx, all[i], take)
+		f.Do(t.Context(), all, time.Second, func(ctx context.Context, i int, reserve func(int) bool) error {
+			_, err := silent.Select(ctx, all[i], reserve)
 			return err
 		})
 		if n := inFlight(); n != f.places {

@@ -146,7 +146,7 @@ func (f *Fanout) Begin(ctx context.Context, nodes int, timeout time.Duration) (*
 }
 
 // begin waits until a admits q. The query may then receive bytes while all queries
-// together hold at most most.
+// together hold at most maxBytes.
 func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, maxBytes int64, nodes int, timeout time.Duration) (*Query, error) {
 	weight := int64(min(nodes, f.places))
 	if err := a.enter(ctx, weight, timeout/2); err != nil {

@@ -203,8 +203,8 @@ func BenchmarkDo(b *testing.B) {
 	f, _ := newFanout(b, Config{}, new(nodes))
 	b.ReportAllocs()
 	for b.Loop() {
-		results := f.Do(b.Context(), all, 5*time.Second, func(_ context.Context, _ int, take func(int) bool) error {
-			take(600)
+		results := f.Do(b.Context(), all, 5*time.Second, func(_ context.Context, _ int, reserve func(int) bool) error {
+			reserve(600)
 			return nil
 		})
 		if c := coverageOf(all, results); !c.Complete() {

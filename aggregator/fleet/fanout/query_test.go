@@ -17,8 +17,8 @@ import (
 // ask has each node answer with so many bytes.
 func askBytes(t *testing.T, q *Query, nodes, bytes int) []Result {
 	t.Helper()
-	return q.Do(t.Context(), names(nodes), func(_ context.Context, _ int, take func(int) bool) error {
-		if !take(bytes) {
+	return q.Do(t.Context(), names(nodes), func(_ context.Context, _ int, reserve func(int) bool) error {
+		if !reserve(bytes) {
 			return &agents.Error{Outcome: coverage.OverBudget, Err: context.Canceled}
 		}
 		return nil
@@ -92,12 +92,12 @@ func TestBytesOfFailedAnswersAreGivenBack(t *testing.T) {
 		t.Run(string(tc.outcome), func(t *testing.T) {
 			f, _ := newFanout(t, Config{QueryBudget: 1000}, new(nodes))
 			q := begin(t, f, 2)
-			q.Do(t.Context(), names(2), func(_ context.Context, i int, take func(int) bool) error {
+			q.Do(t.Context(), names(2), func(_ context.Context, i int, reserve func(int) bool) error {
 				if i == 0 {
 					return nil
 				}
-				take(500)
-				take(400)
+				reserve(500)
+				reserve(400)
 				return &agents.Error{Outcome: tc.outcome, Err: context.Canceled}
 			})
 			if held := f.Status().HeldBytes; held != tc.held {

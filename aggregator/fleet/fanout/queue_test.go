@@ -87,13 +87,13 @@ func requestTo(t *testing.T, h http.Handler) RequestFunc {
 		IdleTimeout: time.Hour,
 	})
 	t.Cleanup(transport.Close)
-	return func(ctx context.Context, _ int, take func(int) bool) error {
+	return func(ctx context.Context, _ int, reserve func(int) bool) error {
 		resp, err := transport.Get(ctx, agents.Target{Node: "node-0", At: at}, wire.ChunksPath, "")
 		if err != nil {
 			return err
 		}
 		defer func() { _ = resp.Body.Close() }()
-		_, err = io.Copy(taker(take), resp.Body)
+		_, err = io.Copy(taker(reserve), resp.Body)
 		return err
 	}
 }
@@ -101,7 +101,7 @@ func requestTo(t *testing.T, h http.Handler) RequestFunc {
 // A taker counts the bytes that are written to it against a query's budget.
 type taker func(bytes int) bool
 
-func (take taker) Write(b []byte) (int, error) {
-	take(len(b))
+func (reserve taker) Write(b []byte) (int, error) {
+	reserve(len(b))
 	return len(b), nil
 }

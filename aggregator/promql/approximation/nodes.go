@@ -20,7 +20,7 @@ type OffNodes struct {
 	// Always has the nodes on which it was off throughout.
 	Always map[string]bool
 	// Sometimes has the periods of the others, in Unix milliseconds. A period that began before the
-	// operation's begins at 0, and one that outlasts it ends at the largest time.
+	// operation's begins at 0, and one that outlasts it ends at math.MaxInt64.
 	Sometimes map[string]period.Set
 	Expected  int // the number of all nodes
 }
@@ -50,7 +50,10 @@ func OffNodesOf(op *eval.Operation, outcome *eval.Outcome, source labelled.Sourc
 
 // Nodes returns the sorted names of all nodes on which the source was off.
 func (off OffNodes) Nodes() []string {
-	return slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(off.Always)), maps.Keys(off.Sometimes))))
+	all := slices.Collect(maps.Keys(off.Always))
+	all = slices.AppendSeq(all, maps.Keys(off.Sometimes))
+	slices.Sort(all)
+	return all
 }
 
 // Switches returns the first and the last time at which the source was switched on any of some nodes.

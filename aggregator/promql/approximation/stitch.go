@@ -15,8 +15,10 @@ import (
 // PointsByLabels holds the series of one metric on one node.
 type PointsByLabels map[labels.Labels][]aggregate.Point
 
-// ReadsDifferences lists the functions whose result does not change if a constant is added to a counter.
-var ReadsDifferences = map[string]bool{"rate": true, "irate": true, "increase": true, "delta": true, "idelta": true, "deriv": true}
+// ReadsDifferences reports whether the result of a function does not change if a constant is added to a counter.
+func ReadsDifferences(function string) bool {
+	return slices.Contains([]string{"rate", "irate", "increase", "delta", "idelta", "deriv"}, function)
+}
 
 // A Stitcher joins collected series and their approximations. Times are in milliseconds.
 type Stitcher struct {
@@ -161,7 +163,8 @@ func shift(points []aggregate.Point, by float64) {
 			return
 		}
 		if !p.IsStale() {
-			previous, points[i].V = p.V, p.V+by
+			previous = p.V
+			points[i].V += by
 		}
 	}
 }

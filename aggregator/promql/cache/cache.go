@@ -37,6 +37,9 @@ func New(limit int64) *Cache {
 	return &Cache{limit: min(limit, maxBytes), entries: map[string]*Entry{}}
 }
 
+// Groups holds the value of each group at each step; see [eval.IsAbsent].
+type Groups map[labels.Labels][]float64
+
 // An Entry holds the values of the steps from Start to End, in Unix milliseconds. The values
 // are immutable.
 type Entry struct {
@@ -135,6 +138,3 @@ func (c *Cache) Put(key string, e *Entry) {
 	c.entries[key] = e
 	c.bytes += size
 }
-
-// Groups holds the value of each group at each step; see [eval.IsAbsent].
-type Groups map[labels.Labels][]float64

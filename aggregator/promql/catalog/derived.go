@@ -20,9 +20,9 @@ import (
 type Derivation struct {
 	// value converts one point. start is when its entity started, in Unix seconds.
 	value func(p aggregate.Point, start float64) float64
-	// PerCore creates a series for each core of a node. Each core gets an equal share of the node's
+	// perCore creates a series for each core of a node. Each core gets an equal share of the node's
 	// values.
-	PerCore bool
+	perCore bool
 	// Idle marks the idle time, which is a counter although its estimate can fall; see [storable].
 	Idle bool
 }
@@ -39,11 +39,11 @@ func derivedFamilies() []*Family {
 	return []*Family{
 		{
 			summary.NewFamily(coreSeconds, coreHelp, model.CPUTotal, ofMode("idle")),
-			&Derivation{value: func(p aggregate.Point, start float64) float64 { return max(0, float64(p.T/1000)-start-p.V) }, PerCore: true, Idle: true},
+			&Derivation{value: func(p aggregate.Point, start float64) float64 { return max(0, float64(p.T/1000)-start-p.V) }, perCore: true, Idle: true},
 		},
 		{
 			summary.NewFamily(coreSeconds, coreHelp, model.CPUTotal, ofMode("user")),
-			&Derivation{value: func(p aggregate.Point, _ float64) float64 { return p.V }, PerCore: true},
+			&Derivation{value: func(p aggregate.Point, _ float64) float64 { return p.V }, perCore: true},
 		},
 		{summary.NewFamily(exposition.StartTime, "When the container was started, in Unix seconds.", model.Measured, ofContainers), started},
 		{summary.NewFamily("node_boot_time_seconds", "When the node was started, in Unix seconds.", model.Measured, ofExporter), started},
@@ -55,10 +55,11 @@ func derivedFamilies() []*Family {
 }
 
 // Derive adds the matching series that are derived from the points of one series. cores is the
-// number of cores by node. slot is the result of resampleEvery, and hints has the period of the query.
+// number of cores by node. slot is the resampling interval in milliseconds, or 0 for
+// measurements only. hints has the period of the query.
 func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Series, points []aggregate.Point, cores map[string]int, slot int64, hints *storage.SelectHints, set *seriesset.Set) error {
 	n := 1
-	if d.PerCore {
+	if d.perCore {
 		n = cores[found.Node]
 	}
 	samples := found.Points()
@@ -82,7 +83,7 @@ func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Ser
 			at++
 		}
 		start := float64(samples[at].Start())
-		continues := d.PerCore && i > 0 && start-booted < sameBoot
+		continues := d.perCore && i > 0 && start-booted < sameBoot
 		if !continues {
 			lost = 0
 		} else if p.V < previous {
@@ -96,7 +97,7 @@ func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Ser
 		}
 		booted = start
 	}
-	if !d.PerCore {
+	if !d.perCore {
 		return set.Add(seriesset.Sampled(l, points))
 	}
 	if d.Idle && slot == 0 {
@@ -122,7 +123,7 @@ func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Ser
 const IdleHistory = 15 * time.Minute
 
 // storable returns those points of an idle time from start on that are not below any earlier result.
-// The points must begin idleHistory before start, and fall only at a reboot.
+// The points must begin [IdleHistory] before start, and fall only at a reboot.
 //
 // Times of measurement are whole seconds, so the estimate is up to a second low. A point that exceeds the
 // first by a second therefore exceeds all estimates before the first, too. The other points belong to a

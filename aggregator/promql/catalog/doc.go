@@ -5,7 +5,7 @@
 //	derived.go  series that the aggregator computes from each point of those
 //	sources.go  series that agents collect from their sources
 //	objects.go  series about Kubernetes objects and hardware
-//	rules.go    series that an expression defines, as a recording rule would
+//	builtin.go  series that a [Rule] defines, as a recording rule would
 //
 // A derived series, a series about hardware or a rule may have the name of a source's metric. It is then
 // that metric's approximation. Packages journal and recording have the other two kinds.

@@ -26,8 +26,8 @@ func Metadata() map[string]Description {
 	for _, f := range families {
 		all[f.Name] = Description{Type: f.metricType(), Help: f.Help}
 	}
-	for i := range Rules {
-		all[Rules[i].Name] = Description{Type: "gauge", Help: Rules[i].help}
+	for i := range rules {
+		all[rules[i].Name] = Description{Type: "gauge", Help: rules[i].help}
 	}
 	for _, f := range hardware.Families() {
 		all[f.Name] = Description{Type: "gauge", Help: f.Help}
@@ -69,8 +69,8 @@ func KnownLabels() []string {
 			names[name] = true
 		}
 	}
-	for i := range Rules {
-		for _, name := range Rules[i].LabelNames() {
+	for i := range rules {
+		for _, name := range rules[i].LabelNames() {
 			names[name] = true
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Inferred lists the families that follow from the current samples if their kind is not watched. Each
-// function returns the value and the labels, except namespace and pod.
+// function returns the value and the labels, except namespace and pod. Callers must not modify it.
 var Inferred = map[string]func(*query.Series) (float64, []string){
 	"kube_node_info":            func(s *query.Series) (float64, []string) { return 1, []string{"node", s.Node} },
 	"kube_pod_info":             func(s *query.Series) (float64, []string) { return 1, []string{"node", s.Node} },

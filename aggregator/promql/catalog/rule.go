@@ -14,12 +14,33 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
+// A Rule defines series that are computed from other series, as a recording rule does. Several
+// rules may have the same name, if their series have different labels.
+type Rule struct {
+	Name string
+	labelSet
+	help string
+	// expr computes the values. Each of its selectors, and its result, must have those of the
+	// labels node, namespace, pod and container that the series have. Matchers on these labels
+	// can then be applied to the selectors.
+	expr string
+}
+
+// A labelSet describes all labels of a rule's series, except the metric name.
+type labelSet struct {
+	// Entity lists the labels whose values come from the result of the rule's expression.
+	Entity   []string
+	Constant map[string]string
+	// Unchanged is set if the expression's result has exactly these labels.
+	Unchanged bool
+}
+
 // MatchingRules returns the rules that can have matching series. The result is incomplete if ctx has
 // ended.
 func MatchingRules(ctx context.Context, ms model.Matchers) []*Rule {
 	var found []*Rule
-	for i := range Rules {
-		r := &Rules[i]
+	for i := range rules {
+		r := &rules[i]
 		if ctx.Err() == nil && ms.Match(model.NameLabel, r.Name) && !slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
 			return m.Name != model.NameLabel && !slices.Contains(r.Entity, m.Name) && !m.Matches(r.Constant[m.Name])
 		}) {
@@ -31,7 +52,7 @@ func MatchingRules(ctx context.Context, ms model.Matchers) []*Rule {
 
 // Definition returns the expression of a rule, limited to the entities that match.
 func (r *Rule) Definition(ms model.Matchers) parser.Expr {
-	expr, err := expression.NewParser().ParseExpr(r.Expr)
+	expr, err := expression.NewParser().ParseExpr(r.expr)
 	if err != nil {
 		panic(err) // A test parses all rules.
 	}
@@ -44,27 +65,6 @@ func (r *Rule) Definition(ms model.Matchers) parser.Expr {
 		syntax.EachSelector(expr, func(v *parser.VectorSelector) { v.LabelMatchers = append(v.LabelMatchers, &passed) })
 	}
 	return expr
-}
-
-// A Rule defines series that are computed from other series, as a recording rule does. Several
-// rules may have the same name, if their series have different labels.
-type Rule struct {
-	Name string
-	labelSet
-	help string
-	// Expr computes the values. Each of its selectors, and its result, must have those of the
-	// labels node, namespace, pod and container that the series have. Matchers on these labels
-	// can then be applied to the selectors.
-	Expr string
-}
-
-// A labelSet describes all labels of a rule's series, except the metric name.
-type labelSet struct {
-	// Entity lists the labels whose values come from the result of the rule's expression.
-	Entity   []string
-	Constant map[string]string
-	// Unchanged is set if the expression's result has exactly these labels.
-	Unchanged bool
 }
 
 // LabelNames returns the label names of the rule's series, without the metric name.
@@ -82,7 +82,7 @@ func (r *Rule) LabelsOf(result labels.Labels) labels.Labels {
 }
 
 // NeedsPods reports whether the rule has no series unless Pods are watched.
-func (r *Rule) NeedsPods() bool { return strings.Contains(r.Expr, "kube_pod_container_") }
+func (r *Rule) NeedsPods() bool { return strings.Contains(r.expr, "kube_pod_container_") }
 
 // SourceLabel returns the label of a rule's expression that provides an entity label.
 func SourceLabel(name string) string {

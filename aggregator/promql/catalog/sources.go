@@ -14,7 +14,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// TargetLabels holds the labels that have the same value in all series of a source.
+// TargetLabels holds the labels that have the same value in all series of a source. Callers must not
+// modify it.
 var TargetLabels = map[labelled.Source]map[string]string{
 	labelled.Proc:     {"job": summary.NodeExporter},
 	labelled.Host:     {"job": summary.NodeExporter},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
@@ -40,7 +41,7 @@ func listFamilies() (all []*Family) {
 func (f *Family) OnNodes() bool { return f.Derived == nil && f.Name != UpName }
 
 // IsPerCore reports whether the family has a series for each core of a node.
-func (f *Family) IsPerCore() bool { return f.Derived != nil && f.Derived.PerCore }
+func (f *Family) IsPerCore() bool { return f.Derived != nil && f.Derived.perCore }
 
 // metricType returns the family's Prometheus type. The names of counters end in _total.
 func (f *Family) metricType() string {
@@ -87,3 +88,9 @@ func MatchingSummary(ctx context.Context, ms model.Matchers) (found []Selection)
 // an unreachable node is unknown, so its zeros begin when this aggregator found it down, or where its
 // copy ends. The series of a node that is gone for good ends with its last slot. Lost time has no samples.
 const UpName = "up"
+
+// SnapshotHas reports whether the aggregator's snapshot is likely to have the values of a metric at
+// a time in Unix milliseconds.
+func SnapshotHas(metric model.Metric, t int64, resolution time.Duration) bool {
+	return !summary.IsRare(metric) && time.Since(time.UnixMilli(t)) < resolution
+}

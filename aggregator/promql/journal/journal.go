@@ -24,7 +24,7 @@ const (
 	SinkFailing          = "rollcall_sink_failing"
 )
 
-// Help has the description of each of these metrics.
+// Help has the description of each of these metrics. Callers must not modify it.
 var Help = map[string]string{
 	Alerts:               "1 for each pending or firing alert.",
 	AlertsForState:       "When the condition of a pending or firing alert began to hold, in Unix seconds.",

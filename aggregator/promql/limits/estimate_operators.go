@@ -165,7 +165,7 @@ func (e *estimator) call(x *parser.Call, at span) size {
 
 func (e *estimator) valueLength(label string) float64 { return max(e.longestValue, e.written[label]) }
 
-// write records that the query sets a label to a value of at maxPartners the given length, and
+// write records that the query sets a label to a value of at most the given length, and
 // returns the bytes that this adds to a series.
 func (e *estimator) write(label string, length float64) float64 {
 	e.written[label] = max(e.written[label], length)

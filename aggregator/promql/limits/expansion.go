@@ -15,27 +15,27 @@ import (
 
 // ExpandedSize returns the size of an expression in which each recorded name is replaced by its definition.
 // It fails if that exceeds a limit.
-func ExpandedSize(ctx context.Context, metrics selector.Resolver, expr parser.Expr) (expression.Size, error) {
-	metrics.View = selector.View{Approximations: true} // Any approximation may be needed, so its definition counts.
+func ExpandedSize(ctx context.Context, resolver selector.Resolver, expr parser.Expr) (expression.Size, error) {
+	resolver.View = selector.View{Approximations: true} // Any approximation may be needed, so its definition counts.
 	var size expression.Size
-	err := addExpanded(ctx, metrics, &size, expr, 0)
+	err := addExpanded(ctx, resolver, &size, expr, 0)
 	return size, err
 }
 
 // addExpanded adds a parsed expression at the given depth, with each recorded name replaced
 // by its definition, which repeats the name's matchers in each of its selectors.
-func addExpanded(ctx context.Context, metrics selector.Resolver, s *expression.Size, n parser.Node, depth int) error {
+func addExpanded(ctx context.Context, resolver selector.Resolver, s *expression.Size, n parser.Node, depth int) error {
 	if depth > expression.MaxDepth {
 		return expression.ErrTooDeep
 	}
 	switch n := n.(type) {
 	case *parser.VectorSelector:
-		if err := addRecorded(ctx, metrics, s, n, depth); err != nil {
+		if err := addRecorded(ctx, resolver, s, n, depth); err != nil {
 			return err
 		}
-		if found := metrics.OnlyRules(ctx, n.LabelMatchers); found != nil {
+		if found := resolver.OnlyRules(ctx, n.LabelMatchers); found != nil {
 			for _, r := range found {
-				if err := addExpanded(ctx, metrics, s, r.Definition(n.LabelMatchers), depth); err != nil {
+				if err := addExpanded(ctx, resolver, s, r.Definition(n.LabelMatchers), depth); err != nil {
 					return err
 				}
 			}
@@ -55,7 +55,7 @@ func addExpanded(ctx context.Context, metrics selector.Resolver, s *expression.S
 		}
 	}
 	for child := range parser.ChildrenIter(n) {
-		if err := addExpanded(ctx, metrics, s, child, depth+1); err != nil {
+		if err := addExpanded(ctx, resolver, s, child, depth+1); err != nil {
 			return err
 		}
 	}
@@ -63,11 +63,11 @@ func addExpanded(ctx context.Context, metrics selector.Resolver, s *expression.S
 }
 
 // addRecorded adds the expansions of the users' rules that a selector matches to a text size.
-func addRecorded(ctx context.Context, metrics selector.Resolver, s *expression.Size, v *parser.VectorSelector, depth int) error {
-	if err := s.AddMatching(metrics.Recordings.MatchingWork(v.LabelMatchers)); err != nil {
+func addRecorded(ctx context.Context, resolver selector.Resolver, s *expression.Size, v *parser.VectorSelector, depth int) error {
+	if err := s.AddMatching(resolver.Recordings.MatchingWork(v.LabelMatchers)); err != nil {
 		return err
 	}
-	for _, r := range metrics.Recordings.Matching(v.LabelMatchers) {
+	for _, r := range resolver.Recordings.Matching(v.LabelMatchers) {
 		if err := cmp.Or(ctx.Err(), s.AddSelector(), s.AddLength(len(r.Expr))); err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func addRecorded(ctx context.Context, metrics selector.Resolver, s *expression.S
 		if err != nil {
 			return err
 		}
-		if err := addExpanded(ctx, metrics.UsingRulesOf(r.Namespace), s, expr, depth+1); err != nil {
+		if err := addExpanded(ctx, resolver.UsingRulesOf(r.Namespace), s, expr, depth+1); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // CheckSubqueries refuses subqueries with more than maxSteps steps, in an expression that is evaluated
-// over so many seconds. Memory for all steps is taken at once.
+// over so many seconds. The engine allocates the memory for all steps at once.
 func CheckSubqueries(n parser.Node, seconds float64, defaultStep time.Duration, maxSteps int) error {
 	if sub, ok := n.(*parser.SubqueryExpr); ok {
 		seconds += sub.Range.Seconds()

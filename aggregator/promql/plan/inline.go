@@ -31,6 +31,9 @@ func (p *planner) inline(a *parser.AggregateExpr) {
 	a.Grouping = grouping
 	a.Expr = r.Definition(v.LabelMatchers)
 	syntax.EachSelector(a.Expr, func(s *parser.VectorSelector) {
-		s.OriginalOffset, s.OriginalOffsetExpr, s.Timestamp, s.StartOrEnd = v.OriginalOffset, v.OriginalOffsetExpr, v.Timestamp, v.StartOrEnd
+		s.OriginalOffset = v.OriginalOffset
+		s.OriginalOffsetExpr = v.OriginalOffsetExpr
+		s.Timestamp = v.Timestamp
+		s.StartOrEnd = v.StartOrEnd
 	})
 }

@@ -34,9 +34,11 @@ func (p *planner) operandOf(e parser.Expr) (o operand, ok bool) {
 		if !ok || m.RangeExpr != nil {
 			return o, false
 		}
-		e, o.window = m.VectorSelector, m.Range
+		e = m.VectorSelector
+		o.window = m.Range
 	}
-	if o.selector, ok = e.(*parser.VectorSelector); !ok || !syntax.IsPlain(o.selector) {
+	o.selector, ok = e.(*parser.VectorSelector)
+	if !ok || !syntax.IsPlain(o.selector) {
 		return o, false
 	}
 	if o.function == "predict_linear" {

@@ -54,13 +54,6 @@ func Exists(ctx context.Context, cfg Config, a *parser.AggregateExpr, at seriess
 	return p.planOf(a, at) != nil
 }
 
-// A planner replaces aggregations by placeholder selectors.
-type planner struct {
-	Config
-	ctx   context.Context // Plans are incomplete once it has ended.
-	plans []*Plan
-}
-
 // Index returns the index of a placeholder's plan among n plans. It returns false for an ordinary selector.
 func Index(ms model.Matchers, n int) (int, bool) {
 	if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return m.Name == model.NameLabel && m.Value == planName }) {
@@ -72,6 +65,13 @@ func Index(ms model.Matchers, n int) (int, bool) {
 		}
 	}
 	return 0, false
+}
+
+// A planner replaces aggregations by placeholder selectors.
+type planner struct {
+	Config
+	ctx   context.Context // Plans are incomplete once it has ended.
+	plans []*Plan
 }
 
 // rewrite replaces the aggregations and series that nodes can compute by placeholders. It may

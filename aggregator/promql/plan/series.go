@@ -1,10 +1,9 @@
 package plan
 
 import (
-	"time"
-
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
@@ -21,7 +20,8 @@ const slotsPerStep = 4
 func (p *planner) planSeries(e parser.Expr, at seriesset.Steps) *Plan {
 	compared, c := syntax.WithoutComparison(e)
 	_, plain := syntax.Unwrap(compared).(*parser.VectorSelector)
-	filters, newest := c.Op != "", plain && at.Start == at.End
+	filters := c.Op != ""
+	newest := plain && at.Start == at.End
 	if newest && !filters {
 		return nil // The window is short.
 	}
@@ -30,7 +30,7 @@ func (p *planner) planSeries(e parser.Expr, at seriesset.Steps) *Plan {
 		return found
 	}
 	op := &found.Pushdown.Op
-	if newest && op.Summary && SnapshotHas(summary.FamilyOf(op.Matchers.Required(model.NameLabel)).Metric, op.End, p.Resolution) {
+	if newest && op.Summary && catalog.SnapshotHas(summary.FamilyOf(op.Matchers.Required(model.NameLabel)).Metric, op.End, p.Resolution) {
 		return nil
 	}
 	slots := (at.End - at.Start + max(op.Window, op.Lookback).Milliseconds()) / p.Resolution.Milliseconds()
@@ -67,10 +67,4 @@ func (p *planner) planEach(e parser.Expr, at seriesset.Steps) *Plan {
 // the time of each sample, or the matchers. A placeholder has neither.
 func inspectsSelector(c *parser.Call) bool {
 	return c.Func.Name == "timestamp" || c.Func.Name == "absent"
-}
-
-// SnapshotHas reports whether the aggregator's snapshot is likely to have the values of a metric at
-// a time in Unix milliseconds.
-func SnapshotHas(metric model.Metric, t int64, resolution time.Duration) bool {
-	return !summary.IsRare(metric) && time.Since(time.UnixMilli(t)) < resolution
 }

@@ -35,7 +35,8 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 	x := owners.left
 	join := &eval.Join{Owners: owners.selection, Labels: owners.included}
 	if info, ok := p.podFactor(x, eval.InfoFamily); ok && len(info.included) == 0 && info.offset == owners.offset {
-		x, join.Info = info.left, &info.selection
+		x = info.left
+		join.Info = &info.selection
 	}
 	x, factor := withoutFactor(x)
 	if factor != nil && (a.Op == parser.COUNT || a.Op == parser.GROUP) {

@@ -24,8 +24,8 @@ func TestMissingMetrics(t *testing.T) {
 }
 
 func TestRulesHaveTheirMetrics(t *testing.T) {
-	for _, rule := range catalog.Rules {
-		if missing, err := MissingMetrics(rule.Expr); len(missing) > 0 || err != nil {
+	for _, rule := range catalog.MatchingRules(t.Context(), nil) {
+		if missing, err := MissingMetrics(rule.Definition(nil).String()); len(missing) > 0 || err != nil {
 			t.Errorf("%s lacks %q: %v", rule.Name, missing, err)
 		}
 	}

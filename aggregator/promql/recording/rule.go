@@ -12,6 +12,32 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
+const (
+	// maxRecordedLabels and maxRecordedBytes limit the labels that a recording rule sets.
+	maxRecordedLabels, maxRecordedBytes = 128, 4 << 10
+	// MaxSeriesLabels limits the labels of a recorded series, to which each rule of a chain may add.
+	MaxSeriesLabels = 2 * maxRecordedLabels
+)
+
+// A Rule is a user's recording rule.
+type Rule struct {
+	Name, Expr string
+	Labels     map[string]string
+	// Namespace, if set, is the only namespace that the expression reads, and the label namespace of
+	// the rule's series.
+	Namespace string
+}
+
+// An Entry is a [Rule] in a set. Its Labels include the namespace, and its Expr is a vector.
+type Entry struct {
+	Rule
+	// err is the reason why the rule cannot be evaluated.
+	err error
+	// uses holds the rules that its selectors match, and cost is the work of parsing it and of finding those.
+	uses []*Entry
+	cost int64
+}
+
 // Expansion returns the expression of a user's rule, narrowed by the matchers of a selector.
 func (r *Entry) Expansion(ms model.Matchers) (parser.Expr, error) {
 	if r.err != nil {
@@ -42,32 +68,6 @@ func ByName(rules []*Entry) (all [][]*Entry) {
 	return all
 }
 
-const (
-	// maxRecordedLabels and maxRecordedBytes limit the labels that a recording rule sets.
-	maxRecordedLabels, maxRecordedBytes = 128, 4 << 10
-	// MaxSeriesLabels limits the labels of a recorded series, to which each rule of a chain may add.
-	MaxSeriesLabels = 2 * maxRecordedLabels
-)
-
-// A Rule is a user's recording rule.
-type Rule struct {
-	Name, Expr string
-	Labels     map[string]string
-	// Namespace, if set, is the only namespace that the expression reads, and the label namespace of
-	// the rule's series.
-	Namespace string
-}
-
-// An Entry is a [Rule] in a set. Its Labels include the namespace, and its Expr is a vector.
-type Entry struct {
-	Rule
-	// err is the reason why the rule cannot be evaluated.
-	err error
-	// uses holds the rules that its selectors match, and cost is the work of parsing it and of finding those.
-	uses []*Entry
-	cost int64
-}
-
 // Validate returns the reason why the rule cannot be evaluated, whatever the other rules are, or nil.
 func (r Rule) Validate() error {
 	_, err := (&Entry{Rule: r}).prepare()
@@ -86,7 +86,8 @@ func (r *Entry) prepare() (selectors [][]*labels.Matcher, _ error) {
 	if r.Namespace != "" {
 		own := map[string]string{}
 		maps.Copy(own, r.Labels)
-		own["namespace"], r.Labels = r.Namespace, own
+		own["namespace"] = r.Namespace
+		r.Labels = own
 	}
 	expr, err := expression.Parse(r.Expr)
 	if err != nil {

@@ -96,8 +96,8 @@ func (b *Budget) spend(work int64) bool {
 }
 
 // Charge takes the work of an expression from a budget, and reports whether that suffices. The work is that of
-// parsing the expression and the rules that it uses, directly or not, and of finding their metrics. Charge does only
-// work that it has taken, and does not return that if the rest is too much.
+// parsing the expression and the rules that it uses, directly or not, and of finding their metrics. It deducts work before
+// it does it, and refunds nothing if the budget runs out.
 func (s *Set) Charge(b *Budget, text string) bool {
 	if !b.spend(costOf(text)) {
 		return false

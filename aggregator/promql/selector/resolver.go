@@ -17,15 +17,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
-// OnlyRules returns the rules that match, or nil if any other metric does.
-func (r Resolver) OnlyRules(ctx context.Context, ms model.Matchers) []*catalog.Rule {
-	if len(catalog.MatchingRules(ctx, ms)) == 0 {
-		return nil
-	}
-	if m := r.Resolve(ctx, ms); len(m.Rules) > 0 && len(m.Rules) == m.Count() {
-		return m.Rules
-	}
-	return nil
+// A Resolver finds the metrics that label matchers select.
+type Resolver struct {
+	// Kinds.Unrecorded returns why a kind of Kubernetes object is not watched, or nil.
+	Kinds interface{ Unrecorded(state.Kind) error }
+	// HasJournal is set if the metrics of package journal exist.
+	HasJournal bool
+	// Recordings are the users' rules that selectors can match. It may be nil.
+	Recordings *recording.Set
+	View       View
 }
 
 // A View changes how a query reads collected metrics.
@@ -45,6 +45,17 @@ type View struct {
 	Nodes *labels.Matcher
 }
 
+// OnlyRules returns the rules that match, or nil if any other metric does.
+func (r Resolver) OnlyRules(ctx context.Context, ms model.Matchers) []*catalog.Rule {
+	if len(catalog.MatchingRules(ctx, ms)) == 0 {
+		return nil
+	}
+	if m := r.Resolve(ctx, ms); len(m.Rules) > 0 && len(m.Rules) == m.Count() {
+		return m.Rules
+	}
+	return nil
+}
+
 // suppliedMetrics returns the sorted names of the supplied metrics that match.
 func (r Resolver) suppliedMetrics(ms model.Matchers) (names []string) {
 	for name := range journal.Help {
@@ -56,35 +67,33 @@ func (r Resolver) suppliedMetrics(ms model.Matchers) (names []string) {
 	return names
 }
 
-// A Resolver finds the metrics that label matchers select.
-type Resolver struct {
-	// Kinds reports why a kind of Kubernetes objects is not watched, or nil.
-	Kinds interface{ Unrecorded(state.Kind) error }
-	// HasJournal is set if the metrics of package journal exist.
-	HasJournal bool
-	// Recordings are the users' rules that selectors can match. It may be nil.
-	Recordings *recording.Set
-	View       View
-}
-
 // UsingRulesOf returns the resolver for the expression of a recording rule of a namespace.
 func (r Resolver) UsingRulesOf(namespace string) Resolver {
 	r.Recordings = r.Recordings.For(namespace)
 	return r
 }
 
-// Resolve returns the selector with the given matchers, in the resolver's view.
+// Resolve returns the selector with the given matchers, in the resolver's view. The result is
+// incomplete if ctx has ended.
 func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
-	// The owners of pods have no label node. The query of their logs is limited instead.
+	// The owners of pods have no label node, so the caller must limit the query of their logs to View.Nodes.
 	if r.View.Nodes != nil && ms.Required(model.NameLabel) != eval.OwnersFamily {
 		ms = append(slices.Clip(ms), r.View.Nodes)
 	}
-	m := Selector{Matchers: ms, Samples: catalog.MatchingSummary(ctx, ms), Hardware: catalog.MatchingHardware(ms), States: catalog.MatchingStates(ctx, ms), Rules: catalog.MatchingRules(ctx, ms)}
+	m := Selector{
+		Matchers: ms,
+		Samples:  catalog.MatchingSummary(ctx, ms),
+		Hardware: catalog.MatchingHardware(ms),
+		States:   catalog.MatchingStates(ctx, ms),
+		Rules:    catalog.MatchingRules(ctx, ms),
+	}
 	if !r.View.Approximations {
 		m.Recorded = r.Recordings.Matching(ms)
 		m.Supplied = r.suppliedMetrics(ms)
 		m.Approximated = m.removeApproximations()
-		m.Collected = slices.Compact(slices.Sorted(slices.Values(append(catalog.MatchingCollected(ctx, ms), m.Approximated...))))
+		m.Collected = append(catalog.MatchingCollected(ctx, ms), m.Approximated...)
+		slices.Sort(m.Collected)
+		m.Collected = slices.Compact(m.Collected)
 	}
 	return m
 }

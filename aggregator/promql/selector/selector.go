@@ -15,6 +15,21 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
+// A Selector is a parsed series selector, such as a match[] parameter.
+type Selector struct {
+	Matchers model.Matchers
+	Samples  []catalog.Selection
+	Hardware []*hardware.Family
+	States   []*kubemetrics.Family
+	Rules    []*catalog.Rule
+	// Recorded holds the users' rules, and Supplied the names of the journal's metrics.
+	Recorded []*recording.Entry
+	Supplied []string
+	// Collected names the metrics of package labelled, and Approximated those of them whose approximation
+	// can match. The other fields have no approximations, except in the view of approximations.
+	Collected, Approximated []string
+}
+
 // OfMetric returns the part of a selector that selects one of its collected metrics.
 func (m Selector) OfMetric(name string) Selector {
 	one := Selector{Matchers: m.Matchers, Collected: []string{name}}
@@ -38,21 +53,6 @@ func (m *Selector) removeApproximations() (names []string) {
 	m.Rules = slices.DeleteFunc(m.Rules, func(r *catalog.Rule) bool { return approximates(r.Name) })
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// A Selector is a parsed series selector, such as a match[] parameter.
-type Selector struct {
-	Matchers model.Matchers
-	Samples  []catalog.Selection
-	Hardware []*hardware.Family
-	States   []*kubemetrics.Family
-	Rules    []*catalog.Rule
-	// Recorded holds the users' rules, and Supplied the names of the journal's metrics.
-	Recorded []*recording.Entry
-	Supplied []string
-	// Collected names the metrics of package labelled, and Approximated those of them whose approximation
-	// can match. The other fields have no approximations, except in the view of approximations.
-	Collected, Approximated []string
 }
 
 // Count returns the number of selections, families and rules that match.

@@ -13,7 +13,7 @@ import (
 // A Series implements [storage.Series].
 type Series struct {
 	labels labels.Labels
-	// At returns point i, for 0 <= i < len.
+	// At returns point i, for 0 <= i < Len.
 	At  func(i int) aggregate.Point
 	Len int
 	// runs is set for a piecewise constant series, and has all of its values.
@@ -38,7 +38,13 @@ func (s *Series) Values(yield func(float64) bool) {
 			return
 		}
 	}
-	for i := 0; s.runs == nil && i < s.Len && yield(s.At(i).V); i++ {
+	if s.runs != nil {
+		return
+	}
+	for i := range s.Len {
+		if !yield(s.At(i).V) {
+			return
+		}
 	}
 }
 

@@ -27,7 +27,7 @@ const seriesOverhead = 192
 // A Set implements [storage.SeriesSet]. It counts its memory against a query's account.
 type Set struct {
 	Memory      *budget.Account
-	bytes       int64 // taken from memory
+	bytes       int64 // reserved in Memory
 	Series      []*Series
 	Annotations annotations.Annotations
 	i           int

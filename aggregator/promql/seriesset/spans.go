@@ -50,11 +50,11 @@ func (s Sampling) Add(set *Set, l labels.Labels, spans []kubemetrics.Span) error
 				more = min(more, 1)
 			}
 			runs = append(runs, r)
-			n = n + 1 + more
+			n += 1 + more
 		}
 		if n > 0 && end <= s.End && (i+1 == len(spans) || spans[i+1].From > span.To) {
 			runs = append(runs, run{n, end, end, math.Float64frombits(value.StaleNaN)})
-			n = n + 1
+			n++
 		}
 	}
 	if n == 0 {

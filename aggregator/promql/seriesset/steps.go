@@ -10,6 +10,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
+// Steps are the evaluation times of an expression, in Unix milliseconds. If Every is 0, there is
+// one step.
+type Steps struct{ Start, End, Every int64 }
+
 // AddComputed adds a series with the values of a query to the set.
 func (s *Set) AddComputed(l labels.Labels, values []promql.FPoint, at Steps) error {
 	points := recordedPoints(values, at)
@@ -31,10 +35,6 @@ func recordedPoints(values []promql.FPoint, at Steps) []aggregate.Point {
 	}
 	return points
 }
-
-// Steps are the evaluation times of an expression, in Unix milliseconds. If Every is 0, there is
-// one step.
-type Steps struct{ Start, End, Every int64 }
 
 // Count returns the number of steps.
 func (s Steps) Count() int { return int((s.End-s.Start)/max(1, s.Every)) + 1 }

@@ -53,7 +53,7 @@ func ConstantOf(e parser.Expr) (float64, bool) {
 	return v, !math.IsNaN(v) && !math.IsInf(v, 0)
 }
 
-// valueOfConstant is like constantOf, but returns NaN for any other expression.
+// valueOfConstant is like [ConstantOf], but returns NaN for any other expression.
 func valueOfConstant(e parser.Expr) float64 {
 	switch x := Unwrap(e).(type) {
 	case *parser.NumberLiteral:

@@ -1,4 +1,4 @@
-// Package syntax inspects and rewrites the syntax trees of PromQL. It knows nothing about Rollcall's metrics.
+// Package syntax inspects and rewrites the syntax trees of PromQL. It does not depend on Rollcall's metrics.
 package syntax
 
 import (

@@ -168,8 +168,8 @@ func (o *Operation) Input(resolution time.Duration) Operation {
 	switch reach := Reach(resolution); {
 	case o.Summary: // Its reader adds points itself.
 	case 0 < o.Window && o.Window < reach: // Extrapolation needs two earlier points, and interpolation the next.
-		start = start - 2*reach.Milliseconds()
-		end = end + reach.Milliseconds()
+		start -= 2 * reach.Milliseconds()
+		end += reach.Milliseconds()
 	case 0 < o.Lookback && o.Lookback < reach:
 		start -= reach.Milliseconds()
 	}

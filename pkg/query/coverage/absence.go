@@ -12,7 +12,7 @@ import (
 const maxDescribed = 3
 
 // An Absence is a period for which a result lacks data: see [Coverage.Lost], [Coverage.Unwatched] and
-// [Coverage.Uncollected]. Unlike the samples of a [Missing] node, a retry does not return that data.
+// [Coverage.Uncollected]. A retry may return the samples of a [Missing] node, but not this data.
 type Absence struct {
 	// Source is set if a source of labelled series is absent, such as cadvisor.
 	Source string `json:"source,omitempty"`
@@ -36,7 +36,7 @@ func (a Absence) Reason() string {
 }
 
 // Merge joins the absences that differ only in time, and overlap or touch. It sorts them by node, kind
-// and time. Those of sources are sorted by source and reason first.
+// and time. Uncollected periods are sorted by source and reason first.
 func Merge(all []Absence) (merged []Absence) {
 	periods := map[Absence][]period.Period{}
 	for _, a := range all {

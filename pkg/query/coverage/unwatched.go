@@ -27,6 +27,11 @@ func (a Absence) Subject() string {
 	return "some nodes"
 }
 
+// UnwatchedClause describes an unwatched period in one clause.
+func (a Absence) UnwatchedClause() string {
+	return fmt.Sprintf("%s from %s to %s: %s", a.Subject(), formatTime(a.From), formatTime(a.To), a.Why)
+}
+
 // UnwatchedText describes the first three unwatched periods in a sentence. It is empty if there are none.
 func (c *Coverage) UnwatchedText() string {
 	all := Merge(c.Unwatched)
@@ -35,7 +40,7 @@ func (c *Coverage) UnwatchedText() string {
 	}
 	var clauses []string
 	for _, a := range all[:min(len(all), maxDescribed)] {
-		clauses = append(clauses, fmt.Sprintf("%s from %s to %s: %s", a.Subject(), formatTime(a.From), formatTime(a.To), a.Why))
+		clauses = append(clauses, a.UnwatchedClause())
 	}
 	if len(all) > maxDescribed {
 		clauses = append(clauses, fmt.Sprintf("and %d more", len(all)-maxDescribed))

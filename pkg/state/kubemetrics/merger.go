@@ -29,7 +29,7 @@ func NewMerger(a *Aggregate, limit int, reserve func(bytes int64) error) *Merger
 	return &Merger{grid: grid{operator: a.Operator, steps: a.Steps()}, limit: limit, reserve: reserve, index: map[string]int{}}
 }
 
-// Add adds a record. It does not retain it. An [aggregate.TooMuchError] or an error from take concerns
+// Add adds a record. It does not retain it. An [aggregate.TooMuchError] or an error from reserve concerns
 // the whole query. A malformed record changes nothing.
 func (m *Merger) Add(record []byte) error {
 	r := reader{rest: record}

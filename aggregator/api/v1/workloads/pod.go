@@ -78,7 +78,7 @@ func lacking(c *coverage.Coverage) error {
 	case len(c.Missing) > 0:
 		return fmt.Errorf("%s did not respond", obs.Count(len(c.Missing), "node"))
 	case len(c.Unwatched) > 0:
-		return fmt.Errorf("no states of %v", c.Unwatched[0])
+		return fmt.Errorf("no states of %s", c.Unwatched[0].UnwatchedClause())
 	case !c.Complete():
 		return errors.New("a part of the history is lost")
 	default:

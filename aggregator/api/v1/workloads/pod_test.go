@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -54,6 +55,13 @@ func TestPod(t *testing.T) {
 	want := `{"name":"proxy","role":"sidecar","requests":{"cpu":570},"state":"running","restarts":7,"lastTermination":"OOMKilled","lastTerminationTime":1500000291}`
 	if got, _ := json.Marshal(p.Containers[2]); string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestUnwatchedStatesAreDescribed(t *testing.T) {
+	err := lacking(&coverage.Coverage{Unwatched: []coverage.Absence{{Node: "a", To: 60, Why: "down"}}})
+	if want := "no states of node a from 1970-01-01T00:00:00Z to 1970-01-01T00:01:00Z: down"; err.Error() != want {
+		t.Errorf("got %q, want %q", err, want)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 )
 
 func TestRulesParse(t *testing.T) {
-	for _, rule := range Rules {
-		if _, err := parser.NewParser(parser.Options{}).ParseExpr(rule.Expr); err != nil {
+	for _, rule := range rules {
+		if _, err := parser.NewParser(parser.Options{}).ParseExpr(rule.expr); err != nil {
 			t.Errorf("%s: %v", rule.Name, err)
 		}
 	}

@@ -76,10 +76,10 @@ func relistQuantile(q string) Rule {
 	}
 }
 
-// Rules lists the series that well-known dashboards expect from recording rules, and others that
+// rules lists the series that well-known dashboards expect from recording rules, and others that
 // need no samples of their own. No join with kube_pod_info is needed, because a pod's samples
 // already have the label node.
-var Rules = []Rule{
+var rules = []Rule{
 	{
 		"node_namespace_pod_container:container_cpu_usage_seconds_total:sum_irate", ofContainer, "Cores that the container used between its last two samples.",
 		containerRate("irate"),

@@ -37,7 +37,7 @@ type holes struct {
 	expected int
 	// gaps holds the nodes that lack samples at an unknown time in the rule's window.
 	gaps map[string]bool
-	// kinds lists the kinds that were recently not watched.
+	// kinds lists the kinds that were recently not watched, and the journal's metrics that were unknown.
 	kinds []string
 }
 
@@ -80,7 +80,7 @@ func (h *holes) widespread() bool { return float64(len(h.nodes)) > toleratedShar
 func (h *holes) String() string {
 	var parts []string
 	if len(h.kinds) > 0 {
-		parts = append(parts, "the watch of "+strings.Join(h.kinds, ", ")+" was interrupted")
+		parts = append(parts, "data of "+strings.Join(h.kinds, ", ")+" is incomplete")
 	}
 	if len(h.nodes) > 0 {
 		parts = append(parts, fmt.Sprintf("data of %d of %d nodes is missing", len(h.nodes), max(h.expected, len(h.nodes))))

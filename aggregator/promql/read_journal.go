@@ -18,7 +18,8 @@ import (
 )
 
 // eachSupplied calls each with the selector's series in the journal. A selector of these metrics alone
-// gets a warning for the time before the journal.
+// gets a warning for the time before the journal. Any selector gets one for the time in which a matching
+// series is [journal.Undecided].
 func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p period.Period, set *seriesset.Set, each spanFunc) error {
 	if len(m.Supplied) == 0 {
 		return nil

@@ -30,7 +30,7 @@ func (q *querier) cores(ctx context.Context) map[string]int {
 	return all
 }
 
-// resampleEvery returns the slot for [catalog.Derivation.Derive], in milliseconds. It is 0 if only measurements
+// resampleEvery returns the resampling interval in milliseconds. It is 0 if only measurements
 // may be returned.
 func (q *querier) resampleEvery() int64 {
 	if q.measured {

@@ -133,7 +133,7 @@ func TestHoldersThatJoinLate(t *testing.T) {
 	})
 }
 
-// An agent that has not reported may have a copy, so the new aggregators cannot tell whether the history is lost.
+// An agent that has not reported may have a copy, so the new aggregators cannot determine whether the history is lost.
 func TestAlertOnLostHistoryOutlastsAnUnreachableAgent(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "rules.yaml")

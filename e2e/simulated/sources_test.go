@@ -251,3 +251,14 @@ func TestCopyReportsTheReadingThatItLacks(t *testing.T) {
 		c.wantResponse(http.StatusOK, fmt.Sprintf(`[%s,"%d"]`, c.at(645), newest), strictRangePath, query...)
 	})
 }
+
+// No later reading can arrive, so the copy is all that there is.
+func TestCopyOfADepartedNodeIsComplete(t *testing.T) {
+	t.Parallel()
+	withSources(t, "", func(c *churn) {
+		c.advance(665)
+		c.destroy("node-1")
+		c.advance(1050)
+		c.wantValue(`count(container_cpu_cfs_periods_total{pod="web-node-1"})`, 645, "1")
+	})
+}

@@ -198,7 +198,7 @@ func schemas(t *testing.T) object {
 	ranking["coverage"] = ref("Coverage")
 	wrong := schemaOf(reflect.TypeFor[problems.List]())["properties"].(object)
 	wrong["coverage"] = ref("Coverage")
-	// Each has those fields of coverage.Absence that apply to it.
+	// These two schemas list only the fields of coverage.Absence that apply to them.
 	unwatched := record(object{"node": text, "kind": text, "from": number, "to": number, "why": text}, "from", "to", "why")
 	uncollected := record(object{"source": text, "node": text, "from": number, "to": number, "why": text, "error": text}, "source", "from", "to", "why")
 	return object{

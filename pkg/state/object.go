@@ -45,8 +45,8 @@ func (r Ref) Compare(o Ref) int {
 	return cmp.Or(cmp.Compare(r.Kind, o.Kind), cmp.Compare(r.Namespace, o.Namespace), cmp.Compare(r.Name, o.Name), cmp.Compare(r.UID, o.UID))
 }
 
-// Within reports whether the object lies in one of some namespaces, or in none. A Namespace lies in itself.
-// An empty list stands for all namespaces.
+// Within reports whether the object is in one of the namespaces, or is cluster-scoped. A Namespace counts as
+// being in itself. An empty list stands for all namespaces.
 func (r Ref) Within(namespaces []string) bool {
 	namespace := r.Namespace
 	if r.Kind == KindNamespace {

@@ -88,7 +88,7 @@ type Inventory struct {
 	settled      time.Time // zero until Config.Settled has succeeded
 	described    time.Time // when the facts of all nodes were last recorded
 	awaiting     bool      // see [View.Awaiting]
-	halfReported time.Time // when half of the expected agents had first reported
+	halfReported time.Time // since when half of the expected agents have reported, or zero
 	joined       bool      // no agent is awaited any more
 	ready        bool
 	stale        bool // the view lacks a change of the agents

@@ -377,7 +377,7 @@ func TestWaitForLateAgentsBeginsWhenHalfHaveReported(t *testing.T) {
 	if !inv.awaitsAgents(expected, start.Add(5*time.Minute)) {
 		t.Fatal("no agent is awaited, although none has reported")
 	}
-	inv.agents = map[string]*agent{"a": {}}
+	inv.agents = map[string]*agent{"a": {member: roster.Member{Capabilities: roster.CanHold}, report: new(report)}}
 	for _, c := range []struct {
 		after time.Duration
 		want  bool

@@ -22,8 +22,8 @@ const (
 	// joinWithin is how long a new aggregator waits for the agent of an expected node to appear in its
 	// roster, before it closes the node's period.
 	joinWithin = 30 * time.Second
-	// reportWithin is how long it waits for that agent's first report, before it judges that it holds no
-	// copies. Agents of 52dc209 take up to 105 s to join.
+	// reportWithin is how long it waits for the remaining first reports once half of the agents have reported.
+	// An agent without a report then counts as holding no copies. Agents of 52dc209 take up to 105 s to join.
 	reportWithin = 2 * time.Minute
 	// linger is how long the samples of an agent still count after its node is no longer expected. A
 	// Node is deleted shortly before its machine stops.
@@ -180,7 +180,10 @@ func (inv *Inventory) awaitsAgents(expected []string, now time.Time) bool {
 			unseen++
 		}
 	}
-	if inv.halfReported.IsZero() && !inv.settled.IsZero() && 2*unseen <= len(expected) {
+	switch {
+	case inv.settled.IsZero() || 2*unseen > len(expected):
+		inv.halfReported = time.Time{}
+	case inv.halfReported.IsZero():
 		inv.halfReported = now
 	}
 	if !inv.halfReported.IsZero() && now.Sub(inv.halfReported) >= reportWithin {

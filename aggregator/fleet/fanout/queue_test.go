@@ -93,15 +93,15 @@ func requestTo(t *testing.T, h http.Handler) RequestFunc {
 			return err
 		}
 		defer func() { _ = resp.Body.Close() }()
-		_, err = io.Copy(taker(reserve), resp.Body)
+		_, err = io.Copy(reserver(reserve), resp.Body)
 		return err
 	}
 }
 
 // A taker counts the bytes that are written to it against a query's budget.
-type taker func(bytes int) bool
+type reserver func(bytes int) bool
 
-func (reserve taker) Write(b []byte) (int, error) {
+func (reserve reserver) Write(b []byte) (int, error) {
 	reserve(len(b))
 	return len(b), nil
 }

@@ -41,14 +41,15 @@ var namesLength = sync.OnceValue(func() (bytes int64) {
 	return bytes
 })
 
-// catalogWork is like [Set.MatchingWork], for finding Rollcall's own metrics. Without an exact name, each
-// regular expression may be matched with the name or with a constant label of every metric.
+// catalogWork is like [Set.MatchingWork], for finding Rollcall's own metrics. A pattern of names may be
+// matched with every name. Without an exact name, so may any other pattern with a constant label of every metric.
 func catalogWork(selectors ...[]*labels.Matcher) (work int64) {
 	for _, ms := range selectors {
-		if model.Matchers(ms).Required(model.NameLabel) != "" {
-			continue
-		}
+		named := model.Matchers(ms).Required(model.NameLabel) != ""
 		for _, m := range ms {
+			if named && m.Name != model.NameLabel {
+				continue
+			}
 			if !isLookup(m) && !listOfValues.MatchString(m.Value) {
 				work += int64(len(m.Value)+expression.RepeatedIn(m.Value)) * namesLength()
 			}
@@ -95,9 +96,9 @@ func (b *Budget) spend(work int64) bool {
 	return true
 }
 
-// Charge takes the work of an expression from a budget, and reports whether that suffices. The work is that of
-// parsing the expression and the rules that it uses, directly or not, and of finding their metrics. It deducts work before
-// it does it, and refunds nothing if the budget runs out.
+// Charge deducts the work of an expression from a budget, and reports whether the budget suffices. The work
+// is that of parsing the expression and the rules that it uses, directly or not, and of finding their metrics.
+// Each step is deducted before it runs, and is not refunded.
 func (s *Set) Charge(b *Budget, text string) bool {
 	if !b.spend(costOf(text)) {
 		return false

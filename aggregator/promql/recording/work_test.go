@@ -14,6 +14,7 @@ func TestChargeCountsMatchingOwnMetrics(t *testing.T) {
 	}{
 		"slow pattern of names":      {`{__name__=~` + slow + `}`, false},
 		"slow pattern of jobs":       {`{job=~` + slow + `}`, false},
+		"slow pattern before a name": {`{__name__=~` + slow + `,__name__="up"}`, false},
 		"through a recording rule":   {`a:b`, false},
 		"slow pattern of one metric": {`up{job=~` + slow + `}`, true},
 		"ordinary patterns":          {strings.Repeat(`{__name__=~"node_(cpu|memory)_.*"} + `, 50) + "1", true},

@@ -17,7 +17,8 @@ import (
 const maxHeldValues, maxHeldGroups = 1 << 20, 4096
 
 // Parts cannot be ranked or filtered. To keep its groups whole, an aggregation with Top or Having instead
-// reads the series again for the groups that did not fit, in at most maxPasses passes.
+// reads the series again for the groups that did not fit, in at most maxPasses passes. Where the
+// aggregator evaluates for a node, each pass fetches the summary's chunks again.
 const maxPasses = 8
 
 // Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
@@ -66,7 +67,8 @@ type aggregation struct {
 	top      *ranking
 
 	pass int
-	// postponed is set if a group has to wait for the next pass. finished has the keys of earlier passes.
+	// postponed is set if a group must wait for the next pass. finished has the keys of the groups that
+	// earlier passes completed.
 	postponed bool
 	finished  map[string]bool
 

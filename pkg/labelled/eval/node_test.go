@@ -226,17 +226,21 @@ func TestNodeOmitsGroupsBeyondItsMemory(t *testing.T) {
 					Points: []aggregate.Point{{T: begin, V: float64(group)}},
 				})
 			}
-			all := run(t, Operation{
+			o := Operation{
 				Kind: Aggregate, Scope: everything, Start: begin, End: begin + (aggregate.MaxSteps-1)*1000, Step: time.Second,
 				Lookback: time.Minute, Operator: aggregate.Sum, Grouping: []string{"b", "node"}, Top: c.top, Having: c.having,
-			}, &Node{Sources: &m}).Groups()
-			if len(all) == 0 || len(all) > c.want || all[0].Values[0] != 0 {
-				t.Fatalf("%d groups, want the first and at most %d", len(all), c.want)
 			}
-			for _, g := range all {
-				group, _ := strconv.Atoi(g.Labels.Get("b"))
-				if g.Values[0] != float64(2*group) {
-					t.Errorf("%v is %v", g.Labels, g.Values[0])
+			sums := map[string]float64{}
+			err := (&Node{Sources: &m}).Aggregate(t.Context(), &o, 0, func(part *Group) error {
+				sums[part.Labels.Get("b")] += part.Values[0]
+				return nil
+			})
+			if _, first := sums["0000"]; err != nil || !first || len(sums) != c.want {
+				t.Fatalf("%d groups and error %v, want %d with the first", len(sums), err, c.want)
+			}
+			for name, sum := range sums {
+				if group, _ := strconv.Atoi(name); sum != float64(2*group) {
+					t.Errorf("group %s is %v", name, sum)
 				}
 			}
 		})

@@ -79,8 +79,8 @@ func (r *Report) collection(source labelled.Source) labelled.Collection {
 // series arrive later than its other samples. In disabled, the source was off. Neither includes a hole
 // without samples.
 //
-// A hole as short as a restart of the agent, or as the wait for the next reading, does not count. At the
-// end of a copy it does, while the node may return with the reading that the copy lacks.
+// A hole as short as a restart of the agent, or as the wait for the next reading, is ignored. The exception
+// is the end of a copy whose node has not departed: that node may return with the missing reading.
 func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncopied period.Set) {
 	for _, hole := range period.Of(r.Period).Subtract(c.Enabled) {
 		sampled := r.Sampled.Within(hole).Seconds()

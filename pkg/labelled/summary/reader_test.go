@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"path"
 	"slices"
 	"testing"
@@ -152,6 +153,11 @@ func TestReaderEnds(t *testing.T) {
 			var got string
 			for _, s := range readSeries(t, r, tt.start, tt.end, parseSelector(t, tt.selector)) {
 				got += fmt.Sprint(s.Points)
+				for _, p := range s.Points {
+					if math.IsNaN(p.V) && !p.IsStale() {
+						t.Errorf("the NaN at %d is not a stale marker", p.T)
+					}
+				}
 			}
 			if got != tt.want {
 				t.Errorf("got %s, want %s", got, tt.want)

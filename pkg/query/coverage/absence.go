@@ -12,13 +12,14 @@ import (
 const maxDescribed = 3
 
 // An Absence is a period for which a result lacks data: see [Coverage.Lost], [Coverage.Unwatched] and
-// [Coverage.Uncollected]. A retry may return the samples of a [Missing] node, but not this data.
+// [Coverage.Uncollected]. Unlike the samples of a [Missing] node, this data is usually gone for good.
 type Absence struct {
 	// Source is set if a source of labelled series is absent, such as cadvisor.
 	Source string `json:"source,omitempty"`
 	// Node is set if the period concerns one node and its pods, and the caller may see nodes.
 	Node string `json:"node,omitempty"`
-	// Kind is set if the period concerns the objects of one kind, such as Deployment.
+	// Kind is set if the period concerns the objects of one kind, such as Deployment, or one metric,
+	// such as ALERTS.
 	Kind string `json:"kind,omitempty"`
 	// From and To are in Unix seconds. To is not part of the period.
 	From int64 `json:"from"`

@@ -16,7 +16,7 @@ import (
 // them as parts of their groups, and starts over.
 const maxHeldValues, maxHeldGroups = 1 << 20, 4096
 
-// Parts cannot be ranked or filtered. To keep its groups whole, an aggregation with Top or Having instead
+// Partial groups cannot be ranked or filtered. To keep its groups whole, an aggregation with Top or Having instead
 // reads the series again for the groups that did not fit, in at most maxPasses passes. Where the
 // aggregator evaluates for a node, each pass fetches the summary's chunks again.
 const maxPasses = 8
@@ -66,7 +66,7 @@ type aggregation struct {
 	complete bool
 	top      *ranking
 
-	pass int
+	pass int // counts the readings of the series, from 1
 	// postponed is set if a group must wait for the next pass. finished has the keys of the groups that
 	// earlier passes completed.
 	postponed bool
@@ -187,6 +187,9 @@ func (a *aggregation) flush() error {
 			a.top.add(g)
 		}
 		groups = slices.DeleteFunc(groups, func(g *Group) bool { return !a.top.accepts(g) })
+		for _, g := range groups {
+			a.top.trim(g)
+		}
 	}
 	for _, g := range groups {
 		if err := a.yield(g); err != nil {

@@ -247,6 +247,27 @@ func TestNodeOmitsGroupsBeyondItsMemory(t *testing.T) {
 	}
 }
 
+func TestNodeSendsOnlyTheStepsAtWhichAGroupRanks(t *testing.T) {
+	var m Memory
+	for pod, values := range map[string][2]float64{"a": {1, 4}, "b": {3, 2}} {
+		m.AddSeries(labelled.Series{
+			Labels: labels.FromStrings("node", "n", "pod", pod),
+			Points: []aggregate.Point{{T: begin, V: values[0]}, {T: begin + 1000, V: values[1]}},
+		})
+	}
+	o := Operation{
+		Kind: Aggregate, Scope: everything, Start: begin, End: begin + 1000, Step: time.Second,
+		Lookback: time.Minute, Operator: aggregate.Avg, Grouping: []string{"node", "pod"}, Top: 1,
+	}
+	got := map[string]string{}
+	for _, g := range run(t, o, &Node{Sources: &m}).Groups() {
+		got[g.Labels.Get("pod")] = fmt.Sprint(g.Values)
+	}
+	if want := "map[a:[NaN 4] b:[3 NaN]]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
 // gauges returns a node with one series for each value. Its pods alternate between two namespaces.
 func gauges(node string, values ...float64) *Node {
 	var m Memory

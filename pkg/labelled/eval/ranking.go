@@ -65,6 +65,23 @@ func (r *ranking) accepts(g *Group) bool {
 	return false
 }
 
+// trim removes the values of a group at the steps at which it is not among the best. With many steps, nearly
+// every group is among the best at some.
+func (r *ranking) trim(g *Group) {
+	if r == nil {
+		return
+	}
+	for step := range r.best {
+		if _, ok := r.score(g, step); ok {
+			continue
+		}
+		g.Values[step] = Absent()
+		if g.Counts != nil {
+			g.Counts[step] = 0
+		}
+	}
+}
+
 // score returns a number that orders the values of a step, and whether it is good enough. PromQL chooses
 // NaN last.
 func (r *ranking) score(g *Group, step int) (float64, bool) {

@@ -25,9 +25,16 @@ const (
 	// rules of one namespace have namespaceExpandTime, and those of all namespaces expandTime again.
 	expandTime          = 15 * time.Second
 	namespaceExpandTime = 2 * time.Second
+	// lookupTime limits the time in which the metrics of all confined rules are looked up, which precedes the
+	// queries of all rules. One namespace has namespaceLookupTime. An ordinary rule takes under a millisecond.
+	lookupTime          = 5 * time.Second
+	namespaceLookupTime = time.Second
 )
 
-var errExpandTime = errors.New("the templates have used up their time in this evaluation")
+var (
+	errExpandTime = errors.New("the templates have used up their time in this evaluation")
+	errLookupTime = errors.New("finding the metrics of the rules has used up its time in this evaluation: use simpler regular expressions")
+)
 
 func (r *tracker) maxAlerts() int {
 	if r.confined {
@@ -44,11 +51,12 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 	began := time.Now()
 	var queries []promql.Query
 	var queried []job
+	lookups := map[string]time.Duration{}
 	for _, j := range jobs {
 		var lacks []promql.Lack
 		err := j.needs.err
 		if err == nil {
-			err = m.guard(&j.tracker, func() { lacks = j.needs.lacks(ctx, m.env.Evaluator) })
+			lacks, err = m.lacksOf(ctx, j, lookups)
 		}
 		switch {
 		case err != nil:
@@ -89,6 +97,32 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 		j.status.Took = took
 	}
 	m.metrics.duration.Observe(took.Seconds())
+}
+
+// lacksOf returns what a rule needs and cannot get at present. spent has the time that earlier calls took for
+// each namespace, and under "" their sum.
+func (m *Manager) lacksOf(ctx context.Context, j job, spent map[string]time.Duration) (lacks []promql.Lack, err error) {
+	limited := ctx
+	if j.confined {
+		left := min(namespaceLookupTime-spent[j.group.Namespace], lookupTime-spent[""])
+		if left <= 0 {
+			return nil, errLookupTime
+		}
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeoutCause(ctx, left, errLookupTime)
+		defer cancel()
+	}
+	start := time.Now()
+	err = m.guard(&j.tracker, func() { lacks = j.needs.lacks(limited, m.env.Evaluator) })
+	if j.confined {
+		took := time.Since(start)
+		spent[j.group.Namespace] += took
+		spent[""] += took
+	}
+	if errors.Is(context.Cause(limited), errLookupTime) {
+		return nil, errLookupTime
+	}
+	return lacks, err
 }
 
 // guard does work for one rule, and returns an error if it panics.

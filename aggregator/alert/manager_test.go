@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 func constant(series ...string) evaluatorFunc {
@@ -125,6 +127,36 @@ func TestPanicFailsOnlyItsRule(t *testing.T) {
 		in.expect(t, "B 0-")
 		if r := m.Groups(nil)[0].Rules[0]; r.Health != Failing || !strings.Contains(r.Error, "unexpected error") {
 			t.Errorf("%s: %s", r.Health, r.Error)
+		}
+	})
+}
+
+// A slowCatalogue takes a minute to look up the metric kube_job_failed.
+type slowCatalogue struct{ Evaluator }
+
+func (slowCatalogue) Unavailable(ctx context.Context, text string) []promql.Lack {
+	if text == "kube_job_failed" {
+		sleep.For(ctx, time.Minute)
+	}
+	return nil
+}
+
+func TestSlowLookupsFailOnlyTheirNamespace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rules := &fixedRules{groups: []rule.Group{
+			{Name: "slow", Namespace: "a", Rules: []rule.Rule{{Alert: "A", Expr: "kube_job_failed"}, {Alert: "B", Expr: "kube_job_failed"}}},
+			{Name: "other", Namespace: "b", Rules: []rule.Rule{{Alert: "Other", Expr: "up"}}},
+		}}
+		in := new(inbox)
+		m, _ := start(t, Config{}, Env{Rules: rules, Evaluator: slowCatalogue{constant("x=y")}}, in)
+		after(0)
+		in.expect(t, "Other 0-")
+		for _, g := range m.Groups(nil) {
+			for _, r := range g.Rules {
+				if failed := r.Error == errLookupTime.Error(); failed != (g.Name == "slow") {
+					t.Errorf("%s has the error %q", r.Name(), r.Error)
+				}
+			}
 		}
 	})
 }

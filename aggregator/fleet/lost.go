@@ -7,6 +7,7 @@ import (
 // Lost returns, by node, how many seconds of a period were sampled and are no longer on any agent. It
 // queries no agent, and omits the nodes without such time. undecided lists the nodes whose history is lost
 // unless an agent that has not reported has a copy.
+// Both are empty until the inventory is ready, so the caller must wait for that.
 func (f *Fleet) Lost(p period.Period) (lost map[string]int64, undecided []string) {
 	if f.Inventory == nil || !f.Inventory.View().Ready {
 		return nil, nil

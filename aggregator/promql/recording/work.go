@@ -41,16 +41,11 @@ var namesLength = sync.OnceValue(func() (bytes int64) {
 	return bytes
 })
 
-// catalogWork is like [Set.MatchingWork], for finding Rollcall's own metrics. A pattern of names may be
-// matched with every name. Without an exact name, so may any other pattern with a constant label of every metric.
+// catalogWork is like [Set.MatchingWork], for matching patterns with the names of Rollcall's own metrics.
 func catalogWork(selectors ...[]*labels.Matcher) (work int64) {
 	for _, ms := range selectors {
-		named := model.Matchers(ms).Required(model.NameLabel) != ""
 		for _, m := range ms {
-			if named && m.Name != model.NameLabel {
-				continue
-			}
-			if !isLookup(m) && !listOfValues.MatchString(m.Value) {
+			if m.Name == model.NameLabel && !isLookup(m) && !listOfValues.MatchString(m.Value) {
 				work += int64(len(m.Value)+expression.RepeatedIn(m.Value)) * namesLength()
 			}
 		}

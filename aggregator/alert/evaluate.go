@@ -25,15 +25,15 @@ const (
 	// rules of one namespace have namespaceExpandTime, and those of all namespaces expandTime again.
 	expandTime          = 15 * time.Second
 	namespaceExpandTime = 2 * time.Second
-	// lookupTime limits the time in which the metrics of all confined rules are looked up, which precedes the
-	// queries of all rules. One namespace has namespaceLookupTime. An ordinary rule takes under a millisecond.
+	// lookupTime limits the time for finding the metrics of all confined rules, and namespaceLookupTime that
+	// of one namespace. All queries wait for these lookups.
 	lookupTime          = 5 * time.Second
 	namespaceLookupTime = time.Second
 )
 
 var (
 	errExpandTime = errors.New("the templates have used up their time in this evaluation")
-	errLookupTime = errors.New("finding the metrics of the rules has used up its time in this evaluation: use simpler regular expressions")
+	errLookupTime = errors.New("the time for finding the metrics of rules is used up: this namespace or earlier ones have slow regular expressions")
 )
 
 func (r *tracker) maxAlerts() int {
@@ -99,8 +99,8 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 	m.metrics.duration.Observe(took.Seconds())
 }
 
-// lacksOf returns what a rule needs and cannot get at present. spent has the time that earlier calls took for
-// each namespace, and under "" their sum.
+// lacksOf returns the metrics that a rule lacks, or errLookupTime. It adds the time of a confined rule to
+// spent, under its namespace and under "", which holds the total.
 func (m *Manager) lacksOf(ctx context.Context, j job, spent map[string]time.Duration) (lacks []promql.Lack, err error) {
 	limited := ctx
 	if j.confined {

@@ -144,7 +144,7 @@ func (slowCatalogue) Unavailable(ctx context.Context, text string) []promql.Lack
 func TestSlowLookupsFailOnlyTheirNamespace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rules := &fixedRules{groups: []rule.Group{
-			{Name: "slow", Namespace: "a", Rules: []rule.Rule{{Alert: "A", Expr: "kube_job_failed"}, {Alert: "B", Expr: "kube_job_failed"}}},
+			{Name: "slow", Namespace: "a", Rules: []rule.Rule{{Alert: "A", Expr: "kube_job_failed"}, {Alert: "B", Expr: "up"}}},
 			{Name: "other", Namespace: "b", Rules: []rule.Rule{{Alert: "Other", Expr: "up"}}},
 		}}
 		in := new(inbox)

@@ -99,6 +99,9 @@ func (n *needs) lacks(ctx context.Context, c Catalogue) (all []promql.Lack) {
 		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
 	}
 	for _, text := range n.exprs {
+		if ctx.Err() != nil {
+			break
+		}
 		for _, l := range c.Unavailable(ctx, text) {
 			if !slices.Contains(all, l) {
 				all = append(all, l)

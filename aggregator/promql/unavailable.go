@@ -23,6 +23,9 @@ func (e *Evaluator) Unavailable(ctx context.Context, text string) (lacks []Lack)
 		return nil
 	}
 	syntax.EachSelector(expr, func(v *parser.VectorSelector) {
+		if ctx.Err() != nil {
+			return
+		}
 		only := func(names ...string) []*labels.Matcher {
 			return slices.DeleteFunc(slices.Clone(v.LabelMatchers), func(m *labels.Matcher) bool { return !slices.Contains(names, m.Name) })
 		}

@@ -378,11 +378,19 @@ func TestWaitForLateAgentsBeginsWhenHalfHaveReported(t *testing.T) {
 		t.Fatal("no agent is awaited, although none has reported")
 	}
 	inv.agents = map[string]*agent{"a": {member: roster.Member{Capabilities: roster.CanHold}, report: new(report)}}
+	more := []string{"a", "b", "c"}
 	for _, c := range []struct {
-		after time.Duration
-		want  bool
-	}{{5 * time.Minute, true}, {6 * time.Minute, true}, {7 * time.Minute, false}} {
-		if got := inv.awaitsAgents(expected, start.Add(c.after)); got != c.want {
+		after    time.Duration
+		expected []string
+		want     bool
+	}{
+		{5 * time.Minute, expected, true},
+		{6 * time.Minute, more, true}, // The wait begins again.
+		{7 * time.Minute, expected, true},
+		{8 * time.Minute, expected, true},
+		{9 * time.Minute, expected, false},
+	} {
+		if got := inv.awaitsAgents(c.expected, start.Add(c.after)); got != c.want {
 			t.Errorf("after %v: got %t, want %t", c.after, got, c.want)
 		}
 	}

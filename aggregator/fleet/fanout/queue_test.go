@@ -98,7 +98,7 @@ func requestTo(t *testing.T, h http.Handler) RequestFunc {
 	}
 }
 
-// A taker counts the bytes that are written to it against a query's budget.
+// A reserver counts the bytes that are written to it against a query's budget.
 type reserver func(bytes int) bool
 
 func (reserve reserver) Write(b []byte) (int, error) {

@@ -15,7 +15,7 @@ func TestChargeCountsMatchingOwnMetrics(t *testing.T) {
 		"slow pattern of names":      {`{__name__=~` + slow + `}`, false},
 		"slow pattern before a name": {`{__name__=~` + slow + `,__name__="up"}`, false},
 		"through a recording rule":   {`a:b`, false},
-		"slow pattern of a label":    {`up{job=~` + slow + `}`, true},
+		"slow pattern of a label":    {`{__name__=~"node_.*",job=~` + slow + `}`, true},
 		"ordinary patterns":          {strings.Repeat(`{__name__=~"node_(cpu|memory)_.*"} + `, 50) + "1", true},
 	} {
 		t.Run(name, func(t *testing.T) {

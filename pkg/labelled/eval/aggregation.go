@@ -66,7 +66,7 @@ type aggregation struct {
 	complete bool
 	top      *ranking
 
-	pass int // counts the readings of the series, from 1
+	pass int // numbered from 1
 	// postponed is set if a group must wait for the next pass. finished has the keys of the groups that
 	// earlier passes completed.
 	postponed bool

@@ -260,11 +260,12 @@ func TestNodeSendsOnlyTheStepsAtWhichAGroupRanks(t *testing.T) {
 		Lookback: time.Minute, Operator: aggregate.Avg, Grouping: []string{"node", "pod"}, Top: 1,
 	}
 	got := map[string]string{}
-	for _, g := range run(t, o, &Node{Sources: &m}).Groups() {
-		got[g.Labels.Get("pod")] = fmt.Sprint(g.Values)
-	}
-	if want := "map[a:[NaN 4] b:[3 NaN]]"; fmt.Sprint(got) != want {
-		t.Errorf("got %v, want %s", got, want)
+	err := (&Node{Sources: &m}).Aggregate(t.Context(), &o, 0, func(g *Group) error {
+		got[g.Labels.Get("pod")] = fmt.Sprint(g.Values, g.Counts, slices.IndexFunc(g.Values, IsAbsent))
+		return nil
+	})
+	if want := "map[a:[NaN 4] [0 1] 0 b:[3 NaN] [1 0] 1]"; err != nil || fmt.Sprint(got) != want {
+		t.Errorf("got %v and error %v, want %s", got, err, want)
 	}
 }
 

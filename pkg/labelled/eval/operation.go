@@ -67,8 +67,8 @@ type Operation struct {
 	Without  bool     `json:"without,omitempty"`
 	// Having lets nodes omit the groups that fail it at every step. No group may span nodes.
 	Having aggregate.Comparison `json:"having,omitzero"`
-	// Top, if positive, lets nodes and the merger omit the groups that are not among the Top largest at any
-	// step. A negative value selects the smallest. No group may span nodes.
+	// Top, if positive, lets nodes and the merger omit a group's values at the steps at which it is not among
+	// the Top largest. A negative value selects the smallest. No group may span nodes.
 	Top int `json:"top,omitempty"`
 
 	// Optional keeps the time in which a source was not enabled out of the coverage.

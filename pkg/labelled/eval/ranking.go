@@ -65,8 +65,8 @@ func (r *ranking) accepts(g *Group) bool {
 	return false
 }
 
-// trim removes the values of a group at the steps at which it is not among the best. With many steps, nearly
-// every group is among the best at some.
+// trim removes a group's values at the steps at which it is outranked. Ties stay. Over many steps, nearly
+// every group ranks at least once, so omitting whole groups is not enough.
 func (r *ranking) trim(g *Group) {
 	if r == nil {
 		return

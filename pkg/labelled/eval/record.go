@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"math/bits"
+	"slices"
 	"strings"
 	"time"
 
@@ -83,7 +84,13 @@ func appendGroup(b []byte, o *Operation, g *Group) []byte {
 	b = appendLabels(b, g.Labels)
 	if o.Summary {
 		b = appendPacked(b, g.Values, o.Rounds())
-		return appendPacked(b, g.Counts, false)
+		counts := slices.Clone(g.Counts)
+		for i, n := range counts {
+			if n == 0 {
+				counts[i] = Absent() // A run of absent steps is smaller than one of zeros.
+			}
+		}
+		return appendPacked(b, counts, false)
 	}
 	b = appendValues(b, len(g.Values), func(i int) float64 { return g.Values[i] })
 	return appendValues(b, len(g.Counts), func(i int) float64 { return g.Counts[i] })
@@ -224,8 +231,11 @@ func (g *Group) decode(o *Operation, record []byte) (encodedLabels []byte, _ err
 			d.values(len(values), func(i int, v float64) { values[i] = v })
 		}
 	}
-	for _, n := range g.Counts {
-		d.require(n >= 0)
+	for i, n := range g.Counts {
+		if IsAbsent(n) {
+			g.Counts[i] = 0
+		}
+		d.require(g.Counts[i] >= 0)
 	}
 	return encodedLabels, d.end()
 }

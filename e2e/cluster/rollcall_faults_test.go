@@ -367,6 +367,19 @@ func (f *fleet) gossipKey() {
 		}
 		return nil
 	})
+	// After the outage of the API server, a node may have been tainted for long enough to replace an aggregator.
+	f.eventually("each aggregator has found the agents", func(ctx context.Context) error {
+		pods, err := f.pods(ctx, aggregators)
+		if err != nil {
+			return err
+		}
+		for _, p := range pods {
+			if _, err := f.get(ctx, f.c.Nodes[0], "http://"+p.Status.PodIP+":8000/api/v1/node?window=1m"); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 	f.complete("all nodes answer", time.Time{})
 	secret := func() string {
 		return f.kubectl(nil, "get", "secret", "--namespace", rollcall, "rollcall-gossip", "--output", "jsonpath={.data}")

@@ -19,7 +19,7 @@ import (
 //
 //	series: labels, source, interval in milliseconds, count of points, times, values
 //	group:  labels, the value of each step and, for an average, the count of each step; for the summary,
-//	        both are packed as in packed.go
+//	        both are packed as in packed.go, and a count of 0 is sent as absent
 //	labels: count, then each name and value with its length, sorted by name
 //	times:  for each point, the change of the distance to the previous one, as a varint
 //	values: for each value, its bits XOR those of the previous one. A byte has the number of leading zero

@@ -47,8 +47,8 @@ type Config struct {
 	// and is polled for changes.
 	Keys func() ([][]byte, error)
 	// Missing returns the addresses, with optional ports, of expected members that are not
-	// in the roster. An aggregator calls it every Timing.Heal, from one goroutine, and joins
-	// up to five of them. It may be nil.
+	// in the roster. An aggregator calls it every Timing.Heal, and more often after its start, from one
+	// goroutine, and joins up to five of them. It may be nil.
 	Missing func() []string
 	// Resolve looks up a DNS name. The default is the system's resolver.
 	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)

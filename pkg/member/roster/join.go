@@ -22,6 +22,8 @@ const (
 	maxSeeds = 3
 	// maxMissing limits the missing members that one round tries. Most of them are down.
 	maxMissing = 5
+	// maxSeeks limits the early joins of an aggregator that is alone. By default, they take at least two minutes.
+	maxSeeks = 60
 	// maxRejoinSpread bounds the delay of an isolated agent, which still counts the others as alive.
 	// At 5000 nodes, it results in 33 attempts a second.
 	maxRejoinSpread = 5 * time.Minute
@@ -56,6 +58,9 @@ func (j *joiner) run(ctx context.Context) {
 		}
 		j.joinSeeds(ctx, nil)
 	}
+	if j.cfg.Role == identity.Aggregator {
+		j.seek(ctx)
+	}
 	first := time.Now()
 	for _, at := range j.timing.Rejoin {
 		if j.cfg.Role == identity.Agent && j.table.met.Load() {
@@ -81,6 +86,20 @@ func (j *joiner) run(ctx context.Context) {
 			j.heal(ctx)
 		}
 		j.exchange(ctx)
+	}
+}
+
+// seek joins at short intervals until a new aggregator has met another member. It fails all queries until
+// then, and agents do not search for it while another aggregator is alive. DNS may be down at that time,
+// because the loss of a node can replace both an aggregator and a DNS server.
+func (j *joiner) seek(ctx context.Context) {
+	for range maxSeeks {
+		if j.table.met.Load() || !sleep.For(ctx, min(j.timing.RejoinAfter, j.timing.Heal)) {
+			return
+		}
+		if !j.table.met.Load() {
+			j.heal(ctx)
+		}
 	}
 }
 

@@ -240,6 +240,21 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+func TestNewAggregatorJoinsSoonAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		js := newJoins(func(j *joiner) { j.cfg.Role = identity.Aggregator })
+		js.setErr(errors.New("unreachable"))
+		go js.run(t.Context())
+		time.Sleep(21 * time.Second)
+		js.seconds()
+		js.setErr(nil)
+		time.Sleep(4 * time.Second)
+		if got := js.seconds(); got != "[22s]" {
+			t.Errorf("joins at %s, want one at 22s", got)
+		}
+	})
+}
+
 func TestAggregatorHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		js := newJoins(func(j *joiner) {

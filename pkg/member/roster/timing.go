@@ -40,10 +40,10 @@ type Timing struct {
 	// failed.
 	JoinJitter time.Duration
 	// Rejoin lists the times after the first join at which a member checks whether it has
-	// joined, and retries if not.
+	// joined, and retries if not. For an aggregator that starts alone, they count from the end of its early joins.
 	Rejoin []time.Duration
 	// An agent without a live aggregator joins again every RejoinAfter, plus a random time of up to
-	// RejoinPerMember for each live member.
+	// RejoinPerMember for each live member. A new aggregator that is alone does so every RejoinAfter.
 	RejoinAfter, RejoinPerMember time.Duration
 	// Heal is how often an aggregator joins missing members, and an agent that has never reached a
 	// member tries again.

@@ -367,7 +367,7 @@ func (f *fleet) gossipKey() {
 		}
 		return nil
 	})
-	// After the outage of the API server, a node may have been tainted for long enough to replace an aggregator.
+	// A new aggregator is ready before it has found the agents.
 	f.eventually("each aggregator has found the agents", func(ctx context.Context) error {
 		pods, err := f.pods(ctx, aggregators)
 		if err != nil {

@@ -102,6 +102,11 @@ func (p *controlPlane) start(ctx context.Context, ready func(context.Context) er
 	if err != nil {
 		return err
 	}
+	return p.startKubernetes(ctx, ready)
+}
+
+// startKubernetes starts the components other than etcd.
+func (p *controlPlane) startKubernetes(ctx context.Context, ready func(context.Context) error) error {
 	if err := p.apiserver.start(); err != nil {
 		return err
 	}
@@ -126,13 +131,16 @@ func (c *Cluster) ready(ctx context.Context) error {
 	return err
 }
 
-// StopAPIServer stops the API server as a crash would.
-func (c *Cluster) StopAPIServer() { c.control.apiserver.kill() }
+// StopAPIServer stops the API server as a crash would. It also stops the controllers and the scheduler, which
+// in a real cluster exit when they cannot renew their leases. Controllers that outlive an outage
+// have stale watches, and taint healthy nodes for a minute afterwards.
+func (c *Cluster) StopAPIServer() {
+	c.control.apiserver.kill()
+	c.control.controllers.kill()
+	c.control.scheduler.kill()
+}
 
-// StartAPIServer starts the API server again and waits until it is ready.
+// StartAPIServer starts what StopAPIServer has stopped, and waits until the API server is ready.
 func (c *Cluster) StartAPIServer(ctx context.Context) error {
-	if err := c.control.apiserver.start(); err != nil {
-		return err
-	}
-	return await(ctx, "the API server", []*component{c.control.etcd, c.control.apiserver}, c.ready)
+	return c.control.startKubernetes(ctx, c.ready)
 }

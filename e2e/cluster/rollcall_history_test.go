@@ -173,7 +173,7 @@ func (u *usage) withoutAPIServer() {
 	if err := expect(u.Context(), client, address, token, http.StatusOK, answer); err != nil {
 		u.Fatal(err)
 	}
-	// It is away for half of the minute: after more, Kubernetes would take nodes for dead.
+	// The API server is down for the second half of that minute.
 	select {
 	case <-time.After(30 * time.Second):
 	case <-u.Context().Done():

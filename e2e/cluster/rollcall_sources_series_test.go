@@ -101,8 +101,8 @@ func (s *sources) compareFamilies(source labelled.Source) {
 }
 
 // comparePoints describes the first difference of a series. Each value of a counter must lie between those
-// of the scrapes before and after it. A gauge may change between two scrapes, so one of its values must
-// lie in the range of all scrapes.
+// of the scrapes before and after it, unless Prometheus has the same sample. A gauge may change between two
+// scrapes, so one of its values must lie in the range of all scrapes.
 func comparePoints(kind labelled.Type, ours, theirs []promPoint) string {
 	if len(theirs) == 0 {
 		return "is not in Prometheus"
@@ -115,9 +115,14 @@ func comparePoints(kind labelled.Type, ours, theirs []promPoint) string {
 		}
 		return ""
 	}
-	// A sample has the time at which its scrape began.
+	// A sample has the time at which its scrape began, unless cAdvisor gives it one.
 	const scrapeTakes = 2 // seconds
 	for _, p := range ours {
+		// Both have the same measurement of cAdvisor. Its neighbours need not bound it: with cgroup v1, the
+		// node's count of disk operations falls when a cgroup is removed.
+		if slices.Contains(theirs, p) {
+			continue
+		}
 		low, high := 0.0, math.Inf(1)
 		for _, q := range theirs {
 			if q.at <= p.at-scrapeTakes {

@@ -253,7 +253,8 @@ func TestNodeDies(t *testing.T) {
 		at(2000)
 		got := map[string]period.Set{}
 		for n := range inv.Objects(f).Nodes() {
-			if got[n.Name] = n.Periods; hardware.AmountOf(n.Capacity, "cpu") != 4 {
+			got[n.Name] = n.Periods
+			if hardware.AmountOf(n.Capacity, "cpu") != 4 {
 				t.Errorf("%s has lost its capacity", n.Name)
 			}
 		}

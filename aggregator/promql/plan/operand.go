@@ -26,10 +26,11 @@ func (p *planner) operandOf(e parser.Expr) (o operand, ok bool) {
 	o.window = p.Lookback
 	call, isCall := e.(*parser.Call)
 	if isCall {
-		var err error
-		if o.function, err = aggregate.ParseFunction(call.Func.Name); err != nil {
+		function, err := aggregate.ParseFunction(call.Func.Name)
+		if err != nil {
 			return o, false
 		}
+		o.function = function
 		m, ok := syntax.Unwrap(call.Args[0]).(*parser.MatrixSelector)
 		if !ok || m.RangeExpr != nil {
 			return o, false

@@ -6,7 +6,7 @@
 //	manager.go   the schedule, and the set of rules
 //	evaluate.go  one evaluation of the rules that are due
 //	series.go    ALERTS and the recording rules, for PromQL
-//	needs.go     the metrics that a rule needs
+//	needs.go     the metrics that a rule needs, and analyze.go the limits on finding them
 //	tracker.go   the state machine of one rule
 //	hold.go      which alerts keep their state because data is missing
 //	template.go  labels and annotations, and confine.go the limits of a namespace's templates

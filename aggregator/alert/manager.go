@@ -17,7 +17,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
@@ -70,8 +69,9 @@ type Manager struct {
 	restored atomic.Bool
 
 	// Only Run uses the other fields.
-	loaded []rule.Group
-	groups []*group
+	loaded   []rule.Group
+	groups   []*group
+	analysis analysis
 	// rules holds the rules of groups by key, and the alerts of rules that are not loaded.
 	rules map[string]*scheduled
 	// started is when the aggregator became ready. It has not watched objects before that time.
@@ -194,7 +194,7 @@ func (m *Manager) due(now time.Time) (jobs []job) {
 		t := align(now, g.Interval)
 		for _, r := range g.rules {
 			last := r.status.Evaluated
-			if !t.After(last) || t.Before(m.started) || t.Before(r.notBefore) {
+			if !t.After(last) || t.Before(m.started) || t.Before(r.notBefore) || r.needs == notAnalyzed {
 				continue
 			}
 			if !last.IsZero() && t.Sub(last) > g.Interval && r.rule.Alert != "" {
@@ -208,15 +208,17 @@ func (m *Manager) due(now time.Time) (jobs []job) {
 
 // reload takes over the current rules, and reports whether they have changed. Like Prometheus, it
 // keeps the alerts of a rule with the same group, name and labels.
+//
+// The analysis of untrusted namespaces may take several calls.
 func (m *Manager) reload(now time.Time) bool {
+	defer m.analysis.proceed(m.analyze)
 	loaded := m.env.Rules.Groups()
 	if reflect.DeepEqual(loaded, m.loaded) {
 		return false
 	}
 	m.loaded, m.groups = loaded, nil
-	records := recordingsOf(loaded)
+	m.analysis.update(loaded)
 	keys, twins := map[string]bool{}, map[string]int{}
-	budgets := map[string]*recording.Budget{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
 		g.Interval = m.cfg.intervalOf(&g.Group)
@@ -227,13 +229,14 @@ func (m *Manager) reload(now time.Time) bool {
 			keys[key] = true
 			r := m.ruleOf(key)
 			r.rule, r.status.Rule, r.group, r.confined = definition, definition, &g.Group, g.Namespace != ""
-			if err := m.guard(&r.tracker, func() { r.analyze(records, budgets) }); err != nil {
-				r.needs = &needs{err: err}
+			if m.analysis.waits[g.Namespace] {
+				r.needs = notAnalyzed
 			}
 			g.rules = append(g.rules, r)
 		}
 		m.groups = append(m.groups, g)
 	}
+	m.analyze("")
 	for key, r := range m.rules {
 		if !keys[key] && r.needs != nil {
 			r.needs = nil
@@ -241,24 +244,6 @@ func (m *Manager) reload(now time.Time) bool {
 		}
 	}
 	return true
-}
-
-// analyze sets the needs of a rule that has been loaded. budgets has what the earlier rules of each
-// namespace have left.
-func (r *scheduled) analyze(records *recording.Set, budgets map[string]*recording.Budget) {
-	if namespace := r.group.Namespace; r.confined {
-		if budgets[namespace] == nil {
-			budgets[namespace] = new(recording.Budget(maxNamespaceCost))
-		}
-		if !records.For(namespace).Charge(budgets[namespace], r.rule.Expr) {
-			r.needs = &needs{err: errNamespaceCost}
-			return
-		}
-	}
-	r.needs = needsOf(r.rule, r.group.Namespace, records)
-	if r.confined && r.needs.err == nil && r.rule.Alert != "" {
-		r.needs.err = checkTemplates(r.rule)
-	}
 }
 
 // maxNamespaceResolved limits the resolved alerts of an untrusted namespace.

@@ -23,8 +23,10 @@ func (m *Manager) Supply(add func(labels.Labels, float64)) {
 }
 
 // recordingsOf returns the recording rules of some groups.
-func recordingsOf(groups []rule.Group) *recording.Set {
-	var all []recording.Rule
+func recordingsOf(groups []rule.Group) *recording.Set { return recording.NewSet(recordsIn(groups)) }
+
+// recordsIn returns the recording rules of some groups.
+func recordsIn(groups []rule.Group) (all []recording.Rule) {
 	for _, g := range groups {
 		for _, r := range g.Rules {
 			if r.Record != "" {
@@ -32,7 +34,7 @@ func recordingsOf(groups []rule.Group) *recording.Set {
 			}
 		}
 	}
-	return recording.NewSet(all)
+	return all
 }
 
 // Recordings returns the function for [promql.Config.Recordings]. It parses the rules again only when

@@ -29,16 +29,21 @@ func (e *env) eventually(what string, try func(ctx context.Context) error) {
 	e.Helper()
 	ctx, cancel := context.WithTimeout(e.Context(), patience)
 	defer cancel()
+	var reason error
 	for {
 		began := time.Now()
 		err := try(ctx)
 		if err == nil {
 			return
 		}
+		// An attempt that the deadline has cut short does not say what is wrong.
+		if reason == nil || ctx.Err() == nil {
+			reason = err
+		}
 		pause := min(max(4*time.Since(began), minPause), maxPause)
 		select {
 		case <-ctx.Done():
-			e.Fatalf("%s: not within %v: %v", what, patience, err)
+			e.Fatalf("%s: not within %v: %v", what, patience, reason)
 		case <-time.After(pause):
 		}
 	}

@@ -38,7 +38,10 @@ func TestWithoutAgents(t *testing.T) {
 	}
 	u := newUsage(t, c)
 	u.kubectl(nil, "taint", "node", taintedNode, "dedicated=shop:NoSchedule")
-	u.kubectl([]byte(metricsServerYAML), "apply", "-f", "-")
+	// The trial reads every 15 s, and a kubelet measures its node every 10 s. With the trial's
+	// interval, metrics-server could stay out of step, and never see the same two measurements.
+	drifting := strings.Replace(metricsServerYAML, "--metric-resolution=15s", "--metric-resolution=13s", 1)
+	u.kubectl([]byte(drifting), "apply", "-f", "-")
 	u.kubectl([]byte(u.readFile("testdata/agentless.yaml")), "apply", "-f", "-")
 	u.prints("kubectl top pods -n shop", "till-")
 

@@ -72,6 +72,12 @@ func (u *usage) warnsOfAgentless() {
 
 // replaceWithAgentless adds the component, switches, and removes metrics-server.
 func (u *usage) replaceWithAgentless() {
+	// A node may take a minute to its first sample, so the history of a younger one would count as whole.
+	node, err := u.c.Client.CoreV1().Nodes().Get(u.Context(), taintedNode, metav1.GetOptions{})
+	if err != nil {
+		u.Fatal(err)
+	}
+	time.Sleep(time.Until(node.CreationTimestamp.Add(90 * time.Second)))
 	u.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api-standby", agentless}, Patch: noTolerations})
 	if nodes := u.kubectl(nil, "get", "pods", "--namespace", rollcall, "-o", "jsonpath={.items[*].spec.nodeName}"); strings.Contains(nodes, taintedNode) {
 		u.Fatalf("Rollcall runs on %s", nodes)

@@ -1,5 +1,7 @@
 package state
 
+import "cmp"
+
 // A Pod is the state of a pod.
 type Pod struct {
 	// Node is empty until the pod is scheduled.
@@ -90,6 +92,20 @@ type ContainerStatus struct {
 	Last *Termination `json:"last,omitempty"`
 }
 
+// Vanished reports whether the kubelet has lost track of the container, and has not started it again.
+func (c *ContainerStatus) Vanished() bool {
+	return c.Running == 0 && cmp.Or(c.Terminated, c.Last).Unknown()
+}
+
+// CertainRestarts returns the restarts that have certainly happened. The kubelet may count one as soon
+// as a container vanishes, even if the pod is being evicted (convertToAPIContainerStatuses).
+func (c *ContainerStatus) CertainRestarts() int32 {
+	if c.Vanished() {
+		return max(0, c.Restarts-1)
+	}
+	return c.Restarts
+}
+
 // A Termination is the end of one run of a container.
 type Termination struct {
 	Reason   string `json:"reason,omitempty"`
@@ -100,3 +116,10 @@ type Termination struct {
 
 // OOMKilled is the reason of a termination for lack of memory.
 const OOMKilled = "OOMKilled"
+
+// StatusUnknown is the reason of a termination that the kubelet did not observe. Such a termination has
+// no times, and its exit code is always 137.
+const StatusUnknown = "ContainerStatusUnknown"
+
+// Unknown reports whether t has the reason [StatusUnknown]. t may be nil.
+func (t *Termination) Unknown() bool { return t != nil && t.Reason == StatusUnknown }

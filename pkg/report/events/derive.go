@@ -18,7 +18,7 @@ func derive(h *state.History) []Event {
 		return nil
 	case h.Kind == state.KindPod:
 		about.Node, about.Workload = last.Pod.Node, last.Workload(h.Name)
-		return append(terminations(h, about), eviction(h, about)...)
+		return slices.Concat(terminations(h, about), reappearances(h, about), eviction(h, about))
 	case h.Kind == state.KindNode:
 		about.Node = h.Name
 		return nodeEvents(h, about)
@@ -35,7 +35,8 @@ func (e Event) with(at int64, t Type, reason, detail string) Event {
 }
 
 // terminations returns the restarts, OOM kills and failures of a pod's containers. One termination
-// appears in several versions: first as a container's state, and then as its last state.
+// appears in several versions: first as a container's state, and then as its last state. The restarts of
+// vanished containers are left to [reappearances].
 func terminations(h *state.History, about Event) (all []Event) {
 	type run struct {
 		container string
@@ -44,13 +45,14 @@ func terminations(h *state.History, about Event) (all []Event) {
 	seen := map[run]bool{}
 	for during, o := range h.States() {
 		for _, c := range o.Pod.Containers {
-			for _, t := range []*state.Termination{c.Last, c.Terminated} {
+			for i, t := range []*state.Termination{c.Last, c.Terminated} {
 				if t == nil || seen[run{c.Name, *t}] {
 					continue
 				}
 				spec := containerOf(o.Pod.Spec, c.Name)
-				kind := classify(o, spec, t, t == c.Last)
-				if kind == "" {
+				restarted := i == 0
+				kind := classify(o, spec, t, restarted)
+				if kind == "" || kind == Restart && t.Unknown() {
 					continue
 				}
 				seen[run{c.Name, *t}] = true
@@ -65,6 +67,39 @@ func terminations(h *state.History, about Event) (all []Event) {
 		}
 	}
 	return all
+}
+
+// reappearances returns the restarts of containers that had vanished. The kubelet reports the containers
+// of an evicted or deleted pod as vanished too, so only the next run proves a restart.
+func reappearances(h *state.History, about Event) (all []Event) {
+	counted := map[string]int32{}
+	vanished := map[string]bool{} // The status of the next run may lack the termination.
+	for during, o := range h.States() {
+		for _, c := range o.Pod.Containers {
+			switch {
+			case c.Vanished():
+				vanished[c.Name] = true
+			case c.Restarts > counted[c.Name] && (vanished[c.Name] || c.Last.Unknown()):
+				delete(vanished, c.Name)
+				about.Container = c.Name
+				all = append(all, about.with(startOf(c, during.From), Restart, state.StatusUnknown, "exit code 137"))
+			}
+			counted[c.Name] = max(counted[c.Name], c.CertainRestarts())
+		}
+	}
+	return all
+}
+
+// startOf returns the start of a container's newest run, or the time at which it was seen if that is earlier.
+func startOf(c state.ContainerStatus, seen int64) int64 {
+	started := c.Running
+	if c.Terminated != nil {
+		started = c.Terminated.Started
+	}
+	if started <= 0 {
+		return seen
+	}
+	return min(started, seen)
 }
 
 func containerOf(spec *state.PodSpec, name string) state.Container {

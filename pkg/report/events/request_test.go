@@ -56,6 +56,9 @@ func TestDerivedEvents(t *testing.T) {
 	oom := &state.Termination{Reason: state.OOMKilled, ExitCode: 137, Finished: 1099}
 	crash := &state.Termination{Reason: "Error", ExitCode: 2, Finished: 1299}
 	done := &state.Termination{Reason: "Completed", Finished: 1099}
+	unknown := &state.Termination{Reason: state.StatusUnknown, ExitCode: 137}
+	running := pod("Always", status{Running: 900})
+	missing := pod("Always", status{Waiting: "ContainerCreating", Last: unknown, Restarts: 1})
 	deleting := func(o *state.Object) { o.Deleting = 1 }
 	evicted := func(o *state.Object) {
 		o.Pod.Reason, o.Pod.Conditions = "Evicted", []state.Condition{{Type: "DisruptionTarget", Status: "True", Since: 1090}}
@@ -73,9 +76,34 @@ func TestDerivedEvents(t *testing.T) {
 			history(state.KindPod, pod("Always", status{Terminated: done}), pod("Always", status{Last: done})),
 			[]string{"1099 restart Completed exit code 0"},
 		},
-		"termination without a time": {
-			history(state.KindPod, pod("Always", status{}), pod("Always", status{Last: &state.Termination{Reason: "ContainerStatusUnknown", ExitCode: 137}})),
-			[]string{"1100 restart ContainerStatusUnknown exit code 137"},
+		"vanished container that runs again": {
+			history(state.KindPod, running, missing, pod("Always", status{Running: 1195, Restarts: 1})),
+			[]string{"1195 restart ContainerStatusUnknown exit code 137"},
+		},
+		"container that vanishes twice": {
+			history(state.KindPod, running, pod("Always", status{Running: 1095, Last: unknown, Restarts: 1}),
+				pod("Always", status{Terminated: unknown, Last: unknown, Restarts: 2}), pod("Always", status{Running: 1295, Last: unknown, Restarts: 2})),
+			[]string{"1295 restart ContainerStatusUnknown exit code 137", "1095 restart ContainerStatusUnknown exit code 137"},
+		},
+		"container that vanished before it was first seen": {
+			history(state.KindPod, pod("Always", status{Running: 500, Last: unknown, Restarts: 1})),
+			[]string{"500 restart ContainerStatusUnknown exit code 137"},
+		},
+		"container that vanishes before the eviction is reported": {
+			history(state.KindPod, running, missing, pod("Always", status{Terminated: unknown, Last: unknown, Restarts: 1}, evicted)),
+			[]string{"1090 eviction Evicted "},
+		},
+		"vanished container that is found again": {
+			history(state.KindPod, running, pod("Always", status{Terminated: unknown, Restarts: 1}), running),
+			nil,
+		},
+		"vanished container of a deleted pod": {
+			history(state.KindPod, running, pod("Always", status{Waiting: "ContainerCreating", Last: unknown}, deleting), nil),
+			nil,
+		},
+		"vanished container of a Job": {
+			history(state.KindPod, pod("Never", status{Running: 900}), pod("Never", status{Terminated: unknown, Last: unknown, Restarts: 1})),
+			[]string{"1100 failure ContainerStatusUnknown exit code 137"},
 		},
 		"Job that succeeds": {history(state.KindPod, pod("Never", status{Terminated: done})), nil},
 		"Job that fails":    {history(state.KindPod, pod("Never", status{Terminated: crash})), []string{"1299 failure Error exit code 2"}},

@@ -62,12 +62,12 @@ func failingPods(f *Facts) (all []Problem) {
 }
 
 // crashLooping reports whether a container is in a crash loop. The kubelet reports one only while the
-// container waits, not while it runs or has just ended.
+// container waits, not while it runs or has just ended. A run that vanished may have had any length.
 func crashLooping(now int64, o *state.Object, c *state.ContainerStatus) bool {
 	switch last := cmp.Or(c.Terminated, c.Last); {
 	case c.Waiting == "CrashLoopBackOff", c.Waiting == "RunContainerError":
 		return true
-	case c.Restarts < 2, last == nil, length(last) >= stableRun:
+	case c.Restarts < 2, last == nil, last.Unknown(), length(last) >= stableRun:
 		return false
 	case c.Terminated != nil:
 		role, policy := specOf(o, c.Name).Role, cmp.Or(o.Pod.Spec.RestartPolicy, "Always")

@@ -139,19 +139,25 @@ func (l *Life) Terminations(container string) (all []state.Termination) {
 }
 
 // Restarts returns the number of restarts of a container in the period. Of those before the pod was
-// first seen, only the last has a time. The others count if the pod began in the period.
+// first seen, only the last has a time. The others count if the pod began in the period. The restart
+// of a vanished container counts once the container runs again.
 func (l *Life) Restarts(container string) (n int) {
 	counted, first := int32(0), true
 	for during, o := range l.States() {
 		status := Status(o.Pod, container)
-		switch more := int(status.Restarts - counted); {
+		restarts := status.CertainRestarts()
+		if first && o.Pod.Finished() && status.Last != nil && !status.Last.Unknown() {
+			// The kubelet counts no restart for a missing container that has an earlier termination.
+			restarts = status.Restarts
+		}
+		switch more := int(restarts - counted); {
 		case more <= 0:
 		case l.within(during.From) && (!first || l.Began >= l.period.From):
 			n += more
-		case first && during.From >= l.period.From && status.Last != nil && l.within(status.Last.Finished):
+		case first && during.From >= l.period.From && status.Last != nil && l.within(cmp.Or(status.Last.Finished, status.Running)):
 			n++
 		}
-		counted, first = max(counted, status.Restarts), false
+		counted, first = max(counted, restarts), false
 	}
 	return n
 }

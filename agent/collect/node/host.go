@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -37,7 +37,7 @@ func (h *Host) Spec() collect.Spec { return h.spec }
 // Read implements [collect.Source].
 func (h *Host) Read(ctx context.Context, out *collect.Samples) error {
 	proc, net := filepath.Join(h.root, "proc"), filepath.Join(h.root, "sys/class/net")
-	first, mounts, err := firstProcess(proc)
+	first, mountinfo, err := firstProcess(proc)
 	if err != nil {
 		return fmt.Errorf("mount the node's root directory at --host-root %s: %w", h.root, err)
 	}
@@ -47,32 +47,31 @@ func (h *Host) Read(ctx context.Context, out *collect.Samples) error {
 		{name: "netclass", metrics: "node_network_up", read: func() error { return readLinks(net, out) }},
 		{name: "netdev", metrics: "node_network_receive_ node_network_transmit_", read: func() error { return readInterfaces(first, out) }},
 		{name: "netstat", metrics: "node_netstat_", read: func() error { return readProtocols(first, out) }},
-		{name: "filesystem", metrics: "node_filesystem_", read: func() error { return h.filesystems.read(ctx, mounts, out) }}, // last, because it may wait
+		{name: "filesystem", metrics: "node_filesystem_", read: func() error { return h.filesystems.read(ctx, mountinfo, out) }}, // last, because it may wait
 	})
 }
 
 var errPod = errors.New("its process 1 belongs to a pod, not to the node")
 
-// firstProcess returns the node's process 1 and its mounts. It fails if proc is a pod's procfs, where
+// firstProcess returns the node's process 1 and its mountinfo. It fails if proc is a pod's procfs, where
 // that process is the agent, the pod's sandbox, or has the termination log that the kubelet mounts.
-func firstProcess(proc string) (procfs.Proc, []*procfs.MountInfo, error) {
+func firstProcess(proc string) (procfs.Proc, string, error) {
 	fs, err := openProc(proc, "1/mountinfo")
 	if err != nil {
-		return procfs.Proc{}, nil, err
+		return procfs.Proc{}, "", err
 	}
 	first, err := fs.Proc(1)
 	if err != nil {
-		return procfs.Proc{}, nil, err
+		return procfs.Proc{}, "", err
 	}
-	mounts, err := fs.GetProcMounts(1)
+	mountinfo, err := readText(filepath.Join(proc, "1/mountinfo"))
 	if err != nil {
-		return procfs.Proc{}, nil, err
+		return procfs.Proc{}, "", err
 	}
 	self, _ := os.Readlink(filepath.Join(proc, "self"))
 	command, _ := first.Comm()
-	isTerminationLog := func(m *procfs.MountInfo) bool { return m.MountPoint == "/dev/termination-log" }
-	if self == "1" || command == "pause" || slices.ContainsFunc(mounts, isTerminationLog) {
-		return procfs.Proc{}, nil, errPod
+	if self == "1" || command == "pause" || strings.Contains(mountinfo, " /dev/termination-log ") {
+		return procfs.Proc{}, "", errPod
 	}
-	return first, mounts, nil
+	return first, mountinfo, nil
 }

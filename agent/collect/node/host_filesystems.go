@@ -7,11 +7,8 @@ import (
 	"maps"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"syscall"
 	"time"
-
-	"github.com/prometheus/procfs"
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 )
@@ -25,8 +22,6 @@ var (
 	ignoredMounts = regexp.MustCompile(`^/(dev|proc|sys|run/(credentials|containerd|k3s/containerd|containers/storage)/.+|var/lib/(docker|containers/storage|kubelet/pods)/.+)($|/)`)
 	// ignoredTypes matches the types that node_exporter omits.
 	ignoredTypes = regexp.MustCompile(`^(autofs|binfmt_misc|bpf|cgroup2?|configfs|debugfs|devpts|devtmpfs|erofs|fusectl|hugetlbfs|iso9660|mqueue|nsfs|overlay|proc|procfs|pstore|rpc_pipefs|securityfs|selinuxfs|squashfs|sysfs|tracefs)$`)
-	// unescape decodes a path in mountinfo.
-	unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 	// errMountTimeout has the text of node_exporter's label device_error.
 	errMountTimeout = errors.New("mountpoint timeout")
@@ -52,7 +47,11 @@ func newFilesystems(root string, timeout time.Duration) *filesystems {
 	return &filesystems{root: root, timeout: timeout, statfs: syscall.Statfs, pending: map[string]chan usage{}}
 }
 
-func (f *filesystems) read(ctx context.Context, all []*procfs.MountInfo, out *collect.Samples) error {
+func (f *filesystems) read(ctx context.Context, mountinfo string, out *collect.Samples) error {
+	all, err := parseMounts(mountinfo)
+	if err != nil {
+		return err
+	}
 	mounts := visible(all)
 	maps.DeleteFunc(f.pending, func(_ string, result chan usage) bool { return len(result) > 0 })
 	hung := maps.Clone(f.pending)
@@ -77,20 +76,19 @@ func (f *filesystems) read(ctx context.Context, all []*procfs.MountInfo, out *co
 		if hung[point] == nil {
 			u = f.await(ctx, point)
 		}
-		addFilesystem(out, point, m, u)
+		addFilesystem(out, m, u)
 	}
 	return nil
 }
 
 // visible returns the mounts to report, by mount point. Of several at one point, statfs reaches only the last.
-func visible(all []*procfs.MountInfo) map[string]*procfs.MountInfo {
-	mounts := map[string]*procfs.MountInfo{}
+func visible(all []mount) map[string]mount {
+	mounts := map[string]mount{}
 	for _, m := range all {
-		point := unescape.Replace(m.MountPoint)
-		if ignoredTypes.MatchString(m.FSType) || ignoredMounts.MatchString(point) {
-			delete(mounts, point)
+		if ignoredTypes.MatchString(m.fsType) || ignoredMounts.MatchString(m.point) {
+			delete(mounts, m.point)
 		} else {
-			mounts[point] = m
+			mounts[m.point] = m
 		}
 	}
 	return mounts
@@ -121,18 +119,15 @@ func (f *filesystems) await(ctx context.Context, point string) usage {
 	return u
 }
 
-func addFilesystem(out *collect.Samples, point string, m *procfs.MountInfo, u usage) {
+func addFilesystem(out *collect.Samples, m mount, u usage) {
 	why := ""
 	if u.err != nil {
 		why = u.err.Error()
 	}
 	add := func(metric string, v float64) {
-		out.Add(metric, v, "device", m.Source, "fstype", m.FSType, "mountpoint", point, "device_error", why)
+		out.Add(metric, v, "device", m.device, "fstype", m.fsType, "mountpoint", m.point, "device_error", why)
 	}
-	_, mounted := m.Options["ro"]
-	_, super := m.SuperOptions["ro"]
-	_, afterError := m.SuperOptions["emergency_ro"]
-	add("node_filesystem_readonly", oneIf(mounted || super || afterError))
+	add("node_filesystem_readonly", oneIf(m.readOnly))
 	add("node_filesystem_device_error", oneIf(u.err != nil))
 	if u.err != nil {
 		return

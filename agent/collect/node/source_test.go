@@ -78,6 +78,7 @@ func TestBadFileOmitsOnlyItsPart(t *testing.T) {
 		{"proc/diskstats", "8 0 sda x\n", "diskstats", "node_disk_"},
 		{"proc/mdstat", "md0 : active\n", "mdadm", "node_md_"},
 		{"proc/sys/fs/file-nr", "1", "filefd", "node_filefd_"},
+		{"proc/1/mountinfo", "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n2 1 0:9\n", "filesystem", "node_filesystem_"},
 		{"proc/1/net/snmp", "Tcp: InSegs\nTcp: 1 2\n", "netstat", "node_netstat_"},
 		{"proc/1/net/dev", "\n\neth0: 1\n", "netdev", "node_network_receive_ node_network_transmit_"}, // procfs panics
 		{"proc/1/net/stat/nf_conntrack", missing, "conntrack", "node_nf_conntrack_"},

@@ -93,6 +93,13 @@ func TestCadvisorLabels(t *testing.T) {
 				line(startMetric, "/a", `container="app"`, 10) + line(startMetric, "/b", `container="app"`, 30) + line(startMetric, "/c", `container="app"`, 20),
 			map[string]float64{cache + ofApp: 2},
 		},
+		"newer cgroups below a container": {
+			line(cache, "/pod1", "", 1) + line(cache, "/pod1/a", `container="app"`, 2) + line(packets, "/pod1/s", `name="s",interface="eth0"`, 3) +
+				line(cache, "/pod1/a/x/a", `container="app"`, 4) + line(startMetric, "/pod1/a/x/a", `container="app"`, 10) +
+				line(cache, "/pod1/a/pod1", "", 5) + line(startMetric, "/pod1/a/pod1", "", 10) +
+				line(packets, "/pod1/s/s", `name="s",interface="eth0"`, 6) + line(startMetric, "/pod1/s/s", `name="s"`, 10),
+			map[string]float64{cache + "{" + ofPod + "}": 1, cache + ofApp: 2, packets + `{interface="eth0", ` + ofPod + "}": 3},
+		},
 		"a new pod with the same name": {
 			line(cache, "/pod1", "", 1) + line(cache, "/pod2", "", 2) +
 				line(packets, "/pod1/a", `name="a",interface="eth0"`, 3) + line(packets, "/pod2/b", `name="b",interface="eth0"`, 4) +

@@ -84,14 +84,29 @@ func (all cgroups) of(ls labels.Labels) *cgroup {
 }
 
 // newest returns the cgroup of each owner that started last. cAdvisor lists an ended container for a
-// while beside its successor. Start times are whole seconds, so the id breaks a tie. That prefers a
-// cgroup to those nested in it, and gives the same result for each response.
+// while beside its successor. Start times are whole seconds, so the id breaks a tie. That gives the same
+// result for each response.
 func (all cgroups) newest() map[owner]*cgroup {
 	newest := make(map[owner]*cgroup, len(all))
 	for _, group := range all {
+		if all.nested(group) {
+			continue
+		}
 		if other := newest[group.owner]; other == nil || cmp.Or(cmp.Compare(other.start, group.start), cmp.Compare(group.id, other.id)) < 0 {
 			newest[group.owner] = group
 		}
 	}
 	return newest
+}
+
+// nested reports whether a cgroup lies below that of a container or a sandbox, which includes its usage.
+// cAdvisor labels a cgroup by the end of its path, so a nested one can have the labels of any owner.
+func (all cgroups) nested(group *cgroup) bool {
+	for id := path.Dir(group.id); id != "/" && id != "."; id = path.Dir(id) {
+		parent := all[id]
+		if parent != nil && (parent.owner.role == container || parent.owner.role == sandbox) {
+			return true
+		}
+	}
+	return false
 }

@@ -2,6 +2,7 @@ package collect
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 )
 
 const (
@@ -23,6 +25,8 @@ const (
 	// families are known only at the end, but memory must be limited before.
 	overdraft = 2
 )
+
+var errSkew = fmt.Errorf("some samples have a timestamp that is more than %d s from the time of the reading", block.MaxSkew)
 
 // Samples receives the samples of one reading. It is not safe for concurrent use.
 type Samples struct {
@@ -37,7 +41,7 @@ type Samples struct {
 	series   int
 	dropped  map[*labelled.Family]bool
 	omitted  []error
-	unread   []string // the metrics of the omitted parts
+	unread   []string // the metrics of the omitted parts, and the discarded ones
 }
 
 // NewSamples returns an empty reading of a source, taken at the given time.
@@ -62,10 +66,10 @@ func (s *Samples) Add(metric string, v float64, pairs ...string) {
 // AddAt adds a sample that was measured at t, in Unix milliseconds. In pairs, the names and values of
 // its labels alternate. An empty value omits the label. The sample replaces an earlier one of the same
 // series. It is ignored if the catalogue does not list the metric for this source, or if its namespace
-// is not sampled.
+// is not sampled. If t is too far from the time of the reading to be stored, the metric is discarded.
 func (s *Samples) AddAt(t int64, metric string, v float64, pairs ...string) {
 	family := labelled.FamilyOf(metric)
-	if family == nil || family.Source != s.source || s.dropped[family] {
+	if family == nil || family.Source != s.source || s.dropped[family] || slices.Contains(s.unread, metric) {
 		return
 	}
 	s.builder.Reset(s.target)
@@ -75,6 +79,10 @@ func (s *Samples) AddAt(t int64, metric string, v float64, pairs ...string) {
 		}
 	}
 	if ns := s.builder.Get("namespace"); ns != "" && len(s.cfg.Namespaces) > 0 && !slices.Contains(s.cfg.Namespaces, ns) {
+		return
+	}
+	if time.UnixMilli(t).Sub(s.at).Abs() > block.MaxSkew*time.Second {
+		s.Discard(errSkew, metric)
 		return
 	}
 	if value.IsStaleNaN(v) { // only the store ends a series
@@ -91,6 +99,20 @@ func (s *Samples) Omit(err error, prefixes ...string) {
 		if f.Source == s.source && slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(f.Name, prefix) }) {
 			s.unread = append(s.unread, f.Metrics()...)
 		}
+	}
+}
+
+// Discard reports that some series of a metric are missing. The metric is left out as a whole, and queries
+// report it as missing. Each distinct error is logged and shown on the debug page.
+func (s *Samples) Discard(err error, metric string) {
+	family := labelled.FamilyOf(metric)
+	if family == nil || s.dropped[family] || slices.Contains(s.unread, metric) {
+		return
+	}
+	s.remove(family)
+	s.unread = append(s.unread, family.Metrics()...)
+	if !slices.Contains(s.omitted, err) {
+		s.omitted = append(s.omitted, err)
 	}
 }
 
@@ -122,9 +144,13 @@ func (s *Samples) shrink(limit int) {
 }
 
 func (s *Samples) drop(family *labelled.Family) {
+	s.remove(family)
+	s.dropped[family] = true
+}
+
+func (s *Samples) remove(family *labelled.Family) {
 	s.series -= len(s.families[family])
 	delete(s.families, family)
-	s.dropped[family] = true
 }
 
 // Result applies the series budget. It returns the samples, sorted by metric name and then by labels,

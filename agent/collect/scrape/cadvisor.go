@@ -17,6 +17,8 @@ const (
 	errorMetric = "container_scrape_error"
 )
 
+var errUnattributed = errors.New("some containers have no labels namespace and pod: check that the kubelet supports the container runtime")
+
 // Cadvisor is the source for the kubelet's /metrics/cadvisor.
 //
 // It gives the node, each pod and each container the labels that they have in the series from the
@@ -40,8 +42,13 @@ func (c *Cadvisor) Read(ctx context.Context, out *collect.Samples) error {
 		return errors.New("cAdvisor could not list the containers (container_scrape_error): see the kubelet's log")
 	}
 	newest, inHost := r.cgroups.newest(), r.inHostNetwork()
+	unattributed := r.cgroups.unattributed()
 	var pairs []string
 	for _, v := range r.values {
+		if unattributed[v.cgroup] {
+			out.Discard(errUnattributed, v.name)
+			continue
+		}
 		if newest[v.cgroup.owner] != v.cgroup || inHost[v.cgroup] {
 			continue
 		}
@@ -104,6 +111,7 @@ func (r *response) add(s sample) {
 		if device != "" && (!strings.HasPrefix(device, "/dev/") || device == "/dev/shm") {
 			return // a tmpfs or an overlay. Each pod adds some, and they count no I/O
 		}
+	case unlabelled, anonymous:
 	}
 	// The clones free the rest of the line.
 	r.values = append(r.values, value{group, s.name, strings.Clone(device), strings.Clone(s.labels.Get("interface")), s.time, s.value})

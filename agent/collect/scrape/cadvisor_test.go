@@ -2,19 +2,24 @@ package scrape
 
 import (
 	"fmt"
+	"log/slog"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // Each entity has the labels of its series from the summary, and cAdvisor's value and time.
 func TestCadvisorRecorded(t *testing.T) {
-	got := mustRead(t, NewCadvisor(recorded(t, "metrics-cadvisor"), testNode, slot))
+	got := mustRead(t, NewCadvisor(recorded(t, "metrics-cadvisor"), testNode, slot), recordedAt)
 	throttled := model.PodRef{Namespace: "shop", Name: "throttled-585d6f6948-djjkw"}
 	for _, c := range []struct {
 		kind  model.Kinds
@@ -43,7 +48,7 @@ func TestCadvisorRecorded(t *testing.T) {
 
 func TestCadvisorFullNode(t *testing.T) {
 	count := map[string]int{}
-	for _, s := range mustRead(t, NewCadvisor(recorded(t, "full-node-metrics-cadvisor"), testNode, slot)) {
+	for _, s := range mustRead(t, NewCadvisor(recorded(t, "full-node-metrics-cadvisor"), testNode, slot), fullNodeAt) {
 		count[s.Labels.Get("__name__")]++
 	}
 	// The response has 319 cgroups: the node's, three of Kubernetes, and three for each of 105 pods.
@@ -59,6 +64,7 @@ func TestCadvisorLabels(t *testing.T) {
 		cache   = "container_memory_cache"
 		packets = "container_network_receive_packets_total"
 		slice   = "/kubepods.slice/kubepods-pod1.slice"
+		uid     = "06aea36e-fd9a-439f-ba09-a8e44ba7b414"
 		ofPod   = `namespace="n", pod="p"`
 		ofApp   = `{container="app", image="unknown", ` + ofPod + `}`
 	)
@@ -82,6 +88,10 @@ func TestCadvisorLabels(t *testing.T) {
 				line(packets, slice+"/crio-a", `container="POD",interface="eth0"`, 6) +
 				line(packets, slice+"/crio-b.scope", `container="app",interface="eth0"`, 7),
 			map[string]float64{cache + "{" + ofPod + "}": 1, cache + ofApp: 5, packets + `{interface="eth0", ` + ofPod + "}": 6},
+		},
+		"only the runtime's names": {
+			cache + `{id="a",name="k8s_app_p_n_` + uid + `_3"} 1` + "\n" + packets + `{id="b",name="k8s_POD_p_n_` + uid + `_0",interface="eth0"} 2` + "\n",
+			map[string]float64{cache + ofApp: 1, packets + `{interface="eth0", ` + ofPod + "}": 2},
 		},
 		"other cgroups": {
 			cache + `{id="/system.slice/kubelet.service",namespace="",pod=""} 1` + "\n" + root(cache, "", 2),
@@ -117,7 +127,7 @@ func TestCadvisorLabels(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := map[string]float64{}
-			for series, s := range mustRead(t, NewCadvisor(body(c.text), testNode, slot)) {
+			for series, s := range mustRead(t, NewCadvisor(body(c.text), testNode, slot), recordedAt) {
 				got[series] = s.V
 			}
 			if !maps.Equal(got, c.want) {
@@ -127,8 +137,62 @@ func TestCadvisorLabels(t *testing.T) {
 	}
 }
 
+// A lastBatch is a store that keeps the newest batch.
+type lastBatch struct{ labelled.Batch }
+
+func (l *lastBatch) Append(b labelled.Batch) { l.Batch = b }
+
+// A metric is either complete, or absent and reported as dropped.
+func TestCadvisorReportsIncompleteMetrics(t *testing.T) {
+	const (
+		cache   = "container_memory_cache"
+		slice   = "/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod0a_1b.slice"
+		ofApp   = `id="` + slice + `/a",namespace="n",pod="p",container="app"`
+		ofOther = `id="` + slice + `/b",namespace="n",pod="p",container="other"`
+	)
+	line := func(labels string, ageSeconds int64) string {
+		return fmt.Sprintf("%s{%s} 1 %d\n", cache, labels, recordedAt.UnixMilli()-ageSeconds*1000)
+	}
+	app := line(ofApp, 0)
+	for name, c := range map[string]struct {
+		text    string
+		dropped bool
+	}{
+		"an ID instead of a path":      {app + line(`id="0b",name="web"`, 0), true},
+		"a name that lacks parts":      {app + line(`id="0b",name="k8s_web_p_n"`, 0), true},
+		"a container without its pod":  {app + line(`id="`+slice+`/b",image="web"`, 0), true},
+		"no known container, systemd":  {line(`id="`+slice+`/docker-b.scope"`, 0), true},
+		"no known container, cgroupfs": {line(`id="/kubepods/pod0a-1b/b"`, 0), true},
+		"a helper of the runtime":      {app + line(`id="`+slice+`/crio-conmon-a.scope"`, 0), false},
+		"a container in a container":   {app + line(`id="`+slice+`/a/b",image="web"`, 0), false},
+		"a container outside of pods":  {app + line(`id="/system.slice/docker-b.scope",name="web",image="web"`, 0), false},
+		"the cgroup of a deleted pod":  {line(`id="`+slice+`"`, 0), false},
+		"a timestamp within the limit": {app + line(ofOther, 120), false},
+		"an old timestamp":             {line(ofOther, 121) + app, true},
+		"a timestamp in the future":    {app + line(ofOther, -121), true},
+		"an old, superseded container": {app + line(`id="/z",namespace="n",pod="p",container="app"`, 600), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			text := c.text + line(`id="/"`, 0) + `container_oom_events_total{id="/"} 0` + "\n"
+			var store lastBatch
+			sources := []collect.Source{NewCadvisor(body(text), testNode, slot)}
+			collect.New(collect.Config{Node: testNode}, sources, &store, slog.New(slog.DiscardHandler), prometheus.NewRegistry()).Collect(t.Context(), recordedAt)
+			var want []string
+			if c.dropped {
+				want = []string{cache}
+			}
+			if store.Err != nil || !slices.Equal(store.Dropped, want) {
+				t.Errorf("got %v and the dropped metrics %v, want %v", store.Err, store.Dropped, want)
+			}
+			if onlyOtherMetric := len(store.Samples) == 1; onlyOtherMetric != c.dropped {
+				t.Errorf("got the samples %v", store.Samples)
+			}
+		})
+	}
+}
+
 func TestCadvisorError(t *testing.T) {
-	_, err := read(NewCadvisor(body("container_scrape_error 1\nmachine_cpu_cores 2\n"), testNode, slot))
+	_, err := read(NewCadvisor(body("container_scrape_error 1\nmachine_cpu_cores 2\n"), testNode, slot), recordedAt)
 	if err == nil || !strings.Contains(err.Error(), "could not list the containers") {
 		t.Errorf("got %v, want an error", err)
 	}

@@ -3,6 +3,7 @@ package scrape
 import (
 	"cmp"
 	"path"
+	"regexp"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -17,6 +18,19 @@ const (
 	// sandbox is a pod's pause container, which has the pod's network.
 	sandbox
 	container
+	// unlabelled is a container or a sandbox of an unknown pod.
+	unlabelled
+	// anonymous is a cgroup within a pod that cAdvisor has not matched to a container. It may be a helper of
+	// the runtime.
+	anonymous
+)
+
+var (
+	// runtimeName matches the name that CRI-O and Docker give a container: k8s_CONTAINER_POD_NAMESPACE_UID_ATTEMPT.
+	// Kubernetes allows no underscore in any of these parts.
+	runtimeName = regexp.MustCompile(`^k8s_([^_]+)_([^_]+)_([^_]+)_[0-9a-f-]{32,36}_\d+$`)
+	// withinPod matches the path of a cgroup below that of a pod, with the drivers cgroupfs and systemd.
+	withinPod = regexp.MustCompile(`kubepods.*[/-]pod[0-9a-f_-]+(\.slice)?[/:].`)
 )
 
 // An owner identifies what a cgroup measures. After a restart, two cgroups may have the same owner.
@@ -24,6 +38,9 @@ type owner struct {
 	role                      role
 	namespace, pod, container string
 }
+
+// known reports whether the owner's series can be labelled.
+func (o owner) known() bool { return o.role != unlabelled && o.role != anonymous }
 
 // ownerOf returns the owner of the cgroup with cAdvisor's labels. It returns false for other cgroups,
 // such as those of system services and QoS classes.
@@ -34,7 +51,7 @@ func ownerOf(ls labels.Labels) (owner, bool) {
 	case id == "/":
 		return owner{role: node}, true
 	case o.namespace == "" || o.pod == "":
-		return owner{}, false
+		return ownerWithoutPod(ls)
 	case name != "" && name != "POD": // CRI-O and Docker call the sandbox POD
 		o.role, o.container = container, name
 	case name == "POD" || ls.Get("name") != "" || ls.Get("image") != "":
@@ -47,6 +64,27 @@ func ownerOf(ls labels.Labels) (owner, bool) {
 	return o, true
 }
 
+// ownerWithoutPod is [ownerOf] for a cgroup without the labels of a pod. With the kubelet's feature
+// PodAndContainerStatsFromCRI, some runtimes set only id, name and image. The id is then not a path.
+func ownerWithoutPod(ls labels.Labels) (owner, bool) {
+	id, name := ls.Get("id"), ls.Get("name")
+	parts := runtimeName.FindStringSubmatch(name)
+	switch {
+	case parts != nil && parts[1] == "POD":
+		return owner{role: sandbox, namespace: parts[3], pod: parts[2]}, true
+	case parts != nil:
+		return owner{role: container, namespace: parts[3], pod: parts[2], container: parts[1]}, true
+	case !path.IsAbs(id):
+		return owner{role: unlabelled}, true
+	case !withinPod.MatchString(id):
+		return owner{}, false
+	case name != "" || ls.Get("image") != "":
+		return owner{role: unlabelled}, true
+	default:
+		return owner{role: anonymous}, true
+	}
+}
+
 // appendLabels appends the names and values of the labels that package exposition gives the owner.
 func (o owner) appendLabels(pairs []string) []string {
 	switch o.role {
@@ -54,7 +92,7 @@ func (o owner) appendLabels(pairs []string) []string {
 		return append(pairs, "id", "/")
 	case container:
 		pairs = append(pairs, "container", o.container, "image", "unknown")
-	case pod, sandbox:
+	case pod, sandbox, unlabelled, anonymous:
 	}
 	return append(pairs, "namespace", o.namespace, "pod", o.pod)
 }
@@ -89,7 +127,7 @@ func (all cgroups) of(ls labels.Labels) *cgroup {
 func (all cgroups) newest() map[owner]*cgroup {
 	newest := make(map[owner]*cgroup, len(all))
 	for _, group := range all {
-		if all.nested(group) {
+		if !group.owner.known() || all.nested(group) {
 			continue
 		}
 		if other := newest[group.owner]; other == nil || cmp.Or(cmp.Compare(other.start, group.start), cmp.Compare(group.id, other.id)) < 0 {
@@ -109,4 +147,21 @@ func (all cgroups) nested(group *cgroup) bool {
 		}
 	}
 	return false
+}
+
+// unattributed returns the cgroups of containers whose pod is unknown. Anonymous cgroups count only if no
+// container is known. The agent is a container itself, so cAdvisor then has no connection to the runtime.
+func (all cgroups) unattributed() map[*cgroup]bool {
+	hasContainers := false
+	for _, group := range all {
+		hasContainers = hasContainers || group.owner.role == container
+	}
+	found := map[*cgroup]bool{}
+	for _, group := range all {
+		role := group.owner.role
+		if (role == unlabelled || role == anonymous && !hasContainers) && !all.nested(group) {
+			found[group] = true
+		}
+	}
+	return found
 }

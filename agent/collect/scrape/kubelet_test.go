@@ -3,7 +3,7 @@ package scrape
 import "testing"
 
 func TestKubeletRecorded(t *testing.T) {
-	got := mustRead(t, NewKubelet(recorded(t, "metrics"), testNode, slot))
+	got := mustRead(t, NewKubelet(recorded(t, "metrics"), testNode, slot), recordedAt)
 	for series, want := range map[string]float64{
 		`go_goroutines{}`: 236,
 		`kubelet_running_containers{container_state="created"}`:                                            1,

@@ -23,8 +23,8 @@ const (
 	slot     = 15 * time.Second
 )
 
-// recordedAt is the time of the responses with 8 pods.
-var recordedAt = time.Unix(1798235325, 0)
+// recordedAt is the time of the responses with 8 pods, and fullNodeAt that of the full node's.
+var recordedAt, fullNodeAt = time.Unix(1798235325, 0), time.Unix(1798236156, 0)
 
 // A body is a Client that returns it for any path.
 type body string
@@ -51,8 +51,8 @@ func recorded(t testing.TB, name string) body {
 	return body(text)
 }
 
-func read(source collect.Source) ([]labelled.Sample, error) {
-	out := collect.NewSamples(collect.Config{Node: testNode}, source.Spec(), recordedAt)
+func read(source collect.Source, at time.Time) ([]labelled.Sample, error) {
+	out := collect.NewSamples(collect.Config{Node: testNode}, source.Spec(), at)
 	if err := source.Read(context.Background(), out); err != nil {
 		return nil, err
 	}
@@ -62,9 +62,9 @@ func read(source collect.Source) ([]labelled.Sample, error) {
 
 // mustRead returns the samples by their labels, without those of the target. It checks that the
 // catalogue lists each label.
-func mustRead(t *testing.T, source collect.Source) map[string]labelled.Sample {
+func mustRead(t *testing.T, source collect.Source, at time.Time) map[string]labelled.Sample {
 	t.Helper()
-	samples, err := read(source)
+	samples, err := read(source, at)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func BenchmarkRead(b *testing.B) {
 			b.SetBytes(int64(len(c.body)))
 			b.ReportAllocs()
 			for b.Loop() {
-				samples, err := read(c.source)
+				samples, err := read(c.source, fullNodeAt)
 				if err != nil {
 					b.Fatal(err)
 				}

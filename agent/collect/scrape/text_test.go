@@ -82,7 +82,7 @@ func FuzzRead(f *testing.F) {
 		if err == nil && !strings.HasSuffix(text, "\n") {
 			t.Error("an incomplete line is accepted")
 		}
-		_, _ = read(NewKubelet(body(text), testNode, slot))
-		_, _ = read(NewCadvisor(body(text), testNode, slot))
+		_, _ = read(NewKubelet(body(text), testNode, slot), recordedAt)
+		_, _ = read(NewCadvisor(body(text), testNode, slot), recordedAt)
 	})
 }

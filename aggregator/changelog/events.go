@@ -52,6 +52,9 @@ func (r *Recorder) AddEvent(e state.Event) {
 	e.Last = cmp.Or(e.Last, time.Now().Unix())
 	e.First = max(min(cmp.Or(e.First, e.Last), e.Last), e.Last-e.Last%state.EventInterval)
 	e.Message = cut(e.Message)
+	if e.First < e.Last { // The count at First is unknown, and another log may have the occurrences since.
+		e.Occurrences = []state.Occurrence{{At: e.Last, Count: e.Count}}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.attribute(&e)
@@ -141,6 +144,9 @@ func (q *quota) admit(e state.Event) (state.Event, bool) {
 	if i := slices.IndexFunc(q.seen, func(o occurrence) bool { return o.uid == e.UID }); i >= 0 {
 		repeated := q.seen[i] != this
 		q.seen[i] = this
+		if i == MaxEvents-1 { // The log in memory may have dropped the entry, and with it the count.
+			e.Omitted, e.Omissions = q.last.Omitted, q.last.Omissions
+		}
 		return e, repeated && i < MaxEvents
 	}
 	if len(q.seen) < maxSeen {
@@ -153,6 +159,7 @@ func (q *quota) admit(e state.Event) (state.Event, bool) {
 		return e, true
 	}
 	q.last.Omitted++
+	q.last.Omissions = []state.Occurrence{{At: e.Last, Count: q.last.Omitted}}
 	return *q.last, true
 }
 

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -78,6 +79,46 @@ func TestEventLimits(t *testing.T) {
 		}
 		if e := events[10]; e.UID != "12" || e.First != epoch+state.EventInterval {
 			t.Errorf("the event of the next interval is %+v", e)
+		}
+		checkSizes(t, r)
+	})
+}
+
+// The recorder that starts later gets only the last state of each event, after the pod is gone.
+func TestEventsOfClosedPeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := pod("p", "a", "Running", 1)
+		r := watching(Config{}, p)
+		for i := range int64(MaxEvents + 2) {
+			r.AddEvent(state.Event{UID: strconv.FormatInt(i, 36), Object: p.Ref, Last: epoch + i, Count: 1})
+		}
+		closed := func(l state.Log) (all []state.Event) {
+			for _, e := range l.Events {
+				if then, ok := e.Before(epoch + 60); ok {
+					all = append(all, then)
+				}
+			}
+			return all
+		}
+		want := closed(r.NodeLog("a", nil))
+		if len(want) != MaxEvents || want[MaxEvents-1].Omitted != 2 {
+			t.Fatalf("got %+v", want)
+		}
+
+		time.Sleep(2 * time.Minute)
+		repeated := state.Event{UID: "9", Object: p.Ref, First: epoch + 9, Last: epoch + 100, Count: 5, Message: "again"}
+		r.AddEvent(repeated)
+		r.AddEvent(state.Event{UID: "late", Object: p.Ref, Last: epoch + 110, Count: 1})
+		restarted := watching(Config{})
+		restarted.AddEvent(repeated)
+		listed := kindLog(restarted, state.KindEvent)
+		for name, l := range map[string]state.Log{"repeated": r.NodeLog("a", nil), "merged with a list": state.Merge(r.NodeLog("a", nil), listed)} {
+			if got := closed(l); !reflect.DeepEqual(got, want) {
+				t.Errorf("%s: got %+v, want %+v", name, got, want)
+			}
+		}
+		if got := closed(listed); len(got) > 0 {
+			t.Errorf("the list alone adds %+v", got)
 		}
 		checkSizes(t, r)
 	})

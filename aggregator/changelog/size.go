@@ -50,5 +50,12 @@ func labelsSize(labels state.Labels) (size int) {
 }
 
 func eventSize(e *state.Event) int {
-	return 400 + len(e.Object.Namespace) + len(e.Object.Name) + len(e.Reason) + len(e.Message)
+	size := 448 + len(e.Object.Namespace) + len(e.Object.Name) + len(e.Reason) + len(e.Message)
+	size += 32 * (len(e.Occurrences) + len(e.Omissions))
+	for _, o := range e.Occurrences {
+		if o.Message != nil {
+			size += 16 + len(*o.Message)
+		}
+	}
+	return size
 }

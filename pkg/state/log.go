@@ -84,6 +84,12 @@ func (l *Log) Validate() error {
 			}
 		}
 	}
+	for i := range l.Events {
+		e := &l.Events[i]
+		if !validOccurrences(e.Occurrences, e.Last) || !validOccurrences(e.Omissions, e.Last) {
+			return fmt.Errorf("the occurrences of the event %.253q are too many, out of order or outside its interval", e.UID)
+		}
+	}
 	return nil
 }
 

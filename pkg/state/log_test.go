@@ -77,16 +77,6 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-func TestMergeEvents(t *testing.T) {
-	got := Merge(
-		Log{Events: []Event{{UID: "a", First: 10, Last: 20, Count: 2}}},
-		Log{Events: []Event{{UID: "a", First: 15, Last: 30, Count: 3}, {UID: "a", First: 700, Last: 700, Count: 4}}},
-	).Events
-	if want := []Event{{UID: "a", First: 10, Last: 30, Count: 3}, {UID: "a", First: 700, Last: 700, Count: 4}}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
 func TestApplyPartial(t *testing.T) {
 	stored := logOf(0, 50, "a 1@10=Running")
 	got, err := stored.Apply(Update{logOf(49, 90, "b 2@60=Running"), true})

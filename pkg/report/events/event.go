@@ -44,7 +44,7 @@ var Types = []Type{Rollout, Restart, OOMKill, Failure, Eviction, NodeAdded, Node
 
 // An Event is something that happened to an object.
 type Event struct {
-	// Time is the last occurrence, in Unix seconds.
+	// Time is the last occurrence in the period, in Unix seconds.
 	Time int64 `json:"time"`
 	Type Type  `json:"type"`
 	// Kind, Namespace and Name identify the object.
@@ -59,7 +59,8 @@ type Event struct {
 	// Detail has facts from the change log, such as an exit code. Message is that of a Warning.
 	Detail  string `json:"detail,omitempty"`
 	Message string `json:"message,omitempty"`
-	// Count is set for a Warning that has occurred more than once. It counts from the first occurrence.
+	// Count is set for a Warning that has occurred more than once. It counts from the first occurrence
+	// until Time.
 	Count int32 `json:"count,omitempty"`
 	// Omitted counts events about the object shortly before this one that exceeded the rate limit.
 	Omitted int32 `json:"omitted,omitempty"`

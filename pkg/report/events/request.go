@@ -40,8 +40,9 @@ func (r *Request) Run(s *state.Source, yield func([]byte) error) error {
 	for i := range s.Log.Histories {
 		list.Events = append(list.Events, throttle(slices.DeleteFunc(derive(&s.Log.Histories[i]), r.excludes))...)
 	}
-	for _, w := range s.Log.Events {
-		if e := r.warning(w); !r.excludes(e) {
+	for i := range s.Log.Events {
+		w, occurred := s.Log.Events[i].Before(r.To)
+		if e := warning(w); occurred && !r.excludes(e) {
 			list.Events = append(list.Events, e)
 		}
 	}
@@ -62,14 +63,11 @@ func (r *Request) excludes(e Event) bool {
 		r.Kind != "" && r.Kind != e.Kind || r.Workload != state.Owner{} && r.Workload != e.Workload
 }
 
-// warning converts a Kubernetes event. One that outlasts the period gets its first time in it.
-func (r *Request) warning(w state.Event) Event {
+// warning converts a Kubernetes event.
+func warning(w state.Event) Event {
 	e := Event{
 		Time: w.Last, Type: Warning, Kind: w.Object.Kind, Namespace: w.Object.Namespace, Name: w.Object.Name, Container: w.Container,
 		Node: w.Node, Workload: w.Workload, Reason: w.Reason, Message: w.Message, Omitted: w.Omitted,
-	}
-	if w.Last >= r.To {
-		e.Time = max(w.First, r.From)
 	}
 	if w.Count > 1 {
 		e.Count = w.Count

@@ -2,6 +2,7 @@ package events
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -175,5 +176,26 @@ func TestSelection(t *testing.T) {
 				t.Errorf("got %v of %d, want %v of %d", got, list.Total, tt.want, tt.total)
 			}
 		})
+	}
+}
+
+func TestWarningInClosedPeriod(t *testing.T) {
+	closed := Request{Period: period.Period{From: 1220, To: 1300}, Limit: 9}
+	want := List{Total: 1, Events: []Event{{Time: 1260, Type: Warning, Message: "second", Count: 2}}}
+	var log state.Log
+	for i, w := range []state.Event{
+		{First: 1210, Last: 1210, Count: 1, Message: "first"},
+		{First: 1260, Last: 1260, Count: 2, Message: "second"},
+		{First: 1300, Last: 1300, Count: 3, Message: "third"},
+		{First: 1900, Last: 1900, Count: 4},
+	} {
+		log = state.Merge(log, state.Log{Events: []state.Event{w}})
+		if got := run(t, closed, log); i > 0 && !reflect.DeepEqual(got, want) {
+			t.Errorf("after %d occurrences: got %+v, want %+v", w.Count, got, want)
+		}
+	}
+	between := Request{Period: period.Period{From: 1270, To: 1290}, Limit: 9}
+	if got := run(t, between, log); got.Total > 0 {
+		t.Errorf("a period between two occurrences has %+v", got)
 	}
 }

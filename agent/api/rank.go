@@ -20,6 +20,8 @@ type Rankings struct {
 	Node   string
 	Ring   peer.Ring
 	Policy query.Policy
+	// Resolution is the sampling interval.
+	Resolution time.Duration
 	// Silence reports kubelet failures, and may be nil.
 	Silence peer.Silence
 }
@@ -39,7 +41,7 @@ func (l Rankings) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*to
 		return err
 	}
 	began, r := time.Now(), &reading{ctx: ctx, ring: l.Ring, left: q.Timeout}
-	source := state.Source{Node: l.Node, Resolution: time.Duration(q.Resolution) * time.Second, Chunks: r.chunks}
+	source := state.Source{Node: l.Node, Resolution: l.Resolution, Chunks: r.chunks}
 	var unreadable error
 	ranking, err := top.Rank(q.Request, func(o *top.Operation, _ []string, add func(string, []byte) error) error {
 		run := states.Query{Filter: state.Filter{Period: q.Period, Namespace: q.Namespace, Where: g.Narrow(nil)}, Top: o}

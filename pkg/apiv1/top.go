@@ -117,8 +117,8 @@ func parseTop(of top.Level, v url.Values, cfg Config) (q TopRequest, p params, e
 		q.Limit = cmp.Or(p.choice.limit, defaultLimit)
 	}
 	from := max(0, p.from)
-	q.Period, q.Resolution = period.Period{From: from, To: max(from, p.to) + 1}, int64(cfg.Resolution/time.Second)
-	q.End = max(0, min(model.SlotOf(time.Unix(p.to, 0), cfg.Resolution), model.NewestSampledSlot(now, cfg.Resolution)))
+	q.Period = period.Period{From: from, To: max(from, p.to) + 1}
+	q.End = max(0, min(p.to, model.NewestSampledSlot(now, cfg.Resolution)))
 	q.Text, q.Step, q.Max = p.choice.text, p.step, p.agg == model.Max
 	q.Node, q.Selector, q.Timeout = p.node, p.selector, p.timeout
 	if q.Step > 0 && (q.End-q.From)/q.Step > top.MaxSteps {

@@ -11,6 +11,8 @@ type Table struct {
 	// Name and Start are as in a [model.Sample].
 	Name  string
 	Start int64
+	// Interval is the sampling interval of the chunk, in seconds.
+	Interval int32
 	// Lines is sorted by slot. Values holds each column of each line; an absent
 	// value is 0.
 	Lines  []Line
@@ -42,6 +44,7 @@ func (d *Decoder) Tables(c Chunk, columns []model.Metric, from, to int64) ([]Tab
 			d.tables = slices.Grow(d.tables, 1)[:i+1] // reuses an earlier table's memory
 			t, row := &d.tables[i], &entities[i].row
 			t.Name, t.Start, t.Lines, t.Values = row.Name, row.Start, t.Lines[:0], t.Values[:0]
+			t.Interval = int32(c.seconds())
 		}
 		for _, i := range d.state.live {
 			e := &entities[i]

@@ -27,9 +27,12 @@ type Series struct {
 type Point struct {
 	Slot int64 // Unix seconds
 	// Has is the mask of present columns: bit i is metric i of the series.
-	Has   uint32
-	start int64 // of the entity, Unix seconds
-	at    int   // index of its first value
+	Has uint32
+	// Interval is the sampling interval with which the slot was stored, in seconds. Only
+	// [Series.AddTable] sets it.
+	Interval int32
+	start    int64 // of the entity, Unix seconds
+	at       int   // index of its first value
 }
 
 // Start returns the start time of the point's entity in Unix seconds, or 0 if
@@ -76,10 +79,10 @@ func (s *Series) AddTable(t *chunk.Table) {
 	lines, values, width := t.Lines, t.Values, len(s.metrics)
 	for ; len(lines) > 0 && s.Len() > 0 && lines[0].Slot <= s.points[s.Len()-1].Slot; lines, values = lines[1:], values[width:] {
 		s.values = append(s.values, values[:width]...)
-		s.add(Point{lines[0].Slot, lines[0].Has, t.Start, len(s.values) - width})
+		s.add(Point{lines[0].Slot, lines[0].Has, t.Interval, t.Start, len(s.values) - width})
 	}
 	for i, l := range lines { // these all follow the last point
-		s.points = append(s.points, Point{l.Slot, l.Has, t.Start, len(s.values) + i*width})
+		s.points = append(s.points, Point{l.Slot, l.Has, t.Interval, t.Start, len(s.values) + i*width})
 	}
 	s.values = append(s.values, values...)
 }

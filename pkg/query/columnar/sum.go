@@ -24,7 +24,7 @@ func (s *Series) merge(o *Series, onlyAbsent bool) {
 			i++
 		}
 		if i == s.Len() || s.points[i].Slot != p.Slot {
-			added = append(added, Point{p.Slot, p.Has, p.start, len(s.values)})
+			added = append(added, Point{p.Slot, p.Has, p.Interval, p.start, len(s.values)})
 			s.values = append(s.values, o.Values(&p)...)
 			continue
 		}

@@ -33,7 +33,7 @@ func (r *Request) settle(s *summary) {
 func (r *Request) summarizeBuckets(t *track) {
 	g := r.buckets()
 	means := make([]float64, 0, g.n)
-	for i, n := range r.slots(t.sampled, g) {
+	for i, n := range g.seconds(t.sampled) {
 		if n == 0 {
 			continue
 		}
@@ -105,7 +105,7 @@ func (r *Request) stats(s *summary, m int) *Stats {
 		low = 0
 	}
 	stats := &Stats{
-		Mean: convert(m, t.total/math.Ceil(float64(t.sampled.Seconds())/float64(r.Resolution))),
+		Mean: convert(m, t.total/float64(t.sampled.Seconds())),
 		P95:  convert(m, max(t.low, min(t.p95, t.peak))), Peak: convert(m, t.peak), PeakAt: t.peakAt, Change: convert(m, t.peak-low),
 	}
 	if t.hasLast {
@@ -114,11 +114,11 @@ func (r *Request) stats(s *summary, m int) *Stats {
 	return stats
 }
 
-// item converts a settled summary. slots has the number of slots of the sum in each step.
-func (r *Request) item(s *summary, slots *[2][]int) Item {
+// item converts a settled summary. seconds has the sampled time of the sum in each step.
+func (r *Request) item(s *summary, seconds *[2][]int64) Item {
 	item := Item{Namespace: s.namespace, Name: s.name, Container: s.container, Kind: s.kind, Restarts: s.restarts, OOMKills: s.oomKills, Gone: s.current == 0 && !s.exists}
 	if sampled := s.sampled().Bounds(); !sampled.Empty() {
-		item.First, item.Last = sampled.From, sampled.To-r.Resolution
+		item.First, item.Last = sampled.From, max(s.tracks[cpu].lastSlot, s.tracks[memory].lastSlot)
 	}
 	if r.Of.grouped() {
 		item.Pods = s.current
@@ -128,27 +128,27 @@ func (r *Request) item(s *summary, slots *[2][]int) Item {
 	item.CPU, item.Memory = r.stats(s, cpu), r.stats(s, memory)
 	for m, stats := range [...]*Stats{item.CPU, item.Memory} {
 		if stats != nil && r.Step > 0 && len(s.tracks[m].curve.values) > 0 { // The run for the curves may have failed.
-			stats.Points = r.points(&s.tracks[m], m, slots[m])
+			stats.Points = r.points(&s.tracks[m], m, seconds[m])
 		}
 	}
 	return item
 }
 
-// points returns a track's value for each step: its maximum, or its sum divided by the step's slots.
-func (r *Request) points(t *track, m int, slots []int) []*float64 {
+// points returns a track's value for each step: its maximum, or its sum divided by the step's seconds.
+func (r *Request) points(t *track, m int, seconds []int64) []*float64 {
 	steps, buckets := r.grid(r.Step), r.buckets()
 	values, points := make([]float64, steps.n), make([]*float64, steps.n)
-	for bucket, n := range r.slots(t.sampled, buckets) {
+	for bucket, n := range buckets.seconds(t.sampled) {
 		i, v := steps.index(buckets.start+int64(bucket)*buckets.width), t.curve.at(bucket)
 		switch {
-		case n == 0 || slots[i] == 0:
+		case n == 0 || seconds[i] == 0:
 			continue
 		case r.maxima():
 			values[i] = v
 		case r.Max:
 			values[i] = max(values[i], v/float64(n))
 		default:
-			values[i] += v / float64(slots[i])
+			values[i] += v / float64(seconds[i])
 		}
 		points[i] = &values[i]
 	}

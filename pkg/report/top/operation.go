@@ -58,9 +58,11 @@ type node struct {
 	selected  map[string]bool
 	// timeline holds the slots in which the node itself has samples.
 	timeline period.Set
-	parts    map[key]*part
-	groups   map[key]*summary
-	sum      summary
+	// newest is the last of those slots, and interval its length.
+	newest, interval int64
+	parts            map[key]*part
+	groups           map[key]*summary
+	sum              summary
 }
 
 // A part is the node itself, a pod or a container.
@@ -68,8 +70,8 @@ type part struct {
 	summary
 	// group is the namespace or workload that the pod counts for, if those are ranked.
 	group *summary
-	// isNew is set if the first sample is of something that started in the period.
-	isNew bool
+	// unborn holds the slots before the first sample, if that is of something that started in the period.
+	unborn period.Period
 }
 
 // keyOf returns the key of the item that a pod counts for, without a container.
@@ -165,8 +167,9 @@ func (n *node) readSamples(s *state.Source, f *state.Filter) error {
 	var slots track
 	_, ownErr := query.ReadBlocks(q, s.Chunks(q), columns, func(own *query.Series) {
 		for _, point := range own.Points() {
-			if point.Slot >= slots.sampled.Bounds().To {
-				slots.add(point.Slot, n.Resolution, 0)
+			if slots.follows(point.Slot) {
+				n.newest, n.interval = point.Slot, int64(point.Interval)
+				slots.add(n.newest, n.interval, 0)
 			}
 		}
 		if n.Of == Nodes {
@@ -204,31 +207,37 @@ func (n *node) wanted(chunks iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] 
 // add adds the samples of a part in one block.
 func (n *node) add(p *part, s *query.Series) {
 	points := s.Points()
-	if len(points) > 0 && p.until() == 0 {
-		p.isNew = points[0].Start() > n.From
+	if len(points) > 0 && p.until() == 0 && points[0].Start() > n.From {
+		interval := int64(points[0].Interval)
+		p.unborn = period.Period{From: (n.From + interval - 1) / interval * interval, To: points[0].Slot}
 	}
 	for i := range points {
 		point := &points[i]
 		for m, value := range s.Values(point) {
 			t, v := &p.tracks[m], float64(value)
-			if point.Has&(1<<m) == 0 || point.Slot < t.sampled.Bounds().To {
+			if point.Has&(1<<m) == 0 || !t.follows(point.Slot) {
 				continue
 			}
-			t.add(point.Slot, n.Resolution, v)
+			own := t.add(point.Slot, int64(point.Interval), v)
+			seconds := uint32(own.To - own.From)
 			if n.Step > 0 {
-				n.sum.tracks[m].curve.add(n.buckets.index(point.Slot), v, false)
+				n.sum.tracks[m].curve.addSample(n.buckets, own, v)
 			}
 			switch {
 			case p.group != nil:
-				p.group.tracks[m].curve.add(n.buckets.index(point.Slot), v, false)
+				p.group.tracks[m].curve.addSample(n.buckets, own, v)
 				continue
 			case m == cpu:
-				p.use.CPU.Add((value + nanocores/2) / nanocores)
+				p.use.CPU.AddTimes((value+nanocores/2)/nanocores, seconds)
 			default:
-				p.use.Memory.Add(value)
+				p.use.Memory.AddTimes(value, seconds)
 			}
-			if n.Curves && n.Step > 0 {
-				t.curve.add(n.buckets.index(point.Slot), v, n.Max)
+			switch {
+			case !n.Curves || n.Step == 0:
+			case n.Max:
+				t.curve.addPeak(n.buckets, period.Period{From: point.Slot, To: point.Slot + int64(point.Interval)}, v)
+			default:
+				t.curve.addSample(n.buckets, own, v)
 			}
 		}
 	}
@@ -237,8 +246,8 @@ func (n *node) add(p *part, s *query.Series) {
 // finish determines when a part did not exist. A slot in which the whole node has no sample says nothing
 // about that, unless the node has been silent for too long at the end of the period.
 func (n *node) finish(p *part) {
-	newest := n.timeline.Bounds().To - n.Resolution
-	if newest < n.End-model.StaleSlots*n.Resolution {
+	newest := n.newest
+	if newest+(model.StaleSlots+1)*n.interval <= n.End {
 		newest = n.End
 	}
 	for m := range p.tracks {
@@ -255,8 +264,8 @@ func (n *node) finish(p *part) {
 		return
 	}
 	p.absent = n.timeline.Subtract(sampled)
-	if first := (n.From + n.Resolution - 1) / n.Resolution * n.Resolution; p.isNew {
-		p.absent = p.absent.Union(period.Of(period.Period{From: first, To: sampled[0].From}))
+	if !p.unborn.Empty() {
+		p.absent = p.absent.Union(period.Set{p.unborn})
 	}
 }
 

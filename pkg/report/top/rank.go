@@ -16,14 +16,14 @@ type Ranking struct {
 	Result
 	request *Request
 	best    []*summary
-	slots   [2][]int // of the sum, in each step
+	seconds [2][]int64 // of the sum, in each step
 }
 
 // All yields the items in order.
 func (r *Ranking) All() iter.Seq[Item] {
 	return func(yield func(Item) bool) {
 		for _, s := range r.best {
-			if !yield(r.request.item(s, &r.slots)) {
+			if !yield(r.request.item(s, &r.seconds)) {
 				return
 			}
 		}
@@ -59,8 +59,8 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 	steps, means := r.grid(r.Step), r
 	ranking.Start, ranking.Step, means.Max = steps.start, r.Step, false
 	for i, into := range [...]*Curve{&ranking.Sum.CPU, &ranking.Sum.Memory} {
-		ranking.slots[i] = r.slots(m.sum.tracks[i].sampled, steps)
-		into.Points = means.points(&m.sum.tracks[i], i, ranking.slots[i])
+		ranking.seconds[i] = steps.seconds(m.sum.tracks[i].sampled)
+		into.Points = means.points(&m.sum.tracks[i], i, ranking.seconds[i])
 	}
 	if r.Limit == 0 || r.Of.grouped() {
 		return ranking, nil

@@ -18,7 +18,7 @@ import (
 const t0 = 1_500_000_300 // the start of a block
 
 func request(of Level, seconds int64, limit int) Request {
-	return Request{Period: period.Period{From: t0, To: t0 + seconds}, End: t0 + seconds - 15, Resolution: 15, Of: of, Sort: CPU, By: Peak, Limit: limit}
+	return Request{Period: period.Period{From: t0, To: t0 + seconds}, End: t0 + seconds - 15, Of: of, Sort: CPU, By: Peak, Limit: limit}
 }
 
 // source returns a node with pods in ten namespaces. value returns the millicores and MiB of a pod, where
@@ -158,8 +158,8 @@ func TestDamagedRecords(t *testing.T) {
 
 func TestInvalidOperations(t *testing.T) {
 	for name, edit := range map[string]func(*Request){
-		"level": func(r *Request) { r.Of = "volumes" }, "resolution": func(r *Request) { r.Resolution = 0 }, "limit": func(r *Request) { r.Limit = -1 },
-		"odd step": func(r *Request) { r.Step = 7 }, "many steps": func(r *Request) { r.Step, r.From = 15, 0 }, "period": func(r *Request) { r.From = -1 },
+		"level": func(r *Request) { r.Of = "volumes" }, "limit": func(r *Request) { r.Limit = -1 },
+		"negative step": func(r *Request) { r.Step = -15 }, "many steps": func(r *Request) { r.Step, r.From = 15, 0 }, "period": func(r *Request) { r.From = -1 },
 	} {
 		o := Operation{Request: request(Pods, 60, 0)}
 		if edit(&o.Request); o.Run(&state.Source{}, &state.Filter{}, nil) == nil {
@@ -185,5 +185,84 @@ func BenchmarkDay(b *testing.B) {
 				b.ReportMetric(float64(peak), "taken-B")
 			}
 		})
+	}
+}
+
+// A slotRun is the slots of one interval from a second on, with their millicores.
+type slotRun struct {
+	from, interval int64
+	values         []uint64
+}
+
+// sourceOf returns a node whose only pod has some runs of slots in the first block.
+func sourceOf(t *testing.T, runs ...slotRun) *state.Source {
+	chunks := map[bool][][]byte{}
+	for _, run := range runs {
+		for name, pod := range map[string]model.PodRef{"": {}, "app": {Namespace: "shop", Name: "web-bcdfg", UID: "1"}} {
+			b := chunk.NewBuilder(chunk.Header{Pod: pod, Block: t0, Resolution: time.Duration(run.interval) * time.Second})
+			for i, v := range run.values {
+				s := model.Sample{Name: name, Start: t0 - 1}
+				s.Set(model.CPU, v*nanocores)
+				if err := b.Append(t0+run.from+int64(i)*run.interval, []model.Sample{s}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			chunks[name != ""] = append(chunks[name != ""], b.AppendChunk(nil))
+		}
+	}
+	return &state.Source{Node: "node", Chunks: func(q model.Query) iter.Seq2[[]byte, error] {
+		return func(yield func([]byte, error) bool) {
+			_ = slices.ContainsFunc(chunks[q.Pods], func(b []byte) bool { return !yield(b, nil) })
+		}
+	}}
+}
+
+func TestStoredIntervals(t *testing.T) {
+	for name, c := range map[string]struct {
+		runs       []slotRun
+		mean, peak float64
+		last       int64
+	}{
+		"15 s":         {[]slotRun{{0, 15, []uint64{1, 1, 9, 1, 1, 1, 1, 1}}}, 2, 9, 105},
+		"60 s":         {[]slotRun{{0, 60, []uint64{1, 3}}}, 2, 3, 60},
+		"5 min":        {[]slotRun{{0, 300, []uint64{4}}}, 4, 4, 0},
+		"15 s to 60 s": {[]slotRun{{0, 15, []uint64{1, 1, 9, 1}}, {60, 60, []uint64{5}}}, 4, 9, 60},
+		"60 s to 15 s": {[]slotRun{{0, 60, []uint64{5}}, {45, 15, []uint64{2, 1, 9, 1, 1}}}, 4, 9, 105},
+	} {
+		for _, of := range []Level{Nodes, Namespaces, Pods} {
+			r := request(of, 120, 0)
+			r.End = r.To - 1
+			ranking, _ := rank(t, r, records(t, &Operation{Request: r}, sourceOf(t, c.runs...)), 1)
+			item := slices.Collect(ranking.All())[0]
+			if item.CPU.Mean != c.mean || item.CPU.Peak != c.peak || item.Last != t0+c.last || item.Gone {
+				t.Errorf("%s, %s: got %+v with %+v", name, of, item, item.CPU)
+			}
+		}
+	}
+}
+
+func TestNodesWithDifferentIntervals(t *testing.T) {
+	r := request(Namespaces, 60, 0)
+	r.Step = 15
+	o := &Operation{Request: r}
+	fine := records(t, o, sourceOf(t, slotRun{0, 15, []uint64{1, 2, 3, 4}}))
+	coarse := records(t, o, sourceOf(t, slotRun{0, 60, []uint64{10}}))
+	ranking, _ := rank(t, r, slices.Concat(fine, coarse), 1)
+	var got []float64
+	for _, v := range ranking.Sum.CPU.Points {
+		got = append(got, *v)
+	}
+	if mean := slices.Collect(ranking.All())[0].CPU.Mean; mean != 12.5 || !slices.Equal(got, []float64{11, 12, 13, 14}) {
+		t.Errorf("got a mean of %v and the sums %v", mean, got)
+	}
+}
+
+func TestLargeSumsSurviveTheRecord(t *testing.T) {
+	const total = 1 << 70
+	sent := summary{tracks: [2]track{memory: {total: total, curve: curve{values: []float64{total}}}}}
+	r := request(Namespaces, 60, 0)
+	got, err := r.read(sent.append(nil))
+	if err != nil || got.tracks[memory].total != total || got.tracks[memory].curve.at(0) != total {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -17,6 +18,9 @@ import (
 // maxCount limits the counts in a record, so that their sums do not overflow.
 const maxCount = math.MaxInt32
 
+// maxShift limits [track.shift], so that sums stay finite.
+const maxShift = 64
+
 var errCorrupt = errors.New("corrupt summary of a ranking")
 
 func (s *summary) append(b []byte) []byte {
@@ -26,17 +30,31 @@ func (s *summary) append(b []byte) []byte {
 	b = appendSet(appendNumbers(b, int64(s.restarts), int64(s.oomKills), int64(s.current), flag(s.exists)), s.absent)
 	for m := range s.tracks {
 		t := &s.tracks[m]
-		b = appendNumbers(appendSet(b, t.sampled), whole(t.total), whole(t.last), flag(t.hasLast), whole(t.low), whole(t.peak), t.peakAt)
+		shift := t.shift()
+		b = appendNumbers(appendSet(b, t.sampled), int64(shift), whole(math.Ldexp(t.total, -shift)))
+		b = appendNumbers(b, whole(t.last), flag(t.hasLast), whole(t.low), whole(t.peak), t.peakAt, t.lastSlot)
 		b = appendNumbers(b, int64(t.curve.first), int64(len(t.curve.values)))
 		var before int64
 		for _, v := range t.curve.values {
-			b, before = binary.AppendVarint(b, whole(v)-before), whole(v)
+			next := whole(math.Ldexp(v, -shift))
+			b = binary.AppendVarint(b, next-before)
+			before = next
 		}
 	}
 	if s.use != nil {
 		b = s.use.Append(b, usage.Container{})
 	}
 	return b
+}
+
+// shift returns the number of low bits that a record omits from the sums of a track, so that they fit in
+// 62 bits. It is 0 below a terabyte for seven weeks.
+func (t *track) shift() int {
+	largest := max(1, t.total)
+	for _, v := range t.curve.values {
+		largest = max(largest, v)
+	}
+	return max(0, math.Ilogb(largest)-61)
 }
 
 func whole(v float64) int64 { return int64(min(v, 1<<62)) }
@@ -73,14 +91,18 @@ func (r *Request) read(b []byte) (*summary, error) {
 	s.exists, s.absent = d.number(0, 1) == 1, d.set(r)
 	for m := range s.tracks {
 		t := &s.tracks[m]
-		t.sampled, t.total, t.last, t.hasLast = d.set(r), d.value(), d.value(), d.number(0, 1) == 1
+		t.sampled = d.set(r)
+		shift := int(d.number(0, maxShift))
+		t.total = math.Ldexp(d.value(), shift)
+		t.last, t.hasLast = d.value(), d.number(0, 1) == 1
 		t.low, t.peak, t.peakAt = d.value(), d.value(), d.number(0, r.End)
+		t.lastSlot = d.number(0, r.End)
 		first := d.number(0, buckets)
 		t.curve = curve{int(first), make([]float64, d.number(0, buckets-first))}
 		var v int64
 		for i := range t.curve.values {
 			v += d.number(-v, math.MaxInt64-v)
-			t.curve.values[i] = float64(v)
+			t.curve.values[i] = math.Ldexp(float64(v), shift)
 		}
 	}
 	if d.failed {
@@ -124,13 +146,13 @@ func (d *decoder) name() string {
 	return name
 }
 
-// set reads slots of a request's period.
+// set reads slots that begin in a request's period. No slot is longer than a block.
 func (d *decoder) set(r *Request) period.Set {
 	s := make(period.Set, d.number(0, int64(len(d.rest)/2)))
 	var before int64
 	for i := range s {
-		s[i].From = before + d.number(max(1, r.From-before), r.End-before)
-		s[i].To = s[i].From + d.number(1, r.End+r.Resolution-s[i].From)
+		s[i].From = before + d.number(max(1, r.From-before), r.End+model.BlockSeconds-before)
+		s[i].To = s[i].From + d.number(1, r.End+model.BlockSeconds-s[i].From)
 		before = s[i].To
 	}
 	return s

@@ -6,6 +6,7 @@ package top
 
 import (
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -59,6 +60,9 @@ const (
 	// groupBuckets is the number of parts of the period for which a node reports the sum of a namespace
 	// or workload, unless there are more steps. An hour then has a bucket for each slot of 15 s.
 	groupBuckets = 240
+	// minBucket is the width of the shortest bucket, in seconds, unless the step needs a shorter one. It is
+	// the default sampling interval. The current setting must not change the peaks of the past.
+	minBucket = 15
 	// maxTime bounds times and durations, in seconds, so that no arithmetic on them overflows.
 	maxTime = 1 << 40
 )
@@ -66,11 +70,9 @@ const (
 // A Request describes a ranking. Times are in Unix seconds, and durations in seconds.
 type Request struct {
 	period.Period
-	// End is the last slot of the period that all nodes should have sampled. Later samples are ignored.
+	// End is the last time of the period whose slot all nodes should have sampled. Later slots are ignored.
 	End int64 `json:"end"`
-	// Resolution is the sampling interval.
-	Resolution int64 `json:"resolution"`
-	Of         Level `json:"of"`
+	Of  Level `json:"of"`
 	// Text must occur in an item's namespace/name. If it is set, items without samples are listed too.
 	Text string `json:"text,omitempty"`
 	// Selection, if not nil, selects the pods that count.
@@ -91,9 +93,9 @@ func (r *Request) validate() error {
 	switch {
 	case !r.Of.Valid(), r.Limit < 0:
 		return errors.New("the level or the limit of the ranking is invalid")
-	case r.From < 0, r.To > maxTime, r.End < 0, r.End >= r.To, r.From >= r.To, r.Resolution < 1, r.Resolution > maxTime:
+	case r.From < 0, r.To > maxTime, r.End < 0, r.End >= r.To, r.From >= r.To:
 		return errors.New("the period of the ranking is invalid")
-	case r.Step < 0, r.Step > maxTime, r.Step%r.Resolution != 0, r.Step > 0 && (r.End-r.From)/r.Step > MaxSteps:
+	case r.Step < 0, r.Step > maxTime, r.Step > 0 && (r.End-r.From)/r.Step > MaxSteps:
 		return errors.New("the step of the ranking is invalid")
 	}
 	return nil
@@ -113,7 +115,20 @@ func (r *Request) grid(width int64) grid {
 	return grid{start: r.From - r.From%width, width: width, n: int(max(0, r.End/width-r.From/width+1))}
 }
 
-func (g grid) index(slot int64) int { return int((slot - g.start) / g.width) }
+func (g grid) index(t int64) int { return int((t - g.start) / g.width) }
+
+// overlaps yields each bucket that a period overlaps, with the seconds that they share.
+func (g grid) overlaps(p period.Period) iter.Seq2[int, int64] {
+	return func(yield func(int, int64) bool) {
+		for i := g.index(p.From); p.From < p.To && i < g.n; i++ {
+			end := min(p.To, g.start+int64(i+1)*g.width)
+			if !yield(i, end-p.From) {
+				return
+			}
+			p.From = end
+		}
+	}
+}
 
 // buckets returns the grid of the items' curves. For groups it is the finest that divides the step and
 // has no more than about groupBuckets buckets.
@@ -121,28 +136,29 @@ func (r *Request) buckets() grid {
 	if !r.Of.grouped() {
 		return r.grid(r.Step)
 	}
-	slots := max(1, (r.End-r.From-1)/(groupBuckets*r.Resolution)+1)
-	if r.Step == 0 {
-		return r.grid(slots * r.Resolution)
+	unit := int64(minBucket)
+	for r.Step%unit != 0 {
+		unit--
 	}
-	perStep := r.Step / r.Resolution
-	parts := max(1, min(perStep/slots, groupBuckets))
+	units := max(1, (r.End-r.From-1)/(groupBuckets*unit)+1)
+	if r.Step == 0 {
+		return r.grid(units * unit)
+	}
+	perStep := r.Step / unit
+	parts := max(1, min(perStep/units, groupBuckets))
 	for perStep%parts != 0 {
 		parts--
 	}
 	return r.grid(r.Step / parts)
 }
 
-// slots returns the number of slots of a set in each bucket of a grid.
-func (r *Request) slots(sampled period.Set, g grid) []int {
-	counts := make([]int, g.n)
+// seconds returns the length of a set in each bucket.
+func (g grid) seconds(sampled period.Set) []int64 {
+	all := make([]int64, g.n)
 	for _, p := range sampled {
-		for from := p.From; from < p.To && g.index(from) < g.n; {
-			i := g.index(from)
-			n := (min(p.To, g.start+int64(i+1)*g.width) - from + r.Resolution - 1) / r.Resolution
-			counts[i] += int(n)
-			from += n * r.Resolution
+		for i, seconds := range g.overlaps(p) {
+			all[i] += seconds
 		}
 	}
-	return counts
+	return all
 }

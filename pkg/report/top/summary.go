@@ -65,10 +65,12 @@ type summary struct {
 	score float64
 }
 
-// A track summarizes one metric, in nanocores or bytes.
+// A track summarizes one metric, in nanocores or bytes. Sums weigh each sample by the seconds of its slot,
+// because the sampling interval may differ over time and among nodes.
 type track struct {
-	sampled period.Set
-	total   float64 // of all slots
+	sampled  period.Set
+	lastSlot int64
+	total    float64 // of all seconds
 	// last is the sum of the values at the end of the period, if hasLast is set.
 	last           float64
 	hasLast        bool
@@ -77,8 +79,12 @@ type track struct {
 	curve          curve
 }
 
-// add adds a sample that follows all others.
-func (t *track) add(slot, resolution int64, v float64) {
+// follows reports whether a slot is later than those of all samples.
+func (t *track) follows(slot int64) bool { return len(t.sampled) == 0 || slot > t.lastSlot }
+
+// add adds a sample that follows all others, and returns the time that it stands for. That is less than its
+// slot if a longer slot overlaps it, just after a change of the interval.
+func (t *track) add(slot, interval int64, v float64) period.Period {
 	n := len(t.sampled)
 	if n == 0 || v < t.low {
 		t.low = v
@@ -86,12 +92,17 @@ func (t *track) add(slot, resolution int64, v float64) {
 	if n == 0 || v > t.peak {
 		t.peak, t.peakAt = v, slot
 	}
-	if n > 0 && t.sampled[n-1].To == slot {
-		t.sampled[n-1].To += resolution
+	own := period.Period{From: slot, To: slot + interval}
+	if n > 0 && t.sampled[n-1].To >= slot {
+		own.From = t.sampled[n-1].To
+		own.To = max(own.From, own.To)
+		t.sampled[n-1].To = own.To
 	} else {
-		t.sampled = append(t.sampled, period.Period{From: slot, To: slot + resolution})
+		t.sampled = append(t.sampled, own)
 	}
-	t.total, t.last = t.total+v, v
+	t.total += v * float64(own.To-own.From)
+	t.last, t.lastSlot = v, slot
+	return own
 }
 
 // merge adds another part. The extremes are then those of the parts, not of their sum.
@@ -106,13 +117,14 @@ func (t *track) merge(o *track, maxima bool) {
 		t.peak, t.peakAt = o.peak, o.peakAt
 	}
 	t.sampled, t.total = t.sampled.Union(o.sampled), t.total+o.total
+	t.lastSlot = max(t.lastSlot, o.lastSlot)
 	if o.hasLast {
 		t.last, t.hasLast = t.last+o.last, true
 	}
 	t.curve.merge(&o.curve, maxima)
 }
 
-// A curve has the sum or the maximum of the samples in the buckets from first on.
+// A curve has the weighted sum or the maximum of the samples in the buckets from first on.
 type curve struct {
 	first  int
 	values []float64
@@ -132,6 +144,20 @@ func (c *curve) add(bucket int, v float64, maxima bool) {
 		*at = max(*at, v)
 	} else {
 		*at += v
+	}
+}
+
+// addSample adds a value that stands for a period to the sums of the buckets that the period overlaps.
+func (c *curve) addSample(g grid, p period.Period, v float64) {
+	for bucket, seconds := range g.overlaps(p) {
+		c.add(bucket, v*float64(seconds), false)
+	}
+}
+
+// addPeak is like addSample, for a curve of maxima.
+func (c *curve) addPeak(g grid, p period.Period, v float64) {
+	for bucket := range g.overlaps(p) {
+		c.add(bucket, v, true)
 	}
 }
 
@@ -177,7 +203,7 @@ func (s *summary) merge(o *summary, maxima bool) {
 }
 
 // summaryBytes is the memory of a summary with its entry in a map, without what it refers to.
-const summaryBytes = 480
+const summaryBytes = 496
 
 // size returns the approximate memory of s, in bytes.
 func (s *summary) size() int64 {

@@ -38,10 +38,16 @@ func top(bucket int) uint64 {
 }
 
 // Add adds a value.
-func (d *Distribution) Add(v uint64) {
+func (d *Distribution) Add(v uint64) { d.AddTimes(v, 1) }
+
+// AddTimes adds a value n times.
+func (d *Distribution) AddTimes(v uint64, n uint32) {
+	if n == 0 {
+		return
+	}
 	b := bucketOf(v)
 	d.span(b, b+1)
-	d.count(b, 1)
+	d.count(b, n)
 	d.Highest = max(d.Highest, v)
 }
 

@@ -16,21 +16,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-const (
-	// lookback is the default lookback delta, unless the sampling interval needs a longer one.
-	// With Prometheus' five minutes, a silent node would keep its last values for that long.
-	lookback = time.Minute
-	// maxTimeout limits the timeout of a query, unless [Config.Timeout] is longer. Grafana
-	// requests more.
-	maxTimeout = time.Minute
-)
+// maxTimeout limits the timeout of a query, unless [Config.Timeout] is longer. Grafana
+// requests more.
+const maxTimeout = time.Minute
 
 // A Fleet provides the samples and the change logs of all nodes. *fleet.Scoped implements it.
 type Fleet interface {
@@ -68,7 +63,7 @@ func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil},
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{
-		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.MaxTimeout(), LookbackDelta: lookback,
+		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.MaxTimeout(), LookbackDelta: e.defaultLookback(),
 		EnableAtModifier: true, EnableNegativeOffset: true, FeatureRegistry: e.features,
 		NoStepSubqueryIntervalFn: func(int64) int64 { return cfg.Resolution.Milliseconds() },
 	})
@@ -86,7 +81,7 @@ func (e *Evaluator) WithFleet(fleet Fleet) *Evaluator {
 
 // defaultLookback returns the default of [Options.Lookback].
 func (e *Evaluator) defaultLookback() time.Duration {
-	return max(lookback, (model.StaleSlots+1)*e.cfg.Resolution)
+	return summary.Lookback(e.cfg.Resolution)
 }
 
 // Settings are the properties of an [Evaluator] that any client may see.
@@ -116,7 +111,7 @@ type Options struct {
 	// Timeout limits the duration, including any wait for memory. The default is [Config.Timeout].
 	Timeout time.Duration
 	// Lookback is the engine's lookback delta. If it is not positive, it is one minute, or
-	// four sampling intervals if that is longer.
+	// four sampling intervals if that is longer. The interval is the one with which a sample was stored.
 	Lookback time.Duration
 	// MinShare is the share of the expected nodes that must have samples for the whole period.
 	// A lower share is an error with the code [query.Incomplete]. If MinShare is 0, it is 1 with
@@ -135,6 +130,8 @@ type Session struct {
 	evaluator *Evaluator
 	opts      Options
 	covered   *sharedUnion // of all operations
+	// defaultsLookback is set unless the caller chose the lookback.
+	defaultsLookback bool
 	// instant is set while an instant query runs. Lost samples then cause only a warning. Otherwise
 	// each node that leaves without a copy would stop autoscalers for the length of their window.
 	instant bool
@@ -151,7 +148,8 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 		share = 1
 	}
 	opts.MinShare = cmp.Or(opts.MinShare, share)
-	if opts.Lookback <= 0 {
+	defaultsLookback := opts.Lookback <= 0
+	if defaultsLookback {
 		opts.Lookback = e.defaultLookback()
 	}
 	if opts.Account == nil {
@@ -166,7 +164,7 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
 		own := *e
 		own.resolver.Recordings = rules
-		s := &Session{evaluator: &own, opts: opts}
+		s := &Session{evaluator: &own, opts: opts, defaultsLookback: defaultsLookback}
 		s.covered = s.newUnion()
 		return cmp.Or(run(ctx, s), failure())
 	})

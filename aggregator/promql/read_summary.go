@@ -30,15 +30,6 @@ func (q *querier) cores(ctx context.Context) map[string]int {
 	return all
 }
 
-// resampleEvery returns the resampling interval in milliseconds. It is 0 if only measurements
-// may be returned.
-func (q *querier) resampleEvery() int64 {
-	if q.measured {
-		return 0
-	}
-	return q.cfg.Resolution.Milliseconds()
-}
-
 // errTooNew reports that the newest values were measured after the time of a query.
 var errTooNew = errors.New("the newest values are too new")
 
@@ -48,64 +39,65 @@ func (q *querier) fetch(ctx context.Context, s catalog.Selection, hints *storage
 		return q.fetchUp(ctx, s, hints, set)
 	}
 	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
-	req.Metrics = model.MetricsOf(summary.Columns(s.Family.Metric)...)
 	var earlier time.Duration
 	if q.measured && s.Family.Derived != nil && s.Family.Derived.Idle {
 		earlier = catalog.IdleHistory
 	}
 	if hints.Step == 0 && hints.Range == 0 && earlier == 0 && catalog.SnapshotHas(s.Family.Metric, hints.End, q.cfg.Resolution) {
 		before := *set
-		newest := req
-		newest.Newest(q.cfg.Resolution)
-		if err := q.read(ctx, s, newest, hints, set); !errors.Is(err, errTooNew) {
+		if err := q.fetchNewest(ctx, s, req, hints, set); !errors.Is(err, errTooNew) {
 			return err
 		}
 		set.Restore(before)
 	}
-	req.From, req.To = summary.Span(s.Family.Metric, hints.Start, hints.End, q.cfg.Resolution)
-	req.From -= int64(earlier / time.Second)
 	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || summary.IsRare(s.Family.Metric)) // see [summary.Reader.Ends]
-	return q.read(ctx, s, req, hints, set)
+	needed := summary.Range{Metric: s.Family.Metric, Start: hints.Start - earlier.Milliseconds(), End: hints.End}
+	if q.holds(hints) {
+		needed.Lookback = q.session.opts.Lookback
+	}
+	return q.selectRange(ctx, req, needed, func(a *query.Result, series *query.Reader) error {
+		return q.add(ctx, s, a, series, hints, set)
+	})
 }
 
-// read runs a request for a selection, and adds its series to the set. They have no points after
-// hints.End. If that would omit any of the newest values, read returns errTooNew.
-func (q *querier) read(ctx context.Context, s catalog.Selection, req query.Request, hints *storage.SelectHints, set *seriesset.Set) error {
+// fetchNewest adds the newest values of a selection to the set, or returns errTooNew.
+func (q *querier) fetchNewest(ctx context.Context, s catalog.Selection, req query.Request, hints *storage.SelectHints, set *seriesset.Set) error {
+	return q.selectNewest(ctx, req, s.Family.Metric, func(a *query.Result, series *query.Reader) error {
+		if a.Slot*1000 > hints.End { // Pods may have ended since.
+			return errTooNew
+		}
+		return q.add(ctx, s, a, series, hints, set)
+	})
+}
+
+// add adds the series of a result to the set. They have no points after hints.End. If that would omit any
+// of the newest values, add returns errTooNew.
+func (q *querier) add(ctx context.Context, s catalog.Selection, a *query.Result, series *query.Reader, hints *storage.SelectHints, set *seriesset.Set) error {
 	end := hints.End
 	// Functions ignore stale markers, and a counter that is resampled must have none.
 	marksEnds := (hints.Range == 0 || hints.Func == "") && !s.Family.IsPerCore()
-	a, err := q.selectFleet(ctx, req)
-	if isHidden(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer a.Close()
-	if req.Latest && a.Slot*1000 > end { // Pods may have ended since.
-		return errTooNew
-	}
-	columns := summary.Columns(s.Family.Metric)
 	var b labels.ScratchBuilder
 	var points []aggregate.Point
+	var intervals aggregate.Intervals
 	var cores map[string]int
 	if s.Family.IsPerCore() {
 		cores = q.cores(ctx)
 	}
-	for found := range query.NewReader(req, a, columns).Series() {
+	for found := range series.Series() {
 		if s.Of&found.Kind == 0 {
 			continue
 		}
 		if q.measured {
 			points = summary.Measurements(points[:0], found, s.Family.Metric)
 		} else {
-			points = summary.Points(points[:0], found, s.Family.Metric, q.cfg.Resolution)
+			points = summary.Points(points[:0], found, s.Family.Metric)
+			intervals = q.intervalsOf(intervals[:0], a, found)
 		}
 		if ended := a.Ended[found.Node]; ended != 0 && marksEnds {
 			points = aggregate.EndAt(points, ended*1000)
 		}
 		for len(points) > 0 && points[len(points)-1].T > end {
-			if req.Latest {
+			if a.Slot != 0 {
 				return errTooNew
 			}
 			points = points[:len(points)-1]
@@ -120,12 +112,17 @@ func (q *querier) read(ctx context.Context, s catalog.Selection, req query.Reque
 			return err
 		}
 		l := s.Family.Labels(&b, found)
+		first := len(set.Series)
+		var err error
 		if d := s.Family.Derived; d != nil {
-			err = d.Derive(l, s.Original, found, points, cores, q.resampleEvery(), hints, set)
+			err = d.Derive(l, s.Original, found, points, cores, intervals, hints, set)
 		} else {
 			err = set.Add(seriesset.Sampled(l, slices.Clone(points)))
 		}
 		if err != nil {
+			return err
+		}
+		if err := q.hold(set, first, intervals, hints); err != nil {
 			return err
 		}
 	}

@@ -32,6 +32,8 @@ const never = math.MaxInt64
 type nodeHistory struct {
 	// points are the measurements.
 	points []aggregate.Point
+	// intervals are those of the measurements, or else the current one.
+	intervals aggregate.Intervals
 	// silentFrom is when the zeros before the first point begin, in Unix milliseconds, or never.
 	silentFrom int64
 	// ended is the end of the last slot of a node that is gone for good, in Unix milliseconds, or 0.
@@ -44,10 +46,7 @@ type nodeHistory struct {
 // unknown at a time that the selector needs.
 func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *storage.SelectHints, set *seriesset.Set) error {
 	req := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}
-	req.Metrics = model.MetricsOf(model.Measured)
-	newest := req
-	newest.Newest(q.cfg.Resolution)
-	nodes, covered, err := q.measurements(ctx, newest, set)
+	nodes, covered, err := q.measurements(ctx, set, func(use useResult) error { return q.selectNewest(ctx, req, model.Measured, use) })
 	if err != nil {
 		return err
 	}
@@ -72,13 +71,13 @@ func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *stora
 	}
 	for name, since := range down {
 		if nodes[name] == nil {
-			nodes[name] = &nodeHistory{silentFrom: never}
+			nodes[name] = q.newNodeHistory()
 		}
 		nodes[name].silentFrom = min(nodes[name].silentFrom, since)
 	}
 	var b labels.ScratchBuilder
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		points := nodes[name].up(hints.Start, min(hints.End, time.Now().UnixMilli()), q.cfg.Resolution.Milliseconds(), q.silence())
+		points := nodes[name].up(hints.Start, min(hints.End, time.Now().UnixMilli()))
 		if len(points) == 0 {
 			continue
 		}
@@ -86,7 +85,11 @@ func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *stora
 			return &TooManySamplesError{q.cfg.MaxSamples}
 		}
 		l := s.Family.Labels(&b, &query.Series{Node: name, Kind: model.Nodes})
+		first := len(set.Series)
 		if err := cmp.Or(set.Reserve(int64(cap(points))*seriesset.PointBytes), set.Add(seriesset.Sampled(l, points))); err != nil {
+			return err
+		}
+		if err := q.hold(set, first, nodes[name].intervals, hints); err != nil {
 			return err
 		}
 	}
@@ -109,17 +112,18 @@ func responded(m coverage.Missing) bool {
 	return m.Outcome == coverage.NoSamples || m.Outcome == coverage.Stale
 }
 
-// silence returns how long a node stays up after a measurement, in milliseconds. It is as long as
-// the node's other series last by default.
-func (q *querier) silence() int64 {
-	return q.defaultLookback().Milliseconds()
+// newNodeHistory returns the history of a node without measurements.
+func (q *querier) newNodeHistory() *nodeHistory {
+	return &nodeHistory{intervals: aggregate.Intervals{{Length: q.cfg.Resolution}}, silentFrom: never}
 }
 
 // upHistory reads the measurements of the nodes that respond in full, or whose copy does. down holds
 // the nodes that are known to be down.
 func (q *querier) upHistory(ctx context.Context, req query.Request, hints *storage.SelectHints, down map[string]int64, set *seriesset.Set) (map[string]*nodeHistory, coverage.Coverage, error) {
-	req.From, req.To = summary.Span(model.Measured, max(0, hints.Start)-q.silence(), hints.End, q.cfg.Resolution)
-	nodes, covered, err := q.measurements(ctx, req, set)
+	// A node stays up for the default lookback after a measurement.
+	needed := summary.Range{Metric: model.Measured, End: hints.End, Lookback: q.defaultLookback()}
+	needed.Start = max(0, hints.Start) - needed.Lookback.Milliseconds()
+	nodes, covered, err := q.measurements(ctx, set, func(use useResult) error { return q.selectRange(ctx, req, needed, use) })
 	if err != nil {
 		return nil, covered, err
 	}
@@ -145,15 +149,18 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 			late = append(late, name)
 		}
 	}
-	if len(late) == 0 || req.From <= longestOutage {
+	from, _ := summary.Span(model.Measured, needed.Start, needed.End, q.cfg.Resolution)
+	if len(late) == 0 || from <= longestOutage {
 		return nodes, covered, nil
 	}
-	req.To = req.From
-	req.From -= longestOutage
+	req.From, req.To = from-longestOutage, from
+	req.Metrics = model.MetricsOf(model.Measured)
 	req.Step = model.BlockSeconds
 	req.Agg = model.Last
 	req.Where = req.Where.And(model.NodeLabel, late)
-	older, _, err := q.measurements(ctx, req, set)
+	older, _, err := q.measurements(ctx, set, func(use useResult) error {
+		return q.selectSamples(ctx, req, summary.Columns(model.Measured), use)
+	})
 	for name, n := range older {
 		if len(n.points) > 0 && nodes[name] != nil {
 			nodes[name].silentFrom = hints.Start
@@ -162,32 +169,35 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 	return nodes, covered, err
 }
 
-// measurements runs a request for nodes, and returns those that responded. The set accounts for
+// measurements returns the nodes that responded to the request that run sends. The set accounts for
 // their memory.
-func (q *querier) measurements(ctx context.Context, req query.Request, set *seriesset.Set) (map[string]*nodeHistory, coverage.Coverage, error) {
+func (q *querier) measurements(ctx context.Context, set *seriesset.Set, run func(useResult) error) (map[string]*nodeHistory, coverage.Coverage, error) {
 	nodes := map[string]*nodeHistory{}
-	a, err := q.selectFleet(ctx, req)
-	if isHidden(err) {
-		return nodes, coverage.Coverage{}, nil
-	}
-	if err != nil {
-		return nil, coverage.Coverage{}, err
-	}
-	defer a.Close()
-	for found := range query.NewReader(req, a, summary.Columns(model.Measured)).Series() {
-		points := summary.Measurements(nil, found, model.Measured)
-		if err := set.Reserve(seriesset.EntryBytes + int64(cap(points))*seriesset.PointBytes); err != nil {
-			return nil, coverage.Coverage{}, err
+	var covered coverage.Coverage
+	err := run(func(a *query.Result, series *query.Reader) error {
+		for found := range series.Series() {
+			n := q.newNodeHistory()
+			n.points = summary.Measurements(nil, found, model.Measured)
+			n.ended = a.Ended[found.Node] * 1000
+			if stored := q.intervalsOf(nil, a, found); len(stored) > 0 {
+				n.intervals = stored
+			}
+			if err := set.Reserve(seriesset.EntryBytes + int64(cap(n.points))*seriesset.PointBytes); err != nil {
+				return err
+			}
+			nodes[found.Node] = n
 		}
-		nodes[found.Node] = &nodeHistory{points: points, silentFrom: never, ended: a.Ended[found.Node] * 1000}
-	}
-	return nodes, a.Coverage, ctx.Err()
+		covered = a.Coverage
+		return ctx.Err()
+	})
+	return nodes, covered, err
 }
 
-// up returns the points of up from start to end. The zeros lie at multiples of slot, and begin at
-// most silence after a measurement. All times are in milliseconds.
-func (n *nodeHistory) up(start, end, slot, silence int64) []aggregate.Point {
+// up returns the points of up from start to end, in Unix milliseconds. The zeros lie at the slots of the
+// previous measurement's interval. They begin when the node's other series end by default.
+func (n *nodeHistory) up(start, end int64) []aggregate.Point {
 	var points []aggregate.Point
+	slot := n.intervals[0].Length.Milliseconds()
 	next := n.silentFrom / slot * slot // the time of the next zero
 	zerosUntil := func(last int64) {
 		for t := max(next, start/slot*slot); t <= last; t += slot {
@@ -202,7 +212,9 @@ func (n *nodeHistory) up(start, end, slot, silence int64) []aggregate.Point {
 		}
 		zerosUntil(p.T - 1)
 		points = append(points, aggregate.Point{T: p.T, V: 1})
-		next = (p.T + silence) / slot * slot
+		interval := n.intervals.At(p.T)
+		slot = interval.Milliseconds()
+		next = (p.T + summary.Lookback(interval).Milliseconds()) / slot * slot
 	}
 	if n.ended != 0 && n.ended <= end {
 		zerosUntil(n.ended - 1)

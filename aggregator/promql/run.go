@@ -66,5 +66,8 @@ func (e *evaluation) releasePlans() {
 
 // planConfig returns the settings with which the session's queries are planned.
 func (s *Session) planConfig() plan.Config {
-	return plan.Config{Resolver: s.evaluator.resolver, Resolution: s.evaluator.cfg.Resolution, Lookback: s.opts.Lookback}
+	return plan.Config{
+		Resolver: s.evaluator.resolver, Resolution: s.evaluator.cfg.Resolution,
+		Lookback: s.opts.Lookback, DefaultLookback: s.defaultsLookback,
+	}
 }

@@ -42,7 +42,26 @@ type Series struct {
 	Source Source
 	// Interval is the time between two readings of the source.
 	Interval time.Duration
-	Points   []aggregate.Point
+	// Intervals has the interval of each point. If it is empty, that is Interval.
+	Intervals aggregate.Intervals
+	Points    []aggregate.Point
+}
+
+// IntervalAt returns the interval of the point at a time, in Unix milliseconds.
+func (s *Series) IntervalAt(t int64) time.Duration {
+	if len(s.Intervals) == 0 {
+		return s.Interval
+	}
+	return s.Intervals.At(t)
+}
+
+// LongestInterval returns the longest interval of any point.
+func (s *Series) LongestInterval() time.Duration {
+	longest := s.Interval
+	for _, i := range s.Intervals {
+		longest = max(longest, i.Length)
+	}
+	return longest
 }
 
 // A Collection reports when a source was read on a node.
@@ -65,7 +84,8 @@ type Reader interface {
 	Collections(ctx context.Context, p period.Period) ([]Collection, error)
 	// Select returns each series that satisfies all matchers and has a point from start through end, in
 	// Unix milliseconds. It returns only those points. The series of one metric are adjacent, and their
-	// order is always the same. Points is valid until the next iteration, and may be modified.
+	// order is always the same. Points and Intervals are valid until the next iteration,
+	// and Points may be modified.
 	// The sequence ends after an error.
 	Select(ctx context.Context, start, end int64, matchers []*labels.Matcher) iter.Seq2[Series, error]
 }

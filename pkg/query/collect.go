@@ -93,6 +93,7 @@ func (a *Result) collect(q *Request, parts []Part, node string, b []byte, steps 
 		a.markUnreadable(node, err)
 		return parts
 	}
+	a.longestInterval = max(a.longestInterval, c.Resolution)
 	return append(parts, Part{Node: node, Chunk: c, Steps: steps})
 }
 

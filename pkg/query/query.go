@@ -84,7 +84,8 @@ type Result struct {
 	// Done, if not nil, is called by Close.
 	Done func()
 
-	timelines map[string]Timeline // by node
+	timelines       map[string]Timeline // by node
+	longestInterval time.Duration       // of the chunks
 }
 
 // Any reports whether the result has a readable part.

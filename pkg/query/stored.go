@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -45,7 +46,7 @@ func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error)
 	}
 
 	var failed error
-	result := &Result{timelines: map[string]Timeline{s.Node: timeline}}
+	result := &Result{timelines: map[string]Timeline{s.Node: timeline}, longestInterval: found.longestInterval}
 	result.Parts = func(yield func(*Part, error) bool) {
 		for chunks, err := range s.groups(q.Query, &found) {
 			group := Collect(&q, []Reply{{Node: s.Node, Chunks: chunks}}, coverage.Coverage{})
@@ -77,7 +78,8 @@ func (a *Result) firstError() error {
 
 // A scan is the result of one pass over the chunks of a query.
 type scan struct {
-	any bool
+	any             bool
+	longestInterval time.Duration
 	// chunks holds all selected chunks, unless tooLarge is set.
 	chunks   [][]byte
 	tooLarge bool
@@ -99,6 +101,7 @@ func (s Stored) scan(q model.Query) (scan, error) {
 			return found, err
 		}
 		found.any = true
+		found.longestInterval = max(found.longestInterval, c.Resolution)
 		if !selectsPod(&q, &c.Pod) {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"sort"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -13,7 +14,12 @@ import (
 // A Timeline holds the slots in which a node listed its pods, or its volumes. A pod, container or
 // volume that has no sample in one of these slots has ended. Nothing is known about other slots.
 // The zero Timeline has no slots.
-type Timeline struct{ runs []slotRun }
+type Timeline struct {
+	runs []slotRun
+	// firstSample is the slot of the node's first sample, whatever it listed, or 0.
+	firstSample     int64
+	longestInterval time.Duration
+}
 
 // A slotRun holds the slots first, first+every, … up to last, in Unix seconds.
 type slotRun struct{ first, last, every int64 }
@@ -59,10 +65,10 @@ func (q *Request) Fetch(sent model.Query, reserve func(bytes int) bool, read fun
 	if err != nil { // The samples that are missing would look like ends.
 		return reply, cmp.Or(timelineErr, err)
 	}
+	reply.Timeline = timeline
 	if len(reply.Chunks) == 0 {
 		return reply, nil
 	}
-	reply.Timeline = timeline
 	return reply, timelineErr
 }
 
@@ -113,6 +119,7 @@ func timelineOf(q model.Query, chunks iter.Seq2[[]byte, error]) (t Timeline, fai
 		if c.Pod != (model.PodRef{}) {
 			continue
 		}
+		t.longestInterval = max(t.longestInterval, c.Resolution)
 		tables, decodeErr := d.Tables(c, columns, q.From, q.To)
 		for i := range tables {
 			node.AddTable(&tables[i])
@@ -120,6 +127,9 @@ func timelineOf(q model.Query, chunks iter.Seq2[[]byte, error]) (t Timeline, fai
 		failed = cmp.Or(failed, parseErr, decodeErr)
 	}
 	node.Finish()
+	if node.Len() > 0 {
+		t.firstSample = node.Points()[0].Slot
+	}
 	var measured uint64
 	for _, p := range node.Points() {
 		before := measured

@@ -55,9 +55,9 @@ func derivedFamilies() []*Family {
 }
 
 // Derive adds the matching series that are derived from the points of one series. cores is the
-// number of cores by node. slot is the resampling interval in milliseconds, or 0 for
+// number of cores by node. intervals are those of the points, or empty for
 // measurements only. hints has the period of the query.
-func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Series, points []aggregate.Point, cores map[string]int, slot int64, hints *storage.SelectHints, set *seriesset.Set) error {
+func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Series, points []aggregate.Point, cores map[string]int, intervals aggregate.Intervals, hints *storage.SelectHints, set *seriesset.Set) error {
 	n := 1
 	if d.perCore {
 		n = cores[found.Node]
@@ -100,14 +100,14 @@ func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Ser
 	if !d.perCore {
 		return set.Add(seriesset.Sampled(l, points))
 	}
-	if d.Idle && slot == 0 {
+	if d.Idle && len(intervals) == 0 {
 		points = storable(points, hints.Start)
 		if len(points) == 0 {
 			return nil
 		}
 	}
 	measurements := len(points)
-	points = resample(points, slot, hints.End)
+	points = resample(points, intervals, hints.End)
 	if err := set.Reserve(int64(cap(points)-measurements) * seriesset.PointBytes); err != nil {
 		return err
 	}
@@ -162,20 +162,26 @@ const MaxDelay = 45_000
 // resample returns a counter's value at every slot until end, by linear interpolation and
 // extrapolation. The engine lowers a rate if seconds are missing at either end of its window. An
 // idle core would then seem busy, because its usage is 1 minus the rate of the mode idle.
-func resample(points []aggregate.Point, slot, end int64) []aggregate.Point {
-	if len(points) < 2 || slot == 0 {
+func resample(points []aggregate.Point, intervals aggregate.Intervals, end int64) []aggregate.Point {
+	if len(points) < 2 || len(intervals) == 0 {
 		return points
 	}
+	slotAfter := func(t int64) int64 {
+		slot := intervals.At(t).Milliseconds()
+		return (t/slot + 1) * slot
+	}
+	maxDelay := func(p aggregate.Point) int64 { return max(MaxDelay, intervals.At(p.T).Milliseconds()) }
 	var all []aggregate.Point
-	end = min(end, points[len(points)-1].T+MaxDelay)
+	last := points[len(points)-1]
+	end = min(end, last.T+maxDelay(last))
 	i := 1 // Interpolate between points i-1 and i.
-	for t := (points[0].T + slot - 1) / slot * slot; t <= end; t += slot {
+	for t := slotAfter(points[0].T - 1); t <= end; t = slotAfter(t) {
 		for i < len(points)-1 && points[i].T < t {
 			i++
 		}
 		from, to := points[i-1], points[i]
 		switch {
-		case t < to.T && to.T-from.T > 2*MaxDelay: // a gap
+		case t < to.T && to.T-from.T > 2*max(maxDelay(from), maxDelay(to)): // a gap
 		case to.V >= from.V:
 			all = append(all, aggregate.Point{T: t, V: from.V + (to.V-from.V)/float64(to.T-from.T)*float64(t-from.T)})
 		case t >= to.T: // a counter reset

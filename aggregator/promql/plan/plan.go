@@ -38,6 +38,8 @@ type Config struct {
 	Resolver selector.Resolver
 	// Resolution is the sampling interval, and Lookback the engine's lookback delta.
 	Resolution, Lookback time.Duration
+	// DefaultLookback is set unless the caller chose Lookback.
+	DefaultLookback bool
 }
 
 // Rewrite replaces the parts of an expression that are computed before the engine runs by placeholder

@@ -32,6 +32,7 @@ func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Se
 	if op.Function == "" {
 		op.Window, op.Lookback = 0, o.window
 	}
+	op.DefaultLookback = p.DefaultLookback && op.Summary && op.Lookback > 0
 	offset := o.selector.OriginalOffset.Milliseconds()
 	op.Start = at.Start - offset
 	op.End = at.At(at.Count()-1) - offset

@@ -24,7 +24,7 @@ const maxPasses = 8
 // Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
 // until yield returns. ended is [Request.Ended].
 func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield func(*Group) error) error {
-	a := newAggregation(n, o, yield)
+	a := newAggregation(o, yield)
 	selected := *o
 	if o.Join != nil {
 		var err error
@@ -54,7 +54,6 @@ func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield f
 // An aggregation is one run of an aggregate on one node.
 type aggregation struct {
 	*Operation
-	node  *Node
 	pods  memberships // nil without a join
 	yield func(*Group) error
 
@@ -80,9 +79,9 @@ type aggregation struct {
 	key            []byte
 }
 
-func newAggregation(n *Node, o *Operation, yield func(*Group) error) *aggregation {
+func newAggregation(o *Operation, yield func(*Group) error) *aggregation {
 	a := &aggregation{
-		Operation: o, node: n, yield: yield, partsBy: o.grouping(), byKey: map[string]*Group{},
+		Operation: o, yield: yield, partsBy: o.grouping(), byKey: map[string]*Group{},
 		complete: true, top: newRanking(o), series: newGroup(o), finished: map[string]bool{},
 	}
 	if !o.Scope.AllNamespaces { // The aggregator checks the namespace of each record.
@@ -118,9 +117,9 @@ func (a *aggregation) evaluate(s *labelled.Series) {
 	values := a.series.Values
 	step := a.Step.Milliseconds()
 	length := cmp.Or(a.Window, a.Lookback).Milliseconds()
-	a.Function.StepsOr(Absent(), values, a.node.points(&a.points, a.Operation, s), a.Start, step, length, a.Horizon)
+	a.Function.StepsOr(Absent(), values, pointsFor(&a.points, a.Operation, s), a.Start, step, length, a.Horizon)
 	if a.plain != nil {
-		aggregate.Function("").StepsOr(Absent(), a.plain, held(&a.points, s, a.Lookback), a.Start, step, a.Lookback.Milliseconds(), 0)
+		aggregate.Function("").StepsOr(Absent(), a.plain, held(&a.points, a.Operation, s), a.Start, step, a.Lookback.Milliseconds(), 0)
 		for i, v := range a.plain {
 			if IsAbsent(v) {
 				values[i] = v

@@ -30,7 +30,7 @@ func (m *Memory) Add(record []byte) (bytes int, _ error) {
 		return 0, err
 	}
 	m.AddSeries(s)
-	return entryBytes + 2*int(s.Labels.ByteSize()) + pointBytes*len(s.Points), nil
+	return entryBytes + 2*int(s.Labels.ByteSize()) + pointBytes*(len(s.Points)+len(s.Intervals)), nil
 }
 
 // AddSeries adds a part of a series, and retains its points. Of two points with the same time, the one
@@ -45,10 +45,27 @@ func (m *Memory) AddSeries(s labelled.Series) {
 		m.series[key] = &s
 		return
 	}
+	known.Intervals = mergeIntervals(known, &s)
 	points := slices.Concat(known.Points, s.Points)
 	slices.SortStableFunc(points, func(a, b aggregate.Point) int { return cmp.Compare(a.T, b.T) })
 	known.Points = slices.CompactFunc(points, func(a, b aggregate.Point) bool { return a.T == b.T })
 	known.Interval = max(known.Interval, s.Interval)
+}
+
+// mergeIntervals returns the intervals of the points of two parts of a series.
+func mergeIntervals(parts ...*labelled.Series) (merged aggregate.Intervals) {
+	var all aggregate.Intervals
+	for _, s := range parts {
+		all = append(all, s.Intervals...)
+		if len(s.Intervals) == 0 && len(s.Points) > 0 {
+			all = append(all, aggregate.Interval{From: s.Points[0].T, Length: s.Interval})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b aggregate.Interval) int { return cmp.Compare(a.From, b.From) })
+	for _, i := range all {
+		merged = merged.Add(i.From, i.Length)
+	}
+	return merged
 }
 
 // AddCollection adds the periods of a source.

@@ -24,7 +24,7 @@ type Node struct {
 	Summary summary.History
 	// Log is the part of the node's change log that [Request.LogFilter] selects.
 	Log state.Log
-	// Resolution is the node's sampling interval.
+	// Resolution is the node's current sampling interval. Stored series may have had others.
 	Resolution time.Duration
 	// Sampled is the time for which the node has samples of the kubelet's summary. Only there does the
 	// lack of a source count.
@@ -33,6 +33,9 @@ type Node struct {
 	Copy bool
 	// Progress, if not nil, is called for each series that is read.
 	Progress func()
+
+	// storedReach is the longest [Lifetime] among the collections of the request that is running.
+	storedReach time.Duration
 }
 
 // Run runs a valid request, and calls yield with each record and the index of its operation. The bytes
@@ -42,6 +45,7 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	if err != nil {
 		return Report{}, err
 	}
+	n = n.reading(report.Collections)
 	var record []byte
 	for i := range r.Operations {
 		o := &r.Operations[i]
@@ -54,8 +58,11 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 				return yield(i, record)
 			})
 		default:
-			err = n.selectSeries(ctx, o, r.Ended, func(s *labelled.Series) error {
+			err = n.selectSeries(ctx, o.extended(n.storedReach), r.Ended, func(s *labelled.Series) error {
 				record = appendSeries(record[:0], s)
+				if o.InputReach > 0 {
+					record = appendIntervals(record, s.Intervals)
+				}
 				return yield(i, record)
 			})
 		}
@@ -64,6 +71,15 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 		}
 	}
 	return report, nil
+}
+
+// reading returns a copy of the node for a request that reads some collections.
+func (n *Node) reading(collections []labelled.Collection) *Node {
+	own := *n
+	for _, c := range collections {
+		own.storedReach = max(own.storedReach, Lifetime(c.Interval))
+	}
+	return &own
 }
 
 // report describes the input of a request.
@@ -98,7 +114,11 @@ func (n *Node) readerFor(o *Operation) labelled.Reader {
 	case n.Summary == nil:
 		return nil
 	}
-	return &summary.Reader{History: n.Summary, Node: n.Name, Resolution: n.Resolution, Ends: o.needsEnds()}
+	r := &summary.Reader{History: n.Summary, Node: n.Name, Resolution: n.Resolution, Ends: o.needsEnds()}
+	if o.DefaultLookback && o.Window == 0 { // With a window, only the points in it matter.
+		r.Lookback = o.Lookback
+	}
+	return r
 }
 
 // read calls use with each series that an operation selects within its scope. ended is [Request.Ended].
@@ -110,7 +130,7 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 	if o.Summary && !o.needsEnds() {
 		ended = 0 // The additional points of a rare metric outlast the node, as when the aggregator reads them.
 	}
-	input := o.Input(n.Resolution)
+	input := o.input(max(Reach(n.Resolution), n.storedReach))
 	matchers := o.Matchers
 	if !o.Scope.AllNamespaces { // The series of other namespaces then need not be decoded or fetched.
 		matchers = matchers.With(model.OneOf(model.NamespaceLabel, o.Scope.listed()))
@@ -137,12 +157,12 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 	return nil
 }
 
-// points returns the points of a series for the operation's selector. It may overwrite *buffer.
-func (n *Node) points(buffer *[]aggregate.Point, o *Operation, s *labelled.Series) []aggregate.Point {
+// pointsFor returns the points of a series for the operation's selector. It may overwrite *buffer.
+func pointsFor(buffer *[]aggregate.Point, o *Operation, s *labelled.Series) []aggregate.Point {
 	if o.Window > 0 {
-		return filled(buffer, s, o.Window, n.Resolution)
+		return filled(buffer, s, o.Window)
 	}
-	return held(buffer, s, o.Lookback)
+	return held(buffer, o, s)
 }
 
 // selectSeries runs a [Select] or a [List].
@@ -150,7 +170,7 @@ func (n *Node) selectSeries(ctx context.Context, o *Operation, ended int64, yiel
 	var buffer []aggregate.Point
 	start, end := o.bounds()
 	return n.read(ctx, o, ended, func(s *labelled.Series) error {
-		s.Points = aggregate.Between(n.points(&buffer, o, s), start, end)
+		s.Points = aggregate.Between(pointsFor(&buffer, o, s), start, end)
 		if len(s.Points) == 0 {
 			return nil
 		}

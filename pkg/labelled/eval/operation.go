@@ -49,6 +49,13 @@ type Operation struct {
 	// An aggregate with both has a value only where the plain selector has one, as f(x[w]) and x does.
 	Window   time.Duration `json:"window,omitempty"`
 	Lookback time.Duration `json:"lookback,omitempty"`
+	// DefaultLookback is set unless the caller chose the lookback. Each point of the summary then lasts for
+	// the [summary.Lookback] of the interval with which it was stored.
+	DefaultLookback bool `json:"defaultLookback,omitempty"`
+	// InputReach is set by [Operation.Input] to the [Reach] that its bounds allow for. A node whose stored
+	// points reach further extends the bounds. Its records then also have the Intervals of the series, which
+	// aggregators of 52dc209 cannot decode.
+	InputReach time.Duration `json:"inputReach,omitempty"`
 
 	// Step is the interval between the steps of an aggregate. If it is 0, there is one step.
 	Step time.Duration `json:"step,omitempty"`
@@ -86,8 +93,8 @@ func (o *Operation) Validate() error {
 	switch {
 	case o.Kind != Select && o.Kind != List && o.Kind != Aggregate:
 		return fmt.Errorf("unknown kind of operation %.32q", o.Kind)
-	case min(o.Window, o.Lookback, o.Step) < 0:
-		return errors.New("the window, the lookback or the step is negative")
+	case min(o.Window, o.Lookback, o.Step, o.InputReach) < 0:
+		return errors.New("the window, the lookback, the step or the reach is negative")
 	case !slices.IsSorted(o.Scope.Namespaces):
 		return errors.New("the namespaces of the scope are not sorted")
 	case len(o.Sources) > maxSources:
@@ -163,9 +170,12 @@ func (o *Operation) Slots(resolution time.Duration) period.Period {
 }
 
 // Input returns the operation that selects the measurements from which a node computes o.
-func (o *Operation) Input(resolution time.Duration) Operation {
+func (o *Operation) Input(resolution time.Duration) Operation { return o.input(Reach(resolution)) }
+
+// input is like [Operation.Input], for points that stand for their series for at most the given time.
+func (o *Operation) input(reach time.Duration) Operation {
 	start, end := o.bounds()
-	switch reach := Reach(resolution); {
+	switch {
 	case o.Summary: // Its reader adds points itself.
 	case 0 < o.Window && o.Window < reach: // Extrapolation needs two earlier points, and interpolation the next.
 		start -= 2 * reach.Milliseconds()
@@ -173,7 +183,19 @@ func (o *Operation) Input(resolution time.Duration) Operation {
 	case 0 < o.Lookback && o.Lookback < reach:
 		start -= reach.Milliseconds()
 	}
-	return Operation{Kind: Select, Summary: o.Summary, Matchers: o.Matchers, Start: start, End: end, Scope: o.Scope, Sources: o.Sources}
+	return Operation{Kind: Select, Summary: o.Summary, Matchers: o.Matchers, Start: start, End: end, InputReach: reach, Scope: o.Scope, Sources: o.Sources}
+}
+
+// extended returns the operation as a node runs it whose points have the given reach; see InputReach.
+func (o *Operation) extended(reach time.Duration) *Operation {
+	if o.InputReach == 0 || reach <= o.InputReach {
+		return o
+	}
+	wider := *o
+	start, end := o.bounds()
+	wider.Start = start - 2*reach.Milliseconds()
+	wider.End = end + reach.Milliseconds()
+	return &wider
 }
 
 // family returns the family of the summary that the operation reads, or nil.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -18,45 +19,40 @@ func Lifetime(interval time.Duration) time.Duration { return interval * 5 / 2 }
 // sampling interval. Sources are read at least once a minute, or in every fourth slot.
 func Reach(resolution time.Duration) time.Duration { return Lifetime(max(time.Minute, 4*resolution)) }
 
-// held returns the points with which a plain selector finds a series for the lifetime of each
-// measurement. If the lookback is shorter, it repeats the measurements. It may overwrite *buffer.
-func held(buffer *[]aggregate.Point, s *labelled.Series, lookback time.Duration) []aggregate.Point {
-	if lookback < time.Second || lookback >= Lifetime(s.Interval) {
+// held returns the points for the operation's plain selector. It finds a series of a source for the lifetime
+// of each measurement, if that is longer than the lookback. It may overwrite *buffer.
+func held(buffer *[]aggregate.Point, o *Operation, s *labelled.Series) []aggregate.Point {
+	switch {
+	case o.Lookback < time.Second:
+		return s.Points
+	case o.Summary && o.DefaultLookback && summary.NeedsHold(s.Intervals, o.Lookback):
+		*buffer = summary.Hold((*buffer)[:0], s.Points, s.Intervals, o.Lookback)
+	case !o.Summary && o.Lookback < Lifetime(s.LongestInterval()):
+		*buffer = aggregate.Hold((*buffer)[:0], s.Points, o.Lookback, func(t int64) time.Duration {
+			return max(o.Lookback, Lifetime(s.IntervalAt(t)))
+		})
+	default:
 		return s.Points
 	}
-	points := (*buffer)[:0]
-	every := lookback.Milliseconds()
-	for i, p := range s.Points {
-		points = append(points, p)
-		if p.IsStale() {
-			continue
-		}
-		end := p.T + Lifetime(s.Interval).Milliseconds()
-		continues := i+1 < len(s.Points) && s.Points[i+1].T <= end
-		if continues {
-			end = s.Points[i+1].T
-		}
-		for t := p.T + every; t < end; t += every {
-			points = append(points, aggregate.Point{T: t, V: p.V})
-		}
-		if !continues {
-			points = aggregate.EndAt(points, end)
-		}
-	}
-	*buffer = points
-	return points
+	return *buffer
 }
 
-// filled returns the points for a range selector. If the window may hold fewer than two measurements,
-// the series gets a point in each slot, as by [summary.Points]. It may overwrite *buffer.
-func filled(buffer *[]aggregate.Point, s *labelled.Series, window, resolution time.Duration) []aggregate.Point {
-	if window >= Lifetime(s.Interval) || s.Interval <= resolution || resolution < time.Millisecond {
+// filled returns the points for a range selector. The kubelet's endpoints are read at most once a minute. If
+// the window may hold fewer than two of their measurements, the series gets four points per interval and at
+// least two per window; compare [summary.Points]. It may overwrite *buffer.
+func filled(buffer *[]aggregate.Point, s *labelled.Series, window time.Duration) []aggregate.Point {
+	if s.Source != labelled.Cadvisor && s.Source != labelled.Kubelet || window >= Lifetime(s.LongestInterval()) {
 		return s.Points
 	}
 	family := labelled.FamilyOf(s.Labels.Get(model.NameLabel))
-	*buffer = aggregate.Fill{
-		Slot: resolution, Gap: Lifetime(s.Interval), After: s.Interval + max(resolution, s.Interval/4),
-		Counter: family != nil && family.Type != labelled.Gauge,
-	}.Append((*buffer)[:0], s.Points)
+	counter := family != nil && family.Type != labelled.Gauge
+	*buffer = aggregate.AppendFilled((*buffer)[:0], s.Points, counter, func(t int64) aggregate.Fill {
+		interval := s.IntervalAt(t)
+		if window >= Lifetime(interval) {
+			return aggregate.Fill{}
+		}
+		slot := max(time.Second, min(interval/4, window/2))
+		return aggregate.Fill{Slot: slot, Gap: Lifetime(interval), After: interval + interval/4}
+	})
 	return *buffer
 }

@@ -80,6 +80,19 @@ func appendSeries(b []byte, s *labelled.Series) []byte {
 	return appendValues(b, len(s.Points), func(i int) float64 { return s.Points[i].V })
 }
 
+// appendIntervals appends the optional end of a series' record. A series with one interval needs none.
+func appendIntervals(b []byte, all aggregate.Intervals) []byte {
+	if len(all) < 2 {
+		return b
+	}
+	b = binary.AppendUvarint(b, uint64(len(all)))
+	for _, i := range all {
+		b = binary.AppendUvarint(b, uint64(max(0, i.From)))
+		b = binary.AppendUvarint(b, uint64(i.Length.Milliseconds()))
+	}
+	return b
+}
+
 func appendGroup(b []byte, o *Operation, g *Group) []byte {
 	b = appendLabels(b, g.Labels)
 	if o.Summary {
@@ -217,7 +230,22 @@ func decodeSeries(record []byte, b *labels.ScratchBuilder) (s labelled.Series, _
 		s.Points[i].T, last, d.b = t, t, d.b[n:]
 	}
 	d.values(len(s.Points), func(i int, v float64) { s.Points[i].V = v })
+	if len(d.b) > 0 {
+		s.Intervals = d.intervals()
+	}
 	return s, d.end()
+}
+
+// intervals decodes the output of [appendIntervals].
+func (d *decoder) intervals() (all aggregate.Intervals) {
+	n := d.number(len(d.b))
+	for range n {
+		from := int64(d.number(maxTime))
+		length := time.Duration(d.number(int(maxInterval.Milliseconds()))) * time.Millisecond
+		all = all.Add(from, length)
+	}
+	d.require(len(all) >= 2)
+	return all
 }
 
 // decode overwrites the values of the part with those of a record, and returns the record's encoded labels.

@@ -23,7 +23,8 @@ const rareSlots = 5
 func Columns(m model.Metric) []model.Metric { return []model.Metric{m, model.Measured} }
 
 // Span returns the range of slots, in Unix seconds, that is needed for a metric's points between
-// two times in Unix milliseconds. A kubelet's measurement may be two slots old when it is sampled.
+// two times in Unix milliseconds, if the samples have the given interval. A kubelet's measurement
+// may be two slots old when it is sampled.
 func Span(m model.Metric, start, end int64, resolution time.Duration) (from, to int64) {
 	slot := int64(resolution / time.Second)
 	before, after := slot, 2*slot
@@ -82,13 +83,46 @@ func Measurements(dst []aggregate.Point, s *query.Series, m model.Metric) []aggr
 // too few points.
 //
 // The additional points change when the next sample arrives, so no other system may store them.
-func Points(dst []aggregate.Point, s *query.Series, m model.Metric, resolution time.Duration) []aggregate.Point {
+func Points(dst []aggregate.Point, s *query.Series, m model.Metric) []aggregate.Point {
 	begin := len(dst)
 	dst = Measurements(dst, s, m)
 	if !IsRare(m) {
 		return dst
 	}
-	fill := aggregate.Fill{Slot: resolution, Gap: rareSlots*resolution + resolution/2, After: rareSlots * resolution, Counter: m.Describe().Counter}
+	intervals := Intervals(nil, s)
 	end := len(dst)
-	return slices.Delete(fill.Append(dst, dst[begin:end]), begin, end) // The result follows the measurements, and then replaces them.
+	dst = aggregate.AppendFilled(dst, dst[begin:end], m.Describe().Counter, func(t int64) aggregate.Fill {
+		slot := intervals.At(t)
+		return aggregate.Fill{Slot: slot, Gap: rareSlots*slot + slot/2, After: rareSlots * slot}
+	})
+	return slices.Delete(dst, begin, end) // The result follows the measurements, and then replaces them.
+}
+
+// Intervals appends the intervals with which the samples of a series were stored to dst.
+func Intervals(dst aggregate.Intervals, s *query.Series) aggregate.Intervals {
+	var last int32
+	for _, p := range s.Points() {
+		if p.Interval != last {
+			dst = dst.Add(p.Slot*1000, time.Duration(p.Interval)*time.Second)
+			last = p.Interval
+		}
+	}
+	return dst
+}
+
+// Lookback returns the default lookback for samples with an interval: a minute, or four slots if that is
+// longer. Prometheus' five minutes would keep the series of a dead node in sums for that long.
+func Lookback(interval time.Duration) time.Duration {
+	return max(time.Minute, (model.StaleSlots+1)*interval)
+}
+
+// NeedsHold reports whether [Hold] changes the result of a plain selector.
+func NeedsHold(intervals aggregate.Intervals, lookback time.Duration) bool {
+	return slices.ContainsFunc(intervals, func(i aggregate.Interval) bool { return Lookback(i.Length) != lookback })
+}
+
+// Hold appends the points with which a plain selector with any lookback finds each point for the [Lookback]
+// of its own interval.
+func Hold(dst, points []aggregate.Point, intervals aggregate.Intervals, lookback time.Duration) []aggregate.Point {
+	return aggregate.Hold(dst, points, lookback, func(t int64) time.Duration { return Lookback(intervals.At(t)) })
 }

@@ -53,7 +53,7 @@ func TestStaleMarkers(t *testing.T) {
 			})
 			var points []aggregate.Point
 			for s := range query.NewReader(q, query.Collect(&q, []query.Reply{reply}, coverage.Coverage{}), Columns(tt.metric)).Series() {
-				points = Points(points, s, tt.metric, 15*time.Second)
+				points = Points(points, s, tt.metric)
 			}
 			if got := fmt.Sprint(points); err != nil || got != tt.want {
 				t.Errorf("got %s, %v; want %s", got, err, tt.want)

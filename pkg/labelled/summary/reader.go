@@ -15,23 +15,25 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
-// A History has the samples of one node. [query.Stored] implements it.
+// A History has samples. [query.Stored] implements it for one node.
 type History interface {
 	// Read calls use with a reader of the whole series that match a request. After an error, the series
 	// that use has seen are incomplete.
 	Read(q query.Request, columns []model.Metric, use func(*query.Reader) error) error
 }
 
-// A Reader is the [labelled.Reader] of a node's summary. Its series have the points of [Points], and no
-// source and no interval.
+// A Reader is the [labelled.Reader] of a node's summary. Its series have the points of [Points] with their
+// Intervals, and no source.
 type Reader struct {
 	History History
-	// Node is the name of the node, and Resolution its sampling interval.
+	// Node is the name of the node, and Resolution its current sampling interval.
 	Node       string
 	Resolution time.Duration
 	// Ends adds a stale marker where a pod, container or volume ends. That takes another read, which the
 	// functions of PromQL do not need. Rare metrics always have markers, which stop their additional points.
 	Ends bool
+	// Lookback is that of a [Range]. If it is set, a series may have points before the start of a selection.
+	Lookback time.Duration
 }
 
 // Collections implements [labelled.Reader]. It returns none, because each response of an agent reports the
@@ -74,27 +76,34 @@ func (r *Reader) read(f *Family, s Selection, start, end int64, use func(labelle
 	if !s.Where.Match(model.NodeLabel, r.Node) {
 		return nil
 	}
-	columns := Columns(f.Metric)
 	q := query.Request{Query: s.Query, Ends: s.Pods && (r.Ends || IsRare(f.Metric))}
-	q.Where = s.Where.Without(model.NodeLabel)
-	q.Metrics = model.MetricsOf(columns...)
-	q.From, q.To = Span(f.Metric, start, end, r.Resolution)
-	return r.History.Read(q, columns, func(entities *query.Reader) error {
+	needed := Range{Metric: f.Metric, Start: start, End: end, Lookback: r.Lookback}
+	return needed.Read(oneNode{r.History}, q, r.Resolution, func(entities *query.Reader, start int64) error {
 		var b labels.ScratchBuilder
 		var points []aggregate.Point
+		var intervals aggregate.Intervals
 		for entity := range entities.Series() {
 			if entity.Kind&s.Of == 0 {
 				continue
 			}
-			points = Points(points[:0], entity, f.Metric, r.Resolution)
+			points = Points(points[:0], entity, f.Metric)
 			selected := aggregate.Between(points, start, end)
 			if len(selected) == 0 {
 				continue
 			}
-			if err := use(labelled.Series{Labels: f.Labels(&b, entity), Points: selected}); err != nil {
+			intervals = Intervals(intervals[:0], entity)
+			if err := use(labelled.Series{Labels: f.Labels(&b, entity), Intervals: intervals, Points: selected}); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+// oneNode removes the conditions on nodes from the requests to the history of a node that satisfies them.
+type oneNode struct{ history History }
+
+func (n oneNode) Read(q query.Request, columns []model.Metric, use func(*query.Reader) error) error {
+	q.Where = q.Where.Without(model.NodeLabel)
+	return n.history.Read(q, columns, use)
 }

@@ -41,35 +41,39 @@ func Between(points []Point, start, end int64) []Point {
 	return points[from:max(from, to)]
 }
 
-// A Fill describes the additional points of a series that is not measured in every slot.
+// A Fill describes the additional points that follow a measurement of a series that is not measured in
+// every slot. The zero Fill adds none.
 type Fill struct {
-	// Slot is the distance between the points. It must be at least a millisecond.
+	// Slot is the distance between the points.
 	Slot time.Duration
 	// Gap is the longest time between two measurements that is filled, and After is the time that is
 	// filled after the last.
 	Gap, After time.Duration
-	Counter    bool
 }
 
-// Append appends the measurements and the additional points to dst.
-func (f Fill) Append(dst, measurements []Point) []Point {
-	fill := filler{slot: f.Slot.Milliseconds(), gap: f.Gap.Milliseconds(), reach: f.After.Milliseconds(), counter: f.Counter}
+// AppendFilled appends the measurements and the additional points to dst. fillAt returns the fill for
+// a measurement, given its time.
+func AppendFilled(dst, measurements []Point, counter bool, fillAt func(t int64) Fill) []Point {
+	f := filler{counter: counter}
 	for _, next := range measurements {
 		if next.IsStale() {
-			dst = fill.after(dst, next.T)
-			fill.last = Point{}
+			dst = f.after(dst, next.T)
+			f.last = Point{}
 		} else {
-			dst = fill.between(dst, next)
-			fill.last, fill.before = next, fill.last
+			fill := fillAt(next.T)
+			f.gap = max(f.gap, fill.Gap.Milliseconds()) // After a change of the interval, the next may be due later.
+			dst = f.between(dst, next)
+			f.last, f.before = next, f.last
+			f.slot, f.gap, f.reach = fill.Slot.Milliseconds(), fill.Gap.Milliseconds(), fill.After.Milliseconds()
 		}
 		dst = append(dst, next)
 	}
-	return fill.after(dst, math.MaxInt64)
+	return f.after(dst, math.MaxInt64)
 }
 
-// A filler creates the points of a [Fill].
+// A filler creates the points of [AppendFilled].
 type filler struct {
-	slot, gap, reach int64 // milliseconds
+	slot, gap, reach int64 // of the last point, in milliseconds
 	counter          bool
 	last, before     Point // the last two measured points since a stale marker, or zero
 }
@@ -100,7 +104,7 @@ func (f *filler) after(dst []Point, end int64) []Point {
 
 // fill appends a point for each slot after the last point and before end.
 func (f *filler) fill(dst []Point, rise float64, end int64) []Point {
-	for t := f.last.T + f.slot; t < end; t += f.slot {
+	for t := f.last.T + f.slot; f.slot > 0 && t < end; t += f.slot {
 		dst = append(dst, Point{t, f.last.V + rise*float64(t-f.last.T)})
 	}
 	return dst

@@ -118,6 +118,7 @@ func parseTop(of top.Level, v url.Values, cfg Config) (q TopRequest, p params, e
 	}
 	from := max(0, p.from)
 	q.Period = period.Period{From: from, To: max(from, p.to) + 1}
+	q.Resolution = int64(cfg.Resolution / time.Second)
 	q.End = max(0, min(p.to, model.NewestSampledSlot(now, cfg.Resolution)))
 	q.Text, q.Step, q.Max = p.choice.text, p.step, p.agg == model.Max
 	q.Node, q.Selector, q.Timeout = p.node, p.selector, p.timeout

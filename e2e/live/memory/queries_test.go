@@ -133,7 +133,7 @@ func (a *agent) join(ctx context.Context) (values, error) {
 // top returns the mean memory of each workload, from a ranking with curves.
 func (a *agent) top(ctx context.Context) (values, error) {
 	h := a.history
-	q := top.Request{Period: h.Period, End: h.last(), Of: top.Workloads, Sort: top.Memory, By: top.Mean, Step: hour}
+	q := top.Request{Period: h.Period, End: h.last(), Resolution: slot, Of: top.Workloads, Sort: top.Memory, By: top.Mean, Step: hour}
 	run := func(o *top.Operation, _ []string, add func(string, []byte) error) error {
 		return a.states(ctx, states.Query{Filter: h.podFilter(), Top: o}, func(record []byte) error { return add(node, record) })
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -40,7 +41,7 @@ func (o *Operation) Run(s *state.Source, f *state.Filter, yield func([]byte) err
 	}
 	var b []byte
 	for _, item := range n.summaries() {
-		b = item.append(b[:0])
+		b = o.appendRecord(b[:0], item)
 		if err := yield(b); err != nil {
 			return err
 		}
@@ -58,11 +59,11 @@ type node struct {
 	selected  map[string]bool
 	// timeline holds the slots in which the node itself has samples.
 	timeline period.Set
-	// newest is the last of those slots, and interval its length.
-	newest, interval int64
-	parts            map[key]*part
-	groups           map[key]*summary
-	sum              summary
+	// newest is the last of those slots.
+	newest period.Period
+	parts  map[key]*part
+	groups map[key]*summary
+	sum    summary
 }
 
 // A part is the node itself, a pod or a container.
@@ -167,9 +168,9 @@ func (n *node) readSamples(s *state.Source, f *state.Filter) error {
 	var slots track
 	_, ownErr := query.ReadBlocks(q, s.Chunks(q), columns, func(own *query.Series) {
 		for _, point := range own.Points() {
-			if slots.follows(point.Slot) {
-				n.newest, n.interval = point.Slot, int64(point.Interval)
-				slots.add(n.newest, n.interval, 0)
+			if slot := n.slotOf(&point); slot.From >= n.From && slots.follows(slot) {
+				n.newest = slot
+				slots.add(slot, 0)
 			}
 		}
 		if n.Of == Nodes {
@@ -204,22 +205,37 @@ func (n *node) wanted(chunks iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] 
 	}
 }
 
+// slotOf returns the slot of a point. Unless the request is weighted, that is the caller's slot which
+// contains the point, and it may begin before the period.
+func (n *node) slotOf(p *columnar.Point) period.Period {
+	if n.Weighted {
+		return period.Period{From: p.Slot, To: p.Slot + int64(p.Interval)}
+	}
+	from := p.Slot - p.Slot%n.Resolution
+	return period.Period{From: from, To: from + n.Resolution}
+}
+
 // add adds the samples of a part in one block.
 func (n *node) add(p *part, s *query.Series) {
 	points := s.Points()
 	if len(points) > 0 && p.until() == 0 && points[0].Start() > n.From {
-		interval := int64(points[0].Interval)
-		p.unborn = period.Period{From: (n.From + interval - 1) / interval * interval, To: points[0].Slot}
+		first := n.slotOf(&points[0])
+		interval := first.To - first.From
+		p.unborn = period.Period{From: (n.From + interval - 1) / interval * interval, To: first.From}
 	}
 	for i := range points {
 		point := &points[i]
+		slot := n.slotOf(point)
 		for m, value := range s.Values(point) {
 			t, v := &p.tracks[m], float64(value)
-			if point.Has&(1<<m) == 0 || !t.follows(point.Slot) {
+			if point.Has&(1<<m) == 0 || slot.From < n.From || !t.follows(slot) {
 				continue
 			}
-			own := t.add(point.Slot, int64(point.Interval), v)
-			seconds := uint32(own.To - own.From)
+			own := t.add(slot, v)
+			weight := uint32(1)
+			if n.Weighted {
+				weight = uint32(own.To - own.From)
+			}
 			if n.Step > 0 {
 				n.sum.tracks[m].curve.addSample(n.buckets, own, v)
 			}
@@ -228,14 +244,14 @@ func (n *node) add(p *part, s *query.Series) {
 				p.group.tracks[m].curve.addSample(n.buckets, own, v)
 				continue
 			case m == cpu:
-				p.use.CPU.AddTimes((value+nanocores/2)/nanocores, seconds)
+				p.use.CPU.AddTimes((value+nanocores/2)/nanocores, weight)
 			default:
-				p.use.Memory.AddTimes(value, seconds)
+				p.use.Memory.AddTimes(value, weight)
 			}
 			switch {
 			case !n.Curves || n.Step == 0:
 			case n.Max:
-				t.curve.addPeak(n.buckets, period.Period{From: point.Slot, To: point.Slot + int64(point.Interval)}, v)
+				t.curve.addPeak(n.buckets, slot, v)
 			default:
 				t.curve.addSample(n.buckets, own, v)
 			}
@@ -246,8 +262,8 @@ func (n *node) add(p *part, s *query.Series) {
 // finish determines when a part did not exist. A slot in which the whole node has no sample says nothing
 // about that, unless the node has been silent for too long at the end of the period.
 func (n *node) finish(p *part) {
-	newest := n.newest
-	if newest+(model.StaleSlots+1)*n.interval <= n.End {
+	newest := n.newest.From
+	if n.newest.To+model.StaleSlots*(n.newest.To-n.newest.From) <= n.End {
 		newest = n.End
 	}
 	for m := range p.tracks {

@@ -38,6 +38,7 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 	if err := r.validate(); err != nil {
 		return nil, err
 	}
+	r.Weighted = true
 	m := merger{Request: &r, reserve: reserve, open: map[key]*summary{}}
 	if err := run(&Operation{Request: r, Curves: r.Limit == 0}, nil, m.add); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"iter"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -18,7 +19,7 @@ import (
 const t0 = 1_500_000_300 // the start of a block
 
 func request(of Level, seconds int64, limit int) Request {
-	return Request{Period: period.Period{From: t0, To: t0 + seconds}, End: t0 + seconds - 15, Of: of, Sort: CPU, By: Peak, Limit: limit}
+	return Request{Period: period.Period{From: t0, To: t0 + seconds}, End: t0 + seconds - 15, Resolution: 15, Weighted: true, Of: of, Sort: CPU, By: Peak, Limit: limit}
 }
 
 // source returns a node with pods in ten namespaces. value returns the millicores and MiB of a pod, where
@@ -158,8 +159,8 @@ func TestDamagedRecords(t *testing.T) {
 
 func TestInvalidOperations(t *testing.T) {
 	for name, edit := range map[string]func(*Request){
-		"level": func(r *Request) { r.Of = "volumes" }, "limit": func(r *Request) { r.Limit = -1 },
-		"negative step": func(r *Request) { r.Step = -15 }, "many steps": func(r *Request) { r.Step, r.From = 15, 0 }, "period": func(r *Request) { r.From = -1 },
+		"level": func(r *Request) { r.Of = "volumes" }, "resolution": func(r *Request) { r.Resolution = 0 }, "limit": func(r *Request) { r.Limit = -1 },
+		"odd step": func(r *Request) { r.Step = 7 }, "many steps": func(r *Request) { r.Step, r.From = 15, 0 }, "period": func(r *Request) { r.From = -1 },
 	} {
 		o := Operation{Request: request(Pods, 60, 0)}
 		if edit(&o.Request); o.Run(&state.Source{}, &state.Filter{}, nil) == nil {
@@ -261,8 +262,8 @@ func TestLargeSumsSurviveTheRecord(t *testing.T) {
 	const total = 1 << 70
 	sent := summary{tracks: [2]track{memory: {total: total, curve: curve{values: []float64{total}}}}}
 	r := request(Namespaces, 60, 0)
-	got, err := r.read(sent.append(nil))
-	if err != nil || got.tracks[memory].total != total || got.tracks[memory].curve.at(0) != total {
+	got, err := r.read(r.appendRecord(nil, &sent))
+	if err != nil || math.Abs(got.tracks[memory].total/total-1) > 1e-12 || math.Abs(got.tracks[memory].curve.at(0)/total-1) > 1e-12 {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -18,25 +18,36 @@ import (
 // maxCount limits the counts in a record, so that their sums do not overflow.
 const maxCount = math.MaxInt32
 
-// maxShift limits [track.shift], so that sums stay finite.
-const maxShift = 64
+// weightedMark begins the record of a weighted request. It is followed by the unit and the last slot of each
+// track. A record of 52dc209 begins with the length of a name, and its unit is [Request.Resolution].
+const weightedMark = -1
 
 var errCorrupt = errors.New("corrupt summary of a ranking")
 
-func (s *summary) append(b []byte) []byte {
+// appendRecord appends the record of a summary.
+func (r *Request) appendRecord(b []byte, s *summary) []byte {
+	units := [2]int64{r.Resolution, r.Resolution}
+	if r.Weighted {
+		b = appendNumbers(b, weightedMark)
+		for m := range s.tracks {
+			units[m] = s.tracks[m].unit()
+			b = appendNumbers(b, units[m], s.tracks[m].lastSlot)
+		}
+	}
 	for _, name := range []string{s.namespace, s.name, s.container, string(s.kind), string(s.workload.Kind), s.workload.Name} {
 		b = append(binary.AppendVarint(b, int64(len(name))), name...)
 	}
 	b = appendSet(appendNumbers(b, int64(s.restarts), int64(s.oomKills), int64(s.current), flag(s.exists)), s.absent)
 	for m := range s.tracks {
-		t := &s.tracks[m]
-		shift := t.shift()
-		b = appendNumbers(appendSet(b, t.sampled), int64(shift), whole(math.Ldexp(t.total, -shift)))
-		b = appendNumbers(b, whole(t.last), flag(t.hasLast), whole(t.low), whole(t.peak), t.peakAt, t.lastSlot)
+		t, unit := &s.tracks[m], float64(units[m])
+		b = appendNumbers(appendSet(b, t.sampled), whole(t.total/unit), whole(t.last), flag(t.hasLast), whole(t.low), whole(t.peak), t.peakAt)
 		b = appendNumbers(b, int64(t.curve.first), int64(len(t.curve.values)))
+		if r.hasMaxima(s) {
+			unit = 1
+		}
 		var before int64
 		for _, v := range t.curve.values {
-			next := whole(math.Ldexp(v, -shift))
+			next := whole(v / unit)
 			b = binary.AppendVarint(b, next-before)
 			before = next
 		}
@@ -47,15 +58,18 @@ func (s *summary) append(b []byte) []byte {
 	return b
 }
 
-// shift returns the number of low bits that a record omits from the sums of a track, so that they fit in
-// 62 bits. It is 0 below a terabyte for seven weeks.
-func (t *track) shift() int {
-	largest := max(1, t.total)
+// unit returns the seconds by which a record divides the sums of a track, so that they fit in 62 bits. It
+// is 1 up to a terabyte for seven weeks.
+func (t *track) unit() int64 {
+	largest := t.total
 	for _, v := range t.curve.values {
 		largest = max(largest, v)
 	}
-	return max(0, math.Ilogb(largest)-61)
+	return whole(largest/(1<<62)) + 1
 }
+
+// hasMaxima reports whether the curves of a summary hold maxima. Those of a node's sum never do.
+func (r *Request) hasMaxima(s *summary) bool { return r.maxima() && s.name != "" }
 
 func whole(v float64) int64 { return int64(min(v, 1<<62)) }
 
@@ -84,25 +98,36 @@ func appendSet(b []byte, s period.Set) []byte {
 
 // read decodes a record. It does not panic on any input, and does not retain b.
 func (r *Request) read(b []byte) (*summary, error) {
-	d, s, buckets := decoder{rest: b}, new(summary), int64(r.buckets().n)
+	d, s := decoder{rest: b}, new(summary)
+	sent := *r // the request as the node has run it
+	sent.Weighted = d.skip(weightedMark)
+	buckets := int64(sent.buckets().n)
+	units := [2]int64{r.Resolution, r.Resolution}
+	if sent.Weighted {
+		for m := range s.tracks {
+			units[m] = d.number(1, math.MaxInt64)
+			s.tracks[m].lastSlot = d.number(0, r.End)
+		}
+	}
 	s.key = key{d.name(), d.name(), d.name(), state.Kind(d.name())}
 	s.workload = state.Owner{Kind: state.Kind(d.name()), Name: d.name()}
 	s.restarts, s.oomKills, s.current = int(d.number(0, maxCount)), int(d.number(0, maxCount)), int(d.number(0, maxCount))
 	s.exists, s.absent = d.number(0, 1) == 1, d.set(r)
 	for m := range s.tracks {
-		t := &s.tracks[m]
+		t, unit := &s.tracks[m], float64(units[m])
 		t.sampled = d.set(r)
-		shift := int(d.number(0, maxShift))
-		t.total = math.Ldexp(d.value(), shift)
+		t.total = d.value() * unit
 		t.last, t.hasLast = d.value(), d.number(0, 1) == 1
 		t.low, t.peak, t.peakAt = d.value(), d.value(), d.number(0, r.End)
-		t.lastSlot = d.number(0, r.End)
 		first := d.number(0, buckets)
 		t.curve = curve{int(first), make([]float64, d.number(0, buckets-first))}
+		if r.hasMaxima(s) {
+			unit = 1
+		}
 		var v int64
 		for i := range t.curve.values {
 			v += d.number(-v, math.MaxInt64-v)
-			t.curve.values[i] = math.Ldexp(float64(v), shift)
+			t.curve.values[i] = float64(v) * unit
 		}
 	}
 	if d.failed {
@@ -113,6 +138,9 @@ func (r *Request) read(b []byte) (*summary, error) {
 		if _, err := s.use.Read(d.rest); err != nil {
 			return nil, err
 		}
+	}
+	if !sent.Weighted {
+		r.weigh(s, sent.buckets())
 	}
 	return s, nil
 }
@@ -131,6 +159,16 @@ func (d *decoder) number(lowest, highest int64) int64 {
 	}
 	d.rest = d.rest[size:]
 	return n
+}
+
+// skip reports whether the next number is n, and consumes it if so.
+func (d *decoder) skip(n int64) bool {
+	next, size := binary.Varint(d.rest)
+	if size <= 0 || next != n {
+		return false
+	}
+	d.rest = d.rest[size:]
+	return true
 }
 
 func (d *decoder) value() float64 { return float64(d.number(0, math.MaxInt64)) }

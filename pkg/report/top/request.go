@@ -9,6 +9,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 )
@@ -72,7 +73,12 @@ type Request struct {
 	period.Period
 	// End is the last time of the period whose slot all nodes should have sampled. Later slots are ignored.
 	End int64 `json:"end"`
-	Of  Level `json:"of"`
+	// Resolution is the caller's current sampling interval. It matters only to members of 52dc209.
+	Resolution int64 `json:"resolution"`
+	// Weighted is set by [Rank], and makes nodes weigh each sample by the interval that it was stored with.
+	// Aggregators of 52dc209 do not set it, and agents of that release ignore it.
+	Weighted bool  `json:"weighted,omitempty"`
+	Of       Level `json:"of"`
 	// Text must occur in an item's namespace/name. If it is set, items without samples are listed too.
 	Text string `json:"text,omitempty"`
 	// Selection, if not nil, selects the pods that count.
@@ -93,9 +99,9 @@ func (r *Request) validate() error {
 	switch {
 	case !r.Of.Valid(), r.Limit < 0:
 		return errors.New("the level or the limit of the ranking is invalid")
-	case r.From < 0, r.To > maxTime, r.End < 0, r.End >= r.To, r.From >= r.To:
+	case r.From < 0, r.To > maxTime, r.End < 0, r.End >= r.To, r.From >= r.To, r.Resolution < 1, r.Resolution > model.BlockSeconds:
 		return errors.New("the period of the ranking is invalid")
-	case r.Step < 0, r.Step > maxTime, r.Step > 0 && (r.End-r.From)/r.Step > MaxSteps:
+	case r.Step < 0, r.Step > maxTime, r.Step%r.Resolution != 0, r.Step > 0 && (r.End-r.From)/r.Step > MaxSteps:
 		return errors.New("the step of the ranking is invalid")
 	}
 	return nil
@@ -136,10 +142,7 @@ func (r *Request) buckets() grid {
 	if !r.Of.grouped() {
 		return r.grid(r.Step)
 	}
-	unit := int64(minBucket)
-	for r.Step%unit != 0 {
-		unit--
-	}
+	unit := r.bucketUnit()
 	units := max(1, (r.End-r.From-1)/(groupBuckets*unit)+1)
 	if r.Step == 0 {
 		return r.grid(units * unit)
@@ -150,6 +153,18 @@ func (r *Request) buckets() grid {
 		parts--
 	}
 	return r.grid(r.Step / parts)
+}
+
+// bucketUnit returns the seconds of which the width of a group's buckets is a multiple.
+func (r *Request) bucketUnit() int64 {
+	if !r.Weighted {
+		return r.Resolution
+	}
+	unit := int64(minBucket)
+	for r.Step%unit != 0 {
+		unit--
+	}
+	return unit
 }
 
 // seconds returns the length of a set in each bucket.

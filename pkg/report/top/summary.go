@@ -80,20 +80,22 @@ type track struct {
 }
 
 // follows reports whether a slot is later than those of all samples.
-func (t *track) follows(slot int64) bool { return len(t.sampled) == 0 || slot > t.lastSlot }
+func (t *track) follows(slot period.Period) bool {
+	return len(t.sampled) == 0 || slot.From > t.lastSlot
+}
 
 // add adds a sample that follows all others, and returns the time that it stands for. That is less than its
 // slot if a longer slot overlaps it, just after a change of the interval.
-func (t *track) add(slot, interval int64, v float64) period.Period {
+func (t *track) add(slot period.Period, v float64) period.Period {
 	n := len(t.sampled)
 	if n == 0 || v < t.low {
 		t.low = v
 	}
 	if n == 0 || v > t.peak {
-		t.peak, t.peakAt = v, slot
+		t.peak, t.peakAt = v, slot.From
 	}
-	own := period.Period{From: slot, To: slot + interval}
-	if n > 0 && t.sampled[n-1].To >= slot {
+	own := slot
+	if n > 0 && t.sampled[n-1].To >= slot.From {
 		own.From = t.sampled[n-1].To
 		own.To = max(own.From, own.To)
 		t.sampled[n-1].To = own.To
@@ -101,7 +103,7 @@ func (t *track) add(slot, interval int64, v float64) period.Period {
 		t.sampled = append(t.sampled, own)
 	}
 	t.total += v * float64(own.To-own.From)
-	t.last, t.lastSlot = v, slot
+	t.last, t.lastSlot = v, slot.From
 	return own
 }
 

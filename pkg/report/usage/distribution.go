@@ -51,6 +51,13 @@ func (d *Distribution) AddTimes(v uint64, n uint32) {
 	d.Highest = max(d.Highest, v)
 }
 
+// Repeat multiplies the count of each value by n, which must not be 0.
+func (d *Distribution) Repeat(n uint32) {
+	for i, c := range d.counts {
+		d.counts[i] = uint32(min(uint64(c)*uint64(n), math.MaxUint32))
+	}
+}
+
 // Merge adds all values of another distribution.
 func (d *Distribution) Merge(o *Distribution) {
 	d.span(o.first, o.first+len(o.counts))

@@ -152,7 +152,7 @@ func (l *listing) downNodes(ctx context.Context, p probe) ([]eval.Group, error) 
 	req := query.Request{Query: model.Query{Where: p.Where}, Timeout: l.session.opts.Timeout}
 	scratch := l.newSet()
 	defer scratch.Release()
-	_, covered, err := l.measurements(ctx, scratch, func(use useResult) error { return l.selectNewest(ctx, req, model.Measured, use) })
+	_, covered, err := l.measurements(ctx, scratch, func(use func(*query.Reader) error) error { return l.selectNewest(ctx, req, model.Measured, use) })
 	var groups []eval.Group
 	for _, m := range covered.Missing {
 		if m.DownSince != 0 && m.DownSince*1000 <= l.period.End && req.Where.Match(model.NodeLabel, m.Node) {

@@ -12,12 +12,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
-// A useResult receives a result of the fleet and its reader, which are valid until it returns.
-type useResult func(a *query.Result, series *query.Reader) error
+// A fleetHistory is the [summary.History] of all nodes.
+type fleetHistory struct {
+	ctx     context.Context
+	querier *querier
+}
 
-// selectSamples runs a request. It does not call use if the namespace is hidden.
-func (q *querier) selectSamples(ctx context.Context, req query.Request, columns []model.Metric, use useResult) error {
-	a, err := q.selectFleet(ctx, req)
+// Read implements [summary.History]. It does not call use if the namespace is hidden.
+func (h fleetHistory) Read(req query.Request, columns []model.Metric, use func(*query.Reader) error) error {
+	a, err := h.querier.selectFleet(h.ctx, req)
 	if isHidden(err) {
 		return nil
 	}
@@ -25,45 +28,27 @@ func (q *querier) selectSamples(ctx context.Context, req query.Request, columns 
 		return err
 	}
 	defer a.Close()
-	return use(a, query.NewReader(req, a, columns))
+	return use(query.NewReader(req, a, columns))
 }
 
 // selectNewest runs a request for the newest values of a metric.
-func (q *querier) selectNewest(ctx context.Context, req query.Request, m model.Metric, use useResult) error {
+func (q *querier) selectNewest(ctx context.Context, req query.Request, m model.Metric, use func(*query.Reader) error) error {
 	columns := summary.Columns(m)
 	req.Metrics = model.MetricsOf(columns...)
 	req.Newest(q.cfg.Resolution)
-	return q.selectSamples(ctx, req, columns, use)
+	return fleetHistory{ctx, q}.Read(req, columns, use)
 }
 
 // selectRange runs a request for the samples that a range needs.
-func (q *querier) selectRange(ctx context.Context, req query.Request, needed summary.Range, use useResult) error {
-	h := &fleetHistory{ctx: ctx, querier: q, results: map[*query.Reader]*query.Result{}}
-	return needed.Read(h, req, q.cfg.Resolution, func(series *query.Reader, _ int64) error {
-		return use(h.results[series], series)
-	})
+func (q *querier) selectRange(ctx context.Context, req query.Request, needed summary.Range, use func(*query.Reader) error) error {
+	return needed.Read(fleetHistory{ctx, q}, req, q.cfg.Resolution, func(series *query.Reader, _ int64) error { return use(series) })
 }
 
-// A fleetHistory is the [summary.History] of all nodes.
-type fleetHistory struct {
-	ctx     context.Context
-	querier *querier
-	results map[*query.Reader]*query.Result // of the reads in progress
-}
-
-func (h *fleetHistory) Read(req query.Request, columns []model.Metric, use func(*query.Reader) error) error {
-	return h.querier.selectSamples(h.ctx, req, columns, func(a *query.Result, series *query.Reader) error {
-		h.results[series] = a
-		defer delete(h.results, series)
-		return use(series)
-	})
-}
-
-// intervalsOf appends the intervals of a series of a result to dst. The newest values are fetched once per
+// intervalsOf appends the intervals of one of a reader's series to dst. The newest values are fetched once per
 // interval of the aggregator, so they must last that long even if the node's interval is shorter.
-func (q *querier) intervalsOf(dst aggregate.Intervals, a *query.Result, s *query.Series) aggregate.Intervals {
+func (q *querier) intervalsOf(dst aggregate.Intervals, r *query.Reader, s *query.Series) aggregate.Intervals {
 	dst = summary.Intervals(dst, s)
-	if a.Slot != 0 {
+	if r.Latest() {
 		for i := range dst {
 			dst[i].Length = max(dst[i].Length, q.cfg.Resolution)
 		}

@@ -51,29 +51,29 @@ func (q *querier) fetch(ctx context.Context, s catalog.Selection, hints *storage
 		set.Restore(before)
 	}
 	req.Ends = req.Pods && (hints.Range == 0 || hints.Func == "" || summary.IsRare(s.Family.Metric)) // see [summary.Reader.Ends]
-	needed := summary.Range{Metric: s.Family.Metric, Start: hints.Start - earlier.Milliseconds(), End: hints.End}
+	needed := summary.Range{Metric: s.Family.Metric, Start: max(0, hints.Start) - earlier.Milliseconds(), End: hints.End}
 	if q.holds(hints) {
 		needed.Lookback = q.session.opts.Lookback
 	}
-	return q.selectRange(ctx, req, needed, func(a *query.Result, series *query.Reader) error {
-		return q.add(ctx, s, a, series, hints, set)
+	return q.selectRange(ctx, req, needed, func(series *query.Reader) error {
+		return q.add(ctx, s, series, hints, set)
 	})
 }
 
 // fetchNewest adds the newest values of a selection to the set, or returns errTooNew.
 func (q *querier) fetchNewest(ctx context.Context, s catalog.Selection, req query.Request, hints *storage.SelectHints, set *seriesset.Set) error {
-	return q.selectNewest(ctx, req, s.Family.Metric, func(a *query.Result, series *query.Reader) error {
-		if a.Slot*1000 > hints.End { // Pods may have ended since.
+	return q.selectNewest(ctx, req, s.Family.Metric, func(series *query.Reader) error {
+		if series.Result().Slot*1000 > hints.End { // Pods may have ended since.
 			return errTooNew
 		}
-		return q.add(ctx, s, a, series, hints, set)
+		return q.add(ctx, s, series, hints, set)
 	})
 }
 
 // add adds the series of a result to the set. They have no points after hints.End. If that would omit any
 // of the newest values, add returns errTooNew.
-func (q *querier) add(ctx context.Context, s catalog.Selection, a *query.Result, series *query.Reader, hints *storage.SelectHints, set *seriesset.Set) error {
-	end := hints.End
+func (q *querier) add(ctx context.Context, s catalog.Selection, series *query.Reader, hints *storage.SelectHints, set *seriesset.Set) error {
+	a, end := series.Result(), hints.End
 	// Functions ignore stale markers, and a counter that is resampled must have none.
 	marksEnds := (hints.Range == 0 || hints.Func == "") && !s.Family.IsPerCore()
 	var b labels.ScratchBuilder
@@ -91,13 +91,13 @@ func (q *querier) add(ctx context.Context, s catalog.Selection, a *query.Result,
 			points = summary.Measurements(points[:0], found, s.Family.Metric)
 		} else {
 			points = summary.Points(points[:0], found, s.Family.Metric)
-			intervals = q.intervalsOf(intervals[:0], a, found)
+			intervals = q.intervalsOf(intervals[:0], series, found)
 		}
 		if ended := a.Ended[found.Node]; ended != 0 && marksEnds {
 			points = aggregate.EndAt(points, ended*1000)
 		}
 		for len(points) > 0 && points[len(points)-1].T > end {
-			if a.Slot != 0 {
+			if series.Latest() {
 				return errTooNew
 			}
 			points = points[:len(points)-1]

@@ -46,7 +46,7 @@ type nodeHistory struct {
 // unknown at a time that the selector needs.
 func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *storage.SelectHints, set *seriesset.Set) error {
 	req := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}
-	nodes, covered, err := q.measurements(ctx, set, func(use useResult) error { return q.selectNewest(ctx, req, model.Measured, use) })
+	nodes, covered, err := q.measurements(ctx, set, func(use func(*query.Reader) error) error { return q.selectNewest(ctx, req, model.Measured, use) })
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 	// A node stays up for the default lookback after a measurement.
 	needed := summary.Range{Metric: model.Measured, End: hints.End, Lookback: q.defaultLookback()}
 	needed.Start = max(0, hints.Start) - needed.Lookback.Milliseconds()
-	nodes, covered, err := q.measurements(ctx, set, func(use useResult) error { return q.selectRange(ctx, req, needed, use) })
+	nodes, covered, err := q.measurements(ctx, set, func(use func(*query.Reader) error) error { return q.selectRange(ctx, req, needed, use) })
 	if err != nil {
 		return nil, covered, err
 	}
@@ -158,8 +158,8 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 	req.Step = model.BlockSeconds
 	req.Agg = model.Last
 	req.Where = req.Where.And(model.NodeLabel, late)
-	older, _, err := q.measurements(ctx, set, func(use useResult) error {
-		return q.selectSamples(ctx, req, summary.Columns(model.Measured), use)
+	older, _, err := q.measurements(ctx, set, func(use func(*query.Reader) error) error {
+		return fleetHistory{ctx, q}.Read(req, summary.Columns(model.Measured), use)
 	})
 	for name, n := range older {
 		if len(n.points) > 0 && nodes[name] != nil {
@@ -171,15 +171,16 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 
 // measurements returns the nodes that responded to the request that run sends. The set accounts for
 // their memory.
-func (q *querier) measurements(ctx context.Context, set *seriesset.Set, run func(useResult) error) (map[string]*nodeHistory, coverage.Coverage, error) {
+func (q *querier) measurements(ctx context.Context, set *seriesset.Set, run func(use func(*query.Reader) error) error) (map[string]*nodeHistory, coverage.Coverage, error) {
 	nodes := map[string]*nodeHistory{}
 	var covered coverage.Coverage
-	err := run(func(a *query.Result, series *query.Reader) error {
+	err := run(func(series *query.Reader) error {
+		a := series.Result()
 		for found := range series.Series() {
 			n := q.newNodeHistory()
 			n.points = summary.Measurements(nil, found, model.Measured)
 			n.ended = a.Ended[found.Node] * 1000
-			if stored := q.intervalsOf(nil, a, found); len(stored) > 0 {
+			if stored := q.intervalsOf(nil, series, found); len(stored) > 0 {
 				n.intervals = stored
 			}
 			if err := set.Reserve(seriesset.EntryBytes + int64(cap(n.points))*seriesset.PointBytes); err != nil {

@@ -55,6 +55,12 @@ func (r *Reader) Reset(q Request, a *Result, columns []model.Metric) {
 	r.entities.request, r.columns = &r.request, columns
 }
 
+// Result returns the result that r reads.
+func (r *Reader) Result() *Result { return r.result }
+
+// Latest reports whether the request is for the newest values.
+func (r *Reader) Latest() bool { return r.request.Latest }
+
 // Series yields the series, each valid until the next iteration. Series of nodes are sorted by
 // name, with one for every node that responded. Series of pods are sorted by namespace, pod
 // and container, and those without points are omitted.

@@ -65,7 +65,7 @@ func (q *Request) Fetch(sent model.Query, reserve func(bytes int) bool, read fun
 	if err != nil { // The samples that are missing would look like ends.
 		return reply, cmp.Or(timelineErr, err)
 	}
-	reply.Timeline = timeline
+	reply.Timeline = timeline // Even without pods, it shows the node's interval.
 	if len(reply.Chunks) == 0 {
 		return reply, nil
 	}

@@ -66,8 +66,9 @@ func TestCapabilities(t *testing.T) {
 		"sums":                      {all, all, sums, "sums"},
 		"sums, not served":          {all &^ roster.CanSum, all, sums, "chunks"},
 
+		// The node has no samples, so a selector also reads the block before its range, for a longer interval.
 		"third release, aggregate":  {thirdRelease, thirdRelease, rate, "chunks+where"},
-		"third release, selector":   {thirdRelease, thirdRelease, aggregates("container_memory_working_set_bytes", ""), "chunks chunks+where"},
+		"third release, selector":   {thirdRelease, thirdRelease, aggregates("container_memory_working_set_bytes", ""), "chunks chunks+where chunks chunks+where"},
 		"third release, sums":       {thirdRelease, thirdRelease, sums, "sums"},
 		"second release, select":    {0, all, full, "chunks+extended+where"},
 		"second release, aggregate": {0, all, rate, "chunks+where"},

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -43,7 +44,7 @@ func TestConvertEvent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				if got := new(converter).event(&c.event); *got != c.want {
+				if got := new(converter).event(&c.event); !reflect.DeepEqual(*got, c.want) {
 					t.Errorf("got %+v, want %+v", *got, c.want)
 				}
 			})

@@ -36,7 +36,7 @@ func incident(t *testing.T) *fleet {
 	f.start(t0+10, "late-qqqqq", "Job/late", on("node-2")).change(t0 + 20)
 	f.start(t0+10, "next-wwwww", "Job/next", on(""))
 	for i, node := range []string{"node-1", "node-2"} {
-		b := chunk.NewBuilder(chunk.Header{Block: model.BlockOf(t0), Resolution: 15 * time.Second})
+		b := chunk.NewBuilder(chunk.Header{Block: model.BlockOf(t0), Resolution: time.Minute})
 		for slot := range 4 {
 			var s model.Sample
 			s.Set(model.CPU, uint64(100*(i+1)+slot)*1_000_000)
@@ -132,7 +132,7 @@ func TestRankWithoutStatesOrMemory(t *testing.T) {
 		{unwatched.source(), "pods?partial=deny", http.StatusOK, `"statesError":"the states of Kubernetes objects are incomplete`},
 		{unwatched.source(), "pods?partial=deny&labelSelector=tier", http.StatusServiceUnavailable, "no aggregator watched"},
 		{unwatched.source(), "workloads?limit=1", http.StatusOK, `"complete":false`},
-		{unrecorded.source(), "namespaces?limit=1", http.StatusOK, `"peakStep":60`},
+		{unrecorded.source(), "namespaces?limit=1", http.StatusOK, `"peakStep":15`},
 		{unrecorded.source(), "workloads?limit=1", http.StatusServiceUnavailable, "no API server"},
 		{small, "pods?limit=0", http.StatusBadRequest, "use a lower limit"},
 		{small, "pods?labelSelector=a%20b", http.StatusBadRequest, "labelSelector"},

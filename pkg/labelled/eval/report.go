@@ -150,21 +150,15 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		add(c.Enabled.Subtract(c.Stored), "the agent could not read or store the source", c.Why)
 		for _, metric := range slices.Sorted(maps.Keys(c.Dropped)) {
 			if labelled.FamilyOf(metric) != nil && o.Matchers.Match(model.NameLabel, metric) {
-				add(c.Dropped[metric], metric+whyDropped(source), "")
+				add(c.Dropped[metric], metric+whyDropped, "")
 			}
 		}
 	}
 	return all
 }
 
-// whyDropped returns the rest of a sentence about a metric in [labelled.Collection.Dropped]. Only the
-// sources of the node have parts that fail separately.
-func whyDropped(source labelled.Source) string {
-	if source == labelled.Proc || source == labelled.Host {
-		return " could not be read, or exceeded the agent's budget; see the agent's log and --max-series"
-	}
-	return " exceeded the agent's budget; see --max-series"
-}
+// whyDropped is the rest of a sentence about a metric in [labelled.Collection.Dropped].
+const whyDropped = " could not be read, or exceeded the agent's budget; see the agent's log and --max-series"
 
 // remedy returns how to turn on a source.
 func remedy(source labelled.Source) string {

@@ -51,7 +51,7 @@ func labelsSize(labels state.Labels) (size int) {
 
 func eventSize(e *state.Event) int {
 	size := 448 + len(e.Object.Namespace) + len(e.Object.Name) + len(e.Reason) + len(e.Message)
-	size += 32 * (len(e.Occurrences) + len(e.Omissions))
+	size += 32 * (len(e.Occurrences) + len(e.Omissions)) // 24 bytes each, and spare capacity
 	for _, o := range e.Occurrences {
 		if o.Message != nil {
 			size += 16 + len(*o.Message)

@@ -84,8 +84,7 @@ type Reader interface {
 	Collections(ctx context.Context, p period.Period) ([]Collection, error)
 	// Select returns each series that satisfies all matchers and has a point from start through end, in
 	// Unix milliseconds. It returns only those points. The series of one metric are adjacent, and their
-	// order is always the same. Points and Intervals are valid until the next iteration,
-	// and Points may be modified.
-	// The sequence ends after an error.
+	// order is always the same. Points and Intervals are valid until the next iteration, and Points may
+	// be modified. The sequence ends after an error.
 	Select(ctx context.Context, start, end int64, matchers []*labels.Matcher) iter.Seq2[Series, error]
 }

@@ -45,7 +45,7 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	if err != nil {
 		return Report{}, err
 	}
-	n = n.reading(report.Collections)
+	n = n.withStoredReach(report.Collections)
 	var record []byte
 	for i := range r.Operations {
 		o := &r.Operations[i]
@@ -73,8 +73,8 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	return report, nil
 }
 
-// reading returns a copy of the node for a request that reads some collections.
-func (n *Node) reading(collections []labelled.Collection) *Node {
+// withStoredReach returns a copy of the node for a request that reads some collections.
+func (n *Node) withStoredReach(collections []labelled.Collection) *Node {
 	own := *n
 	for _, c := range collections {
 		own.storedReach = max(own.storedReach, Lifetime(c.Interval))

@@ -186,7 +186,7 @@ func (o *Operation) input(reach time.Duration) Operation {
 	return Operation{Kind: Select, Summary: o.Summary, Matchers: o.Matchers, Start: start, End: end, InputReach: reach, Scope: o.Scope, Sources: o.Sources}
 }
 
-// extended returns the operation as a node runs it whose points have the given reach; see InputReach.
+// extended returns the operation with bounds that allow for the given reach, if that exceeds InputReach.
 func (o *Operation) extended(reach time.Duration) *Operation {
 	if o.InputReach == 0 || reach <= o.InputReach {
 		return o

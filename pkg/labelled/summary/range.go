@@ -25,8 +25,8 @@ func (r Range) startAt(interval time.Duration) int64 {
 	return r.Start - max(0, Lookback(interval)-r.Lookback).Milliseconds()
 }
 
-// Read calls use at most once, with the series that a request selects in the slots that the range needs, and
-// with the start of the range for them. It sets the times and the metrics of the request.
+// Read reads the slots that the range needs, and calls use at most once. start is Start, or earlier if the
+// samples have a longer lookback. Read overwrites the times and the metrics of the request.
 //
 // The slots depend on the interval with which the samples were stored, which only their chunks show. Read
 // assumes the given one, and reads again if it finds a longer one.

@@ -10,9 +10,13 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"math"
 	"reflect"
 	"slices"
 
+	"github.com/klauspost/compress/snappy"
+
+	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -30,6 +34,9 @@ const (
 	// A version is a [state.Version], and an event a [state.Event]. Decoding JSON is most of a query's
 	// work, and lines can be skipped without it.
 	format = 1
+	// entryMark is the first byte of an entry of an open block. The rest is the text of a block, compressed
+	// with Snappy, because a gzip writer takes a megabyte. The block is the union of its entries.
+	entryMark = 1
 
 	// maxText limits a block before compression, in bytes. It has room for the largest update on top of
 	// an open block.
@@ -65,8 +72,9 @@ func (s *size) add(text []byte) error {
 	return nil
 }
 
-func encode(l state.Log) ([]byte, error) {
-	var text, payload bytes.Buffer
+// encodeText returns a block before compression.
+func encodeText(l state.Log) ([]byte, error) {
+	var text bytes.Buffer
 	out := json.NewEncoder(&text)
 	err := out.Encode(head{Format: format, Watched: l.Watched, Histories: len(l.Histories), Events: len(l.Events)})
 	for _, h := range l.Histories {
@@ -78,13 +86,52 @@ func encode(l state.Log) ([]byte, error) {
 	for _, e := range l.Events {
 		err = cmp.Or(err, out.Encode(e))
 	}
-	if err = cmp.Or(err, new(size).add(text.Bytes())); err != nil {
+	return text.Bytes(), cmp.Or(err, new(size).add(text.Bytes()))
+}
+
+// encode returns a closed block.
+func encode(l state.Log) ([]byte, error) {
+	text, err := encodeText(l)
+	if err != nil {
 		return nil, err
 	}
+	var payload bytes.Buffer
 	z := gzip.NewWriter(&payload)
-	_, err = z.Write(text.Bytes())
+	_, err = z.Write(text)
 	err = errors.Join(err, z.Close())
 	return payload.Bytes(), err
+}
+
+// encodeEntry returns an entry of an open block.
+func encodeEntry(l state.Log) ([]byte, error) {
+	text, err := encodeText(l)
+	if err != nil {
+		return nil, err
+	}
+	return append([]byte{entryMark}, snappy.Encode(nil, text)...), nil
+}
+
+// Seal is the [filestore.Sealer] of change logs.
+func Seal(id filestore.ID, entries [][]byte) ([]byte, error) {
+	d := newDecoder(&state.Filter{Kinds: kinds()})
+	l, err := d.decodeAll(id, entries)
+	if err != nil {
+		return nil, err
+	}
+	return encode(l)
+}
+
+// decompress returns the text of a closed block or an entry.
+func decompress(payload []byte) (io.Reader, error) {
+	compressed, isEntry := bytes.CutPrefix(payload, []byte{entryMark})
+	if !isEntry {
+		return gzip.NewReader(bytes.NewReader(payload))
+	}
+	if n, err := snappy.DecodedLen(compressed); err != nil || n > maxText {
+		return nil, cmp.Or(err, errTooLarge)
+	}
+	text, err := snappy.Decode(nil, compressed)
+	return bytes.NewReader(text), err
 }
 
 // lines reads a block, which it does not trust. After an error, its methods do nothing.
@@ -94,13 +141,13 @@ type lines struct {
 	err     error
 }
 
-// openBlock returns the head of a block, and the lines after it.
-func openBlock(payload []byte) (h head, in *lines) {
-	z, err := gzip.NewReader(bytes.NewReader(payload))
+// openBlock returns the head of a block or an entry, and the lines after it. before counts the earlier entries.
+func openBlock(payload []byte, before size) (h head, in *lines) {
+	z, err := decompress(payload)
 	if err != nil {
 		return h, &lines{err: err}
 	}
-	in = &lines{scanner: bufio.NewScanner(io.LimitReader(z, maxText))}
+	in = &lines{scanner: bufio.NewScanner(io.LimitReader(z, maxText)), size: before}
 	in.scanner.Buffer(nil, maxText)
 	h = parse[head](in, in.next())
 	if in.err == nil && h.Format != format {
@@ -135,7 +182,8 @@ type decoder struct {
 	filter  *state.Filter
 	seed    maphash.Seed
 	last    map[state.Ref]lastVersion
-	entries int // versions and events that were decoded
+	entries int  // versions and events that were decoded
+	size    size // of the current block
 }
 
 type lastVersion struct {
@@ -147,9 +195,27 @@ func newDecoder(f *state.Filter) decoder {
 	return decoder{filter: f, seed: maphash.MakeSeed(), last: map[state.Ref]lastVersion{}}
 }
 
-// decode returns the selected part of a block.
+// decodeAll returns the selected part of a block, given the result of [filestore.Store.Entries].
+func (d *decoder) decodeAll(id filestore.ID, entries [][]byte) (state.Log, error) {
+	d.size = size{}
+	parts := make([]state.Log, len(entries))
+	for i, entry := range entries {
+		var err error
+		parts[i], err = d.decode(entry)
+		if err != nil {
+			return state.Log{}, err
+		}
+	}
+	if len(parts) == 1 {
+		return parts[0], nil
+	}
+	l := state.Union(parts...)
+	return during(&l, period.Period{From: id.From, To: math.MaxInt64}), nil
+}
+
+// decode returns the selected part of a closed block or an entry.
 func (d *decoder) decode(payload []byte) (state.Log, error) {
-	h, in := openBlock(payload)
+	h, in := openBlock(payload, d.size)
 	l := state.Log{Watched: h.Watched}
 	for i := 0; i < h.Histories && in.err == nil; i++ {
 		t := parse[title](in, in.next())
@@ -169,6 +235,7 @@ func (d *decoder) decode(payload []byte) (state.Log, error) {
 			d.entries++
 		}
 	}
+	d.size = in.size
 	return l, cmp.Or(in.err, l.Validate())
 }
 

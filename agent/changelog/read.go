@@ -41,9 +41,13 @@ func (s *Store) blocks(node string, p period.Period) (all []block) {
 func (s *Store) Watched(node string, at int64) bool {
 	second := period.Period{From: at, To: at + 1}
 	return slices.ContainsFunc(s.blocks(node, second), func(b block) bool {
-		payload, _ := b.files.Payload(node, b.id) // without it, the aggregator sends its whole log
-		h, in := openBlock(payload)
-		return in.err == nil && len(h.Watched.Within(second)) > 0
+		entries, _ := b.files.Entries(node, b.id) // without them, the aggregator sends its whole log
+		for _, entry := range slices.Backward(entries) {
+			if h, in := openBlock(entry, size{}); in.err == nil && len(h.Watched.Within(second)) > 0 {
+				return true
+			}
+		}
+		return false
 	})
 }
 
@@ -89,11 +93,11 @@ func (r *reader) add(b block) (*state.Log, error) {
 	if r.ctx.Err() != nil {
 		return nil, context.Cause(r.ctx)
 	}
-	payload, err := b.files.Payload(b.node, b.id)
-	if payload == nil {
+	entries, err := b.files.Entries(b.node, b.id)
+	if len(entries) == 0 {
 		return nil, err
 	}
-	l, err := r.decode(payload)
+	l, err := r.decodeAll(b.id, entries)
 	if err != nil {
 		r.store.metrics.invalid.Inc()
 		r.store.log.Debug("invalid block of a change log skipped", "node", b.node, "from", b.id.From, "err", err)

@@ -48,9 +48,10 @@ type Store struct {
 	failure  atomic.Pointer[error] // of the last update
 	stopping atomic.Bool
 
-	// turn has an element while an update runs, and guards open.
-	turn chan struct{}
-	open filestore.ID // the block that this process wrote last
+	// turn has an element while an update runs, and guards the fields below.
+	turn     chan struct{}
+	open     filestore.ID // the block that this process wrote last; zero after a failure
+	contents contents     // of open
 }
 
 // New returns a store. It does not access the disk.

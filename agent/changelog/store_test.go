@@ -189,6 +189,7 @@ func TestDamagedBlockIsUnwatched(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := threeBlocks(t)
+				synctest.Wait() // for the logs to be closed
 				damage(n)
 				expect(t, n.read(0, 12*hour, noTail), "watched 0-14401", "watched 28800-43200", "cart Running 0-14401", "cart Running 28800-43200")
 				if n.Watched("a", start+5*hour) {

@@ -2,9 +2,11 @@ package changelog
 
 import (
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/filestore"
@@ -17,12 +19,23 @@ const (
 	// so long blocks make queries cheap. But it expires as a whole, and damage loses all of it.
 	maxSpan = 6 * 3600
 	// minChanges is the number of changes and events that fit into any block. A node with more objects
-	// has room for one change of each, so the repeated states take at most half of the log.
-	minChanges = 128
+	// has room for two changes of each, so the repeated states take at most half of the log with two aggregators.
+	minChanges = 256
 	// maxEventAge limits how far an event may precede its update, in seconds, and so the blocks that the
 	// update reads. The API server keeps events for an hour by default.
 	maxEventAge = 2 * 3600
 )
+
+// contents summarizes the open block, so that an update need not read it.
+type contents struct {
+	watched period.Set
+	// objects counts those at the start of the block. changes counts the later versions and events, with
+	// those that several aggregators have sent.
+	objects, changes int
+}
+
+// full reports whether the next update should begin a new block.
+func (c *contents) full() bool { return c.changes >= max(minChanges, 2*c.objects) }
 
 // write stores an update. The caller has the turn.
 func (s *Store) write(ctx context.Context, u state.Update) error {
@@ -32,8 +45,34 @@ func (s *Store) write(ctx context.Context, u state.Update) error {
 	changed := extent(u)
 	horizon := s.horizon(changed.To)
 	changed.From = max(changed.From, horizon)
+	err := filestore.ErrNoLog
+	if s.continuesOpen(u, changed) {
+		err = s.append(ctx, newPart(u), changed.To)
+	}
+	if errors.Is(err, filestore.ErrNoLog) {
+		err = s.merge(ctx, u, changed)
+	}
+	if err == nil {
+		s.cfg.Own.Expire(horizon)
+	}
+	return err
+}
 
-	var open *state.Log
+// hasRoom reports whether the open block can be extended up to a time.
+func (s *Store) hasRoom(until int64) bool {
+	return s.open.Kind != "" && !s.contents.full() && until-s.open.From <= maxSpan
+}
+
+// continuesOpen reports whether an update only adds to the open block. That is the usual case.
+func (s *Store) continuesOpen(u state.Update, changed period.Period) bool {
+	joint := u.Watched.Bounds().From
+	return u.Partial && s.hasRoom(changed.To) && changed.From >= s.open.From &&
+		s.contents.watched.Contains(period.Set{{From: joint, To: joint + 1}})
+}
+
+// merge stores any update. It reads the blocks of the changed time, and begins a new one if necessary.
+func (s *Store) merge(ctx context.Context, u state.Update, changed period.Period) error {
+	extend := false
 	r := s.newReader(ctx, &state.Filter{Kinds: kinds()})
 	for _, id := range s.cfg.Own.Blocks(s.cfg.Node, Kind) {
 		if id.To <= changed.From && id != s.open {
@@ -44,7 +83,7 @@ func (s *Store) write(ctx context.Context, u state.Update) error {
 			return err
 		}
 		if id == s.open {
-			open = l
+			extend = l != nil && s.hasRoom(changed.To)
 		}
 	}
 	stored := state.Merge(r.logs...)
@@ -52,26 +91,87 @@ func (s *Store) write(ctx context.Context, u state.Update) error {
 	if err != nil {
 		return err
 	}
+	from := s.open.From
+	if !extend {
+		from = max(stored.Watched.Bounds().To-1, changed.From)
+	}
+	if late := (period.Period{From: changed.From, To: from}); !late.Empty() && !reflect.DeepEqual(during(&stored, late), during(&updated, late)) {
+		from, extend = late.From, false
+	}
+	l := during(&updated, period.Period{From: from, To: math.MaxInt64})
+	switch {
+	case !extend:
+		return s.begin(ctx, l, from, changed.To)
+	case u.Partial:
+		return s.append(ctx, newPart(u), changed.To)
+	}
+	return s.append(ctx, l, changed.To)
+}
 
-	id := s.open
-	if open == nil || isFull(open) || changed.To-id.From > maxSpan {
-		id = newID(max(stored.Watched.Bounds().To-1, changed.From))
-	}
-	if late := (period.Period{From: changed.From, To: id.From}); !late.Empty() && !reflect.DeepEqual(during(&stored, late), during(&updated, late)) {
-		id = newID(late.From)
-	}
-	// Holders identify a version by its end, so each version must end later than the previous one.
-	id.To = max(id.To+1, changed.To, updated.Watched.Bounds().To)
-	payload, err := encode(during(&updated, period.Period{From: id.From, To: math.MaxInt64}))
+// begin begins a block with a whole log.
+func (s *Store) begin(ctx context.Context, l state.Log, from, until int64) error {
+	id := newID(from)
+	id.To = max(from+1, until, l.Watched.Bounds().To)
+	entry, err := encodeEntry(l)
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Own.Put(ctx, id, payload); err != nil {
+	if err := s.cfg.Own.Begin(ctx, id, entry); err != nil {
+		return err
+	}
+	s.open, s.contents = id, contents{watched: l.Watched, objects: len(l.Histories)}
+	s.contents.changes = countChanges(&l, from+1)
+	return nil
+}
+
+// append adds an entry to the open block.
+func (s *Store) append(ctx context.Context, l state.Log, until int64) error {
+	id := s.open
+	id.To = max(id.To+1, until, l.Watched.Bounds().To)
+	entry, err := encodeEntry(l)
+	if err != nil {
+		return err
+	}
+	if err := s.cfg.Own.Append(ctx, id, entry); err != nil {
+		s.open = filestore.ID{}
 		return err
 	}
 	s.open = id
-	s.cfg.Own.Expire(horizon)
+	s.contents.watched = s.contents.watched.Union(l.Watched)
+	s.contents.changes += max(1, len(l.Histories), countChanges(&l, l.Watched.Bounds().From))
 	return nil
+}
+
+// newPart returns a partial update without the versions that had ended before it. The agent has
+// confirmed those.
+func newPart(u state.Update) state.Log {
+	l, from := u.Log, u.Watched.Bounds().From
+	l.Histories = slices.Clone(l.Histories)
+	for i := range l.Histories {
+		h := &l.Histories[i]
+		for len(h.Versions) > 1 && h.Versions[1].At < from {
+			h.Versions = h.Versions[1:]
+		}
+	}
+	return l
+}
+
+// countChanges returns the number of versions and events from a time on. It omits events that are ahead of the
+// watched time, because a new block would repeat them.
+func countChanges(l *state.Log, from int64) (n int) {
+	for _, h := range l.Histories {
+		for _, v := range h.Versions {
+			if v.At >= from {
+				n++
+			}
+		}
+	}
+	for _, e := range l.Events {
+		if e.Last >= from && e.Last < l.Watched.Bounds().To {
+			n++
+		}
+	}
+	return n
 }
 
 // newID returns the ID of an empty block. Its number is random, because holders may have a block with
@@ -92,38 +192,25 @@ func (s *Store) horizon(now int64) int64 {
 
 // extent returns the period in which an update may change a log. An object's first version is no
 // change if it precedes the watched time. It may be days old, and all blocks since then would be read.
+// A partial update repeats earlier versions and occurrences, which are no changes either.
 func extent(u state.Update) period.Period {
 	p := u.Watched.Bounds()
 	for _, h := range u.Histories {
 		for i, v := range h.Versions {
 			p.To = max(p.To, v.At+1)
-			if i > 0 {
+			if i > 0 && !u.Partial {
 				p.From = min(p.From, v.At)
 			}
 		}
 	}
 	for _, e := range u.Events { // Its times come from any clock in the cluster, so they do not set the end.
-		p.From = min(p.From, max(e.First, u.Watched.Bounds().From-maxEventAge))
+		first := e.First
+		if u.Partial {
+			first = e.Last
+		}
+		p.From = min(p.From, max(first, u.Watched.Bounds().From-maxEventAge))
 	}
 	return p
-}
-
-// isFull reports whether a block has so many changes that the next update should begin a new one.
-func isFull(l *state.Log) bool {
-	objects, entries, end := 0, 0, l.Watched.Bounds().To
-	for i := range l.Histories {
-		h := &l.Histories[i]
-		entries += len(h.Versions)
-		if h.Ended() == 0 {
-			objects++
-		}
-	}
-	for _, e := range l.Events {
-		if e.Last < end { // A new block would repeat the others.
-			entries++
-		}
-	}
-	return entries-objects >= max(minChanges, objects)
 }
 
 // during returns the part of a node's log in a period.

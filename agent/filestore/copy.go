@@ -54,7 +54,7 @@ type file struct {
 	ID
 	path      string
 	size      int64     // in bytes; of a log, up to its last valid frame
-	receiving bool      // a transfer appends to this log
+	receiving bool      // a transfer or the agent appends to this log
 	failing   time.Time // when reads began to fail; zero if the last one succeeded
 }
 

@@ -54,6 +54,7 @@ func (s *Store) run() {
 		case <-s.wake:
 		case <-due:
 		case <-s.stop:
+			s.endLogs() // Agents of 52dc209 read only closed blocks.
 			s.tidy()
 			return
 		}
@@ -65,7 +66,7 @@ func (s *Store) run() {
 func (s *Store) isIdle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.cfg.Kind != "" && len(s.copies) == 0 && len(s.garbage) == 0
+	return s.isOwn() && len(s.copies) == 0 && len(s.garbage) == 0
 }
 
 // change calls f while no other goroutine changes the copies' directories. It first deletes the

@@ -11,10 +11,11 @@
 //	.tmp-N                 a file that is being written
 //	NODE/state             the grant, and the time before which blocks were evicted
 //	NODE/KIND-FROM-TO-SEQ  a block; see [ring.BlockID]
-//	NODE/N.log             the records of an open block
+//	NODE/N.log             the records of an open block of samples
+//	NODE/KIND-FROM-SEQ.log the entries of an open block of another kind
 //
-// A file is one frame, and a log or a stream is a sequence of frames; see frame.go. Only [Store.Put]
-// syncs, because other agents have the same data. A file with a wrong checksum is deleted and
+// A file is one frame, and a log or a stream is a sequence of frames; see frame.go. Only the agent's own
+// blocks are synced, because other agents have the data of copies. A file with a wrong checksum is deleted and
 // fetched again. A log is read up to its first damaged frame.
 //
 // # Transfers
@@ -22,12 +23,13 @@
 // A holder lists its files in a [Want]. The source's [Store.Send] writes the others, newest
 // first. A node's own agent then continues with one record per slot. [Store.Receive] appends the
 // records to a log, and converts the log to a file when the next block begins or the stream ends.
+// The open blocks of other kinds are followed in the same way, with the entries of [Store.Append].
 // A later, longer version of a block replaces the earlier one.
 //
 // # Space
 //
-// Copies use at most the budget, and leave the own ring the free space that it needs to reach its
-// limit. To make room, the store evicts the oldest blocks of all copies. The restored copy of the
+// Copies use at most the budget, and leave the node's own data the free space that it needs to reach
+// its limits. To make room, the store evicts the oldest blocks of all copies. The restored copy of the
 // agent's own node comes last. Evicted blocks are not fetched again until half of the budget is
 // free.
 //

@@ -36,6 +36,7 @@ const (
 const (
 	kindSamples = "samples" // a ring.Table
 	kindRecord  = "record"  // a record of the open block
+	kindEntries = "entries" // uint64(offset), and the frames of a log from there on; see entries.go
 	kindCurrent = "current" // no payload: the source has sent all that it has
 	kindState   = "state"   // a state, as JSON
 )
@@ -53,7 +54,7 @@ func (id ID) covers(o ID) bool { return id.Covers(o.BlockID) && id.Kind == o.Kin
 // isBlock reports whether id is valid for a block. The bound on times prevents overflows.
 func (id ID) isBlock() bool {
 	return id.Kind != "" && len(id.Kind) <= maxKind && strings.Trim(id.Kind, "abcdefghijklmnopqrstuvwxyz0123456789") == "" &&
-		id.Kind != kindRecord && id.Kind != kindCurrent && id.Kind != kindState &&
+		id.Kind != kindRecord && id.Kind != kindEntries && id.Kind != kindCurrent && id.Kind != kindState &&
 		id.From >= 0 && !id.Empty() && id.To <= math.MaxUint32
 }
 

@@ -179,7 +179,7 @@ func (s *Store) openTable(c *nodeCopy, id ID) (*ring.Table, func(error), error) 
 	if !f.isLog() {
 		return tableIn(in, f.size), done, nil
 	}
-	table, err := logTable(in, f.size)
+	table, err := s.seal(in, &f)
 	if err != nil {
 		done(err)
 		return nil, nil, err

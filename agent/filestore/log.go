@@ -12,38 +12,69 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 )
 
-// readLog returns the records among the first size bytes of a log. On damage, it also returns the
-// records before the damage.
-func readLog(in io.ReaderAt, size int64) (records [][]byte, err error) {
+// A logFrame is a frame of a log. Its ID is that of the block up to and including the frame.
+type logFrame struct {
+	ID
+	payload []byte
+}
+
+// readLog returns the frames among the first size bytes of a log. On damage, it also returns the
+// frames before the damage.
+func readLog(in io.ReaderAt, size int64) ([]logFrame, error) {
 	b := make([]byte, size)
 	n, err := in.ReadAt(b, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	for r, at := bytes.NewReader(b[:n]), int64(0); at < size; {
+	frames, err := parseLog(b[:n])
+	if err == nil && n < len(b) {
+		err = errCutShort
+	}
+	return frames, err
+}
+
+// parseLog is like readLog for frames in memory. The payloads are parts of b.
+func parseLog(b []byte) (frames []logFrame, _ error) {
+	for len(b) > 0 {
+		r := bytes.NewReader(b)
 		h, err := readHeader(r)
-		if errors.Is(err, io.EOF) {
-			err = errCutShort
-		}
 		if err == nil {
 			err = h.copyFrame(io.Discard, r)
 		}
 		if err != nil {
-			return records, err
+			return frames, err
 		}
-		records = append(records, b[at+headerSize:at+headerSize+h.size])
-		at += headerSize + h.size
+		frames = append(frames, logFrame{h.ID, b[headerSize : headerSize+h.size]})
+		b = b[headerSize+h.size:]
 	}
-	return records, nil
+	return frames, nil
 }
 
-// logTable returns the block in a log as an encoded table.
-func logTable(in io.ReaderAt, size int64) ([]byte, error) {
-	records, err := readLog(in, size)
+func payloads(frames []logFrame) [][]byte {
+	all := make([][]byte, len(frames))
+	for i, f := range frames {
+		all[i] = f.payload
+	}
+	return all
+}
+
+// seal returns the contents of a log as those of a closed block.
+func (s *Store) seal(in io.ReaderAt, log *file) ([]byte, error) {
+	frames, err := readLog(in, log.size)
 	if err != nil {
 		return nil, err
 	}
-	return ring.TableOf(records)
+	if log.Kind == kindSamples {
+		return ring.TableOf(payloads(frames))
+	}
+	payload, err := s.cfg.Sealers[log.Kind](log.ID, payloads(frames))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", ring.ErrDamaged, err)
+	case len(payload) > maxPayload:
+		return nil, fmt.Errorf("%w: the block of a log is too large", ring.ErrDamaged)
+	}
+	return payload, nil
 }
 
 // inspectLog sets the ID and size of a log from its valid records, and returns its namespaces.
@@ -57,14 +88,24 @@ func (s *Store) inspectLog(f *file) (namespaces []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var records [][]byte
+	var frames []logFrame
 	if info.Mode().IsRegular() {
-		if records, err = readLog(in, min(info.Size(), maxPayload)); err != nil && !isDamage(err) {
+		if frames, err = readLog(in, min(info.Size(), maxPayload)); err != nil && !isDamage(err) {
 			return nil, err
 		}
 	}
+	if len(frames) > 0 && frames[0].Kind != kindRecord {
+		if !s.areEntries(frames) {
+			return nil, errEntries
+		}
+		for _, frame := range frames {
+			f.ID = frame.ID
+			f.size += headerSize + int64(len(frame.payload))
+		}
+		return nil, nil
+	}
 	var tail ring.Tail
-	for i, record := range records {
+	for i, record := range payloads(frames) {
 		if tail, err = tail.Add(record); err != nil || tail.Began && i > 0 {
 			break
 		}
@@ -77,17 +118,20 @@ func (s *Store) inspectLog(f *file) (namespaces []string, err error) {
 	return namespaces, nil
 }
 
-// appendLog writes a frame at an offset, and so over any torn frame.
-func (s *Store) appendLog(path string, at int64, frame []byte) error {
+// appendLog writes a frame at an offset, and so over any torn frame. If durable is set, it syncs the file.
+func (s *Store) appendLog(path string, at int64, frame []byte, durable bool) error {
 	f, err := s.fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
 	_, err = f.WriteAt(frame, at)
+	if err == nil && durable {
+		err = f.Sync()
+	}
 	return errors.Join(err, f.Close())
 }
 
-// closeLogs converts the logs that no transfer extends to closed blocks, which are cheaper to
+// closeLogs converts the logs that nothing extends to closed blocks, which are cheaper to
 // query. A log stays readable if that fails. The caller runs in change.
 func (s *Store) closeLogs(c *nodeCopy) (failed error) {
 	var logs []file
@@ -117,7 +161,7 @@ func (s *Store) closeLog(c *nodeCopy, log file) error {
 	var table []byte
 	in, err := s.fs.Open(log.path)
 	if err == nil {
-		table, err = logTable(in, log.size)
+		table, err = s.seal(in, &log)
 		_ = in.Close() // it was only read
 	}
 	s.noteRead(c, log.path, err)
@@ -125,7 +169,11 @@ func (s *Store) closeLog(c *nodeCopy, log file) error {
 		return err
 	}
 	frame := newFrame(log.ID, table)
-	path, err := s.writeFile(c, log.fileName(), frame)
+	write := s.writeFile
+	if s.isOwn() {
+		write = s.writeDurably
+	}
+	path, err := write(c, log.fileName(), frame)
 	if err != nil {
 		return err
 	}

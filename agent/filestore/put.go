@@ -15,53 +15,77 @@ import (
 // block, it is synced, because no other agent has it yet. The error wraps [ErrNoRoom] if the block
 // does not fit. Once Put has begun to write, it ignores ctx.
 func (s *Store) Put(ctx context.Context, id ID, payload []byte) error {
+	return s.writeOwn(ctx, id, payload, func(c *nodeCopy, frame []byte) error {
+		if !s.makeRoom(c, id, diskSpace(int64(len(frame)))) {
+			return ErrNoRoom
+		}
+		s.sweep()
+		path, err := s.writeDurably(c, id.fileName(), frame)
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if log := s.openLog(c, id); log != nil {
+			s.endLog(log)
+		}
+		s.add(c, &file{ID: id, path: path, size: int64(len(frame))}, nil)
+		return nil
+	})
+}
+
+// writeOwn calls write with the own node's copy and the frame of a payload, and then wakes the followers.
+func (s *Store) writeOwn(ctx context.Context, id ID, payload []byte, write func(c *nodeCopy, frame []byte) error) error {
 	switch {
 	case !id.isBlock() || len(payload) > maxPayload:
 		return fmt.Errorf("the block %s of %d bytes is invalid", id.fileName(), len(payload))
 	case s.tooNew(id):
 		return fmt.Errorf("the block ends more than %v after this node's time", maxAhead)
 	}
-	return s.change(ctx, func() error {
+	err := s.change(ctx, func() error {
 		if err := s.Hold(s.cfg.Node, ""); err != nil {
 			return err
 		}
-		c, f := s.copyOf(s.cfg.Node), &file{ID: id, size: headerSize + int64(len(payload))}
+		c := s.copyOf(s.cfg.Node)
 		if c == nil {
 			return ErrNotHeld
 		}
-		if !s.makeRoom(c, id, diskSpace(f.size)) {
-			return ErrNoRoom
-		}
-		s.sweep()
-		temp, err := s.writeTemp(func(w io.Writer) error {
-			_, err := w.Write(newFrame(id, payload))
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if err := syncFile(s.fs.OpenReadWrite(temp, vfs.WriteCategoryUnspecified)); err != nil {
-			s.discard(temp)
-			return err
-		}
-		if f.path, err = s.install(temp, c, id.fileName()); err != nil {
-			return err
-		}
-		dirs := []string{c.dir}
-		if len(s.ids(c)) == 0 { // the directories may be new too
-			dirs = append(dirs, s.cfg.Dir, s.fs.PathDir(s.cfg.Dir))
-		}
-		for _, dir := range dirs {
-			if err := syncFile(s.fs.OpenDir(dir)); err != nil {
-				s.discard(f.path)
-				return err
-			}
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.add(c, f, nil)
-		return nil
+		return write(c, newFrame(id, payload))
 	})
+	if parent := s.parent.Load(); parent != nil && err == nil {
+		parent.written.fire()
+	}
+	return err
+}
+
+// writeDurably is like [Store.writeFile], and syncs the file and its directories.
+func (s *Store) writeDurably(c *nodeCopy, name string, contents []byte) (path string, err error) {
+	temp, err := s.writeTemp(func(w io.Writer) error {
+		_, err := w.Write(contents)
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	if err := syncFile(s.fs.OpenReadWrite(temp, vfs.WriteCategoryUnspecified)); err != nil {
+		s.discard(temp)
+		return "", err
+	}
+	path, err = s.install(temp, c, name)
+	if err != nil {
+		return "", err
+	}
+	dirs := []string{c.dir}
+	if len(s.ids(c)) == 0 { // the directories may be new too
+		dirs = append(dirs, s.cfg.Dir, s.fs.PathDir(s.cfg.Dir))
+	}
+	for _, dir := range dirs {
+		if err := syncFile(s.fs.OpenDir(dir)); err != nil {
+			s.discard(path)
+			return "", err
+		}
+	}
+	return path, nil
 }
 
 // syncFile syncs and closes a file, unless opening it has failed with err.
@@ -89,6 +113,14 @@ func (s *Store) Read(node string, id ID, read func(in io.ReaderAt, size int64) e
 		return err
 	}
 	defer in.Close()
+	if f.isLog() {
+		payload, err := s.seal(in, &f)
+		s.noteRead(c, f.path, err)
+		if err != nil {
+			return err
+		}
+		return read(bytes.NewReader(payload), int64(len(payload)))
+	}
 	watched := &watchedReader{in: in}
 	err = read(io.NewSectionReader(watched, headerSize, f.size-headerSize), f.size-headerSize)
 	if watched.failed || isDamage(err) || err == nil && !f.failing.IsZero() {

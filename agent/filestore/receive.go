@@ -31,7 +31,7 @@ func (s *Store) Receive(ctx context.Context, node string, r io.Reader, caughtUp 
 		s.mu.Unlock()
 		return ErrNotHeld
 	}
-	in := &receiver{store: s, copy: c, r: r, losses: c.losses}
+	in := &receiver{store: s, copy: c, r: r, losses: c.losses, logs: map[string]*file{}}
 	c.receivers++
 	s.mu.Unlock()
 	defer func() {
@@ -39,6 +39,9 @@ func (s *Store) Receive(ctx context.Context, node string, r io.Reader, caughtUp 
 		defer s.mu.Unlock()
 		c.receivers--
 		in.endLog()
+		for _, log := range in.logs {
+			s.endLog(log)
+		}
 	}()
 	if err := in.run(ctx, caughtUp); err != nil {
 		return fmt.Errorf("receive the history of %s: %w", node, err)
@@ -53,7 +56,8 @@ type receiver struct {
 	r      io.Reader
 	losses int // those of the copy at the start
 	tail   ring.Tail
-	log    *file // of tail; nil before the first record
+	log    *file            // of tail; nil before the first record
+	logs   map[string]*file // the last log of each other kind
 }
 
 func (in *receiver) run(ctx context.Context, caughtUp func()) error {
@@ -73,6 +77,8 @@ func (in *receiver) run(ctx context.Context, caughtUp func()) error {
 		switch {
 		case h.Kind == kindRecord:
 			err = in.record(ctx, &h)
+		case h.Kind == kindEntries:
+			err = in.entries(ctx, &h)
 		case h.isBlock():
 			err = in.block(ctx, &h)
 		case h.Kind != kindCurrent:
@@ -114,7 +120,7 @@ func (s *Store) tooNew(id ID) bool {
 // wanted reports whether the copy lacks a block, and should have it.
 func (in *receiver) wanted(id ID) bool {
 	s, c := in.store, in.copy
-	if s.cfg.Kind != "" && id.Kind != s.cfg.Kind || s.tooNew(id) ||
+	if s.isOwn() && id.Kind != s.cfg.Kind || s.tooNew(id) ||
 		slices.ContainsFunc(append(s.ringIDs(c.node), s.ownIDs(c.node)...), func(own ID) bool { return own.covers(id) }) {
 		return false
 	}
@@ -237,7 +243,7 @@ func (in *receiver) writeRecord(id ID, frame []byte) (err error) {
 	if in.tail.Began {
 		f.path, err = s.writeFile(c, fmt.Sprint(s.serial.Add(1), logSuffix), frame)
 	} else {
-		err = s.appendLog(f.path, f.size, frame)
+		err = s.appendLog(f.path, f.size, frame, false)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -263,10 +269,9 @@ func (in *receiver) writeRecord(id ID, frame []byte) (err error) {
 	return nil
 }
 
-// endLog passes the log to the store's goroutine, which closes it. The caller holds Store.mu.
+// endLog ends the log of samples, if there is one. The caller holds Store.mu.
 func (in *receiver) endLog() {
 	if in.log != nil {
-		in.log.receiving = false
-		in.store.wakeUp()
+		in.store.endLog(in.log)
 	}
 }

@@ -31,6 +31,9 @@ type Want struct {
 	SeriesAfter int64 `json:"seriesAfter,omitempty"`
 	// Kind, if not empty, excludes the blocks of other kinds. Older agents ignore it.
 	Kind string `json:"kind,omitempty"`
+	// Entries is set if the holder accepts the entries of logs. Older holders get the whole open block after
+	// each entry instead.
+	Entries bool `json:"entries,omitempty"`
 }
 
 // ParseWant decodes a holder's [Want] from JSON. It first limits the number of values, because three
@@ -47,7 +50,7 @@ func ParseWant(text []byte) (w Want, err error) {
 // Want returns the argument for a source's [Store.Send]. For the agent's own node, it also excludes
 // the blocks of the ring and of [Config.Own].
 func (s *Store) Want(node string) Want {
-	w := Want{Have: slices.Concat(s.ids(s.copyOf(node)), s.ringIDs(node), s.ownIDs(node)), Kind: s.cfg.Kind}
+	w := Want{Have: slices.Concat(s.ids(s.copyOf(node)), s.ringIDs(node), s.ownIDs(node)), Kind: s.cfg.Kind, Entries: len(s.cfg.Sealers) > 0}
 	w.limit()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +102,7 @@ func (s *Store) ownStores(node string) []*Store {
 // Send writes the wanted part of a node's history to w, for [Store.Receive]. The history of the
 // agent's own node is its ring, its restored copy and the blocks of [Config.Own].
 //
-// If follow is set and the node is the agent's own, Send continues with each new slot until ctx is
+// If follow is set and the node is the agent's own, Send continues with each new slot and entry until ctx is
 // done or an error occurs. It then writes at least once for each slot that is appended or missed.
 // A reader that falls a whole block behind ends it with [ring.ErrCutOff].
 //
@@ -114,6 +117,9 @@ func (s *Store) Send(ctx context.Context, w io.Writer, node string, want Want, f
 	}
 	if follow && node == s.cfg.Node {
 		out.follower = s.cfg.Ring.Follow()
+		if want.Entries {
+			out.logs = map[*Store]position{}
+		}
 	}
 	if err := out.run(ctx); err != nil {
 		return fmt.Errorf("send the history of %s: %w", node, err)
@@ -131,6 +137,7 @@ type sender struct {
 	has                map[ID]int64   // the end of each block that the holder has, by its ID without the end
 	follower           *ring.Follower // nil unless the holder follows
 	wake               <-chan struct{}
+	logs               map[*Store]position // nil unless the holder follows logs
 }
 
 func (o *sender) sent(id ID) {
@@ -148,6 +155,7 @@ func (o *sender) wanted(id ID) bool {
 func (o *sender) run(ctx context.Context) error {
 	own := o.store.ringIDs(o.node) // later blocks of the ring come from the follower
 	for ; ; own = nil {
+		written := o.store.written.next()
 		// A restored copy may grow while the holder follows.
 		if err := o.files(ctx, own); err != nil {
 			return err
@@ -163,6 +171,7 @@ func (o *sender) run(ctx context.Context) error {
 		}
 		select {
 		case <-o.wake:
+		case <-written:
 		case <-ctx.Done(): // a stopping agent still sends its last slot and its last changes
 			return cmp.Or(o.records(), o.ownFiles(), ctx.Err())
 		}
@@ -216,11 +225,15 @@ func (o *sender) filesOf(own *Store) error {
 		if err := o.records(); err != nil {
 			return err
 		}
-		var frame bytes.Buffer
-		if own.sendFile(&frame, c, id) != nil {
-			continue
+		frame := o.newEntries(own, c, id)
+		if frame == nil {
+			var block bytes.Buffer
+			if own.sendFile(&block, c, id) != nil {
+				continue
+			}
+			frame = block.Bytes()
 		}
-		if _, err := o.w.Write(frame.Bytes()); err != nil {
+		if _, err := o.w.Write(frame); err != nil {
 			return err
 		}
 		o.sent(id)
@@ -260,7 +273,7 @@ func (s *Store) sendFile(w io.Writer, c *nodeCopy, id ID) error {
 	}
 	defer in.Close()
 	if f.isLog() {
-		table, err := logTable(in, f.size)
+		table, err := s.seal(in, &f)
 		s.noteRead(c, f.path, err)
 		if err == nil {
 			_, err = w.Write(newFrame(f.ID, table))

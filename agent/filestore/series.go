@@ -1,6 +1,7 @@
 package filestore
 
-// KindSeries is the kind of the blocks of labelled series. They take only the room that other kinds leave.
+// KindSeries is the kind of the blocks of labelled series. In copies, they take only the room that other
+// kinds leave.
 const KindSeries = "series"
 
 func (id ID) isSeries() bool { return id.Kind == KindSeries }

@@ -2,8 +2,10 @@ package filestore
 
 import (
 	"cmp"
+	"math"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
 
@@ -65,27 +67,49 @@ func (s *Store) used() (bytes int64) {
 	return bytes
 }
 
-// measure updates s.limit. The caller runs in change, so deleted files are gone.
-func (s *Store) measure() {
-	usage, err := s.fs.GetDiskUsage(s.cfg.Dir)
-	spare := int64(min(usage.AvailBytes, 1<<62)) - s.cfg.Ring.Reserve()
+// measure updates s.limit, and returns the bytes that the store may still take from the file system. The
+// caller runs in change, so deleted files are gone.
+func (s *Store) measure() (spare int64) {
+	spare = math.MaxInt64 / 2
+	if usage, err := s.fs.GetDiskUsage(s.cfg.Dir); err == nil { // not every file system reports its usage
+		spare = int64(min(usage.AvailBytes, uint64(spare))) - s.reserved()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.limit = s.cfg.Budget
-	if err == nil { // not every file system reports its usage
+	if !s.isOwn() {
 		s.limit = max(0, min(s.limit, s.used()+spare))
 	}
+	return spare
+}
+
+// reserved returns the free space that the store must leave, in bytes. Copies leave what the node's own
+// data needs to reach its limits.
+func (s *Store) reserved() int64 {
+	if s.isOwn() {
+		return ring.MinFree
+	}
+	bytes := s.cfg.Ring.Reserve()
+	for _, own := range s.cfg.Own {
+		own.mu.Lock()
+		bytes += max(0, own.cfg.Budget-own.used())
+		own.mu.Unlock()
+	}
+	return bytes
 }
 
 // makeRoom evicts blocks until need more bytes fit, for the block id of c. It returns false if that block is
-// the one to evict. The caller runs in change.
+// the one to evict. The agent's own blocks are evicted only for their budget, because the file system may be
+// full for just a moment. The caller runs in change.
 func (s *Store) makeRoom(c *nodeCopy, id ID, need int64) bool {
-	s.measure()
+	if spare := s.measure(); s.isOwn() && need > spare {
+		return false
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// No ring is larger than this. So a faulty source cannot displace all other copies.
 	perCopy, incoming := s.cfg.Ring.MaxDisk(), s.incoming
-	if s.cfg.Kind != "" {
+	if s.isOwn() {
 		perCopy = s.cfg.Budget
 	}
 	if id.isSeries() {
@@ -136,7 +160,7 @@ func (s *Store) enforceLimit() {
 			}
 		}
 		refetch(&c.EvictedBefore, free+series, c.bytes-c.seriesBytes())
-		if s.cfg.Kind == "" { // The agent's own blocks do not come back.
+		if !s.isOwn() { // The agent's own blocks are restored into its copy.
 			refetch(&c.SeriesEvictedBefore, free, c.bytes)
 		}
 	}

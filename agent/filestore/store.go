@@ -50,11 +50,13 @@ type Config struct {
 	Budget int64
 	// Retention is the age at which blocks expire while no aggregator calls for their expiry.
 	Retention time.Duration
-	// Kind, if not empty, is the only kind of block that the store fetches.
+	// Kind is set for a store of the agent's own blocks, and is the only kind that it fetches.
 	Kind string
 	// Own lists the stores of the blocks that the agent writes itself; see [Store.Put]. Those blocks are sent
 	// after the ring's, in this order, and are not restored.
 	Own []*Store
+	// Sealers has an element for each kind other than samples whose open blocks are logs.
+	Sealers map[string]Sealer
 }
 
 // A Store holds copies. Its own goroutine reads the directory, and then deletes files and saves
@@ -69,6 +71,10 @@ type Store struct {
 	// disk is a semaphore for changes to the copies' directories; see change.
 	disk   chan struct{}
 	serial atomic.Uint64 // the last number in the name of a log or a temporary file
+
+	// parent is the store that lists this one in [Config.Own]. Its signal written fires after each write here.
+	parent  atomic.Pointer[Store]
+	written signal
 
 	mu      sync.Mutex
 	err     error // the reason why the directory is not in use
@@ -112,11 +118,17 @@ func Start(cfg Config, log *slog.Logger) *Store {
 		disk: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 		stop: make(chan struct{}), stopped: make(chan struct{}), ready: make(chan struct{}),
 	}
+	for _, own := range cfg.Own {
+		own.parent.Store(s)
+	}
 	go s.run()
 	return s
 }
 
-// Close saves the grants and releases the directory. The caller must end its transfers first. Close
+// isOwn reports whether this is a store of blocks that the agent writes itself.
+func (s *Store) isOwn() bool { return s.cfg.Kind != "" }
+
+// Close saves the grants, closes the logs and releases the directory. The caller must end its transfers first. Close
 // returns within 5 s, even if the disk hangs.
 func (s *Store) Close() error {
 	s.mu.Lock()
@@ -213,7 +225,7 @@ func (s *Store) Copies() []copies.Copy {
 	for _, node := range slices.Sorted(maps.Keys(s.copies)) {
 		c := s.copies[node]
 		all = append(all, copies.Copy{
-			Node: node, History: copies.History{Periods: ring.PeriodsOf(c.blocks()), Bytes: c.bytes - c.seriesBytes()},
+			Node: node, History: copies.History{Periods: ring.PeriodsOf(c.blocks()), Kinds: c.kinds(), Bytes: c.bytes - c.seriesBytes()},
 			Grant: c.Grant, Namespaces: slices.Sorted(maps.Keys(c.namespaces)), EvictedBefore: c.EvictedBefore,
 		})
 	}

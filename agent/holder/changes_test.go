@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -111,6 +112,7 @@ func TestChangesAreCopied(t *testing.T) {
 		a.Finish(t.Context())
 		a.update(started("a", "late", 0, true), http.StatusServiceUnavailable)
 		a.stop()
+		synctest.Wait()
 		c.mustHold("a", "b")
 		c.expectPods("a", state.Update{}, "first", "second", "last")
 

@@ -94,19 +94,20 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 		// The read timeout detects a dead source, so keep-alive probes are not needed.
 		cfg.Dial = (&net.Dialer{KeepAlive: -1}).DialContext
 	}
+	sealers := map[string]filestore.Sealer{changelog.Kind: changelog.Seal, filestore.KindSeries: series.Seal}
 	own := filestore.Start(filestore.Config{
 		Dir: cfg.FS.PathJoin(cfg.Dir, "changes"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
-		Budget: changelog.Budget(cfg.Ring.MaxDisk()), Kind: changelog.Kind,
+		Budget: changelog.Budget(cfg.Ring.MaxDisk()), Kind: changelog.Kind, Sealers: sealers,
 	}, log)
 	ownSeries := filestore.Start(filestore.Config{
 		Dir: cfg.FS.PathJoin(cfg.Dir, "series"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
-		Budget: cfg.SeriesBudget, Kind: filestore.KindSeries,
+		Budget: cfg.SeriesBudget, Kind: filestore.KindSeries, Sealers: sealers,
 	}, log)
 	h := &Holder{
 		cfg: cfg, log: log, reg: reg, own: own, ownSeries: ownSeries,
 		store: filestore.Open(filestore.Config{
 			Dir: cfg.FS.PathJoin(cfg.Dir, "copies"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
-			Budget: cfg.Budget, Own: []*filestore.Store{own, ownSeries},
+			Budget: cfg.Budget, Own: []*filestore.Store{own, ownSeries}, Sealers: sealers,
 		}, log),
 		transfers: make(chan struct{}, maxTransfers), follows: make(chan struct{}, maxFollowed),
 		changed: make(chan struct{}, 1), released: make(chan struct{}),

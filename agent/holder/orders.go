@@ -66,7 +66,7 @@ func validate(hold copies.Hold) error {
 func (h *Holder) Report() copies.Report {
 	r := copies.Report{
 		Resolution: int64(h.cfg.Resolution / time.Second), Retention: int64(h.cfg.Retention / time.Second),
-		Ring:   copies.History{Periods: h.cfg.Ring.Periods(), Bytes: h.cfg.Ring.Bytes()},
+		Ring:   copies.History{Periods: h.cfg.Ring.Periods(), Kinds: h.store.OwnKinds(), Bytes: h.cfg.Ring.Bytes()},
 		Budget: h.store.Budget(), Stopping: h.stopping.Load(), RingFull: h.cfg.Ring.Full(),
 	}
 	h.mu.Lock()

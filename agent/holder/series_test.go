@@ -74,7 +74,7 @@ func TestSeriesAreHandedOver(t *testing.T) {
 		next.collect(2, "m")
 		f.must(next.Inherit(t.Context(), old.address))
 		old.stop()
-		next.expectSeries("a", "[m{} 15=1 30=1 46=2 n{} 15=1 30=1 46=stale]")
+		next.expectSeries("a", "[m{} 15=1 30=1 45=1 46=2 n{} 15=1 30=1 45=1 46=stale]")
 		if r := next.Report(); len(r.Copies) > 0 || len(next.ownSeries.Blocks("a", "samples")) > 0 {
 			t.Errorf("the series have changed the report or have samples: %+v", r)
 		}

@@ -34,9 +34,9 @@ const (
 	asideTime = "2006-01-02T150405Z" // UTC
 	// maxAside limits the number of set-aside stores.
 	maxAside = 2
-	// minFree is the free space, in bytes, below which the ring stops writing. It is enough for
+	// MinFree is the free space, in bytes, below which the ring stops writing. It is enough for
 	// Pebble's logs and a compaction.
-	minFree = 16 << 20
+	MinFree = 16 << 20
 )
 
 var (
@@ -136,7 +136,7 @@ func cannotWrite(err error) bool {
 	return false
 }
 
-// freeSpace returns the free space in bytes, or 0 if the file system does not report it. Below minFree,
+// freeSpace returns the free space in bytes, or 0 if the file system does not report it. Below MinFree,
 // it also returns an error that wraps errNoSpace.
 func (d *directory) freeSpace() (free int64, err error) {
 	usage, err := d.fs.GetDiskUsage(d.path)
@@ -144,8 +144,8 @@ func (d *directory) freeSpace() (free int64, err error) {
 		return 0, nil // not every file system reports its usage
 	}
 	free = int64(min(usage.AvailBytes, 1<<62))
-	if free < minFree {
-		return free, fmt.Errorf("%w: %d MiB are free on the file system of %s, and %d MiB are left to others; free some", errNoSpace, free>>20, d.path, minFree>>20)
+	if free < MinFree {
+		return free, fmt.Errorf("%w: %d MiB are free on the file system of %s, and %d MiB are left to others; free some", errNoSpace, free>>20, d.path, MinFree>>20)
 	}
 	return free, nil
 }

@@ -93,7 +93,7 @@ func (r *Ring) MaxDisk() int64 { return r.cfg.MaxDisk }
 func (r *Ring) Reserve() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return minFree + max(0, r.cfg.MaxDisk-r.disk)
+	return MinFree + max(0, r.cfg.MaxDisk-r.disk)
 }
 
 // Export returns a block of [Ring.Blocks] as an encoded [Table], and its ID, because the open

@@ -169,7 +169,7 @@ func TestNearlyFullDisk(t *testing.T) {
 	all := slots(t0, 200)
 	mustAppend(t, r, all[:100]...)
 	disk.toggle.On() // counts writes
-	disk.free.Store(minFree - 1)
+	disk.free.Store(MinFree - 1)
 	for _, slot := range all[100:] {
 		if err := r.Append(slot, at(slot, 3)); !errors.Is(err, errNoSpace) {
 			t.Fatal(err)
@@ -182,7 +182,7 @@ func TestNearlyFullDisk(t *testing.T) {
 	if n := len(lines()); n != 2 { // opened; no room
 		t.Errorf("%d log lines: %s", n, strings.Join(lines(), "\n"))
 	}
-	if s := r.Status(); s.State != ReadOnly || s.FreeBytes != minFree-1 || s.Unstored != 100 {
+	if s := r.Status(); s.State != ReadOnly || s.FreeBytes != MinFree-1 || s.Unstored != 100 {
 		t.Errorf("status %+v", s)
 	}
 	disk.free.Store(1 << 30)

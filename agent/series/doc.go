@@ -4,9 +4,8 @@
 // # Blocks
 //
 // Batches go into an open block in memory; package block has the format. A new block begins every 15
-// minutes, when the open one is full, when the clock goes back, and when the agent starts. A longer
-// version of the open block is written once a minute and when the agent stops, so a crash loses at most
-// that minute.
+// minutes, when the open one is full, when the clock goes back, and when the agent starts. Each batch
+// is appended to the block's log on disk. The closed block replaces the log.
 //
 // The blocks are files of the kind "series" in package filestore, which verifies, expires, evicts and sends
 // them. Those of the own node have their own store and budget. Blocks that were restored from a holder are

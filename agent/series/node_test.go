@@ -72,6 +72,7 @@ func newNode(t testing.TB) *node {
 
 func (n *node) start() {
 	cfg := filestore.Config{Dir: "data/series", Node: n.name, Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour, Kind: filestore.KindSeries}
+	cfg.Sealers = map[string]filestore.Sealer{filestore.KindSeries: Seal}
 	cfg.FS = errorfs.Wrap(n.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if f := n.fault.Load(); f != nil {
 			return (*f)(op)

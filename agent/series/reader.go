@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
@@ -119,6 +120,9 @@ type record struct {
 	id filestore.ID
 	// hidden is the part of Stored that a later block has too. It is set by hideOverlaps.
 	hidden period.Set
+	// keptBefore is set if only the last interval is hidden, as after an update of the agent. The points before
+	// this time, in Unix milliseconds, precede the later block's first reading and remain visible.
+	keptBefore int64
 }
 
 // records holds the records that a query has read.
@@ -152,8 +156,16 @@ func (rs *records) hideOverlaps() {
 	for _, all := range rs.bySource {
 		slices.SortStableFunc(all, func(a, b *record) int { return cmp.Compare(b.id.Seq, a.id.Seq) })
 		var later period.Set
+		var laterFirst int64
 		for _, r := range all {
-			r.hidden, later = r.Stored.Intersect(later), later.Union(r.Stored)
+			if len(r.Stored) == 0 {
+				continue
+			}
+			r.hidden = r.Stored.Intersect(later)
+			if r.hidden.Bounds().From >= r.Stored.Bounds().To-int64(r.Interval/time.Second) {
+				r.keptBefore = laterFirst
+			}
+			later, laterFirst = later.Union(r.Stored), r.First
 		}
 	}
 }
@@ -196,8 +208,8 @@ func collection(all []*record, p period.Period, horizon int64) labelled.Collecti
 	for _, r := range all {
 		c.Stored = c.Stored.Union(r.Stored.Within(p))
 		running = running.Union(r.Enabled).Union(period.Set{{From: max(r.Since, horizon), To: r.Enabled.Bounds().To}})
-		if c.Interval == 0 && len(r.Enabled.Within(p)) > 0 {
-			c.Interval = r.Interval
+		if len(r.Enabled.Within(p)) > 0 {
+			c.Interval = max(c.Interval, r.Interval)
 		}
 		for metric, set := range r.Dropped {
 			set = set.Subtract(r.hidden).Within(p)

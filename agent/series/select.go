@@ -85,7 +85,7 @@ func (p *pass) run(ctx context.Context, yield func(labelled.Series) bool) error 
 			return err
 		}
 		newest := g.chunks[0].of
-		if len(points) > 0 && !yield(labelled.Series{Labels: g.Labels, Source: newest.Source, Interval: newest.Interval, Points: points}) {
+		if len(points) > 0 && !yield(labelled.Series{Labels: g.Labels, Source: newest.Source, Interval: newest.Interval, Intervals: g.intervals(), Points: points}) {
 			return errStopped
 		}
 	}
@@ -96,6 +96,17 @@ type gathered struct {
 	block.Key
 	chunks []chunk // newest first
 	bytes  int
+}
+
+// intervals returns the intervals of the series' blocks, or nil if they are all the same.
+func (g *gathered) intervals() (all aggregate.Intervals) {
+	if !slices.ContainsFunc(g.chunks, func(c chunk) bool { return c.of.Interval != g.chunks[0].of.Interval }) {
+		return nil
+	}
+	for _, c := range slices.Backward(g.chunks) {
+		all = all.Add(c.of.Stored.Bounds().From*1000, c.of.Interval)
+	}
+	return all
 }
 
 type chunk struct {
@@ -220,6 +231,9 @@ func (p *pass) points(g *gathered, points []aggregate.Point) (_ []aggregate.Poin
 
 // hides reports whether a point of the record's block belongs to an interval that a later block has too.
 func (r *record) hides(point aggregate.Point) bool {
+	if point.T < r.keptBefore {
+		return false
+	}
 	stored := r.Stored.Bounds()
 	at := min(max(point.T/1000, stored.From), stored.To-1) // A sample may be older than its reading.
 	for _, p := range r.hidden {

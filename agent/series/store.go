@@ -1,6 +1,7 @@
 package series
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,13 +26,11 @@ const (
 	DefaultBudget = 32 << 20
 	// maxWaiting limits the closed blocks that wait for the disk, in bytes.
 	maxWaiting = 8 << 20
-	// writeEvery is the collected time between two versions of the open block, in seconds.
-	writeEvery = 60
 	// maxLate is how far a batch may precede the start of its block, in seconds. Sources differ in their
 	// intervals, and a reading may end after another source has begun the next block.
 	maxLate = 180
 	// maxPause is the longest time without a reading in which a source still counts as enabled, in seconds.
-	// It covers a restart and the minute that a crash loses.
+	// It covers a restart.
 	maxPause = 300
 )
 
@@ -60,7 +59,6 @@ type Store struct {
 	seq     uint64        // of the last block
 	runs    map[labelled.Source]run
 	now     int64 // the start of the last batch, in Unix seconds
-	written int64 // now, at the last request to write
 	stopped bool
 
 	writing chan struct{} // closed when the writer ends; nil if there is none
@@ -71,8 +69,9 @@ type Store struct {
 type openBlock struct {
 	*block.Builder
 	id      filestore.ID
-	encoded int64 // the end of the last version that was encoded
-	unsaved bool
+	encoded int64 // the end of the block at its last entry
+	unsaved bool  // it has batches that are in no entry
+	logged  bool  // its log has all entries so far
 }
 
 type closedBlock struct {
@@ -110,8 +109,7 @@ func (s *Store) Append(batch labelled.Batch) {
 	}
 	s.runs[batch.Source], s.now = run{r.since, p}, p.From
 
-	closing := s.open != nil && !s.open.accepts(&batch)
-	if closing {
+	if s.open != nil && !s.open.accepts(&batch) {
 		s.closeBlock()
 	}
 	if s.open == nil {
@@ -123,10 +121,7 @@ func (s *Store) Append(batch labelled.Batch) {
 	o.Add(&batch, r.since)
 	// Holders identify a version by its end, so each version must end later than the previous one.
 	o.id.To, o.unsaved = max(o.id.To, o.encoded+1, o.id.From+1, p.To), true
-	if closing || p.From-s.written >= writeEvery {
-		s.written = p.From
-		s.requestWrite()
-	}
+	s.requestWrite()
 }
 
 func (o *openBlock) accepts(batch *labelled.Batch) bool {
@@ -138,9 +133,6 @@ func (o *openBlock) accepts(batch *labelled.Batch) bool {
 func (s *Store) closeBlock() {
 	o := s.open
 	s.open = nil
-	if !o.unsaved {
-		return
-	}
 	payload, err := o.Encode()
 	if err != nil {
 		s.metrics.lost.Inc()
@@ -227,15 +219,8 @@ func (s *Store) write() {
 	}
 	s.waiting = slices.DeleteFunc(s.waiting, func(b closedBlock) bool { return b.id.To <= horizon })
 	blocks := slices.Clone(s.waiting)
-	var failed error
-	if o := s.open; o.unsaved {
-		b := closedBlock{id: o.id}
-		b.payload, failed = o.Encode()
-		if failed == nil {
-			blocks, o.encoded = append(blocks, b), o.id.To
-		}
-	}
 	s.mu.Unlock()
+	var failed error
 
 	s.cfg.Own.Expire(horizon)
 	for _, b := range blocks {
@@ -243,6 +228,11 @@ func (s *Store) write() {
 			failed = err
 		}
 	}
+	err := s.appendEntry()
+	if errors.Is(err, filestore.ErrNoLog) {
+		err = s.appendEntry()
+	}
+	failed = cmp.Or(failed, err)
 	if errors.Is(failed, filestore.ErrNoRoom) {
 		failed = fmt.Errorf("%w (--max-series-disk)", failed)
 	}
@@ -256,7 +246,7 @@ func (s *Store) write() {
 	s.failure = failed
 }
 
-// put writes a version of a block, which then need not stay in memory.
+// put writes a closed block, which then need not stay in memory.
 func (s *Store) put(b closedBlock) error {
 	if err := s.cfg.Own.Put(context.Background(), b.id, b.payload); err != nil {
 		return err
@@ -264,8 +254,35 @@ func (s *Store) put(b closedBlock) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = slices.DeleteFunc(s.waiting, func(w closedBlock) bool { return w.id == b.id })
-	if s.open.id == b.id {
-		s.open.unsaved = false
-	}
 	return nil
 }
+
+// appendEntry logs the new batches of the open block. After a failure, the next call begins the log again.
+func (s *Store) appendEntry() error {
+	s.mu.Lock()
+	o := s.open
+	if !o.unsaved {
+		s.mu.Unlock()
+		return nil
+	}
+	write := s.cfg.Own.Append
+	if !o.logged {
+		write = s.cfg.Own.Begin
+		o.Rewind()
+	}
+	id := o.id
+	entry, err := o.Entry()
+	o.encoded, o.unsaved = id.To, false
+	s.mu.Unlock()
+	if err == nil {
+		err = write(context.Background(), id, entry)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o.logged = err == nil
+	o.unsaved = o.unsaved || err != nil
+	return err
+}
+
+// Seal is the [filestore.Sealer] of series.
+func Seal(_ filestore.ID, entries [][]byte) ([]byte, error) { return block.Seal(entries) }

@@ -107,7 +107,7 @@ func TestClockJumps(t *testing.T) {
 			b.Samples[0].T += 500
 			n.Append(b)
 		}
-		want := []string{`m{pod="a"} 780=13 840.5=114 900.5=115 960.5=116 1020.5=117`, `m{pod="b"} 780=13 840.5=stale`}
+		want := []string{`m{pod="a"} 780=13 840=14 840.5=114 900.5=115 960.5=116 1020.5=117`, `m{pod="b"} 780=13 840=14 840.5=stale`}
 		n.expect(0, 30, want...)
 		n.expectCollected(0, 30, "enabled [13-18] stored [13-18]")
 
@@ -137,10 +137,10 @@ func TestExpiry(t *testing.T) {
 
 func TestDiskBudget(t *testing.T) {
 	simulate(t, func(t *testing.T, n *node) {
-		n.restart(func() { n.budget = 6 * 4096 }) // the directory, its state, three blocks and a new version
+		n.restart(func() { n.budget = 6 * 4096 }) // the directory, its state, three blocks and a log
 		n.collect(0, 90, "a")
-		n.expect(0, 99, line("a", 45, 90))
-		n.expectCollected(0, 99, "enabled [0-90] stored [45-90] "+whyLost)
+		n.expect(0, 99, line("a", 30, 90))
+		n.expectCollected(0, 99, "enabled [0-90] stored [30-90] "+whyLost)
 		n.expectCollected(0, 1, "enabled [0-1] stored [] "+whyLost)
 		if st := n.Status(); len(st.Problems) != 1 || !strings.Contains(st.Problems[0], "--max-series-disk") || st.UsedBytes > n.budget {
 			t.Errorf("status %+v", st)

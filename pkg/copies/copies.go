@@ -50,13 +50,23 @@ type Report struct {
 	Stopping bool `json:"stopping,omitempty"`
 }
 
-// A History describes the samples of one node that an agent stores.
+// A History describes the data of one node that an agent stores.
 type History struct {
-	// Periods is the union of the blocks' periods. A block's period lasts from its first sample to
+	// Periods is the union of the periods of the blocks of samples. A block's period lasts from its first sample to
 	// the end of its last slot, so a copy of a block has the same period as the original.
 	Periods period.Set `json:"periods,omitempty"`
+	// Kinds describes the other blocks, by the name of their [Kind]. It is nil if the agent is of 52dc209.
+	Kinds map[string]Stored `json:"kinds,omitzero"`
 	// Bytes is the size of the blocks as files.
 	Bytes int64 `json:"bytes"`
+}
+
+// A Stored describes the blocks of one kind.
+type Stored struct {
+	// Periods is the union of their periods. It may be slightly longer than the time of their contents.
+	Periods period.Set `json:"periods,omitempty"`
+	// EvictedBefore is set if blocks before this time were deleted to stay within a budget, in Unix seconds.
+	EvictedBefore int64 `json:"evictedBefore,omitempty"`
 }
 
 // A Copy is the history of a node as a holder stores it.

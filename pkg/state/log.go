@@ -20,7 +20,7 @@ type Log struct {
 // Merge returns the union of logs about the same set of objects. If a log lacks an object that existed
 // before a period that it watched, the object ends at the start of that period.
 func Merge(logs ...Log) Log {
-	merged := union(logs...)
+	merged := Union(logs...)
 	for i := range merged.Histories {
 		h := &merged.Histories[i]
 		last := h.Versions[len(h.Versions)-1]
@@ -41,7 +41,8 @@ func Merge(logs ...Log) Log {
 	return merged
 }
 
-func union(logs ...Log) (merged Log) {
+// Union is like [Merge] for logs that may lack objects, such as partial updates.
+func Union(logs ...Log) (merged Log) {
 	var all []History
 	for _, l := range logs {
 		merged.Watched = merged.Watched.Union(l.Watched)
@@ -125,5 +126,5 @@ func (l *Log) Apply(u Update) (Log, error) {
 	if !l.Watched.Contains(period.Set{{From: from, To: from + 1}}) {
 		return Log{}, ErrGap
 	}
-	return union(*l, u.Log), nil
+	return Union(*l, u.Log), nil
 }

@@ -30,10 +30,13 @@ const (
 // A Builder is an open block. The zero value is empty. Only its methods that do not add may run
 // concurrently.
 type Builder struct {
-	records    []Record
-	sections   map[sectionKey]map[labels.Labels]*openSeries
-	batches    int // the number of the current batch
-	series     int
+	records  []Record
+	sections map[sectionKey]map[labels.Labels]*openSeries
+	batches  int           // the number of the current batch
+	all      []*openSeries // in the order of their creation
+	// logged counts the series in earlier entries, and changed lists the sources with batches since then.
+	logged     int
+	changed    []labelled.Source
 	ended      int
 	chunkBytes int
 }
@@ -44,10 +47,14 @@ type sectionKey struct {
 }
 
 type openSeries struct {
+	labels   labels.Labels
+	source   labelled.Source
 	chunk    *chunkenc.XORChunk
 	appender chunkenc.Appender
 	last     int64 // the time of the last point, in Unix milliseconds
 	seen     int   // the number of the last batch that had the series; 0 if it has ended
+	// loggedBytes and loggedPoints are the size of the chunk at the last entry.
+	loggedBytes, loggedPoints uint16
 }
 
 // Accepts reports whether a batch can be added: the block is not full, and the batch follows the previous
@@ -79,6 +86,9 @@ func (b *Builder) Add(batch *labelled.Batch, since int64) {
 	if r == nil {
 		b.records = append(b.records, Record{Collection: labelled.Collection{Source: batch.Source, Interval: intervalOf(batch)}, Since: since})
 		r = b.record(batch.Source)
+	}
+	if !slices.Contains(b.changed, batch.Source) {
+		b.changed = append(b.changed, batch.Source)
 	}
 	r.Enabled = r.Enabled.Union(during)
 	if batch.Err != nil {
@@ -140,10 +150,10 @@ func (b *Builder) newSeries(key sectionKey, ls labels.Labels) *openSeries {
 	if b.sections[key] == nil {
 		b.sections[key] = map[labels.Labels]*openSeries{}
 	}
-	s := &openSeries{chunk: chunkenc.NewXORChunk(), last: math.MinInt64}
+	s := &openSeries{labels: ls, source: key.source, chunk: chunkenc.NewXORChunk(), last: math.MinInt64}
 	s.appender, _ = s.chunk.Appender() // cannot fail for an empty chunk
 	b.sections[key][ls] = s
-	b.series++
+	b.all = append(b.all, s)
 	return s
 }
 
@@ -174,7 +184,7 @@ func (b *Builder) endMissing(source labelled.Source, dropped map[string]bool, no
 }
 
 // Len returns the number of series.
-func (b *Builder) Len() int { return b.series }
+func (b *Builder) Len() int { return len(b.all) }
 
 // Records returns a copy of the records.
 func (b *Builder) Records() []Record {

@@ -20,6 +20,17 @@
 // have several adjacent sections. Its series are sorted across them, so a query can begin in the middle.
 // Labels are sorted by name. A chunk has Prometheus' XOR encoding.
 //
+// # Entries
+//
+// An open block is stored as a log. Each entry has what was added since the previous one.
+//
+//	entry  = byte(format) snappy(string(head) uvarint(count) new… string(size…) string(tail)…)
+//	new    = string(source) uvarint(count) (string(name) string(value))…
+//	size   = uvarint(unchanged series since the last size) uvarint(new points)
+//
+// The head has only the records that changed. Series are numbered in the order in which they are new. Each
+// size has a tail, which replaces the last byte of the series' chunk.
+//
 // # The end of a series
 //
 // A series has a stale marker at each reading of its source from which it is missing, unless it has

@@ -71,7 +71,6 @@ type Chunk []byte
 
 // AppendPoints decodes the chunk. The error wraps [ErrInvalid].
 func (c Chunk) AppendPoints(points []aggregate.Point) ([]aggregate.Point, error) {
-	const countSize = 2 // bytes
 	var xor chunkenc.XORChunk
 	xor.Reset(c)
 	if len(c) < countSize || xor.NumSamples() > maxPoints {

@@ -1,0 +1,39 @@
+package filestore
+
+import (
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// kinds describes the blocks of c other than samples. The result is not nil. The caller holds Store.mu.
+func (c *nodeCopy) kinds() map[string]copies.Stored {
+	blocks := map[string][]period.Period{}
+	for _, f := range c.files {
+		if f.Kind != kindSamples {
+			blocks[f.Kind] = append(blocks[f.Kind], f.Period)
+		}
+	}
+	kinds := make(map[string]copies.Stored, len(blocks))
+	for kind, periods := range blocks {
+		kinds[kind] = copies.Stored{Periods: period.Of(periods...)}
+	}
+	if c.SeriesEvictedBefore != 0 {
+		kinds[KindSeries] = copies.Stored{Periods: kinds[KindSeries].Periods, EvictedBefore: c.SeriesEvictedBefore}
+	}
+	return kinds
+}
+
+// OwnKinds describes the blocks of [Config.Own]. The result is not nil. It never waits for the disk.
+func (s *Store) OwnKinds() map[string]copies.Stored {
+	kinds := map[string]copies.Stored{}
+	for _, own := range s.cfg.Own {
+		own.mu.Lock()
+		if c := own.copies[s.cfg.Node]; c != nil {
+			stored := c.kinds()[own.cfg.Kind]
+			stored.EvictedBefore = max(c.EvictedBefore, c.SeriesEvictedBefore)
+			kinds[own.cfg.Kind] = stored
+		}
+		own.mu.Unlock()
+	}
+	return kinds
+}

@@ -104,14 +104,14 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	a.sampler = sampler.New(sampler.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Namespaces: cfg.Namespaces,
 	}, a.kubelet, a.ring, log, a.reg)
+	sources := a.sources()
 	a.holder = holder.New(holder.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Budget: cfg.MaxCopiesDisk,
-		SeriesBudget: cfg.MaxSeriesDisk, Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
+		SeriesBudget: cfg.MaxSeriesDisk, Sources: collect.Names(sources), Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
 		Lookup: func(role identity.Role, name string) (roster.Departure, roster.State) {
 			return a.snapshot().Lookup(role, name)
 		},
 	}, log, a.reg)
-	sources := a.sources()
 	a.collector = collect.New(cfg.Collect, sources, a.holder.Series(), log, a.reg)
 	if cfg.RemoteWrite.Enabled() {
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{

@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 
 	"github.com/rollcall-metrics/rollcall/agent/filestore"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -24,7 +25,7 @@ import (
 
 const (
 	// Kind is the kind of a block's file.
-	Kind = "states"
+	Kind = string(copies.States)
 	// format is the version of a block. A block is lines of JSON, compressed with gzip. The file's frame
 	// has the checksum.
 	//

@@ -11,7 +11,7 @@ import (
 
 // A Source reads labelled series.
 type Source interface {
-	// Spec describes the source. It is called once.
+	// Spec describes the source. It always returns the same.
 	Spec() Spec
 	// Read adds the current samples to out. If it returns an error, they are all discarded. It should
 	// return when ctx is done, and must not use out afterwards. Calls never overlap.
@@ -30,4 +30,13 @@ type Spec struct {
 	// Target has the labels that all series of the source get, such as job. The collector adds node
 	// and instance.
 	Target labels.Labels
+}
+
+// Names returns the names of sources.
+func Names(sources []Source) []string {
+	names := make([]string, len(sources))
+	for i, s := range sources {
+		names[i] = string(s.Spec().Name)
+	}
+	return names
 }

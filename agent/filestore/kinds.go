@@ -6,32 +6,33 @@ import (
 )
 
 // kinds describes the blocks of c other than samples. The result is not nil. The caller holds Store.mu.
-func (c *nodeCopy) kinds() map[string]copies.Stored {
-	blocks := map[string][]period.Period{}
+func (c *nodeCopy) kinds() map[copies.Kind]copies.Stored {
+	blocks := map[copies.Kind][]period.Period{}
 	for _, f := range c.files {
 		if f.Kind != kindSamples {
-			blocks[f.Kind] = append(blocks[f.Kind], f.Period)
+			kind := copies.Kind(f.Kind)
+			blocks[kind] = append(blocks[kind], f.Period)
 		}
 	}
-	kinds := make(map[string]copies.Stored, len(blocks))
+	kinds := make(map[copies.Kind]copies.Stored, len(blocks))
 	for kind, periods := range blocks {
 		kinds[kind] = copies.Stored{Periods: period.Of(periods...)}
 	}
 	if c.SeriesEvictedBefore != 0 {
-		kinds[KindSeries] = copies.Stored{Periods: kinds[KindSeries].Periods, EvictedBefore: c.SeriesEvictedBefore}
+		kinds[copies.Series] = copies.Stored{Periods: kinds[copies.Series].Periods, EvictedBefore: c.SeriesEvictedBefore}
 	}
 	return kinds
 }
 
 // OwnKinds describes the blocks of [Config.Own]. The result is not nil. It never waits for the disk.
-func (s *Store) OwnKinds() map[string]copies.Stored {
-	kinds := map[string]copies.Stored{}
+func (s *Store) OwnKinds() map[copies.Kind]copies.Stored {
+	kinds := map[copies.Kind]copies.Stored{}
 	for _, own := range s.cfg.Own {
 		own.mu.Lock()
 		if c := own.copies[s.cfg.Node]; c != nil {
-			stored := c.kinds()[own.cfg.Kind]
+			stored := c.kinds()[copies.Kind(own.cfg.Kind)]
 			stored.EvictedBefore = max(c.EvictedBefore, c.SeriesEvictedBefore)
-			kinds[own.cfg.Kind] = stored
+			kinds[copies.Kind(own.cfg.Kind)] = stored
 		}
 		own.mu.Unlock()
 	}

@@ -1,8 +1,10 @@
 package filestore
 
+import "github.com/rollcall-metrics/rollcall/pkg/copies"
+
 // KindSeries is the kind of the blocks of labelled series. In copies, they take only the room that other
 // kinds leave.
-const KindSeries = "series"
+const KindSeries = string(copies.Series)
 
 func (id ID) isSeries() bool { return id.Kind == KindSeries }
 

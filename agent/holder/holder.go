@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/changelog"
+	"github.com/rollcall-metrics/rollcall/agent/clusterlog"
 	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/series"
@@ -44,7 +45,9 @@ type Config struct {
 	Budget int64
 	// SeriesBudget is the disk space for the own node's labelled series, in bytes.
 	SeriesBudget int64
-	Ring         *ring.Ring
+	// Sources names the sources of labelled series that the agent reads.
+	Sources []string
+	Ring    *ring.Ring
 	// Silence reports kubelet failures. It may be nil.
 	Silence peer.Silence
 	ID      *identity.Source
@@ -65,6 +68,7 @@ type Holder struct {
 	own, ownSeries *filestore.Store
 	changes        *changelog.Store
 	series         *series.Store
+	cluster        *clusterlog.Store
 
 	// transfers and follows have an element for each running transfer and each followed node.
 	transfers, follows chan struct{}
@@ -115,6 +119,9 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 	}
 	h.changes = changelog.New(changelog.Config{Node: cfg.Node, Retention: cfg.Retention, Sampled: cfg.Ring.Periods, Own: own, Copies: h.store}, log, reg)
 	h.series = series.New(series.Config{Node: cfg.Node, Retention: cfg.Retention, Sampled: cfg.Ring.Periods, Own: ownSeries, Copies: h.store}, log, reg)
+	h.cluster = clusterlog.Open(clusterlog.Config{
+		FS: cfg.FS, Dir: cfg.FS.PathJoin(cfg.Dir, "cluster"), Budget: clusterlog.Budget(cfg.Ring.MaxDisk()), Retention: cfg.Retention,
+	})
 	h.release = sync.OnceFunc(func() { close(h.released) })
 	h.metrics = newMetrics(h, reg)
 	return h
@@ -139,6 +146,9 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 	forAggregators := http.NewServeMux()
 	forAggregators.HandleFunc("GET "+copies.Path, h.serveReport)
 	forAggregators.HandleFunc("POST "+copies.Path, h.serveOrders)
+	forAggregators.HandleFunc("GET "+copies.ClusterPath, h.readCluster)
+	forAggregators.HandleFunc("POST "+copies.ClusterPath, h.writeCluster)
+	forAggregators.HandleFunc("POST "+copies.ClusterDeletePath, h.deleteCluster)
 	forAggregators.Handle("/", peer.Handler(peer.Config{
 		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, Silence: h.cfg.Silence, ReportGaps: true,
 		Periods: own.Periods,
@@ -155,6 +165,8 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 			h.give(w, r, client.Name)
 		case client == h.cfg.ID.Self() && r.Method == http.MethodGet && r.URL.Path == heldPath:
 			h.serveHeld(w)
+		case client == h.cfg.ID.Self() && r.Method == http.MethodGet && r.URL.Path == copies.ClusterPath:
+			h.readCluster(w, r)
 		default:
 			h.cfg.ID.Report(&identity.Refusal{Reason: identity.WrongRole, Err: fmt.Errorf("%s is not an aggregator", client)}, r.RemoteAddr)
 			w.Header().Set("Connection", "close")
@@ -169,6 +181,7 @@ func (h *Holder) Run(ctx context.Context) {
 	defer running.Wait()
 	save := make(chan struct{}, 1)
 	running.Go(func() { h.persist(ctx, save) })
+	running.Go(func() { h.cluster.Run(ctx) })
 	for {
 		select {
 		case <-ctx.Done():

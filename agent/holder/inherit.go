@@ -15,6 +15,9 @@ import (
 // a JSON list of [copies.Hold], whose sources are those that the agent has yet to fetch or follows.
 const heldPath = "/peer/v1/held"
 
+// clusterHeader has a value for each file of the cluster log, in the response of heldPath.
+const clusterHeader = "Rollcall-Cluster-File"
+
 func (h *Holder) serveHeld(w http.ResponseWriter) {
 	sources := map[string][]string{}
 	for _, order := range h.unfinished() {
@@ -24,10 +27,13 @@ func (h *Holder) serveHeld(w http.ResponseWriter) {
 	for _, c := range h.store.Copies() {
 		held = append(held, copies.Hold{Node: c.Node, From: sources[c.Node], Grant: c.Grant})
 	}
+	for _, f := range h.cluster.Files() {
+		w.Header().Add(clusterHeader, f.Name)
+	}
 	writeJSON(w, held)
 }
 
-// Inherit takes over the change log, the series, the copies and the orders of the node's previous agent at
+// Inherit takes over the change logs, the series, the copies and the orders of the node's previous agent at
 // address ("host:port"). Call it after the handover of the ring, so that a restored copy fetches only what that
 // lacks. It continues after a failed transfer and returns the first error. Aggregators repair missing
 // copies, and send the changes of the last minutes again.
@@ -38,7 +44,9 @@ func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
 		return err
 	}
 	var held []copies.Hold
+	var cluster []string
 	err = h.exchange(req, predecessor, func(resp *http.Response, _ *connection) error {
+		cluster = resp.Header.Values(clusterHeader)
 		return json.NewDecoder(io.LimitReader(resp.Body, maxOrdersBytes)).Decode(&held)
 	})
 	if err != nil {
@@ -46,6 +54,9 @@ func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
 	}
 	if err := h.inheritOwn(ctx, h.own, predecessor); err != nil {
 		failed = fmt.Errorf("take over the change log: %w", err)
+	}
+	if err := h.inheritCluster(ctx, predecessor, cluster); err != nil && failed == nil {
+		failed = fmt.Errorf("take over the cluster log: %w", err)
 	}
 	if h.cfg.SeriesBudget > 0 { // before the copies, which aggregators repair
 		if err := h.inheritOwn(ctx, h.ownSeries, predecessor); err != nil && failed == nil {

@@ -68,6 +68,7 @@ func (h *Holder) Report() copies.Report {
 		Resolution: int64(h.cfg.Resolution / time.Second), Retention: int64(h.cfg.Retention / time.Second),
 		Ring:   copies.History{Periods: h.cfg.Ring.Periods(), Kinds: h.store.OwnKinds(), Bytes: h.cfg.Ring.Bytes()},
 		Budget: h.store.Budget(), Stopping: h.stopping.Load(), RingFull: h.cfg.Ring.Full(),
+		Sources: h.cfg.Sources, Time: time.Now().UnixMilli(), Cluster: h.cluster.Files(),
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/changelog"
+	"github.com/rollcall-metrics/rollcall/agent/clusterlog"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
@@ -94,7 +95,7 @@ func TestBudgetsFitTheVolume(t *testing.T) {
 	}
 	limit, _ := strconv.ParseInt(string(limits[0][1]), 10, 64)
 	const margin = ring.DefaultMaxDisk / 2
-	if need := ring.DefaultMaxDisk + changelog.Budget(ring.DefaultMaxDisk) + series.DefaultBudget + DefaultBudget + margin; need > limit<<20 {
+	if need := ring.DefaultMaxDisk + changelog.Budget(ring.DefaultMaxDisk) + clusterlog.Budget(ring.DefaultMaxDisk) + series.DefaultBudget + DefaultBudget + margin; need > limit<<20 {
 		t.Errorf("the budgets need %d MiB, and the volume has %d MiB", need>>20, limit)
 	}
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -16,22 +18,31 @@ import (
 // changes holds the components that move change logs out of and into the recorder.
 type changes struct {
 	handover *changelog.Handover
+	archive  *changelog.Archive
 	page     obs.Page
 	work     []func(context.Context)
 }
 
-func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.Inventory, peers aggregatorClient) changes {
+func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.Inventory, keeper *placement.Keeper, id *identity.Source, peers aggregatorClient) changes {
 	retention := func() time.Duration { return time.Duration(inv.View().Register.Retention()) * time.Second }
 	sender := changelog.NewSender(changelog.SenderConfig{
 		Recorder: recorder, Agents: a.agents, Members: a.members.gossip.agents, Retention: retention,
 	}, changelog.NewMetrics(recorder, a.registry), a.log)
 	handover := changelog.NewHandover(changelog.HandoverConfig{Recorder: recorder, Peers: a.otherAggregators, Get: peers.get}, a.log)
+	archive := changelog.NewArchive(changelog.ArchiveConfig{
+		Recorder: recorder, Sender: sender, Agents: a.agents, Identity: id, Files: inv.ClusterFiles, Holders: keeper.ClusterHolders,
+	}, a.log)
 	expire := func(ctx context.Context) { recorder.Run(ctx, retention) }
 	deliver := func(ctx context.Context) {
 		handover.Run(ctx) // first, because each log that it extends must be sent whole
+		archiving, stop := context.WithCancel(context.WithoutCancel(ctx))
+		var archived sync.WaitGroup
+		archived.Go(func() { archive.Run(archiving) })
 		sender.Run(ctx)
+		stop() // last, because the cluster log takes the changes that agents have not confirmed
+		archived.Wait()
 	}
-	return changes{handover, changelog.Page(recorder, sender, handover), []func(context.Context){expire, deliver}}
+	return changes{handover, archive, changelog.Page(recorder, sender, handover, archive), []func(context.Context){expire, deliver}}
 }
 
 // otherAggregators returns an error until the roster has settled, and for up to settleTime while it

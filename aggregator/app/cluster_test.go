@@ -70,11 +70,11 @@ func TestFlagsOfKubernetesComponents(t *testing.T) {
 		t.Fatal(err)
 	}
 	for flags, want := range map[string]string{
-		"--expected-nodes=kubernetes":                                  "roster, connections, register, handover",
-		"--expected-nodes=kubernetes --watch-pods":                     "roster, connections, register, handover, pods",
-		"--authenticated-api":                                          "roster, connections, register, handover, authenticated API",
-		"--expected-nodes=kubernetes --watch-pods --authenticated-api": "roster, connections, register, handover, authenticated API, pods",
-		"--expected-nodes=kubernetes --resource-metrics":               "roster, connections, register, handover, metrics.k8s.io, pods",
+		"--expected-nodes=kubernetes":                                  "roster, connections, register, handover, cluster-log",
+		"--expected-nodes=kubernetes --watch-pods":                     "roster, connections, register, handover, cluster-log, pods",
+		"--authenticated-api":                                          "roster, connections, register, handover, cluster-log, authenticated API",
+		"--expected-nodes=kubernetes --watch-pods --authenticated-api": "roster, connections, register, handover, cluster-log, authenticated API, pods",
+		"--expected-nodes=kubernetes --resource-metrics":               "roster, connections, register, handover, cluster-log, metrics.k8s.io, pods",
 	} {
 		t.Run(flags, func(t *testing.T) {
 			a := withFlags(t, strings.Fields(flags+" --name=aggregator-1 --own-namespace=rollcall --gossip-advertise=127.0.0.1 --authority --kubeconfig="+kubeconfig+

@@ -106,7 +106,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	newest.Paused = func() bool { return members.search.err() != nil }
 	inv := inventory.New(inventory.Config{
 		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.foundFleet,
-		Store: kube.Register, Objects: kube.Objects,
+		Store: kube.Register, Objects: kube.Objects, Existed: recorder.Existed,
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,
@@ -158,9 +158,13 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	page := web.New(site)
 	page.AddTo(public, http.NotFoundHandler()) // a browser loads the page before it has a token
 
-	// The delivery of change logs to agents, and their handover between aggregators.
+	// The placement of copies, the delivery of change logs to agents, and their handover between aggregators.
+	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: inv, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
+	if err != nil {
+		return err
+	}
 	peers := aggregatorClient{id, cfg.Agents.Dial}
-	changes := a.wireChanges(recorder, inv, peers)
+	changes := a.wireChanges(recorder, inv, keeper, id, peers)
 
 	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
 	ready.Add("roster", members.settled)
@@ -172,6 +176,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 	ready.Add("register", members.search.unlessAlone(inv.Ready))
 	ready.Add("handover", changes.handover.Ready)
+	ready.Add("cluster-log", changes.archive.Ready)
 
 	// The services in Kubernetes: enrolment, the authenticated port and metrics.k8s.io.
 	survey := newSurvey(members, peers, client)
@@ -193,11 +198,6 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		a.work, pages = append(a.work, reader.Run), append(pages, reader.Page())
 	}
 
-	// The placement of copies.
-	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: inv, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
-	if err != nil {
-		return err
-	}
 	a.work, pages = append(a.work, keeper.Run), append(pages, keeper.Page())
 
 	// The sink.

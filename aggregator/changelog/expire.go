@@ -3,9 +3,11 @@ package changelog
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -46,7 +48,9 @@ func (r *Recorder) sweep(now, age int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.quotas.expire(now)
+	kept := period.Period{From: now - age, To: math.MaxInt64}
 	for _, w := range r.kinds {
+		w.log.restored = w.log.restored.Within(kept)
 		if r.trim(w.log, now-age) {
 			w.log.tight = false
 		}
@@ -55,8 +59,9 @@ func (r *Recorder) sweep(now, age int64) {
 		l := r.nodes[node]
 		r.trim(l, l.delivery.release(now-linger))
 		r.evict(l, now-age)
+		l.restored = l.restored.Within(kept)
 		// An empty log still records the time for which memory is incomplete.
-		gone := len(l.entries) == 0 && len(l.events) == 0 && l.floor < now-max(age, int64(DefaultRetention.Seconds()))
+		gone := !l.restoring && len(l.entries) == 0 && len(l.events) == 0 && l.floor < now-max(age, int64(DefaultRetention.Seconds()))
 		if gone {
 			r.forgotten = max(r.forgotten, l.floor)
 			delete(r.nodes, node)

@@ -3,6 +3,7 @@ package changelog
 import (
 	"slices"
 
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -20,6 +21,11 @@ type log struct {
 	bytes    int
 	oldest   int64
 	delivery delivery
+	// restored is the time that earlier aggregators have watched, and that the log has from the cluster log.
+	restored  period.Set
+	restoring bool // objects are being added for a further period
+	// archived is the last part of the log in the cluster log. It is zero if the next one must be whole.
+	archived receipt
 }
 
 // An entry is the history of an object in one log.
@@ -51,6 +57,15 @@ func (l *log) entry(ref state.Ref) *entry {
 		l.entries = slices.Insert(l.entries, i, &entry{History: state.History{Ref: ref}, log: l})
 	}
 	return l.entries[i]
+}
+
+// watched returns the part of p for which the log is complete, given the time in which its kinds were watched.
+func (l *log) watched(kinds period.Set, p period.Period) period.Set {
+	if len(l.restored) > 0 {
+		kinds = kinds.Union(l.restored)
+	}
+	p.From = max(p.From, l.floor)
+	return kinds.Within(untilNow(p))
 }
 
 // expires notes that a part of the history ended at a time.

@@ -22,6 +22,7 @@ type page struct {
 	WaitingNodes int            `json:"waitingNodes"`
 	Kinds        []kindRow      `json:"kinds"`
 	Handover     handoverStatus `json:"handover,omitzero"`
+	ClusterLog   archiveStatus  `json:"clusterLog,omitzero"`
 }
 
 // A kindRow describes a watch, and the log of its objects without a node.
@@ -33,12 +34,13 @@ type kindRow struct {
 }
 
 // Page returns the debug page of the change logs.
-func Page(r *Recorder, s *Sender, h *Handover) obs.Page {
+func Page(r *Recorder, s *Sender, h *Handover, a *Archive) obs.Page {
 	return obs.Page{Name: "changes", Title: "The change logs of Kubernetes objects", Data: func() any {
 		p := page{Now: time.Now(), Problems: obs.Problems{}}
 		r.describe(&p)
 		s.describe(&p)
 		h.describe(&p)
+		a.describe(&p)
 		return p
 	}}
 }
@@ -97,6 +99,15 @@ func (h *Handover) describe(p *page) {
 	defer h.mu.Unlock()
 	p.Handover = h.status
 	if h.status.Err != "" && !h.status.Finished.IsZero() {
-		p.Problems = append(p.Problems, fmt.Sprintf("This aggregator lacks the earlier history of objects without a node. Restart it to repeat the handover, which failed with %s.", h.status.Err))
+		p.Problems = append(p.Problems, fmt.Sprintf("This aggregator has the earlier history of objects without a node only as far as agents store it. Restart it to repeat the handover, which failed with %s.", h.status.Err))
+	}
+}
+
+func (a *Archive) describe(p *page) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p.ClusterLog = a.status
+	if a.status.Err != "" {
+		p.Problems = append(p.Problems, fmt.Sprintf("The cluster log is on %s, because a write failed: %s.", obs.Count(len(a.status.Holders), "agent"), a.status.Err))
 	}
 }

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -48,8 +49,30 @@ func (r *Recorder) NodeLog(node string, f *state.Filter) state.Log {
 		l = &log{floor: r.forgotten}
 	}
 	part := l.read(f, 0)
-	part.Watched = r.nodesWatched(f.Kinds).Within(untilNow(period.Period{From: max(f.From, l.floor), To: f.To}))
+	part.Watched = l.watched(r.nodesWatched(f.Kinds), f.Period)
 	return part
+}
+
+// Lifetime returns the time for which memory has the whole log of a node, and the time in which its Node has
+// existed according to memory. That may include time in which it was not watched.
+func (r *Recorder) Lifetime(node string) (watched, existed period.Set) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	l := cmp.Or(r.nodes[node], &log{floor: r.forgotten})
+	var states []period.Period
+	for _, e := range l.candidates(&state.Filter{Kinds: []state.Kind{state.KindNode}}) {
+		for during := range e.States() {
+			states = append(states, during)
+		}
+	}
+	all := timeless(nil)
+	return l.watched(r.nodesWatched(all.Kinds), all.Period), period.Of(states...)
+}
+
+// Existed returns the time in which memory shows that a Node has existed.
+func (r *Recorder) Existed(node string) period.Set {
+	watched, existed := r.Lifetime(node)
+	return watched.Intersect(existed)
 }
 
 // Tail returns the changes that a node's agent has not confirmed. The update is whole if the caller
@@ -74,7 +97,7 @@ func (r *Recorder) tail(l *log, f *state.Filter, whole bool) state.Update {
 		return u
 	}
 	u := state.Update{Log: l.read(f, 0)}
-	u.Watched = watched.Within(untilNow(period.Period{From: l.floor, To: math.MaxInt64}))
+	u.Watched = l.watched(watched, period.Period{To: math.MaxInt64})
 	return u
 }
 
@@ -102,8 +125,8 @@ func (r *Recorder) KindLog(kind state.Kind, f *state.Filter) (state.Log, []Gap) 
 	defer r.mu.RUnlock()
 	w := r.peek(kind)
 	part := w.log.read(f, 0)
-	part.Watched = w.watched.Within(period.Period{From: max(p.From, w.log.floor), To: p.To})
-	dropped := w.watched.Within(period.Period{From: p.From, To: min(p.To, w.log.floor)})
+	part.Watched = w.log.watched(w.watched, p)
+	dropped := w.watched.Union(w.log.restored).Within(period.Period{From: p.From, To: min(p.To, w.log.floor)})
 	return part, appendGaps(w.gaps(p), dropped, r.whyDropped(w))
 }
 

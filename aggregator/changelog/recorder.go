@@ -205,7 +205,7 @@ func (r *Recorder) end(e *entry, v state.Version) {
 	}
 	r.push(e, state.Version{Serial: max(v.Serial, last.Serial), At: max(v.At, last.At)})
 	// Nearly every pod is unscheduled for a moment. These histories would grow with the turnover.
-	if l := e.log; e.Kind == state.KindPod && l.node == "" && e.Ended()-e.Versions[0].At <= 1 {
+	if l := e.log; e.Kind == state.KindPod && l.node == "" && e.Ended()-e.Versions[0].At <= 1 && !l.mayHaveArchived(e) {
 		i, _ := l.search(e.Ref)
 		l.entries = slices.Delete(l.entries, i, i+1)
 		r.charge(l, -historySize(&e.History))

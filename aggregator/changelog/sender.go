@@ -133,6 +133,17 @@ func (s *Sender) setMembers(members []roster.Member) {
 	}
 }
 
+// served returns the nodes whose agents accept updates.
+func (s *Sender) served() map[string]bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	nodes := make(map[string]bool, len(s.targets))
+	for _, t := range s.targets {
+		nodes[t.Name] = t.err == nil && t.Capabilities.Has(roster.CanRecord)
+	}
+	return nodes
+}
+
 // due returns the targets of a round, and marks them as busy. The last round has no limit.
 func (s *Sender) due(last bool) (due []*target) {
 	if !s.cfg.Recorder.deliverable() {

@@ -154,7 +154,7 @@ func TestUndeliveredHistoryStays(t *testing.T) {
 				if n := len(f.take()); n > c.attempts {
 					t.Errorf("%d attempts", n)
 				}
-				if p := Page(r, s, new(Handover)).Data().(page); len(p.Problems) != c.problems || p.WaitingNodes != 1 {
+				if p := Page(r, s, new(Handover), NewArchive(ArchiveConfig{}, slog.New(slog.DiscardHandler))).Data().(page); len(p.Problems) != c.problems || p.WaitingNodes != 1 {
 					t.Errorf("the page is %+v", p)
 				}
 			})

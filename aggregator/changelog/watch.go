@@ -116,12 +116,12 @@ func (w *watch) gaps(p period.Period) (gaps []Gap) {
 			gaps = append(gaps, g)
 		}
 	}
-	unwatched := period.Of(p).Subtract(w.watched)
+	unwatched := period.Of(p).Subtract(w.watched).Subtract(w.log.restored)
 	if err := w.err(); err != nil {
 		return appendGaps(gaps, unwatched, err.Error())
 	}
-	if len(w.watched) > 1 {
-		gaps = appendGaps(gaps, unwatched.Within(w.watched.Bounds()), fmt.Sprintf("no aggregator watched the objects of kind %s", w.kind))
+	if all := w.watched.Union(w.log.restored); len(all) > 1 {
+		gaps = appendGaps(gaps, unwatched.Within(all.Bounds()), fmt.Sprintf("no aggregator watched the objects of kind %s", w.kind))
 	}
 	return gaps
 }

@@ -13,7 +13,7 @@ func (f *Fleet) Lost(p period.Period) (lost map[string]int64, undecided []string
 		return nil, nil
 	}
 	lost = map[string]int64{}
-	known := topology{f.Expected.Nodes(), f.Inventory.View(), f.Direct}
+	known := f.current()
 	for n := range known.inventory.Register.Overlapping(p) {
 		sources := known.sources(n.Name)
 		rest := sources.Rest(p, nil)

@@ -2,10 +2,12 @@ package fleet
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -18,6 +20,8 @@ type operation struct {
 	selection
 	// idle is set if no node has data for the operation, whatever the caller's rights.
 	idle bool
+	// kinds are those that the operation reads besides samples.
+	kinds []copies.Kind
 	// unwatched is the time that all nodes lack of the change logs.
 	unwatched []coverage.Absence
 	// report, if not nil, adds to the coverage of each counted node before its name is redacted. It may
@@ -45,6 +49,10 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 	if err != nil {
 		return nil, err
 	}
+	for _, op := range ops {
+		known.kinds = append(known.kinds, op.kinds...)
+	}
+	known.kinds = slices.Compact(slices.Sorted(slices.Values(known.kinds)))
 	var all []nodeQuery
 	var tasks [][]task // of each node
 	index := map[string]int{}

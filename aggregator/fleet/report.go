@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -22,7 +23,7 @@ func (p *plan) coverage() coverage.Coverage {
 func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	p := t.period()
 	unkept := r.unkept.Within(p)
-	if !t.named && len(unkept) == 0 && !r.sources.Existed(p) {
+	if !t.named && len(unkept) == 0 && !r.sources.Existed(p) && (r.timeless || r.sources.Skew(p, r.ahead) == 0) {
 		return false, false
 	}
 	c.Expected++
@@ -43,6 +44,14 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	c.Lost = append(c.Lost, rest.Lost...)
 	for _, u := range unkept {
 		c.Lost = append(c.Lost, coverage.Absence{Node: r.node, From: u.From, To: u.To, Why: coverage.NoAgent})
+	}
+	if ahead := r.sources.Skew(p, r.ahead); ahead != 0 && !r.timeless {
+		why := fmt.Sprintf("its clock was %s the aggregators', so its samples of this time are missing or misplaced", query.DescribeOffset(ahead))
+		if ahead == r.ahead {
+			why = query.ClockError(ahead).Error()
+		}
+		c.Missing = append(c.Missing, coverage.Missing{Node: r.node, Outcome: coverage.Refused, Err: why})
+		return true, false
 	}
 	if len(rest.Missing) == 0 {
 		c.Answered++

@@ -68,7 +68,7 @@ func (r *Reserved) Plan(ctx context.Context, view *snapshot.View, namespace stri
 // topology returns the current topology. Unlike [Fleet.topology], it does not wait for the inventory.
 func (r *Reserved) topology() topology {
 	if f := r.fleet; f.Inventory != nil && f.Inventory.View().Ready {
-		return topology{f.Expected.Nodes(), f.Inventory.View(), f.Direct}
+		return f.current()
 	}
 	return topology{}
 }

@@ -35,13 +35,13 @@ type reviewed struct {
 
 // Revision returns a number that changes when a complete result about the settled past may no longer
 // be what a new query returns. That happens when history is lost, when the register gains older
-// periods, and when the name of a departed node returns. A cache must make it a part of its keys.
+// periods or learns of a wrong clock, and when the name of a departed node returns. A cache must make it a part of its keys.
 func (s *Scoped) Revision() uint64 {
 	f := s.fleet
 	if f.Inventory == nil {
 		return 0
 	}
-	known, r, now := topology{f.Expected.Nodes(), f.Inventory.View(), f.Direct}, &f.revision, time.Now()
+	known, r, now := f.current(), &f.revision, time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	same := known.inventory == r.of.inventory && slices.Equal(known.expected, r.of.expected)
@@ -60,11 +60,12 @@ func (r *revision) review(known topology, now time.Time) {
 	nodes, changed := make(map[string]reviewed, len(r.nodes)), false
 	for _, entry := range known.inventory.Register.Nodes() {
 		n := known.sources(entry.Name)
-		is, was := reviewed{sampled: entry.Periods, end: n.End()}, r.nodes[entry.Name]
+		is, was := reviewed{sampled: entry.Periods.Union(entry.Unsampled), lost: entry.Skewed, end: n.End()}, r.nodes[entry.Name]
 		for _, l := range n.Rest(all, nil).Lost {
 			is.lost = is.lost.Union(period.Set{{From: l.From, To: l.To}})
 		}
-		changed = changed || !was.sampled.Contains(entry.Within(cached)) || !was.lost.Contains(is.lost.Within(cached)) ||
+		changed = changed || !was.sampled.Contains(entry.Within(cached)) || !was.sampled.Contains(entry.Unsampled.Within(cached)) ||
+			!was.lost.Contains(is.lost.Within(cached)) ||
 			was.end != 0 && was.end != is.end
 		nodes[entry.Name] = is
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/sources"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -38,7 +39,13 @@ type nodeQuery struct {
 	// pieces are the sources of the current attempt. After the run, they are those that delivered,
 	// or none.
 	pieces []agents.Piece
-	asked  bool
+	// also lists the agents that supplement them; see [agents.Route.Also].
+	also  []string
+	asked bool
+	// ahead is the offset of the clock of the node's agent, if that is off.
+	ahead time.Duration
+	// timeless is set if the result does not depend on the node's clock.
+	timeless bool
 	// merged is set by an operation once it has passed on data that it cannot take back. No other
 	// source is tried then, because that data would count twice.
 	merged      bool
@@ -112,6 +119,10 @@ func chooseAll(all []nodeQuery, pending []int) (order []int, own int) {
 				r.pieces = []agents.Piece{{Agent: holder, Period: r.period}}
 			}
 		}
+		r.also = r.sources.Supplements(r.period, r.pieces)
+		if len(r.pieces) == 0 && len(r.also) > 0 { // The node has no samples of the period.
+			r.pieces, r.also = []agents.Piece{{Agent: r.also[0], Period: r.period}}, r.also[1:]
+		}
 		switch {
 		case r.fromCopy():
 			copies = append(copies, i)
@@ -130,7 +141,21 @@ func (r *nodeQuery) addressee() string {
 			return p.Agent
 		}
 	}
+	for _, agent := range r.also {
+		if agent != r.node {
+			return agent
+		}
+	}
 	return r.node
+}
+
+// agents returns the agents of the current attempt.
+func (r *nodeQuery) agents() []string {
+	all := slices.Clone(r.also)
+	for _, p := range r.pieces {
+		all = append(all, p.Agent)
+	}
+	return all
 }
 
 // fromCopy reports whether any piece is on another node.
@@ -143,7 +168,12 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part,
 		return attempt(ctx, i, f.Agents, reserve)
 	}
 	held := 0
-	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Check: r.check, Part: part}), func(bytes int) bool { held += bytes; return reserve(bytes) })
+	clock := func(ahead time.Duration) {
+		if query.ClockIsOff(ahead, f.Resolution) {
+			r.ahead = ahead
+		}
+	}
+	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Also: r.also, Clock: clock, Check: r.check, Part: part}), func(bytes int) bool { held += bytes; return reserve(bytes) })
 	if r.corrected {
 		reserve(-held)
 		return nil
@@ -177,7 +207,7 @@ func (r *nodeQuery) settle(result *fanout.Result) (again bool) {
 		r.abandoned = result
 	default:
 		agent := r.addressee()
-		if e, ok := errors.AsType[*agents.Error](result.Err); ok && slices.ContainsFunc(r.pieces, func(p agents.Piece) bool { return p.Agent == e.Node }) {
+		if e, ok := errors.AsType[*agents.Error](result.Err); ok && slices.Contains(r.agents(), e.Node) {
 			agent = e.Node
 		}
 		if r.failures == nil {
@@ -186,6 +216,6 @@ func (r *nodeQuery) settle(result *fanout.Result) (again bool) {
 		r.failures[agent] = *result
 		r.sources.Fail(agent)
 	}
-	r.pieces = nil
+	r.pieces, r.also = nil, nil
 	return r.abandoned == nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -79,10 +80,14 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merge
 	ops := make([]operation, len(mergers))
 	for i := range ops {
 		ops[i] = r.operations[i].operation
+		if !r.operations[i].sent.Summary {
+			ops[i].kinds = []copies.Kind{copies.Series}
+		}
 		ops[i].report = func(c *coverage.Coverage, from *nodeQuery, silence *query.Silence) { r.report(i, c, from, silence) }
 	}
 	if r.logs != nil {
 		ops[0].unwatched = r.logs.covered.Unwatched
+		ops[0].kinds = append(ops[0].kinds, copies.States)
 	}
 	var fatal error
 	ctx, stop := context.WithCancel(ctx)
@@ -137,6 +142,8 @@ func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, reser
 // report adds the input of a node to the outcome of an operation. The coverage also describes the
 // nodes that the operation's conditions exclude; see [query.Grant.Routing].
 func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery, silence *query.Silence) {
+	o := &r.operations[operation]
+	unsampled := reportUnsampled(c, from, &o.sent)
 	reply := r.replies[from.node]
 	if reply == nil || len(from.pieces) == 0 {
 		return
@@ -144,7 +151,6 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	if r.logs != nil {
 		c.Unwatched = append(c.Unwatched, r.logs.unwatched(from, true, reply.Watched, reply.Outdated)...)
 	}
-	o := &r.operations[operation]
 	if o.sent.Summary {
 		return
 	}
@@ -154,7 +160,8 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	}
 	// Sampled time that was not served is already reported as missing or lost.
 	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
-	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served, reply.Unable)...)
+	reply.Enabled = func(source labelled.Source) period.Set { return from.sources.Enabled(string(source)) }
+	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
 	if !o.where.Match(model.NodeLabel, from.node) {
 		return
 	}
@@ -169,6 +176,22 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	}
 }
 
+// reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
+// returns the rest of that time.
+func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
+	unsampled := from.sources.Unsampled(o.Period())
+	if len(unsampled) == 0 {
+		return nil
+	}
+	has := from.sources.Has(copies.Series, from.agents())
+	for _, source := range o.Sources {
+		for _, p := range unsampled.Subtract(has).Intersect(from.sources.Enabled(string(source))) {
+			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: eval.WhyLost})
+		}
+	}
+	return unsampled.Intersect(has)
+}
+
 // joinedLogs returns a run over the logs that a join reads, and the rest of the timeout. The run provides
 // the tail of each log, and its coverage has the gaps in the watch of Pods.
 func (f *Fleet) joinedLogs(ctx context.Context, filter state.Filter, timeout time.Duration) (*statesRun, time.Duration, error) {
@@ -176,5 +199,5 @@ func (f *Fleet) joinedLogs(ctx context.Context, filter state.Filter, timeout tim
 	scope := statesScope{where: model.Select(model.Present(model.NodeLabel))}
 	run := &statesRun{fleet: f, recorder: f.recorder(), scope: scope, query: states.Query{Filter: filter}}
 	timeout, err := run.begin(ctx, timeout)
-	return run, timeout, err
+	return run, timeout, cmp.Or(err, run.starting)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -60,6 +61,8 @@ type statesRun struct {
 	add      func(node string, record []byte) error
 
 	known topology
+	// starting is the reason why agents cannot be queried yet, or nil.
+	starting error
 	// elapsed is the part of the query's period up to the current second.
 	elapsed period.Period
 	// explained is the time that the coverage reports for a whole kind, and so for no single node.
@@ -70,11 +73,20 @@ type statesRun struct {
 // begin prepares the run, and reads the logs without a node. It returns the rest of the timeout.
 func (r *statesRun) begin(ctx context.Context, timeout time.Duration) (_ time.Duration, err error) {
 	r.known, timeout, err = r.fleet.topology(ctx, timeout)
-	if err != nil {
-		return 0, err
-	}
 	r.elapsed = period.Period{From: max(r.query.From, 0), To: min(r.query.To, time.Now().Unix()+1)}
+	if err != nil {
+		if r.query.NeedsSamples() || !r.inMemory() {
+			return 0, err
+		}
+		r.known, r.starting = r.fleet.expectedOnly(), err
+	}
+	r.known.kinds = []copies.Kind{copies.States}
 	return timeout, r.readKinds()
+}
+
+// inMemory reports whether this aggregator has watched the nodes throughout the query's period.
+func (r *statesRun) inMemory() bool {
+	return r.recorder.NodeLog("", &r.query.Filter).Watched.Contains(period.Of(r.elapsed))
 }
 
 // tailOf returns the changes of a node that are in memory.
@@ -90,6 +102,9 @@ func (r *statesRun) execute(ctx context.Context, timeout time.Duration) error {
 	remote, timeout, err := r.readMemory(ctx, timeout)
 	if err != nil {
 		return err
+	}
+	if len(remote) > 0 && r.starting != nil {
+		return r.starting
 	}
 	if r.known.inventory != nil && r.query.From < r.known.inventory.Register.Since() {
 		r.covered.KnownSince = r.known.inventory.Register.Since()
@@ -147,6 +162,7 @@ func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, time
 	all, replies := make([]nodeQuery, len(targets)), make([]agents.StatesReply, len(targets))
 	for i, t := range targets {
 		all[i] = r.known.nodeQuery(t.Target)
+		all[i].timeless = !t.sampled
 	}
 	var mu sync.Mutex
 	release, err := r.fleet.run(ctx, r.fleet.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {

@@ -100,6 +100,13 @@ func (r *statesRun) candidates() []string {
 		for _, departed := range r.known.departed(r.elapsed) {
 			nodes = append(nodes, departed.node)
 		}
+		if !r.inMemory() {
+			for _, earlier := range r.known.departed(period.Period{To: r.elapsed.From}) {
+				if len(r.unobserved(earlier.node)) > 0 {
+					nodes = append(nodes, earlier.node)
+				}
+			}
+		}
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes)

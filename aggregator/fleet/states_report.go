@@ -60,9 +60,9 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 	case outdated:
 		why = agents.ErrCannotRecord.Error() + "; update it"
 	}
-	// Sampled time that was not served is already reported as missing or lost. Sources are chosen by
-	// samples, so changes that left memory in a time without samples may not have been read.
-	needed := sampled.Intersect(from.sources.Served(from.pieces)).Union(r.dropped(from.node).Subtract(sampled))
+	// Sampled time that was not served is already reported as missing or lost. A node also has
+	// changes in time without samples.
+	needed := sampled.Intersect(from.sources.Served(from.pieces)).Union(r.dropped(from.node).Union(r.unobserved(from.node)).Subtract(sampled))
 	if !stored {
 		needed, why = period.Of(r.elapsed), "it has no agent that could store them"
 	}
@@ -76,6 +76,23 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 // dropped returns the watched time of a node that memory no longer covers.
 func (r *statesRun) dropped(node string) period.Set {
 	return r.recorder.NodeLog("", &r.query.Filter).Watched.Subtract(r.recorder.NodeLog(node, &r.query.Filter).Watched)
+}
+
+// unobserved returns the time in which a Node may have existed, and which memory does not cover. A Node is
+// assumed to outlast its samples until memory shows otherwise.
+func (r *statesRun) unobserved(node string) period.Set {
+	watched, possible := r.recorder.Lifetime(node)
+	unwatched := period.Set{{To: r.elapsed.To}}.Subtract(watched)
+	if r.known.inventory != nil {
+		if n := r.known.inventory.Register.Node(node); n != nil {
+			for _, p := range n.Periods {
+				if rest := unwatched.Within(period.Period{From: p.To, To: register.Forever}); len(rest) > 0 && rest[0].From == p.To {
+					possible = possible.Union(rest[:1])
+				}
+			}
+		}
+	}
+	return unwatched.Intersect(possible).Within(r.elapsed)
 }
 
 // hasAgent reports whether a node has had an agent during the retention, or should have one.
@@ -118,7 +135,7 @@ func whyKindUnwatched(kind state.Kind) string {
 	case state.KindEvent:
 		objects = "events without a node"
 	}
-	return objects + " are kept only in the memory of aggregators, and none from that time handed them over"
+	return "no aggregator recorded " + objects + ", or the agents that stored the cluster log are gone"
 }
 
 func periodsOf(gaps []changelog.Gap) period.Set {

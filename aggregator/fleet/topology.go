@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/sources"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -20,6 +21,12 @@ type topology struct {
 	expected  []string        // sorted
 	inventory *inventory.View // nil if only expected nodes are queried, each at its own agent
 	direct    Direct          // may be nil
+	kinds     []copies.Kind   // that the query reads besides samples
+}
+
+// current returns the topology of this moment, for a query of samples. f must have an inventory.
+func (f *Fleet) current() topology {
+	return topology{expected: f.Expected.Nodes(), inventory: f.Inventory.View(), direct: f.Direct}
 }
 
 // expectedOnly returns a topology without departed nodes and copies.
@@ -45,7 +52,7 @@ func (f *Fleet) topology(ctx context.Context, timeout time.Duration) (topology, 
 		}
 		timeout -= time.Since(began)
 	}
-	return topology{f.Expected.Nodes(), f.Inventory.View(), f.Direct}, timeout, nil
+	return f.current(), timeout, nil
 }
 
 func (p topology) expects(node string) bool {
@@ -55,10 +62,10 @@ func (p topology) expects(node string) bool {
 
 // sources returns the sources of a node.
 func (p topology) sources(node string) sources.Node {
-	return sources.Of(p.inventory, node, p.inventory == nil || p.expects(node))
+	return sources.Of(p.inventory, node, p.inventory == nil || p.expects(node), p.kinds...)
 }
 
-// departed returns the nodes that sampled during a period and are no longer expected.
+// departed returns the nodes that have data of a period and are no longer expected.
 func (p topology) departed(during period.Period) (all []indexGap) {
 	for n := range p.inventory.Register.Overlapping(during) {
 		if !p.expects(n.Name) {
@@ -121,7 +128,9 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 			continue
 		}
 		n := known.sources(o.node)
-		if !s.byNamespace() {
+		if len(n.Unsampled(s.period())) > 0 { // No list has the namespaces of series.
+			nodes = append(nodes, o.node)
+		} else if !s.byNamespace() {
 			if len(n.Needed(s.period())) > 0 {
 				nodes = append(nodes, o.node)
 			}

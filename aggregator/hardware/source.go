@@ -34,9 +34,11 @@ type Node struct {
 	Name   string
 	Start  int64                     // creation time, in Unix seconds
 	Labels iter.Seq2[string, string] // nil if unknown
-	// Periods is nil if the node has existed from Start until now. Otherwise it has departed, or
-	// its name was used before, and Periods is the time in which a node of this name existed.
+	// Periods is nil if the node has existed from Start until now. Otherwise it has departed or
+	// changed, or its name was used before, and Periods is the time for which these facts hold.
 	Periods period.Set
+	// Earlier lists the facts of the name in earlier periods, oldest first.
+	Earlier []*Node
 
 	// System is the name of the kernel, such as Linux. OS is the distribution.
 	System, Kernel, OS, Arch, Runtime, Kubelet, Address string

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -33,20 +34,16 @@ func (q *querier) eachInferred(ctx context.Context, f *kubemetrics.Family, ms mo
 	})
 }
 
-// eachHardware calls each with the matching series of families about hardware. They have their current
-// values for as long as their node has existed.
+// eachHardware calls each with the matching series of families about hardware. Each period has the values
+// of the machine that the node was then.
 func (q *querier) eachHardware(ctx context.Context, families []*hardware.Family, ms model.Matchers, p period.Period, set *seriesset.Set, each spanFunc) error {
 	if len(families) == 0 {
 		return nil
 	}
 	add := func(n *hardware.Node) error {
-		periods := n.Periods
-		if periods == nil {
-			periods = period.Set{{From: n.Start, To: math.MaxInt64}}
-		}
 		for _, f := range families {
-			if value, pairs := f.Series(n); value > 0 {
-				if err := q.constant(append(pairs, model.NameLabel, f.Name, "job", f.Job), value, periods.Within(p), ms, each); err != nil {
+			for _, s := range hardwareSeries(f, n, p) {
+				if err := q.spans(s.labels, s.spans, ms, each); err != nil {
 					return err
 				}
 			}
@@ -67,6 +64,40 @@ func (q *querier) eachHardware(ctx context.Context, families []*hardware.Family,
 	return nil
 }
 
+type spannedSeries struct {
+	labels labels.Labels
+	spans  []kubemetrics.Span
+}
+
+// hardwareSeries returns the series of a family that a node and its earlier machines have in a period.
+func hardwareSeries(f *hardware.Family, n *hardware.Node, p period.Period) (all []spannedSeries) {
+	for _, machine := range append(slices.Clip(n.Earlier), n) {
+		value, pairs := f.Series(machine)
+		if value <= 0 {
+			continue
+		}
+		l := labels.FromStrings(append(pairs, model.NameLabel, f.Name, "job", f.Job)...).WithoutEmpty()
+		i := slices.IndexFunc(all, func(s spannedSeries) bool { return labels.Equal(s.labels, l) })
+		if i < 0 {
+			i = len(all)
+			all = append(all, spannedSeries{labels: l})
+		}
+		periods := machine.Periods
+		if periods == nil {
+			periods = period.Set{{From: machine.Start, To: math.MaxInt64}}
+		}
+		all[i].spans = appendSpans(all[i].spans, periods.Within(p), value)
+	}
+	return all
+}
+
+func appendSpans(spans []kubemetrics.Span, periods period.Set, value float64) []kubemetrics.Span {
+	for _, p := range periods {
+		spans = append(spans, kubemetrics.Span{Period: p, Value: value})
+	}
+	return spans
+}
+
 // nodes returns the nodes of [Config.Objects], or nil if they are unknown or outside the caller's scope.
 func (e *Evaluator) nodes(ctx context.Context) iter.Seq[*hardware.Node] {
 	if g, err := e.fleet.Policy().Scope(ctx).Objects(ctx, query.Subject{}); err != nil || g.Empty() || e.cfg.Objects == nil {
@@ -78,14 +109,18 @@ func (e *Evaluator) nodes(ctx context.Context) iter.Seq[*hardware.Node] {
 // constant calls each with a series that has one value in some periods, if it matches. pairs alternates
 // label names and values. Like a sample, the series outlasts the present by the lookback.
 func (q *querier) constant(pairs []string, value float64, periods period.Set, ms model.Matchers, each spanFunc) error {
-	l := labels.FromStrings(pairs...).WithoutEmpty()
-	periods = periods.Within(period.Period{To: time.Now().Add(q.defaultLookback()).Unix()})
-	if len(periods) == 0 || !ms.MatchSeries(l) {
-		return nil
+	return q.spans(labels.FromStrings(pairs...).WithoutEmpty(), appendSpans(nil, periods, value), ms, each)
+}
+
+// spans calls each with a series if it matches, without the spans that lie ahead.
+func (q *querier) spans(l labels.Labels, spans []kubemetrics.Span, ms model.Matchers, each spanFunc) error {
+	end := time.Now().Add(q.defaultLookback()).Unix()
+	for i := range spans {
+		spans[i].To = min(spans[i].To, end)
 	}
-	spans := make([]kubemetrics.Span, len(periods))
-	for i, p := range periods {
-		spans[i] = kubemetrics.Span{Period: p, Value: value}
+	spans = slices.DeleteFunc(spans, func(s kubemetrics.Span) bool { return s.Empty() })
+	if len(spans) == 0 || !ms.MatchSeries(l) {
+		return nil
 	}
 	return each(l, spans)
 }

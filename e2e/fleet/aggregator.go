@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
@@ -45,7 +46,7 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 			Name: name, Resolution: f.cfg.Resolution, Timeout: 5 * time.Second, ExpectedFile: f.expectedFile,
 			Listen:      netip.AddrPortFrom(f.cfg.Listen.Addr(), f.cfg.Listen.Port()+uint16(i)).String(),
 			DebugListen: at(addr, 9811), MetricsListen: at(addr, 9812),
-			Cluster: cluster{f, at(addr, tenantsPort)}, Compat: promcompat.Config{Listen: at(addr, compatPort)}, SQL: f.cfg.Database,
+			Cluster: cluster{f, at(addr, tenantsPort), new(atomic.Bool)}, Compat: promcompat.Config{Listen: at(addr, compatPort)}, SQL: f.cfg.Database,
 			Identity: files, Placement: placement.Config{Copies: f.cfg.Copies},
 			Roster: roster.Config{
 				Bind: addr, Port: gossipPort, PeerPort: handoverPort, Join: f.seeds(), Label: f.label, KeyFile: f.keyFile,

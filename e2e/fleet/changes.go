@@ -26,8 +26,9 @@ type feed struct {
 	gone   int
 }
 
-// newFeed returns a feed that has recorded the fleet's past, including the backfilled time.
-func newFeed(f *Fleet, recorder *changelog.Recorder) *feed {
+// newFeed returns a feed. If withPast is set, it has recorded the fleet's past, including the backfilled time.
+// Otherwise it has listed the current objects, as a watch does.
+func newFeed(f *Fleet, recorder *changelog.Recorder, withPast bool) *feed {
 	d := &feed{fleet: f, recorder: recorder, next: model.SlotOf(f.began.Add(-f.cfg.Backfill), f.cfg.Resolution)}
 	kinds := []state.Kind{state.KindNode, state.KindPod, state.KindEvent}
 	if f.story != nil {
@@ -35,11 +36,41 @@ func newFeed(f *Fleet, recorder *changelog.Recorder) *feed {
 	} else { // Events are incomplete unless the kinds that have rollouts are watched.
 		kinds = append(kinds, state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet)
 	}
+	if !withPast {
+		d.recorder = changelog.New(changelog.Config{})
+	}
 	for _, kind := range kinds {
-		recorder.ReplaceAt(kind, d.next, nil)
+		d.recorder.ReplaceAt(kind, d.next, nil)
 	}
 	d.catchUp()
+	if !withPast {
+		list(d.recorder, recorder, kinds)
+		d.recorder = recorder
+	}
 	return d
+}
+
+// list passes the current objects of one recorder to another.
+func list(from, to *changelog.Recorder, kinds []state.Kind) {
+	var logs []state.Log
+	for _, kind := range kinds {
+		l, _ := from.KindLog(kind, nil)
+		logs = append(logs, l)
+	}
+	for _, node := range from.Nodes() {
+		logs = append(logs, from.NodeLog(node, nil))
+	}
+	current := map[state.Kind][]changelog.Change{}
+	for _, l := range logs {
+		for _, h := range l.Histories {
+			if last := h.Versions[len(h.Versions)-1]; last.Object != nil {
+				current[h.Kind] = append(current[h.Kind], changelog.Change{Ref: h.Ref, Version: state.Version{Serial: last.Serial, Object: last.Object}})
+			}
+		}
+	}
+	for _, kind := range kinds {
+		to.Replace(kind, current[kind])
+	}
 }
 
 // run records each slot as it begins, until ctx ends.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/spf13/pflag"
 
@@ -15,6 +16,8 @@ import (
 type cluster struct {
 	fleet         *Fleet
 	tenantsListen string
+	// restarted is set once the aggregator has run. Only its first process has watched the past.
+	restarted *atomic.Bool
 }
 
 func (cluster) AddFlags(*pflag.FlagSet) {}
@@ -32,7 +35,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		return app.Services{Work: work, Servers: []obs.Server{{Name: "tenants", Listener: listener, Handler: tenantsHandler(b)}, handover}}, err
 	}}
 	if c.fleet.virtual == nil {
-		work = append(work, newFeed(c.fleet, env.Recorder).run)
+		work = append(work, newFeed(c.fleet, env.Recorder, !c.restarted.Swap(true)).run)
 		conn.Objects, conn.Placements = objects{c.fleet}, objects{c.fleet}
 		conn.Nodes, conn.Register = &c.fleet.facts, &c.fleet.register
 		allocatable := objects{c.fleet}.allocatable()

@@ -15,8 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// A pastBlock is a block of a story's labelled series. It is encoded once, whereas an agent's store
-// encodes its open block after each collected minute.
+// A pastBlock is a block of a story's labelled series. Unlike those of an agent, it has no log.
 type pastBlock struct {
 	block.Builder
 	covered period.Period

@@ -61,14 +61,14 @@ func TestSeriesOfADepartedNode(t *testing.T) {
 		c.remove("node-2")
 		c.advance(450)
 		c.restartAggregators()
+		c.wait(2 * time.Second)
 		for _, query := range []string{up, pushed, pulled} {
 			c.wantValue(query, 299, "1")
 			c.wantValue(query, 300, "")
 			c.wantValue(query, 390, "")
 		}
 		c.wantValue(`count(count_over_time(`+pods+`[2m]))`, 310, "1")
-		// Only the aggregators' memory had the last states of node-2, and the series of all metrics include those.
-		c.wantResponse(http.StatusServiceUnavailable, "states of Kubernetes objects are incomplete", "/strict/api/v1/label/node/values", "start", c.at(0), "end", c.at(450))
+		c.wantResponse(http.StatusOK, `"node-2"`, "/strict/api/v1/label/node/values", "start", c.at(0), "end", c.at(450))
 		c.wantResponse(http.StatusOK, `"node-2"`, "/strict/api/v1/label/node/values", "match[]", "up", "start", c.at(0), "end", c.at(450))
 		c.wantResponse(http.StatusOK, `["node-1","node-3","node-4"]`, "/strict/api/v1/label/node/values", "match[]", "up", "start", c.at(400), "end", c.at(450))
 		c.wantGraphs("node-2", 285)

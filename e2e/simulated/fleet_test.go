@@ -1,10 +1,13 @@
 package simulated
 
 import (
+	"cmp"
 	"crypto/x509"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -31,6 +34,10 @@ import (
 // A fleet is nodes, an API server and two aggregators, in a bubble whose clock begins
 // with a slot. A test calls it from one goroutine.
 type fleet struct {
+	// machines has the same contents as nodes, for other goroutines.
+	machines sync.Map
+	// cores is the capacity of the nodes that join next. Zero means nodeCores.
+	cores     int64
 	t         *testing.T
 	epoch     int64 // when it began, in Unix seconds
 	authority *identitytest.Authority
@@ -75,11 +82,16 @@ func (f *fleet) join(name string) *node {
 	n := &node{standIn: &standIn{}, fleet: f, name: name, disk: vfs.NewMem(), every: resolution}
 	n.asks = n.standIn
 	n.at = f.newAddress()
+	n.uid, n.created, n.cores = types.UID(name), time.Now().Unix(), cmp.Or(f.cores, nodeCores)
+	if f.nodes[name] != nil {
+		n.uid = types.UID(fmt.Sprint(name, "-", f.addresses))
+	}
 	if slices.Contains(f.released, name) {
 		n.lacks = holder.Capabilities
 	}
 	n.add("", "", schedule{10, 0}).usage = usage{1500 * milli, 4096 * mebi}
 	f.nodes[name] = n
+	f.machines.Store(name, n)
 	f.expected.set(name, true)
 	f.t.Cleanup(n.kill)
 	return n
@@ -88,10 +100,10 @@ func (f *fleet) join(name string) *node {
 // setNode creates or deletes a Node at the API server.
 func (f *fleet) setNode(name string, exists bool) {
 	n := &core.Node{
-		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), CreationTimestamp: metav1.Now()},
+		ObjectMeta: metav1.ObjectMeta{Name: name, UID: f.nodes[name].uid, CreationTimestamp: metav1.Now()},
 		Status: core.NodeStatus{
 			Capacity: core.ResourceList{
-				core.ResourceCPU: *resource.NewQuantity(nodeCores, resource.DecimalSI), core.ResourceMemory: *resource.NewQuantity(nodeMemory, resource.BinarySI),
+				core.ResourceCPU: *resource.NewQuantity(f.nodes[name].cores, resource.DecimalSI), core.ResourceMemory: *resource.NewQuantity(nodeMemory, resource.BinarySI),
 			},
 			Conditions: []core.NodeCondition{{Type: core.NodeReady, Status: core.ConditionTrue, LastTransitionTime: metav1.Now()}},
 		},

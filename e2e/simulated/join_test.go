@@ -32,6 +32,8 @@ func TestJoinReportsAnAgentThatCannotRecord(t *testing.T) {
 	withStory(t, roster.CanRecord|roster.CanEvaluate, func(c *churn) {
 		c.restartAggregators()
 		c.wait(5 * time.Second)
+		c.wantValue(byWorkload(appMemory, "web"), 200, fmt.Sprint(usual.memory))
+		c.loseClusterLog()
 		c.wantResponse(http.StatusServiceUnavailable, "its agent is too old", strictInstantPath, "query", byWorkload(appMemory, "web"), "time", c.at(200))
 	})
 }
@@ -62,7 +64,7 @@ func TestJoinReportsUnwatchedTime(t *testing.T) {
 		}
 		c.advance(720)
 		query := byWorkload(appMemory, "web")
-		c.wantResponse(http.StatusServiceUnavailable, "no aggregator recorded them", strictInstantPath, "query", query, "time", c.at(540))
+		c.wantResponse(http.StatusServiceUnavailable, "no aggregator watched", strictInstantPath, "query", query, "time", c.at(540))
 		c.wantValue(query, 400, fmt.Sprint(usual.memory))
 		c.wantValue(query, 690, fmt.Sprint(usual.memory))
 	})

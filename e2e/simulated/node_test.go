@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"encoding/json"
 	"io"
 	"log"
 	"log/slog"
@@ -21,6 +22,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/protobuf/proto"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/holder"
@@ -45,9 +47,11 @@ const (
 // its flags.
 type node struct {
 	*standIn
-	fleet *fleet
-	name  string
-	at    netip.AddrPort
+	fleet          *fleet
+	name           string
+	uid            types.UID // of its Node, as are created and cores
+	created, cores int64
+	at             netip.AddrPort
 	// asks is whom the agent asks; the stand-in, if a test does not say otherwise.
 	asks sampler.Kubelet
 	disk vfs.FS
@@ -103,7 +107,7 @@ func (n *node) start() {
 	} else {
 		a.holder = holder.New(holder.Config{
 			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
-			SeriesBudget: series.DefaultBudget, Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
+			SeriesBudget: series.DefaultBudget, Sources: collect.Names(n.sources), Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
 		}, silent, reg)
 		handler = a.holder.Handler(http.NotFoundHandler())
 		a.running.Go(func() { a.holder.Run(ctx) })
@@ -118,7 +122,7 @@ func (n *node) start() {
 			(*h).ServeHTTP(w, r)
 			return
 		}
-		if n.ahead() != 0 && r.URL.Path != copies.Path {
+		if n.ahead() != 0 {
 			n.shifted(handler, w, r)
 			return
 		}
@@ -170,6 +174,16 @@ func (n *node) shifted(handler http.Handler, w http.ResponseWriter, r *http.Requ
 	answer := httptest.NewRecorder()
 	handler.ServeHTTP(answer, r)
 	body := answer.Body.Bytes()
+	if answer.Header().Get("Content-Type") != wire.ContentType {
+		var report copies.Report
+		if r.URL.Path == copies.Path && json.Unmarshal(body, &report) == nil {
+			report.Time += n.ahead().Milliseconds()
+			body, _ = json.Marshal(report)
+		}
+		w.WriteHeader(answer.Code)
+		_, _ = w.Write(body)
+		return
+	}
 	size, used := binary.Uvarint(body)
 	var first wire.Frame
 	if err := proto.Unmarshal(body[used:used+int(size)], &first); err != nil {

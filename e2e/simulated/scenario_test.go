@@ -25,9 +25,13 @@ type objects struct{ fleet *fleet }
 func (o objects) Nodes() iter.Seq[*hardware.Node] {
 	var all []*hardware.Node
 	for _, name := range o.fleet.expected.Nodes() {
+		start, cores := o.fleet.epoch, int64(nodeCores)
+		if n, ok := o.fleet.machines.Load(name); ok {
+			start, cores = n.(*node).created, n.(*node).cores
+		}
 		all = append(all, &hardware.Node{
-			Name: name, Start: o.fleet.epoch,
-			Capacity: []hardware.Amount{{Resource: "cpu", Value: nodeCores}, {Resource: "memory", Value: nodeMemory}},
+			Name: name, Start: start,
+			Capacity: []hardware.Amount{{Resource: "cpu", Value: float64(cores)}, {Resource: "memory", Value: nodeMemory}},
 		})
 	}
 	return slices.Values(all)

@@ -153,6 +153,23 @@ func (c *churn) replaceAggregatorsInTurn() {
 	}
 }
 
+// loseClusterLog restarts all aggregators, and deletes the cluster log meanwhile.
+func (c *churn) loseClusterLog() {
+	c.log("lose the cluster log")
+	for _, a := range c.all {
+		a.close()
+	}
+	for _, n := range c.nodes {
+		if err := n.disk.RemoveAll("cluster"); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	for _, a := range c.all {
+		a.start()
+	}
+	c.wait(5 * time.Second)
+}
+
 func TestStatesOutliveAggregatorsDisksAndNodes(t *testing.T) {
 	t.Parallel()
 	withStory(t, 0, func(c *churn) {
@@ -180,8 +197,14 @@ func TestStatesOutliveAggregatorsDisksAndNodes(t *testing.T) {
 		deleted := c.second()
 		c.replaceAggregatorsInTurn()
 		c.wantStory()
+		c.restartAggregators()
+		c.wait(5 * time.Second)
+		c.wantStory()
 		c.wantValue(`count(kube_node_info)`, deleted-1, "3")
 		c.wantValue(`count(kube_node_info)`, deleted+1, "2")
+
+		c.loseClusterLog()
+		c.wantResponse(http.StatusServiceUnavailable, "node node-1 from", strictInstantPath, "query", `count(kube_node_info)`, "time", c.at(deleted-1))
 	})
 }
 
@@ -192,6 +215,8 @@ func TestStatesOfAnAgentThatCannotRecord(t *testing.T) {
 		c.wantStory()
 		c.restartAggregators()
 		c.wait(5 * time.Second)
+		c.wantStory()
+		c.loseClusterLog()
 		c.wantResponse(http.StatusServiceUnavailable, "its agent is too old", strictInstantPath, "query", `kube_pod_info{node="node-1"}`, "time", c.at(200))
 	})
 }
@@ -214,13 +239,13 @@ func TestOutageOfAllAggregatorsIsUnwatched(t *testing.T) {
 		for _, u := range covered.Unwatched {
 			got = append(got, fmt.Sprintf("%s %d-%d", u.Subject(), u.From-c.epoch, u.To-c.epoch))
 		}
-		if want := "kind Pod 60-600, node node-1 481-600, node node-2 481-600, node node-3 481-600"; strings.Join(got, ", ") != want || len(covered.Missing) > 0 {
+		if want := "kind Pod 481-600"; strings.Join(got, ", ") != want || len(covered.Missing) > 0 {
 			t.Errorf("unwatched: %q, want %s; missing: %v", got, want, covered.Missing)
 		}
 		const info = `kube_pod_info{node="node-2"}`
 		c.wantValue(info, 470, "1")
 		c.wantValue(info, 610, "")
-		c.wantResponse(http.StatusOK, "node node-2 from", "/api/v1/query", "query", info, "time", c.at(520))
-		c.wantResponse(http.StatusServiceUnavailable, "node node-2 from", strictInstantPath, "query", info, "time", c.at(520))
+		c.wantResponse(http.StatusOK, "no aggregator watched", "/api/v1/query", "query", info, "time", c.at(520))
+		c.wantResponse(http.StatusServiceUnavailable, "no aggregator watched", strictInstantPath, "query", info, "time", c.at(520))
 	})
 }

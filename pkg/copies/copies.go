@@ -41,8 +41,14 @@ type Report struct {
 	// RingFull is set if the ring is near its size limit, and so may have evicted its oldest
 	// blocks. Earlier periods are then not restored.
 	RingFull bool `json:"ringFull,omitempty"`
+	// Sources names the sources of labelled series that this process reads.
+	Sources []string `json:"sources,omitempty"`
+	// Time is the agent's clock, in Unix milliseconds. Agents of 52dc209 omit it.
+	Time int64 `json:"time,omitempty"`
 	// Copies is sorted by node.
 	Copies []Copy `json:"copies,omitempty"`
+	// Cluster lists the files of the cluster log. It is nil if the agent cannot store them.
+	Cluster []ClusterFile `json:"cluster,omitzero"`
 	// Budget is the disk space for copies, in bytes. It is 0 if the agent cannot store any.
 	Budget int64 `json:"budget"`
 	// Stopping is set while the agent waits for its history and its copies to be stored elsewhere
@@ -55,11 +61,20 @@ type History struct {
 	// Periods is the union of the periods of the blocks of samples. A block's period lasts from its first sample to
 	// the end of its last slot, so a copy of a block has the same period as the original.
 	Periods period.Set `json:"periods,omitempty"`
-	// Kinds describes the other blocks, by the name of their [Kind]. It is nil if the agent is of 52dc209.
-	Kinds map[string]Stored `json:"kinds,omitzero"`
+	// Kinds describes the other blocks, if there are any. It is nil if the agent is of 52dc209.
+	Kinds map[Kind]Stored `json:"kinds,omitzero"`
 	// Bytes is the size of the blocks as files.
 	Bytes int64 `json:"bytes"`
 }
+
+// A Kind is a kind of block other than samples.
+type Kind string
+
+// The kinds that aggregators track. An agent may report others.
+const (
+	States Kind = "states" // the change log
+	Series Kind = "series" // labelled series
+)
 
 // A Stored describes the blocks of one kind.
 type Stored struct {

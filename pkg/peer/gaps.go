@@ -2,7 +2,6 @@ package peer
 
 import (
 	"iter"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -30,7 +29,9 @@ type gaps struct {
 func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], periods period.Set, expired, to int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.periods.Contains(periods.Within(period.Period{To: g.newest})) {
+	// Samples from before the clock was set back lie ahead. The time up to them is no gap.
+	now := time.Now().Unix()
+	if g.newest > now || !g.periods.Contains(periods.Within(period.Period{To: g.newest})) {
 		g.newest, g.all = 0, nil
 	}
 	g.periods = periods
@@ -41,14 +42,14 @@ func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], periods p
 	var found []query.Gap
 	var rows chunk.Decoder
 	rows.Only(0, nil)
-	for b, err := range read(model.Query{From: newest + 1, To: math.MaxUint32}) {
+	for b, err := range read(model.Query{From: newest + 1, To: now}) {
 		c, unreadable := chunk.Parse(b)
 		if err != nil || unreadable != nil {
 			return // An unreadable block is no gap. A query that needs it reports the error.
 		}
 		for rows.Reset(c); rows.Next(); {
 			slot := rows.Row().Slot
-			if slot <= newest {
+			if slot <= newest || slot > now {
 				continue
 			}
 			if newest != 0 && query.IsGap(newest, slot, max(interval, c.Resolution)) {

@@ -105,6 +105,17 @@ func dropUnmeasuredMemory(g *model.PodSamples) {
 	}
 }
 
+// lastMeasured returns the time of the newest measurement, in Unix seconds, or 0.
+func lastMeasured(s *model.Scrape) (last int64) {
+	for _, g := range s.Groups {
+		for i := range g.Samples {
+			at, _ := g.Samples[i].Get(model.Measured)
+			last = max(last, int64(at))
+		}
+	}
+	return last
+}
+
 // hasValues reports whether any sample has a value other than its time.
 func hasValues(s *model.Scrape) bool {
 	return slices.ContainsFunc(s.Groups, func(g model.PodSamples) bool {

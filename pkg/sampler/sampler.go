@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 // recallTimeout limits reading the last slot from the ring at startup. That slot is in memory,
@@ -251,13 +252,18 @@ func (s *Sampler) fetch(ctx context.Context, form kubelet.Form) (kubelet.Respons
 // clean removes the samples that do not belong to the slot. It fails if none remain.
 func (s *Sampler) clean(slot int64, a *kubelet.Response) error {
 	s.cleaner.runs.addLastCounters(&a.Scrape, a.Ended)
+	measured := lastMeasured(&a.Scrape)
 	n := s.cleaner.clean(slot, a.Form, &a.Scrape)
 	s.metrics.contradicted.Add(float64(n.contradicted))
 	s.metrics.stale.Add(float64(n.stale))
 	s.metrics.fell.Add(float64(n.fell))
 	s.metrics.entities.Set(float64(a.Scrape.Entities()))
 	if len(a.Scrape.Groups) == 0 || n.stale > 0 && !hasValues(&a.Scrape) {
-		return errors.New("all measurements in the kubelet's response are minutes old or in the future; check that it still measures (its log, cAdvisor), and check the node's clock")
+		offset := ""
+		if measured != 0 {
+			offset = fmt.Sprintf(" (the newest is %s this process's clock)", query.DescribeOffset(time.Until(time.Unix(measured, 0))))
+		}
+		return fmt.Errorf("all measurements in the kubelet's response are minutes old or in the future%s; check that it still measures (its log, cAdvisor), and check the node's clock", offset)
 	}
 	return nil
 }

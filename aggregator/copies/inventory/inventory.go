@@ -7,6 +7,7 @@
 //
 //	watch.go    the roster, the expected nodes, and when to poll
 //	report.go   fetching and validating a report
+//	clock.go    the clocks of agents
 //	publish.go  building a view
 //	objects.go  the Kubernetes facts of departed nodes
 package inventory
@@ -28,6 +29,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 const (
@@ -67,6 +69,8 @@ type Config struct {
 	Store shared.Store
 	// Objects provides the capacity and the zone of nodes. It may be nil.
 	Objects hardware.Source
+	// Existed returns the time in which a Node is known to have existed. It may be nil.
+	Existed func(node string) period.Set
 	// Settled returns an error while Members may still lack running agents. It may be nil.
 	Settled func() error
 }
@@ -84,7 +88,9 @@ type Inventory struct {
 	mu     sync.Mutex
 	agents map[string]*agent
 	// missed holds the nodes with an open period and without an agent.
-	missed       map[string]absence
+	missed map[string]absence
+	// started holds the nodes with a new agent, whose facts may have changed.
+	started      map[string]bool
 	settled      time.Time // zero until Config.Settled has succeeded
 	described    time.Time // when the facts of all nodes were last recorded
 	awaiting     bool      // see [View.Awaiting]
@@ -99,7 +105,7 @@ type Inventory struct {
 func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Inventory {
 	inv := &Inventory{
 		cfg: cfg, log: log, wake: make(chan struct{}, 1), urgent: make(chan *agent, queued), routine: make(chan *agent, queued),
-		agents: map[string]*agent{}, missed: map[string]absence{},
+		agents: map[string]*agent{}, missed: map[string]absence{}, started: map[string]bool{},
 	}
 	inv.register = register.New(cfg.Store, inv.notify, log, reg)
 	inv.current.Store(&published{&View{Register: inv.register.View()}, make(chan struct{})})
@@ -175,5 +181,16 @@ func (inv *Inventory) notify() {
 	select {
 	case inv.wake <- struct{}{}:
 	default:
+	}
+}
+
+// ClusterFiles yields each live agent with each file of the cluster log that it has reported.
+func (inv *Inventory) ClusterFiles(yield func(agent string, f copies.ClusterFile) bool) {
+	for _, a := range inv.View().Agents() {
+		for _, f := range a.Cluster {
+			if a.Alive && !yield(a.Name, f) {
+				return
+			}
+		}
 	}
 }

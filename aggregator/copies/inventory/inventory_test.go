@@ -254,6 +254,9 @@ func TestNodeDies(t *testing.T) {
 		got := map[string]period.Set{}
 		for n := range inv.Objects(f).Nodes() {
 			got[n.Name] = n.Periods
+			for _, earlier := range n.Earlier {
+				got[n.Name] = got[n.Name].Union(earlier.Periods)
+			}
 			if hardware.AmountOf(n.Capacity, "cpu") != 4 {
 				t.Errorf("%s has lost its capacity", n.Name)
 			}

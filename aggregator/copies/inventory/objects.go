@@ -27,7 +27,9 @@ func (inv *Inventory) describe(now time.Time) {
 	}
 	known := inv.register.View()
 	all := now.Sub(inv.described) >= describeEvery
-	lacks := func(n *register.Node) bool { return n != nil && n.Open && (all || n.Machine == nil) }
+	lacks := func(n *register.Node) bool {
+		return n != nil && n.Open && (all || n.Machine == nil || inv.started[n.Name])
+	}
 	if !slices.ContainsFunc(known.Nodes(), lacks) {
 		return
 	}
@@ -50,16 +52,18 @@ func (inv *Inventory) describe(now time.Time) {
 				}
 			}
 		}
-		inv.register.Describe(n.Name, n.Address, m)
+		inv.register.Describe(n.Name, n.Address, n.Start, m)
+		delete(inv.started, n.Name)
 	}
 	if all {
+		clear(inv.started)
 		inv.described = now
 	}
 }
 
 // Objects returns a source that adds the nodes of the register to those of current, with their
-// [hardware.Node.Periods]. A node whose Node was deleted has no labels or conditions. A name that
-// has come back has its current facts in its earlier periods too.
+// [hardware.Node.Periods]. A node whose Node was deleted has no labels or conditions. The earlier
+// machines of a name are in [hardware.Node.Earlier].
 // Objects returns nil if current is nil.
 func (inv *Inventory) Objects(current hardware.Source) hardware.Source {
 	if current == nil {
@@ -84,30 +88,67 @@ func (o objects) Nodes() iter.Seq[*hardware.Node] {
 		exists := map[string]bool{}
 		for n := range current {
 			exists[n.Name] = true
-			if r := known.Node(n.Name); r != nil && r.Periods.Bounds().From < n.Start-shortGap {
-				again := *n
-				again.Periods = joined(r.Periods.Union(period.Set{{From: n.Start, To: register.Forever}}))
-				again.Start, n = again.Periods[0].From, &again
+			if r := known.Node(n.Name); r != nil {
+				n = o.withPast(n, r)
 			}
 			if !yield(n) {
 				return
 			}
 		}
-		now := time.Now().Unix()
-		for _, n := range known.Nodes() {
-			m := n.Machine
-			if m == nil || exists[n.Name] {
+		for _, r := range known.Nodes() {
+			if exists[r.Name] {
 				continue
 			}
-			periods := joined(n.Within(period.Period{To: now}))
-			if len(periods) > 0 && !yield(&hardware.Node{
-				Name: n.Name, Start: periods[0].From, Periods: periods, Address: n.Address, Capacity: m.Capacity, Allocatable: m.Allocatable,
-				System: m.System, Kernel: m.Kernel, OS: m.OS, Arch: m.Arch, Runtime: m.Runtime, Kubelet: m.Kubelet,
-			}) {
+			all := o.machines(r, time.Now().Unix())
+			if len(all) == 0 {
+				continue
+			}
+			last := all[len(all)-1]
+			last.Earlier = all[:len(all)-1]
+			if !yield(last) {
 				return
 			}
 		}
 	}
+}
+
+// withPast adds the earlier machines of its name to a current node.
+func (o objects) withPast(n *hardware.Node, r *register.Node) *hardware.Node {
+	since := n.Start
+	if len(r.Machines) > 0 {
+		since = max(since, r.Machines[len(r.Machines)-1].From)
+	}
+	// The slot of a node's first sample may begin before its creation.
+	if len(r.Machines) == 0 && r.Periods.Bounds().From >= since-shortGap && (r.Machine == nil || slices.Equal(r.Machine.Capacity, n.Capacity)) {
+		return n
+	}
+	again := *n
+	again.Periods, again.Earlier = period.Set{{From: since, To: register.Forever}}, o.machines(r, since)
+	return &again
+}
+
+// machines returns the machines that a node was before a time, oldest first.
+func (o objects) machines(r *register.Node, before int64) (all []*hardware.Node) {
+	lived := r.Periods.Union(r.Unsampled)
+	if o.inv.cfg.Existed != nil {
+		lived = lived.Union(o.inv.cfg.Existed(r.Name))
+	}
+	lived = lived.Within(period.Period{From: time.Now().Unix() - r.Retention, To: before})
+	eras := r.Machines
+	if len(eras) == 0 {
+		eras = []register.MachineEra{{Period: lived.Bounds(), Machine: r.Machine}}
+	}
+	for _, era := range eras {
+		m, periods := era.Machine, joined(lived.Within(era.Period))
+		if m == nil || len(periods) == 0 {
+			continue
+		}
+		all = append(all, &hardware.Node{
+			Name: r.Name, Start: periods[0].From, Periods: periods, Address: r.Address, Capacity: m.Capacity, Allocatable: m.Allocatable,
+			System: m.System, Kernel: m.Kernel, OS: m.OS, Arch: m.Arch, Runtime: m.Runtime, Kubelet: m.Kubelet,
+		})
+	}
+	return all
 }
 
 // joined returns s without its short gaps.

@@ -46,6 +46,8 @@ func (a *agent) public(nodes *register.View) *Agent {
 	p.At, p.Stale, p.Stopping = r.at, a.err != nil || !same, p.Stopping || a.alive && same && r.stopping
 	p.Ring, p.RingBytes, p.Budget, p.Used, p.Rejected = r.ring, r.ringBytes, r.budget, r.used, r.rejected
 	p.Newest, p.RingFull = r.ring.Bounds().To, r.ringFull
+	p.Cluster = r.cluster
+	p.Kinds, p.Started = r.kinds, min(startOf(r.from, r.at), r.at.Unix())
 	switch {
 	case !a.alive:
 	case len(r.ring) == 0:
@@ -70,7 +72,7 @@ func clipped(c *Copy, n *register.Node, running bool) *Copy {
 	own.Following = c.Following && running
 	switch {
 	case n == nil:
-		own.Periods = nil
+		own.Periods, own.Kinds = nil, Kinds{Known: c.Kinds.Known}
 	case own.Following && n.Open:
 		own.Periods = extended(c.Reported).Intersect(n.Periods)
 	default:

@@ -12,7 +12,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 const (
@@ -27,18 +29,25 @@ const (
 	lastSlotWithin = 5 * time.Second
 
 	// These limit the memory and the CPU time that one report takes.
-	maxRejected = 64  // grants that fail verification; the remaining new ones wait for the next poll
-	maxPeriods  = 512 // of a ring or a copy; the newest are kept
-	maxName     = 253 // bytes, as in Kubernetes
-	maxError    = 200 // bytes
-	maxBytes    = 1 << 50
+	maxRejected   = 64  // grants that fail verification; the remaining new ones wait for the next poll
+	maxPeriods    = 512 // of a ring or a copy; the newest are kept
+	maxName       = 253 // bytes, as in Kubernetes
+	maxError      = 200 // bytes
+	maxBytes      = 1 << 50
+	maxSources    = 32
+	maxSourceName = 32 // bytes
 )
 
 // A report is a validated [copies.Report]. It is immutable.
 type report struct {
-	from                    roster.Member
-	at                      time.Time
-	ring                    period.Set
+	from    roster.Member
+	at      time.Time
+	ring    period.Set
+	kinds   Kinds
+	cluster []copies.ClusterFile
+	sources []string
+	// ahead is the offset of the agent's clock if that is off, and otherwise 0.
+	ahead                   time.Duration
 	ringBytes, budget, used int64
 	resolution, retention   int64
 	stopping, ringFull      bool
@@ -85,6 +94,10 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 	if err == nil {
 		r = inv.validate(name, &raw, previous)
 		r.from, r.at = from, at
+		ahead := query.ClockOffset(time.UnixMilli(raw.Time), at, time.Now())
+		if raw.Time != 0 && query.ClockIsOff(ahead, time.Duration(r.resolution)*time.Second) {
+			r.ahead = ahead
+		}
 	}
 	inv.countPoll(err)
 	inv.record(a, r, err)
@@ -95,8 +108,17 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 // validate bounds a report, and separates the copies with a valid grant from the others.
 func (inv *Inventory) validate(holder string, raw *copies.Report, previous *report) *report {
 	r := &report{
-		ring: periodsOf(raw.Ring), ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget),
+		ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget),
 		resolution: min(max(raw.Resolution, 1), 3600), retention: raw.Retention, stopping: raw.Stopping, ringFull: raw.RingFull,
+	}
+	// The blocks from before a clock was set back lie ahead. They would hide the period that is growing.
+	present := time.Now().Unix() + model.StaleSlots*r.resolution
+	r.ring, r.kinds = periodsOf(raw.Ring.Periods, present), kindsOf(raw.Ring.Kinds, present)
+	r.cluster = slices.DeleteFunc(slices.Clone(raw.Cluster[:min(len(raw.Cluster), copies.MaxClusterFiles)]), func(f copies.ClusterFile) bool {
+		return !copies.ValidClusterFile(f.Name)
+	})
+	for _, source := range raw.Sources[:min(len(raw.Sources), maxSources)] {
+		r.sources = append(r.sources, source[:min(len(source), maxSourceName)])
 	}
 	all := slices.SortedStableFunc(slices.Values(raw.Copies), func(a, b copies.Copy) int { return strings.Compare(a.Node, b.Node) })
 	all = slices.CompactFunc(all, func(a, b copies.Copy) bool { return a.Node == b.Node })
@@ -125,9 +147,9 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 			c.Namespaces[i] = unique.Make(name).Value()
 		}
 		slices.Sort(c.Namespaces)
-		periods := periodsOf(c.History)
+		periods := periodsOf(c.Periods, present)
 		r.grants, r.copies = append(r.grants, digest), append(r.copies, &Copy{
-			Node: c.Node, Holder: holder, Periods: periods, Reported: periods, Issued: issued, Bytes: size(c.Bytes), Namespaces: slices.Clone(slices.Compact(c.Namespaces)),
+			Node: c.Node, Holder: holder, Periods: periods, Reported: periods, Kinds: kindsOf(c.Kinds, present), Issued: issued, Bytes: size(c.Bytes), Namespaces: slices.Clone(slices.Compact(c.Namespaces)),
 			Following: c.Following, Followed: c.Followed, Kept: c.Kept, EvictedBefore: c.EvictedBefore, Error: strings.Clone(strings.ToValidUTF8(c.Error[:min(len(c.Error), maxError)], "")),
 		})
 	}
@@ -146,9 +168,18 @@ func (r *report) verified(node string, digest [16]byte) (issued time.Time, ok bo
 	return r.copies[i].Issued, true
 }
 
-func periodsOf(h copies.History) period.Set {
-	s := period.Of(h.Periods...)
+// periodsOf returns the valid periods that begin no later than present.
+func periodsOf(reported period.Set, present int64) period.Set {
+	s := slices.DeleteFunc(period.Of(reported...), func(p period.Period) bool { return p.From > present })
 	return s[max(0, len(s)-maxPeriods):].Within(period.Period{From: 1, To: register.Forever})
+}
+
+// kindsOf is like periodsOf for the kinds that this version tracks.
+func kindsOf(reported map[copies.Kind]copies.Stored, present int64) Kinds {
+	valid := func(kind copies.Kind) copies.Stored {
+		return copies.Stored{Periods: periodsOf(reported[kind].Periods, present), EvictedBefore: reported[kind].EvictedBefore}
+	}
+	return Kinds{Known: reported != nil, States: valid(copies.States), Series: valid(copies.Series)}
 }
 
 func size(bytes int64) int64 { return min(max(bytes, 0), maxBytes) }
@@ -176,7 +207,8 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 	}
 	start := startOf(r.from, now)
 	if a.counts(now) {
-		inv.register.Sampled(a.name, register.Ring{Periods: r.ring, Start: start, Retention: r.retention})
+		inv.register.Sampled(a.name, register.Ring{Periods: r.ring, Series: r.kinds.Series.Periods, Sources: r.sources, Start: start, Retention: r.retention})
+		inv.recordClock(a, r)
 	}
 	// The holders have the last samples of the previous process. Its period is presumed to end where
 	// the new ring begins, so they are polled again once that exists.
@@ -196,7 +228,7 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 			again(pollSoon)
 		}
 		inv.register.Held(c.Node, register.Holding{
-			Periods: c.Reported, Followed: c.Followed, Holder: running, At: r.at.Unix(), EvictedBefore: c.EvictedBefore, Retention: r.retention,
+			Periods: c.Reported, Series: c.Kinds.Series.Periods, Followed: c.Followed, Holder: running, At: r.at.Unix(), EvictedBefore: c.EvictedBefore, Retention: r.retention,
 			GrantAge: now.Unix() - c.Issued.Unix(),
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -27,6 +28,12 @@ type Agent struct {
 	Ring period.Set
 	// Newest is the end of the ring as reported, in Unix seconds, or 0 if it is empty.
 	Newest int64
+	// Kinds describes the agent's own blocks of other kinds, as reported.
+	Kinds Kinds
+	// Cluster is [copies.Report.Cluster].
+	Cluster []copies.ClusterFile
+	// Started is when the process that reported has started, in Unix seconds.
+	Started int64
 	// RingFull is [copies.Report.RingFull].
 	RingFull bool
 	// RingBytes is the size of the ring, Budget the disk space for copies, and Used the size of all
@@ -40,6 +47,37 @@ type Agent struct {
 	Rejected []string
 }
 
+// Kinds describes the blocks other than samples that an agent has of one node.
+type Kinds struct {
+	// Known is false if the agent does not report them.
+	Known          bool
+	States, Series copies.Stored
+}
+
+// Of returns the blocks of one kind.
+func (k *Kinds) Of(kind copies.Kind) copies.Stored {
+	if kind == copies.States {
+		return k.States
+	}
+	return k.Series
+}
+
+// Has returns the time for which a running agent has all its own blocks of a kind. That includes those
+// that it has written since its report.
+func (a *Agent) Has(kind copies.Kind) period.Set {
+	reported := a.Kinds.Of(kind).Periods
+	return reported.Union(period.Set{{From: max(reported.Bounds().To, a.Started), To: register.Forever}})
+}
+
+// Has is like [Agent.Has] for a copy, which grows only while it follows.
+func (c *Copy) Has(kind copies.Kind) period.Set {
+	reported := c.Kinds.Of(kind).Periods
+	if !c.Following {
+		return reported
+	}
+	return reported.Union(period.Set{{From: reported.Bounds().To, To: register.Forever}})
+}
+
 // A Copy is a node's history on a holder, with a valid grant. If Holder is Node, it is a restored
 // copy.
 type Copy struct {
@@ -50,6 +88,8 @@ type Copy struct {
 	Periods period.Set
 	// Reported is the time that the holder has reported, without clipping or extension.
 	Reported period.Set
+	// Kinds describes its other blocks, as reported. It is empty if the register lacks the node.
+	Kinds Kinds
 	// Issued is when the grant was issued.
 	Issued time.Time
 	// The remaining fields are those of [copies.Copy].

@@ -147,6 +147,9 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 				a.report, a.err = nil, nil
 			}
 			a.member, a.alive, a.failures, inv.stale = m, true, 0, true
+			if inv.cfg.Objects != nil {
+				inv.started[m.Name] = true
+			}
 			a.pollNow()
 		}
 	}

@@ -8,7 +8,7 @@
 // The rules:
 //
 //  1. Each node, living or departed, gets [Config.Copies] copies. Nodes without any come first.
-//  2. A copy counts if its holder stays, it has all periods that any agent has, and it follows the
+//  2. A copy counts if its holder stays, it has all periods of all kinds that any agent has, and it follows the
 //     node's agent if that is alive. A copy that is being made counts while it makes progress.
 //  3. Copies stay where they are, so a node that joins moves nothing.
 //  4. One copy goes to a node that is older than a day. Other zones come next, and then the
@@ -26,8 +26,10 @@
 //	nodes.go     the facts about nodes
 //	plan.go      one round: its input, its result and its steps
 //	history.go   the copies of one node, and which of them count
+//	stock.go     the periods of each kind of data
 //	choose.go    the choice of new holders
 //	transfer.go  sources, progress, restoring, and the release of stopping agents
+//	cluster.go   the choice of holders for the cluster log
 //	drop.go      renewing grants and dropping copies
 //	keeper.go    when rounds run; send.go delivers their orders
 //	status.go    /debug/copies; metrics.go exports its counts

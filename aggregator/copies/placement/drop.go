@@ -48,7 +48,7 @@ func (r *round) drop() {
 func (r *round) dropLapsed(c *holding) {
 	h := c.of
 	// The holder's clock must agree that a copy has expired.
-	expired := len(c.Reported.Within(period.Period{From: r.clock(c.agent) - r.retention(c.Node), To: register.Forever})) == 0
+	expired := c.reported().within(period.Period{From: r.clock(c.agent) - r.retention(c.Node), To: register.Forever}).empty()
 	switch {
 	case c == h.restored: // the node's own history
 		if expired && !c.wanted {
@@ -88,7 +88,7 @@ func (c *holding) witness() (best *holding) {
 	stored := c.stored()
 	for _, w := range c.of.holdings {
 		if w != c && w.wanted && w.lasts() && w.exists() && w.agent.reachable && !w.dropping && (best == nil || w.agent.old && !best.agent.old) &&
-			w.has.Contains(c.has) && union(w.has, w.Reported).Contains(stored) {
+			w.has.contains(c.has.wantedBy(0, &w.Kinds)) && union(w.has[samples], w.Reported).Contains(stored) {
 			best = w
 		}
 	}
@@ -162,7 +162,7 @@ func (r *round) dropRejected() {
 func (r *round) whollySafe(node string) bool {
 	n := r.view.Register.Node(node)
 	i, ok := slices.BinarySearchFunc(r.histories, node, func(h *history, node string) int { return cmp.Compare(h.node, node) })
-	return ok && n != nil && r.histories[i].safe().Contains(n.Periods.Within(r.histories[i].window))
+	return ok && n != nil && r.histories[i].safe()[samples].Contains(n.Periods.Within(r.histories[i].window))
 }
 
 func (r *round) rememberRejected() {

@@ -5,10 +5,11 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// A history is the samples of one node, and the agents that store them.
+// A history is the data of one node, and the agents that store it.
 type history struct {
 	node string
 	hash uint64
@@ -21,7 +22,9 @@ type history struct {
 	// window is the time that has not expired. Within it, ownHas is the time that the node's agent
 	// has, and available the time that any agent has.
 	window            period.Period
-	ownHas, available period.Set
+	ownHas, available stock
+	// unsampled is set if an agent has series that the register confirms for time without samples.
+	unsampled bool
 	// size estimates a complete copy, in bytes.
 	size int64
 	// deferred is set if a new copy waits for other transfers. noRoom is set if there are agents
@@ -47,9 +50,9 @@ type holding struct {
 	agent *agent
 	state state
 	// has is the trusted time that the copy has. It is open-ended while the copy follows.
-	has period.Set
+	has stock
 	// lacks is the time that the holder should fetch.
-	lacks period.Set
+	lacks stock
 	// transfer is set for the states making and stalled.
 	transfer transfer
 	// wanted is set if the grant is to be renewed.
@@ -65,11 +68,14 @@ func (c *holding) exists() bool { return !c.Issued.IsZero() }
 // lasts reports whether the copy's holder stays and may keep it.
 func (c *holding) lasts() bool { return c.agent.stays && !c.agent.excluded }
 
-// stored returns the unexpired time that the holder has reported, trusted or not.
+// reported returns the periods that the holder has reported, trusted or not.
+func (c *holding) reported() stock { return stockOf(c.Reported, &c.Kinds) }
+
+// stored returns the unexpired samples' time that the holder has reported, trusted or not.
 func (c *holding) stored() period.Set { return c.Reported.Within(c.of.window) }
 
 // empty reports whether there is nothing to copy, now or later.
-func (h *history) empty() bool { return h.own == nil && len(h.available) == 0 }
+func (h *history) empty() bool { return h.own == nil && len(h.available[samples]) == 0 && !h.unsampled }
 
 // count returns the number of holdings that satisfy f.
 func (h *history) count(f func(*holding) bool) (n int) {
@@ -93,12 +99,14 @@ func (h *history) on(a *agent) *holding {
 
 // add records a copy on a.
 func (h *history) add(a *agent, reported *inventory.Copy) *holding {
-	c := &holding{Copy: reported, of: h, agent: a, has: reported.Periods}
+	c := &holding{Copy: reported, of: h, agent: a, has: stock{reported.Periods, reported.Has(copies.States), reported.Has(copies.Series)}}
 	// The inventory assumes that a copy which was following has the node's last slots.
 	if h.own == nil || !c.Following {
-		c.has = intersect(c.has, c.Reported)
+		c.has = c.has.intersect(c.reported())
+	} else if a != h.own { // The follower has received the blocks of any later report.
+		c.has = c.has.union(stockOf(nil, &h.own.Kinds).wantedBy(c.EvictedBefore, &c.Kinds))
 	}
-	c.has = c.has.Within(h.window)
+	c.has = c.has.within(h.window)
 	a.holdings = append(a.holdings, c)
 	if a == h.own {
 		h.restored = c
@@ -117,7 +125,7 @@ func (r *round) readHistory(node string) *history {
 	for _, reported := range r.view.Copies(node) {
 		if a := r.byName[reported.Holder]; a != nil {
 			c := h.add(a, reported)
-			h.available, h.size = union(h.available, intersect(c.has, c.Reported)), max(h.size, c.Bytes)
+			h.available, h.size = h.available.union(c.has.intersect(c.reported())), max(h.size, c.Bytes)
 		}
 	}
 	if h.own != nil {
@@ -125,12 +133,18 @@ func (r *round) readHistory(node string) *history {
 		h.size = h.own.RingBytes
 		// Copies count only within the register's periods, so the ring does too.
 		if n := r.view.Register.Node(node); n != nil && h.own.Newest > 0 {
-			h.ownHas = intersect(h.own.Ring, n.Periods).Within(h.window)
+			h.ownHas[samples] = intersect(h.own.Ring, n.Periods)
+		}
+		if r.view.Register.Node(node) != nil {
+			h.ownHas = stockOf(h.ownHas[samples], &h.own.Kinds).within(h.window)
 		}
 		if h.restored != nil {
-			h.ownHas, h.size = h.ownHas.Union(h.restored.has), h.size+h.restored.Bytes
+			h.ownHas, h.size = h.ownHas.union(h.restored.has), h.size+h.restored.Bytes
 		}
-		h.available = union(h.available, h.ownHas)
+		h.available = h.available.union(h.ownHas)
+	}
+	if n := r.view.Register.Node(node); n != nil {
+		h.unsampled = len(intersect(n.Unsampled, h.available[series])) > 0
 	}
 	for _, t := range r.last.transfers[node] {
 		if a := r.byName[t.holder]; a != nil && a != h.own && h.on(a) == nil && !t.exists && r.since(t.ordered) < refusedFor {
@@ -154,12 +168,12 @@ func (r *round) readHistory(node string) *history {
 // classify sets the state of a copy on another agent than the node's own.
 func (r *round) classify(c *holding) {
 	h := c.of
-	missing := h.available.Subtract(c.has)
-	c.lacks = missing.Within(period.Period{From: c.EvictedBefore, To: register.Forever})
+	missing := h.available.subtract(c.has)
+	c.lacks = missing.wantedBy(c.EvictedBefore, &c.Kinds)
 	switch {
-	case len(c.lacks) > 0 || h.own != nil && !c.Following || !c.exists():
+	case !c.lacks.empty() || h.own != nil && !c.Following || !c.exists():
 		r.track(c)
-	case len(missing) > 0:
+	case len(missing[samples]) > 0:
 		c.state = trimmed
 	}
 }
@@ -168,7 +182,7 @@ func (r *round) classify(c *holding) {
 // which aggregators see at different times, so that all of them choose the same copies.
 func (r *round) markWanted(h *history) {
 	if h.restored != nil {
-		h.restored.wanted = len(h.restored.stored()) > 0
+		h.restored.wanted = !h.restored.reported().within(h.window).empty()
 	}
 	counts := func(c *holding) bool { return c.state == complete && c.lasts() && !c.wanted }
 	if h.empty() || h.count(counts) < r.copies {

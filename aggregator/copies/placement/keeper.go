@@ -159,12 +159,18 @@ func fingerprint(seed maphash.Seed, v *inventory.View) uint64 {
 		h.WriteString(a.Name)
 		maphash.WriteComparable(&h, [...]bool{a.Alive, a.Stale, a.Stopping, a.Newest == 0, a.Budget == 0, a.Used > a.Budget/100*fullPercent})
 		maphash.WriteComparable(&h, [...]int64{int64(len(a.Ring)), int64(len(a.Rejected))})
+		writeKinds(&h, &a.Kinds)
 		for _, c := range a.Copies {
 			h.WriteString(c.Node)
 			maphash.WriteComparable(&h, [...]int64{int64(len(c.Periods)), int64(bit(c.Following))})
+			writeKinds(&h, &c.Kinds)
 		}
 	}
 	return h.Sum64()
+}
+
+func writeKinds(h *maphash.Hash, k *inventory.Kinds) {
+	maphash.WriteComparable(h, [...]int{len(k.States.Periods), len(k.Series.Periods)})
 }
 
 // input collects the input of a round.

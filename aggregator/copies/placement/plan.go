@@ -91,6 +91,8 @@ type agent struct {
 	stays bool
 	// excluded is set if --holders does not match the node.
 	excluded bool
+	// allowed is set if the node is expected, and is known to match --holders.
+	allowed bool
 	// reachable is set if the report is current. Only such an agent gets orders.
 	reachable bool
 	// eligible is set if the agent may get new copies.
@@ -144,6 +146,7 @@ func plan(in input, last memory) result {
 	}
 	r.rememberRejected()
 	r.summarize()
+	r.status.ClusterHolders = r.rankClusterHolders()
 	return r.result
 }
 
@@ -167,7 +170,8 @@ func (r *round) readAgents() {
 		}
 		matches := r.holders.Empty() || r.listed && r.holders.Matches(node.Labels)
 		a.excluded = r.listed && !matches
-		a.eligible = expected && matches && a.reachable && !a.Stopping && a.Budget > 0
+		a.allowed = expected && matches
+		a.eligible = a.allowed && a.reachable && !a.Stopping && a.Budget > 0
 		r.agents, r.byName[a.Name] = append(r.agents, a), a
 	}
 }

@@ -38,6 +38,8 @@ type Status struct {
 	UsedBytes   int64 `json:"usedBytes"`
 	BudgetBytes int64 `json:"budgetBytes"`
 	NeededBytes int64 `json:"neededBytes"`
+	// ClusterHolders lists the best agents for the cluster log.
+	ClusterHolders []string `json:"clusterHolders,omitempty"`
 	// Nodes lists up to 100 nodes. Those with too few copies come first.
 	Nodes []NodeStatus `json:"nodes"`
 }

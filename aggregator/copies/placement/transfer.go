@@ -33,7 +33,7 @@ type transfer struct {
 	holder string
 	// exists is set once the holder has reported the copy, and had is what it reported last.
 	exists bool
-	had    period.Set
+	had    stock
 	// progressed is when the copy last gained a period, or got other sources.
 	progressed time.Time
 	// ordered is the time of the last Hold with sources, and from lists these.
@@ -47,15 +47,17 @@ func (r *round) track(c *holding) {
 	earlier := r.last.transfers[c.Node]
 	if i := slices.IndexFunc(earlier, func(t transfer) bool { return t.holder == c.Holder }); i >= 0 {
 		t = earlier[i]
-		gained := c.Reported.Subtract(t.had)
-		if c.Following && len(t.had) > 0 { // new slots do not bring the missing blocks
-			gained = gained.Within(period.Period{To: t.had.Bounds().To})
-		}
-		if len(gained) > 0 {
+		gained := c.reported().combine(t.had, func(has, had period.Set) period.Set {
+			if c.Following && len(had) > 0 { // new slots do not bring the missing blocks
+				has = has.Within(period.Period{To: had.Bounds().To})
+			}
+			return has.Subtract(had)
+		})
+		if !gained.empty() {
 			t.progressed = r.now
 		}
 	}
-	t.exists, t.had = c.exists(), c.Reported
+	t.exists, t.had = c.exists(), c.reported()
 	c.state, c.transfer = making, t
 	refused := !t.exists && c.agent.At.After(t.ordered)
 	if idle := r.since(t.progressed); refused || idle >= stallAfter || c.Error != "" && idle >= failAfter {
@@ -109,11 +111,18 @@ func (r *round) restore(h *history) {
 	} else if own.RingFull {
 		span.From = own.Ring[0].From
 	}
+	lacks := h.available.subtract(h.ownHas).subtract(stock{nil, own.Has(copies.States), own.Has(copies.Series)}).wantedBy(0, &own.Kinds)
+	lacks[samples] = lacks[samples].Within(span)
 	if h.restored != nil {
-		span.From = max(span.From, h.restored.EvictedBefore)
+		lacks = lacks.wantedBy(h.restored.EvictedBefore, &h.restored.Kinds)
 	}
-	lacks := h.available.Subtract(h.ownHas).Within(span)
-	if len(lacks) == 0 {
+	if lacks.empty() {
+		return
+	}
+	if h.restored == nil && len(lacks[samples]) == 0 && h.count(func(c *holding) bool { return c.agent.At.Sub(own.At) > maxPause }) > 0 {
+		// A new block of the change log may begin before the agent's last report.
+		r.to(own)
+		r.pending = true
 		return
 	}
 	if h.restored == nil {
@@ -129,14 +138,14 @@ func (r *round) restore(h *history) {
 
 // sources returns the agents from which to should fetch the periods that it lacks. The node's own
 // agent comes first, and then the holders that add the most to it.
-func (h *history) sources(to *agent, lacks period.Set) (from []*agent) {
+func (h *history) sources(to *agent, lacks stock) (from []*agent) {
 	if h.own != nil && h.own != to {
-		from, lacks = append(from, h.own), lacks.Subtract(h.ownHas)
+		from, lacks = append(from, h.own), lacks.subtract(h.ownHas)
 	}
-	if len(lacks) == 0 {
+	if lacks.empty() {
 		return from
 	}
-	adds := func(c *holding) int64 { return lacks.Intersect(c.has).Seconds() }
+	adds := func(c *holding) int64 { return lacks.intersect(c.has).seconds() }
 	useful := slices.DeleteFunc(slices.Clone(h.holdings), func(c *holding) bool { return c.agent == to || adds(c) == 0 })
 	slices.SortStableFunc(useful, func(a, b *holding) int {
 		return cmp.Or(cmp.Compare(bit(!a.agent.reachable), bit(!b.agent.reachable)), cmp.Compare(adds(b), adds(a)), cmp.Compare(a.agent.giving, b.agent.giving))
@@ -158,14 +167,14 @@ func (r *round) needsOther(c *holding, from []*agent) bool {
 		if !slices.Contains(ordered, h.node) {
 			return true
 		}
-		rest = rest.Subtract(h.ownHas)
+		rest = rest.subtract(h.ownHas)
 	}
 	for _, source := range h.holdings {
 		if slices.Contains(ordered, source.Holder) {
-			rest = rest.Subtract(source.has)
+			rest = rest.subtract(source.has)
 		}
 	}
-	return len(rest) > 0
+	return !rest.empty()
 }
 
 // hold orders the holder of c to fetch from the sources.
@@ -211,11 +220,11 @@ func (r *round) release() {
 			continue
 		}
 		safe := h.safe()
-		if h.own != nil && !safe.Contains(h.ownHas) {
+		if h.own != nil && !safe.contains(h.ownHas) {
 			h.own.needed = true
 		}
 		for _, c := range h.holdings {
-			c.agent.needed = c.agent.needed || !safe.Contains(c.has)
+			c.agent.needed = c.agent.needed || !safe.contains(c.has.intersect(h.available))
 		}
 	}
 	for _, a := range r.agents {
@@ -228,13 +237,13 @@ func (r *round) release() {
 }
 
 // safe returns the time that staying agents have, by their current reports.
-func (h *history) safe() (safe period.Set) {
+func (h *history) safe() (safe stock) {
 	if h.own != nil && h.own.stays && !h.own.Stale {
 		safe = h.ownHas
 	}
 	for _, c := range h.holdings {
 		if c.agent.stays && !c.agent.Stale {
-			safe = union(safe, c.has)
+			safe = safe.union(c.has)
 		}
 	}
 	return safe

@@ -26,12 +26,24 @@ type entry struct {
 
 	copied  bool
 	evicted int64
+
+	// series is the time without samples for which the node has labelled series.
+	series period.Set
+	// sources has the sorted names of the sources that were on, joined by commas. machines has the values of
+	// machine, if that has changed.
+	sources, machines timeline
+	// skewed is the time whose data a wrong clock has affected, and ahead its last offset in seconds.
+	skewed period.Set
+	ahead  int64
 }
 
 func (e *entry) open() bool { return e.seen > e.gone }
 
 // end returns the time up to which the entry accounts for the node, or 0 if the entry is empty.
 func (e *entry) end() int64 { return max(e.sampled.Bounds().To, e.presumed.Bounds().To) }
+
+// last is like end, but includes all that is known about the node.
+func (e *entry) last() int64 { return max(e.end(), e.series.Bounds().To, e.skewed.Bounds().To) }
 
 // periods returns the value of [Node.Periods].
 func (e *entry) periods() period.Set {
@@ -69,6 +81,11 @@ func merge(a, b entry) entry {
 	}
 	m.gone, m.copied, m.evicted = max(a.gone, b.gone), a.copied || b.copied, max(a.evicted, b.evicted)
 	m.retention, m.machine, m.address = cmp.Or(a.retention, b.retention), cmp.Or(a.machine, b.machine), cmp.Or(a.address, b.address)
+	m.series, m.skewed = a.series.Union(b.series), a.skewed.Union(b.skewed)
+	m.sources, m.machines = a.sources.union(b.sources), a.machines.union(b.machines)
+	if cmp.Or(cmp.Compare(a.skewed.Bounds().To, b.skewed.Bounds().To), cmp.Compare(a.ahead, b.ahead)) < 0 {
+		m.ahead = b.ahead
+	}
 	m.unreported = a.unreported && (b.unreported || a.seen > b.seen)
 	return m
 }
@@ -84,6 +101,10 @@ func (e entry) trimmed(horizon int64) entry {
 	e.presumed = bounded(e.presumed.Within(kept).Subtract(e.sampled))
 	e.idle = e.idle.Intersect(e.presumed)
 	e.idle = e.idle[max(0, len(e.idle)-maxPeriods):]
+	e.series = e.series.Within(kept).Subtract(e.sampled)
+	e.series = e.series[max(0, len(e.series)-maxPeriods):]
+	e.skewed = bounded(e.skewed.Within(kept))
+	e.sources, e.machines = e.sources.since(horizon), e.machines.since(horizon)
 	return e
 }
 
@@ -92,7 +113,17 @@ func (e entry) trimmed(horizon int64) entry {
 func equivalent(a, b *entry, horizon int64) bool {
 	kept := period.Period{From: horizon, To: Forever}
 	return a.unreported == b.unreported && a.retention == b.retention && a.machine == b.machine && a.address == b.address &&
-		a.copied == b.copied && (a.evicted > 0) == (b.evicted > 0) && slices.Equal(a.periods().Within(kept), b.periods().Within(kept))
+		a.copied == b.copied && (a.evicted > 0) == (b.evicted > 0) && slices.Equal(a.periods().Within(kept), b.periods().Within(kept)) &&
+		slices.Equal(a.unsampled().Within(kept), b.unsampled().Within(kept)) && slices.Equal(a.skewed.Within(kept), b.skewed.Within(kept)) &&
+		a.sources.equalSince(b.sources, horizon) && a.machines.equalSince(b.machines, horizon)
+}
+
+// unsampled returns the value of [Node.Unsampled].
+func (e *entry) unsampled() period.Set {
+	if len(e.series) == 0 {
+		return nil
+	}
+	return e.series.Subtract(e.periods())
 }
 
 // bounded fills the oldest gaps of s until it has at most maxPeriods. That can only report too much

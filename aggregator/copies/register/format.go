@@ -23,7 +23,7 @@ const (
 // errNewerFormat means that a later release has written the register. It must not be overwritten.
 var errNewerFormat = errors.New("the stored register has a newer format")
 
-// A document is the stored form. The last four lists have an element for each node. Similar values
+// A document is the stored form. The last five lists have an element for each node. Similar values
 // are adjacent, and times are differences, so that it compresses well.
 type document struct {
 	Format    int           `json:"format"`
@@ -39,6 +39,10 @@ type document struct {
 	// evicted, and the sets sampled, presumed and idle. A set is its length and its bounds. These
 	// times are in seconds before the entry's end, and null stands for the time 0.
 	Times [][]*int64 `json:"times"`
+	// More is empty, or has an element for each node. Aggregators of 52dc209 ignore and drop it. An element has the
+	// offset ahead, the sets series and skewed, and the timelines sources and machines. A timeline is its length,
+	// and the start and the index in Machines of each era. Times are written as above.
+	More [][]*int64 `json:"more,omitempty"`
 }
 
 const (
@@ -69,7 +73,7 @@ func (s *state) dropOldest() bool {
 	var ends []int64
 	for _, e := range s.entries {
 		if !e.open() {
-			ends = append(ends, e.end())
+			ends = append(ends, e.last())
 		}
 	}
 	if len(ends) == 0 {
@@ -78,7 +82,7 @@ func (s *state) dropOldest() bool {
 	slices.Sort(ends)
 	s.dropped = max(s.dropped, ends[len(ends)/10])
 	for name, e := range s.entries {
-		if e.open() || e.end() > s.dropped {
+		if e.open() || e.last() > s.dropped {
 			continue
 		}
 		delete(s.entries, name)
@@ -100,13 +104,16 @@ func documentOf(s *state) *document {
 	}
 	d.Names = slices.SortedFunc(maps.Keys(ends), func(a, b string) int { return cmp.Or(cmp.Compare(ends[a], ends[b]), cmp.Compare(a, b)) })
 	machines := map[string]int64{}
+	index := func(text string) int64 {
+		if _, ok := machines[text]; !ok {
+			machines[text] = int64(len(d.Machines))
+			d.Machines = append(d.Machines, text)
+		}
+		return machines[text]
+	}
 	var previous int64
 	for _, name := range d.Names {
 		e, end := s.entries[name], ends[name]
-		if _, ok := machines[e.machine]; !ok {
-			machines[e.machine] = int64(len(d.Machines))
-			d.Machines = append(d.Machines, e.machine)
-		}
 		var flags int64
 		if e.unreported {
 			flags |= flagUnreported
@@ -121,18 +128,32 @@ func documentOf(s *state) *document {
 				times[len(times)-1] = new(end - t)
 			}
 		}
-		for _, set := range []period.Set{e.sampled, e.presumed, e.idle} {
-			times = append(times, new(int64(len(set))))
-			for _, p := range set {
-				times = append(times, new(end-p.From), new(end-p.To))
+		times = appendSets(times, end, e.sampled, e.presumed, e.idle)
+		more := appendSets([]*int64{new(e.ahead)}, end, e.unsampled(), e.skewed)
+		for _, t := range []timeline{e.sources, e.machines} {
+			more = append(more, new(int64(len(t))))
+			for _, era := range t {
+				more = append(more, new(end-era.from), new(index(era.value)))
 			}
 		}
+		d.More = append(d.More, more)
 		d.Addresses = append(d.Addresses, e.address)
-		d.Facts = append(d.Facts, [3]int64{machines[e.machine], e.retention, flags})
+		d.Facts = append(d.Facts, [3]int64{index(e.machine), e.retention, flags})
 		d.Times = append(d.Times, times)
 		previous = end
 	}
 	return d
+}
+
+// appendSets appends sets to an element of [document.Times].
+func appendSets(row []*int64, end int64, sets ...period.Set) []*int64 {
+	for _, set := range sets {
+		row = append(row, new(int64(len(set))))
+		for _, p := range set {
+			row = append(row, new(end-p.From), new(end-p.To))
+		}
+	}
+	return row
 }
 
 // decode parses the stored form. Empty content is an empty register.
@@ -147,7 +168,7 @@ func decode(content []byte) (*state, error) {
 		return nil, fmt.Errorf("%w, %d", errNewerFormat, d.Format)
 	case err != nil:
 		return nil, err
-	case d.Format != format || len(d.Addresses) != n || len(d.Facts) != n || len(d.Times) != n:
+	case d.Format != format || len(d.Addresses) != n || len(d.Facts) != n || len(d.Times) != n || len(d.More) != n && len(d.More) != 0:
 		return nil, errors.New("its format number or one of its lists is incomplete")
 	}
 	s := &state{entries: make(map[string]entry, len(d.Names)), since: d.Since, dropped: d.Dropped, unnamed: d.Unnamed}
@@ -159,6 +180,12 @@ func decode(content []byte) (*state, error) {
 		e := entry{
 			seen: row.time(end), gone: row.time(end), evicted: row.time(end), sampled: row.set(end), presumed: row.set(end), idle: row.set(end),
 			retention: min(max(retention, 0), maxRetention), address: d.Addresses[i], unreported: flags&flagUnreported != 0, copied: flags&flagCopied != 0,
+		}
+		if len(d.More) > 0 {
+			row.values = d.More[i]
+			e.ahead = row.number()
+			e.series, e.skewed = row.set(end), row.set(end)
+			e.sources, e.machines = row.timeline(end, d.Machines), row.timeline(end, d.Machines)
 		}
 		if row.invalid || machine < 0 || machine >= int64(len(d.Machines)) {
 			return nil, fmt.Errorf("the entry of %.253q is invalid", name)
@@ -208,4 +235,17 @@ func (r *row) set(end int64) period.Set {
 		periods = append(periods, period.Period{From: r.time(end), To: r.time(end)})
 	}
 	return period.Of(periods...)
+}
+
+func (r *row) timeline(end int64, values []string) timeline {
+	var t timeline
+	for n := r.number(); n > 0 && !r.invalid; n-- {
+		from, i := r.time(end), r.number()
+		if i < 0 || i >= int64(len(values)) {
+			r.invalid = true
+			return nil
+		}
+		t = append(t, era{from, unique.Make(values[i]).Value()})
+	}
+	return t.union(nil)
 }

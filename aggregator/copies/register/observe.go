@@ -3,6 +3,8 @@ package register
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
+	"strings"
 	"time"
 	"unique"
 
@@ -27,7 +29,10 @@ const (
 
 // A Ring is what a running agent has reported about its own node.
 type Ring struct {
-	Periods period.Set
+	// Periods are those of its samples, and Series those of its labelled series.
+	Periods, Series period.Set
+	// Sources names the sources of series that the process reads.
+	Sources []string
 	// Start is when the process started, in Unix seconds. Retention is in seconds.
 	Start, Retention int64
 }
@@ -36,7 +41,10 @@ type Ring struct {
 func (r *Register) Sampled(node string, ring Ring) {
 	r.update(node, func(e *entry, now int64) {
 		start := min(ring.Start, now)
-		have := ring.Periods.Within(period.Period{From: 1, To: now + maxAhead})
+		elapsed := period.Period{From: 1, To: now + maxAhead}
+		e.series = e.series.Union(ring.Series.Within(elapsed))
+		e.sources = e.sources.with(era{start, unique.Make(strings.Join(slices.Sorted(slices.Values(ring.Sources)), ",")).Value()})
+		have := ring.Periods.Within(elapsed)
 		if len(have) == 0 {
 			if e.open() && e.seen <= start+clockSkew { // the previous agent has taken its ring with it
 				e.close(start)
@@ -90,7 +98,8 @@ func (r *Register) Gone(node string, since time.Time) {
 
 // A Holding is a copy with a valid grant, as its holder has reported it.
 type Holding struct {
-	Periods period.Set
+	// Periods are those of its samples, and Series those of its labelled series.
+	Periods, Series period.Set
 	// Followed is set if the holder received every slot up to its last contact with the node.
 	Followed bool
 	// Holder is the time in which the holder was running.
@@ -115,7 +124,9 @@ func (r *Register) Held(node string, h Holding) {
 			}
 			e.retention = cmp.Or(e.retention, min(max(h.Retention, 0), maxRetention))
 		}
+		e.series = e.series.Union(h.Series.Within(unrecorded))
 		for _, p := range e.presumed {
+			e.series = e.series.Union(h.Series.Within(p))
 			// The holder may have the slot that ends at p.From and nothing after it.
 			have := h.Periods.Within(period.Period{From: p.From - 1, To: p.To})
 			if len(have) == 0 || e.unreported {
@@ -137,15 +148,34 @@ func (r *Register) Held(node string, h Holding) {
 	})
 }
 
-// Describe records the facts of a node whose last period is open.
-func (r *Register) Describe(node, address string, m Machine) {
+// Skewed records that a node's clock was ahead by a duration during a period of the aggregator's clock. The
+// duration may be negative.
+func (r *Register) Skewed(node string, during period.Period, ahead time.Duration) {
+	r.update(node, func(e *entry, now int64) {
+		e.ahead = int64(ahead.Round(time.Second) / time.Second)
+		stamped := period.Period{From: during.From + e.ahead, To: during.To + e.ahead}
+		e.skewed = e.skewed.Union(period.Of(during, stamped).Within(period.Period{From: 1, To: now + r.retention}))
+	})
+}
+
+// Describe records the facts of a node whose last period is open. created is that of its Node, in Unix seconds.
+func (r *Register) Describe(node, address string, created int64, m Machine) {
 	text, err := json.Marshal(m)
 	if err != nil { // an amount is infinite
 		return
 	}
-	r.update(node, func(e *entry, _ int64) {
-		if e.open() {
-			e.machine, e.address = unique.Make(string(text)).Value(), address
+	machine := unique.Make(string(text)).Value()
+	r.update(node, func(e *entry, now int64) {
+		if !e.open() {
+			return
 		}
+		if e.machine != "" && e.machine != machine {
+			from := now
+			if created > max(e.machines.last().from, e.periods().Bounds().From) { // another Node has the name
+				from = min(created, now)
+			}
+			e.machines = e.machines.with(era{value: e.machine}).with(era{from, machine})
+		}
+		e.machine, e.address = machine, address
 	})
 }

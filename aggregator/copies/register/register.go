@@ -101,7 +101,7 @@ func (r *Register) put(name string, e entry) (changed bool) {
 	r.retention = max(r.retention, e.retention)
 	old := r.nodes[name]
 	e = e.trimmed(r.horizon())
-	if e.end() == 0 || !e.open() && e.end() <= r.dropped {
+	if e.last() == 0 || !e.open() && e.last() <= r.dropped {
 		if old != nil {
 			delete(r.entries, name)
 			delete(r.nodes, name)
@@ -113,9 +113,14 @@ func (r *Register) put(name string, e entry) (changed bool) {
 	n := Node{
 		Name: name, Periods: e.periods(), Open: e.open(), Unreported: e.unreported, Retention: cmp.Or(e.retention, DefaultRetention),
 		Copied: e.copied, EvictedBefore: e.evicted, Machine: r.machine(e.machine), Address: e.address,
+		Unsampled: e.unsampled(), Skewed: e.skewed, Ahead: time.Duration(e.ahead) * time.Second, sources: e.sources,
+	}
+	for during, text := range e.machines.all() {
+		n.Machines = append(n.Machines, MachineEra{during, r.machine(text)})
 	}
 	if old != nil && slices.Equal(old.Periods, n.Periods) && old.Unreported == n.Unreported && old.Retention == n.Retention &&
-		old.Copied == n.Copied && old.EvictedBefore == n.EvictedBefore && old.Machine == n.Machine && old.Address == n.Address {
+		old.Copied == n.Copied && old.EvictedBefore == n.EvictedBefore && old.Machine == n.Machine && old.Address == n.Address &&
+		slices.Equal(old.Unsampled, n.Unsampled) && slices.Equal(old.Skewed, n.Skewed) && slices.Equal(old.sources, n.sources) && slices.Equal(old.Machines, n.Machines) {
 		return false
 	}
 	r.nodes[name], r.view = new(n), nil
@@ -143,6 +148,9 @@ func (r *Register) expire() {
 	r.retention = DefaultRetention
 	for _, e := range r.entries {
 		r.retention, used[e.machine] = max(r.retention, e.retention), true
+		for _, earlier := range e.machines {
+			used[earlier.value] = true
+		}
 	}
 	for name, e := range r.entries {
 		r.put(name, e)

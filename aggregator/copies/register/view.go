@@ -42,6 +42,38 @@ type Node struct {
 	Machine *Machine
 	// Address is the node's internal IP address, or empty.
 	Address string
+	// Machines lists the machines that have had this name, oldest first. It is empty if there was only one.
+	Machines []MachineEra
+	// Unsampled is the time outside Periods for which the node has labelled series, as when its kubelet hung.
+	Unsampled period.Set
+	// Skewed is the time whose data is missing or misplaced because the node's clock was wrong. Ahead is the
+	// last offset of that clock.
+	Skewed period.Set
+	Ahead  time.Duration
+
+	sources timeline
+}
+
+// A MachineEra is the period in which a node was a machine. Machine is nil if it is unknown.
+type MachineEra struct {
+	period.Period
+	Machine *Machine
+}
+
+// Enabled returns the time in which a source of labelled series is known to have been on. It excludes the
+// time after a source was turned on in which its first reading was pending.
+func (n *Node) Enabled(source string) period.Set {
+	var on []period.Period
+	for during, names := range n.sources.all() {
+		if slices.Contains(strings.Split(names, ","), source) {
+			on = append(on, during)
+		}
+	}
+	all := period.Of(on...)
+	for i := range all {
+		all[i].From += firstSample
+	}
+	return period.Of(all...)
 }
 
 // A Machine holds the facts that nodes of one type share.
@@ -85,6 +117,9 @@ func NewView(since int64, nodes []*Node, unnamed ...Count) *View {
 			n.Retention = DefaultRetention
 		}
 		v.bounds[i], v.retention = n.Periods.Bounds(), max(v.retention, n.Retention)
+		if len(n.Unsampled) > 0 {
+			v.bounds[i] = n.Periods.Union(n.Unsampled).Bounds()
+		}
 	}
 	return v
 }
@@ -102,13 +137,13 @@ func (v *View) Node(name string) *Node {
 // Nodes returns all nodes, sorted by name.
 func (v *View) Nodes() []*Node { return v.nodes }
 
-// Overlapping yields the nodes that have a period that overlaps p, sorted by name. It does not
+// Overlapping yields the nodes that have samples or series in p, sorted by name. It does not
 // allocate, and reads 16 bytes for each of the other nodes.
 func (v *View) Overlapping(p period.Period) iter.Seq[*Node] {
 	overlaps := func(q period.Period) bool { return max(q.From, p.From) < min(q.To, p.To) }
 	return func(yield func(*Node) bool) {
 		for i, b := range v.bounds {
-			if overlaps(b) && slices.ContainsFunc(v.nodes[i].Periods, overlaps) && !yield(v.nodes[i]) {
+			if overlaps(b) && (slices.ContainsFunc(v.nodes[i].Periods, overlaps) || slices.ContainsFunc(v.nodes[i].Unsampled, overlaps)) && !yield(v.nodes[i]) {
 				return
 			}
 		}

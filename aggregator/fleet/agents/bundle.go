@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -25,12 +26,12 @@ type Part struct {
 
 	request  wire.Part
 	response []byte
-	sent     bool
+	sent     time.Time // zero before the bundle is sent
 }
 
 // exchange stands in for the agent.
 func (p *Part) exchange(q *request) (*Response, error) {
-	if !p.sent && p.request.Path == "" {
+	if p.sent.IsZero() && p.request.Path == "" {
 		p.request = wire.Part{Path: q.path, RawQuery: q.rawQuery, Body: string(q.body)}
 	}
 	// The bodies are not compared, because the tail of a change log grows with time.
@@ -56,7 +57,7 @@ func (c *Client) SendBundle(ctx context.Context, node string, parts []Part, rese
 	index := make(map[wire.Part]int, len(parts))
 	for i := range parts {
 		p := &parts[i]
-		p.sent = true
+		p.sent = time.Now()
 		if _, equal := index[p.request]; equal || p.request.Path == "" || len(index) == wire.MaxParts {
 			continue
 		}

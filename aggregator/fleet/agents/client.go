@@ -186,6 +186,10 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	if to.Node != node {
 		q.rawQuery = withNode(q.rawQuery, node)
 	}
+	sent := time.Now()
+	if c.route.Part != nil {
+		sent = c.route.Part.sent
+	}
 	resp, err := c.send(ctx, to.Target, &q)
 	if err != nil {
 		return nil, nodeError(ctx, to, err)
@@ -195,6 +199,9 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	in, err := read(node, resp, body, each)
 	if c.route.Part == nil {
 		c.dialer.metrics.received.Add(float64(q.limit - body.left))
+	}
+	if in != nil && in.Header.GetTime() != 0 && to.Node == node && c.route.Clock != nil {
+		c.route.Clock(query.ClockOffset(time.UnixMilli(int64(in.Header.GetTime())), sent, time.Now()))
 	}
 	if in != nil && c.route.Check != nil {
 		if stored, ok := in.Header.PeriodSet(); ok {

@@ -3,6 +3,7 @@ package agents
 import (
 	"context"
 	"net/url"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -27,6 +28,11 @@ type Route struct {
 	// runs the whole operation. Otherwise the client selects the samples of each piece, and runs the
 	// operation itself. Windows that span two pieces are then exact.
 	Pieces []Piece
+	// Also lists further agents, which have changes or labelled series that those of the pieces lack. The client
+	// then merges the data of all, and runs the operation itself.
+	Also []string
+	// Clock, if not nil, is called with how far the clock of the node's own agent is ahead.
+	Clock func(ahead time.Duration)
 	// Check is called with the periods that an agent's response lists for the node, before any of
 	// its data is used. If Check returns an error, the operation fails with it. Older agents
 	// list no periods.
@@ -39,8 +45,15 @@ type Route struct {
 // Node of an [*Error] is the agent that failed. The result shares the connections of c.
 func (c *Client) Via(r Route) *Client { return &Client{c.shared, r} }
 
-// joined reports whether the client must put the history together from several pieces.
-func (c *Client) joined() bool { return len(c.route.Pieces) > 1 }
+// joined reports whether the client must put the history together from several agents.
+func (c *Client) joined() bool { return len(c.route.Pieces)+len(c.route.Also) > 1 }
+
+// only returns a client for one piece.
+func (c *Client) only(piece Piece) *Client {
+	r := c.route
+	r.Pieces, r.Also = []Piece{piece}, nil
+	return c.Via(r)
+}
 
 // agentFor returns the agent that receives the requests for a node. The route must not be joined.
 func (c *Client) agentFor(node string) string {
@@ -62,14 +75,13 @@ func withNode(rawQuery, node string) string {
 // pieces are merged by their weights, like those that span two blocks. It returns no partial reply.
 func (c *Client) selectJoined(ctx context.Context, node string, q model.Query, reserve func(int) bool) (query.Reply, error) {
 	all := query.Reply{Node: node}
-	for i, piece := range c.route.Pieces {
+	for _, piece := range c.route.Pieces {
 		part := q
 		part.From, part.To = max(q.From, piece.From), min(q.To, piece.To-1)
 		if part.From > part.To {
 			continue
 		}
-		one := c.Via(Route{Pieces: c.route.Pieces[i : i+1], Check: c.route.Check})
-		reply, err := one.selectFrom(ctx, node, part, inputBudgets*c.budget, reserve)
+		reply, err := c.only(piece).selectFrom(ctx, node, part, inputBudgets*c.budget, reserve)
 		if err != nil {
 			return query.Reply{Node: node}, err
 		}

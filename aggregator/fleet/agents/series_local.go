@@ -111,6 +111,9 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 	memory := new(eval.Memory)
 	local.Sources = memory
 	local.Copy = pieces[len(pieces)-1].Agent != local.Name
+	for _, agent := range c.route.Also {
+		pieces = append(slices.Clip(pieces), Piece{Agent: agent})
+	}
 	for i, piece := range pieces {
 		if why := c.unableToServeSeries(piece.Agent); why != "" {
 			reply.Unable = why
@@ -120,8 +123,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 		if slices.ContainsFunc(pieces[:i], func(p Piece) bool { return p.Agent == piece.Agent }) {
 			continue
 		}
-		one := c.Via(Route{Pieces: pieces[i : i+1], Check: c.route.Check, Part: c.route.Part})
-		part, err := one.fetchSeries(ctx, local.Name, &input, request{limit: inputBudgets * c.budget, reserve: reserve})
+		part, err := c.only(piece).fetchSeries(ctx, local.Name, &input, request{limit: inputBudgets * c.budget, reserve: reserve})
 		if err != nil {
 			return err
 		}

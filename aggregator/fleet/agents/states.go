@@ -170,7 +170,7 @@ func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query
 // mergedLog returns the selected part of memory and of the logs of the route's agents. outdated is set if
 // one of them stores no logs.
 func (c *Client) mergedLog(ctx context.Context, node string, f *state.Filter, memory state.Log, reserve func(int) bool) (_ state.Log, outdated bool, _ error) {
-	logs, holders := []state.Log{memory}, []string{c.agentFor(node)}
+	logs, holders := []state.Log{memory}, append([]string{c.agentFor(node)}, c.route.Also...)
 	for _, piece := range c.route.Pieces {
 		if !slices.Contains(holders, piece.Agent) {
 			holders = append(holders, piece.Agent)
@@ -181,7 +181,7 @@ func (c *Client) mergedLog(ctx context.Context, node string, f *state.Filter, me
 			outdated = true
 			continue
 		}
-		log, err := c.Via(Route{Pieces: []Piece{{holder, f.Period}}, Check: c.route.Check, Part: c.route.Part}).fetchLog(ctx, node, *f, reserve)
+		log, err := c.only(Piece{holder, f.Period}).fetchLog(ctx, node, *f, reserve)
 		if err != nil {
 			return state.Log{}, outdated, err
 		}

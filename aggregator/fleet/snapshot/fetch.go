@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
@@ -40,8 +39,8 @@ func (s *Snapshot) fetch(ctx context.Context, node string, q *request, reserve f
 	if err := model.ValidateResolution(latest.Resolution); err != nil {
 		return x, &agents.Error{Node: node, Outcome: coverage.VersionSkew, Err: err}
 	}
-	if err := s.checkClock(&latest); err != nil {
-		return x, &agents.Error{Node: node, Outcome: coverage.Refused, Err: err}
+	if query.ClockIsOff(latest.Ahead, s.resolution) {
+		return x, &agents.Error{Node: node, Outcome: coverage.Refused, Err: query.ClockError(latest.Ahead)}
 	}
 	if whole && len(latest.Chunks) == 0 && has {
 		// The node keeps its last values. Its kubelet does not respond, or its agent has just
@@ -57,19 +56,6 @@ func (s *Snapshot) fetch(ctx context.Context, node string, q *request, reserve f
 		return x, &agents.Error{Node: node, Outcome: coverage.Truncated, Err: unreadable}
 	}
 	return reply{node: q.node, scrape: a, changes: changed}, err
-}
-
-// checkClock returns an error if a node's clock is too far off. The old samples of a node
-// whose clock is ahead would pass for new ones.
-func (s *Snapshot) checkClock(l *agents.Latest) error {
-	if l.Ahead.Abs() <= model.StaleSlots*s.resolution {
-		return nil
-	}
-	how := "ahead of"
-	if l.Ahead < 0 {
-		how = "behind"
-	}
-	return fmt.Errorf("its clock is %v %s this aggregator's; check the clocks of both nodes", l.Ahead.Abs().Round(time.Second), how)
 }
 
 // older reports whether a scrape precedes slot. That happens after a node's sampling

@@ -96,9 +96,9 @@ func (n *Node) Contents(p period.Period, indexed period.Set, matches func(namesp
 // have taken its first sample after p.
 func (n *Node) Existed(p period.Period) bool {
 	if !n.expected {
-		return len(n.Needed(p)) > 0
+		return len(n.Needed(p)) > 0 || len(n.Unsampled(p)) > 0
 	}
-	return n.opaque() || n.entry.Periods[0].From < p.To || len(n.own.stored) > 0 && n.own.stored[0].From < p.To
+	return n.opaque() || n.entry.Periods[0].From < p.To || len(n.own.stored) > 0 && n.own.stored[0].From < p.To || len(n.Unsampled(p)) > 0
 }
 
 // End returns the end of the last slot of a node that is gone for good, and otherwise 0.

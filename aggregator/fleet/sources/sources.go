@@ -8,6 +8,9 @@
 // a failure or a correction, the caller chooses again. [Node.Rest] explains the remaining time: it
 // is missing if an unreachable agent may have it, and otherwise lost.
 //
+// Change logs and labelled series are read from the same agents. They merge without conflicts, so
+// [Node.Supplements] adds any agent that has more of them.
+//
 // The package does no I/O. Times are Unix seconds.
 package sources
 
@@ -19,6 +22,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -29,6 +33,7 @@ type Node struct {
 	expected bool
 	view     *inventory.View
 	entry    *register.Node // nil if the register has no periods of the node
+	kinds    []copies.Kind  // that the query reads besides samples
 
 	own     observation
 	holders map[string]observation
@@ -41,9 +46,9 @@ type observation struct {
 	failed    bool
 }
 
-// Of returns the sources of a node. If view is nil, the only source is the node's own agent.
-func Of(view *inventory.View, name string, expected bool) Node {
-	n := Node{name: name, expected: expected, view: view}
+// Of returns the sources of a node, for a query of samples and some other kinds. If view is nil, the only source is the node's own agent.
+func Of(view *inventory.View, name string, expected bool, kinds ...copies.Kind) Node {
+	n := Node{name: name, expected: expected, view: view, kinds: kinds}
 	if view != nil {
 		if entry := view.Register.Node(name); entry != nil && len(entry.Periods) > 0 {
 			n.entry = entry
@@ -189,7 +194,7 @@ func (n *Node) Holder(namespace string) string {
 
 // copies returns all copies of the node, including a restored one.
 func (n *Node) copies() []*inventory.Copy {
-	if n.entry == nil {
+	if n.view == nil {
 		return nil
 	}
 	return n.view.Copies(n.name)

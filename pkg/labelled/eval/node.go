@@ -36,6 +36,8 @@ type Node struct {
 
 	// storedReach is the longest [Lifetime] among the collections of the request that is running.
 	storedReach time.Duration
+	// collections are those of the request that is running.
+	collections []labelled.Collection
 }
 
 // Run runs a valid request, and calls yield with each record and the index of its operation. The bytes
@@ -76,6 +78,7 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 // withStoredReach returns a copy of the node for a request that reads some collections.
 func (n *Node) withStoredReach(collections []labelled.Collection) *Node {
 	own := *n
+	own.collections = collections
 	for _, c := range collections {
 		own.storedReach = max(own.storedReach, Lifetime(c.Interval))
 	}
@@ -148,13 +151,27 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 			continue
 		}
 		if ended != 0 {
-			s.Points = aggregate.EndAt(s.Points, ended*1000)
+			s.Points = aggregate.EndAt(s.Points, n.endOf(&s, ended)*1000)
 		}
 		if err := use(&s); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// endOf returns the end of a series whose node has taken its last sample before the time ended, in Unix seconds.
+// A source may have been read for longer, as while the kubelet hung.
+func (n *Node) endOf(s *labelled.Series, ended int64) int64 {
+	for _, c := range n.collections {
+		if stored := c.Stored.Bounds().To; c.Source == s.Source && stored-seconds(c.Interval) >= ended {
+			return stored
+		}
+	}
+	if last := len(s.Points) - 1; len(n.collections) > 0 && last >= 0 && s.Points[last].T >= ended*1000 {
+		return s.Points[last].T/1000 + seconds(n.Resolution)
+	}
+	return ended
 }
 
 // pointsFor returns the points of a series for the operation's selector. It may overwrite *buffer.

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,6 +18,9 @@ import (
 // maxSources limits the sources of an operation or a report. It leaves room for later versions.
 const maxSources = 32
 
+// WhyLost is the reason for time in which a source was on, and of which no series were found.
+const WhyLost = "the source was on, but no agent that responded has its series; they were lost, or exceeded --max-series-disk"
+
 // A Report describes the input from which a node computed its records. If the request reads no sources,
 // only Watched is set.
 type Report struct {
@@ -29,6 +33,9 @@ type Report struct {
 	Copy       bool          `json:"copy,omitempty"`
 	// Departed is set by the aggregator if the node is gone for good.
 	Departed bool `json:"-"`
+	// Enabled is set by the aggregator, and returns the time in which a source is known to have been on. It may
+	// be nil.
+	Enabled func(labelled.Source) period.Set `json:"-"`
 	// Watched is the time that the change log covers, if the request has a join.
 	Watched period.Set `json:"watched,omitempty"`
 	// Skipped has the indexes of the operations that did not run, because of [Operation.OnlyEnabled].
@@ -137,6 +144,12 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		}
 		c := r.collection(source)
 		disabled, uncopied := r.holes(&c, p)
+		if r.Enabled != nil && len(disabled) > 0 {
+			// The first reading of a new agent may be pending.
+			lost := disabled.Intersect(r.Enabled(source)).Within(period.Period{To: time.Now().Add(-Reach(r.Resolution)).Unix()})
+			add(lost.Intersect(r.Sampled), cmp.Or(whyOff, WhyLost), "")
+			disabled = disabled.Subtract(lost)
+		}
 		switch {
 		case o.Optional || len(disabled) == 0:
 		case whyOff != "":

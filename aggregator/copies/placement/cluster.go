@@ -1,0 +1,31 @@
+package placement
+
+import "slices"
+
+// spareHolders is the number of agents that are named in case the holders of the cluster log fail.
+const spareHolders = 3
+
+// ClusterHolders returns the agents that may store the cluster log, best first, and how many of them should.
+// That is one more than for a node, which has its own agent. The caller must not modify the list.
+func (k *Keeper) ClusterHolders() (agents []string, want int) {
+	return k.Status().ClusterHolders, k.copies + 1
+}
+
+// rankClusterHolders returns the best agents for the cluster log. Those that have it keep it.
+func (r *round) rankClusterHolders() (ranked []string) {
+	left := pool(r.agents).where(func(a *agent) bool { return a.allowed && a.Cluster != nil })
+	zones := map[string]bool{}
+	rank := func(a *agent) [6]uint64 {
+		return [...]uint64{bit(a.Stopping), bit(!a.stays), bit(len(a.Cluster) == 0), bit(zones[a.zone]), bit(!a.old), a.hash}
+	}
+	for len(left) > 0 && len(ranked) < r.copies+1+spareHolders {
+		best := slices.MinFunc(left, func(a, b *agent) int {
+			x, y := rank(a), rank(b)
+			return slices.Compare(x[:], y[:])
+		})
+		ranked = append(ranked, best.Name)
+		zones[best.zone] = true
+		left = slices.DeleteFunc(left, func(a *agent) bool { return a == best })
+	}
+	return ranked
+}

@@ -1,0 +1,122 @@
+package sources
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// registered returns the node's entry in the register even if that has no periods, or nil.
+func (n *Node) registered() *register.Node {
+	if n.entry != nil || n.view == nil {
+		return n.entry
+	}
+	return n.view.Register.Node(n.name)
+}
+
+// Unsampled returns the unexpired time in p for which the node has labelled series but no samples. It is
+// empty unless the query reads series.
+func (n *Node) Unsampled(p period.Period) period.Set {
+	r := n.registered()
+	if r == nil || !slices.Contains(n.kinds, copies.Series) {
+		return nil
+	}
+	p.From = max(p.From, time.Now().Unix()-r.Retention+expirySkew)
+	return r.Unsampled.Within(p)
+}
+
+// Enabled returns the time in which the register has a source as on.
+func (n *Node) Enabled(source string) period.Set {
+	if r := n.registered(); r != nil {
+		return r.Enabled(source)
+	}
+	return nil
+}
+
+// Skew returns the offset of the node's clock if that has affected its data of p, and otherwise 0. ahead is
+// the offset that the agent has now, if that is off.
+func (n *Node) Skew(p period.Period, ahead time.Duration) time.Duration {
+	r := n.registered()
+	switch {
+	case r == nil || len(r.Skewed) == 0:
+		return ahead // It is unknown since when.
+	case ahead != 0 && p.To > time.Now().Add(-ahead.Abs()-unpolled).Unix():
+		return ahead
+	case len(r.Skewed.Within(p)) > 0:
+		return cmp.Or(r.Ahead, ahead)
+	}
+	return 0
+}
+
+// unpolled is the time that the register may lack of a running agent: two polls.
+const unpolled = 2 * time.Minute
+
+// Supplements returns the agents that have more of the query's other kinds in p than those of pieces.
+func (n *Node) Supplements(p period.Period, pieces []agents.Piece) (more []string) {
+	if n.view == nil || len(n.kinds) == 0 {
+		return nil
+	}
+	var offering []string
+	if n.alive(n.name) && !n.own.failed {
+		offering = append(offering, n.name)
+	}
+	for _, c := range n.usable() {
+		offering = append(offering, c.Holder)
+	}
+	chosen := agentsOf(pieces)
+	for _, kind := range n.kinds {
+		has := n.Has(kind, slices.Concat(chosen, more))
+		for _, agent := range offering {
+			reported, assumed := n.blocks(agent, kind)
+			if !slices.Contains(chosen, agent) && !slices.Contains(more, agent) && !has.Contains(reported.Within(p)) {
+				more, has = append(more, agent), has.Union(assumed)
+			}
+		}
+	}
+	return more
+}
+
+func agentsOf(pieces []agents.Piece) []string {
+	names := make([]string, len(pieces))
+	for i, piece := range pieces {
+		names[i] = piece.Agent
+	}
+	return names
+}
+
+// Has returns the time for which some agents are assumed to have the node's blocks of a kind.
+func (n *Node) Has(kind copies.Kind, some []string) (has period.Set) {
+	for _, agent := range some {
+		_, assumed := n.blocks(agent, kind)
+		has = has.Union(assumed)
+	}
+	return has
+}
+
+// blocks returns the periods of a kind that an agent has reported of the node, and those that it is assumed to
+// have now. An agent that cannot report them is assumed to have all.
+func (n *Node) blocks(agent string, kind copies.Kind) (reported, assumed period.Set) {
+	if n.view == nil {
+		return nil, period.Set{always}
+	}
+	a := n.view.Agent(agent)
+	switch {
+	case a == nil || !a.At.IsZero() && !a.Kinds.Known:
+		return nil, period.Set{always}
+	case agent == n.name && a.Stale: // It may have lost its disk.
+		return a.Kinds.Of(kind).Periods, nil
+	case agent == n.name:
+		reported, assumed = a.Kinds.Of(kind).Periods, a.Has(kind)
+	}
+	for _, c := range n.copies() {
+		if c.Holder == agent {
+			reported, assumed = reported.Union(c.Kinds.Of(kind).Periods), assumed.Union(c.Has(kind))
+		}
+	}
+	return reported, assumed
+}

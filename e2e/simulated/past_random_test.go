@@ -38,6 +38,7 @@ func TestPastStaysOrIsReported(t *testing.T) {
 				p.churn = c
 				// The API server has a kind from its first object on.
 				p.create(&apps.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}})
+				p.create(&apps.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "proxy"}})
 				p.rollOut()
 				for i := range 4 {
 					p.addNode(fmt.Sprint("node-", i+1))

@@ -106,7 +106,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	newest.Paused = func() bool { return members.search.err() != nil }
 	inv := inventory.New(inventory.Config{
 		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.foundFleet,
-		Store: kube.Register, Objects: kube.Objects, Existed: recorder.Existed,
+		Store: kube.Register, Objects: kube.Objects,
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,

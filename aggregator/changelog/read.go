@@ -69,12 +69,6 @@ func (r *Recorder) Lifetime(node string) (watched, existed period.Set) {
 	return l.watched(r.nodesWatched(all.Kinds), all.Period), period.Of(states...)
 }
 
-// Existed returns the time in which memory shows that a Node has existed.
-func (r *Recorder) Existed(node string) period.Set {
-	watched, existed := r.Lifetime(node)
-	return watched.Intersect(existed)
-}
-
 // Tail returns the changes that a node's agent has not confirmed. The update is whole if the caller
 // requests that, or if a partial one would not continue the agent's log. The filter's period is
 // ignored, and a nil filter selects everything.

@@ -101,9 +101,9 @@ func (r *statesRun) candidates() []string {
 			nodes = append(nodes, departed.node)
 		}
 		if !r.inMemory() {
-			for _, earlier := range r.known.departed(period.Period{To: r.elapsed.From}) {
-				if len(r.unobserved(earlier.node)) > 0 {
-					nodes = append(nodes, earlier.node)
+			for _, n := range r.known.inventory.Register.Nodes() {
+				if !r.known.expects(n.Name) && len(r.unobserved(n.Name)) > 0 {
+					nodes = append(nodes, n.Name)
 				}
 			}
 		}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
@@ -78,17 +79,21 @@ func (r *statesRun) dropped(node string) period.Set {
 	return r.recorder.NodeLog("", &r.query.Filter).Watched.Subtract(r.recorder.NodeLog(node, &r.query.Filter).Watched)
 }
 
-// unobserved returns the time in which a Node may have existed, and which memory does not cover. A Node is
-// assumed to outlast its samples until memory shows otherwise.
+// unobserved returns the time in which a Node may have existed, and which memory does not cover.
 func (r *statesRun) unobserved(node string) period.Set {
 	watched, possible := r.recorder.Lifetime(node)
 	unwatched := period.Set{{To: r.elapsed.To}}.Subtract(watched)
-	if r.known.inventory != nil {
-		if n := r.known.inventory.Register.Node(node); n != nil {
-			for _, p := range n.Periods {
-				if rest := unwatched.Within(period.Period{From: p.To, To: register.Forever}); len(rest) > 0 && rest[0].From == p.To {
-					possible = possible.Union(rest[:1])
-				}
+	n := r.known.registered(node)
+	switch {
+	case n == nil:
+	case len(n.Listed) > 0:
+		for _, p := range n.Listed {
+			possible = possible.Union(period.Set{{From: p.From, To: p.To + 1}}) // with the second of the deletion
+		}
+	default: // The Node is assumed to outlast its samples until memory shows otherwise.
+		for _, p := range n.Periods {
+			if rest := unwatched.Within(period.Period{From: p.To, To: register.Forever}); len(rest) > 0 && rest[0].From == p.To {
+				possible = possible.Union(rest[:1])
 			}
 		}
 	}
@@ -97,15 +102,13 @@ func (r *statesRun) unobserved(node string) period.Set {
 
 // hasAgent reports whether a node has had an agent during the retention, or should have one.
 func (r *statesRun) hasAgent(node string) bool {
-	return r.known.expects(node) || r.known.inventory != nil && r.known.inventory.Register.Node(node) != nil
+	return r.known.expects(node) || r.known.registered(node) != nil
 }
 
 // start returns the time from which a node should have a log, or 0 if it is unknown.
 func (r *statesRun) start(node string) int64 {
-	if r.known.inventory != nil {
-		if n := r.known.inventory.Register.Node(node); n != nil && !n.Unreported && len(n.Periods) > 0 {
-			return n.Periods[0].From + watchDelay
-		}
+	if n := r.known.registered(node); n != nil && !n.Unreported && len(n.Periods) > 0 {
+		return min(n.Periods[0].From+watchDelay, cmp.Or(n.Listed.Bounds().From, register.Forever))
 	}
 	if _, o, ok := r.recorder.Current(state.KindNode, "", node); ok && o.Created != 0 {
 		return o.Created + watchDelay

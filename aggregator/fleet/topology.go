@@ -60,6 +60,14 @@ func (p topology) expects(node string) bool {
 	return found
 }
 
+// registered returns a node of the register, or nil.
+func (p topology) registered(node string) *register.Node {
+	if p.inventory == nil {
+		return nil
+	}
+	return p.inventory.Register.Node(node)
+}
+
 // sources returns the sources of a node.
 func (p topology) sources(node string) sources.Node {
 	return sources.Of(p.inventory, node, p.inventory == nil || p.expects(node), p.kinds...)

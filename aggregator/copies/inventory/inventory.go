@@ -29,7 +29,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 const (
@@ -69,8 +68,6 @@ type Config struct {
 	Store shared.Store
 	// Objects provides the capacity and the zone of nodes. It may be nil.
 	Objects hardware.Source
-	// Existed returns the time in which a Node is known to have existed. It may be nil.
-	Existed func(node string) period.Set
 	// Settled returns an error while Members may still lack running agents. It may be nil.
 	Settled func() error
 }
@@ -91,6 +88,7 @@ type Inventory struct {
 	missed map[string]absence
 	// started holds the nodes with a new agent, whose facts may have changed.
 	started      map[string]bool
+	expected     []string  // at the last pass
 	settled      time.Time // zero until Config.Settled has succeeded
 	described    time.Time // when the facts of all nodes were last recorded
 	awaiting     bool      // see [View.Awaiting]

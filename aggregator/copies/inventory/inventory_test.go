@@ -261,7 +261,7 @@ func TestNodeDies(t *testing.T) {
 				t.Errorf("%s has lost its capacity", n.Name)
 			}
 		}
-		if !slices.Equal(got["a"], set(0, 645)) || len(got["b"]) != 2 || got["c"] != nil {
+		if !slices.Equal(got["a"], set(0, 662)) || len(got["b"]) != 2 || got["c"] != nil {
 			t.Errorf("the objects have the periods %v", got)
 		}
 	})

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"time"
@@ -58,6 +59,35 @@ func (inv *Inventory) describe(now time.Time) {
 	if all {
 		clear(inv.started)
 		inv.described = now
+	}
+}
+
+// recordDeletions records the end of the Nodes that no longer exist. inv.mu must be held.
+func (inv *Inventory) recordDeletions(expected []string, now time.Time) {
+	previous := inv.expected
+	inv.expected = expected
+	var gone []*register.Node
+	for _, n := range inv.register.View().Nodes() {
+		if _, ok := slices.BinarySearch(expected, n.Name); !ok && n.Listed.Bounds().To == register.Forever {
+			gone = append(gone, n)
+		}
+	}
+	if len(gone) == 0 || inv.cfg.Objects == nil {
+		return
+	}
+	nodes := inv.cfg.Objects.Nodes()
+	if nodes == nil {
+		return
+	}
+	for n := range nodes { // A Node may exist without being expected.
+		gone = slices.DeleteFunc(gone, func(r *register.Node) bool { return r.Name == n.Name })
+	}
+	for _, n := range gone {
+		if _, seen := slices.BinarySearch(previous, n.Name); seen {
+			inv.register.Deleted(n.Name, now.Unix())
+		} else if !n.Open {
+			inv.register.Deleted(n.Name, n.Periods.Bounds().To)
+		}
 	}
 }
 
@@ -119,7 +149,7 @@ func (o objects) withPast(n *hardware.Node, r *register.Node) *hardware.Node {
 		since = max(since, r.Machines[len(r.Machines)-1].From)
 	}
 	// The slot of a node's first sample may begin before its creation.
-	if len(r.Machines) == 0 && r.Periods.Bounds().From >= since-shortGap && (r.Machine == nil || slices.Equal(r.Machine.Capacity, n.Capacity)) {
+	if len(r.Machines) == 0 && r.Periods.Bounds().From >= since-shortGap && cmp.Or(r.Listed.Bounds().From, since) >= since {
 		return n
 	}
 	again := *n
@@ -129,9 +159,10 @@ func (o objects) withPast(n *hardware.Node, r *register.Node) *hardware.Node {
 
 // machines returns the machines that a node was before a time, oldest first.
 func (o objects) machines(r *register.Node, before int64) (all []*hardware.Node) {
-	lived := r.Periods.Union(r.Unsampled)
-	if o.inv.cfg.Existed != nil {
-		lived = lived.Union(o.inv.cfg.Existed(r.Name))
+	// Where the register lacks the lifetime of the Node, that of its samples stands for it.
+	lived := r.Listed
+	if first := cmp.Or(r.Listed.Bounds().From, register.Forever); len(r.Periods) > 0 && r.Periods[0].From < first-shortGap {
+		lived = lived.Union(joined(r.Periods.Within(period.Period{To: first})))
 	}
 	lived = lived.Within(period.Period{From: time.Now().Unix() - r.Retention, To: before})
 	eras := r.Machines
@@ -139,7 +170,7 @@ func (o objects) machines(r *register.Node, before int64) (all []*hardware.Node)
 		eras = []register.MachineEra{{Period: lived.Bounds(), Machine: r.Machine}}
 	}
 	for _, era := range eras {
-		m, periods := era.Machine, joined(lived.Within(era.Period))
+		m, periods := era.Machine, lived.Within(era.Period)
 		if m == nil || len(periods) == 0 {
 			continue
 		}

@@ -113,6 +113,7 @@ func (inv *Inventory) pass(members []roster.Member, expected []string) time.Dura
 	inv.applyRoster(members, isExpected, now)
 	if !inv.settled.IsZero() {
 		inv.closePeriods(isExpected, now)
+		inv.recordDeletions(expected, now)
 	}
 	if awaiting := inv.awaitsAgents(expected, now); awaiting != inv.awaiting {
 		inv.awaiting, inv.stale = awaiting, true

@@ -10,8 +10,8 @@
 // A node's periods are sampled ∪ (presumed − idle). Aggregators merge entries by union, so they
 // need no leader, and agree after a partition. A wrong guess is corrected by adding to another set.
 //
-// An entry also records the time in which the node had only labelled series, which sources were on, which
-// machines had its name, and when its clock was wrong.
+// An entry also records the time in which the node had only labelled series, which sources were on, when its
+// Node existed, which machines had its name, and when its clock was wrong.
 //
 // The last period of a running agent is open. It needs no updates, so a quiet cluster causes no
 // writes. Queries read an immutable [View], and never the [shared.Store].

@@ -10,6 +10,8 @@ import (
 // maxPeriods limits each set of an entry. An agent with a gap after every block has 96 in a day.
 const maxPeriods = 256
 
+const isListed = "listed"
+
 // An entry is the state of one node name. Times are in Unix seconds.
 type entry struct {
 	// See the package comment. These are by the agent's clock.
@@ -32,6 +34,8 @@ type entry struct {
 	// sources has the sorted names of the sources that were on, joined by commas. machines has the values of
 	// machine, if that has changed.
 	sources, machines timeline
+	// listed has the value isListed while the Node exists, and is empty otherwise.
+	listed timeline
 	// skewed is the time whose data a wrong clock has affected, and ahead its last offset in seconds.
 	skewed period.Set
 	ahead  int64
@@ -83,6 +87,7 @@ func merge(a, b entry) entry {
 	m.retention, m.machine, m.address = cmp.Or(a.retention, b.retention), cmp.Or(a.machine, b.machine), cmp.Or(a.address, b.address)
 	m.series, m.skewed = a.series.Union(b.series), a.skewed.Union(b.skewed)
 	m.sources, m.machines = a.sources.union(b.sources), a.machines.union(b.machines)
+	m.listed = a.listed.union(b.listed)
 	if cmp.Or(cmp.Compare(a.skewed.Bounds().To, b.skewed.Bounds().To), cmp.Compare(a.ahead, b.ahead)) < 0 {
 		m.ahead = b.ahead
 	}
@@ -105,6 +110,7 @@ func (e entry) trimmed(horizon int64) entry {
 	e.series = e.series[max(0, len(e.series)-maxPeriods):]
 	e.skewed = bounded(e.skewed.Within(kept))
 	e.sources, e.machines = e.sources.since(horizon), e.machines.since(horizon)
+	e.listed = e.listed.since(horizon)
 	return e
 }
 
@@ -115,7 +121,7 @@ func equivalent(a, b *entry, horizon int64) bool {
 	return a.unreported == b.unreported && a.retention == b.retention && a.machine == b.machine && a.address == b.address &&
 		a.copied == b.copied && (a.evicted > 0) == (b.evicted > 0) && slices.Equal(a.periods().Within(kept), b.periods().Within(kept)) &&
 		slices.Equal(a.unsampled().Within(kept), b.unsampled().Within(kept)) && slices.Equal(a.skewed.Within(kept), b.skewed.Within(kept)) &&
-		a.sources.equalSince(b.sources, horizon) && a.machines.equalSince(b.machines, horizon)
+		a.sources.equalSince(b.sources, horizon) && a.machines.equalSince(b.machines, horizon) && a.listed.equalSince(b.listed, horizon)
 }
 
 // unsampled returns the value of [Node.Unsampled].

@@ -40,7 +40,7 @@ type document struct {
 	// times are in seconds before the entry's end, and null stands for the time 0.
 	Times [][]*int64 `json:"times"`
 	// More is empty, or has an element for each node. Aggregators of 52dc209 ignore and drop it. An element has the
-	// offset ahead, the sets series and skewed, and the timelines sources and machines. A timeline is its length,
+	// offset ahead, the sets series and skewed, and the timelines sources, machines and listed. A timeline is its length,
 	// and the start and the index in Machines of each era. Times are written as above.
 	More [][]*int64 `json:"more,omitempty"`
 }
@@ -130,7 +130,7 @@ func documentOf(s *state) *document {
 		}
 		times = appendSets(times, end, e.sampled, e.presumed, e.idle)
 		more := appendSets([]*int64{new(e.ahead)}, end, e.unsampled(), e.skewed)
-		for _, t := range []timeline{e.sources, e.machines} {
+		for _, t := range []timeline{e.sources, e.machines, e.listed} {
 			more = append(more, new(int64(len(t))))
 			for _, era := range t {
 				more = append(more, new(end-era.from), new(index(era.value)))
@@ -186,6 +186,7 @@ func decode(content []byte) (*state, error) {
 			e.ahead = row.number()
 			e.series, e.skewed = row.set(end), row.set(end)
 			e.sources, e.machines = row.timeline(end, d.Machines), row.timeline(end, d.Machines)
+			e.listed = row.timeline(end, d.Machines)
 		}
 		if row.invalid || machine < 0 || machine >= int64(len(d.Machines)) {
 			return nil, fmt.Errorf("the entry of %.253q is invalid", name)

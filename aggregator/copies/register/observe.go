@@ -177,5 +177,11 @@ func (r *Register) Describe(node, address string, created int64, m Machine) {
 			e.machines = e.machines.with(era{value: e.machine}).with(era{from, machine})
 		}
 		e.machine, e.address = machine, address
+		e.listed = e.listed.with(era{min(created, now), isListed})
 	})
+}
+
+// Deleted records that a Node was deleted at a time, in Unix seconds.
+func (r *Register) Deleted(node string, at int64) {
+	r.update(node, func(e *entry, _ int64) { e.listed = e.listed.with(era{from: at}) })
 }

@@ -77,3 +77,14 @@ func (t timeline) all() iter.Seq2[period.Period, string] {
 		}
 	}
 }
+
+// where returns the time of the eras whose values match.
+func (t timeline) where(match func(value string) bool) period.Set {
+	var matching []period.Period
+	for during, value := range t.all() {
+		if match(value) {
+			matching = append(matching, during)
+		}
+	}
+	return period.Of(matching...)
+}

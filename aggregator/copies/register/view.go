@@ -44,6 +44,8 @@ type Node struct {
 	Address string
 	// Machines lists the machines that have had this name, oldest first. It is empty if there was only one.
 	Machines []MachineEra
+	// Listed is the time in which Kubernetes is known to have had a Node of this name.
+	Listed period.Set
 	// Unsampled is the time outside Periods for which the node has labelled series, as when its kubelet hung.
 	Unsampled period.Set
 	// Skewed is the time whose data is missing or misplaced because the node's clock was wrong. Ahead is the
@@ -60,20 +62,9 @@ type MachineEra struct {
 	Machine *Machine
 }
 
-// Enabled returns the time in which a source of labelled series is known to have been on. It excludes the
-// time after a source was turned on in which its first reading was pending.
+// Enabled returns the time in which a source of labelled series is known to have been on.
 func (n *Node) Enabled(source string) period.Set {
-	var on []period.Period
-	for during, names := range n.sources.all() {
-		if slices.Contains(strings.Split(names, ","), source) {
-			on = append(on, during)
-		}
-	}
-	all := period.Of(on...)
-	for i := range all {
-		all[i].From += firstSample
-	}
-	return period.Of(all...)
+	return n.sources.where(func(names string) bool { return slices.Contains(strings.Split(names, ","), source) })
 }
 
 // A Machine holds the facts that nodes of one type share.

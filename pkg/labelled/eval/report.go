@@ -91,7 +91,7 @@ func (r *Report) collection(source labelled.Source) labelled.Collection {
 func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncopied period.Set) {
 	for _, hole := range period.Of(r.Period).Subtract(c.Enabled) {
 		sampled := r.Sampled.Within(hole).Seconds()
-		short := len(c.Enabled) > 0 && sampled <= seconds(c.Interval*3/2+r.Resolution)
+		short := len(c.Enabled) > 0 && sampled <= r.longestWait(c)
 		endsCopy := len(c.Enabled) > 0 && r.Copy && hole.To == r.Period.To
 		switch {
 		case sampled == 0:
@@ -103,6 +103,23 @@ func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncop
 		}
 	}
 	return disabled.Within(p), uncopied.Within(p)
+}
+
+// longestWait returns how long an agent may run before it reads a source, in seconds.
+func (r *Report) longestWait(c *labelled.Collection) int64 {
+	return seconds(c.Interval*3/2 + r.Resolution)
+}
+
+// lost returns the time in which a source was on, and which its collection lacks. It omits the wait for an
+// agent's first reading.
+func (r *Report) lost(source labelled.Source, c *labelled.Collection) period.Set {
+	if r.Enabled == nil {
+		return nil
+	}
+	due := period.Period{From: r.Period.From, To: min(r.Period.To, time.Now().Add(-Reach(r.Resolution)).Unix())}
+	return slices.DeleteFunc(r.Enabled(source).Within(due).Subtract(c.Enabled), func(p period.Period) bool {
+		return len(c.Enabled) > 0 && p.To-p.From <= r.longestWait(c)
+	})
 }
 
 // Disabled returns the time of an operation in which each of its sources was not enabled. It omits the
@@ -144,9 +161,8 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		}
 		c := r.collection(source)
 		disabled, uncopied := r.holes(&c, p)
-		if r.Enabled != nil && len(disabled) > 0 {
-			// The first reading of a new agent may be pending.
-			lost := disabled.Intersect(r.Enabled(source)).Within(period.Period{To: time.Now().Add(-Reach(r.Resolution)).Unix()})
+		if len(disabled) > 0 {
+			lost := r.lost(source, &c).Intersect(disabled)
 			add(lost.Intersect(r.Sampled), cmp.Or(whyOff, WhyLost), "")
 			disabled = disabled.Subtract(lost)
 		}

@@ -30,6 +30,7 @@ func TestPastStays(t *testing.T) {
 	p.record()
 	p.same("before")
 
+	p.rollOut()
 	dead := p.spare()
 	p.powerOff(dead)
 	p.same("after a node was powered off")
@@ -47,7 +48,12 @@ func TestPastStays(t *testing.T) {
 			return nil
 		})
 	})
+	p.recordObjects()
 	p.same("after the node was deleted")
+
+	p.scaleAggregators(0)
+	p.scaleAggregators(2)
+	p.same("after both aggregators were scaled to 0 and back")
 
 	p.delete(p.agent(p.client))
 	p.same("after another agent's pod was deleted")
@@ -70,6 +76,8 @@ type past struct {
 	cores float64
 	// points are samples of nodes that have been served, by the node's name.
 	points map[string][]point
+	// objects has the events and series of a period that includes the loss of a node, by path.
+	objects map[string]string
 	// queries makes each query unique, so that no cache has its result.
 	queries int
 }
@@ -166,7 +174,7 @@ func (p *past) same(when string) {
 					p.Fatalf("%s: the sum is %v cores, and was %v", when, cores, p.cores)
 				}
 			}
-			return p.samePoints(when, get)
+			return errors.Join(p.samePoints(when, get), p.sameObjects(when, get))
 		})
 		if err != nil && err.Error() != logged {
 			logged = err.Error()

@@ -83,9 +83,12 @@ func (inv *Inventory) recordDeletions(expected []string, now time.Time) {
 		gone = slices.DeleteFunc(gone, func(r *register.Node) bool { return r.Name == n.Name })
 	}
 	for _, n := range gone {
-		if _, seen := slices.BinarySearch(previous, n.Name); seen {
+		_, seen := slices.BinarySearch(previous, n.Name)
+		absent, closedHere := inv.missed[n.Name]
+		switch {
+		case seen, !n.Open && !closedHere: // The earliest time of any aggregator counts.
 			inv.register.Deleted(n.Name, now.Unix())
-		} else if !n.Open {
+		case !n.Open && now.Sub(absent.since) > lastSlotWithin: // It has left while no aggregator ran.
 			inv.register.Deleted(n.Name, n.Periods.Bounds().To)
 		}
 	}

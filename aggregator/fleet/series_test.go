@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ const cfsPeriods = "container_cpu_cfs_periods_total"
 func (f *fakeAgents) Series(ctx context.Context, node string, r *eval.Request, _ agents.Tail, _ func(int) bool, each agents.RecordsFunc) (reply agents.SeriesReply, err error) {
 	_, _ = f.Select(ctx, node, model.Query{}, nil)
 	var m eval.Memory
-	now := time.Now().Unix()
+	now := cmp.Or(r.Ended, time.Now().Unix())
 	sampled := period.Set{{From: now - 3600, To: now}}
 	if node != "off" {
 		m.AddCollection(labelled.Collection{Source: labelled.Cadvisor, Interval: time.Minute, Enabled: sampled, Stored: sampled})

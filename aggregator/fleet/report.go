@@ -23,7 +23,11 @@ func (p *plan) coverage() coverage.Coverage {
 func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	p := t.period()
 	unkept := r.unkept.Within(p)
-	if !t.named && len(unkept) == 0 && !r.sources.Existed(p) && (r.timeless || r.sources.Skew(p, r.ahead) == 0) {
+	var skewed []coverage.Absence
+	if !r.timeless {
+		skewed = r.sources.Skewed(p)
+	}
+	if !t.named && len(unkept)+len(skewed) == 0 && r.ahead == 0 && !r.sources.Existed(p) {
 		return false, false
 	}
 	c.Expected++
@@ -45,14 +49,11 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	for _, u := range unkept {
 		c.Lost = append(c.Lost, coverage.Absence{Node: r.node, From: u.From, To: u.To, Why: coverage.NoAgent})
 	}
-	if ahead := r.sources.Skew(p, r.ahead); ahead != 0 && !r.timeless {
-		why := fmt.Sprintf("its clock was %s the aggregators', so its samples of this time are missing or misplaced", query.DescribeOffset(ahead))
-		if ahead == r.ahead {
-			why = query.ClockError(ahead).Error()
-		}
-		c.Missing = append(c.Missing, coverage.Missing{Node: r.node, Outcome: coverage.Refused, Err: why})
+	if !r.timeless && r.ahead != 0 && r.sources.MayBeSkewed(p, r.ahead) {
+		c.Missing = append(c.Missing, coverage.Missing{Node: r.node, Outcome: coverage.Refused, Err: query.ClockError(r.ahead).Error()})
 		return true, false
 	}
+	c.Lost = append(c.Lost, skewed...)
 	if len(rest.Missing) == 0 {
 		c.Answered++
 		return true, true

@@ -1,7 +1,7 @@
 package sources
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,6 +9,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // registered returns the node's entry in the register even if that has no periods, or nil.
@@ -38,19 +40,24 @@ func (n *Node) Enabled(source string) period.Set {
 	return nil
 }
 
-// Skew returns the offset of the node's clock if that has affected its data of p, and otherwise 0. ahead is
-// the offset that the agent has now, if that is off.
-func (n *Node) Skew(p period.Period, ahead time.Duration) time.Duration {
+// Skewed returns the parts of p that a wrong clock of the node has affected, as far as the register has them.
+func (n *Node) Skewed(p period.Period) (all []coverage.Absence) {
 	r := n.registered()
-	switch {
-	case r == nil || len(r.Skewed) == 0:
-		return ahead // It is unknown since when.
-	case ahead != 0 && p.To > time.Now().Add(-ahead.Abs()-unpolled).Unix():
-		return ahead
-	case len(r.Skewed.Within(p)) > 0:
-		return cmp.Or(r.Ahead, ahead)
+	if r == nil {
+		return nil
 	}
-	return 0
+	p.To = min(p.To, time.Now().Unix()+1)
+	for _, q := range r.Skewed.Within(p) {
+		offset := fmt.Sprintf("its clock was %s the aggregators'", query.DescribeOffset(r.Ahead))
+		all = append(all, coverage.Absence{Node: n.name, From: q.From, To: q.To, Why: coverage.WrongClock, Err: offset})
+	}
+	return all
+}
+
+// MayBeSkewed reports whether a clock that is off now may have affected more of p than [Node.Skewed] returns.
+func (n *Node) MayBeSkewed(p period.Period, ahead time.Duration) bool {
+	r := n.registered()
+	return r == nil || len(r.Skewed) == 0 || p.To > time.Now().Add(-ahead.Abs()-unpolled).Unix()
 }
 
 // unpolled is the time that the register may lack of a running agent: two polls.

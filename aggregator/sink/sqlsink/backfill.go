@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -121,7 +122,16 @@ func (w *writer) writeResult(ctx context.Context, s *session, node string, from,
 			g.retry = retry
 		}
 	}
+	misplaced := map[string]period.Set{}
+	for _, l := range a.Coverage.Lost {
+		if l.Why == coverage.WrongClock {
+			misplaced[l.Node] = misplaced[l.Node].Union(period.Set{{From: l.From, To: l.To}})
+		}
+	}
 	n, err := s.insert(ctx, points, func(p nodeSlot) bool {
+		if len(misplaced[p.node].Within(period.Period{From: p.slot, To: p.slot + 1})) > 0 {
+			return false
+		}
 		return lacking[p.node] && !failed[p.node] && p.slot >= from && p.slot <= to && w.pace.has(p.slot) && !have[p]
 	})
 	if err != nil {

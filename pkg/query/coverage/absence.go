@@ -27,12 +27,16 @@ type Absence struct {
 	// Why is a cause such as [NoCopy] for lost samples. Otherwise it is the human-readable reason, with
 	// the remedy if there is one. It is the same for all nodes with that cause.
 	Why string `json:"why"`
-	// Err is the agent's latest error, if a source failed and the caller may see nodes.
+	// Err is the agent's latest error if a source failed, or the offset of a wrong clock. It is empty unless the
+	// caller may see nodes.
 	Err string `json:"error,omitempty"`
 }
 
 // Reason returns [Absence.Why] as a clause for messages.
 func (a Absence) Reason() string {
+	if a.Why == WrongClock && a.Err != "" {
+		return a.Err
+	}
 	return cmp.Or(causeTexts[a.Why], a.Why)
 }
 

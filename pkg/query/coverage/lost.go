@@ -18,6 +18,9 @@ const (
 	// NoAgent means that the node had no agent. The aggregator keeps the samples of such a node only in
 	// memory: since its own start, for a short time, and while it reads the node's kubelet.
 	NoAgent = "no_agent"
+	// WrongClock means that the node's clock was off. Its samples of the period are missing, or are those of
+	// another time. [Absence.Err] has the offset.
+	WrongClock = "wrong_clock"
 )
 
 var causeTexts = map[string]string{
@@ -25,6 +28,7 @@ var causeTexts = map[string]string{
 	HoldersGone: "the nodes with its copies are gone",
 	NoRoom:      "there was no room for its copies",
 	NoAgent:     "the kubelet is read directly, and only recent samples are kept",
+	WrongClock:  "its clock was wrong, so samples are missing or misplaced",
 }
 
 // LostNodes returns the number of nodes that have a lost period, also after [Coverage.HideNodes].
@@ -86,6 +90,9 @@ func (c *Coverage) LostText() string {
 	var some []string
 	for _, a := range c.Lost[:min(maxDescribed, len(c.Lost))] {
 		text := fmt.Sprintf("%s from %s to %s: %s", a.Node, formatTime(a.From), formatTime(a.To), a.Why)
+		if a.Err != "" {
+			text += " (" + a.Err + ")"
+		}
 		some = append(some, strings.TrimSpace(text)) // The name may be hidden.
 	}
 	if len(some) < len(c.Lost) {

@@ -10,7 +10,7 @@ const outcomes = {
   dead: 'agent is dead', over_budget: 'response too large', canceled: 'canceled',
 };
 
-const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', no_room: 'there was no room for its copies', no_agent: 'the kubelet is read directly, and only recent samples are kept' };
+const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', wrong_clock: 'its clock was wrong', no_room: 'there was no room for its copies', no_agent: 'the kubelet is read directly, and only recent samples are kept' };
 
 // unkept reports whether all listed lost periods are of nodes without an agent.
 // Nothing has failed then, so the texts avoid the word "lost".
@@ -164,7 +164,7 @@ export function showCoverage(box, parts, time, link) {
   box.replaceChildren(line, h('details', { open }, h('summary', {}, 'Why'),
     groups.map(([name, entries]) => section(outcome(name), entries.map(entry), notListed[name])),
     gone ? h('p', {}, `Each node keeps its own history. What no copy has is available again when the node responds.${debug ? '' : ' The debug pages have details: use kubectl port-forward with port 9811 of an aggregator.'}`) : '',
-    section(unkept(coverage) ? 'History that was not kept' : 'Lost history', lost.map(one => h('li', {}, period(one), `: ${causes[one.why] ?? one.why}`)), coverage.lostNotListed),
+    section(unkept(coverage) ? 'History that was not kept' : 'Lost history', lost.map(one => h('li', {}, period(one), `: ${one.error ?? causes[one.why] ?? one.why}`)), coverage.lostNotListed),
     unkept(coverage) ? h('p', {}, 'The samples of a kubelet that is read directly are only in memory. They begin when Rollcall starts, and end when the node is deleted.')
       : lostNodes ? h('p', {}, 'Lost history was sampled, but no node stores it any longer.') : '',
     section('Periods with incomplete states', unwatched.map(({ node: name, kind, from, to, why }) =>

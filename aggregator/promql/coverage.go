@@ -96,7 +96,11 @@ func describeLacking(c *coverage.Coverage) string {
 	}
 	var some []string
 	for _, m := range lacking[:min(3, len(lacking))] {
-		some = append(some, strings.TrimPrefix(fmt.Sprintf("%s: %s", m.Node, m.Outcome), ": ")) // The name may be hidden.
+		why := string(m.Outcome)
+		if hasWrongClock(m) {
+			why = m.Err
+		}
+		some = append(some, strings.TrimPrefix(fmt.Sprintf("%s: %s", m.Node, why), ": ")) // The name may be hidden.
 	}
 	if len(some) < len(lacking) {
 		some = append(some, "…")
@@ -105,5 +109,12 @@ func describeLacking(c *coverage.Coverage) string {
 	if len(lacking) > len(c.Missing) || c.FromCopies > 0 { // The result may have a part of a missing node.
 		problem = "lack samples of the queried period"
 	}
+	if slices.ContainsFunc(lacking, hasWrongClock) {
+		problem = "have missing or misplaced samples"
+	}
 	return fmt.Sprintf("%d of %d nodes %s (%s)", len(lacking), c.Expected, problem, strings.Join(some, ", "))
+}
+
+func hasWrongClock(m coverage.Missing) bool {
+	return m.Outcome == coverage.Refused && strings.HasPrefix(m.Err, query.ClockErrorPrefix)
 }

@@ -535,6 +535,8 @@ components:
       type: object
     Lost:
       properties:
+        error:
+          type: string
         from:
           format: int64
           type: integer
@@ -549,6 +551,7 @@ components:
           - holders_gone
           - no_room
           - no_agent
+          - wrong_clock
           type: string
       required:
       - node

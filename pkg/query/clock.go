@@ -33,7 +33,10 @@ func DescribeOffset(ahead time.Duration) string {
 	return ahead.Round(time.Second).String() + " ahead of"
 }
 
+// ClockErrorPrefix begins the text of a [ClockError].
+const ClockErrorPrefix = "its clock is "
+
 // ClockError returns the error for a node whose clock is off.
 func ClockError(ahead time.Duration) error {
-	return fmt.Errorf("its clock is %s this aggregator's; check the clocks of both nodes", DescribeOffset(ahead))
+	return fmt.Errorf(ClockErrorPrefix+"%s this aggregator's; check the clocks of both nodes", DescribeOffset(ahead))
 }

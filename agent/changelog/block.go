@@ -42,11 +42,17 @@ const (
 	// maxText limits a block before compression, in bytes. It has room for the largest update on top of
 	// an open block.
 	maxText = states.MaxBody + states.MaxBody/4
-	// maxValues limits the JSON objects in a block, because three bytes of JSON can become a struct.
-	maxValues = maxText / 40
+	// maxLogText limits the entries of a block in the same way. It is lower, because each holder decodes them to
+	// close the block. A larger block is rewritten by each update.
+	maxLogText = 4 << 20
+	// bytesPerValue limits the JSON objects in a text, because three bytes of JSON can become a struct.
+	bytesPerValue = 40
 )
 
-var errTooLarge = fmt.Errorf("a block of the change log exceeds %d MiB or %d values", maxText>>20, maxValues)
+var (
+	errTooLarge = errors.New("a block of the change log exceeds its limit of bytes or values")
+	errNoEntry  = errors.New("the log does not begin with an entry")
+)
 
 // A head is the first line of a block.
 type head struct {
@@ -62,19 +68,23 @@ type title struct {
 	Versions int `json:"versions"`
 }
 
-// A size counts the text of a block.
-type size struct{ bytes, values int }
+// A room is the text that a block may still have.
+type room struct{ bytes, values int }
 
-func (s *size) add(text []byte) error {
-	s.bytes, s.values = s.bytes+len(text), s.values+bytes.Count(text, []byte("{"))
-	if s.bytes > maxText || s.values > maxValues {
+func newRoom(bytes int) room { return room{bytes, bytes / bytesPerValue} }
+
+// use subtracts a text.
+func (r *room) use(text []byte) error {
+	r.bytes -= len(text)
+	r.values -= bytes.Count(text, []byte("{"))
+	if r.bytes < 0 || r.values < 0 {
 		return errTooLarge
 	}
 	return nil
 }
 
-// encodeText returns a block before compression.
-func encodeText(l state.Log) ([]byte, error) {
+// encodeText returns a block before compression, and subtracts it from left.
+func encodeText(l state.Log, left *room) ([]byte, error) {
 	var text bytes.Buffer
 	out := json.NewEncoder(&text)
 	err := out.Encode(head{Format: format, Watched: l.Watched, Histories: len(l.Histories), Events: len(l.Events)})
@@ -87,12 +97,12 @@ func encodeText(l state.Log) ([]byte, error) {
 	for _, e := range l.Events {
 		err = cmp.Or(err, out.Encode(e))
 	}
-	return text.Bytes(), cmp.Or(err, new(size).add(text.Bytes()))
+	return text.Bytes(), cmp.Or(err, left.use(text.Bytes()))
 }
 
 // encode returns a closed block.
 func encode(l state.Log) ([]byte, error) {
-	text, err := encodeText(l)
+	text, err := encodeText(l, new(newRoom(maxText)))
 	if err != nil {
 		return nil, err
 	}
@@ -103,9 +113,9 @@ func encode(l state.Log) ([]byte, error) {
 	return payload.Bytes(), err
 }
 
-// encodeEntry returns an entry of an open block.
-func encodeEntry(l state.Log) ([]byte, error) {
-	text, err := encodeText(l)
+// encodeEntry returns an entry of an open block, and subtracts it from left.
+func encodeEntry(l state.Log, left *room) ([]byte, error) {
+	text, err := encodeText(l, left)
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +124,9 @@ func encodeEntry(l state.Log) ([]byte, error) {
 
 // Seal is the [filestore.Sealer] of change logs.
 func Seal(id filestore.ID, entries [][]byte) ([]byte, error) {
+	if len(entries) == 0 || !isEntry(entries[0]) {
+		return nil, errNoEntry
+	}
 	d := newDecoder(&state.Filter{Kinds: kinds()})
 	l, err := d.decodeAll(id, entries)
 	if err != nil {
@@ -122,13 +135,23 @@ func Seal(id filestore.ID, entries [][]byte) ([]byte, error) {
 	return encode(l)
 }
 
+func isEntry(payload []byte) bool { return len(payload) > 0 && payload[0] == entryMark }
+
+// roomFor returns the limits of the block that begins with a payload.
+func roomFor(payload []byte) room {
+	if isEntry(payload) {
+		return newRoom(maxLogText)
+	}
+	return newRoom(maxText)
+}
+
 // decompress returns the text of a closed block or an entry.
 func decompress(payload []byte) (io.Reader, error) {
-	compressed, isEntry := bytes.CutPrefix(payload, []byte{entryMark})
-	if !isEntry {
+	if !isEntry(payload) {
 		return gzip.NewReader(bytes.NewReader(payload))
 	}
-	if n, err := snappy.DecodedLen(compressed); err != nil || n > maxText {
+	compressed := payload[1:]
+	if n, err := snappy.DecodedLen(compressed); err != nil || n > maxLogText {
 		return nil, cmp.Or(err, errTooLarge)
 	}
 	text, err := snappy.Decode(nil, compressed)
@@ -138,17 +161,17 @@ func decompress(payload []byte) (io.Reader, error) {
 // lines reads a block, which it does not trust. After an error, its methods do nothing.
 type lines struct {
 	scanner *bufio.Scanner
-	size    size
+	left    *room
 	err     error
 }
 
-// openBlock returns the head of a block or an entry, and the lines after it. before counts the earlier entries.
-func openBlock(payload []byte, before size) (h head, in *lines) {
+// openBlock returns the head of a block or an entry, and the lines after it. It subtracts them from left.
+func openBlock(payload []byte, left *room) (h head, in *lines) {
 	z, err := decompress(payload)
 	if err != nil {
 		return h, &lines{err: err}
 	}
-	in = &lines{scanner: bufio.NewScanner(io.LimitReader(z, maxText)), size: before}
+	in = &lines{scanner: bufio.NewScanner(io.LimitReader(z, int64(left.bytes))), left: left}
 	in.scanner.Buffer(nil, maxText)
 	h = parse[head](in, in.next())
 	if in.err == nil && h.Format != format {
@@ -166,7 +189,7 @@ func (in *lines) next() []byte {
 		in.err = cmp.Or(in.scanner.Err(), io.ErrUnexpectedEOF)
 		return nil
 	}
-	in.err = in.size.add(in.scanner.Bytes())
+	in.err = in.left.use(in.scanner.Bytes())
 	return in.scanner.Bytes()
 }
 
@@ -183,8 +206,7 @@ type decoder struct {
 	filter  *state.Filter
 	seed    maphash.Seed
 	last    map[state.Ref]lastVersion
-	entries int  // versions and events that were decoded
-	size    size // of the current block
+	entries int // versions and events that were decoded
 }
 
 type lastVersion struct {
@@ -196,13 +218,13 @@ func newDecoder(f *state.Filter) decoder {
 	return decoder{filter: f, seed: maphash.MakeSeed(), last: map[state.Ref]lastVersion{}}
 }
 
-// decodeAll returns the selected part of a block, given the result of [filestore.Store.Entries].
+// decodeAll returns the selected part of a block, given a non-empty result of [filestore.Store.Entries].
 func (d *decoder) decodeAll(id filestore.ID, entries [][]byte) (state.Log, error) {
-	d.size = size{}
+	left := roomFor(entries[0])
 	parts := make([]state.Log, len(entries))
 	for i, entry := range entries {
 		var err error
-		parts[i], err = d.decode(entry)
+		parts[i], err = d.decode(entry, &left)
 		if err != nil {
 			return state.Log{}, err
 		}
@@ -215,8 +237,8 @@ func (d *decoder) decodeAll(id filestore.ID, entries [][]byte) (state.Log, error
 }
 
 // decode returns the selected part of a closed block or an entry.
-func (d *decoder) decode(payload []byte) (state.Log, error) {
-	h, in := openBlock(payload, d.size)
+func (d *decoder) decode(payload []byte, left *room) (state.Log, error) {
+	h, in := openBlock(payload, left)
 	l := state.Log{Watched: h.Watched}
 	for i := 0; i < h.Histories && in.err == nil; i++ {
 		t := parse[title](in, in.next())
@@ -236,7 +258,6 @@ func (d *decoder) decode(payload []byte) (state.Log, error) {
 			d.entries++
 		}
 	}
-	d.size = in.size
 	return l, cmp.Or(in.err, l.Validate())
 }
 

@@ -23,7 +23,7 @@ func TestDecode(t *testing.T) {
 		"later format": {`{"format":2}`, "format 2"},
 		"cut short":    {first + version, "EOF"},
 		"invalid log":  {first + `{"object":{}}` + event, "incomplete"},
-		"many values":  {first + `{"object":{"owners":[` + strings.Repeat("{},", maxValues) + "{}]}}", "exceeds"},
+		"many values":  {first + `{"object":{"owners":[` + strings.Repeat("{},", maxText/bytesPerValue) + "{}]}}", "exceeds"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var payload bytes.Buffer
@@ -31,7 +31,7 @@ func TestDecode(t *testing.T) {
 			_, err := z.Write([]byte(tt.text))
 			must(t, errors.Join(err, z.Close()))
 			d := newDecoder(&state.Filter{Kinds: kinds()})
-			l, err := d.decode(payload.Bytes())
+			l, err := d.decodeAll(newID(0), [][]byte{payload.Bytes()})
 			if tt.err == "" {
 				must(t, err)
 				expect(t, l, "watched 0-9", "cart Running 0-9", "BackOff 3")
@@ -49,9 +49,31 @@ func TestDecoderSelectsAndReuses(t *testing.T) {
 	for _, block := range []state.Log{u.Log, during(&u.Log, span(5, 9))} {
 		payload, err := encode(block)
 		must(t, err)
-		l, err := d.decode(payload)
+		l, err := d.decodeAll(newID(0), [][]byte{payload})
 		if err != nil || len(l.Histories) != 1 || l.Histories[0].Last().Pod.Phase != "Running" || d.entries != 3 {
 			t.Errorf("got %q from %d decoded entries, %v; want cart from 3", describe(l), d.entries, err)
+		}
+	}
+}
+
+func TestSealRejects(t *testing.T) {
+	l := whole(0, 9, version("cart", 1, strings.Repeat("x", maxLogText/2))).Log
+	entry, err := encodeEntry(l, new(newRoom(maxLogText)))
+	must(t, err)
+	closed, err := encode(l)
+	must(t, err)
+	_, err = Seal(newID(start), [][]byte{entry})
+	must(t, err)
+	for name, entries := range map[string][][]byte{
+		"no entry":       nil,
+		"empty entry":    {entry, nil},
+		"cut short":      {entry[:len(entry)-1]},
+		"closed block":   {closed},
+		"too much text":  {entry, entry},
+		"claims 256 MiB": {[]byte("\x01\xff\xff\xff\x7f")},
+	} {
+		if _, err := Seal(newID(start), entries); err == nil {
+			t.Errorf("%s: no error", name)
 		}
 	}
 }

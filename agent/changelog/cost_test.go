@@ -32,11 +32,8 @@ func TestSmallUpdateIsCheap(t *testing.T) {
 			n.apply(partial(at-1, at+1, changed...))
 		}
 		runtime.ReadMemStats(&after)
-		payload, err := n.cfg.Own.Payload("a", n.open)
-		must(t, err)
 		if each := (after.TotalAlloc - before.TotalAlloc) / updates; each > limit {
-			t.Errorf("%d pods, with a change %v: an update allocates %d KiB, want at most %d; the block has %d KiB",
-				c.pods, c.changes, each>>10, limit>>10, len(payload)>>10)
+			t.Errorf("%d pods, with a change %v: an update allocates %d KiB, want at most %d", c.pods, c.changes, each>>10, limit>>10)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func (s *Store) Watched(node string, at int64) bool {
 	return slices.ContainsFunc(s.blocks(node, second), func(b block) bool {
 		entries, _ := b.files.Entries(node, b.id) // without them, the aggregator sends its whole log
 		for _, entry := range slices.Backward(entries) {
-			if h, in := openBlock(entry, size{}); in.err == nil && len(h.Watched.Within(second)) > 0 {
+			if h, in := openBlock(entry, new(roomFor(entry))); in.err == nil && len(h.Watched.Within(second)) > 0 {
 				return true
 			}
 		}

@@ -74,7 +74,7 @@ func (s *Store) page() any {
 		p.Problems = append(p.Problems, fmt.Sprintf("Changes stay in the aggregators' memory, because this agent cannot %v. Check the volume of --data-dir.", *err))
 	}
 	if files.EvictedBefore > time.Now().Add(-s.cfg.Retention).Unix() {
-		p.Problems = append(p.Problems, "The oldest changes were deleted for lack of room. Raise --max-disk, or free space on the volume of --data-dir.")
+		p.Problems = append(p.Problems, "The oldest changes were deleted for lack of room. Raise --max-disk.")
 	}
 	return p
 }

@@ -50,7 +50,7 @@ type Store struct {
 
 	// turn has an element while an update runs, and guards the fields below.
 	turn     chan struct{}
-	open     filestore.ID // the block that this process wrote last; zero after a failure
+	open     filestore.ID // the block that this process wrote last; zero after a failed write, which may be on disk
 	contents contents     // of open
 }
 

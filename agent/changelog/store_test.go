@@ -302,3 +302,66 @@ func TestLimits(t *testing.T) {
 		}
 	})
 }
+
+// The log and its closed block have the same history. So has a block that is too large for a log.
+func TestEntries(t *testing.T) {
+	for name, tt := range map[string]struct{ padding, entries int }{
+		"small":     {0, 4},
+		"too large": {maxLogText / 2, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNode(t, ample)
+				padded := func(at int64, phase string) state.History {
+					h := version("job", at, phase)
+					h.Versions[0].Object.Labels = state.Labels{{"padding", strings.Repeat("x", tt.padding)}}
+					return h
+				}
+				n.apply(whole(0, 10, version("cart", 0, "Running")))
+				n.apply(partial(9, 20, padded(12, "Pending")))
+				n.apply(partial(19, 30, padded(12, "Pending"), padded(22, "Running")))
+				n.apply(partial(29, 40, version("cart", 35, "")))
+				entries, err := n.cfg.Own.Entries("a", n.open)
+				if err != nil || len(entries) != tt.entries || len(n.ids()) != 1 {
+					t.Errorf("%d entries in %d blocks, %v; want %d in one", len(entries), len(n.ids()), err, tt.entries)
+				}
+				want := []string{"watched 0-40", "cart Running 0-35", "job Pending 12-22", "job Running 22-40"}
+				expect(t, n.read(0, hour, noTail), want...)
+				n.powerLoss()
+				synctest.Wait()
+				expect(t, n.read(0, hour, noTail), want...)
+				if closed, _ := n.cfg.Own.Entries("a", n.ids()[0]); len(closed) != 1 || isEntry(closed[0]) {
+					t.Error("the log was not closed")
+				}
+			})
+		})
+	}
+}
+
+func TestWholeUpdateRewritesTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, ample)
+		n.apply(whole(0, 10, version("cart", 0, "Running")))
+		n.apply(partial(9, 20))
+		n.apply(whole(30, 40, version("job", 30, "Running")))
+		n.apply(partial(39, 50))
+		expect(t, n.read(0, hour, noTail), "watched 0-20", "watched 30-50", "cart Running 0-20", "job Running 30-50")
+		if entries, _ := n.cfg.Own.Entries("a", n.open); len(entries) != 2 || len(n.ids()) != 1 {
+			t.Errorf("%d entries in the blocks %v", len(entries), n.ids())
+		}
+	})
+}
+
+func TestLostLogNeedsAWholeUpdate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, ample)
+		n.apply(whole(0, 10, version("cart", 0, "Running")))
+		synctest.Wait()
+		must(t, n.disk.RemoveAll("changes/a"))
+		if err := n.Apply(t.Context(), partial(9, 20)); !errors.Is(err, state.ErrGap) {
+			t.Errorf("got %v, want a gap", err)
+		}
+		n.apply(whole(0, 20, version("cart", 0, "Running")))
+		expect(t, n.read(0, hour, noTail), "watched 0-20", "cart Running 0-20")
+	})
+}

@@ -18,8 +18,9 @@ const (
 	// maxSpan is the age at which a block is closed, in seconds. A block repeats the state of all objects,
 	// so long blocks make queries cheap. But it expires as a whole, and damage loses all of it.
 	maxSpan = 6 * 3600
-	// minChanges is the number of changes and events that fit into any block. A node with more objects
-	// has room for two changes of each, so the repeated states take at most half of the log with two aggregators.
+	// minChanges is the number of changes and events that fit into any block. A node with more objects has
+	// room for two changes of each. Two aggregators send each change, so the repeated states take at most half
+	// of the log.
 	minChanges = 256
 	// maxEventAge limits how far an event may precede its update, in seconds, and so the blocks that the
 	// update reads. The API server keeps events for an hour by default.
@@ -29,9 +30,10 @@ const (
 // contents summarizes the open block, so that an update need not read it.
 type contents struct {
 	watched period.Set
-	// objects counts those at the start of the block. changes counts the later versions and events, with
-	// those that several aggregators have sent.
+	// objects counts the objects at the start of the block. changes counts the later versions and events,
+	// each as often as it was received.
 	objects, changes int
+	left             room // for further entries
 }
 
 // full reports whether the next update should begin a new block.
@@ -70,7 +72,8 @@ func (s *Store) continuesOpen(u state.Update, changed period.Period) bool {
 		s.contents.watched.Contains(period.Set{{From: joint, To: joint + 1}})
 }
 
-// merge stores any update. It reads the blocks of the changed time, and begins a new one if necessary.
+// merge stores any update. It reads the blocks of the changed time, and rewrites the open block or begins a
+// new one.
 func (s *Store) merge(ctx context.Context, u state.Update, changed period.Period) error {
 	extend := false
 	r := s.newReader(ctx, &state.Filter{Kinds: kinds()})
@@ -91,44 +94,49 @@ func (s *Store) merge(ctx context.Context, u state.Update, changed period.Period
 	if err != nil {
 		return err
 	}
-	from := s.open.From
+	id := s.open
 	if !extend {
-		from = max(stored.Watched.Bounds().To-1, changed.From)
+		id = newID(max(stored.Watched.Bounds().To-1, changed.From))
 	}
-	if late := (period.Period{From: changed.From, To: from}); !late.Empty() && !reflect.DeepEqual(during(&stored, late), during(&updated, late)) {
-		from, extend = late.From, false
+	if late := (period.Period{From: changed.From, To: id.From}); !late.Empty() && !reflect.DeepEqual(during(&stored, late), during(&updated, late)) {
+		id = newID(late.From)
 	}
-	l := during(&updated, period.Period{From: from, To: math.MaxInt64})
-	switch {
-	case !extend:
-		return s.begin(ctx, l, from, changed.To)
-	case u.Partial:
-		return s.append(ctx, newPart(u), changed.To)
-	}
-	return s.append(ctx, l, changed.To)
+	return s.begin(ctx, id, during(&updated, period.Period{From: id.From, To: math.MaxInt64}), changed.To)
 }
 
-// begin begins a block with a whole log.
-func (s *Store) begin(ctx context.Context, l state.Log, from, until int64) error {
-	id := newID(from)
-	id.To = max(from+1, until, l.Watched.Bounds().To)
-	entry, err := encodeEntry(l)
+// begin writes the whole log of a new block, or of a later version of the open one.
+func (s *Store) begin(ctx context.Context, id filestore.ID, l state.Log, until int64) error {
+	id = nextVersion(id, &l, until)
+	c := contents{watched: l.Watched, changes: countChanges(&l, id.From+1), left: newRoom(maxLogText)}
+	for _, h := range l.Histories {
+		if h.Versions[0].At <= id.From {
+			c.objects++
+		}
+	}
+	write := s.cfg.Own.Begin
+	payload, err := encodeEntry(l, &c.left)
+	if errors.Is(err, errTooLarge) {
+		write = s.cfg.Own.Put
+		payload, err = encode(l)
+	}
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Own.Begin(ctx, id, entry); err != nil {
+	if err := write(ctx, id, payload); err != nil {
+		s.open = filestore.ID{}
 		return err
 	}
-	s.open, s.contents = id, contents{watched: l.Watched, objects: len(l.Histories)}
-	s.contents.changes = countChanges(&l, from+1)
+	s.open, s.contents = id, c
 	return nil
 }
 
-// append adds an entry to the open block.
+// append adds an entry to the open block. The error wraps [filestore.ErrNoLog] if the block must be rewritten.
 func (s *Store) append(ctx context.Context, l state.Log, until int64) error {
-	id := s.open
-	id.To = max(id.To+1, until, l.Watched.Bounds().To)
-	entry, err := encodeEntry(l)
+	id := nextVersion(s.open, &l, until)
+	entry, err := encodeEntry(l, &s.contents.left)
+	if errors.Is(err, errTooLarge) {
+		return filestore.ErrNoLog
+	}
 	if err != nil {
 		return err
 	}
@@ -140,6 +148,13 @@ func (s *Store) append(ctx context.Context, l state.Log, until int64) error {
 	s.contents.watched = s.contents.watched.Union(l.Watched)
 	s.contents.changes += max(1, len(l.Histories), countChanges(&l, l.Watched.Bounds().From))
 	return nil
+}
+
+// nextVersion returns the ID of a block after l is added. Holders identify a version by its end, so each
+// version must end later than the previous one.
+func nextVersion(id filestore.ID, l *state.Log, until int64) filestore.ID {
+	id.To = max(id.To+1, until, l.Watched.Bounds().To)
+	return id
 }
 
 // newPart returns a partial update without the versions that had ended before it. The agent has

@@ -91,6 +91,11 @@ func (c *nodeCopy) find(id ID) (found *file) {
 	return found
 }
 
+// hasClosed reports whether a closed block covers id.
+func (c *nodeCopy) hasClosed(id ID) bool {
+	return slices.ContainsFunc(c.files, func(f *file) bool { return !f.isLog() && f.covers(id) })
+}
+
 func compareFrom(f *file, from int64) int { return cmp.Compare(f.From, from) }
 
 // add lists a file that is on disk, and deletes the earlier versions of its block. The caller holds

@@ -3,16 +3,15 @@
 //
 // # Files
 //
-// A copy is a directory of immutable files, one per block. Each has a kind. The kind "samples"
-// holds a [ring.Table]. The store keeps, sends and expires other kinds without decoding them. Further
+// A copy is a directory with one file per block. Each has a kind. The kind "samples" holds a
+// [ring.Table]. The store does not decode other kinds, and a [Sealer] closes their logs. Further
 // stores have the blocks of such kinds that the agent writes itself; see [Config.Own].
 //
 //	.lock                  held by the process that uses the directory
 //	.tmp-N                 a file that is being written
 //	NODE/state             the grant, and the time before which blocks were evicted
 //	NODE/KIND-FROM-TO-SEQ  a block; see [ring.BlockID]
-//	NODE/N.log             the records of an open block of samples
-//	NODE/KIND-FROM-SEQ.log the entries of an open block of another kind
+//	NODE/N.log             the records of an open block of samples, or the entries of another kind
 //
 // A file is one frame, and a log or a stream is a sequence of frames; see frame.go. Only the agent's own
 // blocks are synced, because other agents have the data of copies. A file with a wrong checksum is deleted and

@@ -9,12 +9,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 )
 
-// offsetSize is the length of the offset in a frame of kindEntries, in bytes.
-const offsetSize = 8
-
 var (
-	// ErrNoLog means that the log of a block is closed, damaged or evicted.
-	ErrNoLog = errors.New("the log of the open block is gone")
+	// ErrNoLog means that the log of a block is closed, full, damaged or evicted.
+	ErrNoLog = errors.New("the log of the open block cannot be extended")
 
 	errEntries = fmt.Errorf("%w: the entries of a log do not form one block", ring.ErrDamaged)
 )
@@ -27,18 +24,9 @@ type Sealer func(id ID, entries [][]byte) ([]byte, error)
 // an earlier version of the block. Syncing and errors are as in [Store.Put].
 func (s *Store) Begin(ctx context.Context, id ID, entry []byte) error {
 	return s.writeOwn(ctx, id, entry, func(c *nodeCopy, frame []byte) error {
-		log, err := s.beginLog(c, id, frame)
-		if err != nil {
-			return err
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		for _, f := range c.files {
-			if f.receiving && f != log {
-				s.endLog(f)
-			}
-		}
-		return nil
+		s.endLogs()
+		_, err := s.beginLog(c, id, frame)
+		return err
 	})
 }
 
@@ -53,7 +41,8 @@ func (s *Store) Append(ctx context.Context, id ID, entry []byte) error {
 	})
 }
 
-// Entries is like [Store.Payload], but does not convert a log. A closed block is one entry.
+// Entries returns the entries of a block, or of a later version of it. A closed block is one entry. It returns
+// nil without an error if the block is gone or damaged.
 func (s *Store) Entries(node string, id ID) ([][]byte, error) {
 	c := s.copyOf(node)
 	if c == nil {
@@ -77,8 +66,6 @@ func (s *Store) Entries(node string, id ID) ([][]byte, error) {
 	}
 	return payloads(frames), nil
 }
-
-func (id ID) logName() string { return fmt.Sprintf("%s-%d-%d%s", id.Kind, id.From, id.Seq, logSuffix) }
 
 // areEntries reports whether frames are successive entries of one block that the store can seal.
 func (s *Store) areEntries(frames []logFrame) bool {
@@ -112,32 +99,27 @@ func (s *Store) endLogs() {
 	defer s.mu.Unlock()
 	for _, c := range s.copies {
 		for _, f := range c.files {
-			f.receiving = false
+			if f.receiving {
+				s.endLog(f)
+			}
 		}
 	}
 }
 
-// beginLog creates or replaces the log of a block. The caller runs in change.
+// beginLog creates a log, which replaces the earlier versions of its block. The caller runs in change.
 func (s *Store) beginLog(c *nodeCopy, id ID, frames []byte) (*file, error) {
 	log := &file{ID: id, size: int64(len(frames)), receiving: true}
 	if !s.makeRoom(c, id, diskSpace(log.size)) {
 		return nil, ErrNoRoom
 	}
 	s.sweep()
-	write := s.writeFile
-	if s.isOwn() {
-		write = s.writeDurably
-	}
 	var err error
-	log.path, err = write(c, id.logName(), frames)
+	log.path, err = s.writeBlock(c, s.newLogName(), frames)
 	if err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// The new file has the path of any earlier log of the block, so that must not be deleted.
-	s.remove(c, func(f *file) bool { return f.path == log.path })
-	s.garbage = slices.DeleteFunc(s.garbage, func(path string) bool { return path == log.path })
 	s.add(c, log, nil)
 	return log, nil
 }
@@ -153,12 +135,15 @@ func (s *Store) extendLog(c *nodeCopy, log *file, id ID, frames []byte) error {
 		return ErrNoLog
 	}
 	size := log.size + int64(len(frames))
-	if size > maxPayload-offsetSize {
+	if size > maxPayload {
 		return fmt.Errorf("%w: it is larger than %d MiB", ErrNoLog, maxPayload>>20)
 	}
 	need := diskSpace(size) - diskSpace(log.size)
-	if need > 0 && (!s.makeRoom(c, id, need) || !isOpen()) {
+	if need > 0 && !s.makeRoom(c, id, need) {
 		return ErrNoRoom
+	}
+	if !isOpen() { // It was evicted to make room.
+		return ErrNoLog
 	}
 	s.sweep()
 	// Writing would create a file that was deleted from outside, with a hole in place of its entries.

@@ -8,6 +8,14 @@ import (
 	"sync"
 )
 
+const (
+	// offsetSize is the length of the offset in a frame of kindEntries, in bytes.
+	offsetSize = 8
+	// maxFollowedLog limits a log of entries on a holder, which parses it in memory, in bytes. It is ten times
+	// the log of a full node's series. A larger block is sent whole.
+	maxFollowedLog = 4 << 20
+)
+
 // A signal wakes the goroutines that wait for an event. The zero signal is ready for use.
 type signal struct {
 	mu    sync.Mutex
@@ -49,7 +57,7 @@ func (o *sender) newEntries(own *Store, c *nodeCopy, id ID) []byte {
 		now = *log
 	}
 	own.mu.Unlock()
-	if log == nil || o.logs == nil {
+	if log == nil || o.logs == nil || now.size > maxFollowedLog {
 		return nil
 	}
 	var offset int64
@@ -65,7 +73,7 @@ func (o *sender) newEntries(own *Store, c *nodeCopy, id ID) []byte {
 	binary.BigEndian.PutUint64(payload, uint64(offset))
 	_, _ = in.ReadAt(payload[offsetSize:], offset) // The checksums show a failure.
 	frames, err := parseLog(payload[offsetSize:])
-	if err != nil || len(frames) == 0 || frames[len(frames)-1].ID != now.ID || len(payload) > maxPayload {
+	if err != nil || len(frames) == 0 || frames[len(frames)-1].ID != now.ID {
 		return nil
 	}
 	o.logs[own] = position{log, now.size}
@@ -75,17 +83,17 @@ func (o *sender) newEntries(own *Store, c *nodeCopy, id ID) []byte {
 
 // entries stores a frame of kindEntries.
 func (in *receiver) entries(ctx context.Context, h *header) error {
+	if h.size < offsetSize || h.size > offsetSize+maxFollowedLog {
+		return errEntries
+	}
 	frame, err := h.readFrame(in.r)
 	if err != nil {
 		return err
 	}
-	if h.size < offsetSize {
-		return errEntries
-	}
 	offset := int64(binary.BigEndian.Uint64(frame[headerSize:]))
 	raw := frame[headerSize+offsetSize:]
 	frames, err := parseLog(raw)
-	if err != nil || !in.store.areEntries(frames) {
+	if err != nil || offset > maxFollowedLog-int64(len(raw)) || !in.store.areEntries(frames) {
 		return errEntries
 	}
 	id := frames[len(frames)-1].ID
@@ -118,9 +126,12 @@ func (in *receiver) writeEntries(id ID, offset int64, frames []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	evicted := id.From < max(c.EvictedBefore, c.SeriesEvictedBefore)
-	if id.isSeries() && evicted && (errors.Is(err, ErrNoRoom) || errors.Is(err, ErrNoLog)) {
-		s.evict(c, id) // Series without room must not interrupt the other kinds.
+	// A block without room must not stop the samples. The next transfer brings an evicted change log again.
+	switch evicted := id.From < max(c.EvictedBefore, c.SeriesEvictedBefore); {
+	case errors.Is(err, ErrNoRoom):
+		return nil
+	case errors.Is(err, ErrNoLog) && evicted && id.isSeries():
+		s.evict(c, id)
 		return nil
 	}
 	return err

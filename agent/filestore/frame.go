@@ -36,7 +36,7 @@ const (
 const (
 	kindSamples = "samples" // a ring.Table
 	kindRecord  = "record"  // a record of the open block
-	kindEntries = "entries" // uint64(offset), and the frames of a log from there on; see entries.go
+	kindEntries = "entries" // uint64(offset), and the frames of a log from there on; see follow.go
 	kindCurrent = "current" // no payload: the source has sent all that it has
 	kindState   = "state"   // a state, as JSON
 )

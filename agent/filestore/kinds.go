@@ -5,12 +5,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// kinds describes the blocks of c other than samples. The result is not nil. The caller holds Store.mu.
+// kinds describes the change log and the series of c. It omits other kinds, of which a faulty source could send
+// any number. The result is not nil. The caller holds Store.mu.
 func (c *nodeCopy) kinds() map[copies.Kind]copies.Stored {
 	blocks := map[copies.Kind][]period.Period{}
 	for _, f := range c.files {
-		if f.Kind != kindSamples {
-			kind := copies.Kind(f.Kind)
+		if kind := copies.Kind(f.Kind); kind == copies.States || kind == copies.Series {
 			blocks[kind] = append(blocks[kind], f.Period)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -17,6 +16,9 @@ type logFrame struct {
 	ID
 	payload []byte
 }
+
+// newLogName returns a name that no log has had, so that a reader never opens another log than it has selected.
+func (s *Store) newLogName() string { return fmt.Sprint(s.serial.Add(1), logSuffix) }
 
 // readLog returns the frames among the first size bytes of a log. On damage, it also returns the
 // frames before the damage.
@@ -77,7 +79,7 @@ func (s *Store) seal(in io.ReaderAt, log *file) ([]byte, error) {
 	return payload, nil
 }
 
-// inspectLog sets the ID and size of a log from its valid records, and returns its namespaces.
+// inspectLog sets the ID and size of a log from its valid frames, and returns its namespaces.
 func (s *Store) inspectLog(f *file) (namespaces []string, err error) {
 	in, err := s.fs.Open(f.path)
 	if err != nil {
@@ -150,7 +152,7 @@ func (s *Store) closeLogs(c *nodeCopy) (failed error) {
 
 func (s *Store) closeLog(c *nodeCopy, log file) error {
 	s.mu.Lock()
-	closed := slices.ContainsFunc(c.files, func(f *file) bool { return !f.isLog() && f.covers(log.ID) })
+	closed := c.hasClosed(log.ID)
 	if closed {
 		s.remove(c, func(f *file) bool { return f.path == log.path })
 	}
@@ -169,11 +171,7 @@ func (s *Store) closeLog(c *nodeCopy, log file) error {
 		return err
 	}
 	frame := newFrame(log.ID, table)
-	write := s.writeFile
-	if s.isOwn() {
-		write = s.writeDurably
-	}
-	path, err := write(c, log.fileName(), frame)
+	path, err := s.writeBlock(c, log.fileName(), frame)
 	if err != nil {
 		return err
 	}

@@ -11,11 +11,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Put stores a block of the agent's own node, and deletes its earlier versions. Unlike a received
+// Put stores a closed block of the agent's own node, and deletes its earlier versions. Unlike a received
 // block, it is synced, because no other agent has it yet. The error wraps [ErrNoRoom] if the block
 // does not fit. Once Put has begun to write, it ignores ctx.
 func (s *Store) Put(ctx context.Context, id ID, payload []byte) error {
 	return s.writeOwn(ctx, id, payload, func(c *nodeCopy, frame []byte) error {
+		s.mu.Lock()
+		closed := c.hasClosed(id)
+		s.mu.Unlock()
+		if closed { // Its log was converted. Replacing that file would delete both.
+			return nil
+		}
 		if !s.makeRoom(c, id, diskSpace(int64(len(frame)))) {
 			return ErrNoRoom
 		}
@@ -56,6 +62,14 @@ func (s *Store) writeOwn(ctx context.Context, id ID, payload []byte, write func(
 		parent.written.fire()
 	}
 	return err
+}
+
+// writeBlock writes a closed block or a log, and syncs it if it is the agent's own. The caller runs in change.
+func (s *Store) writeBlock(c *nodeCopy, name string, contents []byte) (path string, err error) {
+	if s.isOwn() {
+		return s.writeDurably(c, name, contents)
+	}
+	return s.writeFile(c, name, contents)
 }
 
 // writeDurably is like [Store.writeFile], and syncs the file and its directories.
@@ -143,20 +157,3 @@ func (r *watchedReader) ReadAt(b []byte, at int64) (int, error) {
 
 // IsGone reports whether an error of [Store.Read] means that the store no longer has the block.
 func IsGone(err error) bool { return isDamage(err) || errors.Is(err, errDeleted) }
-
-// Payload returns the contents of a block, or of a later version of it. It returns nil without an
-// error if the block is gone or damaged.
-func (s *Store) Payload(node string, id ID) ([]byte, error) {
-	c := s.copyOf(node)
-	if c == nil {
-		return nil, nil
-	}
-	var frame bytes.Buffer
-	switch err := s.sendFile(&frame, c, id); {
-	case IsGone(err):
-		return nil, nil
-	case err != nil || frame.Len() == 0:
-		return nil, err
-	}
-	return frame.Bytes()[headerSize:], nil
-}

@@ -241,7 +241,7 @@ func (in *receiver) writeRecord(id ID, frame []byte) (err error) {
 	}
 	s.sweep()
 	if in.tail.Began {
-		f.path, err = s.writeFile(c, fmt.Sprint(s.serial.Add(1), logSuffix), frame)
+		f.path, err = s.writeFile(c, s.newLogName(), frame)
 	} else {
 		err = s.appendLog(f.path, f.size, frame, false)
 	}

@@ -31,8 +31,8 @@ type Want struct {
 	SeriesAfter int64 `json:"seriesAfter,omitempty"`
 	// Kind, if not empty, excludes the blocks of other kinds. Older agents ignore it.
 	Kind string `json:"kind,omitempty"`
-	// Entries is set if the holder accepts the entries of logs. Older holders get the whole open block after
-	// each entry instead.
+	// Entries is set if the holder accepts the entries of logs. Holders of 52dc209 get the whole open block
+	// with the next slot instead.
 	Entries bool `json:"entries,omitempty"`
 }
 
@@ -102,8 +102,8 @@ func (s *Store) ownStores(node string) []*Store {
 // Send writes the wanted part of a node's history to w, for [Store.Receive]. The history of the
 // agent's own node is its ring, its restored copy and the blocks of [Config.Own].
 //
-// If follow is set and the node is the agent's own, Send continues with each new slot and entry until ctx is
-// done or an error occurs. It then writes at least once for each slot that is appended or missed.
+// If follow is set and the node is the agent's own, Send continues with each new slot and entry until ctx
+// is done or an error occurs. It then writes at least once for each slot that is appended or missed.
 // A reader that falls a whole block behind ends it with [ring.ErrCutOff].
 //
 // Send calls the Flush method of w, if there is one. The caller must limit how long a write blocks.
@@ -155,7 +155,10 @@ func (o *sender) wanted(id ID) bool {
 func (o *sender) run(ctx context.Context) error {
 	own := o.store.ringIDs(o.node) // later blocks of the ring come from the follower
 	for ; ; own = nil {
-		written := o.store.written.next()
+		var written <-chan struct{} // nil if each entry would cost a whole block
+		if o.logs != nil {
+			written = o.store.written.next()
+		}
 		// A restored copy may grow while the holder follows.
 		if err := o.files(ctx, own); err != nil {
 			return err

@@ -53,7 +53,7 @@ type Config struct {
 	// Kind is set for a store of the agent's own blocks, and is the only kind that it fetches.
 	Kind string
 	// Own lists the stores of the blocks that the agent writes itself; see [Store.Put]. Those blocks are sent
-	// after the ring's, in this order, and are not restored.
+	// after the ring's, in this order. Those that a holder restores go into the node's copy.
 	Own []*Store
 	// Sealers has an element for each kind other than samples whose open blocks are logs.
 	Sealers map[string]Sealer
@@ -128,8 +128,8 @@ func Start(cfg Config, log *slog.Logger) *Store {
 // isOwn reports whether this is a store of blocks that the agent writes itself.
 func (s *Store) isOwn() bool { return s.cfg.Kind != "" }
 
-// Close saves the grants, closes the logs and releases the directory. The caller must end its transfers first. Close
-// returns within 5 s, even if the disk hangs.
+// Close saves the grants, closes the logs and releases the directory. The caller must end its transfers
+// first. Close returns within 5 s, even if the disk hangs.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	if !errors.Is(s.err, errClosed) {
@@ -152,8 +152,8 @@ func (s *Store) Err() error {
 	return s.err
 }
 
-// Budget returns the disk space for copies, in bytes. It is less than configured if the file system
-// is nearly full, and 0 while the directory is not in use.
+// Budget returns the disk space for copies, in bytes. It is 0 while the directory is not in use.
+// Except for the agent's own blocks, it is less than configured if the file system is nearly full.
 func (s *Store) Budget() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

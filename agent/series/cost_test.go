@@ -3,42 +3,91 @@ package series
 import (
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
 )
 
-// Writing a block should take at most three times its size, which allows for a log and its conversion. Each
-// holder receives the same files, usually in another zone.
+// A countingFS counts the bytes that are written to its files.
+type countingFS struct {
+	vfs.FS
+	written *atomic.Int64
+}
+
+func (fs countingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.Create(name, category)
+	return countingFile{f, fs.written}, err
+}
+
+func (fs countingFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.OpenReadWrite(name, category, opts...)
+	return countingFile{f, fs.written}, err
+}
+
+type countingFile struct {
+	vfs.File
+	written *atomic.Int64
+}
+
+func (f countingFile) Write(b []byte) (int, error) {
+	f.written.Add(int64(len(b)))
+	return f.File.Write(b)
+}
+
+func (f countingFile) WriteAt(b []byte, at int64) (int, error) {
+	f.written.Add(int64(len(b)))
+	return f.File.WriteAt(b, at)
+}
+
+// The test counts the writes of a block's log and of the closed block. Each holder receives the log, and writes
+// the same. Two metrics in five change. With cAdvisor's times, each container has its own.
 func TestBlockIsWrittenAboutOnce(t *testing.T) {
-	n, rnd := newNode(t), rand.New(rand.NewPCG(1, 2))
-	samples := make([]labelled.Sample, 4000) // a full node
-	for i := range samples {
-		samples[i] = labelledtest.Sample(fmt.Sprint("container_metric_total_", i%25), 0, "container", "app", "namespace", "shop", "pod", fmt.Sprint("web-5d8f7c9b6-", i/25))
-	}
-	const dir = "data/series/a"
-	sizes := map[string]int64{}
-	var written, stored int64
-	for at := int64(start); at < start+900; at += 60 {
-		for i := range samples {
-			if samples[i].T = at * 1000; i%5 < 2 {
-				samples[i].V += float64(rnd.IntN(10_000))
-			}
-		}
-		n.Append(labelledtest.Batch(labelled.Cadvisor, at, time.Minute, samples...))
-		must(t, n.Flush(t.Context()))
-		names, err := n.disk.List(dir)
-		must(t, err)
-		for _, name := range names {
-			if info, err := n.disk.Stat(dir + "/" + name); err == nil { // It may have been replaced.
-				written, sizes[name] = written+info.Size()-sizes[name], info.Size()
-			}
-		}
-		stored = n.Status().UsedBytes
-	}
-	if written > 3*stored {
-		t.Errorf("a block of %d KiB took %d KiB of writes, which is %.1f times its size", stored>>10, written>>10, float64(written)/float64(stored))
+	for name, tt := range map[string]struct {
+		series           int
+		interval, maxAge int64 // in seconds
+		maxRatio         float64
+	}{
+		"full node":                   {4000, 60, 0, 3},
+		"full node, cAdvisor's times": {4000, 60, 15, 3},
+		"100 series":                  {100, 15, 0, 4.5}, // Half of each entry is its frame and its record.
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, n *node) {
+				rnd, samples := rand.New(rand.NewPCG(1, 2)), make([]labelled.Sample, tt.series)
+				for i := range samples {
+					samples[i] = labelledtest.Sample(fmt.Sprint("container_metric_total_", i%25), 0, "container", "app", "namespace", "shop", "pod", fmt.Sprint("web-5d8f7c9b6-", i/25))
+				}
+				for at := int64(start); at < start+model.BlockSeconds; at += tt.interval {
+					var age int64
+					for i := range samples {
+						if i%25 == 0 {
+							age = rnd.Int64N(tt.maxAge*1000 + 1)
+						}
+						samples[i].T = at*1000 - age
+						if i%5 < 2 {
+							samples[i].V += float64(rnd.IntN(10_000))
+						}
+					}
+					n.Append(labelledtest.Batch(labelled.Cadvisor, at, time.Duration(tt.interval)*time.Second, samples...))
+					synctest.Wait()
+				}
+				n.collect(15, 16) // An empty batch closes the block.
+				closed, err := n.disk.Stat(n.files()[0])
+				must(t, err)
+				written := n.written.Load()
+				ratio := float64(written) / float64(closed.Size())
+				t.Logf("a block of %d bytes took %d bytes of writes, which is %.2f times its size", closed.Size(), written, ratio)
+				if ratio > tt.maxRatio {
+					t.Errorf("want at most %v times", tt.maxRatio)
+				}
+			})
+		})
 	}
 }

@@ -12,7 +12,7 @@
 // part of the node's copy, and queries read both.
 //
 // Blocks overlap while two agents of a node run, and after the clock has gone back. Each interval of a
-// source is then read from the block that was begun last.
+// source is then read from the block that was begun last, from that block's first reading on.
 //
 // A block has no state of earlier ones. A query ends a series at the first reading of a later block that
 // lacks it, so it makes no difference which agent wrote the blocks, or when they arrived.

@@ -41,6 +41,7 @@ type node struct {
 	budget  int64
 	sampled period.Set
 	fault   atomic.Pointer[func(errorfs.Op) error]
+	written atomic.Int64 // bytes
 }
 
 func must(t testing.TB, err error) {
@@ -73,7 +74,7 @@ func newNode(t testing.TB) *node {
 func (n *node) start() {
 	cfg := filestore.Config{Dir: "data/series", Node: n.name, Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour, Kind: filestore.KindSeries}
 	cfg.Sealers = map[string]filestore.Sealer{filestore.KindSeries: Seal}
-	cfg.FS = errorfs.Wrap(n.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	cfg.FS = errorfs.Wrap(countingFS{n.disk, &n.written}, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if f := n.fault.Load(); f != nil {
 			return (*f)(op)
 		}

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
@@ -120,8 +120,8 @@ type record struct {
 	id filestore.ID
 	// hidden is the part of Stored that a later block has too. It is set by hideOverlaps.
 	hidden period.Set
-	// keptBefore is set if only the last interval is hidden, as after an update of the agent. The points before
-	// this time, in Unix milliseconds, precede the later block's first reading and remain visible.
+	// keptBefore is the first reading of the blocks that hide this one, in Unix milliseconds. Earlier points
+	// remain visible, so that an update of the agent does not change the past.
 	keptBefore int64
 }
 
@@ -156,18 +156,25 @@ func (rs *records) hideOverlaps() {
 	for _, all := range rs.bySource {
 		slices.SortStableFunc(all, func(a, b *record) int { return cmp.Compare(b.id.Seq, a.id.Seq) })
 		var later period.Set
-		var laterFirst int64
-		for _, r := range all {
-			if len(r.Stored) == 0 {
-				continue
-			}
+		for i, r := range all {
 			r.hidden = r.Stored.Intersect(later)
-			if r.hidden.Bounds().From >= r.Stored.Bounds().To-int64(r.Interval/time.Second) {
-				r.keptBefore = laterFirst
+			later = later.Union(r.Stored)
+			if len(r.hidden) > 0 {
+				r.keptBefore = firstReading(all[:i], r.hidden.Bounds())
 			}
-			later, laterFirst = later.Union(r.Stored), r.First
 		}
 	}
+}
+
+// firstReading returns the earliest first reading of the records that overlap a period or end at its start.
+func firstReading(all []*record, p period.Period) int64 {
+	first := int64(math.MaxInt64)
+	for _, r := range all {
+		if stored := r.Stored.Bounds(); stored.From < p.To && stored.To >= p.From {
+			first = min(first, r.First)
+		}
+	}
+	return first
 }
 
 // Collections implements [labelled.Reader].

@@ -104,7 +104,9 @@ func (g *gathered) intervals() (all aggregate.Intervals) {
 		return nil
 	}
 	for _, c := range slices.Backward(g.chunks) {
-		all = all.Add(c.of.Stored.Bounds().From*1000, c.of.Interval)
+		if visible := c.of.Stored.Subtract(c.of.hidden); len(visible) > 0 {
+			all = all.Add(visible[0].From*1000, c.of.Interval)
+		}
 	}
 	return all
 }

@@ -63,7 +63,7 @@ func (s *Store) Status() Status {
 		})
 	}
 	if evictedBefore > time.Now().Add(-s.cfg.Retention).Unix() {
-		st.Problems = append(st.Problems, "The oldest series were deleted for lack of room. Raise --max-series-disk, or free space on the volume of --data-dir.")
+		st.Problems = append(st.Problems, "The oldest series were deleted for lack of room. Raise --max-series-disk.")
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()

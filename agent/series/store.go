@@ -220,16 +220,16 @@ func (s *Store) write() {
 	s.waiting = slices.DeleteFunc(s.waiting, func(b closedBlock) bool { return b.id.To <= horizon })
 	blocks := slices.Clone(s.waiting)
 	s.mu.Unlock()
-	var failed error
 
 	s.cfg.Own.Expire(horizon)
+	var failed error
 	for _, b := range blocks {
 		if err := s.put(b); failed == nil {
 			failed = err
 		}
 	}
 	err := s.appendEntry()
-	if errors.Is(err, filestore.ErrNoLog) {
+	if errors.Is(err, filestore.ErrNoLog) { // The second call begins a new log.
 		err = s.appendEntry()
 	}
 	failed = cmp.Or(failed, err)
@@ -258,6 +258,7 @@ func (s *Store) put(b closedBlock) error {
 }
 
 // appendEntry logs the new batches of the open block. After a failure, the next call begins the log again.
+// A block that is too large for a log is written whole.
 func (s *Store) appendEntry() error {
 	s.mu.Lock()
 	o := s.open
@@ -271,15 +272,20 @@ func (s *Store) appendEntry() error {
 		o.Rewind()
 	}
 	id := o.id
-	entry, err := o.Entry()
+	payload, err := o.Entry()
+	whole := errors.Is(err, block.ErrLogFull)
+	if whole {
+		write = s.cfg.Own.Put
+		payload, err = o.Encode()
+	}
 	o.encoded, o.unsaved = id.To, false
 	s.mu.Unlock()
 	if err == nil {
-		err = write(context.Background(), id, entry)
+		err = write(context.Background(), id, payload)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o.logged = err == nil
+	o.logged = err == nil && !whole
 	o.unsaved = o.unsaved || err != nil
 	return err
 }

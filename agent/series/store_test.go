@@ -166,3 +166,60 @@ func TestChurnClosesBlocks(t *testing.T) {
 		}
 	})
 }
+
+func TestChangeOfInterval(t *testing.T) {
+	simulate(t, func(t *testing.T, n *node) {
+		collect := func(from, to, interval int64) {
+			for at := from; at < to; at += interval {
+				n.Append(labelledtest.Batch(labelled.Proc, start+at, time.Duration(interval)*time.Second, labelledtest.Sample("m", 1)))
+			}
+		}
+		collect(0, 960, 60)
+		n.restart(func() {})
+		collect(885, 1200, 15) // The previous agent's last block is hidden.
+		for _, tt := range []struct {
+			at   int64
+			want time.Duration
+		}{{0, time.Minute}, {840, time.Minute}, {885, 15 * time.Second}, {1100, 15 * time.Second}} {
+			var got time.Duration
+			for s, err := range n.Reader("a").Select(t.Context(), start*1000, (start+1200)*1000, nil) {
+				must(t, err)
+				got = s.Intervals.At((start + tt.at) * 1000)
+			}
+			if got != tt.want {
+				t.Errorf("the interval at %d is %v, want %v", tt.at, got, tt.want)
+			}
+		}
+	})
+}
+
+// The previous agent may go on sampling for a while. Its points before the update stay.
+func TestOverlappingAgents(t *testing.T) {
+	simulate(t, func(t *testing.T, n *node) {
+		n.collect(0, 4, "a")
+		n.restart(func() {})
+		for minute := int64(2); minute < 4; minute++ {
+			b := batch(minute, 9, "a")
+			b.Samples[0].T += 1000
+			n.Append(b)
+		}
+		n.expect(0, 9, line("a", 0, 3)+" 121=9 181=9")
+	})
+}
+
+func TestBlockTooLargeForALog(t *testing.T) {
+	simulate(t, func(t *testing.T, n *node) {
+		samples, long := make([]labelled.Sample, 2200), strings.Repeat("x", 4000)
+		for i := range samples {
+			samples[i] = labelledtest.Sample("m", 1, "pod", fmt.Sprint(i), "long", long)
+		}
+		for at := int64(start); at <= start+60; at += 60 {
+			n.Append(labelledtest.Batch(labelled.Cadvisor, at, time.Minute, samples...))
+			must(t, n.Flush(t.Context()))
+		}
+		n.powerLoss()
+		if got := labelledtest.Describe(t, n.Reader("a"), start, 0, 60); len(got) != len(samples) || !strings.HasSuffix(got[0], " 0=1 60=1") {
+			t.Errorf("got %d series, want %d with two points", len(got), len(samples))
+		}
+	})
+}

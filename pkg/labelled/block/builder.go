@@ -27,18 +27,19 @@ const (
 	metricLabel = "__name__"
 )
 
-// A Builder is an open block. The zero value is empty. Only its methods that do not add may run
-// concurrently.
+// A Builder is an open block. The zero value is empty. Add, Entry and Rewind must not run concurrently
+// with any method.
 type Builder struct {
-	records  []Record
-	sections map[sectionKey]map[labels.Labels]*openSeries
-	batches  int           // the number of the current batch
-	all      []*openSeries // in the order of their creation
-	// logged counts the series in earlier entries, and changed lists the sources with batches since then.
-	logged     int
-	changed    []labelled.Source
+	records    []Record
+	sections   map[sectionKey]map[labels.Labels]*openSeries
+	all        []*openSeries // in the order of their creation
+	batches    int           // the number of the current batch
 	ended      int
 	chunkBytes int
+
+	// logged counts the series in the entries so far, and logBytes is their size before compression.
+	logged, logBytes int
+	changed          []labelled.Source // the sources with batches since the last entry
 }
 
 type sectionKey struct {

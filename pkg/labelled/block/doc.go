@@ -24,12 +24,12 @@
 //
 // An open block is stored as a log. Each entry has what was added since the previous one.
 //
-//	entry  = byte(format) snappy(string(head) uvarint(count) new… string(size…) string(tail)…)
-//	new    = string(source) uvarint(count) (string(name) string(value))…
-//	size   = uvarint(unchanged series since the last size) uvarint(new points)
+//	log entry = byte(format) snappy(string(head) uvarint(count) new… string(size…) string(tail)…)
+//	new       = string(source) uvarint(count) (string(name) string(value))…
+//	size      = uvarint(unchanged series since the last size) uvarint(new points)
 //
 // The head has only the records that changed. Series are numbered in the order in which they are new. Each
-// size has a tail, which replaces the last byte of the series' chunk.
+// size has a tail, which replaces the last byte of the series' points, if it has any.
 //
 // # The end of a series
 //

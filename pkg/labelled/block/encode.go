@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"hash/crc32"
-	"maps"
 	"slices"
 
 	"github.com/klauspost/compress/snappy"
@@ -37,38 +36,47 @@ var (
 
 // Encode returns the block in its stored form.
 func (b *Builder) Encode() ([]byte, error) {
-	head, err := json.Marshal(b.records)
+	all := make([]Series, 0, len(b.all))
+	_ = b.Select(&Filter{}, func(s Series) { all = append(all, s) }) // never fails
+	return encodeBlock(b.records, all)
+}
+
+// encodeBlock returns a block in its stored form. It sorts the series.
+func encodeBlock(records []Record, all []Series) ([]byte, error) {
+	head, err := json.Marshal(records)
 	if err != nil {
 		return nil, err
 	}
-	e := encoder{symbols: map[string]uint64{}}
-	var entries, section []byte
-	sections := make([]byte, 0, b.chunkBytes)
-	for _, key := range slices.SortedFunc(maps.Keys(b.sections), compareKeys) {
-		all := b.sections[key]
-		sorted := slices.SortedFunc(maps.Keys(all), labels.Compare)
-		for some := range slices.Chunk(sorted, sectionSeries) {
-			section = section[:0]
-			for _, ls := range some {
-				section = binary.AppendUvarint(section, uint64(ls.Len()))
-				ls.Range(func(l labels.Label) { section = e.appendSymbols(section, l.Name, l.Value) })
-				section = appendString(section, all[ls].chunk.Bytes())
-			}
-			before := len(sections)
-			sections = e.appendPart(sections, section)
-			entries = e.appendSymbols(entries, key.metric, string(key.source))
-			entries = binary.AppendUvarint(entries, uint64(len(sections)-before))
+	slices.SortFunc(all, func(a, b Series) int {
+		if a.Metric != b.Metric || a.Source != b.Source {
+			return cmp.Or(cmp.Compare(a.Metric, b.Metric), cmp.Compare(a.Source, b.Source))
 		}
+		return labels.Compare(a.Labels, b.Labels)
+	})
+	e := encoder{symbols: map[string]uint64{}}
+	var entries, section, sections []byte
+	for len(all) > 0 {
+		first := all[0]
+		section = section[:0]
+		for n := 0; n < sectionSeries && len(all) > 0 && all[0].Metric == first.Metric && all[0].Source == first.Source; n++ {
+			section = binary.AppendUvarint(section, uint64(all[0].Labels.Len()))
+			all[0].Labels.Range(func(l labels.Label) { section = e.appendSymbols(section, l.Name, l.Value) })
+			section = appendString(section, all[0].Chunk)
+			all = all[1:]
+			if len(e.symbols) > maxSymbols {
+				return nil, errTooLarge
+			}
+		}
+		before := len(sections)
+		sections = e.appendPart(sections, section)
+		entries = e.appendSymbols(entries, first.Metric, string(first.Source))
+		entries = binary.AppendUvarint(entries, uint64(len(sections)-before))
 	}
 	index := slices.Concat(binary.AppendUvarint(nil, uint64(len(e.symbols))), e.strings, entries)
-	if len(head) > maxHead || len(b.records) > maxSources || len(index) > maxIndex || len(e.symbols) > maxSymbols {
+	if len(head) > maxHead || len(records) > maxSources || len(index) > maxIndex || len(e.symbols) > maxSymbols {
 		return nil, errTooLarge
 	}
 	return slices.Concat(e.appendPart(e.appendPart([]byte{format}, head), index), sections), nil
-}
-
-func compareKeys(a, b sectionKey) int {
-	return cmp.Or(cmp.Compare(a.metric, b.metric), cmp.Compare(a.source, b.source))
 }
 
 type encoder struct {

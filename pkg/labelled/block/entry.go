@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"github.com/klauspost/compress/snappy"
@@ -17,13 +18,20 @@ const (
 	entryFormat = 1
 	// countSize is the length of the number of points at the start of a chunk, in bytes.
 	countSize = 2
-	// maxLogBytes limits the entries of a block after decompression.
-	maxLogBytes = 32 << 20
+	// maxLogBytes limits the entries of a block after decompression, and maxLogSeries their series. They bound
+	// the memory of Seal. A full node has about 4000 series.
+	maxLogBytes, maxLogSeries = 8 << 20, 1 << 15
 )
 
-var errEntry = invalid("an entry is malformed")
+var (
+	// ErrLogFull means that a block is too large to be stored as entries.
+	ErrLogFull = errors.New("the block exceeds the limits of a log")
 
-// Entry returns what was added since the last call, or since [Builder.Rewind].
+	errEntry = invalid("an entry is malformed")
+)
+
+// Entry returns what was added since the last call, or since [Builder.Rewind]. After an error, which may be
+// [ErrLogFull], the caller must rewind.
 func (b *Builder) Entry() ([]byte, error) {
 	records := slices.DeleteFunc(slices.Clone(b.records), func(r Record) bool { return !slices.Contains(b.changed, r.Source) })
 	head, err := json.Marshal(records)
@@ -56,6 +64,10 @@ func (b *Builder) Entry() ([]byte, error) {
 	}
 	b.logged, b.changed = len(b.all), nil
 	body = append(appendString(body, sizes), tails...)
+	b.logBytes += len(body)
+	if b.logBytes > maxLogBytes || len(b.all) > maxLogSeries {
+		return nil, ErrLogFull
+	}
 	return append([]byte{entryFormat}, snappy.Encode(nil, body)...), nil
 }
 
@@ -64,7 +76,7 @@ func tailOffset(length int) int { return max(countSize, length-1) }
 
 // Rewind makes the next entry hold the whole block.
 func (b *Builder) Rewind() {
-	b.logged, b.changed = 0, nil
+	b.logged, b.logBytes, b.changed = 0, 0, nil
 	for _, r := range b.records {
 		b.changed = append(b.changed, r.Source)
 	}
@@ -75,7 +87,7 @@ func (b *Builder) Rewind() {
 
 // Seal returns the result of [Builder.Encode] for the builder that made the entries. It does not trust them.
 func Seal(entries [][]byte) ([]byte, error) {
-	var b Builder
+	var b replay
 	left := maxLogBytes
 	for _, entry := range entries {
 		compressed, ok := bytes.CutPrefix(entry, []byte{entryFormat})
@@ -99,18 +111,28 @@ func Seal(entries [][]byte) ([]byte, error) {
 			return nil, errEntry
 		}
 	}
-	return b.Encode()
+	return encodeBlock(b.records, b.series)
 }
 
-func (b *Builder) readRecords(d *decoder) {
+// A replay is the block of the entries that have been read.
+type replay struct {
+	records []Record
+	series  []Series // in the order of their creation
+}
+
+func (b *replay) indexOf(source labelled.Source) int {
+	return slices.IndexFunc(b.records, func(r Record) bool { return r.Source == source })
+}
+
+func (b *replay) readRecords(d *decoder) {
 	var records []Record
 	if head := d.bytes(); len(head) > maxHead || json.Unmarshal(head, &records) != nil || len(records) > maxSources {
 		d.fail()
 		return
 	}
 	for _, r := range records {
-		if known := b.record(r.Source); known != nil {
-			*known = r
+		if i := b.indexOf(r.Source); i >= 0 {
+			b.records[i] = r
 		} else {
 			b.records = append(b.records, r)
 		}
@@ -120,41 +142,41 @@ func (b *Builder) readRecords(d *decoder) {
 	}
 }
 
-func (b *Builder) readSeries(d *decoder) {
+func (b *replay) readSeries(d *decoder) {
 	var scratch labels.ScratchBuilder
-	for range d.number(maxSeries - len(b.all)) {
-		r := b.record(labelled.Source(d.bytes()))
+	for range d.number(maxLogSeries - len(b.series)) {
+		i := b.indexOf(labelled.Source(d.bytes()))
 		scratch.Reset()
+		size := 0
 		for range d.number(maxLabelBytes) {
 			name, value := d.bytes(), d.bytes()
-			if len(name)+len(value) > maxLabelBytes {
+			size += len(name) + len(value)
+			if size > maxLabelBytes {
 				d.fail()
 				break
 			}
 			scratch.Add(string(name), string(value))
 		}
-		if r == nil || d.failed {
+		if i < 0 || d.failed {
 			d.fail()
 			return
 		}
 		ls := scratch.Labels()
-		b.newSeries(sectionKey{ls.Get(metricLabel), r.Source}, ls)
+		b.series = append(b.series, Series{Key{ls.Get(metricLabel), ls}, b.records[i].Source, make(Chunk, countSize)})
 	}
 }
 
-func (b *Builder) readPoints(d *decoder) {
+func (b *replay) readPoints(d *decoder) {
 	sizes := decoder{rest: d.bytes()}
 	for next := 0; len(sizes.rest) > 0; next++ {
-		next += sizes.number(len(b.all) - next - 1)
+		next += sizes.number(len(b.series) - next - 1)
 		added, tail := sizes.number(maxPoints), d.bytes()
 		if sizes.failed || d.failed {
 			d.fail()
 			return
 		}
-		s := b.all[next]
-		points, chunk := s.chunk.NumSamples()+added, s.chunk.Bytes()
-		chunk = append(chunk[:tailOffset(len(chunk))], tail...)
-		binary.BigEndian.PutUint16(chunk, uint16(points))
-		s.chunk.Reset(chunk)
+		s := &b.series[next]
+		s.Chunk = append(s.Chunk[:tailOffset(len(s.Chunk))], tail...)
+		binary.BigEndian.PutUint16(s.Chunk, binary.BigEndian.Uint16(s.Chunk)+uint16(added))
 	}
 }

@@ -3,6 +3,8 @@
 // The files are in one directory, under the names that aggregators choose. Aggregators sign their contents,
 // and so detect damage. They also replace and delete the files. The agent only deletes those that have expired
 // or exceed its budget.
+//
+// During an update, two agents may share the directory. So the store reads it again before it creates a file.
 package clusterlog
 
 import (
@@ -14,6 +16,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,15 +28,15 @@ import (
 )
 
 const (
-	// tempName is the file that is being created. It is not a valid name.
-	tempName = ".new"
+	// tempPrefix marks a file that is being created. No valid name has it.
+	tempPrefix = "."
 	// loadWait limits how long Open waits for the disk.
 	loadWait = time.Second
 	// expireEvery is the interval between two searches for expired files.
 	expireEvery = time.Hour
+	// retryEvery is the interval between attempts to read the directory.
+	retryEvery = 5 * time.Second
 )
-
-var errNotLoaded = errors.New("the directory cannot be read")
 
 // Budget returns the disk space for the files, given the limit of the ring. Both are in bytes.
 func Budget(maxDisk int64) int64 { return maxDisk / 4 }
@@ -67,29 +70,31 @@ type file struct {
 // Open reads the directory. It returns within a second, even if the disk hangs.
 func Open(cfg Config) *Store {
 	s := &Store{cfg: cfg, disk: make(chan struct{}, 1)}
-	loaded := make(chan struct{})
-	go func() {
-		defer close(loaded)
-		s.expire(context.Background())
-	}()
-	select {
-	case <-loaded:
-	case <-time.After(loadWait):
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), loadWait)
+	defer cancel()
+	s.changeInBackground(ctx, s.load)
 	return s
 }
 
-// Run deletes expired files until ctx is done.
+// Run reads the directory if Open has not, and deletes expired files until ctx is done. It first waits an hour,
+// because the clock may be wrong after a boot.
 func (s *Store) Run(ctx context.Context) {
+	for s.Files() == nil && sleep.For(ctx, retryEvery) {
+		s.changeInBackground(ctx, s.load)
+	}
 	for sleep.For(ctx, expireEvery) {
-		s.expire(ctx)
+		s.changeInBackground(ctx, s.expire)
 	}
 }
 
-// Files lists the files, the one that was written last first. It is not nil, and never waits for the disk.
+// Files lists the files, the one that was written last first. It returns nil only until the directory has been
+// read. It never waits for the disk.
 func (s *Store) Files() []copies.ClusterFile {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.files == nil {
+		return nil
+	}
 	names := slices.SortedFunc(maps.Keys(s.files), func(a, b string) int {
 		return cmp.Or(s.files[b].written.Compare(s.files[a].written), cmp.Compare(a, b))
 	})
@@ -117,10 +122,10 @@ func (s *Store) Read(name string, w io.Writer) error {
 }
 
 // Write writes the contents of r at an offset of a file, and syncs it. With the offset 0, the file is created
-// or replaced, and is never visible in part. The error may wrap [copies.ErrOffset].
+// or replaced, and is never visible in part. The error may wrap [copies.ErrOffset] or [fs.ErrInvalid].
 func (s *Store) Write(ctx context.Context, name string, offset int64, r io.Reader) error {
 	if !copies.ValidClusterFile(name) {
-		return fmt.Errorf("%.64q is not the name of a file", name)
+		return fmt.Errorf("%w: %.64q is not the name of a file", fs.ErrInvalid, name)
 	}
 	return s.change(ctx, func() (err error) {
 		var size int64
@@ -154,7 +159,7 @@ func (s *Store) lookup(name string) (file, bool) {
 	return f, ok
 }
 
-// change calls f while no other goroutine changes the directory. It first reads that if necessary.
+// change calls f while no other goroutine changes the directory.
 func (s *Store) change(ctx context.Context, f func() error) error {
 	select {
 	case s.disk <- struct{}{}:
@@ -162,14 +167,21 @@ func (s *Store) change(ctx context.Context, f func() error) error {
 		return ctx.Err()
 	}
 	defer func() { <-s.disk }()
-	if s.files == nil {
-		if err := s.load(); err != nil {
-			return fmt.Errorf("%w: %w", errNotLoaded, err)
-		}
-	}
 	return f()
 }
 
+// changeInBackground is like change, but returns when ctx is done, even if the disk hangs. The caller retries
+// what fails.
+func (s *Store) changeInBackground(ctx context.Context, f func() error) {
+	done := make(chan error, 1)
+	go func() { done <- s.change(ctx, f) }()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
+
+// load reads the directory, and deletes temporary files. The caller runs in change, as for the following methods.
 func (s *Store) load() error {
 	names, err := s.cfg.FS.List(s.cfg.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -177,6 +189,9 @@ func (s *Store) load() error {
 	}
 	files := map[string]file{}
 	for _, name := range names {
+		if strings.HasPrefix(name, tempPrefix) {
+			_ = s.cfg.FS.RemoveAll(s.path(name)) // the next call retries
+		}
 		if !copies.ValidClusterFile(name) {
 			continue
 		}
@@ -184,7 +199,14 @@ func (s *Store) load() error {
 		if err != nil {
 			return err
 		}
-		files[name] = file{info.Size(), info.ModTime()}
+		f, known := s.lookup(name)
+		if !known || f.size != info.Size() {
+			f = file{info.Size(), info.ModTime()}
+		}
+		if f.written.After(time.Now()) { // The clock was set back, and newer files would be evicted first.
+			f.written = time.Now()
+		}
+		files[name] = f
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -192,20 +214,18 @@ func (s *Store) load() error {
 	return nil
 }
 
-// expire deletes the expired files. The next call retries what fails.
-func (s *Store) expire(ctx context.Context) {
-	_ = s.change(ctx, func() error {
-		for _, f := range s.Files() {
-			if f.Idle > int64(s.cfg.Retention/time.Second) {
-				_ = s.remove(f.Name)
-			}
+// expire deletes the expired files.
+func (s *Store) expire() error {
+	err := s.load()
+	for _, f := range s.Files() {
+		if f.Idle > int64(s.cfg.Retention/time.Second) {
+			err = errors.Join(err, s.remove(f.Name))
 		}
-		return nil
-	})
+	}
+	return err
 }
 
-// evict deletes the files that were written longest ago while there are too many. The next call retries what
-// fails. The caller runs in change, as for the following methods.
+// evict deletes the files that were written longest ago until the others fit. The next call retries what fails.
 func (s *Store) evict() {
 	var total int64
 	for i, f := range s.Files() {
@@ -230,7 +250,10 @@ func (s *Store) remove(name string) error {
 }
 
 func (s *Store) create(name string, r io.Reader) (size int64, _ error) {
-	disk, temp := s.cfg.FS, s.path(tempName)
+	if err := s.load(); err != nil {
+		return 0, err
+	}
+	disk, temp := s.cfg.FS, s.path(tempPrefix+name)
 	if err := disk.MkdirAll(s.cfg.Dir, 0o700); err != nil {
 		return 0, err
 	}

@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,7 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
 
-// clusterTimeout limits the reading of a request's body with a part of the cluster log.
+// clusterTimeout limits how long a write to the cluster log waits for its turn and for its body.
 const clusterTimeout = 30 * time.Second
 
 func (h *Holder) readCluster(w http.ResponseWriter, r *http.Request) {
@@ -34,7 +35,10 @@ func (h *Holder) writeCluster(w http.ResponseWriter, r *http.Request) {
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Now().Add(clusterTimeout)) // fails only if the read does
 	defer func() { _ = control.SetReadDeadline(time.Time{}) }()
-	err = h.cluster.Write(r.Context(), r.URL.Query().Get(copies.FileParam), offset, r.Body)
+	// The server does not notice a disconnected client until the body is read.
+	ctx, cancel := context.WithTimeout(r.Context(), clusterTimeout)
+	defer cancel()
+	err = h.cluster.Write(ctx, r.URL.Query().Get(copies.FileParam), offset, r.Body)
 	_, _ = io.Copy(io.Discard, r.Body) // The aggregator reads the response only after it has sent everything.
 	respondWith(w, err)
 }
@@ -49,13 +53,16 @@ func respondWith(w http.ResponseWriter, err error) {
 		w.WriteHeader(http.StatusNoContent)
 	case errors.Is(err, copies.ErrOffset):
 		http.Error(w, err.Error(), http.StatusConflict)
+	case errors.Is(err, fs.ErrInvalid):
+		http.Error(w, err.Error(), http.StatusBadRequest)
 	default:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}
 }
 
-// inheritCluster takes over the files of the cluster log that a response of heldPath names.
-func (h *Holder) inheritCluster(ctx context.Context, predecessor remote, names []string) error {
+// inheritCluster takes over the files of the cluster log that a response of heldPath names. It continues
+// after a failure, because aggregators may delete a file meanwhile.
+func (h *Holder) inheritCluster(ctx context.Context, predecessor remote, names []string) (failed error) {
 	for _, name := range slices.Backward(names[:min(len(names), copies.MaxClusterFiles)]) {
 		if slices.ContainsFunc(h.cluster.Files(), func(f copies.ClusterFile) bool { return f.Name == name }) {
 			continue
@@ -68,9 +75,7 @@ func (h *Holder) inheritCluster(ctx context.Context, predecessor remote, names [
 		err = h.exchange(req, predecessor, func(resp *http.Response, _ *connection) error {
 			return h.cluster.Write(ctx, name, 0, resp.Body)
 		})
-		if err != nil {
-			return err
-		}
+		failed = cmp.Or(failed, err)
 	}
-	return nil
+	return failed
 }

@@ -8,7 +8,8 @@
 // are saved in the data directory, so they continue after a restart.
 //
 // A source gives history only to the holder that a recent grant names, and to the next agent of its
-// own node. All other routes of the peer API refuse agents.
+// own node. That agent may also read the cluster log, which only aggregators write. All other routes of the
+// peer API refuse agents.
 //
 // An agent shuts down in this order:
 //

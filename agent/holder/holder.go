@@ -89,7 +89,8 @@ type Holder struct {
 	keptUntil map[string]time.Time // by node
 }
 
-// New opens the copies, the change log and the series in the data directory. The caller must call [Holder.Close].
+// New opens the copies, the change log, the series and the cluster log in the data directory. The caller must
+// call [Holder.Close].
 func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 	if cfg.FS == nil {
 		cfg.FS = vfs.Default

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/url"
 	"strings"
 	"sync"
@@ -65,6 +66,7 @@ func (p *server) copySource(ctx context.Context, node string) *source {
 	}
 	if p.cfg.ReportGaps {
 		s.gaps, s.expired = p.copyGaps.of(node, p.cfg.Copy), s.periods.Bounds().From
+		s.now = math.MaxUint32 // If this agent's clock were behind, it would hide the gaps of the copy.
 	}
 	return s
 }

@@ -26,11 +26,12 @@ type gaps struct {
 // update reads the samples that are new, unless the list is complete up to the time to. It drops
 // the gaps that ended before the time expired. Times are Unix seconds. periods are those of the
 // history. If it has gained older blocks, all samples are read again.
-func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], periods period.Set, expired, to int64) {
+//
+// It ignores the samples after now. They are from before the clock was set back, and the time up to them
+// is no gap.
+func (g *gaps) update(read func(model.Query) iter.Seq2[[]byte, error], periods period.Set, expired, to, now int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	// Samples from before the clock was set back lie ahead. The time up to them is no gap.
-	now := time.Now().Unix()
 	if g.newest > now || !g.periods.Contains(periods.Within(period.Period{To: g.newest})) {
 		g.newest, g.all = 0, nil
 	}

@@ -250,6 +250,7 @@ func (p *server) source(ctx context.Context, node string) *source {
 	}
 	if p.cfg.ReportGaps {
 		s.gaps, s.expired = &p.gaps, time.Now().Add(-p.cfg.Retention).Unix()-model.BlockSeconds
+		s.now = time.Now().Unix()
 	}
 	return s
 }

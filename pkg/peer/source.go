@@ -24,6 +24,7 @@ type source struct {
 	silence    Silence
 	gaps       *gaps                   // nil if gaps are not reported
 	expired    int64                   // gaps that ended before this time are dropped; Unix seconds
+	now        int64                   // the node's time in Unix seconds, or a later one if that is unknown
 	queue      *queue                  // nil if the operation need not wait for its turn
 	stop       context.CancelCauseFunc // ends the context of the running operation
 }
@@ -85,7 +86,7 @@ func (s *source) reportSilence(ctx context.Context, out *wire.Writer, q model.Qu
 	out.Silent(s.silence.Until(q.To))
 	if s.gaps != nil {
 		read := func(own model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, own) }
-		s.gaps.update(read, s.periods, s.expired, q.To)
+		s.gaps.update(read, s.periods, s.expired, q.To, s.now)
 		for _, gap := range s.gaps.within(q.From, q.To) {
 			out.Gap(gap.From, gap.To)
 		}

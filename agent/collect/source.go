@@ -11,7 +11,7 @@ import (
 
 // A Source reads labelled series.
 type Source interface {
-	// Spec describes the source. It always returns the same.
+	// Spec describes the source. Every call returns the same value.
 	Spec() Spec
 	// Read adds the current samples to out. If it returns an error, they are all discarded. It should
 	// return when ctx is done, and must not use out afterwards. Calls never overlap.

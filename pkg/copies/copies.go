@@ -58,10 +58,10 @@ type Report struct {
 
 // A History describes the data of one node that an agent stores.
 type History struct {
-	// Periods is the union of the periods of the blocks of samples. A block's period lasts from its first sample to
-	// the end of its last slot, so a copy of a block has the same period as the original.
+	// Periods is the union of the periods of the blocks of samples. A block's period lasts from its first
+	// sample to the end of its last slot, so a copy of a block has the same period as the original.
 	Periods period.Set `json:"periods,omitempty"`
-	// Kinds describes the other blocks, if there are any. It is nil if the agent is of 52dc209.
+	// Kinds describes the other blocks. It is nil only in the reports of 52dc209.
 	Kinds map[Kind]Stored `json:"kinds,omitzero"`
 	// Bytes is the size of the blocks as files.
 	Bytes int64 `json:"bytes"`
@@ -78,7 +78,8 @@ const (
 
 // A Stored describes the blocks of one kind.
 type Stored struct {
-	// Periods is the union of their periods. It may be slightly longer than the time of their contents.
+	// Periods is the union of their periods. It may include gaps within a block, and may end a few minutes
+	// after the contents.
 	Periods period.Set `json:"periods,omitempty"`
 	// EvictedBefore is set if blocks before this time were deleted to stay within a budget, in Unix seconds.
 	EvictedBefore int64 `json:"evictedBefore,omitempty"`

@@ -11,7 +11,8 @@
 //	.tmp-N                 a file that is being written
 //	NODE/state             the grant, and the time before which blocks were evicted
 //	NODE/KIND-FROM-TO-SEQ  a block; see [ring.BlockID]
-//	NODE/N.log             the records of an open block of samples, or the entries of another kind
+//	NODE/N.log             the records of an open block of samples
+//	NODE/KIND-….log        the entries of an open block of another kind, named after the first
 //
 // A file is one frame, and a log or a stream is a sequence of frames; see frame.go. Only the agent's own
 // blocks are synced, because other agents have the data of copies. A file with a wrong checksum is deleted and

@@ -1,6 +1,7 @@
 package filestore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -106,6 +107,20 @@ func (s *Store) endLogs() {
 	}
 }
 
+// nameEntries returns the name for a log with some valid frames. It is that of the first entry, so a log has the same
+// name on all agents. The log of an earlier transfer may still have that name.
+func (s *Store) nameEntries(c *nodeCopy, frames []byte) string {
+	first, _ := readHeader(bytes.NewReader(frames))
+	name := first.fileName() + logSuffix
+	path := s.fs.PathJoin(c.dir, name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slices.Contains(s.garbage, path) || slices.ContainsFunc(c.files, func(f *file) bool { return f.path == path }) {
+		return s.newLogName()
+	}
+	return name
+}
+
 // beginLog creates a log, which replaces the earlier versions of its block. The caller runs in change.
 func (s *Store) beginLog(c *nodeCopy, id ID, frames []byte) (*file, error) {
 	log := &file{ID: id, size: int64(len(frames)), receiving: true}
@@ -114,7 +129,7 @@ func (s *Store) beginLog(c *nodeCopy, id ID, frames []byte) (*file, error) {
 	}
 	s.sweep()
 	var err error
-	log.path, err = s.writeBlock(c, s.newLogName(), frames)
+	log.path, err = s.writeBlock(c, s.nameEntries(c, frames), frames)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The clock of node-1 is five minutes ahead from second 400 to 550.
+// The clock of node-1 is ten minutes ahead from second 400 to 550.
 func TestWrongClockIsReported(t *testing.T) {
 	t.Parallel()
 	withSources(t, "", func(c *churn) {
@@ -16,20 +16,20 @@ func TestWrongClockIsReported(t *testing.T) {
 			return []string{"query", total, "start", c.at(second), "end", c.at(second), "step", "15"}
 		}
 		n := c.nodes["node-1"]
-		n.shift(300)
+		n.shift(600)
 		n.restart(true)
 		c.advance(550)
-		c.wantResponse(http.StatusServiceUnavailable, "its clock is 5m0s ahead", strictRangePath, strict(530)...)
+		c.wantResponse(http.StatusServiceUnavailable, "its clock is 10m0s ahead", strictRangePath, strict(530)...)
 
-		n.shift(-300)
+		n.shift(-600)
 		n.restart(true)
-		c.advance(1100)
+		c.advance(1500)
 		c.restartAggregators()
 		c.wait(5 * time.Second)
-		for _, second := range []int64{530, 800} {
-			c.wantResponse(http.StatusServiceUnavailable, "its clock was 5m0s ahead", strictRangePath, strict(second)...)
+		for _, second := range []int64{530, 1100} {
+			c.wantResponse(http.StatusServiceUnavailable, "its clock was 10m0s ahead", strictRangePath, strict(second)...)
 		}
-		for _, second := range []int64{300, 650, 1050} {
+		for _, second := range []int64{300, 800, 1450} {
 			c.wantResponse(http.StatusOK, fmt.Sprint(3*4096*mebi), strictRangePath, strict(second)...)
 		}
 	})

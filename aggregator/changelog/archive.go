@@ -18,7 +18,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
-	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const (
@@ -29,8 +28,14 @@ const (
 	// A file is replaced after fileAge, which repairs damage and renews its signatures. It is replaced sooner
 	// if its changes take more than minGrowth bytes, and more than its first segment.
 	fileAge, minGrowth = time.Hour, 1 << 20
-	// An agent gets no file for restTime after a failure. Until suspectTime has passed, others are preferred.
-	restTime, suspectTime = 30 * time.Second, 10 * time.Minute
+	// After a failure, an agent gets no file for a time that doubles from minRest to maxRest. Until suspectTime
+	// has passed, others are preferred.
+	minRest, maxRest, suspectTime = 30 * time.Second, 4 * time.Minute, 10 * time.Minute
+	// lostTooSoon is the age below which the loss of a file counts as a failure of its agent. Otherwise, an agent
+	// that keeps no file would cause a whole one for each segment.
+	lostTooSoon = time.Minute
+	// pauseFactor limits the CPU time for segments. The next one waits this many times as long as the last took.
+	pauseFactor = 10
 	// abandonedAfter is the time without a write after which the aggregator of a file counts as gone.
 	abandonedAfter = 5 * time.Minute
 )
@@ -65,15 +70,16 @@ type Archive struct {
 	writing *obs.TransitionLog
 	writer  string // the prefix of this process's files
 
-	// Only Run uses these.
-	file     openFile
-	files    int                  // counts the files that were begun
-	failed   map[string]time.Time // when a write to an agent last failed
-	deleted  map[storedFile]bool  // since the agent's last report
-	restorer restorer
+	// Only the goroutine of Run uses these.
+	file    openFile
+	files   int                 // counts the files that were begun
+	due     time.Time           // of the next segment
+	failed  backoffs[string]    // by agent
+	deleted map[storedFile]bool // since the agent's last report
 
-	mu     sync.Mutex
-	status archiveStatus
+	mu       sync.Mutex
+	restored restoreState
+	status   archiveStatus
 }
 
 // An openFile is the file that an aggregator extends.
@@ -82,8 +88,8 @@ type openFile struct {
 	holders         []string // the agents that have all of it
 	bytes, first    int64    // its size, and that of its first segment
 	began, extended time.Time
-	// outdated is set if memory has restored history that the file lacks.
-	outdated bool
+	// generation is that of memory when the file began. The file lacks what has been restored since.
+	generation int
 }
 
 // A storedFile is a file on one agent.
@@ -96,7 +102,7 @@ type archiveStatus struct {
 	Holders  []string  `json:"holders,omitempty"`
 	Bytes    int64     `json:"bytes,omitempty"`
 	Written  time.Time `json:"written,omitzero"`
-	// Err is the reason why the last write failed on some agent.
+	// Err is the reason why the last write failed on some agent. It is empty once enough others have the file.
 	Err string `json:"error,omitempty"`
 }
 
@@ -104,7 +110,7 @@ type archiveStatus struct {
 func NewArchive(cfg ArchiveConfig, log *slog.Logger) *Archive {
 	return &Archive{
 		cfg: cfg, log: log, writing: obs.NewTransitionLog(log, "cluster log"), writer: fmt.Sprintf("%016x", rand.Uint64()),
-		failed: map[string]time.Time{}, restorer: newRestorer(),
+		failed: backoffs[string]{}, restored: restoreState{read: map[string]int64{}, overtaken: map[string]bool{}},
 	}
 }
 
@@ -113,15 +119,13 @@ func (a *Archive) Run(ctx context.Context) {
 	if a.cfg.Recorder.Off() {
 		return
 	}
-	a.updateStatus(func(s *archiveStatus) { s.Started = time.Now() })
-	var written time.Time
-	for {
-		a.restoreFiles(ctx)
-		if !sleep.For(ctx, sendInterval) {
-			break
-		}
-		if time.Since(written) >= archiveInterval && a.write(ctx) {
-			written = time.Now()
+	a.locked(func() { a.status.Started = time.Now() })
+	a.due = time.Now().Add(2 * sendInterval) // Until its first round, the sender serves no node.
+	var restoring sync.WaitGroup
+	defer restoring.Wait()
+	restoring.Go(func() { a.restoreFiles(ctx) })
+	for sleep.For(ctx, sendInterval) {
+		if !time.Now().Before(a.due) && a.write(ctx) {
 			a.deleteObsolete(ctx)
 		}
 	}
@@ -130,22 +134,23 @@ func (a *Archive) Run(ctx context.Context) {
 	a.write(last)
 }
 
-func (a *Archive) updateStatus(change func(*archiveStatus)) {
+// locked calls do with a.mu held.
+func (a *Archive) locked(do func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	change(&a.status)
+	do()
 }
 
 // chooseHolders returns the agents that should have the file.
 func (a *Archive) chooseHolders() []string {
 	ranked, want := a.cfg.Holders()
-	maps.DeleteFunc(a.failed, func(_ string, at time.Time) bool { return time.Since(at) >= suspectTime })
+	a.failed.expire(suspectTime)
 	var trusted, suspect []string
 	for _, agent := range ranked {
-		switch at, failed := a.failed[agent]; {
+		switch _, failed := a.failed[agent]; {
 		case !failed:
 			trusted = append(trusted, agent)
-		case time.Since(at) >= restTime:
+		case !a.failed.waits(agent):
 			suspect = append(suspect, agent)
 		}
 	}
@@ -153,24 +158,25 @@ func (a *Archive) chooseHolders() []string {
 	return all[:min(len(all), want)]
 }
 
-// write sends the next segment to the holders, and reports whether there are any.
+// write sends the next segment to the holders. It returns false if there are none, or if nothing is watched.
 func (a *Archive) write(ctx context.Context) bool {
-	holders, f := a.chooseHolders(), &a.file
-	if len(holders) == 0 || a.cfg.Recorder.podsListed() == 0 && a.cfg.Recorder.Unrecorded(state.KindNode) != nil {
+	holders, f, now := a.chooseHolders(), &a.file, time.Now()
+	if watches, _ := a.cfg.Recorder.watchesBegun(); len(holders) == 0 || watches == 0 {
 		return false
 	}
+	var generation int
+	a.locked(func() { generation = a.restored.generation })
 	newHolder := slices.ContainsFunc(holders, func(agent string) bool { return !slices.Contains(f.holders, agent) })
 	timeout := sendTimeout
-	if newHolder || f.outdated || time.Since(f.began) >= fileAge || f.bytes-f.first > max(f.first, minGrowth) {
+	if newHolder || f.generation != generation || now.Sub(f.began) >= fileAge || f.bytes-f.first > max(f.first, minGrowth) {
 		a.files++
-		*f = openFile{name: fmt.Sprintf("%s-%d", a.writer, a.files), began: time.Now()}
+		*f = openFile{name: fmt.Sprintf("%s-%d-%d", a.writer, generation, a.files), generation: generation, began: now}
 		timeout = archiveTimeout
 	}
 	s := a.cfg.Recorder.summarizeSince(f.extended.Unix())
-	f.extended = time.Now()
 	pieces := a.cfg.Recorder.pieces(slices.Sorted(maps.Keys(s.Watches)), a.cfg.Sender.served(), f.bytes == 0)
 	segment, err := encodeSegment(a.cfg.Identity, f.name, f.bytes, s, pieces)
-	f.holders = nil
+	f.extended, f.holders, a.due = now, nil, now.Add(max(archiveInterval, pauseFactor*time.Since(now)))
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
@@ -178,17 +184,29 @@ func (a *Archive) write(ctx context.Context) bool {
 	}
 	f.bytes += int64(len(segment))
 	f.first = cmp.Or(f.first, f.bytes)
-	a.writing.Set(err)
-	a.updateStatus(func(s *archiveStatus) {
-		s.Holders, s.Bytes, s.Err = f.holders, f.bytes, ""
-		if len(f.holders) > 0 {
-			s.Written = f.extended
-		}
-		if err != nil {
-			s.Err = err.Error()
-		}
-	})
+	a.report(err)
 	return true
+}
+
+// report publishes the result of a write. A failure stands while its agent rests and no other replaces it.
+func (a *Archive) report(err error) {
+	f := &a.file
+	ranked, want := a.cfg.Holders()
+	resolved := err == nil && len(f.holders) >= min(len(ranked), want)
+	if err != nil || resolved {
+		a.writing.Set(err)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.status.Holders, a.status.Bytes = f.holders, f.bytes
+	if len(f.holders) > 0 {
+		a.status.Written = f.extended
+	}
+	if err != nil {
+		a.status.Err = err.Error()
+	} else if resolved {
+		a.status.Err = ""
+	}
 }
 
 // send appends a segment to the file on some agents, and returns those that have stored it.
@@ -203,9 +221,10 @@ func (a *Archive) send(ctx context.Context, agents []string, segment []byte) (st
 		switch {
 		case errs[i] == nil:
 			stored = append(stored, agent)
-		case errors.Is(errs[i], copies.ErrOffset), errors.Is(ctx.Err(), context.Canceled): // It gets a new file.
+		case errors.Is(ctx.Err(), context.Canceled):
+		case errors.Is(errs[i], copies.ErrOffset) && time.Since(a.file.began) >= lostTooSoon: // It gets a new file.
 		default:
-			a.failed[agent] = time.Now()
+			a.failed.add(agent, minRest, maxRest)
 			failed = cmp.Or(failed, errs[i])
 		}
 	}
@@ -221,19 +240,34 @@ func (a *Archive) deleteObsolete(ctx context.Context) {
 	defer cancel()
 	deleted := map[storedFile]bool{}
 	for agent, f := range a.cfg.Files {
-		obsolete := f.Idle >= int64(abandonedAfter/time.Second) && a.restorer.has(f)
-		if writerOf(f.Name) == a.writer {
-			obsolete = f.Name != a.file.name || !slices.Contains(a.file.holders, agent)
-		}
-		if stored := (storedFile{agent, f.Name}); obsolete {
-			deleted[stored] = a.deleted[stored] || a.cfg.Agents.DeleteClusterLog(ctx, agent, f.Name) == nil
+		switch stored := (storedFile{agent, f.Name}); {
+		case a.deleted[stored]:
+			deleted[stored] = true
+		case !a.obsolete(agent, f), a.failed.waits(agent), ctx.Err() != nil:
+		case a.cfg.Agents.DeleteClusterLog(ctx, agent, f.Name) == nil:
+			deleted[stored] = true
+		default:
+			a.failed.add(agent, minRest, maxRest)
 		}
 	}
 	a.deleted = deleted
 }
 
-// writerOf returns the part of a file's name that identifies the process that wrote it.
+// obsolete reports whether the open file replaces a file on an agent.
+func (a *Archive) obsolete(agent string, f copies.ClusterFile) bool {
+	if writerOf(f.Name) == a.writer {
+		return f.Name != a.file.name || !slices.Contains(a.file.holders, agent)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return f.Idle >= int64(abandonedAfter/time.Second) && a.restored.has(f) && a.restored.generation == a.file.generation
+}
+
+// writerOf returns the first part of a file's name, which is "writer-generation-number". It identifies a process.
 func writerOf(file string) string {
 	writer, _, _ := strings.Cut(file, "-")
 	return writer
 }
+
+// generationOf returns the first two parts of a file's name.
+func generationOf(file string) string { return file[:max(strings.LastIndex(file, "-"), 0)] }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,26 +11,36 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
-// retryTime is the wait before a file is fetched again from an agent that has not delivered it.
-const retryTime = time.Minute
+var errUnwatched = errors.New("it has kinds that this aggregator does not watch")
 
-// A restorer tracks which files of other aggregators have been restored.
-type restorer struct {
+// A restoreState records which files of other aggregators are in memory.
+type restoreState struct {
+	// generation counts the files that have added history to memory.
+	generation int
 	// read has the bytes that were restored of each file.
 	read map[string]int64
-	// overtaken lists the writers whose files reach the start of this aggregator's watches.
+	// overtaken lists the generations of other aggregators that reach the start of this one's watches. Their
+	// later files and segments add nothing.
 	overtaken map[string]bool
-	// next has the earliest time of the next attempt.
-	next map[storedFile]time.Time
-}
-
-func newRestorer() restorer {
-	return restorer{read: map[string]int64{}, overtaken: map[string]bool{}, next: map[storedFile]time.Time{}}
 }
 
 // has reports whether a file would add nothing to memory.
-func (r *restorer) has(f copies.ClusterFile) bool {
-	return r.overtaken[writerOf(f.Name)] || r.read[f.Name] >= f.Bytes
+func (s *restoreState) has(f copies.ClusterFile) bool {
+	read, ok := s.read[f.Name]
+	return s.overtaken[generationOf(f.Name)] || ok && read >= f.Bytes
+}
+
+// A restorer fetches the files of other aggregators.
+type restorer struct {
+	*Archive
+	started time.Time
+	// watches is the number of watches that had begun when the files were restored.
+	watches int
+	// failed delays the next attempt for a file that was not restored in full.
+	failed backoffs[storedFile]
+	// growing has the time of the next fetch of each file that its writer may still extend. Reports would show
+	// that only after a minute.
+	growing map[string]time.Time
 }
 
 // Ready returns an error until the files that agents have reported are restored, for at most 30 s after the
@@ -43,82 +52,132 @@ func (a *Archive) Ready() error {
 	if a.status.Restored || a.cfg.Recorder.Off() || time.Since(time.Unix(began, 0)) >= readyWait {
 		return nil
 	}
-	for range a.cfg.Files {
-		return errors.New("the cluster log is being fetched from agents")
+	for _, f := range a.cfg.Files {
+		if writerOf(f.Name) != a.writer {
+			return errors.New("the cluster log is being fetched from agents")
+		}
 	}
 	return nil
 }
 
-// restoreFiles restores the files of other aggregators that have more than memory.
+// restoreFiles restores the files of other aggregators until ctx ends.
 func (a *Archive) restoreFiles(ctx context.Context) {
+	r := &restorer{Archive: a, started: time.Now(), failed: backoffs[storedFile]{}, growing: map[string]time.Time{}}
+	for ctx.Err() == nil {
+		if !r.round(ctx) {
+			sleep.For(ctx, sendInterval)
+		}
+	}
+}
+
+// round fetches the files that may have more than memory, newest first, and reports whether there were any.
+// It fetches one file from each agent, so that an agent which hangs cannot delay the others for long.
+func (r *restorer) round(ctx context.Context) bool {
 	type candidate struct {
 		agent string
 		copies.ClusterFile
 	}
+	r.forgetAfterNewWatch()
+	r.failed.expire(2 * fileAge)
 	var all []candidate
-	r, reported := &a.restorer, false
-	maps.DeleteFunc(r.next, func(_ storedFile, at time.Time) bool { return !time.Now().Before(at) })
-	for agent, f := range a.cfg.Files {
-		reported = true
-		if writerOf(f.Name) != a.writer && !r.has(f) && r.next[storedFile{agent, f.Name}].IsZero() {
+	for agent, f := range r.cfg.Files {
+		if writerOf(f.Name) != r.writer {
 			all = append(all, candidate{agent, f})
 		}
 	}
 	slices.SortStableFunc(all, func(x, y candidate) int { return cmp.Or(cmp.Compare(x.Idle, y.Idle), cmp.Compare(y.Bytes, x.Bytes)) })
+	asked := map[string]bool{}
 	for _, c := range all {
-		if r.has(c.ClusterFile) || ctx.Err() != nil {
+		stored := storedFile{c.agent, c.Name}
+		if asked[c.agent] || r.failed.waits(stored) || !r.wants(c.ClusterFile) {
 			continue
 		}
-		wait := archiveInterval
-		if err := a.restoreFile(ctx, c.agent, c.Name); err != nil && ctx.Err() == nil {
-			wait = retryTime
-			a.log.Info("a file of the cluster log was not restored in full", "agent", c.agent, "file", c.Name, "err", err)
+		asked[c.agent] = true
+		err := r.restoreFile(ctx, c.agent, c.Name)
+		if ctx.Err() != nil {
+			return false
 		}
-		r.next[storedFile{c.agent, c.Name}] = time.Now().Add(wait)
+		if err == nil && !r.has(c.ClusterFile) {
+			err = errors.New("it is shorter than the agent has reported")
+		}
+		if err != nil {
+			r.failed.add(stored, archiveInterval, fileAge)
+			r.log.Info("a file of the cluster log was not restored in full", "agent", c.agent, "file", c.Name, "err", err)
+		}
 	}
-	if reported {
-		a.updateStatus(func(s *archiveStatus) { s.Restored = true })
+	if len(all) > 0 && len(asked) == 0 {
+		r.locked(func() { r.status.Restored = true })
+	}
+	return len(asked) > 0
+}
+
+// forgetAfterNewWatch makes all files eligible again if a watch has begun, because they may have its past.
+func (r *restorer) forgetAfterNewWatch() {
+	if watches, _ := r.cfg.Recorder.watchesBegun(); watches != r.watches {
+		r.watches = watches
+		clear(r.failed)
+		r.locked(func() { r.restored.read, r.restored.overtaken = map[string]int64{}, map[string]bool{} })
 	}
 }
 
+func (r *restorer) has(f copies.ClusterFile) (has bool) {
+	r.locked(func() { has = r.restored.has(f) })
+	return has
+}
+
+// wants reports whether a file is to be fetched now.
+func (r *restorer) wants(f copies.ClusterFile) bool {
+	at, growing := r.growing[f.Name]
+	return !r.has(f) || growing && !time.Now().Before(at)
+}
+
 // restoreFile restores the valid part of a file.
-func (a *Archive) restoreFile(ctx context.Context, agent, file string) error {
+func (r *restorer) restoreFile(ctx context.Context, agent, file string) error {
 	limited, cancel := context.WithTimeout(ctx, archiveTimeout)
 	defer cancel()
-	content, unread := a.cfg.Agents.ReadClusterLog(limited, agent, file)
-	found, invalid := decodeFile(a.cfg.Identity, file, content)
+	content, unread := r.cfg.Agents.ReadClusterLog(limited, agent, file)
+	found, invalid := decodeFile(r.cfg.Identity, file, content)
 	if found.bytes == 0 {
 		return cmp.Or(unread, invalid, errCutShort)
 	}
-	recorder := a.cfg.Recorder
+	recorder := r.cfg.Recorder
 	if err := recorder.accepts(found.summary); err != nil {
 		return err
 	}
-	for recorder.awaits(found.summary) && time.Since(a.status.Started) < listWait {
+	for recorder.awaits(found.summary) && time.Since(r.started) < listWait {
 		if !sleep.For(ctx, rosterPoll) {
 			return ctx.Err()
 		}
 	}
+	r.forgetAfterNewWatch()
 	if recorder.restore(&found) {
-		a.file.outdated = true
+		r.locked(func() { r.restored.generation++ })
 	}
-	switch r := &a.restorer; {
-	case recorder.awaits(found.summary):
-		return errEarly
-	case found.until >= recorder.lastListed():
-		r.overtaken[writerOf(file)] = true
-	case time.Since(time.Unix(found.until, 0)) > 2*archiveInterval: // Otherwise its writer may extend it.
-		r.read[file] = max(r.read[file], found.bytes)
+	for kind := range found.Watches {
+		if recorder.Unrecorded(kind) != nil { // The file must stay, in case the watch begins later.
+			return errUnwatched
+		}
 	}
+	_, lastWatch := recorder.watchesBegun()
+	delete(r.growing, file)
+	if found.until < lastWatch && time.Since(time.Unix(found.until, 0)).Abs() <= 2*archiveInterval {
+		r.growing[file] = time.Now().Add(archiveInterval)
+	}
+	r.locked(func() {
+		r.restored.read[file] = max(r.restored.read[file], found.bytes)
+		if found.until >= lastWatch {
+			r.restored.overtaken[generationOf(file)] = true
+		}
+	})
 	return cmp.Or(unread, invalid)
 }
 
-// lastListed returns the start of the watch that began last.
-func (r *Recorder) lastListed() (since int64) {
+// watchesBegun returns how often a watch has begun, and when the last running one did.
+func (r *Recorder) watchesBegun() (count int, last int64) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	for _, w := range r.kinds {
-		since = max(since, w.since)
+		count, last = count+w.starts, max(last, w.since)
 	}
-	return since
+	return count, last
 }

@@ -94,3 +94,16 @@ func BenchmarkHandover(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkQuietSegment encodes a segment without changes, for a day's worth of departed nodes.
+func BenchmarkQuietSegment(b *testing.B) {
+	id, _ := newIdentities(b)
+	r := watching(Config{})
+	for i := range 6 * benchNodes {
+		r.nodeLog(fmt.Sprintf("node-%05d", i))
+	}
+	file := extend(b, id, nil, r)
+	for b.Loop() {
+		b.ReportMetric(float64(len(extend(b, id, file, r))-len(file)), "B/segment")
+	}
+}

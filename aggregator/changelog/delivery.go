@@ -65,11 +65,19 @@ func (d *delivery) release(until int64) (complete int64) {
 // deliverable reports whether the logs of nodes may be sent. An update states that it has all pods and
 // the Node for its watched time, so it waits for their lists and while the watch of Pods fails.
 func (r *Recorder) deliverable() bool {
+	listed := r.nodesListed()
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	pods := r.kinds[state.KindPod]
+	return !r.cfg.Off && listed && pods.since != 0 && pods.status.Failing == ""
+}
+
+// nodesListed reports whether the wait for the first list of Nodes is over.
+func (r *Recorder) nodesListed() bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	pods, nodes := r.kinds[state.KindPod], r.kinds[state.KindNode]
-	return !r.cfg.Off && pods.since != 0 && pods.status.Failing == "" &&
-		(!nodes.pending() || time.Now().Unix() >= pods.since+nodesPatience)
+	return !nodes.pending() || pods.since != 0 && time.Now().Unix() >= pods.since+nodesPatience
 }
 
 // withDelivery calls do with the delivery of a node, if the node has a log.

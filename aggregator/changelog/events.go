@@ -106,7 +106,7 @@ func (r *Recorder) insert(l *log, e state.Event) {
 	} else {
 		l.events = slices.Insert(l.events, i, event{})
 	}
-	l.events[i] = event{e, l.delivery.changed(e.Last)}
+	l.events[i] = event{e, l.changed(e.Last)}
 	l.expires(e.Last)
 	r.charge(l, eventSize(&e))
 }

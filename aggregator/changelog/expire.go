@@ -48,7 +48,8 @@ func (r *Recorder) sweep(now, age int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.quotas.expire(now)
-	kept := period.Period{From: now - age, To: math.MaxInt64}
+	r.expired = now - age
+	kept := period.Period{From: r.expired, To: math.MaxInt64}
 	for _, w := range r.kinds {
 		w.log.restored = w.log.restored.Within(kept)
 		if r.trim(w.log, now-age) {
@@ -60,8 +61,10 @@ func (r *Recorder) sweep(now, age int64) {
 		r.trim(l, l.delivery.release(now-linger))
 		r.evict(l, now-age)
 		l.restored = l.restored.Within(kept)
-		// An empty log still records the time for which memory is incomplete.
-		gone := !l.restoring && len(l.entries) == 0 && len(l.events) == 0 && l.floor < now-max(age, int64(DefaultRetention.Seconds()))
+		// An empty log still records the time for which memory is incomplete. The floor of an earlier aggregator
+		// is the start of the restored time.
+		empty := !l.restoring && len(l.entries) == 0 && len(l.events) == 0
+		gone := empty && l.floor < now-max(age, int64(DefaultRetention.Seconds())) && l.restored.Bounds().From <= r.expired
 		if gone {
 			r.forgotten = max(r.forgotten, l.floor)
 			delete(r.nodes, node)

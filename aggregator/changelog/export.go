@@ -78,11 +78,10 @@ func (r *Recorder) parts(s summary) iter.Seq[part] {
 func (r *Recorder) export(node string, kind state.Kind) part {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	l, f := cmp.Or(r.nodes[node], &log{floor: r.forgotten}), timeless(nil)
-	if node == "" {
-		l, f.Kinds = r.kinds[kind].log, []state.Kind{kind}
-	}
-	return part{Node: node, Kind: kind, Floor: l.floor, Tight: l.tight, Log: l.read(f, 0)}
+	name := logName{node, kind}
+	l, _ := r.logNamed(name)
+	l = cmp.Or(l, &log{floor: r.forgotten})
+	return part{Node: node, Kind: kind, Floor: l.floor, Tight: l.tight, Log: l.read(name.filter(), 0)}
 }
 
 // split yields a log as one or more parts, and reports whether the consumer wants more.

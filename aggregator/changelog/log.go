@@ -24,7 +24,8 @@ type log struct {
 	// restored is the time that earlier aggregators have watched, and that the log has from the cluster log.
 	restored  period.Set
 	restoring bool // objects are being added for a further period
-	// archived is the last part of the log in the cluster log. It is zero if the next one must be whole.
+	// archived describes the log's last piece in the cluster log, and is zero if there is none. If its field
+	// complete is 0, the next piece must be whole.
 	archived receipt
 }
 
@@ -66,6 +67,12 @@ func (l *log) watched(kinds period.Set, p period.Period) period.Set {
 	}
 	p.From = max(p.From, l.floor)
 	return kinds.Within(untilNow(p))
+}
+
+// changed notes a change with a time, and returns its number.
+func (l *log) changed(at int64) uint64 {
+	l.archived.complete = min(l.archived.complete, at)
+	return l.delivery.changed(at)
 }
 
 // expires notes that a part of the history ended at a time.

@@ -60,7 +60,8 @@ func (r *Recorder) describe(p *page) {
 		if err := w.err(); err != nil {
 			row.Unwatched = err.Error()
 		} else {
-			row.CompleteFrom = time.Unix(max(w.watched[len(w.watched)-1].From, w.log.floor), 0).UTC()
+			all := w.watched.Union(w.log.restored)
+			row.CompleteFrom = time.Unix(max(all[len(all)-1].From, w.log.floor), 0).UTC()
 		}
 		if w.status.Failing != "" {
 			p.Problems = append(p.Problems, fmt.Sprintf("The watch of kind %s is failing, so its changes are not recorded: %s.", kind, cut(w.status.Failing)))

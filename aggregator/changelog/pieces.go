@@ -25,20 +25,22 @@ func (r *Recorder) summarizeSince(from int64) summary {
 	return s
 }
 
-// pieces yields the changes since its last call of the logs of some kinds, and of the nodes that are not served
-// by an agent. If whole is set, it yields these logs whole. It reads one log at a time.
+// pieces yields the logs of some kinds, and those of the nodes that no agent stores. Unless whole is set, it
+// yields only their changes since its last call. It reads one log at a time. served is that of the [Sender].
 func (r *Recorder) pieces(kinds []state.Kind, served map[string]bool, whole bool) iter.Seq[piece] {
 	return func(yield func(piece) bool) {
 		var names []logName
 		for _, kind := range kinds {
 			names = append(names, logName{Kind: kind})
 		}
-		for _, node := range r.Nodes() {
-			names = append(names, logName{Node: node})
+		if r.nodesListed() {
+			for _, node := range r.Nodes() {
+				names = append(names, logName{Node: node})
+			}
 		}
 		room := maxOrphanObjects
 		for _, name := range names {
-			p, objects, ok := r.nextPiece(name, served[name.Node] || room <= 0, whole)
+			p, objects, ok := r.nextPiece(name, served[name.Node], room <= 0, whole)
 			if !ok {
 				continue
 			}
@@ -58,28 +60,32 @@ func (r *Recorder) pieces(kinds []state.Kind, served map[string]bool, whole bool
 }
 
 // nextPiece returns the changes of a log that the cluster log lacks, and its number of objects. ok is false if
-// the log is gone or is skipped.
-func (r *Recorder) nextPiece(name logName, skip, whole bool) (p piece, objects int, ok bool) {
+// the log is gone or is omitted. full is set if there is no room for further nodes.
+func (r *Recorder) nextPiece(name logName, served, full, whole bool) (p piece, objects int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l, watched := r.logNamed(name)
 	if l == nil {
 		return p, 0, false
 	}
-	if skip && name.Node != "" {
+	// History leaves the cluster log only once the node's agent has confirmed it.
+	leaving := l.archived.until != 0 || len(l.restored) > 0
+	if name.Node != "" && (full || served && (!leaving || l.delivery.confirmed.until != 0)) {
 		l.archived = receipt{}
 		return p, 0, false
 	}
-	if whole || l.floor >= l.archived.until { // The changes since the last piece may have been dropped.
+	if whole || l.floor > l.archived.complete { // The changes since the last piece may have been dropped.
+		l.archived.complete = 0
+	}
+	f := name.filter()
+	f.From = l.archived.complete
+	if f.From == 0 {
 		l.archived = receipt{}
 	}
-	f := timeless(nil)
-	if name.Node == "" {
-		f.Kinds = []state.Kind{name.Kind}
-	}
-	p = piece{name, l.archived == receipt{}, l.read(f, l.archived.change)}
+	p = piece{name, f.From == 0, l.read(f, l.archived.change)}
 	p.Log.Watched = l.watched(watched, period.Period{From: l.archived.until - 1, To: math.MaxInt64})
-	l.archived = receipt{change: l.delivery.changes, until: time.Now().Unix() + 1}
+	now := time.Now().Unix()
+	l.archived = receipt{change: l.delivery.changes, until: now + 1, complete: now}
 	return p, len(l.entries), true
 }
 

@@ -46,6 +46,8 @@ type Recorder struct {
 	oversized *log
 	// forgotten is the highest floor of the logs that were removed from nodes.
 	forgotten int64
+	// expired is the time before which the last sweep has dropped all history.
+	expired int64
 	// evicted counts the bytes that were dropped for lack of room.
 	evicted int
 }
@@ -175,6 +177,7 @@ func (r *Recorder) watchOf(kind state.Kind) *watch {
 func (r *Recorder) add(e *entry, v state.Version) {
 	if len(e.Versions) > 0 && e.Ended() != 0 { // The end was inferred from a list that lacked the object.
 		r.rewrite(e, slices.Clone(e.Versions[:len(e.Versions)-1]))
+		e.log.archived.complete = 0 // A partial piece cannot remove the end.
 	}
 	if len(e.Versions) == 0 {
 		v.Serial = cmp.Or(v.Serial, uint64(v.At))
@@ -206,11 +209,17 @@ func (r *Recorder) end(e *entry, v state.Version) {
 	r.push(e, state.Version{Serial: max(v.Serial, last.Serial), At: max(v.At, last.At)})
 	// Nearly every pod is unscheduled for a moment. These histories would grow with the turnover.
 	if l := e.log; e.Kind == state.KindPod && l.node == "" && e.Ended()-e.Versions[0].At <= 1 && !l.mayHaveArchived(e) {
-		i, _ := l.search(e.Ref)
-		l.entries = slices.Delete(l.entries, i, i+1)
-		r.charge(l, -historySize(&e.History))
-		r.forget(e)
+		r.remove(e)
 	}
+}
+
+// remove removes an entry from its log.
+func (r *Recorder) remove(e *entry) {
+	l := e.log
+	i, _ := l.search(e.Ref)
+	l.entries = slices.Delete(l.entries, i, i+1)
+	r.charge(l, -historySize(&e.History))
+	r.forget(e)
 }
 
 // push appends a version. Readers do not see it, because their slices end before it.
@@ -220,7 +229,7 @@ func (r *Recorder) push(e *entry, v state.Version) {
 		r.charge(e.log, historySize(&state.History{Ref: e.Ref, Versions: e.Versions[n-2:]}))
 		e.log.expires(v.At)
 	}
-	e.change = e.log.delivery.changed(v.At)
+	e.change = e.log.changed(v.At)
 	if d := &e.log.delivery; v.At < max(d.confirmed.until, d.sending.until)-1 { // A partial update would not cover its time.
 		d.reset()
 	}
@@ -234,7 +243,7 @@ func (r *Recorder) rewrite(e *entry, versions []state.Version) {
 	if len(versions) > 1 {
 		e.log.expires(versions[1].At)
 	}
-	e.change = e.log.delivery.changed(time.Now().Unix())
+	e.change = e.log.changed(time.Now().Unix())
 }
 
 // forget removes an entry from the index of names.

@@ -52,6 +52,15 @@ type logName struct {
 	Kind state.Kind `json:"kind,omitempty"`
 }
 
+// filter returns a filter that selects all of the log.
+func (n logName) filter() *state.Filter {
+	f := timeless(nil)
+	if n.Node == "" {
+		f.Kinds = []state.Kind{n.Kind}
+	}
+	return f
+}
+
 // segmentStatement returns the text that is signed for a segment at an offset of a file.
 func segmentStatement(file string, offset, signed int64, content []byte) []byte {
 	return fmt.Appendf(nil, "rollcall cluster log 1 file=%s offset=%d signed=%d sha256=%x", file, offset, signed, sha256.Sum256(content))
@@ -59,6 +68,7 @@ func segmentStatement(file string, offset, signed int64, content []byte) []byte 
 
 // encodeSegment returns a segment for an offset of a file.
 func encodeSegment(id *identity.Source, file string, offset int64, s summary, pieces iter.Seq[piece]) ([]byte, error) {
+	signed := time.Now().Unix() // first, because the pieces reach at least this time
 	var content bytes.Buffer
 	z, _ := gzip.NewWriterLevel(&content, gzip.BestSpeed) // fails only for an invalid level
 	out := json.NewEncoder(z)
@@ -69,7 +79,6 @@ func encodeSegment(id *identity.Source, file string, offset int64, s summary, pi
 	if err := cmp.Or(err, z.Close()); err != nil {
 		return nil, err
 	}
-	signed := time.Now().Unix()
 	signature, err := id.Sign(segmentStatement(file, offset, signed, content.Bytes()))
 	if err != nil {
 		return nil, err
@@ -85,7 +94,7 @@ type archived struct {
 	summary // of the last segment, with the failures of all
 	logs    map[logName][]state.Log
 	bytes   int64 // of the valid segments
-	until   int64 // when the last of them was written, in Unix seconds
+	until   int64 // when the last of them was begun, in Unix seconds
 }
 
 // decodeFile returns the valid segments at the start of a file, and the reason why there are no more.

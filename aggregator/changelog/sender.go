@@ -133,7 +133,7 @@ func (s *Sender) setMembers(members []roster.Member) {
 	}
 }
 
-// served returns the nodes whose agents accept updates.
+// served returns the nodes whose agents accept updates, as far as the last request shows.
 func (s *Sender) served() map[string]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -41,6 +41,7 @@ type watch struct {
 	// are dropped.
 	objects map[name]*entry
 	lists   uint32 // the number of lists so far
+	starts  int    // how often the watch has begun
 	status  Status
 	// since is the start of this aggregator's watch, or 0 while it has none.
 	since int64
@@ -87,6 +88,7 @@ func (w *watch) setFailures(all []Gap) {
 func (w *watch) start(at int64) {
 	w.setStatus(Status{}, at)
 	if w.since == 0 || at < w.since {
+		w.starts++
 		w.since, w.watched = at, w.watched.Union(period.Set{{From: at, To: math.MaxInt64}})
 	}
 }

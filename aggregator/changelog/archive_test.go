@@ -1,0 +1,387 @@
+package changelog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+)
+
+// A shelf is a set of agents that store files of the cluster log in memory. Two of "x", "y" and "z" should.
+type shelf struct {
+	t  *testing.T
+	id *identity.Source
+	// nodes are the agents that store the logs of their nodes.
+	nodes *fleet
+
+	mu           sync.Mutex
+	ranked       []string
+	files        map[storedFile]shelved
+	faults       map[string]func(context.Context) error // by agent
+	reads, begun int
+}
+
+type shelved struct {
+	content []byte
+	written time.Time
+}
+
+func newShelf(t *testing.T) *shelf {
+	s := &shelf{t: t, nodes: newFleet(), ranked: []string{"x", "y", "z"}, files: map[storedFile]shelved{}, faults: map[string]func(context.Context) error{}}
+	s.id, _ = newIdentities(t)
+	return s
+}
+
+func (s *shelf) with(do func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do()
+}
+
+func hang(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// request calls do unless the agent has a fault.
+func (s *shelf) request(ctx context.Context, agent string, do func() error) (err error) {
+	var fault func(context.Context) error
+	s.with(func() { fault = s.faults[agent] })
+	if fault != nil {
+		return fault(ctx)
+	}
+	s.with(func() { err = do() })
+	return err
+}
+
+func (s *shelf) ReadClusterLog(ctx context.Context, agent, file string) (content []byte, err error) {
+	err = s.request(ctx, agent, func() error {
+		s.reads++
+		if content = s.files[storedFile{agent, file}].content; content == nil {
+			return fs.ErrNotExist
+		}
+		return nil
+	})
+	return content, err
+}
+
+func (s *shelf) WriteClusterLog(ctx context.Context, agent, file string, offset int64, content []byte) error {
+	return s.request(ctx, agent, func() error {
+		before := s.files[storedFile{agent, file}].content
+		if int64(len(before)) != offset {
+			return copies.ErrOffset
+		}
+		if offset == 0 && agent == "y" {
+			s.begun++
+		}
+		s.files[storedFile{agent, file}] = shelved{slices.Concat(before, content), time.Now()}
+		return nil
+	})
+}
+
+func (s *shelf) DeleteClusterLog(ctx context.Context, agent, file string) error {
+	return s.request(ctx, agent, func() error {
+		delete(s.files, storedFile{agent, file})
+		return nil
+	})
+}
+
+// list implements [ArchiveConfig.Files].
+func (s *shelf) list(yield func(string, copies.ClusterFile) bool) {
+	var files map[storedFile]shelved
+	s.with(func() { files = maps.Clone(s.files) })
+	for _, key := range slices.SortedFunc(maps.Keys(files), func(a, b storedFile) int { return strings.Compare(a.agent+a.name, b.agent+b.name) }) {
+		f := files[key]
+		if !yield(key.agent, copies.ClusterFile{Name: key.name, Bytes: int64(len(f.content)), Idle: int64(time.Since(f.written).Seconds())}) {
+			return
+		}
+	}
+}
+
+// expectFiles checks the agent of each file.
+func (s *shelf) expectFiles(want string) {
+	s.t.Helper()
+	got := ""
+	for agent := range s.list {
+		got += agent
+	}
+	if got != want {
+		s.t.Errorf("the files are on %q, want %q", got, want)
+	}
+}
+
+// start runs an aggregator until stop is called or the test ends. It sees the files that pass all filters.
+func (s *shelf) start(r *Recorder, filters ...func(file string) bool) (a *Archive, stop func()) {
+	sender, stopSender := s.nodes.serve(s.t, r)
+	a = NewArchive(ArchiveConfig{
+		Recorder: r, Sender: sender, Agents: s, Identity: s.id,
+		Files: func(yield func(string, copies.ClusterFile) bool) {
+			s.list(func(agent string, f copies.ClusterFile) bool {
+				return slices.ContainsFunc(filters, func(passes func(string) bool) bool { return !passes(f.Name) }) || yield(agent, f)
+			})
+		},
+		Holders: func() (ranked []string, want int) {
+			s.with(func() { ranked = s.ranked })
+			return ranked, 2
+		},
+	}, slog.New(slog.DiscardHandler))
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() { a.Run(ctx) })
+	stop = func() { stopSender(); cancel(); wg.Wait() }
+	s.t.Cleanup(stop)
+	return a, stop
+}
+
+// at sleeps until a number of seconds after the epoch.
+func at(seconds int64) { time.Sleep(time.Until(time.Unix(epoch+seconds, 0))) }
+
+// leaveFile runs an aggregator for 100 s, and returns at the time 1000.
+func (s *shelf) leaveFile(cfg Config) {
+	r := watching(cfg, pod("p", "dead", "Running", 1))
+	r.Replace(state.KindDeployment, []Change{resource(state.KindDeployment, "web", "1", 2)})
+	_, stop := s.start(r)
+	at(99)
+	r.Record(deleted(pod("p", "", "", 3)))
+	stop()
+	at(1000)
+}
+
+// successor returns a recorder that watches the same kinds as that of leaveFile.
+func successor() *Recorder {
+	r := watching(Config{})
+	r.Replace(state.KindDeployment, nil)
+	return r
+}
+
+// expectPast checks that a recorder has the history of leaveFile.
+func expectPast(t *testing.T, r *Recorder) {
+	t.Helper()
+	f := timeless(nil)
+	f.To = epoch + 1000
+	expect(t, "dead node", r.NodeLog("dead", f), "[0,100) p: Running@0 end@99")
+}
+
+func TestHistoryOutlastsAggregators(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.leaveFile(Config{})
+		for i := range int64(3) {
+			r := successor()
+			a, stop := s.start(r)
+			time.Sleep(2 * time.Second)
+			if err := a.Ready(); err != nil {
+				t.Error(err)
+			}
+			expectPast(t, r)
+			at(1500 + 1000*i)
+			s.expectFiles("xy")
+			stop()
+			at(2000 + 1000*i)
+		}
+		if s.reads != 3 {
+			t.Errorf("%d files were fetched, want 3", s.reads)
+		}
+	})
+}
+
+func TestTwoAggregatorsComeToRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.leaveFile(Config{})
+		s.start(successor())
+		s.start(successor())
+		at(1100)
+		s.with(func() { s.reads, s.begun = 0, 0 })
+		at(1100 + 2*3600)
+		s.expectFiles("xxyy")
+		s.with(func() {
+			if s.reads != 0 || s.begun != 4 {
+				t.Errorf("%d fetches and %d new files in two hours, want 0 and 4", s.reads, s.begun)
+			}
+		})
+	})
+}
+
+// One aggregator restores and deletes a file before the other has seen it.
+func TestHistoryIsRestoredFromARunningAggregator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.leaveFile(Config{})
+		var old string
+		for _, f := range s.list {
+			old = f.Name
+		}
+		r := successor()
+		s.start(r, func(file string) bool { return file != old })
+		s.start(successor(), func(file string) bool { return file != old || time.Now().Unix() > epoch+1060 })
+		at(1100)
+		s.expectFiles("xxyy")
+		expectPast(t, r)
+	})
+}
+
+func TestFileStaysUntilItIsRestoredAndRewritten(t *testing.T) {
+	for name, c := range map[string]struct {
+		old   Config
+		fault func(*shelf, *Recorder)
+		files string
+	}{
+		"no holder": {Config{}, func(s *shelf, _ *Recorder) { s.ranked = nil }, "xy"},
+		"the holder fails": {Config{}, func(s *shelf, _ *Recorder) {
+			s.ranked, s.faults["z"] = []string{"z"}, hang
+		}, "xy"},
+		"fewer namespaces": {Config{Namespaces: []string{"shop"}}, func(*shelf, *Recorder) {}, "xxyy"},
+		"a kind is forbidden": {Config{}, func(_ *shelf, r *Recorder) {
+			r.SetStatus(state.KindDeployment, Status{Unwatched: "forbidden"})
+		}, "xxyy"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShelf(t)
+				s.leaveFile(c.old)
+				r := successor()
+				c.fault(s, r)
+				_, stop := s.start(r)
+				at(4000)
+				stop()
+				if s.expectFiles(c.files); s.reads > 20 {
+					t.Errorf("%d fetches", s.reads)
+				}
+			})
+		})
+	}
+}
+
+func TestKindIsRestoredWhenItsWatchBegins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.leaveFile(Config{})
+		r := watching(Config{})
+		r.SetStatus(state.KindDeployment, Status{Unwatched: "forbidden"})
+		s.start(r)
+		at(2000)
+		r.Replace(state.KindDeployment, nil)
+		at(2020)
+		expect(t, "Deployments", kindLog(r, state.KindDeployment), "[0,100)[2000,2021) web: 1@0 end@2000")
+		s.expectFiles("xy")
+	})
+}
+
+func TestBadAgentDoesNotPreventRestoring(t *testing.T) {
+	change := func(to func([]byte) []byte) func(*shelf) {
+		return func(s *shelf) {
+			for key, f := range s.files {
+				if key.agent == "x" {
+					s.files[key] = shelved{to(slices.Clone(f.content)), time.Now()}
+				}
+			}
+		}
+	}
+	for name, fault := range map[string]func(*shelf){
+		"truncated": change(func(b []byte) []byte { return b[:len(b)/2] }),
+		"damaged":   change(func(b []byte) []byte { b[len(b)/2]++; return b }),
+		"hanging, with many files": func(s *shelf) {
+			s.faults["z"] = hang
+			for i := range copies.MaxClusterFiles {
+				s.files[storedFile{"z", fmt.Sprint("other-0-", i)}] = shelved{[]byte("?"), time.Now()}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShelf(t)
+				s.leaveFile(Config{})
+				fault(s)
+				r := successor()
+				a, _ := s.start(r)
+				for range 20 {
+					time.Sleep(5 * time.Second)
+					var p page
+					if a.describe(&p); time.Since(p.ClusterLog.Written) > 15*time.Second {
+						t.Fatalf("at %v, the status is %+v", time.Now(), p.ClusterLog)
+					}
+				}
+				expectPast(t, r)
+			})
+		})
+	}
+}
+
+func TestFailingHolder(t *testing.T) {
+	refuse := func(err error) func(context.Context) error { return func(context.Context) error { return err } }
+	for name, c := range map[string]struct {
+		fault    func(context.Context) error
+		ranked   []string
+		files    string
+		problems int
+	}{
+		"is replaced":        {hang, []string{"x", "y", "z"}, "yz", 0},
+		"has no replacement": {refuse(errors.New("no room")), []string{"x", "y"}, "y", 1},
+		"keeps no file":      {refuse(copies.ErrOffset), []string{"x", "y"}, "y", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShelf(t)
+				s.ranked, s.faults["x"] = c.ranked, c.fault
+				a, stop := s.start(successor())
+				at(1600)
+				stop()
+				s.expectFiles(c.files)
+				var p page
+				if a.describe(&p); s.begun > 10 || len(p.Problems) != c.problems {
+					t.Errorf("%d whole files were written, and the problems are %q", s.begun, p.Problems)
+				}
+			})
+		})
+	}
+}
+
+func TestLogLeavesTheFileOnceItsAgentHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := newShelf(t), watching(Config{}, pod("p", "a", "Running", 1))
+		s.start(r)
+		expectArchived := func(want bool) {
+			t.Helper()
+			time.Sleep(archiveInterval + 2*time.Second)
+			for agent, f := range s.list {
+				content, _ := s.ReadClusterLog(t.Context(), agent, f.Name)
+				if a, err := decodeFile(s.id, f.Name, content); err != nil || (a.logs[logName{Node: "a"}] != nil) != want {
+					t.Errorf("at %v, the file has %v: %v", time.Now(), a.logs, err)
+				}
+			}
+		}
+		expectArchived(true)
+		r.SetStatus(state.KindPod, Status{Failing: "timeout"}) // No update is sent.
+		s.nodes.with(func() { s.nodes.members = []roster.Member{{Name: "a", Capabilities: roster.CanRecord}} })
+		expectArchived(true)
+		r.SetStatus(state.KindPod, Status{})
+		expectArchived(false)
+		s.nodes.with(func() { s.nodes.down = true })
+		r.Record(pod("p", "a", "Failed", 2))
+		expectArchived(true)
+	})
+}
+
+func TestNothingIsArchivedWhenOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		_, stop := s.start(watching(Config{Off: true}))
+		time.Sleep(time.Minute)
+		stop()
+		s.expectFiles("")
+	})
+}

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -54,6 +55,8 @@ type fake struct {
 	died   time.Time
 	hangs  bool
 	polls  int
+	ahead  time.Duration // of its clock
+	cpus   float64       // of its Node, besides 4
 	copies []copies.Copy // those without periods follow their node
 }
 
@@ -148,6 +151,7 @@ func (f *fleet) Order(ctx context.Context, node string, o copies.Orders) (copies
 		a.copies = append(a.copies, copies.Copy{Node: h.Node, Grant: h.Grant})
 	}
 	r := copies.Report{Resolution: slot, Retention: register.DefaultRetention, Ring: copies.History{Periods: a.ring()}}
+	r.Time = time.Now().Add(a.ahead).UnixMilli()
 	for _, c := range a.copies {
 		if source := f.agents[c.Node]; c.Periods == nil {
 			c.Periods, c.Following, c.Followed = source.ring(), source.died.IsZero(), true
@@ -179,8 +183,9 @@ func (f *fleet) Nodes() iter.Seq[*hardware.Node] {
 	var all []*hardware.Node
 	f.change(func() {
 		for name, created := range f.expected {
+			cpus := 4 + cmp.Or(f.agents[name], new(fake)).cpus
 			all = append(all, &hardware.Node{
-				Name: name, Start: created, Capacity: []hardware.Amount{{Resource: "cpu", Value: 4}}, Labels: maps.All(map[string]string{zoneLabel: "west"}),
+				Name: name, Start: created, Capacity: []hardware.Amount{{Resource: "cpu", Value: cpus}}, Labels: maps.All(map[string]string{zoneLabel: "west"}),
 			})
 		}
 	})

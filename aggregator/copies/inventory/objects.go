@@ -66,10 +66,10 @@ func (inv *Inventory) describe(now time.Time) {
 func (inv *Inventory) recordDeletions(expected []string, now time.Time) {
 	previous := inv.expected
 	inv.expected = expected
-	var gone []*register.Node
+	gone := map[string]*register.Node{}
 	for _, n := range inv.register.View().Nodes() {
 		if _, ok := slices.BinarySearch(expected, n.Name); !ok && n.Listed.Bounds().To == register.Forever {
-			gone = append(gone, n)
+			gone[n.Name] = n
 		}
 	}
 	if len(gone) == 0 || inv.cfg.Objects == nil {
@@ -80,7 +80,7 @@ func (inv *Inventory) recordDeletions(expected []string, now time.Time) {
 		return
 	}
 	for n := range nodes { // A Node may exist without being expected.
-		gone = slices.DeleteFunc(gone, func(r *register.Node) bool { return r.Name == n.Name })
+		delete(gone, n.Name)
 	}
 	for _, n := range gone {
 		_, seen := slices.BinarySearch(previous, n.Name)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 	"unique"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
@@ -38,7 +39,7 @@ const (
 	maxSourceName = 32 // bytes
 )
 
-// A report is a validated [copies.Report]. It is immutable.
+// A report is a validated [copies.Report]. It is immutable once it is recorded.
 type report struct {
 	from    roster.Member
 	at      time.Time
@@ -46,8 +47,8 @@ type report struct {
 	kinds   Kinds
 	cluster []copies.ClusterFile
 	sources []string
-	// ahead is the offset of the agent's clock if that is off, and otherwise 0.
-	ahead                   time.Duration
+	clock   clock
+
 	ringBytes, budget, used int64
 	resolution, retention   int64
 	stopping, ringFull      bool
@@ -94,9 +95,9 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 	if err == nil {
 		r = inv.validate(name, &raw, previous)
 		r.from, r.at = from, at
-		ahead := query.ClockOffset(time.UnixMilli(raw.Time), at, time.Now())
-		if raw.Time != 0 && query.ClockIsOff(ahead, time.Duration(r.resolution)*time.Second) {
-			r.ahead = ahead
+		if raw.Time != 0 {
+			ahead := query.ClockOffset(time.UnixMilli(raw.Time), at, time.Now())
+			r.clock = clock{known: true, ahead: ahead, off: query.ClockIsOff(ahead, time.Duration(r.resolution)*time.Second)}
 		}
 	}
 	inv.countPoll(err)
@@ -118,7 +119,9 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 		return !copies.ValidClusterFile(f.Name)
 	})
 	for _, source := range raw.Sources[:min(len(raw.Sources), maxSources)] {
-		r.sources = append(r.sources, source[:min(len(source), maxSourceName)])
+		if len(source) <= maxSourceName && utf8.ValidString(source) { // Any other would change in the stored register.
+			r.sources = append(r.sources, source)
+		}
 	}
 	all := slices.SortedStableFunc(slices.Values(raw.Copies), func(a, b copies.Copy) int { return strings.Compare(a.Node, b.Node) })
 	all = slices.CompactFunc(all, func(a, b copies.Copy) bool { return a.Node == b.Node })

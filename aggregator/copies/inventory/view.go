@@ -10,6 +10,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
+// firstBlock is how long before a report without blocks the first one may begin, in seconds.
+const firstBlock = 60
+
 // An Agent is the last report of an agent that can hold copies.
 type Agent struct {
 	Name string
@@ -65,8 +68,7 @@ func (k *Kinds) Of(kind copies.Kind) copies.Stored {
 // Has returns the time for which a running agent has all its own blocks of a kind. That includes those
 // that it has written since its report.
 func (a *Agent) Has(kind copies.Kind) period.Set {
-	reported := a.Kinds.Of(kind).Periods
-	return reported.Union(period.Set{{From: max(reported.Bounds().To, a.Started), To: register.Forever}})
+	return growing(a.Kinds.Of(kind).Periods, a.At.Unix(), a.Started)
 }
 
 // Has is like [Agent.Has] for a copy, which grows only while it follows.
@@ -75,7 +77,17 @@ func (c *Copy) Has(kind copies.Kind) period.Set {
 	if !c.Following {
 		return reported
 	}
-	return reported.Union(period.Set{{From: reported.Bounds().To, To: register.Forever}})
+	return growing(reported, c.Reported.Bounds().To, 0)
+}
+
+// growing returns the periods of a report of some time, and the blocks that may have been written since. Those
+// begin no earlier than started. All times are in Unix seconds.
+func growing(reported period.Set, at, started int64) period.Set {
+	from := reported.Bounds().To
+	if len(reported) == 0 { // Any earlier blocks have been lost or evicted.
+		from = at - firstBlock
+	}
+	return reported.Union(period.Set{{From: max(from, started), To: register.Forever}})
 }
 
 // A Copy is a node's history on a holder, with a valid grant. If Holder is Node, it is a restored

@@ -11,12 +11,13 @@ func (k *Keeper) ClusterHolders() (agents []string, want int) {
 	return k.Status().ClusterHolders, k.copies + 1
 }
 
-// rankClusterHolders returns the best agents for the cluster log. Those that have it keep it.
+// rankClusterHolders returns the best agents for the cluster log. Those that have it keep it. An agent without a
+// budget for copies is chosen only if there are too few others.
 func (r *round) rankClusterHolders() (ranked []string) {
 	left := pool(r.agents).where(func(a *agent) bool { return a.allowed && a.Cluster != nil })
 	zones := map[string]bool{}
-	rank := func(a *agent) [6]uint64 {
-		return [...]uint64{bit(a.Stopping), bit(!a.stays), bit(len(a.Cluster) == 0), bit(zones[a.zone]), bit(!a.old), a.hash}
+	rank := func(a *agent) [7]uint64 {
+		return [...]uint64{bit(a.Stopping), bit(!a.stays), bit(a.Budget == 0), bit(len(a.Cluster) == 0), bit(zones[a.zone]), bit(!a.old), a.hash}
 	}
 	for len(left) > 0 && len(ranked) < r.copies+1+spareHolders {
 		best := slices.MinFunc(left, func(a, b *agent) int {

@@ -85,10 +85,12 @@ func (r *round) makeRoom(a *agent) {
 
 // witness returns another lasting copy that has all periods of c, or nil. It prefers old nodes.
 func (c *holding) witness() (best *holding) {
-	stored := c.stored()
+	// Two followers differ in what they are assumed to have of the other kinds.
+	stored, has := c.stored(), c.has.intersect(c.of.available)
+	has[samples] = c.has[samples]
 	for _, w := range c.of.holdings {
 		if w != c && w.wanted && w.lasts() && w.exists() && w.agent.reachable && !w.dropping && (best == nil || w.agent.old && !best.agent.old) &&
-			w.has.contains(c.has.wantedBy(0, &w.Kinds)) && union(w.has[samples], w.Reported).Contains(stored) {
+			w.has.contains(has.wantedBy(0, &w.Kinds)) && union(w.has[samples], w.Reported).Contains(stored) {
 			best = w
 		}
 	}

@@ -53,6 +53,8 @@ type holding struct {
 	has stock
 	// lacks is the time that the holder should fetch.
 	lacks stock
+	// evicted is set if the holder has evicted blocks of any kind that another agent has.
+	evicted bool
 	// transfer is set for the states making and stalled.
 	transfer transfer
 	// wanted is set if the grant is to be renewed.
@@ -170,6 +172,7 @@ func (r *round) classify(c *holding) {
 	h := c.of
 	missing := h.available.subtract(c.has)
 	c.lacks = missing.wantedBy(c.EvictedBefore, &c.Kinds)
+	c.evicted = c.Kinds.Known && !c.lacks.contains(missing)
 	switch {
 	case !c.lacks.empty() || h.own != nil && !c.Following || !c.exists():
 		r.track(c)
@@ -200,7 +203,7 @@ func (r *round) markWanted(h *history) {
 			if !counts(c) {
 				continue
 			}
-			rank := [...]uint64{bit(hasOld || !c.agent.old), bit(h.inZone(c.agent.zone)), c.agent.hash - h.hash}
+			rank := [...]uint64{bit(c.evicted), bit(hasOld || !c.agent.old), bit(h.inZone(c.agent.zone)), c.agent.hash - h.hash}
 			if best == nil || slices.Compare(rank[:], bestRank) < 0 {
 				best, bestRank = c, append(bestRank[:0], rank[:]...)
 			}

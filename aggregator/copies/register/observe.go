@@ -169,12 +169,13 @@ func (r *Register) Describe(node, address string, created int64, m Machine) {
 		if !e.open() {
 			return
 		}
-		if e.machine != "" && e.machine != machine {
+		// An aggregator of 52dc209 changes machine without the timeline.
+		if previous := cmp.Or(e.machines.last().value, e.machine); previous != "" && previous != machine {
 			from := now
 			if created > max(e.machines.last().from, e.periods().Bounds().From) { // another Node has the name
 				from = min(created, now)
 			}
-			e.machines = e.machines.with(era{value: e.machine}).with(era{from, machine})
+			e.machines = e.machines.with(era{value: previous}).with(era{from, machine})
 		}
 		e.machine, e.address = machine, address
 		e.listed = e.listed.with(era{min(created, now), isListed})

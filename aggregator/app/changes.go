@@ -39,7 +39,7 @@ func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.In
 		var archived sync.WaitGroup
 		archived.Go(func() { archive.Run(archiving) })
 		sender.Run(ctx)
-		stop() // last, because the cluster log takes the changes that agents have not confirmed
+		stop() // last, because the cluster log takes the logs whose updates have failed
 		archived.Wait()
 	}
 	return changes{handover, archive, changelog.Page(recorder, sender, handover, archive), []func(context.Context){expire, deliver}}

@@ -102,7 +102,8 @@ func (r *statesRun) candidates() []string {
 		}
 		if !r.inMemory() {
 			for _, n := range r.known.inventory.Register.Nodes() {
-				if !r.known.expects(n.Name) && len(r.unobserved(n.Name)) > 0 {
+				mayOverlap := len(n.Listed) == 0 || n.Listed[0].From < r.elapsed.To && n.Listed.Bounds().To >= r.elapsed.From
+				if mayOverlap && !r.known.expects(n.Name) && len(r.unobserved(n.Name)) > 0 {
 					nodes = append(nodes, n.Name)
 				}
 			}

@@ -113,7 +113,7 @@ func (l *listing) send(ctx context.Context, probes []probe, start int64) error {
 // yield calls each with the series of the entities that a probe has found.
 func (l *listing) yield(ctx context.Context, p probe, ms model.Matchers, each func(labels.Labels) error) error {
 	var b labels.ScratchBuilder
-	var cores map[string]int
+	var cores map[string]catalog.Cores
 	if p.Family.IsPerCore() {
 		cores = l.cores(ctx)
 	}
@@ -132,7 +132,7 @@ func (l *listing) yield(ctx context.Context, p probe, ms model.Matchers, each fu
 		}
 		all := []labels.Labels{p.Family.Labels(&b, &entity)}
 		if p.Family.IsPerCore() {
-			all = catalog.CoreLabels(all[0], ms, cores[entity.Node])
+			all = catalog.CoreLabels(all[0], ms, cores[entity.Node].Most())
 		}
 		for _, series := range all {
 			if err := cmp.Or(ctx.Err(), each(series)); err != nil {

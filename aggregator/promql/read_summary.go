@@ -20,11 +20,14 @@ import (
 )
 
 // cores returns the number of cores of each node. It is empty if Node objects are unavailable.
-func (q *querier) cores(ctx context.Context) map[string]int {
-	all := map[string]int{}
+func (q *querier) cores(ctx context.Context) map[string]catalog.Cores {
+	all := map[string]catalog.Cores{}
 	if nodes := q.nodes(ctx); nodes != nil {
 		for n := range nodes {
-			all[n.Name] = int(hardware.AmountOf(n.Capacity, "cpu"))
+			for _, m := range append(slices.Clip(n.Earlier), n) {
+				machine := catalog.Machine{From: m.Periods.Bounds().From * 1000, Cores: int(hardware.AmountOf(m.Capacity, "cpu"))}
+				all[n.Name] = append(all[n.Name], machine)
+			}
 		}
 	}
 	return all
@@ -79,7 +82,7 @@ func (q *querier) add(ctx context.Context, s catalog.Selection, series *query.Re
 	var b labels.ScratchBuilder
 	var points []aggregate.Point
 	var intervals aggregate.Intervals
-	var cores map[string]int
+	var cores map[string]catalog.Cores
 	if s.Family.IsPerCore() {
 		cores = q.cores(ctx)
 	}
@@ -115,7 +118,7 @@ func (q *querier) add(ctx context.Context, s catalog.Selection, series *query.Re
 		first := len(set.Series)
 		var err error
 		if d := s.Family.Derived; d != nil {
-			err = d.Derive(l, s.Original, found, points, cores, intervals, hints, set)
+			err = d.Derive(l, s.Original, found, points, cores[found.Node], intervals, hints, set)
 		} else {
 			err = set.Add(seriesset.Sampled(l, slices.Clone(points)))
 		}

@@ -91,3 +91,19 @@ func TestPromQLReportsLostHistory(t *testing.T) {
 		c.wantValue(`up{node="node-1"}`, 240, "")
 	}, func(c *churn) { c.flags = []string{"--copies=0"} })
 }
+
+// The node reads no source, so the series of its cores are approximated.
+func TestReusedNameKeepsItsCores(t *testing.T) {
+	t.Parallel()
+	withSources(t, "node-1", func(c *churn) {
+		c.destroy("node-1")
+		c.advance(450)
+		c.cores = 2
+		c.join("node-1").start()
+		c.advance(700)
+		for _, query := range []string{`machine_cpu_cores{node="node-1"}`, `count(node_cpu_seconds_total{node="node-1",mode="idle"} * 1)`} {
+			c.wantValue(query, 300, fmt.Sprint(nodeCores))
+		}
+		c.wantValue(`machine_cpu_cores{node="node-1"}`, 650, "2")
+	})
+}

@@ -3,6 +3,7 @@ package inventory
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -29,7 +30,7 @@ func (inv *Inventory) describe(now time.Time) {
 	known := inv.register.View()
 	all := now.Sub(inv.described) >= describeEvery
 	lacks := func(n *register.Node) bool {
-		return n != nil && n.Open && (all || n.Machine == nil || inv.started[n.Name])
+		return n != nil && n.Open && (all || n.Machine == nil || inv.started[n.Name] || n.Listed.Bounds().To != register.Forever)
 	}
 	if !slices.ContainsFunc(known.Nodes(), lacks) {
 		return
@@ -57,7 +58,7 @@ func (inv *Inventory) describe(now time.Time) {
 		delete(inv.started, n.Name)
 	}
 	if all {
-		clear(inv.started)
+		maps.DeleteFunc(inv.started, func(name string, _ bool) bool { return inv.agents[name] == nil })
 		inv.described = now
 	}
 }

@@ -68,6 +68,9 @@ func (n *Node) Supplements(p period.Period, pieces []agents.Piece) (more []strin
 	if n.view == nil || len(n.kinds) == 0 {
 		return nil
 	}
+	if r := n.registered(); r != nil { // Holders expire blocks later than the node's agent.
+		p.From = max(p.From, time.Now().Unix()-r.Retention+expirySkew)
+	}
 	var offering []string
 	if n.alive(n.name) && !n.own.failed {
 		offering = append(offering, n.name)

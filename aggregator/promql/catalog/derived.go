@@ -54,14 +54,10 @@ func derivedFamilies() []*Family {
 	}
 }
 
-// Derive adds the matching series that are derived from the points of one series. cores is the
-// number of cores by node. intervals are those of the points, or empty for
+// Derive adds the matching series that are derived from the points of one series. cores are those
+// of its node. intervals are those of the points, or empty for
 // measurements only. hints has the period of the query.
-func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Series, points []aggregate.Point, cores map[string]int, intervals aggregate.Intervals, hints *storage.SelectHints, set *seriesset.Set) error {
-	n := 1
-	if d.perCore {
-		n = cores[found.Node]
-	}
+func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Series, points []aggregate.Point, cores Cores, intervals aggregate.Intervals, hints *storage.SelectHints, set *seriesset.Set) error {
 	samples := found.Points()
 	at := 0
 	measured := func() int64 { // the same time as in summary.Points
@@ -83,7 +79,11 @@ func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Ser
 			at++
 		}
 		start := float64(samples[at].Start())
-		continues := d.perCore && i > 0 && start-booted < sameBoot
+		n := 1
+		if d.perCore {
+			n = cores.At(p.T)
+		}
+		continues := d.perCore && i > 0 && start-booted < sameBoot && n == cores.At(points[i-1].T)
 		if !continues {
 			lost = 0
 		} else if p.V < previous {
@@ -111,8 +111,13 @@ func (d *Derivation) Derive(l labels.Labels, ms model.Matchers, found *query.Ser
 	if err := set.Reserve(int64(cap(points)-measurements) * seriesset.PointBytes); err != nil {
 		return err
 	}
-	for _, core := range CoreLabels(l, ms, n) {
-		if err := set.Add(seriesset.Sampled(core, points)); err != nil {
+	for _, core := range CoreLabels(l, ms, cores.Most()) {
+		number, _ := strconv.Atoi(core.Get(coreLabel))
+		own := cores.of(number, points)
+		if len(own) == 0 {
+			continue
+		}
+		if err := set.Add(seriesset.Sampled(core, own)); err != nil {
 			return err
 		}
 	}

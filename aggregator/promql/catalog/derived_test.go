@@ -38,7 +38,7 @@ func TestBusyCores(t *testing.T) {
 		points = append(points, aggregate.Point{T: measured * 1000, V: float64(i * 15 * 2)})
 	}
 	set := &seriesset.Set{Memory: account}
-	if err := idle.Derived.Derive(labels.EmptyLabels(), nil, &query.Series{Node: "node-1", Series: s}, points, map[string]int{"node-1": 2}, aggregate.Intervals{{Length: 15 * time.Second}}, &storage.SelectHints{End: 1600_000}, set); err != nil {
+	if err := idle.Derived.Derive(labels.EmptyLabels(), nil, &query.Series{Node: "node-1", Series: s}, points, Cores{{Cores: 2}}, aggregate.Intervals{{Length: 15 * time.Second}}, &storage.SelectHints{End: 1600_000}, set); err != nil {
 		t.Fatal(err)
 	}
 	if len(set.Series) != 2 {

@@ -121,6 +121,7 @@ func TestQueryReadsOnlyItsBlocks(t *testing.T) {
 func TestUpdateReadsOnlyTheOpenBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := threeBlocks(t)
+		synctest.Wait() // for the earlier logs to be closed
 		var older atomic.Int32
 		open := fmt.Sprint("states-", n.open.From)
 		n.inject(func(op errorfs.Op) error {

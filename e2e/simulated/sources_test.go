@@ -255,3 +255,25 @@ func TestCopyOfADepartedNodeIsComplete(t *testing.T) {
 		c.wantValue(`count(container_cpu_cfs_periods_total{pod="web-node-1"})`, 645, "1")
 	})
 }
+
+// No copy has the series, and the samples remain from which they could be approximated.
+func TestLostSeriesAreNotSilentlyApproximated(t *testing.T) {
+	t.Parallel()
+	withChurn(t, 0, 1, func(c *churn) {
+		c.advance(400)
+		n := c.nodes["node-1"]
+		n.kill()
+		if err := n.disk.RemoveAll("series"); err != nil {
+			t.Fatal(err)
+		}
+		n.start()
+		for range 4 {
+			c.wait(10 * time.Second)
+			c.wantResponse(http.StatusServiceUnavailable, "the source was on", strictInstantPath, "query", busyCores, "time", c.at(390))
+		}
+	}, func(c *churn) {
+		n := c.join("node-1")
+		n.enableSources()
+		n.start()
+	})
+}

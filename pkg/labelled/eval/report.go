@@ -116,9 +116,13 @@ func (r *Report) lost(source labelled.Source, c *labelled.Collection) period.Set
 	if r.Enabled == nil {
 		return nil
 	}
-	due := period.Period{From: r.Period.From, To: min(r.Period.To, time.Now().Add(-Reach(r.Resolution)).Unix())}
-	return slices.DeleteFunc(r.Enabled(source).Within(due).Subtract(c.Enabled), func(p period.Period) bool {
-		return len(c.Enabled) > 0 && p.To-p.From <= r.longestWait(c)
+	wait := r.longestWait(c)
+	if len(c.Enabled) == 0 { // The source's interval is unknown.
+		wait = seconds(Reach(r.Resolution))
+	}
+	elapsed := period.Period{From: r.Period.From, To: min(r.Period.To, time.Now().Unix())}
+	return slices.DeleteFunc(r.Enabled(source).Within(elapsed).Subtract(c.Enabled), func(p period.Period) bool {
+		return p.To-p.From <= wait
 	})
 }
 

@@ -69,7 +69,7 @@ func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Anno
 		return nil
 	}
 	lacking := len(c.Lacking())
-	if !s.instant || len(c.Uncollected) > 0 {
+	if !s.instant || len(c.Uncollected) > 0 || c.Misplaced() {
 		lacking = c.Incomplete()
 	}
 	if float64(c.Expected-lacking)/float64(c.Expected) < s.opts.MinShare || s.opts.MinShare == 1 && len(c.Unwatched) > 0 {

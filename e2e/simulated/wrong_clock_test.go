@@ -27,7 +27,8 @@ func TestWrongClockIsReported(t *testing.T) {
 		c.restartAggregators()
 		c.wait(5 * time.Second)
 		for _, second := range []int64{530, 1100} {
-			c.wantResponse(http.StatusServiceUnavailable, "its clock was 10m0s ahead", strictRangePath, strict(second)...)
+			c.wantResponse(http.StatusServiceUnavailable, "most recently 10m0s ahead", strictRangePath, strict(second)...)
+			c.wantResponse(http.StatusServiceUnavailable, "misplaced", strictInstantPath, "query", total, "time", c.at(second))
 		}
 		for _, second := range []int64{300, 800, 1450} {
 			c.wantResponse(http.StatusOK, fmt.Sprint(3*4096*mebi), strictRangePath, strict(second)...)

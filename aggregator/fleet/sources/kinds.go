@@ -48,7 +48,7 @@ func (n *Node) Skewed(p period.Period) (all []coverage.Absence) {
 	}
 	p.To = min(p.To, time.Now().Unix()+1)
 	for _, q := range r.Skewed.Within(p) {
-		offset := fmt.Sprintf("its clock was %s the aggregators'", query.DescribeOffset(r.Ahead))
+		offset := fmt.Sprintf("its clock was wrong, most recently %s the aggregators'", query.DescribeOffset(r.Ahead))
 		all = append(all, coverage.Absence{Node: n.name, From: q.From, To: q.To, Why: coverage.WrongClock, Err: offset})
 	}
 	return all

@@ -40,6 +40,11 @@ func OnlyUnkept(all []Absence) bool {
 	return len(all) > 0 && !slices.ContainsFunc(all, func(a Absence) bool { return a.Why != NoAgent })
 }
 
+// Misplaced reports whether the result may have samples of another time; see [WrongClock].
+func (c *Coverage) Misplaced() bool {
+	return slices.ContainsFunc(c.Lost, func(a Absence) bool { return a.Why == WrongClock })
+}
+
 func (c *Coverage) lostNodes() map[string]bool {
 	nodes := map[string]bool{}
 	for _, l := range cmp.Or(c.named, c).Lost {
@@ -101,6 +106,9 @@ func (c *Coverage) LostText() string {
 	list := strings.Join(some, ", ")
 	if OnlyUnkept(c.Lost) {
 		return fmt.Sprintf("the result lacks earlier samples of %d of %d nodes: %s (%s)", c.LostNodes(), c.Expected, c.Lost[0].Reason(), list)
+	}
+	if c.Misplaced() {
+		return fmt.Sprintf("samples of %d of %d nodes are lost or misplaced (%s)", c.LostNodes(), c.Expected, list)
 	}
 	return fmt.Sprintf("samples of %d of %d nodes are lost, and are not in the result (%s)", c.LostNodes(), c.Expected, list)
 }

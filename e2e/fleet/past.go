@@ -19,6 +19,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -123,6 +124,10 @@ func (d disk) write(ctx context.Context, f *Fleet) error {
 		}
 		n.kubelet.MarkServed(slot, full)
 		f.replayed.Add(1)
+	}
+	if n.role.Died == 0 {
+		// The agent reads its sources as soon as it takes over, so that interval is its own.
+		past.To = model.SlotOf(time.Unix(past.To, 0), storyInterval)
 	}
 	return d.writeSeries(ctx, past)
 }

@@ -92,7 +92,8 @@ func (s *Store) inspectLog(f *file) (namespaces []string, err error) {
 	}
 	var frames []logFrame
 	if info.Mode().IsRegular() {
-		if frames, err = readLog(in, min(info.Size(), maxPayload)); err != nil && !isDamage(err) {
+		frames, err = readLog(in, min(info.Size(), maxPayload))
+		if err != nil && !isDamage(err) {
 			return nil, err
 		}
 	}

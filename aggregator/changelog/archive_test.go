@@ -70,7 +70,8 @@ func (s *shelf) request(ctx context.Context, agent string, do func() error) (err
 func (s *shelf) ReadClusterLog(ctx context.Context, agent, file string) (content []byte, err error) {
 	err = s.request(ctx, agent, func() error {
 		s.reads++
-		if content = s.files[storedFile{agent, file}].content; content == nil {
+		content = s.files[storedFile{agent, file}].content
+		if content == nil {
 			return fs.ErrNotExist
 		}
 		return nil
@@ -258,7 +259,8 @@ func TestFileStaysUntilItIsRestoredAndRewritten(t *testing.T) {
 				_, stop := s.start(r)
 				at(4000)
 				stop()
-				if s.expectFiles(c.files); s.reads > 20 {
+				s.expectFiles(c.files)
+				if s.reads > 20 {
 					t.Errorf("%d fetches", s.reads)
 				}
 			})
@@ -311,7 +313,8 @@ func TestBadAgentDoesNotPreventRestoring(t *testing.T) {
 				for range 20 {
 					time.Sleep(5 * time.Second)
 					var p page
-					if a.describe(&p); time.Since(p.ClusterLog.Written) > 15*time.Second {
+					a.describe(&p)
+					if time.Since(p.ClusterLog.Written) > 15*time.Second {
 						t.Fatalf("at %v, the status is %+v", time.Now(), p.ClusterLog)
 					}
 				}
@@ -342,7 +345,8 @@ func TestFailingHolder(t *testing.T) {
 				stop()
 				s.expectFiles(c.files)
 				var p page
-				if a.describe(&p); s.begun > 10 || len(p.Problems) != c.problems {
+				a.describe(&p)
+				if s.begun > 10 || len(p.Problems) != c.problems {
 					t.Errorf("%d whole files were written, and the problems are %q", s.begun, p.Problems)
 				}
 			})

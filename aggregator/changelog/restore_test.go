@@ -135,7 +135,8 @@ func TestRandomRestores(t *testing.T) {
 				if before, exists := current[name]; exists {
 					c.UID, c.Object.Pod.Node = before.UID, max(c.Object.Pod.Node, before.Object.Pod.Node)
 				}
-				if current[name] = c; dice.IntN(6) == 0 {
+				current[name] = c
+				if dice.IntN(6) == 0 {
 					c.Object = nil
 					delete(current, name)
 				}

@@ -2,7 +2,6 @@ package changelog
 
 import (
 	"crypto/x509"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -28,8 +27,11 @@ func newIdentities(t testing.TB) (aggregator, agent *identity.Source) {
 	issue := func(role identity.Role) *identity.Source {
 		peer := identity.Peer{Role: role, Name: "member"}
 		cert, err := authority.IssueInMemory(peer, identitytest.NotAfter(time.Now().Add(100*time.Hour)))
+		if err != nil {
+			t.Fatal(err)
+		}
 		id := identity.New(peer, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-		if err = errors.Join(err, id.Install(cert, roots)); err != nil {
+		if err := id.Install(cert, roots); err != nil {
 			t.Fatal(err)
 		}
 		return id

@@ -34,14 +34,16 @@ func (p *past) recordObjects() {
 		paths = append(paths, "/strict/api/v1/query_range?step=15&"+period+"&query="+url.QueryEscape(query))
 	}
 	// An event may be recorded up to a minute after it has happened.
-	time.Sleep(time.Until(end.Add(time.Minute + 2*time.Second)))
+	p.awaitReadingsAfter(end.Add(time.Minute + 2*time.Second))
 	recorded := map[string]string{}
 	p.eventually("the events and series around the deletion", func(ctx context.Context) error {
-		return p.onBoth(ctx, func(get getter) (err error) {
+		return p.onBoth(ctx, func(get getter) error {
 			for _, path := range paths {
-				if recorded[path], err = resultOf(get, path); err != nil {
+				result, err := resultOf(get, path)
+				if err != nil {
 					return err
 				}
+				recorded[path] = result
 			}
 			return nil
 		})
@@ -52,6 +54,17 @@ func (p *past) recordObjects() {
 		}
 	}
 	p.objects = recorded
+}
+
+// awaitReadingsAfter waits until both aggregators have a later reading of each running node.
+func (p *past) awaitReadingsAfter(t time.Time) {
+	query := fmt.Sprintf("min(timestamp(node_load1)) > %d", t.Unix())
+	p.eventually("readings after "+t.Format(time.TimeOnly), func(ctx context.Context) error {
+		return p.onBoth(ctx, func(get getter) error {
+			_, err := resultOf(get, "/api/v1/query?query="+url.QueryEscape(query))
+			return err
+		})
+	})
 }
 
 // sameObjects checks the results of recordObjects.

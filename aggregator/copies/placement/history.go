@@ -130,14 +130,15 @@ func (r *round) readHistory(node string) *history {
 			h.available, h.size = h.available.union(c.has.intersect(c.reported())), max(h.size, c.Bytes)
 		}
 	}
+	registered := r.view.Register.Node(node)
 	if h.own != nil {
 		// A live agent reports its size itself, so that no holder can inflate it.
 		h.size = h.own.RingBytes
 		// Copies count only within the register's periods, so the ring does too.
-		if n := r.view.Register.Node(node); n != nil && h.own.Newest > 0 {
-			h.ownHas[samples] = intersect(h.own.Ring, n.Periods)
+		if registered != nil && h.own.Newest > 0 {
+			h.ownHas[samples] = intersect(h.own.Ring, registered.Periods)
 		}
-		if r.view.Register.Node(node) != nil {
+		if registered != nil {
 			h.ownHas = stockOf(h.ownHas[samples], &h.own.Kinds).within(h.window)
 		}
 		if h.restored != nil {
@@ -145,8 +146,8 @@ func (r *round) readHistory(node string) *history {
 		}
 		h.available = h.available.union(h.ownHas)
 	}
-	if n := r.view.Register.Node(node); n != nil {
-		h.unsampled = len(intersect(n.Unsampled, h.available[series])) > 0
+	if registered != nil {
+		h.unsampled = len(intersect(registered.Unsampled, h.available[series])) > 0
 	}
 	for _, t := range r.last.transfers[node] {
 		if a := r.byName[t.holder]; a != nil && a != h.own && h.on(a) == nil && !t.exists && r.since(t.ordered) < refusedFor {

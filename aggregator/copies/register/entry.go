@@ -10,6 +10,7 @@ import (
 // maxPeriods limits each set of an entry. An agent with a gap after every block has 96 in a day.
 const maxPeriods = 256
 
+// isListed is the value of the timeline entry.listed while the Node exists.
 const isListed = "listed"
 
 // An entry is the state of one node name. Times are in Unix seconds.

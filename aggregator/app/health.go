@@ -22,14 +22,14 @@ func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, ale
 	j.Add(func(add func(labels.Labels, float64)) {
 		add(labels.FromStrings(model.MetricNameLabel, journal.RuleSourcesFailing), float64(len(rules.Errors())))
 		if sink != nil {
-			add(labels.FromStrings(model.MetricNameLabel, journal.SinkFailing, "sink", "sql"), oneIf(sink.Failing()))
+			add(labels.FromStrings(model.MetricNameLabel, journal.SinkFailing, journal.SinkLabel, "sql"), oneIf(sink.Failing()))
 		}
 		failing := map[string]bool{} // Names omit secrets, so they may repeat.
 		for _, d := range alerts.notifier.Destinations() {
 			failing[d.Name] = failing[d.Name] || d.Error != ""
 		}
 		for name, fails := range failing {
-			add(labels.FromStrings(model.MetricNameLabel, journal.NotificationsFailing, "receiver", name), oneIf(fails))
+			add(labels.FromStrings(model.MetricNameLabel, journal.NotificationsFailing, journal.ReceiverLabel, name), oneIf(fails))
 		}
 	})
 	a.work = append(a.work, func(ctx context.Context) { j.Run(ctx, interval) })
@@ -47,10 +47,10 @@ func lostHistory(f *fleet.Fleet) journal.Supplier {
 			lost, undecided = f.Lost(period.Period{From: minute - 3600, To: minute})
 		}
 		for node, seconds := range lost {
-			add(labels.FromStrings(model.MetricNameLabel, journal.HistoryLost, "node", node), float64(seconds))
+			add(labels.FromStrings(model.MetricNameLabel, journal.HistoryLost, journal.NodeLabel, node), float64(seconds))
 		}
 		for _, node := range undecided {
-			add(labels.FromStrings(model.MetricNameLabel, journal.HistoryLost, "node", node), journal.Undecided)
+			add(labels.FromStrings(model.MetricNameLabel, journal.HistoryLost, journal.NodeLabel, node), journal.Undecided)
 		}
 	}
 }

@@ -35,6 +35,28 @@ var Help = map[string]string{
 	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",
 }
 
+// The labels of these metrics.
+const (
+	NodeLabel     = "node"
+	ReceiverLabel = "receiver"
+	SinkLabel     = "sink"
+)
+
+// HasLabel reports whether the series of one of these metrics can have a label.
+func HasLabel(metric, label string) bool {
+	switch metric {
+	case Alerts, AlertsForState:
+		return true
+	case HistoryLost:
+		return label == NodeLabel
+	case NotificationsFailing:
+		return label == ReceiverLabel
+	case SinkFailing:
+		return label == SinkLabel
+	}
+	return false
+}
+
 const (
 	// maxSeconds and maxBytes limit the values that a journal keeps after they have ended.
 	maxSeconds = 24 * 3600

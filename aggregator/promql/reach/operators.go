@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
@@ -38,10 +39,14 @@ func binary(x *parser.BinaryExpr, left, right outcome) outcome {
 		return falseZero
 	case x.Op == parser.ADD && both(left, right) == falseZero:
 		return either(left, right)
+	case x.Op.IsComparisonOperator() && both(left, right) == falseZero:
+		if rejectsDefault(x) {
+			return empty
+		}
+		return misleading
 	case x.Op == parser.LOR:
 		return either(left, right)
 	case x.Op == parser.LUNLESS && right == empty,
-		x.Op.IsSetOperator() && right == falseZero,
 		x.Op == parser.LAND && right == misleading && acceptsAbsence(x.RHS):
 		return withoutExclusion(x, left)
 	case x.Op == parser.NEQ && (isNaN(x.LHS, left) || isNaN(x.RHS, right)):
@@ -77,6 +82,19 @@ func acceptsAbsence(expr parser.Expr) bool {
 func isZeroVector(expr parser.Expr) bool {
 	call, ok := syntax.Unwrap(expr).(*parser.Call)
 	return ok && call.Func.Name == "vector" && isNumber(call.Args[0], 0)
+}
+
+// rejectsDefault reports whether a comparison drops the 0 of its left operand, as in "(a or vector(0)) > 5".
+func rejectsDefault(x *parser.BinaryExpr) bool {
+	left, ok := syntax.Unwrap(x.LHS).(*parser.BinaryExpr)
+	if !ok || left.Op != parser.LOR || !isZeroVector(left.RHS) || x.ReturnBool {
+		return false
+	}
+	threshold, ok := syntax.Unwrap(x.RHS).(*parser.NumberLiteral)
+	if !ok {
+		return false
+	}
+	return isPresenceTest(x) || threshold.Val > 0 && (x.Op == parser.GTR || x.Op == parser.GTE)
 }
 
 func isNaN(operand parser.Expr, o outcome) bool {
@@ -162,7 +180,10 @@ func filtersByProperty(v *parser.VectorSelector) bool {
 		"deployment", "statefulset", "daemonset", "replicaset", "cronjob", "job_name", "service", "persistentvolumeclaim",
 		"owner_kind", "owner_name", "created_by_kind", "created_by_name", "phase", "condition",
 	)
-	return len(others) > 0
+	return slices.ContainsFunc(others, func(m *labels.Matcher) bool {
+		// label_app="cart" identifies objects, but label_team="" finds those that lack a label.
+		return !strings.HasPrefix(m.Name, "label_") || m.Matches("")
+	})
 }
 
 // requiresUp reports whether an expression selects the targets that are up, as opposed to those that are down.

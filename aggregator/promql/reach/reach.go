@@ -55,7 +55,7 @@ const (
 	// misleading treats the series that are out of reach as missing.
 	misleading
 	// falseZero depends on the 0 in "a or vector(0)", where a is empty. It misleads like a missing series,
-	// unless it is only a term of a sum, an alternative or an exception.
+	// unless it is only a term of a sum or an alternative, or a threshold drops it.
 	falseZero
 )
 

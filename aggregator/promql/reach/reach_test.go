@@ -59,6 +59,10 @@ func TestLabels(t *testing.T) {
 		{`ALERTS{team="a",id=~".+"}`, "works", ""},
 		{`node_cpu_seconds_total{mode="iowait",cpu="3"}`, "works", ""},
 		{`kubelet_pleg_relist_duration_seconds_bucket{le="1"}`, "works", ""},
+		{`absent(rollcall_rules_failing{namespace="rollcall"})`, "stops", "no label namespace"},
+		{`rollcall_sink_failing{sink="sql",pod=""} + rollcall_history_lost_seconds{node="a"}`, "works", ""},
+		{`rollcall_notifications_failing{receiver=~"slack.*"}`, "works", ""},
+		{`absent(instance:node_num_cpu:sum{cluster="prod"})`, "stops", "no label cluster"},
 		{`unknown{name!=""}`, "works", ""},
 		{`vector(1)`, "works", ""},
 	})
@@ -94,6 +98,15 @@ func TestOperators(t *testing.T) {
 		{`kube_job_failed > 0 unless on () ` + named, "warns", ""},
 		{large + ` unless on () up{service="a"} == 0`, "warns", ""},
 		{large + ` unless on () up{service="a"} == 1`, "stops", ""},
+		{`kube_pod_labels{label_app="cart"} unless on (pod) ` + named, "stops", ""},
+		{`kube_pod_labels{label_team=""} unless on (pod) ` + named, "warns", ""},
+		{large + ` or (count(` + named + `) or vector(0)) == 0`, "stops", ""},
+		{large + ` or 2 > (count(` + named + `) or vector(0))`, "stops", ""},
+		{large + ` or 3 - (count(` + named + `) or vector(0)) > 0`, "stops", ""},
+		{large + ` or (count(` + named + `) or vector(0)) > 5`, "warns", ""},
+		{large + ` and on () (count(` + named + `) or vector(0)) == 0`, "stops", ""},
+		{large + ` and on () (count(` + named + `) or vector(0)) > 0`, "stops", ""},
+		{large + ` unless on () (count(` + named + `) or vector(0)) == 0`, "stops", ""},
 		{`kube_pod_info unless on (pod) ` + named, "stops", ""},
 		{`kube_pod_status_phase{phase="Running"} == 1 unless on (pod) ` + named, "stops", ""},
 		{`count(kube_pod_info) > 0 and absent(` + named + `)`, "stops", ""},
@@ -151,5 +164,32 @@ func TestRecordingRules(t *testing.T) {
 		{`a:nodes`, "stops", trust},
 		{`a:own{namespace="bank"}`, "stops", trust},
 		{`a:own + a:mixed{kind="all"}`, "works", ""},
+	})
+}
+
+func TestRecordedLabels(t *testing.T) {
+	records := recording.NewSet([]recording.Rule{
+		{Name: "a:sum", Expr: "sum by (cluster, namespace) (" + memory + ")"},
+		{Name: "a:without", Expr: "max without (pod) (rate(" + memory + "[5m]))"},
+		{Name: "a:top", Expr: "topk(3, " + memory + ")"},
+		{Name: "a:team", Expr: "a:sum", Labels: map[string]string{"team": "web"}},
+		{Name: "a:chain", Expr: "a:sum or a:team * 2"},
+		{Name: "a:replaced", Expr: `label_replace(a:sum, "stage", "$1", "namespace", "(.*)")`},
+		{Name: "a:joined", Expr: memory + " * on (pod) group_left (label_app) kube_pod_labels"},
+		{Name: "a:filtered", Expr: memory + " and on (pod) kube_pod_labels"},
+		{Name: "a:values", Expr: `count_values("size", a:sum)`},
+		{Name: "a:named", Expr: named},
+	})
+	const why = "no such label"
+	checkAll(t, reach.Scope{Recordings: records}, []example{
+		{`absent(a:sum{cluster="prod",namespace="shop"})`, "stops", `a:sum{cluster="prod"} (`},
+		{`a:sum{pod=~"cart.*"}`, "stops", why},
+		{`a:without{pod!=""}`, "stops", why},
+		{`a:chain{team="bank"}`, "stops", why},
+		{`a:filtered{label_app="cart"}`, "stops", why},
+		{`a:named{pod="a"}`, "stops", named},
+		{`a:sum{namespace="shop",pod!="a"} + a:without{container="a"} + a:top{pod="a"}`, "works", ""},
+		{`a:chain{team="web",namespace="shop"} + a:replaced{stage="a",namespace="a"}`, "works", ""},
+		{`a:joined{label_app="cart"} + a:values{size="1"}`, "works", ""},
 	})
 }

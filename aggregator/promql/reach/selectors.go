@@ -41,6 +41,10 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 	case len(rules) > 0 && known: // A pattern matches both kinds of metrics.
 		return varying
 	case len(rules) > 0 && c.mayMatchRecorded(ms):
+		if m := c.firstUnrecorded(ctx, rules, ms); m != nil {
+			c.add(Lack{describe(v, m), "the results of its recording rules have no such label; remove the matcher, or set the label in those rules"})
+			return empty
+		}
 		return c.rules(ctx, rules)
 	case !known && len(c.scope.Recordings.Matching(name)) > 0:
 		c.add(c.recordedLack(v))
@@ -116,7 +120,18 @@ func resolve(ctx context.Context, ms model.Matchers) selector.Selector {
 	if len(found.Collected) > 0 && !matchesCgroup(ms) {
 		found.Collected = slices.DeleteFunc(found.Collected, func(name string) bool { return labelled.FamilyOf(name).Source == labelled.Cadvisor })
 	}
+	found.Supplied = slices.DeleteFunc(found.Supplied, func(name string) bool { return !matchesSupplied(ms, name) })
 	return found
+}
+
+// matchesSupplied reports whether the matchers need only labels that a metric of the journal can have.
+func matchesSupplied(ms model.Matchers, metric string) bool {
+	for _, m := range ms.Without(model.NameLabel) {
+		if !m.Matches("") && !journal.HasLabel(metric, m.Name) {
+			return false
+		}
+	}
+	return true
 }
 
 // matchesCgroup reports whether the matchers admit a series of cAdvisor. The catalog treats id and image
@@ -135,7 +150,6 @@ func existsIn(ctx context.Context, ms model.Matchers, namespace string) bool {
 	found := resolve(ctx, ms.With(model.Equal(model.NamespaceLabel, namespace)))
 	// A Namespace has the label namespace, but belongs to the cluster.
 	found.States = slices.DeleteFunc(found.States, func(f *kubemetrics.Family) bool { return f.Kind == state.KindNamespace })
-	found.Supplied = slices.DeleteFunc(found.Supplied, func(name string) bool { return name != journal.Alerts && name != journal.AlertsForState })
 	return found.Count() > 0
 }
 

@@ -154,6 +154,29 @@ func TestUpAroundADeletion(t *testing.T) {
 	}
 }
 
+func TestExpiredSamplesAreNoOutage(t *testing.T) {
+	t.Parallel()
+	const up = `up{node="node-2",metrics_path="/metrics"}`
+	withChurn(t, 3, 1, func(c *churn) {
+		for _, n := range c.nodes {
+			n.retention = 30 * time.Minute
+			n.restart(true)
+		}
+		c.advance(2000)
+		c.powerOff("node-2")
+		c.advance(2200)
+		c.remove("node-2")
+		for now := int64(2600); now < 3700; now += 110 {
+			c.advance(now)
+			for window := 100; window < 2000; window += 150 {
+				c.wantValue(fmt.Sprintf("min_over_time(%s[%ds])", up, window), 1990, "1")
+			}
+			c.wantValue(up, 2190, "0")
+		}
+		c.wantValue(up, 300, "")
+	})
+}
+
 func TestUpEndsWithTheNodeAlthoughItsAgentRuns(t *testing.T) {
 	t.Parallel()
 	const up = `up{node="node-2",metrics_path="/metrics"}`

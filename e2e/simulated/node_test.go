@@ -63,6 +63,8 @@ type node struct {
 	delay atomic.Int64
 	// every is the agent's resolution, from its next start on.
 	every time.Duration
+	// retention, if not 0, replaces the agent's retention from its next start on.
+	retention time.Duration
 	// lacks are the capabilities that the agent does not announce, from its next start on.
 	lacks roster.Capabilities
 	// sources are the agent's sources of labelled series, from its next start on.
@@ -96,6 +98,7 @@ func (n *node) start() {
 	a := &agent{began: time.Now(), listener: memnet.Listen(n.at), link: n.fleet.network.link(n.at.Addr())}
 	id, disk := n.fleet.identity(identity.Agent, n.name), newFillable(n.disk, &n.full)
 	ctx, stop := context.WithCancel(n.fleet.t.Context())
+	retention := cmp.Or(n.retention, retention)
 	a.ring = ring.Open(ring.Config{Dir: "ring", FS: disk, Resolution: n.every, Retention: retention}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
 	var handler http.Handler

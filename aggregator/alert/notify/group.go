@@ -25,6 +25,9 @@ const (
 	// lagAllowance is how long an aggregator may still report an alert that another has resolved. It
 	// counts from the time of the evaluation, which runs 30 s later and may take a minute.
 	lagAllowance = 3 * time.Minute
+	// resumeAfter is the time from the end of a silence until a reported alert is reported again. It includes an
+	// evaluation of each aggregator, so that those that disagree about a silence do not repeat the alert.
+	resumeAfter = 90 * time.Second
 	// rememberFor is how long the ledger keeps a resolved alert. Views include it for 15 minutes.
 	rememberFor = 30 * time.Minute
 	// maxName bounds the labels of a subject, in bytes. A namespace has at most 63.
@@ -65,7 +68,7 @@ func (g *group) count(minLevel alert.Level) (n int) {
 // allSilenced reports whether there are firing alerts of at least a level, and all of them are silenced.
 func (g *group) allSilenced(minLevel alert.Level) bool {
 	for _, r := range g.Firing {
-		if r.reaches(minLevel) && r.Silenced == 0 {
+		if r.reaches(minLevel) && !r.Silenced {
 			return false
 		}
 	}
@@ -78,11 +81,23 @@ type record struct {
 	Confirmed int64 `json:"confirmed"`
 	// Level is 0 if an aggregator of 52dc209 has written the record.
 	Level alert.Level `json:"level,omitempty"`
-	// Silenced is the last time at which an aggregator found the reported alert silenced, or 0.
-	Silenced int64 `json:"silenced,omitempty"`
+	// Silenced is set if the last merge found a silence for the alert.
+	Silenced bool `json:"inSilence,omitempty"`
+	// SilenceEnded is when a merge found that the silence had ended. It is 0 once the alert is reported again.
+	SilenceEnded int64 `json:"silenceEnded,omitempty"`
 }
 
-func (r record) reaches(minLevel alert.Level) bool { return r.Level == 0 || r.Level >= minLevel }
+func (r *record) setSilenced(silenced bool, now time.Time) {
+	switch {
+	case silenced:
+		r.SilenceEnded = 0
+	case r.Silenced:
+		r.SilenceEnded = now.Unix()
+	}
+	r.Silenced = silenced
+}
+
+func (r *record) reaches(minLevel alert.Level) bool { return r.Level == 0 || r.Level >= minLevel }
 
 // A merge applies one view to a ledger. Applying it again changes nothing, and neither does the
 // same evaluation of another aggregator.
@@ -161,14 +176,15 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 			if firing && m.since(r.Confirmed) >= confirmAfter {
 				r.Confirmed = m.now.Unix()
 			}
+			if firing {
+				r.setSilenced(silenced, m.now)
+			}
 			switch {
-			case !firing || a.Unconfirmed:
-			case silenced:
-				r.Silenced = m.now.Unix()
-			case r.Silenced == 0:
+			case !firing || a.Unconfirmed || silenced:
+			case r.SilenceEnded == 0:
 				others = append(others, a)
-			case m.since(r.Silenced) >= confirmAfter: // The silence has ended for all aggregators.
-				r.Silenced = 0
+			case m.since(r.SilenceEnded) >= resumeAfter:
+				r.SilenceEnded = 0
 				started = append(started, a)
 			}
 			r.Level = a.Level()
@@ -220,7 +236,7 @@ func (m *merge) end(g *group, alerts []*alert.Alert) {
 		r, known := g.Firing[id]
 		switch {
 		case !known || a.Unconfirmed:
-		case a.State == alert.Firing && r.Silenced != 0:
+		case a.State == alert.Firing && r.Silenced:
 		case a.State == alert.Firing:
 			firing = append(firing, a)
 		// The end of an earlier period does not count, nor one that another aggregator has since contradicted.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -61,6 +62,50 @@ func TestSilences(t *testing.T) {
 			c.evaluate(2, a, b)
 			c.evaluate(2, a, resolved(b))
 			c.expect("[FIRING:2] Crash in shop", allClear)
+		},
+		"an alert keeps its group open as soon as its silence ends": func(c *cluster) {
+			a, b := firing("shop", "a"), firing("shop", "b")
+			c.evaluate(2, a, b)
+			c.silence("a", 10*time.Minute)
+			c.evaluate(10, a, b)
+			c.evaluate(1, a, resolved(b))
+			c.expect("[FIRING:2] Crash in shop", oneFiring)
+		},
+		"so does one whose silence ends during a restart": func(c *cluster) {
+			a, b := firing("shop", "a"), firing("shop", "b")
+			c.evaluate(2, a, b)
+			c.silence("a", 10*time.Minute)
+			c.evaluate(10, a, b)
+			c.restart(0, 1)
+			a.Unconfirmed = true
+			c.evaluate(1, a, resolved(b))
+			c.expect("[FIRING:2] Crash in shop", oneFiring)
+		},
+		"a lasting silence causes no writes": func(c *cluster) {
+			a := firing("shop", "a")
+			c.evaluate(2, a)
+			c.silence("a", time.Hour)
+			c.evaluate(1, a)
+			_, before, _ := c.store.Load(c.t.Context())
+			c.evaluate(1, a)
+			_, after, _ := c.store.Load(c.t.Context())
+			if after != before {
+				c.t.Errorf("the version has changed from %s to %s between two confirmations", before, after)
+			}
+		},
+		"aggregators that disagree about a silence repeat nothing": func(c *cluster) {
+			a := firing("shop", "a")
+			c.evaluate(2, a)
+			c.silence("a", time.Hour)
+			c.silences = nil
+			c.restart(1)
+			for minute := range 20 {
+				c.replicas[minute%2].inbox.put(&view{[]alert.Alert{a}, time.Now()})
+				time.Sleep(time.Second)
+				c.replicas[1-minute%2].inbox.put(&view{[]alert.Alert{a}, time.Now()})
+				time.Sleep(59 * time.Second)
+			}
+			c.expect(oneFiring)
 		},
 		"the other alerts of the group are reported": func(c *cluster) {
 			c.silence("a", time.Hour)

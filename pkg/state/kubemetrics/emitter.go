@@ -24,6 +24,8 @@ type emitter struct {
 	periods []period.Period // the watched time of its current version
 	series  []Series        // those of the objects with its name, with unsorted labels
 
+	extended map[int64]*state.History // the [extendedJobs] with its name
+
 	extra state.Labels      // the other labels of the series that is being added
 	names map[string]string // a cache of objectLabelName
 }
@@ -39,16 +41,17 @@ func (e *emitter) each(f *Family, yield func(*Series) error) error {
 			e.varying = append(e.varying, m)
 		}
 	}
-	all := e.log.Histories
-	for i := range all {
-		h := &all[i]
-		if h.Kind != f.Kind {
+	for rest := e.log.Histories; len(rest) > 0; {
+		if rest[0].Kind != f.Kind {
+			rest = rest[1:]
 			continue
 		}
-		e.object(f, h)
 		// An object that was created again continues the series that lack the label uid.
-		if next := i + 1; next < len(all) && all[next].Name == h.Name && all[next].Namespace == h.Namespace && all[next].Kind == h.Kind {
-			continue
+		named := withFirstName(rest)
+		rest = rest[len(named):]
+		e.extended = extendedJobs(named)
+		for i := range named {
+			e.object(f, &named[i])
 		}
 		for j := range e.series {
 			s := &e.series[j]
@@ -62,6 +65,39 @@ func (e *emitter) each(f *Family, yield func(*Series) error) error {
 	return nil
 }
 
+// withFirstName returns the histories at the start of a sorted list that have the same kind and name.
+func withFirstName(all []state.History) []state.History {
+	first := &all[0]
+	n := 1
+	for n < len(all) && all[n].Name == first.Name && all[n].Namespace == first.Namespace && all[n].Kind == first.Kind {
+		n++
+	}
+	return all[:n]
+}
+
+// extendedJobs returns the Jobs of one name that were deleted in the second of their last change, by that second.
+// Controllers delete a finished Job within milliseconds, so its outcome would have no sample. The oldest such Job
+// gets the whole second, and its successor starts after it.
+func extendedJobs(named []state.History) (jobs map[int64]*state.History) {
+	for i := range named {
+		h := &named[i]
+		if h.Kind != state.KindJob || len(h.Versions) < 2 {
+			continue
+		}
+		second := h.Ended()
+		if second == 0 || h.Versions[len(h.Versions)-2].At != second {
+			continue
+		}
+		if jobs == nil {
+			jobs = map[int64]*state.History{}
+		}
+		if other := jobs[second]; other == nil || h.Versions[0].Serial < other.Versions[0].Serial {
+			jobs[second] = h
+		}
+	}
+	return jobs
+}
+
 // object adds the series of all versions of an object.
 func (e *emitter) object(f *Family, h *state.History) {
 	e.family, e.ref, e.fixed = f, &h.Ref, e.fixed[:0]
@@ -71,9 +107,11 @@ func (e *emitter) object(f *Family, h *state.History) {
 		}
 	}
 	for p, o := range h.States() {
-		// Controllers delete a finished Job within milliseconds. Its outcome would then have no sample.
-		if p.Empty() && h.Kind == state.KindJob && p.To == h.Ended() && o == h.Last() {
-			p.To++
+		switch owner := e.extended[p.From]; {
+		case owner == h && o == h.Last():
+			p.To = p.From + 1
+		case owner != nil:
+			p.From++
 		}
 		e.periods = e.periods[:0]
 		for _, w := range e.watched {

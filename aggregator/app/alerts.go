@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
@@ -16,6 +17,16 @@ import (
 // alertDelaySlots is how long after its time an evaluation runs. A measurement is read up to one slot
 // after it was taken, and a kubelet may take another one to publish it.
 const alertDelaySlots = 2
+
+// alertLookback returns the age of the oldest changes of pods that the built-in rules read. If those are in memory,
+// the rules need no request to a node.
+func alertLookback(resolution time.Duration) time.Duration {
+	const (
+		window = 80 * time.Second // see builtin.yaml
+		margin = 10 * time.Second // for the evaluation itself
+	)
+	return alertDelaySlots*resolution + window + margin
+}
 
 // alerting holds the components that evaluate and deliver alerts. It is zero if alerts are off.
 type alerting struct {

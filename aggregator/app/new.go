@@ -81,7 +81,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// Kubernetes and membership: the nodes that should respond, and where their agents are.
 	gossip := new(liveRoster)
-	recorder := changelog.New(changelog.Config{Off: cfg.StatesOff, Namespaces: cfg.Namespaces, Log: a.log})
+	recorder := changelog.New(changelog.Config{Off: cfg.StatesOff, Namespaces: cfg.Namespaces, Linger: alertLookback(cfg.Resolution), Log: a.log})
 	var (
 		rules    *rule.Loader
 		silences *silence.Index

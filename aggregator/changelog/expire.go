@@ -16,9 +16,8 @@ const (
 	Budget = 64 << 20
 	// nodeBudget limits the history of one node, in bytes, so that a whole update fits into a request.
 	nodeBudget = 6 << 20
-	// linger is how long history stays in memory after an agent has confirmed it, in seconds. In this
-	// time it reaches the holders of the node's copies.
-	linger = 120
+	// minLinger is the lowest [Config.Linger]. In this time, history reaches the holders of the node's copies.
+	minLinger = 2 * time.Minute
 	// offAge is how long history is kept if recording is off. It covers a range of five minutes
 	// and PromQL's lookback.
 	offAge = 10 * time.Minute
@@ -58,7 +57,7 @@ func (r *Recorder) sweep(now, age int64) {
 	}
 	r.names = slices.DeleteFunc(r.names, func(node string) bool {
 		l := r.nodes[node]
-		r.trim(l, l.delivery.release(now-linger))
+		r.trim(l, l.delivery.release(now-int64(r.cfg.Linger.Seconds())))
 		r.evict(l, now-age)
 		l.restored = l.restored.Within(kept)
 		// An empty log still records the time for which memory is incomplete. The floor of an earlier aggregator

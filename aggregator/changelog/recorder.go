@@ -20,6 +20,8 @@ type Config struct {
 	Namespaces []string
 	// Budget limits the history in memory, in bytes. If it is 0, [Budget] applies.
 	Budget int
+	// Linger is how long history stays in memory after an agent has confirmed it. At least two minutes apply.
+	Linger time.Duration
 	// Log receives the panics of single objects in a list. It may be nil.
 	Log *slog.Logger
 }
@@ -55,6 +57,7 @@ type Recorder struct {
 // New returns an empty recorder. History expires only while [Recorder.Run] runs.
 func New(cfg Config) *Recorder {
 	cfg.Budget = cmp.Or(cfg.Budget, Budget)
+	cfg.Linger = max(cfg.Linger, minLinger)
 	cfg.Namespaces = slices.Sorted(slices.Values(cfg.Namespaces))
 	r := &Recorder{cfg: cfg, kinds: map[state.Kind]*watch{}, nodes: map[string]*log{}, quotas: quotas{}}
 	r.watchOf(state.KindPod)

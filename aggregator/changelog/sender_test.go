@@ -319,3 +319,16 @@ func compare(t *testing.T, what string, got, want state.Log) {
 		t.Fatalf("%s: %v\n got %s\nwant %s", what, err, show(got), show(want))
 	}
 }
+
+func TestLinger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := watching(Config{Linger: 150 * time.Second}, pod("p", "a", "Pending", 1))
+		newFleet("a").serve(t, r)
+		time.Sleep(10 * time.Second)
+		r.Record(pod("p", "a", "Running", 2))
+		time.Sleep(150 * time.Second)
+		expect(t, "lingering", r.NodeLog("a", nil), "[0,161) p: Pending@0 Running@10")
+		time.Sleep(20 * time.Second)
+		expect(t, "dropped", r.NodeLog("a", nil), "[11,181) p: Running@10")
+	})
+}

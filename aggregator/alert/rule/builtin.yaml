@@ -9,6 +9,8 @@
 # - Put a rule that reads samples in a group with the interval 5m. It needs a request to each node, which costs more than all other rules.
 # - Aggregate away the labels that can change while an alert fires, such as uid and reason.
 # - End a rule about samples with its exceptions about objects, each after "unless". They are left out if their kind is not watched.
+# - A rule without "for" also starts alerts while data has holes, so missing data must not make it match.
+# - If the evidence for an alert expires while the trouble lasts, accept the alert's own series of ALERTS as evidence.
 #
 # The package problems adds facts to some descriptions. e2e/simulated/testdata/troubles.yaml compares its checks with these rules.
 groups:
@@ -262,7 +264,7 @@ groups:
 
   # The second operand needs no Job: a run has ended, and was due after the last success. Its subquery spans the next run,
   # with steps that do not always fall on the start of a minute. The controller misses the success of a Job that is deleted
-  # at once, so a CronJob that keeps failed Jobs must also have had one.
+  # at once, so a CronJob that keeps failed Jobs must also have had one. The alert then lasts until a Job succeeds.
   - alert: CronJobFailing
     expr: |
       (
@@ -280,9 +282,17 @@ groups:
         and on (namespace, cronjob) (
           kube_cronjob_spec_failed_job_history_limit == 0
           or label_replace(
-            (max_over_time(kube_job_failed{condition="true"}[1d]) == 1)
-            * on (namespace, job_name) group_right () last_over_time(kube_job_owner{owner_kind="CronJob"}[1d]),
+            (max_over_time(kube_job_failed{condition="true"}[1h]) == 1)
+            * on (namespace, job_name) group_right () last_over_time(kube_job_owner{owner_kind="CronJob"}[1h]),
             "cronjob", "$1", "owner_name", "(.+)"
+          )
+          or (
+            ALERTS{alertname="CronJobFailing"}
+            unless on (namespace, cronjob) label_replace(
+              (last_over_time(kube_job_status_completion_time[1h]) > time() - 3600)
+              * on (namespace, job_name) group_right () last_over_time(kube_job_owner{owner_kind="CronJob"}[1h]),
+              "cronjob", "$1", "owner_name", "(.+)"
+            )
           )
         )
       )
@@ -445,31 +455,6 @@ groups:
       action: &growVolume Delete data, or raise the storage request of the claim.
       link: *namespace
 
-  # A file system without a limit of inodes may always report 0 as free. The second comparison holds if one was free in the last day.
-  - alert: VolumeAlmostOutOfInodes
-    expr: |
-      (
-        max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes_free)
-        / max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes) < 0.05
-      )
-      < on (namespace, persistentvolumeclaim) group_left ()
-      max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[1d]))
-      unless on (namespace, persistentvolumeclaim)
-      min by (namespace, persistentvolumeclaim) (kube_pod_spec_volumes_persistentvolumeclaims_readonly) == 1
-      unless on (namespace, persistentvolumeclaim) (
-        kube_persistentvolumeclaim_access_mode{access_mode="ReadOnlyMany"}
-        unless on (namespace, persistentvolumeclaim) kube_persistentvolumeclaim_access_mode{access_mode!="ReadOnlyMany"}
-        or kube_persistentvolumeclaim_labels{label_excluded_from_alerts="true"}
-      )
-    for: 5m
-    keep_firing_for: 10m
-    labels: {severity: critical}
-    annotations:
-      summary: Less than 5 % of a writable volume's inodes are free.
-      description: Only {{ humanizePercentage $value }} of the inodes of volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} are free.
-      action: &moreInodes Delete small files, or raise the storage request of the claim.
-      link: *namespace
-
   # A file system that has turned read-only after an error still counts.
   # The matcher leaves out images, which are always full, and file systems in memory. By default, kubelets evict pods at 10 %.
   - alert: NodeDiskAlmostFull
@@ -486,13 +471,49 @@ groups:
       action: &growDisk Find the pods with large logs or ephemeral storage, remove unused images, or enlarge the disk.
       link: *node
 
+# Release 52dc209 stores false alerts of these rules under the group storage. Restored to these rules, they would never end.
+- name: inodes
+  interval: 5m
+  rules:
+  # A file system without a limit of inodes may always report 0 as free. The second comparison holds if one was free in the last day,
+  # or if the alert is already active.
+  - alert: VolumeAlmostOutOfInodes
+    expr: |
+      (
+        max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes_free)
+        / max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes) < 0.05
+      )
+      < on (namespace, persistentvolumeclaim) group_left ()
+      max by (namespace, persistentvolumeclaim) (
+        max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[1d]))
+        or ALERTS{alertname="VolumeAlmostOutOfInodes"}
+      )
+      unless on (namespace, persistentvolumeclaim)
+      min by (namespace, persistentvolumeclaim) (kube_pod_spec_volumes_persistentvolumeclaims_readonly) == 1
+      unless on (namespace, persistentvolumeclaim) (
+        kube_persistentvolumeclaim_access_mode{access_mode="ReadOnlyMany"}
+        unless on (namespace, persistentvolumeclaim) kube_persistentvolumeclaim_access_mode{access_mode!="ReadOnlyMany"}
+        or kube_persistentvolumeclaim_labels{label_excluded_from_alerts="true"}
+      )
+    for: 5m
+    keep_firing_for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Less than 5 % of a writable volume's inodes are free.
+      description: Only {{ humanizePercentage $value }} of the inodes of volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} are free.
+      action: &moreInodes Delete small files, or raise the storage request of the claim.
+      link: *namespace
+
   - alert: NodeDiskAlmostOutOfInodes
     expr: |
       (
         max by (node, mountpoint) (node_filesystem_files_free{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
         / max by (node, mountpoint) (node_filesystem_files{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.05
       )
-      < max by (node, mountpoint) (max_over_time(node_filesystem_files_free[1d]))
+      < max by (node, mountpoint) (
+        max by (node, mountpoint) (max_over_time(node_filesystem_files_free[1d]))
+        or ALERTS{alertname="NodeDiskAlmostOutOfInodes"}
+      )
       unless on (node, mountpoint) min_over_time(node_filesystem_readonly[1d]) == 1
     for: 5m
     keep_firing_for: 10m

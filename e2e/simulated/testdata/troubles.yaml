@@ -528,6 +528,11 @@ status:
 ---
 apiVersion: batch/v1
 kind: Job
+metadata: {namespace: shop, name: done}
+status: {completionTime: "1999-12-31T23:00:00Z", conditions: [{type: Complete, status: "True"}]}
+---
+apiVersion: batch/v1
+kind: Job
 metadata: {namespace: shop, name: migration, annotations: {alerts: JobFailed}}
 status: {conditions: [{type: Failed, status: "True"}]}
 ---

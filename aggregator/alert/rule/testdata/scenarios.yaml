@@ -1,6 +1,7 @@
 # Each scenario runs all built-in alerts for 180 minutes, and lists every period in which one fires.
 # Series have one sample a minute, in the notation of promtool. Minute 0 is the Unix time 60000.
 # A kube_* series that starts at minute 0 also has its first value in the two minutes before.
+# The test does not generate ALERTS, so a scenario lists the series that its rule reads.
 # $c stands for the labels of a container, $p of its pod, $v of a volume and $fs of a file system.
 - name: a crash loop fires once, although the container runs for 8 minutes in between
   series: |
@@ -84,6 +85,11 @@
     kube_pod_created{$p} _x5 40000x175
     kube_pod_container_status_last_terminated_reason{$c, reason="OOMKilled"} _x5 1x175
     kube_pod_container_status_last_terminated_timestamp{$c} _x5 50000x175
+- name: an old OOM kill appears again after a hole in the data
+  series: |
+    kube_pod_created{$p} 40000x9 _x3 40000x60
+    kube_pod_container_status_last_terminated_reason{$c, reason="OOMKilled"} 1x9 _x3 1x60
+    kube_pod_container_status_last_terminated_timestamp{$c} 50000x9 _x3 50000x60
 - name: a new pod is killed and deleted within a minute
   series: |
     kube_pod_created{$p} _x5 60280
@@ -288,7 +294,30 @@
     kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1
     kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} _x60 1
     kube_job_failed{namespace="shop", job_name="report-2", condition="true"} _x60 1
+    ALERTS{alertname="CronJobFailing", namespace="shop", cronjob="report"} _x61 1x119
   fires: ['CronJobFailing{cronjob="report", namespace="shop"} 60-']
+- name: a failed Job is deleted, an older successful one is kept, and the controller misses the next success
+  series: |
+    kube_cronjob_created{namespace="shop", cronjob="report"} 40000x180
+    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 60000x149 69000x30
+    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} 50000x180
+    kube_cronjob_status_active{namespace="shop", cronjob="report"} 0x149 1x9 0x20
+    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x180
+    kube_job_status_completion_time{namespace="shop", job_name="report-1"} 50000x180
+    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} 1
+    kube_job_failed{namespace="shop", job_name="report-2", condition="true"} 1
+    kube_job_owner{namespace="shop", job_name="report-3", owner_kind="CronJob", owner_name="report"} _x150 1x10
+    kube_job_status_completion_time{namespace="shop", job_name="report-3"} _x160 69600
+    ALERTS{alertname="CronJobFailing", namespace="shop", cronjob="report"} _ 1x161
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 0-162']
+- name: the failed Job of a weekly CronJob was deleted days ago, and the next run succeeds
+  series: |
+    kube_cronjob_created{namespace="shop", cronjob="report"} 1x180
+    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 100x59 63600x120
+    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} _x70 64200x110
+    kube_cronjob_status_active{namespace="shop", cronjob="report"} 0x59 1x9 0x110
+    ALERTS{alertname="CronJobFailing", namespace="shop", cronjob="report"} 1x72
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 0-72']
 - name: a CronJob was suspended after a failure
   series: |
     kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
@@ -423,6 +452,17 @@
   fires:
   - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 15-70'
   - 'VolumeAlmostOutOfInodes{namespace="shop", node="n2", persistentvolumeclaim="data"} 65-'
+- name: a volume and a node's file system ran out of inodes days ago, and are then cleaned up
+  series: |
+    kubelet_volume_stats_inodes{$v} 1000x180
+    kubelet_volume_stats_inodes_free{$v} 0x59 900x120
+    ALERTS{alertname="VolumeAlmostOutOfInodes", $v} 1x70
+    node_filesystem_files{$fs} 1000x180
+    node_filesystem_files_free{$fs} 0x59 900x120
+    ALERTS{alertname="NodeDiskAlmostOutOfInodes", node="n1", mountpoint="/"} 1x70
+  fires:
+  - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 5-70'
+  - 'NodeDiskAlmostOutOfInodes{mountpoint="/", node="n1"} 5-70'
 - name: a claim that can only be read fills
   series: |
     kubelet_volume_stats_capacity_bytes{$v} 1000x180

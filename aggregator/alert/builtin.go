@@ -27,8 +27,8 @@ const minEventLife = 6 * time.Minute
 type Objects interface {
 	// Current returns an object, and whether it exists.
 	Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool)
-	// Latest returns the last version of an object that exists or was deleted recently, or else nil.
-	Latest(kind state.Kind, namespace, name string) *state.Object
+	// Recent returns the recent versions of an object that exists or was deleted recently, oldest first.
+	Recent(kind state.Kind, namespace, name string) []*state.Object
 	// Unrecorded returns why a kind is not watched, or nil.
 	Unrecorded(kind state.Kind) error
 }
@@ -59,26 +59,41 @@ func (m *Manager) currentGroups() []rule.Group {
 	return groups
 }
 
-// withoutUnavailableExceptions removes "unless …" from the end of an expression until it lacks no metric. It
+// withoutUnavailableExceptions removes each "unless …" that lacks a metric from the end of an expression. It
 // returns the expression unchanged if that does not help.
 func withoutUnavailableExceptions(text string, c Catalogue) string {
-	if !strings.Contains(text, "unless") {
+	available := func(text string) bool { return len(c.Unavailable(context.Background(), text)) == 0 }
+	if !strings.Contains(text, "unless") || available(text) {
 		return text
 	}
 	expr, err := expression.Parse(text)
 	if err != nil {
 		return text
 	}
-	rest := text
-	for len(c.Unavailable(context.Background(), rest)) > 0 {
-		last, ok := expr.(*parser.BinaryExpr)
-		if !ok || last.Op != parser.LUNLESS {
-			return text
-		}
-		expr = last.LHS
-		rest = expr.String()
+	rest := filterExceptions(expr, available).String()
+	if !available(rest) {
+		return text
 	}
 	return rest
+}
+
+// filterExceptions returns "A unless B unless C …" with only the exceptions that keep accepts. It modifies expr.
+func filterExceptions(expr parser.Expr, keep func(text string) bool) parser.Expr {
+	last, ok := expr.(*parser.BinaryExpr)
+	if !ok || last.Op != parser.LUNLESS {
+		return expr
+	}
+	last.LHS = filterExceptions(last.LHS, keep)
+	if !keep(last.RHS.String()) {
+		return last.LHS
+	}
+	return last
+}
+
+// reportsEvents reports whether a rule is a built-in one without "for". Its condition may hold for only one
+// evaluation, so its alerts cannot wait for complete data. Missing data does not make such a rule match.
+func (r *tracker) reportsEvents() bool {
+	return r.group.Source == rule.FromBuiltin && r.rule.For == 0
 }
 
 // endOrphans resolves the built-in alerts that fire only because of keep_firing_for, and whose object is gone.
@@ -89,7 +104,7 @@ func (m *Manager) endOrphans(j job) {
 	}
 	for key, e := range j.alerts {
 		kept := e.State == Firing && !e.KeepFiringSince.IsZero() && e.Held == ""
-		recentEvent := j.rule.For == 0 && j.at.Sub(e.FiredAt) < minEventLife
+		recentEvent := j.reportsEvents() && j.at.Sub(e.FiredAt) < minEventLife
 		if kept && !recentEvent && isGone(m.env.Objects, silence.Subject(e.Labels), e.KeepFiringSince.Add(-j.group.Interval)) {
 			j.end(j.at, key)
 		}
@@ -124,15 +139,12 @@ func (m *Manager) annotate(x *expander, e *entry) {
 	}
 	// The object is newer than the evaluation, and may briefly not show the cause, such as during another pull.
 	e.facts = cmp.Or(explained.Text, e.facts)
-	description := strings.TrimSpace(e.Annotations.Get("description") + " " + e.facts)
+	description := strings.TrimSpace(e.Annotations.Get("description") + " " + cmp.Or(e.facts, explained.Fallback))
 	e.Annotations = labels.NewBuilder(e.Annotations).Set("description", cutOff(description, maxText)).Set(SinceAnnotation, since).Labels()
 }
 
 func explain(objects Objects, e *entry) problems.Explanation {
 	ref := silence.Subject(e.Labels)
-	o := objects.Latest(ref.Kind, ref.Namespace, ref.Name)
-	if o == nil {
-		return problems.Explanation{}
-	}
-	return problems.Explain(e.Name(), o, cmp.Or(e.Labels.Get("container"), e.Labels.Get("condition")))
+	versions := objects.Recent(ref.Kind, ref.Namespace, ref.Name)
+	return problems.Explain(e.Name(), versions, cmp.Or(e.Labels.Get("container"), e.Labels.Get("condition")))
 }

@@ -3,6 +3,7 @@ package alert
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,7 +21,7 @@ func (emptyCluster) Current(state.Kind, string, string) (state.Ref, *state.Objec
 	return state.Ref{}, nil, false
 }
 
-func (emptyCluster) Latest(state.Kind, string, string) *state.Object { return nil }
+func (emptyCluster) Recent(state.Kind, string, string) []*state.Object { return nil }
 
 func (c emptyCluster) Unrecorded(state.Kind) error { return c.unrecorded }
 
@@ -84,5 +85,43 @@ func TestVolumeAlertsWorkWithoutObjects(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestAvailableExceptionsAreKept(t *testing.T) {
+	const text = "full unless on (a) pods unless on (b) claims"
+	for missing, want := range map[string]string{
+		"pods":   "full unless on (b) claims",
+		"claims": "full unless on (a) pods",
+		"full":   text,
+		"nodes":  text,
+	} {
+		if got := withoutUnavailableExceptions(text, withoutMetrics{prefix: missing}); got != want {
+			t.Errorf("without %s: got %q, want %q", missing, got, want)
+		}
+	}
+}
+
+func TestBuiltinEventsAreReportedDespiteHoles(t *testing.T) {
+	for _, name := range []string{"ContainerOOMKilled", "JobFailed"} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				groups := rule.Builtin()
+				for i := range groups {
+					groups[i].Rules = slices.DeleteFunc(groups[i].Rules, func(r rule.Rule) bool { return r.Alert != name })
+				}
+				atMinute2 := evaluatorFunc(func(q promql.Query) promql.BatchResult {
+					if minuteOf(q.Time) != 2 {
+						return answer(coverage.Coverage{})
+					}
+					hole := coverage.Absence{Kind: "Pod", To: minute(1).Unix()}
+					return answer(coverage.Coverage{Unwatched: []coverage.Absence{hole}}, "namespace=shop,pod=web")
+				})
+				var sent inbox
+				start(t, Config{}, Env{Rules: &fixedRules{groups: groups}, Evaluator: atMinute2}, &sent)
+				after(10)
+				sent.expect(t, name+" 2-", name+" 2-8")
+			})
+		})
 	}
 }

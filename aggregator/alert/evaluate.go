@@ -172,7 +172,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	}
 	doubtful := map[*entry]bool{}
 	maps.DeleteFunc(found, func(key string, f *entry) bool {
-		doubt := h.doubtful(f)
+		doubt := !j.reportsEvents() && h.doubtful(f)
 		if e := j.alerts[key]; e != nil {
 			doubtful[e] = doubt
 		}

@@ -31,6 +31,20 @@ func (r *Recorder) Latest(kind state.Kind, namespace, object string) *state.Obje
 	return nil
 }
 
+// Recent returns the versions of an object that are in memory, oldest first. The last is that of [Recorder.Latest].
+func (r *Recorder) Recent(kind state.Kind, namespace, object string) (versions []*state.Object) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	e := r.lookup(kind, name{namespace, object})
+	if e == nil {
+		return nil
+	}
+	for _, o := range e.States() {
+		versions = append(versions, o)
+	}
+	return versions
+}
+
 func (r *Recorder) lookup(kind state.Kind, n name) *entry {
 	if w := r.kinds[kind]; w != nil {
 		return w.objects[n]

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -29,7 +30,7 @@ func withAlerts(t *testing.T, test func(c *churn)) {
 		n.start()
 		old := ownedBy("killed-long-ago", "ReplicaSet", "web-1")
 		old.CreationTimestamp = metav1.NewTime(time.Now().Add(-48 * time.Hour))
-		c.launch("node-1", old, "64Mi")
+		c.launch("node-1", old, "4Gi")
 		c.editStatus("killed-long-ago", func(s *core.ContainerStatus) {
 			s.LastTerminationState = exited(state.OOMKilled, 137)
 			s.LastTerminationState.Terminated.FinishedAt = metav1.NewTime(time.Now().Add(-24 * time.Hour))
@@ -86,14 +87,18 @@ func TestBuiltinAlertsHaveTheFactsAndEndWithTheirPod(t *testing.T) {
 			})
 		}
 		c.advance(100)
-		c.launch("node-1", ownedBy("crashing", "StatefulSet", "db"), "64Mi")
-		c.launch("node-1", ownedBy("typo", "ReplicaSet", "web-1"), "64Mi")
+		c.launch("node-1", ownedBy("crashing", "StatefulSet", "db"), "4Gi")
+		c.launch("node-1", ownedBy("typo", "ReplicaSet", "web-1"), "4Gi")
 		c.edit("shop/typo", func(p *core.Pod) { p.Spec.Containers[0].Image = "shop/web:typo" })
 		c.editStatus("typo", func(s *core.ContainerStatus) { s.State = waitingFor("ImagePullBackOff") })
 		c.advance(190)
 		crash(3)
 		c.advance(460)
 		c.wantFiring(typo, fmt.Sprintf(crashing, 3))
+		compareByObject(c.t, "problems", c.comparableProblems(), namesByObject{
+			{Kind: state.KindPod, Namespace: "shop", Name: "crashing"}: {string(problems.CrashLoop)},
+			{Kind: state.KindPod, Namespace: "shop", Name: "typo"}:     {string(problems.CannotStart)},
+		})
 
 		crash(4)
 		c.advance(490)
@@ -105,9 +110,10 @@ func TestBuiltinAlertsHaveTheFactsAndEndWithTheirPod(t *testing.T) {
 		c.forget("shop/crashing")
 		successor := ownedBy("crashing", "StatefulSet", "db")
 		successor.UID = "successor"
-		c.launch("node-1", successor, "64Mi")
+		c.launch("node-1", successor, "4Gi")
 		c.advance(640)
 		c.wantFiring()
+		compareByObject(c.t, "problems", c.comparableProblems(), namesByObject{})
 	})
 }
 
@@ -117,7 +123,7 @@ func TestBuiltinAlertsReportBriefStates(t *testing.T) {
 		c.advance(220)
 		c.wantFiring()
 		for _, pod := range []string{"deleted", "overwritten"} {
-			c.launch("node-1", ownedBy(pod, "ReplicaSet", "web-1"), "64Mi")
+			c.launch("node-1", ownedBy(pod, "StatefulSet", pod), "4Gi")
 		}
 		job := &batch.Job{ObjectMeta: ownedBy("migration", "Workflow", "release")}
 		c.create(job)
@@ -133,16 +139,51 @@ func TestBuiltinAlertsReportBriefStates(t *testing.T) {
 		c.advance(252)
 		c.forget("shop/deleted")
 		c.editStatus("overwritten", func(s *core.ContainerStatus) { s.LastTerminationState = exited("Error", 1) })
+		c.edit("shop/overwritten", func(p *core.Pod) { p.Spec.Containers[0].Resources.Limits = nil })
 
 		for _, second := range []int64{340, 640} {
 			c.advance(second)
 			c.wantFiring(
-				"250: Container app of pod shop/deleted was killed for lack of memory. Its memory limit is 64.0 MiB.",
-				"300: Container app of pod shop/overwritten was killed for lack of memory. Its memory limit is 64.0 MiB.",
+				"250: Container app of pod shop/deleted was killed for lack of memory. Its memory limit was 4.0 GiB.",
+				"250: Container app of pod shop/overwritten was killed for lack of memory. Its memory limit was 4.0 GiB.",
 				"300: Job shop/migration has failed, and is not retried.",
 			)
+			compareByObject(c.t, "problems", c.comparableProblems(), namesByObject{
+				{Kind: state.KindPod, Namespace: "shop", Name: "deleted"}:     {string(problems.OOMKill)},
+				{Kind: state.KindPod, Namespace: "shop", Name: "overwritten"}: {string(problems.OOMKill)},
+			})
 		}
 		c.advance(700)
+		c.wantFiring()
+	})
+}
+
+func TestBuiltinAlertOutlastsTheFailedJobOfItsCronJob(t *testing.T) {
+	t.Parallel()
+	withAlerts(t, func(c *churn) {
+		c.advance(100)
+		scheduled := metav1.Now()
+		weekly := &batch.CronJob{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "weekly", UID: "weekly", CreationTimestamp: metav1.Unix(c.epoch, 0)},
+			Status:     batch.CronJobStatus{LastScheduleTime: &scheduled},
+		}
+		c.create(weekly)
+		finishJob := func(name string, status batch.JobStatus) {
+			job := &batch.Job{ObjectMeta: ownedBy(name, "CronJob", "weekly"), Status: status}
+			c.create(job)
+			for _, api := range c.apis {
+				api.Remove(job.DeepCopy())
+			}
+		}
+		finishJob("weekly-1", batch.JobStatus{Conditions: []batch.JobCondition{{Type: batch.JobFailed, Status: core.ConditionTrue}}})
+		c.wait(65 * time.Minute)
+		c.restartAggregators()
+		c.wait(15 * time.Minute)
+		c.wantFiring(fmt.Sprintf("120: CronJob shop/weekly has not succeeded since its run of %s failed.", scheduled.UTC().Truncate(time.Second)))
+
+		completed := metav1.Now()
+		finishJob("weekly-2", batch.JobStatus{CompletionTime: &completed})
+		c.wait(4 * time.Minute)
 		c.wantFiring()
 	})
 }

@@ -1018,6 +1018,9 @@ components:
             pending:
               format: int64
               type: integer
+            silenced:
+              format: int64
+              type: integer
           required:
           - firing
           - pending

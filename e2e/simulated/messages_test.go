@@ -22,8 +22,8 @@ import (
 type webhook struct {
 	mu       sync.Mutex
 	statuses map[string]string // by pod, such as " firing resolved"
-	// last is the previous message, and repeats counts those that equalled their predecessor.
-	last    string
+	// seen holds the messages, and repeats counts those that equalled an earlier one.
+	seen    map[string]bool
 	repeats int
 }
 
@@ -41,10 +41,10 @@ func (h *webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	text := fmt.Sprint(message)
-	if text == h.last {
+	if h.seen[text] {
 		h.repeats++
 	}
-	h.last = text
+	h.seen[text] = true
 	for _, a := range message.Alerts {
 		if pod := a.Labels["pod"]; !strings.HasSuffix(h.statuses[pod], a.Status) {
 			h.statuses[pod] += " " + a.Status
@@ -82,7 +82,7 @@ func withReceivers(t *testing.T, test func(*churn, *webhook, *alertmanager)) {
 		return path
 	}
 	const rules = `groups: [{name: test, rules: [{alert: Exists, for: 1m, expr: 'max by (namespace, pod) (kube_pod_info{namespace="shop"})'}]}]`
-	direct := &webhook{statuses: map[string]string{}}
+	direct := &webhook{statuses: map[string]string{}, seen: map[string]bool{}}
 	var routed *alertmanager
 	withChurn(t, 0, 1, func(c *churn) { test(c, direct, routed) }, func(c *churn) {
 		c.flags = append(c.flags, "--alert-builtin=false", "--alert-rules="+write("rules.yaml", rules), "--notify-file="+write("urls", c.serveReceiver(9094, direct)))
@@ -158,6 +158,7 @@ func TestSilenceOutlastsAggregatorsAndEndsOnTime(t *testing.T) {
 			c.t.Errorf("the webhook has %q and %q, and Alertmanager %q", direct.of("silenced"), direct.of("heard"), routed.of("silenced"))
 		}
 		c.wantResponse(http.StatusOK, `"reason":"a known leak"`, "/api/v1/alerts", "namespace", "shop")
+		c.wantResponse(http.StatusOK, `"silenced":1,`, "/api/v1/problem")
 		c.wantResponse(http.StatusOK, `"total":1,`, "/api/v1/silences")
 		c.wantResponse(http.StatusOK, `"silences":[]`, "/api/v1/silences", "namespace", "bank")
 		c.advance(660)

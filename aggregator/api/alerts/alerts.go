@@ -114,6 +114,9 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 			continue
 		}
 		counts.Firing++
+		if s.Index.Find(a.Labels, a.Annotations) != nil {
+			counts.Silenced++
+		}
 		if rank(a.Labels) != harmless {
 			firing = append(firing, problems.Firing{
 				Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),

@@ -26,7 +26,7 @@ type Source struct {
 	Config alert.Config
 	// Manager is not used if Config turns alerts off.
 	Manager Manager
-	// Index holds the silences. It may be nil.
+	// Index holds the silences. It is nil if alerts are off.
 	Index *silence.Index
 	// Restored, if not nil, reports whether Manager has the alerts from before the start.
 	Restored func() bool

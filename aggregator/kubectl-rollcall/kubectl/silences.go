@@ -85,6 +85,8 @@ func (r *silenceReport) remarks() (lines []string) {
 		return []string{alertsOff}
 	case r.Total > len(r.Silences.Silences):
 		lines = append(lines, fmt.Sprintf("Only %d of %d silences are listed; select a namespace with -n.", len(r.Silences.Silences), r.Total))
+	case r.Total == 0 && r.namespace == "":
+		lines = append(lines, "No silence is set.")
 	case r.Total == 0:
 		lines = append(lines, "No silence is set in "+scope(r.namespace)+".")
 	}

@@ -266,15 +266,17 @@ func (f *fleet) proxy(modify func(*http.Response) error) *httputil.ReverseProxy 
 // markup would run a script if the page parsed it.
 const markup = `<img src=x onerror=alert(1)>`
 
-// replacing returns the URL of a proxy that replaces a text in the fleet's JSON responses.
-func (f *fleet) replacing(text, with string) string {
+// replacing returns the URL of a proxy that replaces texts in the fleet's JSON responses. Its arguments are those
+// of [strings.NewReplacer].
+func (f *fleet) replacing(pairs ...string) string {
+	replacer := strings.NewReplacer(pairs...)
 	proxy := f.proxy(func(r *http.Response) error {
 		if r.Header.Get("Content-Type") != "application/json" {
 			return nil
 		}
 		defer r.Body.Close()
 		body, err := io.ReadAll(r.Body)
-		body = bytes.ReplaceAll(body, []byte(text), []byte(with))
+		body = []byte(replacer.Replace(string(body)))
 		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 		r.Header.Del("Content-Length")
 		return err

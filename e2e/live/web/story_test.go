@@ -28,6 +28,7 @@ func TestStory(t *testing.T) {
 		{"why the node died", testDeadNode},
 		{"what is wrong now", testProblems},
 		{"which alerts are firing", testAlerts},
+		{"which alerts are silenced", testSilences},
 		{"why is it slow", testThrottled},
 		{"did the rollout make it worse", testRollout},
 		{"find a gone pod", testGonePod},

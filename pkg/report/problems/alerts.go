@@ -24,6 +24,8 @@ type Firing struct {
 type Alerting struct {
 	Firing  int `json:"firing"`
 	Pending int `json:"pending"`
+	// Silenced counts the firing alerts that a silence covers.
+	Silenced int `json:"silenced,omitempty"`
 	// NotEvaluated counts the rules that fail or lack a metric, and LoadErrors the files and objects that failed to load.
 	NotEvaluated int `json:"notEvaluated"`
 	LoadErrors   int `json:"loadErrors"`

@@ -64,8 +64,9 @@ export class Problems {
       unchecked.map(({ types, why }) => h('p', { class: 'soft' }, `Not checked: ${types.map(label).join(', ')}. ${why[0].toUpperCase()}${why.slice(1).replace(/\.?$/, '.')}`)));
   }
 
-  alerts({ firing, pending, notEvaluated, loadErrors }) {
-    return h('p', { class: 'soft' }, h('a', { href: this.page.link(...alertsPath(this.namespace)), 'data-key': 'alerts' }, 'Alerts'), `: ${firing} firing, ${pending} pending.`,
+  alerts({ firing, silenced, pending, notEvaluated, loadErrors }) {
+    const ofThese = silenced ? ` (${silenced} silenced)` : '';
+    return h('p', { class: 'soft' }, h('a', { href: this.page.link(...alertsPath(this.namespace)), 'data-key': 'alerts' }, 'Alerts'), `: ${firing} firing${ofThese}, ${pending} pending.`,
       notEvaluated ? ` ${count(notEvaluated, 'rule')} cannot be evaluated.` : '', loadErrors ? ` ${count(loadErrors, 'source')} of rules failed to load.` : '');
   }
 

@@ -16,8 +16,8 @@ type batch struct {
 	messages []*message
 	// allowed is the number of messages that the receiver's rate leaves.
 	allowed int
-	// retries has the earlier refusals of messages, by their ID. It is never modified.
-	retries map[string]retry
+	// retries has the earlier refusals of messages. It is never modified.
+	retries retries
 	// accepted is when the receiver last accepted a message, in Unix seconds.
 	accepted int64
 }
@@ -28,8 +28,9 @@ type result struct {
 	// at is the end of the batch, and acceptedBefore is [batch.accepted].
 	at             time.Time
 	acceptedBefore int64
-	// These hold the IDs of messages. Only the refused ones need another attempt.
-	sent, dropped, refused map[string]bool
+	// These are keyed by the IDs of messages. Only the refused ones need another attempt.
+	sent, dropped map[string]bool
+	refused       map[string]error
 	// accepted counts the requests that succeeded.
 	accepted int
 	// unavailable is set if a failure concerns the receiver, and not one message.
@@ -41,12 +42,16 @@ type result struct {
 // deliver sends the messages of b in order, for about sendTimeout. A refused message delays only the later ones
 // of its group.
 func (d *direct) deliver(ctx context.Context, stop <-chan struct{}, b batch) result {
-	res := result{receiver: b.receiver, acceptedBefore: b.accepted, sent: map[string]bool{}, dropped: map[string]bool{}, refused: map[string]bool{}}
+	res := result{receiver: b.receiver, acceptedBefore: b.accepted, sent: map[string]bool{}, dropped: map[string]bool{}, refused: map[string]error{}}
 	rest, start, refusals := slices.Clone(b.messages), time.Now(), 0
+	blocked := b.retries.byGroup(b.messages)
 	for len(rest) > 0 && res.accepted < b.allowed && !res.unavailable && time.Since(start) < sendTimeout && !isClosed(stop) {
 		m, parts := rest[0], rest[:1]
-		if b.receiver.readByPeople() && res.accepted == b.allowed-1 && len(rest) > 1 {
-			m, parts = &message{digest: rest}, rest
+		if b.receiver.readByPeople() && res.accepted == b.allowed-1 {
+			parts = b.digestParts(rest)
+		}
+		if len(parts) > 1 {
+			m = &message{digest: parts}
 		}
 		rest = rest[len(parts):]
 
@@ -57,12 +62,15 @@ func (d *direct) deliver(ctx context.Context, stop <-chan struct{}, b batch) res
 			outcome = "sent"
 			addIDs(res.sent, parts)
 			res.accepted++
-		case b.givesUp(m, err, rest):
+			delete(blocked, m.Key)
+		case b.givesUp(m, err, blocked[m.Key], rest):
 			outcome = "dropped"
 			addIDs(res.dropped, parts)
 			d.log.Warn("dropped a message that its receiver refuses", "receiver", b.receiver.name, "title", m.title(), "error", err)
-		case isRefusal(err), errors.Is(err, errRejected):
-			addIDs(res.refused, parts)
+		case isRefusal(err):
+			for _, part := range parts {
+				res.refused[part.ID] = err
+			}
 			rest = slices.DeleteFunc(rest, func(later *message) bool { return later.Key == m.Key })
 			refusals++
 		default:
@@ -74,7 +82,7 @@ func (d *direct) deliver(ctx context.Context, stop <-chan struct{}, b batch) res
 		}
 		if refusals == maxRefusals {
 			// New messages come first, so the backoff begins only once each has been tried.
-			res.unavailable = res.accepted == 0 && b.retries[m.ID].failures > 0
+			res.unavailable = res.accepted == 0 && b.retries.messages[m.ID].failures > 0
 			break
 		}
 	}
@@ -82,17 +90,36 @@ func (d *direct) deliver(ctx context.Context, stop <-chan struct{}, b batch) res
 	return res
 }
 
-// givesUp reports whether a message is dropped after an error. A digest is never dropped, because most of its parts are innocent. The last
-// message of a group blocks nothing, and may be an end that nothing would repeat.
-func (b *batch) givesUp(m *message, err error, rest []*message) bool {
-	if m.digest != nil {
+// digestParts returns the first messages of rest, which form a digest. A rejected message does not join those that
+// precede it, because its title could get them all rejected.
+func (b *batch) digestParts(rest []*message) []*message {
+	firstRejected := slices.IndexFunc(rest, func(m *message) bool { return !b.retries.messages[m.ID].rejectedSince.IsZero() })
+	if firstRejected > 0 {
+		return rest[:firstRejected]
+	}
+	return rest
+}
+
+// givesUp reports whether a message is dropped after an error. group has the refusals that have blocked its group, so
+// that the delays of several refused messages do not add up. A digest is never dropped, because the refusal may
+// concern only one of its parts.
+func (b *batch) givesUp(m *message, err error, group retry, rest []*message) bool {
+	if m.digest != nil || !isRefusal(err) {
 		return false
 	}
-	if errors.Is(err, errRejected) {
+	now := time.Now()
+	rejected := errors.Is(err, errRejected)
+	later := slices.DeleteFunc(slices.Clone(rest), func(other *message) bool { return other.Key != m.Key })
+	if len(later) == 0 {
+		// The message blocks nothing, and has the last state of its group.
+		return rejected && b.retries.messages[m.ID].hopeless(b.accepted, now)
+	}
+	if group.hopeless(b.accepted, now) {
 		return true
 	}
-	blocks := slices.ContainsFunc(rest, func(later *message) bool { return later.Key == m.Key })
-	return isRefusal(err) && blocks && b.retries[m.ID].hopeless(b.accepted, time.Now())
+	// The receiver may reject all messages. Nothing repeats an end, so it gives way only to firing alerts.
+	expendable := m.reportsFiring() || slices.ContainsFunc(later, (*message).reportsFiring)
+	return rejected && expendable && group.longRejected(now)
 }
 
 func addIDs(ids map[string]bool, messages []*message) {

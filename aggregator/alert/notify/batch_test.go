@@ -92,17 +92,73 @@ func TestLargeGroupDelaysAndEvictsNoOther(t *testing.T) {
 	}
 }
 
-func TestRejectedAlertIsReportedAgain(t *testing.T) {
-	inCluster(t, hookURL, func(c *cluster) {
-		c.refuse("", 400)
-		a := firing("shop", "a")
-		c.evaluate(2, a)
-		c.refuse("", 200)
-		c.restart(0, 1)
-		c.evaluate(2, a)
-		c.expect()
-		c.evaluate(30, a)
-		c.expect(oneFiring)
+func TestRejections(t *testing.T) {
+	for name, test := range map[string]func(*cluster){
+		"a brief rejection of everything loses nothing, even after an outage": func(c *cluster) {
+			c.refuse("", 502)
+			a := firing("shop", "a")
+			c.evaluate(2, a)
+			c.evaluate(10, resolved(a))
+			c.refuse("", 400)
+			c.evaluate(4)
+			c.refuse("", 200)
+			c.evaluate(2)
+			c.expect(oneFiring, allClear)
+		},
+		"ends outlast a long rejection of everything": func(c *cluster) {
+			a, b := firing("shop", "a"), firing("shop", "b")
+			c.evaluate(2, a, b)
+			c.refuse("", 400)
+			c.evaluate(2, resolved(a), b)
+			c.evaluate(60, resolved(b))
+			c.refuse("", 200)
+			c.evaluate(2)
+			c.expect("[FIRING:2] Crash in shop", oneFiring, allClear)
+		},
+		"the delays of a group's messages do not add up": func(c *cluster) {
+			c.refuse("poison", 400)
+			for range 15 {
+				poison := firing("shop", "poison")
+				c.evaluate(1, poison)
+				c.evaluate(1, resolved(poison))
+			}
+			a := firing("shop", "a")
+			c.evaluate(6, a)
+			c.expect(oneFiring)
+		},
+		"a dropped alert is reported again": func(c *cluster) {
+			c.refuse("shop", 400)
+			a, other := firing("shop", "a"), firing("bank", "a")
+			c.evaluate(2, a)
+			c.evaluate(8, a, other)
+			c.evaluate(3, a, resolved(other))
+			c.refuse("", 200)
+			c.restart(0, 1)
+			c.evaluate(1, a)
+			c.expect("[FIRING:1] Crash in bank", "[RESOLVED] Crash in bank")
+			c.evaluate(30, a)
+			c.expect(oneFiring)
+		},
+	} {
+		t.Run(name, func(t *testing.T) { inCluster(t, hookURL, test) })
+	}
+}
+
+func TestRejectedMessageSpoilsNoDigest(t *testing.T) {
+	inCluster(t, "slack+"+hookURL, func(c *cluster) {
+		c.refuse("poison", 400)
+		d := c.replicas[0].direct
+		b := batch{receiver: d.receivers[0], allowed: 1}
+		for _, namespace := range []string{"shop", "bank", "poison"} {
+			m := messageOf(firing(namespace, "a"))
+			m.ID = namespace
+			b.messages = append(b.messages, m)
+		}
+		b.retries = b.retries.withResult(result{at: time.Now(), refused: map[string]error{"poison": errRejected}})
+		res := d.deliver(c.t.Context(), nil, b)
+		if !res.sent["shop"] || !res.sent["bank"] {
+			c.t.Errorf("sent %v, want shop and bank", res.sent)
+		}
 	})
 }
 

@@ -223,7 +223,7 @@ func (d *direct) claim(l *ledger) []batch {
 			continue
 		}
 		state.Sender, state.Until = d.id, now.Add(claimFor).Unix()
-		batches = append(batches, batch{r, messages, allowed, d.retries[r.id].messages, state.Accepted})
+		batches = append(batches, batch{r, messages, allowed, d.retries[r.id], state.Accepted})
 	}
 	return batches
 }

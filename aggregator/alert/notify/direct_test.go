@@ -202,14 +202,13 @@ func TestDirect(t *testing.T) {
 			}
 		},
 		"a rejected message does not block the next": func(c *cluster) {
-			c.set(func() { c.status = 400 })
+			c.refuse(oneFiring, 400)
 			a := firing("shop", "a")
 			c.evaluate(2, a)
 			if s := c.destination(); !strings.Contains(s.Error, "rejected") {
 				c.t.Errorf("status %+v", s)
 			}
-			c.set(func() { c.status = 200 })
-			c.evaluate(2, resolved(a))
+			c.evaluate(5, resolved(a))
 			c.expect(allClear)
 		},
 		"an alert that ends while all aggregators are down": func(c *cluster) {

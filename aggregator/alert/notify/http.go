@@ -20,7 +20,8 @@ import (
 	"time"
 )
 
-// errRejected means that a receiver refused the content of a request for good, so that a retry is useless.
+// errRejected means that a receiver refused the content of a request. A receiver or a proxy that is
+// misconfigured may do so for all requests.
 var errRejected = errors.New("the receiver rejected the message")
 
 // A refusal is a failure that may concern only one message. Other errors mean that the receiver accepts none.
@@ -30,7 +31,8 @@ type refusal struct {
 	status int
 }
 
-func isRefusal(err error) bool { return errors.As(err, new(refusal)) }
+// isRefusal reports whether err is a refusal or errRejected.
+func isRefusal(err error) bool { return errors.Is(err, errRejected) || errors.As(err, new(refusal)) }
 
 // responseTimeout bounds the wait for a receiver that has the whole request. It is long, because a sender that gives
 // up sends the message again.

@@ -51,6 +51,9 @@ type message struct {
 	digest []*message
 }
 
+// reportsFiring reports whether m is a start or a reminder, and not an end.
+func (m *message) reportsFiring() bool { return m.Ended == 0 }
+
 // A subject names a group of alerts.
 type subject struct {
 	// Key is a hash of Labels, and PagerDuty's key of the incident.

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -13,14 +14,24 @@ type retry struct {
 	last     time.Time
 	// singledOut is when the message first failed again although the receiver had accepted another, or zero.
 	singledOut time.Time
+	// rejectedSince is the first of the latest failures that were all errRejected, or zero.
+	rejectedSince time.Time
 }
 
 // add returns the retry after a further failure. accepted is when the receiver last accepted a message, in Unix seconds.
-func (r retry) add(at time.Time, accepted int64) retry {
+func (r retry) add(err error, at time.Time, accepted int64) retry {
 	if r.singledOut.IsZero() && r.othersPass(accepted) {
 		r.singledOut = at
 	}
-	return retry{r.failures + 1, at, r.singledOut}
+	switch {
+	case !errors.Is(err, errRejected):
+		r.rejectedSince = time.Time{}
+	case r.rejectedSince.IsZero():
+		r.rejectedSince = at
+	}
+	r.failures++
+	r.last = at
+	return r
 }
 
 // othersPass reports whether the receiver has accepted a message since the last failure.
@@ -48,11 +59,11 @@ func (r retries) empty() bool { return r.receiver.failures == 0 && len(r.message
 func (r retries) withResult(res result) retries {
 	next := retries{messages: map[string]retry{}}
 	maps.Copy(next.messages, r.messages)
-	for id := range res.refused {
-		next.messages[id] = r.messages[id].add(res.at, res.acceptedBefore)
+	for id, err := range res.refused {
+		next.messages[id] = r.messages[id].add(err, res.at, res.acceptedBefore)
 	}
 	if res.unavailable {
-		next.receiver = r.receiver.add(res.at, 0)
+		next.receiver = r.receiver.add(res.err, res.at, 0)
 	}
 	return next
 }
@@ -106,8 +117,13 @@ func (r retries) next(waiting []*message) time.Time {
 	return first.next()
 }
 
-// hopeless reports whether a message is to be dropped if it is refused again. That is so if the receiver has refused it
-// for groupInterval while it accepted others. accepted is as in [retry.add].
+// longRejected reports whether the receiver has rejected a message for groupInterval.
+func (r retry) longRejected(now time.Time) bool {
+	return !r.rejectedSince.IsZero() && now.Sub(r.rejectedSince) >= groupInterval
+}
+
+// hopeless reports whether the receiver has refused a message for groupInterval while it accepted others. accepted is
+// as in [retry.add].
 func (r retry) hopeless(accepted int64, now time.Time) bool {
 	return !r.singledOut.IsZero() && now.Sub(r.singledOut) >= groupInterval && r.othersPass(accepted)
 }

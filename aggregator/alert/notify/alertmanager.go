@@ -151,19 +151,30 @@ func (a *alertmanager) postAll(ctx context.Context, client *http.Client, header 
 		batch := batches[0]
 		batches = batches[1:]
 		err := postJSON(ctx, client, a.url, header, a.convert(batch, v.at))
-		refused, _ := errors.AsType[refusal](err)
-		switch {
-		case err == nil:
-		case !errors.Is(err, errRejected) && refused.status != http.StatusForbidden: // A firewall may refuse one alert's text.
-			return err
-		case len(batch) > 1 && splits < maxSplits:
-			batches = append(batches, batch[:len(batch)/2], batch[len(batch)/2:])
-			splits++
-		default:
-			rejected = err
+		if err == nil {
+			continue
 		}
+		if !mayConcernContent(err) {
+			return err
+		}
+		if len(batch) == 1 || splits == maxSplits {
+			rejected = err
+			continue
+		}
+		// If a request without alerts is refused too, no alert is the cause.
+		if splits == 0 && postJSON(ctx, client, a.url, header, []postedAlert{}) != nil {
+			return err
+		}
+		batches = append(batches, batch[:len(batch)/2], batch[len(batch)/2:])
+		splits++
 	}
 	return rejected
+}
+
+// mayConcernContent reports whether one alert can have caused err. A firewall responds with 403 to a suspicious text.
+func mayConcernContent(err error) bool {
+	refused, _ := errors.AsType[refusal](err)
+	return errors.Is(err, errRejected) || refused.status == http.StatusForbidden
 }
 
 // instances returns a client for each address of the URL's host.

@@ -113,6 +113,23 @@ func TestInvalidAlertKeepsNoOtherFromAlertmanager(t *testing.T) {
 	}
 }
 
+func TestAlertmanagerThatRefusesEverythingGetsFewRequests(t *testing.T) {
+	for _, status := range []int{400, 403} {
+		synctest.Test(t, func(t *testing.T) {
+			server := &mock{status: status}
+			a, err := newAlertmanager(1, "http://127.0.0.1:9093", &alert.Config{}, server.dial, counters(), discard())
+			if err != nil {
+				t.Fatal(err)
+			}
+			alerts := slices.Repeat([]alert.Alert{firing("shop", "a")}, 2*batchSize)
+			err = a.post(t.Context(), &view{alerts, time.Now()})
+			if err == nil || server.attempts > 2 {
+				t.Errorf("status %d: %d requests, and the error %v", status, server.attempts, err)
+			}
+		})
+	}
+}
+
 func TestPageLink(t *testing.T) {
 	const page = "https://rollcall.example/"
 	for link, want := range map[string]string{
@@ -194,5 +211,10 @@ func TestRealAlertmanager(t *testing.T) {
 		case <-time.After(2 * time.Minute):
 			t.Fatalf("no %s message: %+v", want, senders[0].Destinations())
 		}
+	}
+	// postAll relies on this.
+	am := senders[0].alertmanagers[0]
+	if err := postJSON(t.Context(), newClient(am.dial, sendTimeout), am.url, nil, []postedAlert{}); err != nil {
+		t.Errorf("a request without alerts: %v", err)
 	}
 }

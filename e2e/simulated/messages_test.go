@@ -101,10 +101,12 @@ func withReceivers(t *testing.T, test func(*churn, *webhook, *alertmanager)) {
 func TestAlertsAreReportedOnceWhateverIsKilled(t *testing.T) {
 	t.Parallel()
 	const pods, life, killMinute = 11, 6, 10
+	// The victims of this second have stored nothing since before the evaluation, so their successors restore an ended alert.
+	const afterLostWrite = 40
 	for _, victims := range []int{1, 2} {
-		for _, second := range []int64{15, 29, 30, 31, 36} {
+		for _, second := range []int64{15, 29, 30, 31, 36, afterLostWrite} {
 			for _, down := range []int64{1, 100} {
-				if testing.Short() && (victims == 1 || second != 30) {
+				if testing.Short() && (victims == 1 || second != 30 && second != afterLostWrite) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%d at second %d for %d s", victims, second, down), func(t *testing.T) {
@@ -122,6 +124,9 @@ func TestAlertsAreReportedOnceWhateverIsKilled(t *testing.T) {
 								c.forget(fmt.Sprint("shop/pod-", minute-life))
 							}
 							for _, a := range c.all[:victims] {
+								if second == afterLostWrite && at == killMinute*60+25 {
+									a.killed.Store(true)
+								}
 								switch at {
 								case killMinute*60 + second:
 									a.kill()
@@ -132,8 +137,12 @@ func TestAlertsAreReportedOnceWhateverIsKilled(t *testing.T) {
 						}
 						for i := 1; i <= pods; i++ {
 							pod := fmt.Sprint("pod-", i)
-							if direct.of(pod) != "firing resolved" || routed.of(pod) != "firing inactive" {
-								c.t.Errorf("%s: the webhook has %q, and Alertmanager %q", pod, direct.of(pod), routed.of(pod))
+							posted := routed.of(pod)
+							if second == afterLostWrite { // A start that was not stored is posted again with a later time.
+								posted = strings.Replace(posted, "firing firing", "firing", 1)
+							}
+							if direct.of(pod) != "firing resolved" || posted != "firing inactive" {
+								c.t.Errorf("%s: the webhook has %q, and Alertmanager %q", pod, direct.of(pod), posted)
 							}
 						}
 					})

@@ -33,7 +33,7 @@ const (
 	maxReplayedBytes   = 16 << 20
 	// maxReplayWarnings limits the warnings of one rule.
 	maxReplayWarnings = 5
-	// replayTimeout limits one query of a replay.
+	// replayTimeout limits one query of a replay, and the search for the metrics of one rule.
 	replayTimeout = 30 * time.Second
 )
 
@@ -139,7 +139,12 @@ func (r *replay) run(ctx context.Context, records *recording.Set, start, end tim
 	if err := errors.Join(n.err, checkTemplates(r.rule)); err != nil {
 		return err
 	}
-	lacks := n.lacks(ctx, r.history, reach.Scope{Namespace: r.group.Namespace, Recordings: records})
+	lookup, cancel := context.WithTimeout(ctx, replayTimeout)
+	defer cancel()
+	lacks := n.lacks(lookup, r.history, reach.Scope{Namespace: r.group.Namespace, Recordings: records})
+	if lookup.Err() != nil {
+		return fmt.Errorf("find the metrics of the rule: %w", lookup.Err())
+	}
 	if len(lacks) > 0 {
 		r.unavailable(lacks)
 		return nil

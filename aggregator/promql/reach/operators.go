@@ -40,7 +40,7 @@ func binary(x *parser.BinaryExpr, left, right outcome) outcome {
 	case x.Op == parser.ADD && both(left, right) == falseZero:
 		return either(left, right)
 	case x.Op.IsComparisonOperator() && both(left, right) == falseZero:
-		if rejectsDefault(x) {
+		if rejectsDefault(x, left) {
 			return empty
 		}
 		return misleading
@@ -84,17 +84,44 @@ func isZeroVector(expr parser.Expr) bool {
 	return ok && call.Func.Name == "vector" && isNumber(call.Args[0], 0)
 }
 
-// rejectsDefault reports whether a comparison drops the 0 of its left operand, as in "(a or vector(0)) > 5".
-func rejectsDefault(x *parser.BinaryExpr) bool {
-	left, ok := syntax.Unwrap(x.LHS).(*parser.BinaryExpr)
-	if !ok || left.Op != parser.LOR || !isZeroVector(left.RHS) || x.ReturnBool {
+// rejectsDefault reports whether a comparison drops the 0 of an operand, as in "(a or vector(0)) > 5". It
+// assumes that a computed threshold is not negative.
+func rejectsDefault(x *parser.BinaryExpr, left outcome) bool {
+	zero, threshold := x.LHS, x.RHS
+	above, atLeast := x.Op == parser.GTR, x.Op == parser.GTE
+	if left != falseZero {
+		zero, threshold = x.RHS, x.LHS
+		above, atLeast = x.Op == parser.LSS, x.Op == parser.LTE
+	}
+	if x.ReturnBool || !defaultsToZero(zero) {
 		return false
 	}
-	threshold, ok := syntax.Unwrap(x.RHS).(*parser.NumberLiteral)
-	if !ok {
-		return false
+	number, ok := syntax.Unwrap(threshold).(*parser.NumberLiteral)
+	switch {
+	case !ok:
+		return above
+	case number.Val == 0:
+		return above || x.Op == parser.NEQ
 	}
-	return isPresenceTest(x) || threshold.Val > 0 && (x.Op == parser.GTR || x.Op == parser.GTE)
+	return number.Val > 0 && (above || atLeast || x.Op == parser.EQLC)
+}
+
+// defaultsToZero reports whether an expression is "a or vector(0)", or a sum, multiple or fraction of that.
+func defaultsToZero(expr parser.Expr) bool {
+	switch x := syntax.Unwrap(expr).(type) {
+	case *parser.AggregateExpr:
+		return x.Op == parser.SUM && defaultsToZero(x.Expr)
+	case *parser.BinaryExpr:
+		switch x.Op {
+		case parser.LOR:
+			return isZeroVector(x.RHS)
+		case parser.MUL:
+			return defaultsToZero(x.LHS) || defaultsToZero(x.RHS)
+		case parser.DIV:
+			return defaultsToZero(x.LHS)
+		}
+	}
+	return false
 }
 
 func isNaN(operand parser.Expr, o outcome) bool {
@@ -186,13 +213,14 @@ func filtersByProperty(v *parser.VectorSelector) bool {
 	})
 }
 
+func isUp(node parser.Node) bool {
+	v, ok := node.(*parser.VectorSelector)
+	return ok && v.Name == catalog.UpName
+}
+
 // requiresUp reports whether an expression selects the targets that are up, as opposed to those that are down.
 func requiresUp(expr parser.Expr) bool {
-	readsUp := contains(expr, func(node parser.Node) bool {
-		v, ok := node.(*parser.VectorSelector)
-		return ok && v.Name == catalog.UpName
-	})
-	return readsUp && !contains(expr, func(node parser.Node) bool {
+	return contains(expr, isUp) && !contains(expr, func(node parser.Node) bool {
 		x, ok := node.(*parser.BinaryExpr)
 		return ok && x.Op.IsComparisonOperator() && !isPresenceTest(x)
 	})

@@ -65,6 +65,8 @@ type checker struct {
 	// recorded caches the outcomes of recording rules.
 	recorded map[*recording.Entry]outcome
 	lacks    []Lack
+	// searchSteps counts towards [maxSearchSteps].
+	searchSteps int
 }
 
 func (c *checker) add(l Lack) {
@@ -89,7 +91,7 @@ func (c *checker) node(ctx context.Context, node parser.Node) outcome {
 	case *parser.VectorSelector:
 		return c.selector(ctx, node)
 	case *parser.BinaryExpr:
-		return binary(node, c.node(ctx, node.LHS), c.node(ctx, node.RHS))
+		return binary(node, c.operand(ctx, node, node.LHS), c.operand(ctx, node, node.RHS))
 	}
 	result := constant
 	for _, child := range parser.Children(node) {
@@ -97,6 +99,9 @@ func (c *checker) node(ctx context.Context, node parser.Node) outcome {
 	}
 	if result == empty && isAbsent(node) {
 		return misleading
+	}
+	if x, ok := node.(*parser.AggregateExpr); ok {
+		return c.grouped(ctx, x, result)
 	}
 	return result
 }

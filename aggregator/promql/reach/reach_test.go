@@ -101,6 +101,10 @@ func TestOperators(t *testing.T) {
 		{`kube_pod_labels{label_app="cart"} unless on (pod) ` + named, "stops", ""},
 		{`kube_pod_labels{label_team=""} unless on (pod) ` + named, "warns", ""},
 		{large + ` or (count(` + named + `) or vector(0)) == 0`, "stops", ""},
+		{large + ` or 100 * (sum(` + named + `) or vector(0)) / sum(` + memory + `) > 5`, "warns", ""},
+		{large + ` or (sum(` + named + `) or vector(0)) > 5 * 1024`, "warns", ""},
+		{large + ` or (sum(` + named + `) or vector(0)) > -1`, "stops", ""},
+		{large + ` unless on () 0 < sum(` + named + ` or vector(0))`, "warns", ""},
 		{large + ` or 2 > (count(` + named + `) or vector(0))`, "stops", ""},
 		{large + ` or 3 - (count(` + named + `) or vector(0)) > 0`, "stops", ""},
 		{large + ` or (count(` + named + `) or vector(0)) > 5`, "warns", ""},
@@ -187,9 +191,33 @@ func TestRecordedLabels(t *testing.T) {
 		{`a:without{pod!=""}`, "stops", why},
 		{`a:chain{team="bank"}`, "stops", why},
 		{`a:filtered{label_app="cart"}`, "stops", why},
+		{`a:sum{` + strings.Repeat(`namespace!="",`, 100) + `pod="a"}`, "works", ""}, // The search gives up.
 		{`a:named{pod="a"}`, "stops", named},
 		{`a:sum{namespace="shop",pod!="a"} + a:without{container="a"} + a:top{pod="a"}`, "works", ""},
 		{`a:chain{team="web",namespace="shop"} + a:replaced{stage="a",namespace="a"}`, "works", ""},
 		{`a:joined{label_app="cart"} + a:values{size="1"}`, "works", ""},
+	})
+}
+
+func TestIdentity(t *testing.T) {
+	const port, identity = "without a port", "identify a container"
+	checkAll(t, reach.Scope{}, []example{
+		{`node_load1{instance=~".*:9100"} > 4`, "stops", port},
+		{`node_load1{instance="10.0.0.1:9100"} > 4`, "stops", port},
+		{`absent(up{job="kubelet",instance=~"(a:10250|b:10255)"})`, "stops", port},
+		{`node_load1{instance!="db:9100"} > 4`, "warns", port},
+		{`node_load1{instance=~"(?:db)(:9100)?"} + up{instance=~"a|b:1"} + up{instance=~"[^:]+"}`, "works", ""},
+		{`ALERTS{instance="a:1",instance!="b:1"}`, "works", ""},
+		{`absent({job="cart"})`, "stops", reach.WhyNoJob},
+		{`{alertname="A",team="a"} or {namespace="shop"}`, "works", ""},
+		{memory + `{image!~".*redis.*"} > 1`, "warns", `without the filter image!~".*redis.*"`},
+		{memory + `{image!~".*pause.*",name!~"k8s_POD.*"} + kube_pod_container_info{image!="a"}`, "works", ""},
+		{`sum by (instance, name) (` + memory + `) > 1`, "stops", identity},
+		{`sum by (image) (` + memory + `) > 1`, "stops", identity},
+		{`sum by (pod, name) (` + memory + `) + sum without (name) (` + memory + `)`, "works", ""},
+		{`sum by (image) (` + memory + ` * on (pod) group_left (image) kube_pod_container_info)`, "works", ""},
+		{`kube_pod_info unless on (namespace, pod) up`, "stops", "only for kubelets"},
+		{`up == 0 and on (pod) kube_pod_info`, "stops", "only for kubelets"},
+		{`kube_pod_info and on (pod) (kube_pod_info unless on (node) up == 1)`, "works", ""},
 	})
 }

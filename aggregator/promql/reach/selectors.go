@@ -42,7 +42,7 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 		return varying
 	case len(rules) > 0 && c.mayMatchRecorded(ms):
 		if m := c.firstUnrecorded(ctx, rules, ms); m != nil {
-			c.add(Lack{describe(v, m), "the results of its recording rules have no such label; remove the matcher, or set the label in those rules"})
+			c.add(Lack{describe(v, m), "the results of its recording rules have no such label or value; change the matcher, or set the label in those rules"})
 			return empty
 		}
 		return c.rules(ctx, rules)
@@ -94,6 +94,9 @@ func (c *checker) metrics(ctx context.Context, v *parser.VectorSelector) outcome
 	case needsContainerID:
 		c.add(Lack{"per-container series of " + describe(v, ms.Only(idLabel)...), whyNoID})
 	}
+	if len(found.Supplied) == 0 {
+		c.addIdleFilters(v)
+	}
 	return varying
 }
 
@@ -121,11 +124,18 @@ func resolve(ctx context.Context, ms model.Matchers) selector.Selector {
 		found.Collected = slices.DeleteFunc(found.Collected, func(name string) bool { return labelled.FamilyOf(name).Source == labelled.Cadvisor })
 	}
 	found.Supplied = slices.DeleteFunc(found.Supplied, func(name string) bool { return !matchesSupplied(ms, name) })
+	if slices.ContainsFunc(ms, needsPort) {
+		return selector.Selector{Supplied: found.Supplied}
+	}
 	return found
 }
 
 // matchesSupplied reports whether the matchers need only labels that a metric of the journal can have.
 func matchesSupplied(ms model.Matchers, metric string) bool {
+	// An alert can have any label, but {job="cart"} is not meant to select alerts.
+	if len(ms.Only(model.NameLabel, labels.AlertName, "alertstate", "severity")) == 0 {
+		return false
+	}
 	for _, m := range ms.Without(model.NameLabel) {
 		if !m.Matches("") && !journal.HasLabel(metric, m.Name) {
 			return false
@@ -165,7 +175,7 @@ const whyNoID = `only the node's series has the label id; select by namespace, p
 
 // whyImpossible explains why no series of a selector satisfies its matcher of a label.
 func whyImpossible(ctx context.Context, v *parser.VectorSelector, label string) string {
-	ofContainers := strings.HasPrefix(v.Name, "container_")
+	ofContainers := isContainerMetric(v)
 	name := model.Matchers(v.LabelMatchers).Only(model.NameLabel)
 	hasLabel := resolve(ctx, name.With(model.Present(label))).Count() > 0
 	switch {
@@ -173,12 +183,14 @@ func whyImpossible(ctx context.Context, v *parser.VectorSelector, label string) 
 		return whyNoID
 	case ofContainers && label == imageLabel && hasLabel:
 		return `the label image is always "unknown"; join with kube_pod_container_info, which has the image`
+	case hasLabel && label == instanceLabel:
+		return whyNoPort
 	case hasLabel:
 		return "no series of this metric has such a value of the label " + label
 	case label == "cluster":
 		return "series have no label cluster; remove the matcher"
 	case v.Name == catalog.UpName:
-		return "Rollcall scrapes no pods or Services, and has up only for kubelets; use kube_pod_status_ready"
+		return whyNoUp
 	case strings.HasPrefix(v.Name, "container_network_") && (label == "name" || label == imageLabel):
 		return "this metric has no label " + label + `; use pod!=""`
 	case ofContainers && label == "name":

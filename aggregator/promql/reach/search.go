@@ -13,14 +13,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
+// maxSearchSteps limits the rules and selectors that all searches for one expression visit. Each visit parses or
+// resolves again, and an expression can have thousands of matchers.
+const maxSearchSteps = 100
+
 // firstUnrecorded returns the first matcher that needs a label which none of the rules can record, or nil.
 func (c *checker) firstUnrecorded(ctx context.Context, rules []*recording.Entry, ms model.Matchers) *labels.Matcher {
 	for _, m := range ms.Without(model.NameLabel) {
-		if m.Matches("") {
-			continue
-		}
-		search := labelSearch{matcher: m, recordings: c.scope.Recordings, visited: map[*recording.Entry]bool{}}
-		if !search.inRules(ctx, rules) {
+		if !m.Matches("") && !c.searchFor(m).inRules(ctx, rules) {
 			return m
 		}
 	}
@@ -34,6 +34,18 @@ type labelSearch struct {
 	recordings *recording.Set
 	// visited holds the rules that need no second visit, because the search ends at its first success.
 	visited map[*recording.Entry]bool
+	// steps points to [checker.searchSteps].
+	steps *int
+}
+
+func (c *checker) searchFor(m *labels.Matcher) labelSearch {
+	return labelSearch{matcher: m, recordings: c.scope.Recordings, visited: map[*recording.Entry]bool{}, steps: &c.searchSteps}
+}
+
+// step counts a visit, and reports whether the search may continue.
+func (s labelSearch) step(ctx context.Context) bool {
+	*s.steps++
+	return *s.steps <= maxSearchSteps && ctx.Err() == nil
 }
 
 func (s labelSearch) inRules(ctx context.Context, rules []*recording.Entry) bool {
@@ -41,7 +53,7 @@ func (s labelSearch) inRules(ctx context.Context, rules []*recording.Entry) bool
 }
 
 func (s labelSearch) inRule(ctx context.Context, r *recording.Entry) bool {
-	if ctx.Err() != nil {
+	if !s.step(ctx) {
 		return true
 	}
 	if s.visited[r] {
@@ -82,7 +94,7 @@ func (s labelSearch) inNode(ctx context.Context, node parser.Node) bool {
 }
 
 func (s labelSearch) inSelector(ctx context.Context, ms model.Matchers) bool {
-	if ctx.Err() != nil {
+	if !s.step(ctx) {
 		return true
 	}
 	rules := s.recordings.Matching(ms)

@@ -59,6 +59,9 @@ func readLimited(name string) ([]byte, error) {
 
 // Parse is like the function [Parse], except that rules in a manifest of another kind do not fail the file.
 func (f File) Parse(content []byte) (Content, error) {
+	if f.Listed && encodedName.MatchString(f.Name) {
+		return Content{}, fmt.Errorf("%w, because its name is that of a compressed or encrypted file", ErrSkipped)
+	}
 	if f.Listed && isSetAside(f.Name) {
 		if !mentionsRules(plainText(content)) {
 			return Content{}, ErrNoRules
@@ -72,6 +75,8 @@ func (f File) Parse(content []byte) (Content, error) {
 	text := plainText(content)
 	hasRuleExtension := hasUsualName(f.Name) && filepath.Ext(f.Name) != ""
 	switch {
+	case !mentionsRules(text) && oldSyntax.Match(text):
+		return Content{}, fmt.Errorf("%w, because it has the syntax of Prometheus 1; convert it to YAML", ErrSkipped)
 	case !mentionsRules(text) && hasRuleExtension && isOpaque(content):
 		return Content{}, fmt.Errorf("%w, because it seems to be encrypted, compressed or a Git LFS pointer: %w", ErrSkipped, err)
 	case !mentionsRules(text):
@@ -93,6 +98,7 @@ var (
 	nameField     = regexp.MustCompile(`\b(?:alert|record)["']?[ \t]*:[ \t]*(["':]|\w+)`)
 	exprField     = regexp.MustCompile(`\bexpr["']?[ \t]*:`)
 	topLevelField = regexp.MustCompile(`(?m)^(?:groups[ \t]*:|kind:[ \t]*` + objectKind + `\b)|\A\s*\{\s*"groups"`)
+	oldSyntax     = regexp.MustCompile(`(?m)^\s*ALERT\s+\w+\s+IF\b`)
 	ruleFileStart = regexp.MustCompile(`\A(?:\s|#.*\n|---)*(?:\{\s*"|- (?:alert|record|name):|(?:groups|namespace|apiVersion|kind):)`)
 )
 
@@ -142,6 +148,8 @@ func isHidden(name string) bool { return strings.HasPrefix(name, ".") || strings
 var (
 	// companionName matches the files beside rule files that may quote rules.
 	companionName = regexp.MustCompile(`(?i)^(?:readme|kustomization(?:\.ya?ml)?|#.*#)$`)
+	// encodedName matches rule files that are compressed or encrypted.
+	encodedName = regexp.MustCompile(`(?i)\.(?:ya?ml|json|rules|alerts)\.(?:gz|bz2|xz|zst|zip|gpg|age|enc)$`)
 	// derivedName matches copies, templates and documentation. The first alternative is for a.yaml.1 and a.rules-old.
 	derivedName = regexp.MustCompile(`(?i)\.(?:(?:ya?ml|json|rules|alerts)[\W_].*|bak|backup|old|orig|rej|save|swp|tmp|disabled|off|example|sample|` +
 		`(?:dpkg|ucf)-\w+|rpm(?:new|save|orig)|dist|in|j2|jinja2?|tpl|tmpl|gotmpl|template|jsonnet|libsonnet|md|markdown|rst|adoc)$`)
@@ -150,5 +158,9 @@ var (
 // isSetAside reports whether the name of a file shows that any rules in it are not meant to be loaded.
 func isSetAside(path string) bool {
 	name := filepath.Base(path)
-	return isHidden(name) || companionName.MatchString(name) || !hasUsualName(name) && derivedName.MatchString(name)
+	if isHidden(name) || companionName.MatchString(name) {
+		return true
+	}
+	isOriginal := hasUsualName(name) || slices.Contains([]string{".alerts", ".txt"}, strings.ToLower(filepath.Ext(name)))
+	return !isOriginal && derivedName.MatchString(name)
 }

@@ -20,7 +20,7 @@ type Config struct {
 	Namespaces []string
 	// Budget limits the history in memory, in bytes. If it is 0, [Budget] applies.
 	Budget int
-	// Linger is how long history stays in memory after an agent has confirmed it. At least two minutes apply.
+	// Linger is how long history stays in memory after an agent has confirmed it. The minimum is two minutes.
 	Linger time.Duration
 	// Log receives the panics of single objects in a list. It may be nil.
 	Log *slog.Logger

@@ -46,7 +46,7 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	running := pods.New(pods.Config{Pods: client.CoreV1().Pods(""), Feed: watched.Pods}, watches, env.Log, env.Registry)
 	watchNodes := func(ctx context.Context) {
 		nodes := watcher.New("nodes", func() string { return "" }, env.Log, watches)
-		watcher.Run(ctx, nodes, watcher.Source[*core.NodeList]{Client: client.CoreV1().Nodes()}, watched.Nodes)
+		watcher.Run(ctx, nodes, watcher.Source[*core.NodeList]{Client: client.CoreV1().Nodes(), PageSize: 500}, watched.Nodes)
 	}
 
 	services := func(ctx context.Context, b app.Backend) (app.Services, error) {

@@ -166,13 +166,15 @@ func TestRecreatedJobStartsAfterTheOutcomeOfItsPredecessor(t *testing.T) {
 	withFailures := func(pods float64) *state.Object {
 		return &state.Object{Resource: &state.Resource{Samples: []state.Sample{{Metric: "kube_job_status_failed", Value: pods}}}}
 	}
-	old := []state.Version{{At: 100, Object: withFailures(1)}, {At: 150, Object: withFailures(2)}, {At: 150}}
-	successor := []state.Version{{At: 150, Object: withFailures(0)}}
+	old := []state.Version{{At: 100, Serial: 1, Object: withFailures(1)}, {At: 150, Serial: 2, Object: withFailures(2)}, {At: 150, Serial: 3}}
+	brief := []state.Version{{At: 150, Serial: 4, Object: withFailures(3)}, {At: 150, Serial: 5}}
+	successor := []state.Version{{At: 150, Serial: 6, Object: withFailures(0)}}
 	want := []Span{{period.Period{From: 100, To: 150}, 1}, {period.Period{From: 150, To: 151}, 2}, {period.Period{From: 151, To: 200}, 0}}
-	for name, versions := range map[string][2][]state.Version{"higher UID": {old, successor}, "lower UID": {successor, old}} {
+	for name, versions := range map[string][3][]state.Version{"rising UIDs": {old, brief, successor}, "falling UIDs": {successor, brief, old}} {
 		log := state.Log{Watched: period.Set{{From: 100, To: 200}}, Histories: []state.History{
 			{Ref: state.Ref{Kind: state.KindJob, Namespace: "shop", Name: "load", UID: "a"}, Versions: versions[0]},
 			{Ref: state.Ref{Kind: state.KindJob, Namespace: "shop", Name: "load", UID: "b"}, Versions: versions[1]},
+			{Ref: state.Ref{Kind: state.KindJob, Namespace: "shop", Name: "load", UID: "c"}, Versions: versions[2]},
 		}}
 		got := collect(t, &Select{Selection: Selection{Families: []string{"kube_job_status_failed"}}}, log.Watched[0], log)
 		if len(got) != 1 || !slices.Equal(got[0].Spans, want) {

@@ -143,8 +143,9 @@ func (m *Manager) annotate(x *expander, e *entry) {
 	e.Annotations = labels.NewBuilder(e.Annotations).Set("description", cutOff(description, maxText)).Set(SinceAnnotation, since).Labels()
 }
 
+// explain returns the facts about the object in the rule's result, which the alert's labels may omit.
 func explain(objects Objects, e *entry) problems.Explanation {
-	ref := silence.Subject(e.Labels)
+	ref := silence.Subject(e.sample.Metric)
 	versions := objects.Recent(ref.Kind, ref.Namespace, ref.Name)
 	return problems.Explain(e.Name(), versions, cmp.Or(e.Labels.Get("container"), e.Labels.Get("condition")))
 }

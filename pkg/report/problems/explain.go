@@ -72,6 +72,8 @@ func explainPod(alert string, o *state.Object, container string) Explanation {
 		return Explanation{Text: sentence(whyNotStarted(o, c)), Since: dueAt(o, c)}
 	case "PodStuckStarting":
 		return Explanation{Text: awaitedInit(o), Since: scheduledAt(o)}
+	case "PodsUnschedulable":
+		return Explanation{Since: condition(o.Pod.Conditions, "PodScheduled").Since}
 	case "ContainerNearMemoryLimit":
 		return Explanation{Text: memoryLimit(o, container, "is")}
 	case "ContainerCPUThrottled":
@@ -160,10 +162,14 @@ func dueAt(o *state.Object, c *state.ContainerStatus) int64 {
 // memoryLimit returns a sentence about the limit that applies to a container, with a verb such as "was".
 func memoryLimit(o *state.Object, container, verb string) string {
 	limit := limitOf(o, container, "memory")
-	if limit == 0 {
-		return "Its memory " + verb + " unlimited."
+	switch {
+	case limit != 0:
+		return limitOwner(o, container, "memory") + " memory limit " + verb + " " + obs.Bytes(int64(limit)) + "."
+	case verb == "was":
+		return "It had no memory limit."
+	default:
+		return "It has no memory limit."
 	}
-	return limitOwner(o, container, "memory") + " memory limit " + verb + " " + obs.Bytes(int64(limit)) + "."
 }
 
 func cpuLimit(o *state.Object, container string) string {

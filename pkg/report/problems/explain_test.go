@@ -27,7 +27,7 @@ func TestExplain(t *testing.T) {
 			"ContainerCrashLooping", unready,
 			Explanation{Text: "It keeps being killed for lack of memory. Its memory limit is currently 1000 bytes.", Since: now - 500},
 		},
-		"a second kill": {"ContainerOOMKilled", unlimited, Explanation{Fallback: "Its memory is currently unlimited.", Since: now - 20}},
+		"a second kill": {"ContainerOOMKilled", unlimited, Explanation{Fallback: "It has no memory limit.", Since: now - 20}},
 		"a loop in a pod that was already unready": {
 			"ContainerCrashLooping", longUnready, Explanation{Text: "It keeps exiting with code 1.", Since: now - 20},
 		},

@@ -187,3 +187,48 @@ func TestBuiltinAlertOutlastsTheFailedJobOfItsCronJob(t *testing.T) {
 		c.wantFiring()
 	})
 }
+
+func TestBuiltinAlertReportsAJobThatFailsRightAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	withAlerts(t, func(c *churn) {
+		c.advance(420)
+		for _, a := range c.all {
+			a.close()
+		}
+		c.advance(440)
+		for _, a := range c.all {
+			a.start()
+		}
+		c.advance(455)
+		job := &batch.Job{ObjectMeta: ownedBy("migration", "Workflow", "release")}
+		job.Status.Conditions = []batch.JobCondition{{Type: batch.JobFailed, Status: core.ConditionTrue}}
+		c.create(job)
+		c.advance(457)
+		for _, api := range c.apis {
+			api.Remove(job.DeepCopy())
+		}
+		c.advance(580)
+		c.wantFiring("480: Job shop/migration has failed, and is not retried.")
+	})
+}
+
+func TestBuiltinAlertNamesThePodThatHasWaitedLongest(t *testing.T) {
+	t.Parallel()
+	withAlerts(t, func(c *churn) {
+		c.advance(100)
+		for _, name := range []string{"older", "newer"} {
+			unschedulable := core.PodCondition{Type: core.PodScheduled, Status: core.ConditionFalse, LastTransitionTime: metav1.Now()}
+			c.set(&core.Pod{
+				ObjectMeta: ownedBy(name, "ReplicaSet", "web-1"),
+				Status:     core.PodStatus{Phase: core.PodPending, Conditions: []core.PodCondition{unschedulable}},
+			})
+			c.wait(time.Minute)
+		}
+		c.advance(940)
+		c.wantFiring("100: The scheduler finds no node for 2 of the pods in namespace shop. Pod older has waited longest.")
+
+		c.forget("shop/older")
+		c.advance(1000)
+		c.wantFiring("100: The scheduler finds no node for 1 of the pods in namespace shop. Pod newer has waited longest.")
+	})
+}

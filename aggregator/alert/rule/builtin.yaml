@@ -10,7 +10,7 @@
 # - Aggregate away the labels that can change while an alert fires, such as uid and reason.
 # - End a rule about samples with its exceptions about objects, each after "unless". They are left out if their kind is not watched.
 # - A rule without "for" also starts alerts while data has holes, so missing data must not make it match.
-# - If the evidence for an alert expires while the trouble lasts, accept the alert's own series of ALERTS as evidence.
+# - Do not read ALERTS. It also has the alerts of tenants, and a false alert would keep itself firing.
 #
 # The package problems adds facts to some descriptions. e2e/simulated/testdata/troubles.yaml compares its checks with these rules.
 groups:
@@ -18,6 +18,7 @@ groups:
   rules:
   # One restart matches for 90 s, which is less than "for". The kubelet ends its back-off after a run of 10 minutes.
   # A container that has succeeded is in a loop only if it is restarted nevertheless.
+  # A reboot leaves containers terminated for minutes: with the reason Unknown, or after a run that began too long ago for a loop.
   - alert: ContainerCrashLooping
     expr: |
       max by (namespace, pod, container) (
@@ -25,22 +26,25 @@ groups:
         or kube_pod_init_container_status_restarts_total >= 3
       )
       and on (namespace, pod, container) (
-        kube_pod_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
-        or kube_pod_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown"}
-        or (
-          kube_pod_container_status_restarts_total >= 3
-          and on (namespace, pod, container) kube_pod_container_status_terminated_reason{reason="Completed"}
-          unless on (namespace, pod) kube_pod_restart_policy{type!="Always"}
+        (
+          kube_pod_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
+          or kube_pod_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown|Unknown"}
+          or (
+            kube_pod_container_status_restarts_total >= 3
+            and on (namespace, pod, container) kube_pod_container_status_terminated_reason{reason="Completed"}
+            unless on (namespace, pod) kube_pod_restart_policy{type!="Always"}
+          )
+          or kube_pod_container_status_last_terminated_timestamp > time() - 90
+          or kube_pod_init_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
+          or kube_pod_init_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown|Unknown"}
+          or (
+            kube_pod_init_container_status_restarts_total >= 3
+            and on (namespace, pod, container) kube_pod_init_container_status_terminated_reason{reason="Completed"}
+            and on (namespace, pod, container) kube_pod_init_container_info{restart_policy="Always"}
+          )
+          or kube_pod_init_container_status_last_terminated_timestamp > time() - 90
         )
-        or kube_pod_container_status_last_terminated_timestamp > time() - 90
-        or kube_pod_init_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
-        or kube_pod_init_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown"}
-        or (
-          kube_pod_init_container_status_restarts_total >= 3
-          and on (namespace, pod, container) kube_pod_init_container_status_terminated_reason{reason="Completed"}
-          and on (namespace, pod, container) kube_pod_init_container_info{restart_policy="Always"}
-        )
-        or kube_pod_init_container_status_last_terminated_timestamp > time() - 90
+        unless on (namespace, pod, container) {__name__=~"kube_pod_(init_)?container_state_started"} < time() - 900
       )
       unless on (namespace, pod) (kube_pod_status_phase{phase=~"Succeeded|Failed"} == 1 or kube_pod_deletion_timestamp)
     for: 2m
@@ -55,6 +59,7 @@ groups:
   # 10 minutes and keep_firing_for cover the longest back-off and the longest run of a crash loop. The last operand finds a kill
   # that has no time or that the pod no longer shows: one that has appeared since the previous evaluation. The pod must have
   # been known before, or be new, because all old kills appear when Rollcall is installed.
+  # A pod's completion time is that of the kill only if no other container has ended.
   - alert: ContainerOOMKilled
     expr: |
       group by (namespace, pod, container) (
@@ -65,7 +70,8 @@ groups:
           kube_pod_init_container_status_last_terminated_reason{reason="OOMKilled"} == 1
           and on (namespace, pod, container) kube_pod_init_container_status_last_terminated_timestamp > time() - 600
         ) or (
-          kube_pod_container_status_terminated_reason{reason="OOMKilled"} == 1
+          (kube_pod_container_status_terminated_reason{reason="OOMKilled"} == 1)
+          * on (namespace, pod) group_left () count by (namespace, pod) (kube_pod_container_status_terminated_reason) == 1
           and on (namespace, pod) kube_pod_completion_time > time() - 600
         ) or (
           kube_pod_init_container_state_started > time() - 600
@@ -122,6 +128,7 @@ groups:
       link: *pod
 
   # One alert per namespace, because a full cluster or a lost node affects many pods.
+  # The result names a pod for the message. The empty label removes it from the alert.
   - alert: PodsUnschedulable
     expr: |
       count by (namespace) (
@@ -132,12 +139,21 @@ groups:
           or kube_pod_deletion_timestamp
         )
       )
+      * on (namespace) group_left (pod) group by (namespace, pod) (bottomk by (namespace) (
+        1,
+        kube_pod_status_unscheduled_time < time() - 600
+        unless on (namespace, pod) (
+          kube_pod_status_reason{reason="SchedulingGated"}
+          or kube_pod_status_phase{phase=~"Succeeded|Failed"} == 1
+          or kube_pod_deletion_timestamp
+        )
+      ))
     for: 2m
     keep_firing_for: 5m
-    labels: {severity: warning}
+    labels: {severity: warning, pod: ""}
     annotations:
       summary: Pods have waited more than 10 minutes for a node.
-      description: The scheduler finds no node for {{ $value }} of the pods in namespace {{ $labels.namespace }}.
+      description: The scheduler finds no node for {{ $value }} of the pods in namespace {{ $labels.namespace }}. Pod {{ $labels.pod }} has waited longest.
       action: Read the scheduler's message in their events. Add nodes, or correct the pods' requests, affinities, tolerations or volume claims.
       link: &namespace /ns/{{ $labels.namespace }}
 
@@ -172,18 +188,19 @@ groups:
       link: *deployment
 
   # A rollout that a partition or OnDelete holds back has all its pods ready. With OnDelete, the revisions also differ after a rollout.
+  # No metric has the strategy, so a rollout counts only while a pod of an earlier revision exists.
   - alert: StatefulSetRolloutStuck
     expr: |
       max by (namespace, statefulset) (kube_statefulset_replicas)
       - max by (namespace, statefulset) (kube_statefulset_status_replicas_ready) > 0
       and max by (namespace, statefulset) (changes(kube_statefulset_status_replicas_updated[5m])) == 0
       and on (namespace, statefulset) (kube_statefulset_status_update_revision unless kube_statefulset_status_current_revision)
-      and on (namespace, statefulset) kube_statefulset_status_replicas_updated < kube_statefulset_replicas
+      and on (namespace, statefulset) kube_statefulset_status_replicas_updated < kube_statefulset_status_replicas
     for: 10m
     keep_firing_for: 5m
     labels: {severity: warning}
     annotations:
-      summary: The rollout of a StatefulSet waits for a pod that is not ready.
+      summary: A StatefulSet lacks ready pods, and its outdated pods are not being replaced.
       description: The rollout of StatefulSet {{ $labels.namespace }}/{{ $labels.statefulset }} makes no progress, and it lacks {{ $value }} of its pods.
       action: Find out why the newest pod is not ready. After you correct the template, delete that pod so that it is replaced.
       link: &statefulset /workload/{{ $labels.namespace }}/StatefulSet/{{ $labels.statefulset }}
@@ -195,15 +212,15 @@ groups:
       and max by (namespace, statefulset) (changes(kube_statefulset_status_replicas_updated[5m])) == 0
       and on (namespace, statefulset) (
         (kube_statefulset_status_update_revision and kube_statefulset_status_current_revision)
-        or kube_statefulset_status_replicas_updated >= kube_statefulset_replicas
+        or kube_statefulset_status_replicas_updated >= kube_statefulset_status_replicas
       )
     for: 15m
     keep_firing_for: 5m
     labels: {severity: warning}
     annotations:
-      summary: A StatefulSet lacks ready pods, outside a rollout.
+      summary: A StatefulSet lacks ready pods.
       description: StatefulSet {{ $labels.namespace }}/{{ $labels.statefulset }} lacks {{ $value }} of its pods.
-      action: Check its pods and their volumes. A pod on a dead node is replaced only after you delete that Node.
+      action: Check its pods, their volumes and the last change of its template. A pod on a dead node is replaced only after you delete that Node.
       link: *statefulset
 
   # Both rules need a pod of the DaemonSet that is missing, has no node, or is not ready on a node that is ready and not new.
@@ -262,45 +279,31 @@ groups:
       action: Read the logs of its pods. The alert ends when you delete the Job.
       link: /workload/{{ $labels.namespace }}/Job/{{ $labels.job_name }}
 
-  # The second operand needs no Job: a run has ended, and was due after the last success. Its subquery spans the next run,
-  # with steps that do not always fall on the start of a minute. The controller misses the success of a Job that is deleted
-  # at once, so a CronJob that keeps failed Jobs must also have had one. The alert then lasts until a Job succeeds.
+  # The rule compares when the last failed and the last successful Job were created, because runs may overlap and a failure has
+  # no time. The controller misses the success of a Job that is deleted at once, so its status is only the fallback.
+  # Scheduled Jobs are matched by name, because a long range of kube_job_owner needs requests to the nodes. Manual ones have any name.
   - alert: CronJobFailing
     expr: |
-      (
-        max by (namespace, cronjob) (
-          label_replace(kube_job_owner{owner_kind="CronJob"}, "cronjob", "$1", "owner_name", "(.+)")
-          * on (namespace, job_name) group_left ()
-          (kube_job_created and on (namespace, job_name) kube_job_failed{condition="true"} == 1)
-        )
-        >= max by (namespace, cronjob) (kube_cronjob_status_last_successful_time or kube_cronjob_created)
-        or max by (namespace, cronjob) (
-          (kube_cronjob_status_last_schedule_time and kube_cronjob_status_active == 0)
-          or last_over_time((kube_cronjob_status_last_schedule_time and kube_cronjob_status_active == 0)[1h:45s])
-        )
-        > max by (namespace, cronjob) (kube_cronjob_status_last_successful_time or kube_cronjob_created)
-        and on (namespace, cronjob) (
-          kube_cronjob_spec_failed_job_history_limit == 0
-          or label_replace(
-            (max_over_time(kube_job_failed{condition="true"}[1h]) == 1)
-            * on (namespace, job_name) group_right () last_over_time(kube_job_owner{owner_kind="CronJob"}[1h]),
-            "cronjob", "$1", "owner_name", "(.+)"
-          )
-          or (
-            ALERTS{alertname="CronJobFailing"}
-            unless on (namespace, cronjob) label_replace(
-              (last_over_time(kube_job_status_completion_time[1h]) > time() - 3600)
-              * on (namespace, job_name) group_right () last_over_time(kube_job_owner{owner_kind="CronJob"}[1h]),
-              "cronjob", "$1", "owner_name", "(.+)"
-            )
-          )
-        )
+      max by (namespace, cronjob) (
+        (max_over_time(kube_job_failed{condition="true"}[1d]) == 1)
+        * on (namespace, job_name) group_right ()
+        label_replace(last_over_time(kube_job_created[1d]), "cronjob", "$1", "job_name", "(.+)-[0-9]+")
+        or (max_over_time(kube_job_failed{condition="true"}[80s]) == 1)
+        * on (namespace, job_name) last_over_time(kube_job_created[80s])
+        * on (namespace, job_name) group_right ()
+        label_replace(last_over_time(kube_job_owner{owner_kind="CronJob"}[80s]), "cronjob", "$1", "owner_name", "(.+)")
+      )
+      >= max by (namespace, cronjob) (
+        label_replace(last_over_time(kube_job_created[1d]), "cronjob", "$1", "job_name", "(.+)-[0-9]+")
+        and label_replace(last_over_time(kube_job_status_completion_time[1d]), "cronjob", "$1", "job_name", "(.+)-[0-9]+")
+        >= on (namespace, cronjob) group_left () (kube_cronjob_status_last_successful_time or kube_cronjob_created)
+        or on (namespace, cronjob) (kube_cronjob_status_last_successful_time or kube_cronjob_created)
       )
       unless on (namespace, cronjob) kube_cronjob_spec_suspend == 1
     keep_firing_for: 2m
     labels: {severity: warning}
     annotations:
-      summary: A Job of a CronJob has failed, and none has succeeded since.
+      summary: A Job of a CronJob has failed, and no later one has succeeded.
       description: CronJob {{ $labels.namespace }}/{{ $labels.cronjob }} has not succeeded since its run of {{ humanizeTimestamp $value }} failed.
       action: Read the logs of the failed Job's pods. The alert ends when a run succeeds, or when you suspend the CronJob.
       link: /workload/{{ $labels.namespace }}/CronJob/{{ $labels.cronjob }}
@@ -455,28 +458,7 @@ groups:
       action: &growVolume Delete data, or raise the storage request of the claim.
       link: *namespace
 
-  # A file system that has turned read-only after an error still counts.
-  # The matcher leaves out images, which are always full, and file systems in memory. By default, kubelets evict pods at 10 %.
-  - alert: NodeDiskAlmostFull
-    expr: |
-      max by (node, mountpoint) (node_filesystem_avail_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
-      / max by (node, mountpoint) (node_filesystem_size_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.1
-      unless on (node, mountpoint) min_over_time(node_filesystem_readonly[1d]) == 1
-    for: 5m
-    keep_firing_for: 10m
-    labels: {severity: critical}
-    annotations:
-      summary: Less than 10 % of a node's file system is available.
-      description: Only {{ humanizePercentage $value }} of {{ $labels.mountpoint }} on node {{ $labels.node }} is available.
-      action: &growDisk Find the pods with large logs or ephemeral storage, remove unused images, or enlarge the disk.
-      link: *node
-
-# Release 52dc209 stores false alerts of these rules under the group storage. Restored to these rules, they would never end.
-- name: inodes
-  interval: 5m
-  rules:
-  # A file system without a limit of inodes may always report 0 as free. The second comparison holds if one was free in the last day,
-  # or if the alert is already active.
+  # A file system without a limit of inodes may always report 0 as free. The second comparison holds if one was free in the last day.
   - alert: VolumeAlmostOutOfInodes
     expr: |
       (
@@ -484,10 +466,7 @@ groups:
         / max by (namespace, persistentvolumeclaim, node) (kubelet_volume_stats_inodes) < 0.05
       )
       < on (namespace, persistentvolumeclaim) group_left ()
-      max by (namespace, persistentvolumeclaim) (
-        max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[1d]))
-        or ALERTS{alertname="VolumeAlmostOutOfInodes"}
-      )
+      max by (namespace, persistentvolumeclaim) (max_over_time(kubelet_volume_stats_inodes_free[1d]))
       unless on (namespace, persistentvolumeclaim)
       min by (namespace, persistentvolumeclaim) (kube_pod_spec_volumes_persistentvolumeclaims_readonly) == 1
       unless on (namespace, persistentvolumeclaim) (
@@ -504,15 +483,30 @@ groups:
       action: &moreInodes Delete small files, or raise the storage request of the claim.
       link: *namespace
 
+  # A file system that has turned read-only after an error still counts.
+  # The matcher leaves out images, which are always full, and file systems in memory. By default, kubelets evict pods at 10 %.
+  - alert: NodeDiskAlmostFull
+    expr: |
+      max by (node, mountpoint) (node_filesystem_avail_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
+      / max by (node, mountpoint) (node_filesystem_size_bytes{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.1
+      unless on (node, mountpoint) min_over_time(node_filesystem_readonly[1d]) == 1
+    for: 5m
+    keep_firing_for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: Less than 10 % of a node's file system is available.
+      description: Only {{ humanizePercentage $value }} of {{ $labels.mountpoint }} on node {{ $labels.node }} is available.
+      action: &growDisk Find the pods with large logs or ephemeral storage, remove unused images, or enlarge the disk.
+      link: *node
+
+  # A file system has a limit of inodes if its type always has one, or if an inode was free in the last day.
   - alert: NodeDiskAlmostOutOfInodes
     expr: |
-      (
-        max by (node, mountpoint) (node_filesystem_files_free{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
-        / max by (node, mountpoint) (node_filesystem_files{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.05
-      )
-      < max by (node, mountpoint) (
-        max by (node, mountpoint) (max_over_time(node_filesystem_files_free[1d]))
-        or ALERTS{alertname="NodeDiskAlmostOutOfInodes"}
+      max by (node, mountpoint) (node_filesystem_files_free{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"})
+      / max by (node, mountpoint) (node_filesystem_files{fstype!~"tmpfs|ramfs|overlay|squashfs|erofs|iso9660|udf"}) < 0.05
+      and on (node, mountpoint) (
+        node_filesystem_files{fstype=~"ext2|ext3|ext4|xfs"}
+        or max by (node, mountpoint) (max_over_time(node_filesystem_files_free[1d])) > 0
       )
       unless on (node, mountpoint) min_over_time(node_filesystem_readonly[1d]) == 1
     for: 5m

@@ -453,19 +453,19 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {namespace: shop, name: stuck, annotations: {alerts: StatefulSetRolloutStuck}}
 spec: {replicas: 3}
-status: {readyReplicas: 2, updatedReplicas: 1, currentRevision: one, updateRevision: two}
+status: {replicas: 3, readyReplicas: 2, updatedReplicas: 1, currentRevision: one, updateRevision: two}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {namespace: shop, name: degraded, annotations: {alerts: StatefulSetReplicasMissing}}
 spec: {replicas: 3}
-status: {readyReplicas: 2, updatedReplicas: 3, currentRevision: one, updateRevision: one}
+status: {replicas: 3, readyReplicas: 2, updatedReplicas: 3, currentRevision: one, updateRevision: one}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {namespace: shop, name: on-delete, annotations: {alerts: StatefulSetReplicasMissing}}
 spec: {replicas: 3, updateStrategy: {type: OnDelete}}
-status: {readyReplicas: 2, updatedReplicas: 3, currentRevision: one, updateRevision: two}
+status: {replicas: 3, readyReplicas: 2, updatedReplicas: 3, currentRevision: one, updateRevision: two}
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -553,7 +553,7 @@ status: {conditions: [{type: Failed, status: "True"}]}
 ---
 apiVersion: batch/v1
 kind: CronJob
-metadata: {namespace: shop, name: failed-without-history, annotations: {alerts: CronJobFailing}}
+metadata: {namespace: shop, name: outcome-unknown}
 spec: {schedule: "@hourly", failedJobsHistoryLimit: 0}
 status: {lastScheduleTime: "1999-12-31T23:00:00Z", lastSuccessfulTime: "1999-12-31T22:01:00Z"}
 ---

@@ -1,7 +1,7 @@
 # Each scenario runs all built-in alerts for 180 minutes, and lists every period in which one fires.
 # Series have one sample a minute, in the notation of promtool. Minute 0 is the Unix time 60000.
 # A kube_* series that starts at minute 0 also has its first value in the two minutes before.
-# The test does not generate ALERTS, so a scenario lists the series that its rule reads.
+# An alert is listed with the labels of its rule's result.
 # $c stands for the labels of a container, $p of its pod, $v of a volume and $fs of a file system.
 - name: a crash loop fires once, although the container runs for 8 minutes in between
   series: |
@@ -26,6 +26,14 @@
     kube_pod_container_status_restarts_total{$c} 2 3x59 4x119
     kube_pod_container_status_waiting_reason{$c, reason="CrashLoopBackOff"} 1
     kube_pod_container_status_last_terminated_timestamp{$c} 59990x60 63660x119
+- name: a reboot ends two containers with old restarts, one of them gracefully
+  series: |
+    kube_pod_container_status_restarts_total{$c} 3x9 4x170
+    kube_pod_container_status_terminated_reason{$c, reason="Unknown"} _x5 1x4
+    kube_pod_container_status_last_terminated_timestamp{$c} 40000x9 60300x170
+    kube_pod_init_container_status_restarts_total{$p, container="proxy"} 3x9 4x170
+    kube_pod_init_container_state_started{$p, container="proxy"} 40000x9 60600x170
+    kube_pod_init_container_status_terminated_reason{$p, container="proxy", reason="Error"} _x5 1x4
 - name: a Job succeeded after restarts
   series: |
     kube_pod_container_status_restarts_total{$c} 4x180
@@ -61,6 +69,13 @@
     kube_pod_completion_time{$p} _x5 60290
     kube_pod_container_status_last_terminated_reason{$c, reason="OOMKilled"} _x6 1x174
     kube_pod_container_status_last_terminated_timestamp{$c} _x6 60290x174
+  fires: ['ContainerOOMKilled{container="app", namespace="shop", pod="web"} 5-20']
+- name: a second container finishes 30 minutes after an OOM kill
+  series: |
+    kube_pod_created{$p} 40000x180
+    kube_pod_container_status_terminated_reason{$c, reason="OOMKilled"} _x5 1x175
+    kube_pod_container_status_terminated_reason{$p, container="upload", reason="Completed"} _x35 1x145
+    kube_pod_completion_time{$p} _x5 60290x29 62090x145
   fires: ['ContainerOOMKilled{container="app", namespace="shop", pod="web"} 5-20']
 - name: an OOM kill of a sidecar
   series: |
@@ -128,8 +143,8 @@
 - name: two pods find no node
   series: |
     kube_pod_status_unscheduled_time{$p} 60000x59
-    kube_pod_status_unscheduled_time{namespace="shop", pod="db"} 60000x29
-  fires: ['PodsUnschedulable{namespace="shop"} 13-65']
+    kube_pod_status_unscheduled_time{namespace="shop", pod="db"} _ 60060x28
+  fires: ['PodsUnschedulable{namespace="shop", pod="web"} 13-65']
 - name: one pod waits for a new node, and another at a gate
   series: |
     kube_pod_status_unscheduled_time{namespace="shop", pod="db"} 60000x8
@@ -183,6 +198,7 @@
 - name: a stuck rollout of a StatefulSet
   series: |
     kube_statefulset_replicas{namespace="shop", statefulset="db"} 3x180
+    kube_statefulset_status_replicas{namespace="shop", statefulset="db"} 3x180
     kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 2x59 3x120
     kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 0 1x179
     kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
@@ -191,6 +207,7 @@
 - name: a slow rollout of a StatefulSet ends at its partition
   series: |
     kube_statefulset_replicas{namespace="shop", statefulset="db"} 9x180
+    kube_statefulset_status_replicas{namespace="shop", statefulset="db"} 9x180
     kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 8x39 9x140
     kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 1x9 2x9 3x9 4x150
     kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
@@ -198,11 +215,30 @@
 - name: a StatefulSet with OnDelete loses a pod long after its update
   series: |
     kube_statefulset_replicas{namespace="shop", statefulset="db"} 3x180
+    kube_statefulset_status_replicas{namespace="shop", statefulset="db"} 3x180
     kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 3x59 2x120
     kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 3x180
     kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
     kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} 1x180
   fires: ['StatefulSetReplicasMissing{namespace="shop", statefulset="db"} 75-']
+- name: a StatefulSet with OnDelete cannot create a pod long after its update
+  series: |
+    kube_statefulset_replicas{namespace="shop", statefulset="db"} 3x180
+    kube_statefulset_status_replicas{namespace="shop", statefulset="db"} 2x180
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 2x180
+    kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 2x180
+    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
+    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} 1x180
+  fires: ['StatefulSetReplicasMissing{namespace="shop", statefulset="db"} 15-']
+- name: the only pod of a StatefulSet is updated to a bad image
+  series: |
+    kube_statefulset_replicas{namespace="shop", statefulset="db"} 1x180
+    kube_statefulset_status_replicas{namespace="shop", statefulset="db"} 1x180
+    kube_statefulset_status_replicas_ready{namespace="shop", statefulset="db"} 0x180
+    kube_statefulset_status_replicas_updated{namespace="shop", statefulset="db"} 1x180
+    kube_statefulset_status_current_revision{namespace="shop", statefulset="db", revision="a"} 1x180
+    kube_statefulset_status_update_revision{namespace="shop", statefulset="db", revision="b"} 1x180
+  fires: ['StatefulSetReplicasMissing{namespace="shop", statefulset="db"} 15-']
 - name: a StatefulSet starts its pods in turn, and later loses one
   series: |
     kube_statefulset_replicas{namespace="shop", statefulset="db"} 4x180
@@ -278,52 +314,66 @@
     kube_job_created{namespace="shop", job_name="report-2"} _x30 61800x150
     kube_job_failed{namespace="shop", job_name="report-2", condition="true"} _x35 1x145
   fires: ['CronJobFailing{cronjob="report", namespace="shop"} 5-62']
-- name: a CronJob keeps no Jobs, and of its runs of 20 minutes the second and third fail
+- name: a failed Job is deleted at once, and the next run succeeds after two hours
   series: |
     kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
-    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 60000x39 62400x39 64800x39 67200x60
-    kube_cronjob_status_active{namespace="shop", cronjob="report"} 1x19 0x19 1x19 0x19 1x19 0x19 1x19 0x40
-    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} _x20 61200x119 68400x40
+    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} 55000x149 69000x30
+    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x5
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x5
+    kube_job_failed{namespace="shop", job_name="report-1", condition="true"} _x5 1
+    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} _x30 1x150
+    kube_job_created{namespace="shop", job_name="report-2"} _x30 61800x150
+    kube_job_status_completion_time{namespace="shop", job_name="report-2"} _x150 69000x30
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 5-152']
+- name: all Jobs are deleted before the controller sees them end, and the second fails
+  series: |
+    kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
+    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x1
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x1
+    kube_job_status_completion_time{namespace="shop", job_name="report-1"} _x1 60060
+    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} _x10 1x1
+    kube_job_created{namespace="shop", job_name="report-2"} _x10 60600x1
+    kube_job_failed{namespace="shop", job_name="report-2", condition="true"} _x11 1
+    kube_job_owner{namespace="shop", job_name="report-3", owner_kind="CronJob", owner_name="report"} _x20 1x1
+    kube_job_created{namespace="shop", job_name="report-3"} _x20 61200x1
+    kube_job_status_completion_time{namespace="shop", job_name="report-3"} _x21 61260
     kube_cronjob_spec_failed_job_history_limit{namespace="shop", cronjob="report"} 0x180
-  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 60-142']
-- name: the Jobs of a CronJob are deleted before its controller sees them end, and the second fails
+    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 60000x9 60600x9 61200x160
+    kube_cronjob_status_active{namespace="shop", cronjob="report"} 0x180
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 11-23']
+- name: runs overlap, and one fails that began before the last success
   series: |
     kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
-    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 60000x59 63600x120
-    kube_cronjob_status_active{namespace="shop", cronjob="report"} 0x180
-    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1
-    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} _x60 1
-    kube_job_failed{namespace="shop", job_name="report-2", condition="true"} _x60 1
-    ALERTS{alertname="CronJobFailing", namespace="shop", cronjob="report"} _x61 1x119
-  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 60-']
-- name: a failed Job is deleted, an older successful one is kept, and the controller misses the next success
-  series: |
-    kube_cronjob_created{namespace="shop", cronjob="report"} 40000x180
-    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 60000x149 69000x30
-    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} 50000x180
-    kube_cronjob_status_active{namespace="shop", cronjob="report"} 0x149 1x9 0x20
+    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} _x15 60900x19 62100x145
     kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x180
-    kube_job_status_completion_time{namespace="shop", job_name="report-1"} 50000x180
-    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} 1
-    kube_job_failed{namespace="shop", job_name="report-2", condition="true"} 1
-    kube_job_owner{namespace="shop", job_name="report-3", owner_kind="CronJob", owner_name="report"} _x150 1x10
-    kube_job_status_completion_time{namespace="shop", job_name="report-3"} _x160 69600
-    ALERTS{alertname="CronJobFailing", namespace="shop", cronjob="report"} _ 1x161
-  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 0-162']
-- name: the failed Job of a weekly CronJob was deleted days ago, and the next run succeeds
-  series: |
-    kube_cronjob_created{namespace="shop", cronjob="report"} 1x180
-    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 100x59 63600x120
-    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} _x70 64200x110
-    kube_cronjob_status_active{namespace="shop", cronjob="report"} 0x59 1x9 0x110
-    ALERTS{alertname="CronJobFailing", namespace="shop", cronjob="report"} 1x72
-  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 0-72']
-- name: a CronJob was suspended after a failure
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x180
+    kube_job_status_completion_time{namespace="shop", job_name="report-1"} _x15 60900x165
+    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} _x10 1x15
+    kube_job_created{namespace="shop", job_name="report-2"} _x10 60600x15
+    kube_job_failed{namespace="shop", job_name="report-2", condition="true"} _x25 1
+    kube_job_owner{namespace="shop", job_name="report-3", owner_kind="CronJob", owner_name="report"} _x20 1x160
+    kube_job_created{namespace="shop", job_name="report-3"} _x20 61200x160
+    kube_job_status_completion_time{namespace="shop", job_name="report-3"} _x35 62100x145
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 25-37']
+- name: a manual run fails, and only the controller sees the next success
   series: |
     kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
-    kube_cronjob_spec_suspend{namespace="shop", cronjob="report"} 1x180
-    kube_cronjob_status_last_schedule_time{namespace="shop", cronjob="report"} 55000x180
-    kube_cronjob_status_active{namespace="shop", cronjob="report"} 0x180
+    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} _ 60060x58 63600x120
+    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x180
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x180
+    kube_job_status_completion_time{namespace="shop", job_name="report-1"} _x1 60060x179
+    kube_job_owner{namespace="shop", job_name="by-hand", owner_kind="CronJob", owner_name="report"} _x10 1x170
+    kube_job_created{namespace="shop", job_name="by-hand"} _x10 60600x170
+    kube_job_failed{namespace="shop", job_name="by-hand", condition="true"} _x15 1x165
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 15-62']
+- name: a CronJob is suspended after a failure
+  series: |
+    kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
+    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x180
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x180
+    kube_job_failed{namespace="shop", job_name="report-1", condition="true"} _x5 1x175
+    kube_cronjob_spec_suspend{namespace="shop", cronjob="report"} 0x59 1x120
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 5-62']
 - name: an autoscaler is pinned to one size
   series: |
     kube_horizontalpodautoscaler_spec_min_replicas{namespace="shop", horizontalpodautoscaler="web"} 9x180
@@ -441,8 +491,8 @@
   series: |
     kubelet_volume_stats_inodes{$v} 1000+5x180
     kubelet_volume_stats_inodes_free{$v} 0x180
-    node_filesystem_files{$fs} 1000+5x180
-    node_filesystem_files_free{$fs} 0x180
+    node_filesystem_files{node="n1", mountpoint="/mnt", fstype="ceph"} 1000+5x180
+    node_filesystem_files_free{node="n1", mountpoint="/mnt", fstype="ceph"} 0x180
 - name: a volume suddenly runs out of inodes, and then moves to another node
   series: |
     kubelet_volume_stats_inodes{$v} 1000x59
@@ -452,17 +502,15 @@
   fires:
   - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 15-70'
   - 'VolumeAlmostOutOfInodes{namespace="shop", node="n2", persistentvolumeclaim="data"} 65-'
-- name: a volume and a node's file system ran out of inodes days ago, and are then cleaned up
+- name: an ext4 file system ran out of inodes days ago, and one of another type does so now
   series: |
-    kubelet_volume_stats_inodes{$v} 1000x180
-    kubelet_volume_stats_inodes_free{$v} 0x59 900x120
-    ALERTS{alertname="VolumeAlmostOutOfInodes", $v} 1x70
     node_filesystem_files{$fs} 1000x180
     node_filesystem_files_free{$fs} 0x59 900x120
-    ALERTS{alertname="NodeDiskAlmostOutOfInodes", node="n1", mountpoint="/"} 1x70
+    node_filesystem_files{node="n1", mountpoint="/mnt", fstype="f2fs"} 1000x180
+    node_filesystem_files_free{node="n1", mountpoint="/mnt", fstype="f2fs"} 900x9 0x170
   fires:
-  - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 5-70'
   - 'NodeDiskAlmostOutOfInodes{mountpoint="/", node="n1"} 5-70'
+  - 'NodeDiskAlmostOutOfInodes{mountpoint="/mnt", node="n1"} 15-'
 - name: a claim that can only be read fills
   series: |
     kubelet_volume_stats_capacity_bytes{$v} 1000x180

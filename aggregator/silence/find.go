@@ -29,28 +29,34 @@ type relatives struct {
 
 // Find returns the silence that covers an alert for the longest time, or nil.
 func (x *Index) Find(alertLabels, annotations labels.Labels) *Silence {
+	var found *Silence
+	x.withLock(func() {
+		if len(x.namespaces) > 0 {
+			found = x.findOn(x.targetsOf(alertLabels, time.Now()), alertLabels, annotations)
+		}
+	})
+	return found
+}
+
+// findOn is like [Index.Find] for the silences of some targets.
+func (x *Index) findOn(targets []state.Ref, alertLabels, annotations labels.Labels) *Silence {
 	now := time.Now()
 	scopes := []bool{true, false}
 	if annotations.Has(ruleAnnotation) {
 		scopes = scopes[:1]
 	}
 	var found *Silence
-	x.withLock(func() {
-		if len(x.namespaces) == 0 {
-			return
-		}
-		longest := x.longestBySelection()
-		for _, target := range x.targetsOf(alertLabels, now) {
-			for _, name := range []string{"", alertLabels.Get(labels.AlertName)} {
-				for _, clusterScoped := range scopes {
-					s, ok := longest[selection{target, name, clusterScoped}]
-					if ok && !s.Expired(now) && (found == nil || s.outlasts(found)) {
-						found = new(s)
-					}
+	longest := x.longestBySelection()
+	for _, target := range targets {
+		for _, name := range []string{"", alertLabels.Get(labels.AlertName)} {
+			for _, clusterScoped := range scopes {
+				s, ok := longest[selection{target, name, clusterScoped}]
+				if ok && !s.Expired(now) && (found == nil || s.outlasts(found)) {
+					found = new(s)
 				}
 			}
 		}
-	})
+	}
 	return found
 }
 

@@ -23,12 +23,15 @@ const (
 type Objects interface {
 	// Latest returns the last version of an object, which may have been deleted, or nil.
 	Latest(kind state.Kind, namespace, name string) *state.Object
+	// Current returns the current version of an object, and whether it exists.
+	Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool)
 }
 
 // An Index holds the silences of all watched objects. It is safe for concurrent use. A nil Index has none, and
 // ignores changes.
 type Index struct {
 	objects Objects
+	created time.Time
 
 	mu sync.Mutex
 	// namespaces has the objects with silences by their namespace, which is empty for cluster-scoped ones.
@@ -40,6 +43,8 @@ type Index struct {
 	// relatives has the owners and the nodes of the subjects of recent alerts.
 	relatives map[state.Ref]relatives
 	pruned    time.Time
+	// awaited holds the kinds whose first list is outstanding.
+	awaited map[state.Kind]bool
 }
 
 // An annotated is an object with silences. deleted is zero while it exists.
@@ -52,7 +57,7 @@ type annotated struct {
 func NewIndex(objects Objects) *Index {
 	return &Index{
 		objects: objects, namespaces: map[string]map[state.Ref]annotated{}, refused: map[string]Silence{},
-		relatives: map[state.Ref]relatives{},
+		relatives: map[state.Ref]relatives{}, awaited: map[state.Kind]bool{}, created: time.Now(),
 	}
 }
 
@@ -135,6 +140,7 @@ func (x *Index) Delete(object state.Ref) {
 func (x *Index) Replace(kind state.Kind, silences []Silence) {
 	x.withLock(func() {
 		x.longest = nil
+		delete(x.awaited, kind)
 		maps.DeleteFunc(x.refused, func(_ string, s Silence) bool { return s.Object.Kind == kind })
 		for _, objects := range x.namespaces {
 			maps.DeleteFunc(objects, func(object state.Ref, a annotated) bool { return object.Kind == kind && a.deleted.IsZero() })

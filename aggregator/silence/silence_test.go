@@ -63,6 +63,11 @@ func TestInvalidAnnotations(t *testing.T) {
 // objects holds objects by name.
 type objects map[string]*state.Object
 
+func (o objects) Current(kind state.Kind, namespace, name string) (state.Ref, *state.Object, bool) {
+	latest := o.Latest(kind, namespace, name)
+	return state.Ref{}, latest, latest != nil
+}
+
 func (o objects) Latest(_ state.Kind, namespace, name string) *state.Object {
 	return o[namespace+"/"+name]
 }

@@ -14,6 +14,10 @@ type noObjects struct{}
 
 func (noObjects) Latest(state.Kind, string, string) *state.Object { return nil }
 
+func (noObjects) Current(state.Kind, string, string) (state.Ref, *state.Object, bool) {
+	return state.Ref{}, nil, false
+}
+
 // silence silences the alerts of a pod in the namespace shop for some time.
 func (c *cluster) silence(pod string, d time.Duration) {
 	object := state.Ref{Kind: state.KindPod, Namespace: "shop", Name: pod}

@@ -161,5 +161,8 @@ func (w *Watches) guard(object state.Ref, f func()) {
 // report receives the failures of the watch.
 func (f *Feed[O]) report(failed *watcher.Failure) {
 	f.status.report(failed)
+	if !f.listed() && !f.refused.IsZero() { // No list is to be expected.
+		f.all.cfg.Silences.Replace(f.kind, nil)
+	}
 	f.all.owners.attempt(f.kind)
 }

@@ -96,6 +96,9 @@ func (w *Watches) Run(ctx context.Context) {
 // addKind adds the watch of a kind that is recorded as a [state.Resource].
 func addKind[L list, O any, P object[O]](w *Watches, kind state.Kind, resource string, client watcher.Client[L], convert func(P) *state.Resource) {
 	feed := newFeed(w, kind, resource, func(o P) *state.Object { return w.converter.resource(o, convert(o)) })
+	if w.cfg.Off == "" {
+		w.cfg.Silences.Await(kind)
+	}
 	addWatch(w, &feed.status, watcher.Source[L]{Client: client}, feed, feed.report)
 }
 

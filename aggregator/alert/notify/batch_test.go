@@ -46,6 +46,42 @@ func TestRefusedMessagesDelayNoOtherGroup(t *testing.T) {
 	}
 }
 
+func TestAnotherGroupIsTriedAfterABackoff(t *testing.T) {
+	for _, status := range []int{302, 401, 429, 503} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			inCluster(t, hookURL, func(c *cluster) {
+				a := firing("shop", "a")
+				c.refuse("", status)
+				c.evaluate(30, a)
+				poison := firing("bank", "poison")
+				c.evaluate(1, a, poison)
+				c.refuse("poison", status)
+				c.evaluate(3, a, poison)
+				c.expect(oneFiring)
+				c.evaluate(2, resolved(a), poison)
+				c.expect(allClear)
+			})
+		})
+	}
+}
+
+func TestAnotherGroupIsTriedAfterATimeout(t *testing.T) {
+	inCluster(t, hookURL, func(c *cluster) {
+		c.set(func() {
+			c.respond = func(body string) int {
+				if strings.Contains(body, "poison") {
+					<-c.t.Context().Done()
+				}
+				return 200
+			}
+		})
+		poison := firing("bank", "poison")
+		c.evaluate(1, poison)
+		c.evaluate(4, poison, firing("shop", "a"))
+		c.expect(oneFiring)
+	})
+}
+
 func TestGroupStaysInOrderAfterRefusals(t *testing.T) {
 	inCluster(t, hookURL, func(c *cluster) {
 		c.refuse("", 500)
@@ -154,10 +190,10 @@ func TestRejectedMessageSpoilsNoDigest(t *testing.T) {
 			m.ID = namespace
 			b.messages = append(b.messages, m)
 		}
-		b.retries = b.retries.withResult(result{at: time.Now(), refused: map[string]error{"poison": errRejected}})
+		b.retries = b.retries.withResult(result{at: time.Now(), attempts: []attempt{{b.messages[2], outcomeFailed, errRejected}}})
 		res := d.deliver(c.t.Context(), nil, b)
-		if !res.sent["shop"] || !res.sent["bank"] {
-			c.t.Errorf("sent %v, want shop and bank", res.sent)
+		if len(res.attempts) != 2 || res.err != nil {
+			c.t.Errorf("got %v, want a digest of shop and bank", res.attempts)
 		}
 	})
 }

@@ -169,7 +169,7 @@ func (d *direct) round(ctx context.Context, stop <-chan struct{}) (wait time.Dur
 func (d *direct) finish(ctx context.Context, r result) {
 	id := r.receiver.id
 	delete(d.sending, id)
-	if r.err != nil && d.retries[id].empty() {
+	if r.err != nil && r.err.Error() != d.retries[id].cause {
 		d.log.Warn("cannot send a message", "receiver", r.receiver.name, "error", r.err)
 	}
 	d.retries[id] = d.retries[id].withResult(r)
@@ -238,19 +238,11 @@ func (d *direct) record(l *ledger) {
 		}
 		state.Count += r.accepted
 		if r.accepted > 0 {
-			state.Accepted, state.Error = r.at.Unix(), ""
+			state.Accepted = r.at.Unix()
 		}
-		if r.err != nil {
-			state.Error = r.err.Error()
-		}
-		for _, m := range l.Outbox {
-			if !r.sent[m.ID] && !r.dropped[m.ID] {
-				continue
-			}
-			m.To = slices.DeleteFunc(m.To, func(other string) bool { return other == id })
-			if g := l.Groups[m.Key]; g != nil && r.dropped[m.ID] {
-				g.noteRefusal(id, r.at)
-			}
+		for _, a := range r.attempts {
+			state.noteAttempt(a)
+			l.settle(id, a, r.at)
 		}
 	}
 	l.Outbox = slices.DeleteFunc(l.Outbox, func(m *message) bool { return len(m.To) == 0 })

@@ -24,7 +24,7 @@ import (
 // misconfigured may do so for all requests.
 var errRejected = errors.New("the receiver rejected the message")
 
-// A refusal is a failure that may concern only one message. Other errors mean that the receiver accepts none.
+// A refusal is a failure that may concern only one message. After other errors, all messages wait for a backoff.
 type refusal struct {
 	error
 	// status is that of the HTTP response, or 0.

@@ -36,20 +36,8 @@ type ledger struct {
 	Outbox []*message `json:"outbox"`
 	// Receivers is keyed by the receiver's ID.
 	Receivers map[string]*delivery `json:"receivers"`
-}
-
-// A delivery is the state of a receiver. Its times are Unix seconds.
-type delivery struct {
-	// Sender is the only aggregator that may send until Until.
-	Sender string `json:"sender,omitempty"`
-	Until  int64  `json:"until,omitempty"`
-	// Count is the number of messages sent in the minute that began at Window.
-	Window int64 `json:"window,omitempty"`
-	Count  int   `json:"count,omitempty"`
-	// Accepted is when the receiver last accepted a message.
-	Accepted int64 `json:"accepted,omitempty"`
-	// Error is the cause of the last failure, until a message is sent.
-	Error string `json:"error,omitempty"`
+	// Silenced is keyed by the fingerprints of alerts.
+	Silenced map[string]silenceNote `json:"silenced,omitempty"`
 }
 
 func newLedger() *ledger {
@@ -66,6 +54,29 @@ func (l *ledger) delivery(id string) *delivery {
 // waiting returns the messages that a receiver lacks, oldest first.
 func (l *ledger) waiting(id string) []*message {
 	return slices.DeleteFunc(slices.Clone(l.Outbox), func(m *message) bool { return !slices.Contains(m.To, id) })
+}
+
+// settle records in the outbox what an attempt has delivered to a receiver.
+func (l *ledger) settle(receiver string, a attempt, at time.Time) {
+	i := slices.IndexFunc(l.Outbox, func(m *message) bool { return m.ID == a.message.ID })
+	if i < 0 {
+		return
+	}
+	m := l.Outbox[i]
+	if deferred, ok := errors.AsType[deferral](a.err); ok {
+		m.noteReached(receiver, deferred.reached)
+	}
+	if a.outcome != outcomeFailed {
+		m.To = slices.DeleteFunc(m.To, func(other string) bool { return other == receiver })
+	}
+	if g := l.Groups[m.Key]; g != nil && a.outcome == outcomeDropped {
+		g.noteRefusal(receiver, at)
+	}
+}
+
+// isOver reports whether a group has neither alerts nor messages.
+func (l *ledger) isOver(key string) bool {
+	return l.Groups[key] == nil && !slices.ContainsFunc(l.Outbox, func(m *message) bool { return m.Key == key })
 }
 
 // trim enforces the limits of the outbox, and returns the number of undelivered messages that it
@@ -87,6 +98,9 @@ func (l *ledger) trim(receivers []*receiver, now time.Time) (dropped int) {
 		known := slices.ContainsFunc(receivers, func(r *receiver) bool { return r.id == id })
 		return !known && now.Unix() > max(d.Until, d.Window)+seconds(maxAge)
 	})
+	for _, d := range l.Receivers {
+		d.FailedGroups = slices.DeleteFunc(d.FailedGroups, l.isOver)
+	}
 	return before - len(l.Outbox)
 }
 

@@ -24,6 +24,13 @@ import (
 // errSomeRecipients means that the server has accepted a message, but not for all recipients.
 var errSomeRecipients = errors.New("the receiver rejected the message for some recipients")
 
+// A deferral means that some recipients have a message, and that the server has refused others temporarily.
+type deferral struct {
+	error
+	// reached has the positions of the recipients that got the message in this attempt.
+	reached []int
+}
+
 const (
 	// dialogueTimeout bounds the commands before a message. Servers delay their greeting to detect spammers.
 	dialogueTimeout = time.Minute
@@ -76,7 +83,7 @@ func parseMailbox(u *url.URL) (*mailbox, error) {
 	return b, nil
 }
 
-func (b *mailbox) send(ctx context.Context, dial dialFunc, m *message) error {
+func (b *mailbox) send(ctx context.Context, dial dialFunc, receiver string, m *message) error {
 	raw, err := dial.within(sendTimeout)(ctx, "tcp", net.JoinHostPort(b.host, b.port))
 	if err != nil {
 		return withoutAddress(err)
@@ -117,15 +124,9 @@ func (b *mailbox) send(ctx context.Context, dial dialFunc, m *message) error {
 	if err := client.Mail(b.from.Address); err != nil {
 		return smtpError("set the sender", err)
 	}
-	// A closed mailbox must not keep the message from the others.
-	var refused []error
-	for i, to := range b.to {
-		if err := client.Rcpt(to.Address); err != nil {
-			refused = append(refused, smtpError(fmt.Sprintf("add recipient %d", i+1), err))
-		}
-	}
-	if len(refused) == len(b.to) {
-		return refused[0]
+	added, refused := b.addRecipients(client, receiver, m)
+	if len(added) == 0 {
+		return refused
 	}
 	w, err := client.Data()
 	if err == nil {
@@ -140,16 +141,50 @@ func (b *mailbox) send(ctx context.Context, dial dialFunc, m *message) error {
 	}
 	_ = raw.SetDeadline(time.Now().Add(sendTimeout))
 	_ = client.Quit() // the server has accepted the message
-	if len(refused) > 0 {
-		return fmt.Errorf("%w: %w", errSomeRecipients, refused[0])
+	return refused
+}
+
+// addRecipients adds the recipients that lack m, and returns their positions. A closed mailbox must not keep the
+// message from the others, so the caller sends it to those despite an error.
+func (b *mailbox) addRecipients(client *smtp.Client, receiver string, m *message) ([]int, error) {
+	var (
+		added                []int
+		temporary, permanent []error
+	)
+	for i, to := range b.to {
+		if m.hasReached(receiver, i) {
+			continue
+		}
+		step := fmt.Sprintf("add recipient %d", i+1)
+		switch err := client.Rcpt(to.Address); {
+		case err == nil:
+			added = append(added, i)
+		case isPermanent(err):
+			permanent = append(permanent, smtpError(step, err))
+		default:
+			temporary = append(temporary, smtpError(step, err))
+		}
 	}
-	return nil
+	switch refused := slices.Concat(temporary, permanent); {
+	case len(refused) == len(b.to):
+		return nil, refused[0]
+	case len(temporary) > 0:
+		return added, deferral{temporary[0], added}
+	case len(permanent) > 0:
+		return added, fmt.Errorf("%w: %w", errSomeRecipients, permanent[0])
+	}
+	return added, nil
+}
+
+func isPermanent(err error) bool {
+	reply, ok := errors.AsType[*textproto.Error](err)
+	return ok && reply.Code/100 == 5
 }
 
 // contentError classifies a failure after the server has got the content of a message.
 func contentError(err error) error {
 	described := smtpError("send the message", err)
-	if reply, ok := errors.AsType[*textproto.Error](err); ok && reply.Code/100 == 5 {
+	if isPermanent(err) {
 		return fmt.Errorf("%w: %w", errRejected, described)
 	}
 	return refusal{error: described}

@@ -13,13 +13,17 @@ import (
 	"net/mail"
 	"net/textproto"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // smtpServer returns a server that refuses the recipient gone@example.com, and passes each
 // message to confirm. With a mechanism, it offers TLS and requires the user me with the password secret.
+// It defers grey@example.com for its first 10 minutes.
 func smtpServer(confirm func(message string) (reply string), mechanism string, config *tls.Config) dialFunc {
+	started := time.Now()
 	encode := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 	return func(_ context.Context, _, address string) (net.Conn, error) {
 		client, server := net.Pipe()
@@ -51,6 +55,8 @@ func smtpServer(confirm func(message string) (reply string), mechanism string, c
 					reply = "535 no"
 				case strings.Contains(line, "gone@"):
 					reply = "550 gone@example.com is unknown"
+				case strings.Contains(line, "grey@") && time.Since(started) < 10*time.Minute:
+					reply = "451 try later"
 				case line == "QUIT":
 					reply = "221 bye"
 				case line == "DATA":
@@ -120,5 +126,31 @@ func TestMailServerHangs(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "did not respond") {
 			t.Error(err)
 		}
+	})
+}
+
+func TestDeferredRecipientGetsTheMessageLater(t *testing.T) {
+	inCluster(t, mailURL+",grey@example.com", func(c *cluster) {
+		var received atomic.Int64
+		c.mail = smtpServer(func(string) string {
+			received.Add(1)
+			return "250 ok"
+		}, "", nil)
+		expect := func(what string) {
+			c.t.Helper()
+			if n := received.Swap(0); n != 1 {
+				c.t.Errorf("got %d e-mails, want only %s", n, what)
+			}
+		}
+		a, b := firing("shop", "a"), firing("shop", "b")
+		c.evaluate(3, a)
+		c.restart(0, 1)
+		c.evaluate(3, a)
+		expect("the first message for the first recipient")
+		c.evaluate(2, a, b)
+		expect("the second message for the first recipient")
+		c.evaluate(20, a, b)
+		expect("the second message for the deferred recipient")
+		c.expectFailing(false)
 	})
 }

@@ -46,6 +46,8 @@ type message struct {
 	Ended  int `json:"ended,omitempty"`
 	// Alerts lists some of the alerts, the changed ones first.
 	Alerts []listedAlert `json:"alerts,omitempty"`
+	// Reached has the positions of the recipients that already have the e-mail, by the receiver's ID.
+	Reached map[string][]int `json:"reached,omitempty"`
 
 	// digest holds the messages that this one stands for. A digest has no other fields.
 	digest []*message
@@ -53,6 +55,23 @@ type message struct {
 
 // reportsFiring reports whether m is a start or a reminder, and not an end.
 func (m *message) reportsFiring() bool { return m.Ended == 0 }
+
+func (m *message) noteReached(receiver string, recipients []int) {
+	if m.Reached == nil {
+		m.Reached = map[string][]int{}
+	}
+	all := slices.Concat(m.Reached[receiver], recipients)
+	slices.Sort(all)
+	m.Reached[receiver] = slices.Compact(all)
+}
+
+// hasReached reports whether a recipient of e-mail already has m, or all parts of a digest.
+func (m *message) hasReached(receiver string, recipient int) bool {
+	if m.digest == nil {
+		return slices.Contains(m.Reached[receiver], recipient)
+	}
+	return !slices.ContainsFunc(m.digest, func(part *message) bool { return !part.hasReached(receiver, recipient) })
+}
 
 // A subject names a group of alerts.
 type subject struct {

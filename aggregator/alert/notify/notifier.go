@@ -109,7 +109,8 @@ type Status struct {
 	Name string `json:"name"`
 	// Waiting is the number of direct messages that are not sent yet.
 	Waiting int `json:"waiting"`
-	// Error is the cause of the last failure. It is empty after a success.
+	// Error is the cause of the last failure. It is empty after a success, and while a receiver refuses only
+	// certain messages.
 	Error string `json:"error,omitempty"`
 }
 

@@ -62,7 +62,7 @@ func (r *receiver) send(ctx context.Context, dial dialFunc, m *message) error {
 	case pagerDuty:
 		return postJSON(ctx, client, r.url, r.header, newPagerDutyEvent(m, r.routingKey))
 	case email:
-		return r.mailbox.send(ctx, dial, m)
+		return r.mailbox.send(ctx, dial, r.id, m)
 	}
 	return postJSON(ctx, client, r.url, r.header, newWebhookPayload(m, r.name))
 }

@@ -12,7 +12,7 @@ import (
 type retry struct {
 	failures int
 	last     time.Time
-	// singledOut is when the message first failed again although the receiver had accepted another, or zero.
+	// singledOut is when the message was first refused again although the receiver had accepted another, or zero.
 	singledOut time.Time
 	// rejectedSince is the first of the latest failures that were all errRejected, or zero.
 	rejectedSince time.Time
@@ -20,7 +20,7 @@ type retry struct {
 
 // add returns the retry after a further failure. accepted is when the receiver last accepted a message, in Unix seconds.
 func (r retry) add(err error, at time.Time, accepted int64) retry {
-	if r.singledOut.IsZero() && r.othersPass(accepted) {
+	if r.singledOut.IsZero() && isRefusal(err) && r.othersPass(accepted) {
 		r.singledOut = at
 	}
 	switch {
@@ -49,18 +49,23 @@ func (r retry) next() time.Time {
 type retries struct {
 	// receiver describes the failures that concern all messages.
 	receiver retry
-	// messages has the refusals of single messages, by their ID.
+	// messages has the failures of single messages, by their ID.
 	messages map[string]retry
+	// cause is the text of the last error.
+	cause string
 }
-
-func (r retries) empty() bool { return r.receiver.failures == 0 && len(r.messages) == 0 }
 
 // withResult returns the retries after a batch.
 func (r retries) withResult(res result) retries {
-	next := retries{messages: map[string]retry{}}
+	next := retries{messages: map[string]retry{}, cause: r.cause}
 	maps.Copy(next.messages, r.messages)
-	for id, err := range res.refused {
-		next.messages[id] = r.messages[id].add(err, res.at, res.acceptedBefore)
+	for _, a := range res.attempts {
+		if a.outcome == outcomeFailed {
+			next.messages[a.message.ID] = r.messages[a.message.ID].add(a.err, res.at, res.acceptedBefore)
+		}
+	}
+	if res.err != nil {
+		next.cause = res.err.Error()
 	}
 	if res.unavailable {
 		next.receiver = r.receiver.add(res.err, res.at, 0)
@@ -70,7 +75,7 @@ func (r retries) withResult(res result) retries {
 
 // pruned returns the retries without those of messages that no longer wait.
 func (r retries) pruned(waiting []*message) retries {
-	next := retries{receiver: r.receiver, messages: map[string]retry{}}
+	next := retries{receiver: r.receiver, messages: map[string]retry{}, cause: r.cause}
 	for _, m := range waiting {
 		if refusals, ok := r.messages[m.ID]; ok {
 			next.messages[m.ID] = refusals
@@ -88,7 +93,7 @@ func (r retries) byGroup(waiting []*message) map[string]retry {
 	return groups
 }
 
-// due returns the waiting messages that may be sent now. The groups with the fewest refusals come first, and
+// due returns the waiting messages that may be sent now. The groups that failed most recently come last, and
 // groups take turns, so that no group can use up the batches.
 func (r retries) due(waiting []*message, now time.Time) []*message {
 	if now.Before(r.receiver.next()) {
@@ -102,7 +107,7 @@ func (r retries) due(waiting []*message, now time.Time) []*message {
 		counts[m.Key]++
 	}
 	slices.SortStableFunc(due, func(a, b *message) int {
-		return cmp.Or(groups[a.Key].failures-groups[b.Key].failures, turn[a]-turn[b])
+		return cmp.Or(groups[a.Key].last.Compare(groups[b.Key].last), turn[a]-turn[b])
 	})
 	return due
 }

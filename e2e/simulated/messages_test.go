@@ -73,6 +73,11 @@ func (m *alertmanager) of(pod string) string {
 
 // withReceivers runs a test on a node whose pods in the namespace shop each have an alert after a minute.
 func withReceivers(t *testing.T, test func(*churn, *webhook, *alertmanager)) {
+	withRule(t, "for: 1m", test)
+}
+
+// withRule is like [withReceivers]. timing has the rule's durations in YAML.
+func withRule(t *testing.T, timing string, test func(*churn, *webhook, *alertmanager)) {
 	dir := t.TempDir()
 	write := func(name, content string) string {
 		path := filepath.Join(dir, name)
@@ -81,7 +86,7 @@ func withReceivers(t *testing.T, test func(*churn, *webhook, *alertmanager)) {
 		}
 		return path
 	}
-	const rules = `groups: [{name: test, rules: [{alert: Exists, for: 1m, expr: 'max by (namespace, pod) (kube_pod_info{namespace="shop"})'}]}]`
+	rules := `groups: [{name: test, rules: [{alert: Exists, ` + timing + `, expr: 'max by (namespace, pod) (kube_pod_info{namespace="shop"})'}]}]`
 	direct := &webhook{statuses: map[string]string{}, seen: map[string]bool{}}
 	var routed *alertmanager
 	withChurn(t, 0, 1, func(c *churn) { test(c, direct, routed) }, func(c *churn) {
@@ -175,5 +180,27 @@ func TestSilenceOutlastsAggregatorsAndEndsOnTime(t *testing.T) {
 			c.t.Errorf("a minute after the silence, the webhook has %q", got)
 		}
 		c.wantResponse(http.StatusOK, `"silences":[]`, "/api/v1/silences")
+	})
+}
+
+func TestSilenceCoversDeletedPodAfterRestartUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
+	withRule(t, "keep_firing_for: 1h", func(c *churn, direct *webhook, _ *alertmanager) {
+		key, text := (&silence.Silence{ID: "a", Reason: "a known leak"}).Annotation()
+		c.create(&apps.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web", UID: "web", Annotations: map[string]string{key: text}}})
+		c.launch("node-1", ownedBy("a", "Deployment", "web"), "64Mi")
+		c.advance(180)
+		c.forget("shop/a")
+		c.advance(300)
+		c.restartAggregators()
+		c.advance(720)
+		if got := direct.of("a"); got != "" {
+			c.t.Errorf("during the silence, the webhook has %q", got)
+		}
+		c.create(&apps.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web", UID: "web"}})
+		c.advance(780)
+		if got := direct.of("a"); got != "firing" {
+			c.t.Errorf("a minute after the silence, the webhook has %q", got)
+		}
 	})
 }

@@ -44,6 +44,8 @@ type group struct {
 	Told []string `json:"told,omitempty"`
 	// Reported is the time of the last message.
 	Reported int64 `json:"reported"`
+	// ReportedByLevel has that time for the receivers of each lowest level. An aggregator of 52dc209 drops it.
+	ReportedByLevel map[alert.Level]int64 `json:"reportedByLevel,omitempty"`
 	// Refused has the time at which a receiver refused a message for good, by the receiver's ID.
 	Refused map[string]int64 `json:"refused,omitempty"`
 }
@@ -120,6 +122,7 @@ func (m *merge) apply(alerts []alert.Alert) {
 		maps.DeleteFunc(g.Ended, func(_ string, at int64) bool { return m.since(at) > rememberFor })
 		m.records += len(g.Firing) + len(g.Ended)
 	}
+	maps.DeleteFunc(m.Silenced, func(_ string, n silenceNote) bool { return m.since(n.Found) > noteFor })
 	members := map[string][]*alert.Alert{}
 	for i := range alerts {
 		a := &alerts[i]
@@ -138,6 +141,7 @@ func (m *merge) apply(alerts []alert.Alert) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(m.Groups)) {
 		g := m.Groups[key]
+		g.addLevels(m.minLevels())
 		m.start(g, members[key])
 		m.end(g, members[key])
 		if len(g.Firing)+len(g.Ended) == 0 {
@@ -164,13 +168,14 @@ func subjectOf(a *alert.Alert, external map[string]string) subject {
 
 // start records the alerts that have begun to fire, and reports the firing ones to the receivers that need them.
 func (m *merge) start(g *group, alerts []*alert.Alert) {
-	var started, others []*alert.Alert
+	var started, resuming, others []*alert.Alert
+	loading := m.silences.Loading()
 	for _, a := range alerts {
 		id := fingerprint(a.Labels)
 		r, known := g.Firing[id]
 		ended, hasEnded := g.Ended[id]
 		firing := a.State == alert.Firing
-		silenced := m.silences.Find(a.Labels, a.Annotations) != nil
+		silenced := m.checkSilence(id, a) || loading && r.Silenced
 		switch {
 		case known:
 			if firing && m.since(r.Confirmed) >= confirmAfter {
@@ -183,9 +188,8 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 			case !firing || a.Unconfirmed || silenced:
 			case r.SilenceEnded == 0:
 				others = append(others, a)
-			case m.since(r.SilenceEnded) >= resumeAfter:
-				r.SilenceEnded = 0
-				started = append(started, a)
+			default:
+				resuming = append(resuming, a)
 			}
 			r.Level = a.Level()
 			g.Firing[id] = r
@@ -201,6 +205,8 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 				g.Ended[id] = a.ResolvedAt.Unix()
 				m.records++
 			}
+		case loading:
+			// The alert may have a silence that is not listed yet.
 		case !hasEnded && m.records >= maxRecords && len(g.Firing) > 0:
 			// The first alert of a group is exempt, so that one rule cannot silence the others.
 			m.untracked++
@@ -223,7 +229,23 @@ func (m *merge) start(g *group, alerts []*alert.Alert) {
 			started = append(started, &asFiring)
 		}
 	}
-	m.reportFiring(g, started, others)
+	m.reportFiring(g, m.withResumed(g, started, resuming), others)
+}
+
+// withResumed adds the alerts whose silence has ended to those that have started. They wait for resumeAfter, unless
+// a message is due anyway.
+func (m *merge) withResumed(g *group, started, resuming []*alert.Alert) []*alert.Alert {
+	due := len(started) > 0
+	for _, a := range resuming {
+		id := fingerprint(a.Labels)
+		r := g.Firing[id]
+		if due || m.since(r.SilenceEnded) >= resumeAfter {
+			r.SilenceEnded = 0
+			g.Firing[id] = r
+			started = append(started, a)
+		}
+	}
+	return started
 }
 
 // end records and reports the alerts that were resolved or have vanished.

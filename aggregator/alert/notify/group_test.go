@@ -111,6 +111,34 @@ func TestSilences(t *testing.T) {
 			}
 			c.expect(oneFiring)
 		},
+		"the end of a silence sends one message": func(c *cluster) {
+			a, b := firing("shop", "a"), firing("shop", "b")
+			c.evaluate(2, a)
+			c.silence("a", 5*time.Minute)
+			c.silence("b", 5*time.Minute)
+			c.evaluate(15, a, b)
+			c.expect(oneFiring, "[FIRING:2] Crash in shop")
+		},
+		"a missing list holds back messages for a limited time": func(c *cluster) {
+			c.silences.Await(state.KindDeployment)
+			a := firing("shop", "a")
+			c.evaluate(3, a)
+			c.expect()
+			c.evaluate(1, a)
+			c.expect(oneFiring)
+		},
+		"the silence of a deleted pod outlasts restarts for a limited time": func(c *cluster) {
+			c.silence("a", 24*time.Hour)
+			a := firing("shop", "a")
+			c.evaluate(2, a)
+			for range 5 {
+				c.expect()
+				c.silences = silence.NewIndex(noObjects{})
+				c.restart(0, 1)
+				c.evaluate(10, a)
+			}
+			c.expect(oneFiring)
+		},
 		"the other alerts of the group are reported": func(c *cluster) {
 			c.silence("a", time.Hour)
 			c.evaluate(2, firing("shop", "a"), firing("shop", "b"))

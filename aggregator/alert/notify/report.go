@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/rand"
 	"maps"
 	"slices"
@@ -41,19 +42,51 @@ func atLeast(minLevel alert.Level, alerts []*alert.Alert) []*alert.Alert {
 	return slices.DeleteFunc(slices.Clone(alerts), func(a *alert.Alert) bool { return a.Level() < minLevel })
 }
 
+// addLevels adds the levels that [group.ReportedByLevel] lacks.
+func (g *group) addLevels(levels []alert.Level) {
+	if g.ReportedByLevel == nil {
+		g.ReportedByLevel = map[alert.Level]int64{}
+	}
+	for _, level := range levels {
+		g.ReportedByLevel[level] = cmp.Or(g.ReportedByLevel[level], g.Reported)
+	}
+}
+
+func (g *group) noteReport(minLevel alert.Level, at time.Time) {
+	g.Reported = at.Unix()
+	g.ReportedByLevel[minLevel] = at.Unix()
+}
+
+// newMessage returns a message with the number and the severity of the firing alerts of at least a level. Silenced
+// alerts do not count.
+func (g *group) newMessage(minLevel alert.Level) message {
+	msg := message{subject: g.subject}
+	highest := alert.LevelNone
+	for _, r := range g.Firing {
+		if r.reaches(minLevel) && !r.Silenced {
+			msg.Firing++
+			highest = max(highest, cmp.Or(r.Level, alert.LevelOf(g.Severity)))
+		}
+	}
+	if msg.Firing > 0 {
+		msg.Severity = highest.String()
+	}
+	return msg
+}
+
 // reportFiring reports the alerts that have started. It reports all firing alerts of the group to new receivers,
 // to those that have refused a message, and as a reminder.
 func (m *merge) reportFiring(g *group, started, others []*alert.Alert) {
 	if len(started)+len(others) == 0 {
 		return
 	}
-	remind := m.since(g.Reported) >= remindAfter
-	if remind || len(started) > 0 {
-		g.Reported = m.now.Unix()
-	}
 	for _, level := range m.minLevels() {
 		news := atLeast(level, started)
 		all := slices.Concat(news, atLeast(level, others))
+		remind := len(all) > 0 && m.since(g.ReportedByLevel[level]) >= remindAfter
+		if remind || len(news) > 0 {
+			g.noteReport(level, m.now)
+		}
 		var needAll, needNews []string
 		for _, r := range m.receivers {
 			told := slices.Contains(g.Told, r.id)
@@ -71,7 +104,7 @@ func (m *merge) reportFiring(g *group, started, others []*alert.Alert) {
 				needNews = append(needNews, r.id)
 			}
 		}
-		msg := message{subject: g.subject, Firing: g.count(level)}
+		msg := g.newMessage(level)
 		m.report(msg, needAll, nil, all, len(all))
 		m.report(msg, needNews, nil, all, len(news))
 	}
@@ -80,7 +113,6 @@ func (m *merge) reportFiring(g *group, started, others []*alert.Alert) {
 // reportEnds reports the alerts that were resolved or have vanished. vanished is keyed by fingerprint. wasSilenced
 // is set if all alerts of the group were silenced.
 func (m *merge) reportEnds(g *group, resolved []*alert.Alert, vanished map[string]record, firing []*alert.Alert, wasSilenced bool) {
-	g.Reported = m.now.Unix()
 	for _, level := range m.minLevels() {
 		to := slices.DeleteFunc(slices.Clone(g.Told), func(id string) bool { return m.receiver(id).minLevel != level })
 		if len(g.Firing) == 0 { // A receiver may have got the start before its lowest level was raised.
@@ -93,16 +125,17 @@ func (m *merge) reportEnds(g *group, resolved []*alert.Alert, vanished map[strin
 			}
 		}
 		ended := atLeast(level, resolved)
-		msg := message{subject: g.subject, Firing: g.count(level), Ended: len(ended) + len(gone)}
+		msg := g.newMessage(level)
+		msg.Ended = len(ended) + len(gone)
 		if msg.Ended == 0 {
 			continue
 		}
-		switch {
-		case !g.allSilenced(level):
-		case wasSilenced: // For people and for PagerDuty, the message would report a firing group.
+		g.noteReport(level, m.now)
+		// As in Alertmanager, the group ends with its last alert that is not silenced. Only webhooks get the ends of
+		// single alerts while all are silenced.
+		if wasSilenced && g.allSilenced(level) {
 			to = m.webhooksAmong(to)
-		default: // As in Alertmanager, the group ends with its last alert that is not silenced.
-			msg.Firing = 0
+			msg.Firing = g.count(level)
 		}
 		m.report(msg, to, gone, slices.Concat(ended, atLeast(level, firing)), len(ended))
 		if msg.Firing == 0 {

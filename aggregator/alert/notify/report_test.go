@@ -135,3 +135,28 @@ func TestLinesHaveTheFactsOfEachAlert(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestSilencedAlertAddsNoSeverityAndIsNotCounted(t *testing.T) {
+	inCluster(t, "pagerduty+http://pd.localhost/integration/"+routingKey+"/enqueue", func(c *cluster) {
+		critical := firing("shop", "a")
+		c.evaluate(2, critical)
+		c.silence("a", time.Hour)
+		c.evaluate(2, critical, withSeverity(firing("shop", "b"), "warning"))
+		got := decode[pagerDutyEvent](c.t, c.take()[1]).Payload
+		if got.Severity != "warning" || got.Summary != oneFiring {
+			c.t.Errorf("got %+v, want one warning", got)
+		}
+	})
+}
+
+func TestLowerSeveritiesPostponeNoReminder(t *testing.T) {
+	inCluster(t, hookURL+"\nmin-severity: critical", func(c *cluster) {
+		high, low := firing("shop", "a"), withSeverity(firing("shop", "b"), "warning")
+		c.evaluate(220, high)
+		c.evaluate(10, high, low)
+		c.evaluate(5, high, resolved(low))
+		c.expect(oneFiring)
+		c.evaluate(10, high)
+		c.expect(oneFiring)
+	})
+}

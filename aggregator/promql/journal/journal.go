@@ -29,7 +29,7 @@ var Help = map[string]string{
 	Alerts:               "1 for each pending or firing alert.",
 	AlertsForState:       "When the condition of a pending or firing alert began to hold, in Unix seconds.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
-	NotificationsFailing: "1 if the last delivery to a receiver or an Alertmanager failed, otherwise 0.",
+	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",
 	RuleSourcesFailing:   "Files and PrometheusRule objects that fail to load.",
 	RulesFailing:         "Rules whose last evaluation failed.",
 	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",

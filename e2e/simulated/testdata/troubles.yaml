@@ -141,6 +141,28 @@ status:
 ---
 apiVersion: v1
 kind: Pod
+metadata: {namespace: shop, name: rebooted}
+spec: {nodeName: sick, containers: [{name: app}]}
+status:
+  phase: Running
+  containerStatuses:
+  - name: app
+    restartCount: 3
+    state: {terminated: {reason: Unknown, exitCode: 255, finishedAt: "2000-01-01T00:00:00Z"}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {namespace: shop, name: shut-down}
+spec: {nodeName: sick, containers: [{name: app}]}
+status:
+  phase: Running
+  containerStatuses:
+  - name: app
+    restartCount: 3
+    state: {terminated: {reason: Error, exitCode: 143, startedAt: "1999-12-31T12:00:00Z", finishedAt: "2000-01-01T00:00:00Z"}}
+---
+apiVersion: v1
+kind: Pod
 metadata: {namespace: shop, name: vanished}
 spec: {nodeName: sick, containers: [{name: app}]}
 status:

@@ -18,6 +18,9 @@ const (
 	startRetry = 60
 )
 
+// endedByReboot is the reason that the runtime reports for a container that was running when its node went down.
+const endedByReboot = "Unknown"
+
 func aboutPod(name Name, o *state.Object, container string, t Type, s Severity) Problem {
 	return Problem{
 		Type: t, Severity: s, Kind: state.KindPod, Namespace: name.Namespace, Name: name.Name, Container: container,
@@ -73,7 +76,7 @@ func crashLooping(now int64, o *state.Object, c *state.ContainerStatus) bool {
 	switch last := cmp.Or(c.Terminated, c.Last); {
 	case c.Waiting == "CrashLoopBackOff", c.Waiting == "RunContainerError":
 		return true
-	case c.Restarts < 2, last == nil, last.Unknown(), length(last) >= stableRun:
+	case c.Restarts < 2, last == nil, last.Unknown(), last.Reason == endedByReboot, length(last) >= stableRun:
 		return false
 	case c.Terminated != nil:
 		role, policy := specOf(o, c.Name).Role, cmp.Or(o.Pod.Spec.RestartPolicy, "Always")

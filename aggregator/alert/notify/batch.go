@@ -114,7 +114,12 @@ func (d *direct) deliver(ctx context.Context, stop <-chan struct{}, b batch) res
 // digestParts returns the first messages of rest, which form a digest. A message that has failed does not join those that
 // precede it, because its title could make them all fail.
 func (b *batch) digestParts(rest []*message) []*message {
-	firstFailed := slices.IndexFunc(rest, func(m *message) bool { return b.retries.messages[m.ID].failures > 0 })
+	// After an outage, the first message of every group has failed. Only a rejection then counts.
+	allFailed := b.retries.byGroup(b.messages)[rest[0].Key].failures > 0
+	firstFailed := slices.IndexFunc(rest, func(m *message) bool {
+		r := b.retries.messages[m.ID]
+		return !r.rejectedSince.IsZero() || r.failures > 0 && !allFailed
+	})
 	if firstFailed > 0 {
 		return rest[:firstFailed]
 	}
@@ -125,7 +130,7 @@ func (b *batch) digestParts(rest []*message) []*message {
 // that the delays of several refused messages do not add up. A digest is never dropped, because the refusal may
 // concern only one of its parts. later has the group's further messages.
 func (b *batch) givesUp(m *message, err error, group retry, later []*message) bool {
-	if m.digest != nil || !isRefusal(err) {
+	if m.digest != nil || !mayBeSelective(err) {
 		return false
 	}
 	now := time.Now()

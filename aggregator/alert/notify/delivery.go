@@ -25,7 +25,7 @@ type delivery struct {
 }
 
 // noteAttempt updates whether the receiver is failing. Once it has accepted another message, the further failures
-// of a group do not count.
+// of a group count only if they show an outage.
 func (d *delivery) noteAttempt(a attempt) {
 	key := a.message.Key
 	if a.outcome == outcomeSent {
@@ -43,7 +43,8 @@ func (d *delivery) noteAttempt(a attempt) {
 	if first && len(d.FailedGroups) < maxFailedGroups {
 		d.FailedGroups = append(d.FailedGroups, key)
 	}
-	outage := !isRefusal(a.err) && len(d.FailedGroups) > 1
+	selective := mayBeSelective(a.err) || errors.As(a.err, new(deferral))
+	outage := !selective || !isRefusal(a.err) && len(d.FailedGroups) > 1
 	if first || outage || d.Error != "" {
 		d.Error = a.err.Error()
 	}

@@ -107,12 +107,17 @@ func (c *cluster) evaluate(minutes int, alerts ...alert.Alert) {
 	synctest.Wait()
 }
 
+// titles returns the titles of the webhook's messages since the last call.
+func (c *cluster) titles() (all []string) {
+	for _, r := range c.take() {
+		all = append(all, decode[webhookPayload](c.t, r).Title)
+	}
+	return all
+}
+
 func (c *cluster) expect(titles ...string) {
 	c.t.Helper()
-	var got []string
-	for _, r := range c.take() {
-		got = append(got, decode[webhookPayload](c.t, r).Title)
-	}
+	got := c.titles()
 	if !slices.Equal(got, titles) {
 		c.t.Fatalf("got messages %q, want %q", got, titles)
 	}

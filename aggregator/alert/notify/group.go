@@ -143,11 +143,21 @@ func (m *merge) apply(alerts []alert.Alert) {
 		g := m.Groups[key]
 		g.addLevels(m.minLevels())
 		m.start(g, members[key])
-		m.end(g, members[key])
+		if !m.holdsBack(g, members[key]) {
+			m.end(g, members[key])
+		}
 		if len(g.Firing)+len(g.Ended) == 0 {
 			delete(m.Groups, key)
 		}
 	}
+}
+
+// holdsBack reports whether a new alert of a group waits for the silences. The group must not end meanwhile.
+func (m *merge) holdsBack(g *group, alerts []*alert.Alert) bool {
+	return m.silences.Loading() && slices.ContainsFunc(alerts, func(a *alert.Alert) bool {
+		_, known := g.Firing[fingerprint(a.Labels)]
+		return !known && a.State == alert.Firing
+	})
 }
 
 func (m *merge) since(unix int64) time.Duration { return m.now.Sub(time.Unix(unix, 0)) }

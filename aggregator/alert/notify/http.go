@@ -34,6 +34,13 @@ type refusal struct {
 // isRefusal reports whether err is a refusal or errRejected.
 func isRefusal(err error) bool { return errors.Is(err, errRejected) || errors.As(err, new(refusal)) }
 
+// An overload is the status 503. All messages wait for a backoff, but a bridge with several backends may return it
+// for only some of them.
+type overload struct{ error }
+
+// mayBeSelective reports whether a receiver that returns err may still accept other messages.
+func mayBeSelective(err error) bool { return isRefusal(err) || errors.As(err, new(overload)) }
+
 // responseTimeout bounds the wait for a receiver that has the whole request. It is long, because a sender that gives
 // up sends the message again.
 const responseTimeout = 2 * time.Minute
@@ -101,7 +108,9 @@ func postJSON[T any](ctx context.Context, client *http.Client, u *url.URL, heade
 		return fmt.Errorf("%w: %s", errRejected, status)
 	case code/100 == 3:
 		return fmt.Errorf("%s; redirects are not followed, so use the final URL", status)
-	case code == http.StatusTooManyRequests, code == http.StatusServiceUnavailable:
+	case code == http.StatusServiceUnavailable:
+		return overload{errors.New(status)}
+	case code == http.StatusTooManyRequests:
 		return errors.New(status)
 	case code == http.StatusUnauthorized:
 		return fmt.Errorf("%s; check the URL and its credentials", status)

@@ -16,11 +16,13 @@ type retry struct {
 	singledOut time.Time
 	// rejectedSince is the first of the latest failures that were all errRejected, or zero.
 	rejectedSince time.Time
+	// deferred is set if the last failure was a [deferral].
+	deferred bool
 }
 
 // add returns the retry after a further failure. accepted is when the receiver last accepted a message, in Unix seconds.
 func (r retry) add(err error, at time.Time, accepted int64) retry {
-	if r.singledOut.IsZero() && isRefusal(err) && r.othersPass(accepted) {
+	if r.singledOut.IsZero() && mayBeSelective(err) && r.othersPass(accepted) {
 		r.singledOut = at
 	}
 	switch {
@@ -29,6 +31,7 @@ func (r retry) add(err error, at time.Time, accepted int64) retry {
 	case r.rejectedSince.IsZero():
 		r.rejectedSince = at
 	}
+	r.deferred = errors.As(err, new(deferral))
 	r.failures++
 	r.last = at
 	return r
@@ -88,6 +91,10 @@ func (r retries) pruned(waiting []*message) retries {
 func (r retries) byGroup(waiting []*message) map[string]retry {
 	groups := map[string]retry{}
 	for _, m := range slices.Backward(waiting) {
+		_, hasLater := groups[m.Key]
+		if hasLater && r.messages[m.ID].deferred { // It gives way to the next message.
+			continue
+		}
 		groups[m.Key] = r.messages[m.ID]
 	}
 	return groups

@@ -73,6 +73,10 @@ func newSilenceSet(o *options, all *bool) *cobra.Command {
 				return errors.New("a silence needs an end: set --for to at least 1m")
 			case strings.TrimSpace(s.Reason) == "":
 				return errors.New("a silence needs a --reason")
+			case c.Flags().Changed("alert") && strings.TrimSpace(s.Alert) == "":
+				return errors.New("--alert is empty; omit it to silence all alerts")
+			case c.Flags().Changed("namespace") && namespace == "":
+				return errors.New("-n needs a namespace, and cannot be combined with -A")
 			case len(args) == 1:
 				s.Object, err = o.silenceableObject(args[0])
 			case namespace != "":

@@ -104,6 +104,7 @@ func TestSilenceGolden(t *testing.T) {
 	for _, line := range []string{
 		set + "deploy/web --whole-namespace --alert Jobfailed", set + "nodes/node-1", set + "--alert JobFailed",
 		set + "--alert JobFailed --rollcall-namespace other", set, set + "-n shop", set + "svc/web", set + "node/node-1 --whole-namespace", "silence set deploy/web --reason known", "silence set deploy/web --for 1h",
+		set + "deploy/web --alert=", set + "--namespace= --alert JobFailed", set + "-A -n other",
 		"silence", "silence list -o csv", "silence end cache", "silence end cache pvc/b", "silence end cache", "silence end cache",
 	} {
 		out := call(t.Context(), false, append(strings.Fields(line), "--server", server.URL, "--kubeconfig", kubeconfig)...)

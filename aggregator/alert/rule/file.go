@@ -161,6 +161,7 @@ func isSetAside(path string) bool {
 	if isHidden(name) || companionName.MatchString(name) {
 		return true
 	}
-	isOriginal := hasUsualName(name) || slices.Contains([]string{".alerts", ".txt"}, strings.ToLower(filepath.Ext(name)))
+	name = strings.TrimSuffix(name, ".txt") // Editors and browsers append it to any name.
+	isOriginal := hasUsualName(name) || filepath.Ext(name) == ".alerts"
 	return !isOriginal && derivedName.MatchString(name)
 }

@@ -48,6 +48,7 @@ func TestFilesOfDirectory(t *testing.T) {
 		"node.rules.yaml":     {rules, loaded},
 		"node.rules.txt":      {rules, loaded},
 		"node.rules.alerts":   {rules, loaded},
+		"a.yaml.bak.txt":      {rules, named},
 		"a.yaml.gz":           {"\x1f\x8b\x08\x00", named},
 		"v1.rules":            {"# nodes: down\nALERT Down\n  IF up == 0\n", named},
 		"gzip.yaml":           {"\x1f\x8b\x08\x00: \xff", named},

@@ -31,6 +31,12 @@ func isContainerMetric(node parser.Node) bool {
 	return ok && strings.HasPrefix(v.Name, "container_")
 }
 
+// selectsRootCgroup reports whether a node is a selector with id="/", which has one series for each machine.
+func selectsRootCgroup(node parser.Node) bool {
+	v, ok := node.(*parser.VectorSelector)
+	return ok && model.Matchers(v.LabelMatchers).Required(idLabel) == rootID
+}
+
 func isNegative(m *labels.Matcher) bool {
 	return m.Type == labels.MatchNotEqual || m.Type == labels.MatchNotRegexp
 }
@@ -88,6 +94,9 @@ func (c *checker) grouped(ctx context.Context, x *parser.AggregateExpr, input ou
 		return input
 	}
 	for _, label := range x.Grouping {
+		if label == idLabel && contains(x.Expr, selectsRootCgroup) {
+			continue
+		}
 		if isCadvisorIdentity(label) && contains(x.Expr, isContainerMetric) && !c.canVary(ctx, x.Expr, label) {
 			c.add(Lack{"groups by " + label, whyNoIdentity})
 			return misleading
@@ -97,11 +106,14 @@ func (c *checker) grouped(ctx context.Context, x *parser.AggregateExpr, input ou
 }
 
 // operand returns the outcome of one side of an operator. In a join on the label pod, up has no series.
-func (c *checker) operand(ctx context.Context, x *parser.BinaryExpr, side parser.Expr) outcome {
+func (c *checker) operand(ctx context.Context, x *parser.BinaryExpr, side, other parser.Expr) outcome {
 	result := c.node(ctx, side)
 	matching := x.VectorMatching
 	joinsPods := x.Op != parser.LOR && matching != nil && matching.On && slices.Contains(matching.MatchingLabels, model.PodLabel)
-	if result == varying && joinsPods && contains(side, isUp) && !c.canVary(ctx, side, model.PodLabel) {
+	if result != varying || !joinsPods || !contains(side, isUp) {
+		return result
+	}
+	if c.canVary(ctx, other, model.PodLabel) && !c.canVary(ctx, side, model.PodLabel) {
 		c.add(Lack{"up of pods", whyNoUp})
 		return empty
 	}

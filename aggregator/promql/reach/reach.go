@@ -91,7 +91,9 @@ func (c *checker) node(ctx context.Context, node parser.Node) outcome {
 	case *parser.VectorSelector:
 		return c.selector(ctx, node)
 	case *parser.BinaryExpr:
-		return binary(node, c.operand(ctx, node, node.LHS), c.operand(ctx, node, node.RHS))
+		left := c.operand(ctx, node, node.LHS, node.RHS)
+		right := c.operand(ctx, node, node.RHS, node.LHS)
+		return binary(node, left, right)
 	}
 	result := constant
 	for _, child := range parser.Children(node) {

@@ -217,6 +217,8 @@ func TestIdentity(t *testing.T) {
 		{`sum by (pod, name) (` + memory + `) + sum without (name) (` + memory + `)`, "works", ""},
 		{`sum by (image) (` + memory + ` * on (pod) group_left (image) kube_pod_container_info)`, "works", ""},
 		{`kube_pod_info unless on (namespace, pod) up`, "stops", "only for kubelets"},
+		{`node_load1 > 4 and on (instance, pod) up == 1`, "works", ""},
+		{`sum by (node, id) (` + memory + `{id="/"}) > 1`, "works", ""},
 		{`up == 0 and on (pod) kube_pod_info`, "stops", "only for kubelets"},
 		{`kube_pod_info and on (pod) (kube_pod_info unless on (node) up == 1)`, "works", ""},
 	})

@@ -125,3 +125,12 @@ func TestBuiltinEventsAreReportedDespiteHoles(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptyLabelKeepsTheKeyOfABuiltinRule(t *testing.T) {
+	g := &rule.Group{Source: rule.FromBuiltin}
+	released := rule.Rule{Alert: "A", Labels: map[string]string{"severity": "warning"}}
+	current := rule.Rule{Alert: "A", Labels: map[string]string{"severity": "warning", "pod": ""}}
+	if ruleKey(g, released, 0) != ruleKey(g, current, 0) {
+		t.Error("the key has changed, so an update would resolve the rule's alerts")
+	}
+}

@@ -267,7 +267,11 @@ func (m *Manager) ruleOf(key string) *scheduled {
 // ruleKey returns a key that identifies a rule in all aggregators. twins is the number of earlier rules with
 // the same group, name and labels.
 func ruleKey(g *rule.Group, r rule.Rule, twins int) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %s %d", g.Origin, g.Namespace, g.Name, r.Alert, r.Record, labels.FromMap(r.Labels), twins))
+	set := labels.FromMap(r.Labels)
+	if g.Source == rule.FromBuiltin {
+		set = set.WithoutEmpty() // Release 52dc209 stores PodsUnschedulable without its empty label.
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %s %d", g.Origin, g.Namespace, g.Name, r.Alert, r.Record, set, twins))
 	return hex.EncodeToString(sum[:12])
 }
 

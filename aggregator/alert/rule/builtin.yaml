@@ -282,22 +282,33 @@ groups:
   # The rule compares when the last failed and the last successful Job were created, because runs may overlap and a failure has
   # no time. The controller misses the success of a Job that is deleted at once, so its status is only the fallback.
   # Scheduled Jobs are matched by name, because a long range of kube_job_owner needs requests to the nodes. Manual ones have any name.
+  # The cost grows with all Jobs in the range: a day of CronJobs that run each minute would take most of the memory for queries.
   - alert: CronJobFailing
     expr: |
       max by (namespace, cronjob) (
-        (max_over_time(kube_job_failed{condition="true"}[1d]) == 1)
-        * on (namespace, job_name) group_right ()
-        label_replace(last_over_time(kube_job_created[1d]), "cronjob", "$1", "job_name", "(.+)-[0-9]+")
+        label_replace(
+          (max_over_time(kube_job_failed{condition="true"}[3h]) == 1 unless on (namespace, job_name) kube_job_status_completion_time)
+          * on (namespace, job_name) max by (namespace, job_name) (last_over_time(kube_job_created[3h])),
+          "cronjob", "$1", "job_name", "(.+)-[0-9]+"
+        )
         or (max_over_time(kube_job_failed{condition="true"}[80s]) == 1)
         * on (namespace, job_name) last_over_time(kube_job_created[80s])
         * on (namespace, job_name) group_right ()
         label_replace(last_over_time(kube_job_owner{owner_kind="CronJob"}[80s]), "cronjob", "$1", "owner_name", "(.+)")
       )
       >= max by (namespace, cronjob) (
-        label_replace(last_over_time(kube_job_created[1d]), "cronjob", "$1", "job_name", "(.+)-[0-9]+")
-        and label_replace(last_over_time(kube_job_status_completion_time[1d]), "cronjob", "$1", "job_name", "(.+)-[0-9]+")
-        >= on (namespace, cronjob) group_left () (kube_cronjob_status_last_successful_time or kube_cronjob_created)
+        max by (namespace, cronjob) (
+          0 * (
+            label_replace(
+              max by (namespace, job_name) (last_over_time(kube_job_status_completion_time[3h])), "cronjob", "$1", "job_name", "(.+)-[0-9]+"
+            )
+            >= on (namespace, cronjob) group_left () (kube_cronjob_status_last_successful_time or kube_cronjob_created)
+          )
+          + on (namespace, job_name) group_left () max by (namespace, job_name) (last_over_time(kube_job_created[3h]))
+        )
         or on (namespace, cronjob) (kube_cronjob_status_last_successful_time or kube_cronjob_created)
+        or label_replace(kube_job_created and kube_job_status_completion_time, "cronjob", "$1", "job_name", "(.+)-[0-9]+")
+        and on (namespace, cronjob) kube_cronjob_created
       )
       unless on (namespace, cronjob) kube_cronjob_spec_suspend == 1
     keep_firing_for: 2m
@@ -305,7 +316,7 @@ groups:
     annotations:
       summary: A Job of a CronJob has failed, and no later one has succeeded.
       description: CronJob {{ $labels.namespace }}/{{ $labels.cronjob }} has not succeeded since its run of {{ humanizeTimestamp $value }} failed.
-      action: Read the logs of the failed Job's pods. The alert ends when a run succeeds, or when you suspend the CronJob.
+      action: Read the logs of the failed Job's pods. The alert ends when a run succeeds, when you suspend the CronJob, or 3 hours after the Job is deleted.
       link: /workload/{{ $labels.namespace }}/CronJob/{{ $labels.cronjob }}
 
   - alert: AutoscalerAtMaximum

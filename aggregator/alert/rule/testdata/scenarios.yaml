@@ -366,6 +366,26 @@
     kube_job_created{namespace="shop", job_name="by-hand"} _x10 60600x170
     kube_job_failed{namespace="shop", job_name="by-hand", condition="true"} _x15 1x165
   fires: ['CronJobFailing{cronjob="report", namespace="shop"} 15-62']
+- name: a slow run succeeds after a later one has failed and a third has succeeded
+  series: |
+    kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
+    kube_cronjob_status_last_successful_time{namespace="shop", cronjob="report"} _x25 61500x34 63600x120
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x180
+    kube_job_status_completion_time{namespace="shop", job_name="report-1"} _x60 63600x120
+    kube_job_owner{namespace="shop", job_name="report-2", owner_kind="CronJob", owner_name="report"} _x10 1x170
+    kube_job_created{namespace="shop", job_name="report-2"} _x10 60600x170
+    kube_job_failed{namespace="shop", job_name="report-2", condition="true"} _x15 1x165
+    kube_job_created{namespace="shop", job_name="report-3"} _x20 61200x160
+    kube_job_status_completion_time{namespace="shop", job_name="report-3"} _x25 61500x155
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 15-27']
+- name: a failed run is created again under its name, and succeeds
+  series: |
+    kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180
+    kube_job_owner{namespace="shop", job_name="report-1", owner_kind="CronJob", owner_name="report"} 1x180
+    kube_job_created{namespace="shop", job_name="report-1"} 60000x19 61200x160
+    kube_job_failed{namespace="shop", job_name="report-1", condition="true"} _x5 1x14
+    kube_job_status_completion_time{namespace="shop", job_name="report-1"} _x30 61800x150
+  fires: ['CronJobFailing{cronjob="report", namespace="shop"} 5-32']
 - name: a CronJob is suspended after a failure
   series: |
     kube_cronjob_created{namespace="shop", cronjob="report"} 50000x180

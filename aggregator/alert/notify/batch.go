@@ -115,10 +115,10 @@ func (d *direct) deliver(ctx context.Context, stop <-chan struct{}, b batch) res
 // precede it, because its title could make them all fail.
 func (b *batch) digestParts(rest []*message) []*message {
 	// After an outage, the first message of every group has failed. Only a rejection then counts.
-	allFailed := b.retries.byGroup(b.messages)[rest[0].Key].failures > 0
+	leadFailed := b.retries.byGroup(b.messages)[rest[0].Key].failures > 0
 	firstFailed := slices.IndexFunc(rest, func(m *message) bool {
 		r := b.retries.messages[m.ID]
-		return !r.rejectedSince.IsZero() || r.failures > 0 && !allFailed
+		return !r.rejectedSince.IsZero() || r.failures > 0 && !leadFailed
 	})
 	if firstFailed > 0 {
 		return rest[:firstFailed]

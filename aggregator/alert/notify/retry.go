@@ -87,7 +87,8 @@ func (r retries) pruned(waiting []*message) retries {
 	return next
 }
 
-// byGroup returns the retry of each group's first message, by the group's key.
+// byGroup returns the retry of each group's first message, by the group's key. It skips a deferred message that
+// has a successor.
 func (r retries) byGroup(waiting []*message) map[string]retry {
 	groups := map[string]retry{}
 	for _, m := range slices.Backward(waiting) {

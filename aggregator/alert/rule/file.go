@@ -161,7 +161,7 @@ func isSetAside(path string) bool {
 	if isHidden(name) || companionName.MatchString(name) {
 		return true
 	}
-	name = strings.TrimSuffix(name, ".txt") // Editors and browsers append it to any name.
+	name = strings.TrimSuffix(strings.ToLower(name), ".txt") // Editors and browsers append it to any name.
 	isOriginal := hasUsualName(name) || filepath.Ext(name) == ".alerts"
 	return !isOriginal && derivedName.MatchString(name)
 }

@@ -46,7 +46,7 @@ func TestFilesOfDirectory(t *testing.T) {
 		"a.jinja":             {rules, named},
 		"a.in":                {rules, named},
 		"node.rules.yaml":     {rules, loaded},
-		"node.rules.txt":      {rules, loaded},
+		"node.rules.TXT":      {rules, loaded},
 		"node.rules.alerts":   {rules, loaded},
 		"a.yaml.bak.txt":      {rules, named},
 		"a.yaml.gz":           {"\x1f\x8b\x08\x00", named},

@@ -31,10 +31,10 @@ func isContainerMetric(node parser.Node) bool {
 	return ok && strings.HasPrefix(v.Name, "container_")
 }
 
-// selectsRootCgroup reports whether a node is a selector with id="/", which has one series for each machine.
-func selectsRootCgroup(node parser.Node) bool {
+// selectsContainers is like [isContainerMetric], except for id="/", which has one series for each machine.
+func selectsContainers(node parser.Node) bool {
 	v, ok := node.(*parser.VectorSelector)
-	return ok && model.Matchers(v.LabelMatchers).Required(idLabel) == rootID
+	return ok && isContainerMetric(v) && model.Matchers(v.LabelMatchers).Required(idLabel) != rootID
 }
 
 func isNegative(m *labels.Matcher) bool {
@@ -94,10 +94,7 @@ func (c *checker) grouped(ctx context.Context, x *parser.AggregateExpr, input ou
 		return input
 	}
 	for _, label := range x.Grouping {
-		if label == idLabel && contains(x.Expr, selectsRootCgroup) {
-			continue
-		}
-		if isCadvisorIdentity(label) && contains(x.Expr, isContainerMetric) && !c.canVary(ctx, x.Expr, label) {
+		if isCadvisorIdentity(label) && contains(x.Expr, selectsContainers) && !c.canVary(ctx, x.Expr, label) {
 			c.add(Lack{"groups by " + label, whyNoIdentity})
 			return misleading
 		}

@@ -29,8 +29,13 @@ type slowAPI struct {
 }
 
 func (a *slowAPI) RoundTrip(r *http.Request) (*http.Response, error) {
-	if strings.HasSuffix(r.URL.Path, "reviews") {
+	isReview := strings.HasSuffix(r.URL.Path, "reviews")
+	if isReview {
 		a.requests.Add(1)
+	}
+	// A timer that is already due runs in the goroutine that reads it. Within synctest, two of those at a time
+	// can crash the race detector; see https://go.dev/issue/78156.
+	if isReview && a.latency > 0 {
 		select {
 		case <-r.Context().Done():
 			return nil, r.Context().Err()

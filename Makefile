@@ -112,7 +112,7 @@ PRODUCT    := ./agent ./aggregator ./pkg
 CONCURRENT  = $(sort $(dir $(shell grep -rlE --include='*.go' '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))))
 SEQUENTIAL  = $(filter-out $(CONCURRENT), $(sort $(dir $(shell find $(PRODUCT) -name '*_test.go'))))
 # These tests of such packages mostly compute, and would double the time.
-COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|EncodingIsKubernetes|EveryMetricInEveryForm|HostileBodies|MaxDisk|Metamorphic|StaleMarkers)
+COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|DigestAfterAnOutage|EncodingIsKubernetes|EveryMetricInEveryForm|FullMailboxDelaysNoOtherRecipient|HostileBodies|MaxDisk|Metamorphic|RefusedMessagesDelayNoOtherGroup|StaleMarkers|WebhookGetsTheStartAndEndOfEachAlert)
 COMPUTING_IN = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $(COMPUTING)\b' $(PRODUCT))))
 RACE_TEST   = CGO_ENABLED=1 $(TEST) -race -short -p 4 -parallel 4
 test-race: ## run the short tests of packages with goroutines, with the race detector; needs a C compiler

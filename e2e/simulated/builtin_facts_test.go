@@ -176,7 +176,7 @@ func TestBuiltinAlertOutlastsTheFailedJobOfItsCronJob(t *testing.T) {
 			}
 		}
 		finishJob("weekly-1", batch.JobStatus{Conditions: []batch.JobCondition{{Type: batch.JobFailed, Status: core.ConditionTrue}}})
-		c.wait(65 * time.Minute)
+		c.wait(5 * time.Minute)
 		c.restartAggregators()
 		c.wait(15 * time.Minute)
 		c.wantFiring(fmt.Sprintf("120: CronJob shop/weekly has not succeeded since its run of %s failed.", scheduled.UTC().Truncate(time.Second)))

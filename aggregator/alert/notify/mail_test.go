@@ -21,7 +21,7 @@ import (
 
 // smtpServer returns a server that refuses the recipient gone@example.com, and passes each
 // message to confirm. With a mechanism, it offers TLS and requires the user me with the password secret.
-// It defers grey@example.com for its first 10 minutes.
+// It defers grey@example.com for its first 10 minutes, and full@example.com always.
 func smtpServer(confirm func(message string) (reply string), mechanism string, config *tls.Config) dialFunc {
 	started := time.Now()
 	encode := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
@@ -57,6 +57,8 @@ func smtpServer(confirm func(message string) (reply string), mechanism string, c
 					reply = "550 gone@example.com is unknown"
 				case strings.Contains(line, "grey@") && time.Since(started) < 10*time.Minute:
 					reply = "451 try later"
+				case strings.Contains(line, "full@"):
+					reply = "452 the mailbox is full"
 				case line == "QUIT":
 					reply = "221 bye"
 				case line == "DATA":

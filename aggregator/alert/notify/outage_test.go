@@ -39,7 +39,7 @@ func TestDigestAfterAnOutage(t *testing.T) {
 }
 
 func TestFullMailboxDelaysNoOtherRecipient(t *testing.T) {
-	inCluster(t, mailURL+",grey@example.com", func(c *cluster) {
+	inCluster(t, mailURL+",full@example.com", func(c *cluster) {
 		var accepted atomic.Int64
 		c.mail = smtpServer(func(string) string {
 			accepted.Add(1)
@@ -66,14 +66,10 @@ func TestOutageShowsInARefusedMessage(t *testing.T) {
 		c.evaluate(2, poison)
 		a := firing("shop", "a")
 		c.evaluate(10, poison, a)
-		if got := c.destination().Error; got != "" {
-			c.t.Errorf("a receiver that accepts other messages has the error %q", got)
-		}
+		c.expectFailing(false)
 		c.set(func() { c.down = map[string]bool{hookAddress: true} })
 		c.evaluate(3, poison, a)
-		if c.destination().Error == "" {
-			c.t.Error("a receiver that is down has no error")
-		}
+		c.expectFailing(true)
 	})
 }
 

@@ -219,6 +219,7 @@ func TestIdentity(t *testing.T) {
 		{`kube_pod_info unless on (namespace, pod) up`, "stops", "only for kubelets"},
 		{`node_load1 > 4 and on (instance, pod) up == 1`, "works", ""},
 		{`sum by (node, id) (` + memory + `{id="/"}) > 1`, "works", ""},
+		{`sum by (id) (` + memory + `{id="/"} or ` + memory + `{container!=""}) > 1`, "stops", identity},
 		{`up == 0 and on (pod) kube_pod_info`, "stops", "only for kubelets"},
 		{`kube_pod_info and on (pod) (kube_pod_info unless on (node) up == 1)`, "works", ""},
 	})

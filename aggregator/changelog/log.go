@@ -35,6 +35,16 @@ type entry struct {
 	log    *log
 	change uint64 // the number of its last change; see [delivery]
 	list   uint32 // the last list during or after which the object was seen; see [watch]
+	// healthy caches [state.Object.IsHealthyPod] for the last version.
+	healthy bool
+}
+
+// selected returns the part of the history that a filter selects, and whether there is any.
+func (e *entry) selected(f *state.Filter) (state.History, bool) {
+	if !slices.Contains(f.Kinds, e.Kind) || !f.Matches(e.Ref) {
+		return state.History{}, false
+	}
+	return e.Within(f.Period)
 }
 
 type event struct {
@@ -102,10 +112,10 @@ func (l *log) candidates(f *state.Filter) []*entry {
 func (l *log) read(f *state.Filter, after uint64) (part state.Log) {
 	entries := l.candidates(f)
 	for i, e := range entries {
-		if e.change <= after || !slices.Contains(f.Kinds, e.Kind) || !f.Matches(e.Ref) {
+		if e.change <= after {
 			continue
 		}
-		if h, ok := e.Within(f.Period); ok {
+		if h, ok := e.selected(f); ok {
 			if part.Histories == nil && after == 0 && f.Name == "" && f.Where == nil {
 				part.Histories = make([]state.History, 0, len(entries)-i)
 			}

@@ -228,6 +228,7 @@ func (r *Recorder) remove(e *entry) {
 // push appends a version. Readers do not see it, because their slices end before it.
 func (r *Recorder) push(e *entry, v state.Version) {
 	e.Versions = append(e.Versions, v)
+	e.healthy = v.Object.IsHealthyPod()
 	if n := len(e.Versions); n > 1 {
 		r.charge(e.log, historySize(&state.History{Ref: e.Ref, Versions: e.Versions[n-2:]}))
 		e.log.expires(v.At)
@@ -242,6 +243,7 @@ func (r *Recorder) push(e *entry, v state.Version) {
 func (r *Recorder) rewrite(e *entry, versions []state.Version) {
 	before := historySize(&e.History)
 	e.Versions = versions
+	e.healthy = len(versions) > 0 && versions[len(versions)-1].Object.IsHealthyPod()
 	r.charge(e.log, historySize(&e.History)-before)
 	if len(versions) > 1 {
 		e.log.expires(versions[1].At)

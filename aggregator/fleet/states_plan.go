@@ -30,6 +30,8 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		planned[t.Node] = true
 	}
 	narrow := r.excludesNamespaces()
+	skipHealthy := r.query.IgnoresHealthyPods()
+	elapsed := period.Of(r.elapsed)
 	ruledOut := map[string]int64{}
 	for _, node := range r.candidates() {
 		if err := ctx.Err(); err != nil {
@@ -38,10 +40,10 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		if planned[node] || !r.selects(node) {
 			continue
 		}
-		log := r.recorder.NodeLog(node, &r.query.Filter)
-		if r.query.NeedsStates() && !log.Watched.Contains(period.Of(r.elapsed)) {
+		log, selected := r.nodeLog(node, skipHealthy)
+		if r.query.NeedsStates() && !log.Watched.Contains(elapsed) {
 			remote = append(remote, statesTarget{Target: Target{Node: node, From: r.query.From, To: r.query.To - 1}})
-			if narrow && isEmpty(&log) {
+			if narrow && !selected {
 				ruledOut[node] = r.elapsed.From
 			}
 			continue
@@ -49,7 +51,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		if err := r.runLocally(node, log); err != nil {
 			return nil, 0, err
 		}
-		if !isEmpty(&log) || !narrow && r.known.expects(node) {
+		if selected || !narrow && r.known.expects(node) {
 			r.count(node)
 		}
 	}
@@ -58,6 +60,17 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		remote = slices.DeleteFunc(remote, func(t statesTarget) bool { _, ok := ruledOut[t.Node]; return ok })
 	}
 	return remote, timeout, nil
+}
+
+// nodeLog returns the selected part of a node's log in memory. It also reports whether the filter selects
+// anything there, including the pods that are skipped.
+func (r *statesRun) nodeLog(node string, skipHealthy bool) (_ state.Log, selected bool) {
+	if skipHealthy {
+		log, omitted := r.recorder.UnhealthyPods(node, &r.query.Filter)
+		return log, omitted || !isEmpty(&log)
+	}
+	log := r.recorder.NodeLog(node, &r.query.Filter)
+	return log, !isEmpty(&log)
 }
 
 // planSamples returns the nodes whose samples the operation needs.

@@ -69,6 +69,12 @@ func (q *Query) NeedsSamples() bool {
 // NeedsStates reports whether a log is worth a request to a node whose samples are not needed.
 func (q *Query) NeedsStates() bool { return q.Top == nil || q.Top.NeedsStates() || q.Top.Text != "" }
 
+// IgnoresHealthyPods reports whether the operation yields the same records without the pods that are
+// healthy throughout; see [state.Object.IsHealthyPod].
+func (q *Query) IgnoresHealthyPods() bool {
+	return q.Select != nil && q.Select.IgnoresHealthyPods() || q.Aggregate != nil && q.Aggregate.IgnoresHealthyPods()
+}
+
 // Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
 // yield returns.
 func (q *Query) Run(s *state.Source, yield func([]byte) error) error {

@@ -2,7 +2,8 @@
 #
 # - Compare with a number directly on a selector, a function or an aggregation, so that only the offenders are returned.
 #   Put the rare condition on the left of "and" and "unless": the right side is then read only for its results.
-#   That works only if the right side has no comparison of its own.
+#   In a rule that reads samples, that works only if the right side has no comparison of its own.
+# - Begin a rule about pods with a selector that skips the healthy ones; see pkg/state/kubemetrics/healthy.go.
 # - Read kube_* series of pods only for the last 80 s, which are in memory and need no request to a node. These alerts have
 #   no label node, because that join would read a series for each pod.
 # - Keep the label node on alerts from samples, so that they keep their state while that node is missing.
@@ -26,26 +27,25 @@ groups:
         or kube_pod_init_container_status_restarts_total >= 3
       )
       and on (namespace, pod, container) (
-        (
-          kube_pod_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
-          or kube_pod_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown|Unknown"}
-          or (
-            kube_pod_container_status_restarts_total >= 3
-            and on (namespace, pod, container) kube_pod_container_status_terminated_reason{reason="Completed"}
-            unless on (namespace, pod) kube_pod_restart_policy{type!="Always"}
-          )
-          or kube_pod_container_status_last_terminated_timestamp > time() - 90
-          or kube_pod_init_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
-          or kube_pod_init_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown|Unknown"}
-          or (
-            kube_pod_init_container_status_restarts_total >= 3
-            and on (namespace, pod, container) kube_pod_init_container_status_terminated_reason{reason="Completed"}
-            and on (namespace, pod, container) kube_pod_init_container_info{restart_policy="Always"}
-          )
-          or kube_pod_init_container_status_last_terminated_timestamp > time() - 90
+        kube_pod_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
+        or kube_pod_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown|Unknown"}
+        or (
+          kube_pod_container_status_restarts_total >= 3
+          and on (namespace, pod, container) kube_pod_container_status_terminated_reason{reason="Completed"}
+          unless on (namespace, pod) kube_pod_restart_policy{type!="Always"}
         )
-        unless on (namespace, pod, container) {__name__=~"kube_pod_(init_)?container_state_started"} < time() - 900
+        or kube_pod_container_status_last_terminated_timestamp > time() - 90
+        or kube_pod_init_container_status_waiting_reason{reason=~"CrashLoopBackOff|RunContainerError"}
+        or kube_pod_init_container_status_terminated_reason{reason!~"Completed|ContainerStatusUnknown|Unknown"}
+        or (
+          kube_pod_init_container_status_restarts_total >= 3
+          and on (namespace, pod, container) kube_pod_init_container_status_terminated_reason{reason="Completed"}
+          and on (namespace, pod, container) kube_pod_init_container_info{restart_policy="Always"}
+        )
+        or kube_pod_init_container_status_last_terminated_timestamp > time() - 90
       )
+      unless on (namespace, pod, container) kube_pod_container_state_started < time() - 900
+      unless on (namespace, pod, container) kube_pod_init_container_state_started < time() - 900
       unless on (namespace, pod) (kube_pod_status_phase{phase=~"Succeeded|Failed"} == 1 or kube_pod_deletion_timestamp)
     for: 2m
     keep_firing_for: 10m
@@ -74,8 +74,8 @@ groups:
           * on (namespace, pod) group_left () count by (namespace, pod) (kube_pod_container_status_terminated_reason) == 1
           and on (namespace, pod) kube_pod_completion_time > time() - 600
         ) or (
-          kube_pod_init_container_state_started > time() - 600
-          and on (namespace, pod, container) kube_pod_init_container_status_terminated_reason{reason="OOMKilled"}
+          kube_pod_init_container_status_terminated_reason{reason="OOMKilled"} == 1
+          and on (namespace, pod, container) kube_pod_init_container_state_started > time() - 600
         ) or (
           (
             last_over_time({__name__=~"kube_pod_(init_)?container_status_(last_)?terminated_reason", reason="OOMKilled"}[80s])
@@ -283,6 +283,7 @@ groups:
   # no time. The controller misses the success of a Job that is deleted at once, so its status is only the fallback.
   # Scheduled Jobs are matched by name, because a long range of kube_job_owner needs requests to the nodes. Manual ones have any name.
   # The cost grows with all Jobs in the range: a day of CronJobs that run each minute would take most of the memory for queries.
+  # "> 0" always holds. With it, the successful Jobs are read only in the namespaces that have a failed one.
   - alert: CronJobFailing
     expr: |
       max by (namespace, cronjob) (
@@ -295,7 +296,7 @@ groups:
         * on (namespace, job_name) last_over_time(kube_job_created[80s])
         * on (namespace, job_name) group_right ()
         label_replace(last_over_time(kube_job_owner{owner_kind="CronJob"}[80s]), "cronjob", "$1", "owner_name", "(.+)")
-      )
+      ) > 0
       >= max by (namespace, cronjob) (
         max by (namespace, cronjob) (
           0 * (

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
 // maxNarrowing limits the text that the values of one label add to an expression, in bytes.
@@ -27,17 +28,28 @@ type Side struct {
 	matching *parser.VectorMatching
 }
 
-// planSides replaces both operands by placeholders, if only the left one has a filter and the result
-// has no series without it. It reports whether it did. Two filtered sides are better read at the same time.
+// planSides replaces both operands by placeholders, if the left one has a filter and the result
+// has no series without it. It reports whether it did.
 func (p *planner) planSides(x *parser.BinaryExpr, at seriesset.Steps) bool {
-	if at.Every != 0 || x.Op == parser.LOR || x.RHS.Type() != parser.ValueTypeVector || !isFiltered(x.LHS) || isFiltered(x.RHS) {
+	if at.Every != 0 || x.Op == parser.LOR || x.RHS.Type() != parser.ValueTypeVector || !isFiltered(x.LHS) {
 		return false
+	}
+	if isFiltered(x.RHS) && !readsOnlyStates(x) {
+		return false // Two filtered sides share one request to each node.
 	}
 	left := &Side{Text: x.LHS.String()}
 	right := &Side{Text: x.RHS.String(), Left: left, matching: x.VectorMatching}
 	x.LHS = p.placeholder(&Plan{Steps: at, Side: left})
 	x.RHS = p.placeholder(&Plan{Steps: at, Side: right})
 	return true
+}
+
+// readsOnlyStates reports whether each selector names a metric about Kubernetes objects. Their recent
+// states are in memory.
+func readsOnlyStates(e parser.Expr) bool {
+	only := true
+	syntax.EachSelector(e, func(v *parser.VectorSelector) { only = only && kubemetrics.Lookup(v.Name) != nil })
+	return only
 }
 
 // isFiltered reports whether an expression is a vector that a comparison has filtered.

@@ -15,63 +15,105 @@ import (
 // alertsDuration is the longest interval of the built-in rules, so that each is measured.
 const alertsDuration = 5 * time.Minute
 
-// measureAlerts measures an aggregator that evaluates the built-in alerts, and one that does not. With
-// the peer, it also measures a Prometheus that evaluates them, and one that only holds their series.
-func (b *bench) measureAlerts(ctx context.Context, nodes int, withPeer bool) error {
-	return b.withCluster(ctx, size{nodes: nodes, pods: 30, copies: b.clusterCopies, everything: true}, func(ctx context.Context, c *cluster) error {
-		// Simulated agents share this machine's cores. With hundreds at work, each would exceed its time limit for a query.
-		flags := append([]string{"--in-flight", "16"}, patientFlags...)
-		off, err := c.startAggregator(ctx, "without-alerts", flags...)
-		if err != nil {
-			return err
-		}
-		on, err := c.startAggregator(ctx, "with-alerts", append(flags, "--alerts")...)
-		if err != nil {
-			return err
-		}
-		for _, aggregator := range []*pod{off, on} {
-			// Until it is ready, an aggregator infers the pods from samples.
-			if err := errors.Join(aggregator.await(ctx, aggregator.readiness.run), c.awaitCopies(ctx, aggregator)); err != nil {
-				return err
-			}
-		}
-		var rules promtest.Rules
-		if err := on.await(ctx, func(ctx context.Context) (err error) {
-			if rules, err = rulesOf(ctx, on); err == nil && len(rules.Data.Groups) == 0 {
-				err = rules.Healthy()
-			}
-			return err
-		}); err != nil {
-			return err
-		}
-		pairs := [][]*pod{{off, on}}
-		if withPeer {
-			peers, err := c.startRulers(ctx, off, rules.Data.Groups)
-			if err != nil {
-				return err
-			}
-			pairs = append(pairs, peers)
-		}
-		if err := sleep(ctx, time.Minute); err != nil {
-			return err
-		}
+// alertsSize returns a cluster that has the series of the built-in alerts.
+func (b *bench) alertsSize(nodes int) size {
+	return size{nodes: nodes, pods: 30, copies: b.clusterCopies, everything: true}
+}
 
-		c.log.Info("measuring alerts", "nodes", nodes)
-		usage, err := container.Measure(func() error { return sleep(ctx, alertsDuration) }, containers(pairs...)...)
+// compareAlerts measures two aggregators and two Prometheus servers. One of each evaluates the built-in alerts.
+func (b *bench) compareAlerts(ctx context.Context, nodes int) error {
+	return b.withCluster(ctx, b.alertsSize(nodes), func(ctx context.Context, c *cluster) error {
+		off, err := c.startAggregator(ctx, "without-alerts", patientFlags...)
 		if err != nil {
 			return err
 		}
-		b.reportAlerts(nodes, pairs, usage)
-		for _, pair := range pairs {
-			if rules, err = rulesOf(ctx, pair[1]); err == nil {
-				err = rules.Healthy()
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", pair[1].name, err)
-			}
+		on, rules, err := c.startAlerting(ctx)
+		if err != nil {
+			return err
 		}
-		return nil
+		if err := c.awaitSettled(ctx, off); err != nil {
+			return err
+		}
+		peers, err := c.startRulers(ctx, off, rules.Data.Groups)
+		if err != nil {
+			return err
+		}
+		usage, err := c.measureRules(ctx, off, on, peers[0], peers[1])
+		if err != nil {
+			return err
+		}
+		b.reportAlerts(nodes, []*pod{off, on}, peers, usage)
+		return errors.Join(checkRules(ctx, on), checkRules(ctx, peers[1]))
 	})
+}
+
+// measureAlerts measures one aggregator that evaluates the built-in alerts.
+func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
+	return b.withCluster(ctx, b.alertsSize(nodes), func(ctx context.Context, c *cluster) error {
+		aggregator, _, err := c.startAlerting(ctx)
+		if err != nil {
+			return err
+		}
+		usage, err := c.measureRules(ctx, aggregator)
+		if err != nil {
+			return err
+		}
+		used := usage[aggregator.Container]
+		b.report.addTable([]string{fmt.Sprintf("built-in alerts, %d nodes", nodes), "aggregator"}, [][]string{
+			{"CPU with rules, millicores", number(used.Millicores())},
+			{"memory with rules, MiB", number(used.MiB())},
+		})
+		return checkRules(ctx, aggregator)
+	})
+}
+
+// startAlerting starts an aggregator with the built-in alerts, and waits until it has loaded them.
+func (c *cluster) startAlerting(ctx context.Context) (_ *pod, rules promtest.Rules, _ error) {
+	aggregator, err := c.startAggregator(ctx, "with-alerts", append([]string{"--alerts"}, patientFlags...)...)
+	if err != nil {
+		return nil, rules, err
+	}
+	if err := c.awaitSettled(ctx, aggregator); err != nil {
+		return nil, rules, err
+	}
+	err = aggregator.await(ctx, func(ctx context.Context) (err error) {
+		rules, err = rulesOf(ctx, aggregator)
+		if err == nil && len(rules.Data.Groups) == 0 {
+			return errors.New("there are no rules")
+		}
+		return err
+	})
+	return aggregator, rules, err
+}
+
+// awaitSettled waits until an aggregator is ready, and all copies are placed. Until it is ready, it infers the
+// pods from samples.
+func (c *cluster) awaitSettled(ctx context.Context, aggregator *pod) error {
+	if err := aggregator.await(ctx, aggregator.readiness.run); err != nil {
+		return err
+	}
+	return c.awaitCopies(ctx, aggregator)
+}
+
+// measureRules measures the pods for alertsDuration, after a minute for warming up.
+func (c *cluster) measureRules(ctx context.Context, pods ...*pod) (map[*container.Container]container.Usage, error) {
+	if err := sleep(ctx, time.Minute); err != nil {
+		return nil, err
+	}
+	c.log.Info("measuring alerts", "nodes", c.nodes)
+	return container.Measure(func() error { return sleep(ctx, alertsDuration) }, containers(pods)...)
+}
+
+// checkRules returns an error unless the last evaluation of each rule has succeeded.
+func checkRules(ctx context.Context, p *pod) error {
+	rules, err := rulesOf(ctx, p)
+	if err == nil {
+		err = rules.Healthy()
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", p.name, err)
+	}
+	return nil
 }
 
 // rulesOf returns the rules of an aggregator or of Prometheus.
@@ -84,13 +126,10 @@ func rulesOf(ctx context.Context, p *pod) (rules promtest.Rules, _ error) {
 	return rules, err
 }
 
-// reportAlerts adds a table for the aggregators and, if there is a second pair, for Prometheus. Each pair
+// reportAlerts adds a table for the aggregators and for Prometheus. Each pair
 // has a program without rules and one with them.
-func (b *bench) reportAlerts(nodes int, pairs [][]*pod, usage map[*container.Container]container.Usage) {
-	header := []string{fmt.Sprintf("built-in alerts, %d nodes", nodes), "aggregator"}
-	if len(pairs) > 1 {
-		header = append(header, prometheusServer.name, "ratio")
-	}
+func (b *bench) reportAlerts(nodes int, aggregators, peers []*pod, usage map[*container.Container]container.Usage) {
+	header := []string{fmt.Sprintf("built-in alerts, %d nodes", nodes), "aggregator", prometheusServer.name, "ratio"}
 	var rows [][]string
 	for _, measure := range []struct {
 		name string
@@ -103,11 +142,8 @@ func (b *bench) reportAlerts(nodes int, pairs [][]*pod, usage map[*container.Con
 		{"memory without rules, MiB", func(off, _ container.Usage) float64 { return off.MiB() }},
 	} {
 		of := func(pair []*pod) float64 { return measure.of(usage[pair[0].Container], usage[pair[1].Container]) }
-		row := []string{measure.name, number(of(pairs[0]))}
-		if len(pairs) > 1 {
-			row = append(row, number(of(pairs[1])), fmt.Sprintf("%.2f", of(pairs[0])/of(pairs[1])))
-		}
-		rows = append(rows, row)
+		ours, theirs := of(aggregators), of(peers)
+		rows = append(rows, []string{measure.name, number(ours), number(theirs), fmt.Sprintf("%.2f", ours/theirs)})
 	}
 	b.report.addTable(header, rows)
 }

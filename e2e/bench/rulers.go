@@ -18,11 +18,16 @@ import (
 	"github.com/prometheus/prometheus/prompb"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 )
 
 // seriesPerWrite keeps a write request with half an hour of samples near writeSize.
 const seriesPerWrite = 2000
+
+// maxWindow limits the history that Prometheus gets. A rule with a longer range costs it less than in a real cluster.
+const maxWindow = 30 * time.Minute
 
 // startRulers starts two Prometheus servers, of which the second evaluates the rules. Both scrape the series
 // that the rules read, with the values that these now have in an aggregator.
@@ -41,7 +46,7 @@ func (c *cluster) startRulers(ctx context.Context, aggregator *pod, groups []pro
 		for _, line := range lines {
 			exposition = append(append(exposition, line...), '\n')
 			if window > 0 {
-				past, err := constantSeries(line, window)
+				past, err := constantSeries(line, min(window, maxWindow))
 				if err != nil {
 					return nil, err
 				}
@@ -109,13 +114,28 @@ func windowsOf(groups []promtest.Group) (map[string]time.Duration, error) {
 					node, window = matrix.VectorSelector, matrix.Range
 				}
 				if selector, ok := node.(*parser.VectorSelector); ok {
-					windows[selector.Name] = max(windows[selector.Name], window)
+					for _, metric := range selectedMetrics(selector) {
+						windows[metric] = max(windows[metric], window)
+					}
 				}
 				return nil
 			})
 		}
 	}
 	return windows, nil
+}
+
+// selectedMetrics returns the metrics that a selector reads. The rules use patterns only for metrics about objects.
+func selectedMetrics(selector *parser.VectorSelector) (names []string) {
+	if selector.Name != "" {
+		return []string{selector.Name}
+	}
+	for _, f := range kubemetrics.Families() {
+		if model.Matchers(selector.LabelMatchers).Match(model.NameLabel, f.Name) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
 }
 
 // federate returns the present samples of a metric in the text format, without their timestamps.

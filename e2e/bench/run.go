@@ -43,8 +43,8 @@ var parts = []part{
 	{"agentless", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureAgentless(ctx) }},
 	{"copies", nil, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
 	{"sources", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureSources(ctx) }},
-	{"alerts", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureAlerts(ctx, 1000, true) }},
-	{"alerts-5000", nil, func(ctx context.Context, b *bench) error { return b.measureAlerts(ctx, 5000, false) }},
+	{"alerts", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.compareAlerts(ctx, 1000) }},
+	{"alerts-5000", nil, func(ctx context.Context, b *bench) error { return b.measureAlerts(ctx, 5000) }},
 	{"departed", nil, func(ctx context.Context, b *bench) error { return b.measureDeparted(ctx) }},
 	{"turnover", []peer{stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureTurnover(ctx) }},
 	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {

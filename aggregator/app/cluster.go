@@ -65,6 +65,9 @@ type Connection struct {
 	Direct *direct.Config
 	// Objects lists the hardware of the cluster's nodes.
 	Objects hardware.Source
+	// NodesChanged returns a channel that is closed at the next change of Expected, Objects or the nodes of Direct.
+	// Without it, the first two are polled, and the nodes of Direct must not change.
+	NodesChanged func() <-chan struct{}
 	// Nodes has the zones, ages and states by which copies are placed. Without it, all agents of
 	// expected nodes are alike.
 	Nodes *placement.Nodes

@@ -16,8 +16,8 @@ const standalonePatience = time.Second
 
 // newReader returns the reader of the kubelets of nodes without an agent. If there are none, it
 // does nothing.
-func (a *Aggregator) newReader(cfg Config, kubelets *direct.Config, agents direct.Expected, recorder *changelog.Recorder) *direct.Reader {
-	env := direct.Env{Resolution: cfg.Resolution, Namespaces: cfg.Namespaces, Agents: agents, Patience: settleTime}
+func (a *Aggregator) newReader(cfg Config, kube Connection, agents direct.Expected, recorder *changelog.Recorder) *direct.Reader {
+	env := direct.Env{Resolution: cfg.Resolution, Namespaces: cfg.Namespaces, Agents: agents, Patience: settleTime, NodesChanged: kube.NodesChanged}
 	env.Created = func(node string) int64 {
 		if _, o, ok := recorder.Current(state.KindNode, "", node); ok {
 			return o.Created
@@ -27,6 +27,7 @@ func (a *Aggregator) newReader(cfg Config, kubelets *direct.Config, agents direc
 	if cfg.Standalone {
 		env.Patience = standalonePatience
 	}
+	kubelets := kube.Direct
 	if kubelets == nil {
 		kubelets = &direct.Config{Nodes: func() []string { return nil }}
 	}

@@ -30,6 +30,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -38,6 +39,7 @@ import (
 type agentless struct {
 	t       *testing.T
 	nodes   atomic.Pointer[[]string]
+	changes broadcast.Signal
 	down    atomic.Bool  // all kubelets fail
 	lag     atomic.Int64 // the age of measurements, in seconds
 	api     http.Handler
@@ -84,6 +86,7 @@ func (c *agentless) Connect(app.Env) (app.Connection, error) {
 			Kubelet:  func(node string) (direct.Kubelet, error) { return fakeKubelet{c, node}, nil },
 			MaxNodes: 5,
 		},
+		NodesChanged: c.changes.Changed,
 		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
 			c.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: b.Snapshot, Nodes: c, Pods: c, Joined: b.InFleet}, prometheus.NewRegistry())
 			return app.Services{}, nil
@@ -251,6 +254,7 @@ func TestAgentlessHistoryIsShort(t *testing.T) {
 		c.expect("/api/v1/query?query=count_over_time(node_memory_working_set_bytes[1h])", "lacks earlier samples of 2 of 2 nodes")
 
 		c.nodes.Store(&[]string{"a"})
+		c.changes.Notify()
 		time.Sleep(5 * time.Minute)
 		check("/api/v1/node"+span(1800, 2300), unkept("b", 1800, 2100))
 		check("/api/v1/node/b"+span(1800, 2300), unkept("b", 1800, 2100))

@@ -105,7 +105,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 
 	// The query path. Its nodes are those with an agent and those whose kubelets are read directly.
-	reader := a.newReader(cfg, kube.Direct, members.expected, recorder)
+	reader := a.newReader(cfg, kube, members.expected, recorder)
 	cfg.Agents.Local = reader.Handler
 	client := agents.New(cfg.Agents, agents.RosterFunc(gossip.lookup), id, log, reg)
 	cfg.Fanout.Log = log
@@ -114,7 +114,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	newest.Paused = func() bool { return members.search.err() != nil }
 	inv := inventory.New(inventory.Config{
 		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.foundFleet,
-		Store: kube.Register, Objects: kube.Objects,
+		Store: kube.Register, Objects: kube.Objects, NodesChanged: kube.NodesChanged,
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,

@@ -24,8 +24,7 @@ type Kubelet interface {
 
 // A Config selects the kubelets to read. A zero limit means its default.
 type Config struct {
-	// Nodes returns the sorted names of the nodes. It is called several times a second, and its result
-	// is not modified.
+	// Nodes returns the sorted names of the nodes. Its result is not modified. See also [Env.NodesChanged].
 	Nodes func() []string
 	// Kubelet returns the client of a node, and must not block. If it fails, the node is missing with
 	// that error, and it is called again in the next slot.

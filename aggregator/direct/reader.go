@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	// pollEvery is the interval at which Config.Nodes is called.
-	pollEvery = 200 * time.Millisecond
 	// maxFormer limits the nodes that are remembered after they are no longer read.
 	maxFormer = 2000
 	// startDelay is the time that a new node may take to its first sample, in seconds.
@@ -35,6 +33,8 @@ type Env struct {
 	Namespaces []string
 	// Agents lists the nodes that have an agent, and those that cannot run one.
 	Agents Expected
+	// NodesChanged returns a channel that is closed at the next change of Config.Nodes. It is nil if they never change.
+	NodesChanged func() <-chan struct{}
 	// Created returns when a node was created, in Unix seconds, or 0 if that is unknown.
 	Created func(node string) int64
 	// Patience is how long [Reader.Ready] waits for a kubelet.
@@ -79,20 +79,26 @@ func New(cfg Config, env Env, log *slog.Logger, reg prometheus.Registerer) *Read
 func (r *Reader) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	poll := time.NewTicker(pollEvery)
-	defer poll.Stop()
-	for expired := time.Now(); ; {
+	ticker := time.NewTicker(r.env.Resolution)
+	defer ticker.Stop()
+	for {
+		var changed <-chan struct{}
+		if r.env.NodesChanged != nil {
+			changed = r.env.NodesChanged()
+		}
 		if wanted := r.cfg.Nodes(); !slices.Equal(wanted, r.current.Load().wanted) {
 			r.choose(ctx, wanted, &running)
 		}
-		if time.Since(expired).Abs() >= r.env.Resolution {
-			r.expire()
-			expired = time.Now()
+		var expiry <-chan time.Time // A ticker without a receiver does not wake the process.
+		if len(r.current.Load().nodes) > 0 {
+			expiry = ticker.C
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-poll.C:
+		case <-changed:
+		case <-expiry:
+			r.expire()
 		}
 	}
 }

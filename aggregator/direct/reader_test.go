@@ -16,6 +16,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -24,6 +25,7 @@ type cluster struct {
 	mu               sync.Mutex
 	agents, without  []string
 	inFlight, closed atomic.Int64
+	changes          broadcast.Signal
 }
 
 func (c *cluster) Nodes() []string {
@@ -42,6 +44,7 @@ func (c *cluster) set(agents, without []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.agents, c.without = agents, without
+	c.changes.Notify()
 }
 
 func (c *cluster) Unsupported() (all []coverage.Unsupported) {
@@ -76,7 +79,7 @@ func start(t *testing.T, cfg Config, created int64, without ...string) (*Reader,
 	t.Helper()
 	c := &cluster{agents: []string{"linux"}, without: without}
 	cfg.Nodes, cfg.Kubelet = c.wanted, func(node string) (Kubelet, error) { return fakeKubelet{c, node}, nil }
-	env := Env{Resolution: 15 * time.Second, Agents: c, Created: func(string) int64 { return created }, Patience: 5 * time.Second}
+	env := Env{Resolution: 15 * time.Second, Agents: c, NodesChanged: c.changes.Changed, Created: func(string) int64 { return created }, Patience: 5 * time.Second}
 	r := New(cfg, env, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if r.Ready() == nil {
 		t.Error("ready before any kubelet was read")

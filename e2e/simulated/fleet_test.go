@@ -28,6 +28,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -251,6 +252,7 @@ func (f *fleet) certify(id *identity.Source) {
 
 // expected is who should answer, by the API server.
 type expected struct {
+	changes broadcast.Signal
 	names   atomic.Pointer[[]string] // sorted, nil: none; aggregators look whenever they like
 	labels  map[string]nodeLabels
 	reasons map[string]string // why others cannot run the agent
@@ -266,6 +268,7 @@ func (e *expected) set(name string, there bool) {
 	slices.Sort(names)
 	e.names.Store(&names)
 	e.changed(name, there)
+	e.changes.Notify()
 }
 
 // Unsupported and Status implement [app.Connection.Expected].

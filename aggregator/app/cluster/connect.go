@@ -84,6 +84,7 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		result.Expected, result.Objects, result.Allocatable = conn.nodes, hardware.SourceFunc(conn.nodes.States), conn.nodes.Allocatable
 		result.Register = configmap.New(kube.CoreV1().ConfigMaps(c.namespace))
 		result.Nodes, result.Listed = conn.nodes.Placement(), conn.nodes.Listed
+		result.NodesChanged = conn.nodes.Changed
 		if c.agentless.on {
 			result.Direct = c.agentless.config(conn.nodes, kube.CoreV1().ServiceAccounts(c.namespace))
 		}

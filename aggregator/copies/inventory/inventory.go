@@ -5,7 +5,8 @@
 // own node has sampled. The copies in it count only with a valid grant, and only for the periods
 // that the register has. Queries and placement read an immutable [View] of both.
 //
-//	watch.go    the roster, the expected nodes, and when to poll
+//	watch.go    the roster and the expected nodes
+//	poll.go     when to poll
 //	report.go   fetching and validating a report
 //	clock.go    the clocks of agents
 //	publish.go  building a view
@@ -68,6 +69,9 @@ type Config struct {
 	Store shared.Store
 	// Objects provides the capacity and the zone of nodes. It may be nil.
 	Objects hardware.Source
+	// NodesChanged returns a channel that is closed at the next change of Expected or Objects that is not
+	// a change of Members. If NodesChanged is nil, both are read every 5 s.
+	NodesChanged func() <-chan struct{}
 	// Settled returns an error while Members may still lack running agents. It may be nil.
 	Settled func() error
 }
@@ -91,7 +95,8 @@ type Inventory struct {
 	expected     []string  // at the last pass
 	settled      time.Time // zero until Config.Settled has succeeded
 	described    time.Time // when the facts of all nodes were last recorded
-	compared     time.Time // when their capacities were last compared with the register
+	nextPass     time.Time // unless something changes before
+	polling      int       // the agents whose poll is queued or running
 	awaiting     bool      // see [View.Awaiting]
 	halfReported time.Time // since when half of the expected agents have reported, or zero
 	joined       bool      // no agent is awaited any more
@@ -157,6 +162,7 @@ func (inv *Inventory) Wait(ctx context.Context) error {
 
 // Order sends orders to an agent. Its report is in the next view; see [Inventory.Refresh].
 func (inv *Inventory) Order(ctx context.Context, agent string, orders copies.Orders) error {
+	defer inv.notify()
 	return inv.fetch(ctx, agent, &orders)
 }
 
@@ -169,6 +175,9 @@ func (inv *Inventory) Refresh(ctx context.Context, agents ...string) *View {
 		requests.Go(func() error { return inv.fetch(ctx, agent, nil) })
 	}
 	_ = requests.Wait() // the view has each agent's error
+	if len(agents) > 0 {
+		inv.notify()
+	}
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	inv.publish()

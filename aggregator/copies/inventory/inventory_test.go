@@ -25,6 +25,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 )
 
 const (
@@ -67,6 +68,9 @@ type fleet struct {
 	id    *identity.Source
 	store shared.Store
 
+	rosterChanges, nodeChanges broadcast.Signal
+	passes                     int
+
 	mu       sync.Mutex
 	agents   map[string]*fake
 	expected map[string]int64 // the creation time of each Node
@@ -100,6 +104,14 @@ func (f *fleet) change(do func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	do()
+	f.rosterChanges.Notify()
+	f.nodeChanges.Notify()
+}
+
+func (f *fleet) read(do func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	do()
 }
 
 func (f *fleet) add(name string) {
@@ -109,8 +121,20 @@ func (f *fleet) add(name string) {
 	})
 }
 
-func (f *fleet) kill(name string)   { f.change(func() { f.agents[name].died = time.Now() }) }
-func (f *fleet) delete(name string) { f.change(func() { delete(f.expected, name) }) }
+// gossipDelay is how long a dead agent stays in the roster.
+const gossipDelay = 20 * time.Second
+
+func (f *fleet) kill(name string) {
+	f.change(func() { f.agents[name].died = time.Now() })
+	time.AfterFunc(gossipDelay, f.rosterChanges.Notify)
+}
+
+func (f *fleet) delete(name string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.expected, name)
+	f.nodeChanges.Notify()
+}
 
 func (f *fleet) grant(id *identity.Source, node, holder string) copies.Grant {
 	g, err := copies.NewGrant(id, node, holder)
@@ -161,27 +185,29 @@ func (f *fleet) Order(ctx context.Context, node string, o copies.Orders) (copies
 	return r, nil
 }
 
-func (f *fleet) members() (live []roster.Member, _ <-chan struct{}) {
-	f.change(func() {
+func (f *fleet) members() (live []roster.Member, changed <-chan struct{}) {
+	changed = f.rosterChanges.Changed()
+	f.read(func() {
+		f.passes++
 		for _, a := range f.agents {
-			if a.died.IsZero() || time.Since(a.died) < 20*time.Second { // gossip takes a while
+			if a.died.IsZero() || time.Since(a.died) < gossipDelay {
 				live = append(live, a.Member)
 			}
 		}
 	})
-	return live, nil
+	return live, changed
 }
 
 type expectedOf struct{ *fleet }
 
 func (f expectedOf) Nodes() (names []string) {
-	f.change(func() { names = slices.Sorted(maps.Keys(f.expected)) })
+	f.read(func() { names = slices.Sorted(maps.Keys(f.expected)) })
 	return names
 }
 
 func (f *fleet) Nodes() iter.Seq[*hardware.Node] {
 	var all []*hardware.Node
-	f.change(func() {
+	f.read(func() {
 		for name, created := range f.expected {
 			cpus := 4 + cmp.Or(f.agents[name], new(fake)).cpus
 			all = append(all, &hardware.Node{
@@ -194,7 +220,7 @@ func (f *fleet) Nodes() iter.Seq[*hardware.Node] {
 
 // start runs a new inventory until the test ends or stop is called, and waits until it is ready.
 func (f *fleet) start() (_ *Inventory, stop func()) {
-	inv := New(Config{Agents: f, Identity: f.id, Members: f.members, Expected: expectedOf{f}, Store: f.store, Objects: f}, silent, prometheus.NewRegistry())
+	inv := New(Config{Agents: f, Identity: f.id, Members: f.members, Expected: expectedOf{f}, Store: f.store, Objects: f, NodesChanged: f.nodeChanges.Changed}, silent, prometheus.NewRegistry())
 	if inv.Ready() == nil {
 		f.t.Error("a new inventory is ready")
 	}
@@ -266,7 +292,7 @@ func TestNodeDies(t *testing.T) {
 				t.Errorf("%s has lost its capacity", n.Name)
 			}
 		}
-		if !slices.Equal(got["a"], set(0, 662)) || len(got["b"]) != 2 || got["c"] != nil {
+		if !slices.Equal(got["a"], set(0, 661)) || len(got["b"]) != 2 || got["c"] != nil {
 			t.Errorf("the objects have the periods %v", got)
 		}
 	})
@@ -413,6 +439,35 @@ func TestStoreHangs(t *testing.T) {
 		expect(t, inv, "a", 0, forever)
 		if problems := inv.pageData().(registerPage).Problems; len(problems) != 1 {
 			t.Errorf("got the problems %q", problems)
+		}
+	})
+}
+
+func TestQuietFleetCausesFewPasses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, "a", "b", "c", "d", "e", "f")
+		f.start()
+		at(630)
+		f.read(func() { f.passes, f.agents["a"].polls = 0, 0 })
+		at(1230)
+		f.read(func() {
+			// Each minute has a pass before the polls, one after them, and one after the register is read.
+			if polls := f.agents["a"].polls; polls != 10 || f.passes > 35 {
+				t.Errorf("%d polls and %d passes in ten minutes", polls, f.passes)
+			}
+		})
+	})
+}
+
+func TestHangingAgentDoesNotHoldBackOtherReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, "a", "b")
+		inv, _ := f.start()
+		at(590)
+		f.change(func() { f.agents["b"].hangs = true })
+		at(601)
+		if got := inv.View().Agent("a").At.Unix() - epoch; got != 600 {
+			t.Errorf("the view has the report of second %d", got)
 		}
 	})
 }

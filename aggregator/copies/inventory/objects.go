@@ -15,28 +15,27 @@ import (
 // zoneLabel is the well-known label of a node's zone.
 const zoneLabel = "topology.kubernetes.io/zone"
 
-// describeEvery is how often the facts of nodes that already have some are recorded again. The capacity is compared every
-// compareEvery, because queries apply the current one to the past until its change is recorded.
-const describeEvery, compareEvery = 5 * time.Minute, 15 * time.Second
+// describeEvery is how often the facts of nodes that already have some are recorded again. The capacity is compared after
+// each change of the nodes, because queries apply the current one to the past until its change is recorded.
+const describeEvery = 5 * time.Minute
 
 // shortGap is the longest time without samples during which a node is taken to have existed, in
 // seconds. It covers a restart of the agent or of the machine.
 const shortGap = 5 * 60
 
 // describe records the facts of the running nodes in the register. inv.mu must be held.
-func (inv *Inventory) describe(now time.Time) {
+func (inv *Inventory) describe(nodesChanged bool, now time.Time) {
 	if inv.cfg.Objects == nil {
 		return
 	}
 	known := inv.register.View()
-	all := now.Sub(inv.described) >= describeEvery
+	all := inv.reached(inv.described.Add(describeEvery), now)
 	lacks := func(n *register.Node) bool {
 		return n != nil && n.Open && (all || n.Machine == nil || inv.started[n.Name] || n.Listed.Bounds().To != register.Forever)
 	}
-	if now.Sub(inv.compared) < compareEvery && !slices.ContainsFunc(known.Nodes(), lacks) {
+	if !nodesChanged && !slices.ContainsFunc(known.Nodes(), lacks) {
 		return
 	}
-	inv.compared = now
 	nodes := inv.cfg.Objects.Nodes()
 	if nodes == nil {
 		return
@@ -93,7 +92,7 @@ func (inv *Inventory) recordDeletions(expected []string, now time.Time) {
 		switch {
 		case seen, !n.Open && !closedHere: // The earliest time of any aggregator counts.
 			inv.register.Deleted(n.Name, now.Unix())
-		case !n.Open && now.Sub(absent.since) > lastSlotWithin: // It has left while no aggregator ran.
+		case !n.Open && inv.reached(absent.since.Add(lastSlotWithin), now): // It has left while no aggregator ran.
 			inv.register.Deleted(n.Name, n.Periods.Bounds().To)
 		}
 	}

@@ -102,7 +102,6 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 	}
 	inv.countPoll(err)
 	inv.record(a, r, err)
-	inv.notify()
 	return err
 }
 
@@ -217,6 +216,7 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 	// the new ring begins, so they are polled again once that exists.
 	if old := a.report; old == nil || !sameProcess(old.from, r.from) || len(old.ring) == 0 && len(r.ring) > 0 {
 		inv.pollHolders(a.name)
+		inv.notify()
 	}
 	a.report, a.failures = r, 0
 	if r.stopping || len(r.ring) == 0 && now.Sub(time.Unix(start, 0)).Abs() < firstSampleWithin {

@@ -9,12 +9,7 @@ import (
 )
 
 const (
-	// pollEvery is the interval between the polls of an agent that does not change.
-	pollEvery = time.Minute
-	// pollSoon is the interval while an agent stops or has no sample yet, and the first after a
-	// failure.
-	pollSoon = 2 * time.Second
-	// passEvery is how often the expected nodes are read, because they announce no change.
+	// passEvery is how often the expected nodes are read if they announce no change.
 	passEvery = 5 * time.Second
 	// pausePerNode is the pause between two passes, for each node in the register. Building a view
 	// takes time in proportion, so this bounds its share of the CPU.
@@ -38,8 +33,9 @@ type agent struct {
 
 	member roster.Member // its last announcement
 	alive  bool
-	// expected is the last time at which its node was expected, or zero.
-	expected time.Time
+	// expected is set while its node is expected. Afterwards, its samples count until lingersUntil.
+	expected     bool
+	lingersUntil time.Time
 
 	due      time.Time // of the next poll
 	urgent   bool      // the next poll precedes the routine ones
@@ -53,7 +49,9 @@ type agent struct {
 func (a *agent) canHold() bool { return a.member.Capabilities.Has(roster.CanHold) }
 
 // counts reports whether the agent's samples belong in the register.
-func (a *agent) counts(now time.Time) bool { return a.alive && now.Sub(a.expected) < linger }
+func (a *agent) counts(now time.Time) bool {
+	return a.alive && (a.expected || now.Before(a.lingersUntil))
+}
 
 // pollNow schedules a poll, also if one is under way.
 func (a *agent) pollNow() { a.due, a.urgent = time.Time{}, true }
@@ -74,9 +72,17 @@ func (inv *Inventory) watch(ctx context.Context) {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
+	var nodesChanged <-chan struct{}
 	for ctx.Err() == nil {
+		previous := nodesChanged
+		if inv.cfg.NodesChanged != nil {
+			nodesChanged = inv.cfg.NodesChanged()
+		}
 		members, changed := inv.cfg.Members()
-		delay := inv.pass(members, inv.cfg.Expected.Nodes())
+		delay := inv.pass(members, inv.cfg.Expected.Nodes(), nodesChanged == nil || nodesChanged != previous)
+		if nodesChanged == nil {
+			delay = min(delay, passEvery)
+		}
 		if changed == nil {
 			delay = min(delay, time.Second)
 		}
@@ -92,6 +98,7 @@ func (inv *Inventory) watch(ctx context.Context) {
 		timer.Reset(delay)
 		select {
 		case <-changed:
+		case <-nodesChanged:
 		case <-inv.wake:
 		case <-timer.C:
 		case <-ctx.Done():
@@ -101,11 +108,12 @@ func (inv *Inventory) watch(ctx context.Context) {
 
 // pass applies the roster and the expected nodes, starts the polls that are due, and publishes a
 // view. It returns the delay until the next pass.
-func (inv *Inventory) pass(members []roster.Member, expected []string) time.Duration {
+func (inv *Inventory) pass(members []roster.Member, expected []string, nodesChanged bool) time.Duration {
 	settled := inv.cfg.Settled == nil || inv.cfg.Settled() == nil
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	now := time.Now()
+	inv.nextPass = nextRound(now)
 	if settled && inv.settled.IsZero() {
 		inv.settled = now
 	}
@@ -118,8 +126,8 @@ func (inv *Inventory) pass(members []roster.Member, expected []string) time.Dura
 	if awaiting := inv.awaitsAgents(expected, now); awaiting != inv.awaiting {
 		inv.awaiting, inv.stale = awaiting, true
 	}
-	delay, tried := inv.startPolls(now)
-	inv.describe(now)
+	tried := inv.startPolls(now)
+	inv.describe(nodesChanged, now)
 	if !inv.ready {
 		select {
 		case <-inv.register.Loaded():
@@ -127,10 +135,27 @@ func (inv *Inventory) pass(members []roster.Member, expected []string) time.Dura
 			tried = false
 		}
 		inv.ready = !inv.settled.IsZero() && (tried || now.Sub(inv.settled) >= readyWithin)
-		inv.stale, delay = true, min(delay, 50*time.Millisecond) // Settled announces no change
+		inv.stale = true
+		inv.schedulePass(now.Add(50 * time.Millisecond)) // Settled announces no change
 	}
 	inv.publish()
-	return delay
+	return inv.nextPass.Sub(now)
+}
+
+// schedulePass makes the next pass run no later than at. Only a pass may call it.
+func (inv *Inventory) schedulePass(at time.Time) {
+	if at.Before(inv.nextPass) {
+		inv.nextPass = at
+	}
+}
+
+// reached reports whether a deadline has come. If not, it schedules a pass for it.
+func (inv *Inventory) reached(deadline, now time.Time) bool {
+	if now.Before(deadline) {
+		inv.schedulePass(deadline)
+		return false
+	}
+	return true
 }
 
 // applyRoster updates the agents, and schedules the polls that their changes call for.
@@ -156,11 +181,15 @@ func (inv *Inventory) applyRoster(members []roster.Member, isExpected func(strin
 	}
 	for name, a := range inv.agents {
 		expected := isExpected(name)
-		if expected {
-			if a.alive && !a.counts(now) {
-				a.pollNow()
-			}
-			a.expected = now
+		if expected && a.alive && !a.counts(now) {
+			a.pollNow()
+		}
+		if a.expected && !expected {
+			a.lingersUntil = now.Add(linger)
+		}
+		a.expected = expected
+		if now.Before(a.lingersUntil) {
+			inv.schedulePass(a.lingersUntil)
 		}
 		if a.alive && !live[name] {
 			a.alive, inv.stale = false, true
@@ -190,7 +219,7 @@ func (inv *Inventory) awaitsAgents(expected []string, now time.Time) bool {
 	case inv.halfReported.IsZero():
 		inv.halfReported = now
 	}
-	if !inv.halfReported.IsZero() && now.Sub(inv.halfReported) >= reportWithin {
+	if !inv.halfReported.IsZero() && inv.reached(inv.halfReported.Add(reportWithin), now) {
 		inv.joined = true
 		return false
 	}
@@ -206,7 +235,7 @@ func (inv *Inventory) closePeriods(isExpected func(string) bool, now time.Time) 
 		}
 		a := inv.agents[n.Name]
 		expected := isExpected(n.Name)
-		if a != nil && a.counts(now) || a == nil && expected && now.Sub(inv.settled) < joinWithin {
+		if a != nil && a.counts(now) || a == nil && expected && !inv.reached(inv.settled.Add(joinWithin), now) {
 			continue
 		}
 		absent, ok := inv.missed[n.Name]
@@ -224,82 +253,4 @@ func (inv *Inventory) closePeriods(isExpected func(string) bool, now time.Time) 
 		}
 	}
 	inv.missed = missed
-}
-
-// pollHolders schedules polls of the holders of a node, whose copies show where its period ends.
-func (inv *Inventory) pollHolders(node string) {
-	for _, c := range inv.View().Copies(node) {
-		if a := inv.agents[c.Holder]; a != nil {
-			a.pollNow()
-		}
-	}
-}
-
-// startPolls queues the polls that are due. It returns the delay until the next one, and whether
-// every live agent has been polled once.
-func (inv *Inventory) startPolls(now time.Time) (delay time.Duration, tried bool) {
-	delay, tried = passEvery, true
-	for _, a := range inv.agents {
-		if !a.alive {
-			continue
-		}
-		tried = tried && (a.tried || !a.canHold())
-		switch {
-		case a.polling:
-		case a.due.After(now):
-			delay = min(delay, a.due.Sub(now))
-		case !a.canHold():
-			a.due = nextRound(now)
-			if a.counts(now) {
-				inv.register.Running(a.name, startOf(a.member, now))
-			}
-		default:
-			queue := inv.routine
-			if a.urgent {
-				queue = inv.urgent
-			}
-			select {
-			case queue <- a:
-				a.polling, a.urgent, a.due = true, false, nextRound(now)
-			default:
-			}
-		}
-	}
-	return delay, tried
-}
-
-// nextRound returns the time of the next routine polls. They coincide, so that a quiet fleet causes
-// few views.
-func nextRound(now time.Time) time.Time {
-	return now.Add(now.Truncate(pollEvery).Add(pollEvery).Sub(now)) // keeps the monotonic clock
-}
-
-// startOf returns when an agent started, in Unix seconds.
-func startOf(m roster.Member, now time.Time) int64 {
-	if m.Start.Unix() <= 0 {
-		return now.Unix()
-	}
-	return m.Start.Unix()
-}
-
-// work runs queued polls until ctx ends.
-func (inv *Inventory) work(ctx context.Context) {
-	for {
-		var a *agent
-		select {
-		case a = <-inv.urgent:
-		default:
-			select {
-			case a = <-inv.urgent:
-			case a = <-inv.routine:
-			case <-ctx.Done():
-				return
-			}
-		}
-		_ = inv.fetch(ctx, a.name, nil) // the agent keeps the error
-		inv.mu.Lock()
-		a.polling = false
-		inv.mu.Unlock()
-		inv.notify()
-	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 )
 
 // A Node holds the facts about a node that decide which copies its agent should hold.
@@ -28,7 +30,7 @@ type Node struct {
 type Nodes struct {
 	mu      sync.Mutex
 	byName  map[string]Node // nil until the first change
-	changed chan struct{}   // nil if no goroutine waits
+	changes broadcast.Signal
 }
 
 // Set adds or updates a node.
@@ -42,7 +44,7 @@ func (l *Nodes) Set(n Node) {
 		l.byName = map[string]Node{}
 	}
 	l.byName[n.Name] = n
-	l.notify()
+	l.changes.Notify()
 }
 
 // Delete removes a node.
@@ -50,7 +52,7 @@ func (l *Nodes) Delete(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.byName, name)
-	l.notify()
+	l.changes.Notify()
 }
 
 // Replace replaces all nodes.
@@ -61,7 +63,7 @@ func (l *Nodes) Replace(nodes []Node) {
 	for _, n := range nodes {
 		l.byName[n.Name] = n
 	}
-	l.notify()
+	l.changes.Notify()
 }
 
 // All returns the nodes by name in a new map, or nil if they have not been listed yet.
@@ -73,19 +75,4 @@ func (l *Nodes) All() map[string]Node {
 
 // Changed returns a channel that is closed at the next change. To miss no change, call it before
 // [Nodes.All].
-func (l *Nodes) Changed() <-chan struct{} {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.changed == nil {
-		l.changed = make(chan struct{})
-	}
-	return l.changed
-}
-
-// notify wakes the readers. The caller holds l.mu.
-func (l *Nodes) notify() {
-	if l.changed != nil {
-		close(l.changed)
-		l.changed = nil
-	}
-}
+func (l *Nodes) Changed() <-chan struct{} { return l.changes.Changed() }

@@ -21,6 +21,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -61,6 +62,7 @@ type Store struct {
 	nodeWatcher, daemonSetWatcher *watcher.Watcher
 
 	placement placement.Nodes
+	changes   broadcast.Signal
 
 	current atomic.Pointer[classification] // nil: must be rebuilt from the fields below
 
@@ -111,6 +113,10 @@ func (c *Store) Nodes() []string {
 	}
 	return c.fallback.Nodes()
 }
+
+// Changed returns a channel that is closed at the next change of the listed nodes, their classification or
+// their states. It does not cover the [Fallback].
+func (c *Store) Changed() <-chan struct{} { return c.changes.Changed() }
 
 // Listed reports whether the API server has listed the nodes.
 func (c *Store) Listed() bool { return c.latest().listed }
@@ -200,6 +206,7 @@ func (c *Store) latest() *classification {
 
 // change calls do with c.mu held, and invalidates the classification.
 func (c *Store) change(do func()) {
+	defer c.changes.Notify()
 	first := func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()

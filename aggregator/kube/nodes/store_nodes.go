@@ -61,6 +61,7 @@ func (s nodeStore) updateStatus(n node) bool {
 	if old.endpoint != n.endpoint || !reflect.DeepEqual(old.state, n.state) {
 		old.state, old.endpoint = n.state, n.endpoint
 		s.nodes[n.state.Name] = old
+		s.changes.Notify()
 	}
 	return true
 }

@@ -55,7 +55,8 @@ func (c *cluster) Connect(env app.Env) (app.Connection, error) {
 			Nodes: c.nodes.Nodes, Kubelet: c.kubelet, Retention: retention, MaxNodes: maxClusterNodes, MaxBytes: maxHistory,
 			Concurrency: maxInFlight / 2, MaxSlow: maxInFlight / 2,
 		},
-		Objects: hardware.SourceFunc(c.nodes.States), Allocatable: c.nodes.Allocatable, Placements: c.pods,
+		NodesChanged: c.nodes.Changed,
+		Objects:      hardware.SourceFunc(c.nodes.States), Allocatable: c.nodes.Allocatable, Placements: c.pods,
 		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
 			b.Ready.Add("pods", c.pods.Synced)
 			return app.Services{Work: []func(context.Context){c.nodes.Run, c.pods.Run, others.Run}}, nil

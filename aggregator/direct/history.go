@@ -43,6 +43,7 @@ type group struct {
 type scrape struct {
 	slot   int64
 	chunks [][]byte
+	rows   int // of all chunks
 }
 
 // groupBytes is the memory of a group apart from its chunk: the struct and the names.
@@ -86,13 +87,14 @@ func (e *encoder) extend(groups []group, slot int64, resolution time.Duration, s
 
 // single encodes one slot, with the metrics that the newest values need.
 func (e *encoder) single(slot int64, resolution time.Duration, samples []model.PodSamples) scrape {
-	b, s := &e.builder, scrape{slot, make([][]byte, 0, len(samples))}
+	b, s := &e.builder, scrape{slot: slot, chunks: make([][]byte, 0, len(samples))}
 	b.Without = model.Extended
 	for _, g := range samples {
 		b.Reset(chunk.Header{Pod: g.Pod, Block: model.BlockOf(slot), Resolution: resolution})
 		if b.Append(slot, g.Samples) == nil { // extend reports the error
 			e.buffer = b.AppendChunk(e.buffer[:0])
 			s.chunks = append(s.chunks, slices.Clone(e.buffer))
+			s.rows += len(g.Samples)
 		}
 	}
 	return s
@@ -147,16 +149,17 @@ func (h *history) Scrape(to int64) (slot int64, all model.Scrape, ok bool) {
 	}
 	var rows chunk.Decoder
 	all.Groups = make([]model.PodSamples, len(s.chunks))
+	samples := make([]model.Sample, 0, s.rows)
 	for i, b := range s.chunks {
 		c, err := chunk.Parse(b)
 		if err != nil {
 			return 0, model.Scrape{}, false
 		}
-		g := &all.Groups[i]
-		g.Pod = c.Pod
+		first := len(samples)
 		for rows.Reset(c); rows.Next(); {
-			g.Samples = append(g.Samples, rows.Row().Sample)
+			samples = append(samples, rows.Row().Sample)
 		}
+		all.Groups[i] = model.PodSamples{Pod: c.Pod, Samples: slices.Clip(samples[first:])}
 	}
 	return s.slot, all, true
 }

@@ -540,3 +540,38 @@ rollcall_expected_unsupported_nodes 1
 		}
 	})
 }
+
+func TestChangesAreAnnounced(t *testing.T) {
+	inCluster(t, func(f *fixture) {
+		f.api.Set(nodeWith("a"))
+		heartbeat := nodeWith("a")
+		heartbeat.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+		upgraded := nodeWith("a")
+		upgraded.Status.NodeInfo.KernelVersion = "7.0"
+		for _, step := range []struct {
+			name string
+			do   func()
+			want bool
+		}{
+			{"the first list", f.start, true},
+			{"a new node", func() { f.api.Set(nodeWith("b")) }, true},
+			{"a heartbeat", func() { f.api.Set(heartbeat) }, false},
+			{"a new kernel", func() { f.api.Set(upgraded) }, true},
+			{"a new DaemonSet", func() { f.api.Set(daemonSet(ours())) }, true},
+			{"a deletion", func() { f.api.Remove(nodeWith("b")) }, true},
+		} {
+			changed := f.Changed()
+			step.do()
+			synctest.Wait()
+			announced := false
+			select {
+			case <-changed:
+				announced = true
+			default:
+			}
+			if announced != step.want {
+				f.Errorf("%s: announced is %t, want %t", step.name, announced, step.want)
+			}
+		}
+	})
+}

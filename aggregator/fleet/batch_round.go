@@ -62,12 +62,14 @@ func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, pend
 	resume := m.join(j)
 	defer resume()
 	pending = slices.DeleteFunc(pending, func(i int) bool { return j.settled[i] })
-	end, err := f.runPending(ctx, f.shares().further, all, pending, roundTimeout, attempt)
+	// All operations of a round arrive here at once, so a limit on the wait would refuse them together.
+	q, err := f.shares().further.Await(ctx, len(pending), roundTimeout)
 	if err != nil {
 		j.budget.End()
 		return nil, err
 	}
-	return func() { end(); j.budget.End() }, nil
+	f.runPending(ctx, q, all, pending, attempt)
+	return func() { q.End(); j.budget.End() }, nil
 }
 
 // A call is the part of a job that concerns one node.
@@ -93,7 +95,7 @@ func (f *Fleet) runRound(ctx context.Context, jobs []*job) {
 	if len(nodes) == 0 {
 		return
 	}
-	q, err := f.shares().rounds.Begin(ctx, len(nodes), roundTimeout)
+	q, err := f.shares().rounds.Await(ctx, len(nodes), roundTimeout)
 	if err != nil {
 		return // The jobs send their own requests, or report that they cannot.
 	}

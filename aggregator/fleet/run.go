@@ -75,19 +75,20 @@ func (f *Fleet) run(ctx context.Context, share admission, all []nodeQuery, timeo
 	if m := memberOf(ctx); m != nil && len(all) > 0 {
 		return f.runInBatch(ctx, m, all, pending, attempt)
 	}
-	return f.runPending(ctx, share, all, pending, timeout, attempt)
-}
-
-// runPending is like [Fleet.run] for some of the nodes. It overwrites pending.
-func (f *Fleet) runPending(ctx context.Context, share admission, all []nodeQuery, pending []int, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
-	q, err := share.Begin(ctx, len(pending), timeout)
+	q, err := share.Begin(ctx, len(all), timeout)
 	if err != nil {
 		return nil, err
 	}
+	f.runPending(ctx, q, all, pending, attempt)
+	return q.End, nil
+}
+
+// runPending is like [Fleet.run] for some of the nodes of an admitted query. It overwrites pending.
+func (f *Fleet) runPending(ctx context.Context, q *fanout.Query, all []nodeQuery, pending []int, attempt attemptFunc) {
 	for {
 		order, own := chooseAll(all, pending)
 		if len(order) == 0 {
-			break
+			return
 		}
 		to := make([]string, len(order))
 		for j, i := range order {
@@ -103,7 +104,6 @@ func (f *Fleet) runPending(ctx context.Context, share admission, all []nodeQuery
 			}
 		}
 	}
-	return q.End, nil
 }
 
 // chooseAll chooses the sources of the pending nodes, and returns those that have any. The first

@@ -14,10 +14,14 @@ import (
 )
 
 const (
-	// partTimeout limits one query of a bundle. Progress is reported only between queries, and the
-	// aggregator waits a second for it.
+	// partTimeout stops a query of a bundle that makes no progress, or that has taken partSteps. The
+	// aggregator waits a second for progress.
 	partTimeout = 500 * time.Millisecond
-	// bundleTimeout is the time after which no further query of a bundle starts.
+	// partSteps is the number of steps, each a chunk or a series, up to which a query is small. It allows
+	// two blocks of a full node. Time alone cannot identify a large query: on a busy node, all queries
+	// would be stopped and then repeated.
+	partSteps = 1000
+	// bundleTimeout is the time after which no further query of a bundle starts. It also limits each query.
 	bundleTimeout = 5 * time.Second
 )
 
@@ -41,7 +45,7 @@ func (p *server) bundle(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out.EnableProgress()
-	left, buffer := wire.MaxBundle, &partResponse{header: http.Header{}}
+	left, buffer := wire.MaxBundle, &partResponse{bundle: out, header: http.Header{}}
 	for _, part := range parts {
 		var response []byte
 		if time.Since(began) < bundleTimeout {
@@ -69,8 +73,11 @@ func (p *server) servePart(ctx context.Context, part wire.Part, w *partResponse,
 	if !p.cfg.serves(pattern) || part.Path == states.UpdatePath {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	ctx, cancel := context.WithTimeout(ctx, bundleTimeout)
 	defer cancel()
+	w.steps = 0
+	w.timer = time.AfterFunc(partTimeout, cancel)
+	defer w.timer.Stop()
 	w.body, w.limit, w.failed = w.body[:0], limit, false
 	routes[pattern](p, w, r.WithContext(ctx))
 	if w.failed || ctx.Err() != nil {
@@ -85,6 +92,19 @@ type partResponse struct {
 	body   []byte
 	limit  int
 	failed bool
+
+	bundle *wire.Writer
+	steps  int
+	timer  *time.Timer // stops the query
+}
+
+// progress records a step of the query, which is also progress of the bundle.
+func (w *partResponse) progress() {
+	w.bundle.Progress()
+	w.steps++
+	if w.steps <= partSteps {
+		w.timer.Reset(partTimeout)
+	}
 }
 
 func (w *partResponse) Header() http.Header    { return w.header }

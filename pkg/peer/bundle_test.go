@@ -14,16 +14,26 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// A slowRing is empty. A read of the namespace "slow" takes until its context ends.
+// A slowRing has no samples. A read of the namespace "slow" takes until its context ends. One of "starved" takes
+// few steps in 2 s, and one of "large" many.
 type slowRing struct{ Ring }
 
 func (slowRing) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, error] {
-	return func(func([]byte, error) bool) {
+	return func(yield func([]byte, error) bool) {
+		empty := chunk.NewBuilder(chunk.Header{Resolution: 15 * time.Second}).AppendChunk(nil)
+		steps := map[string]int{"starved": 10, "large": 10 * partSteps}[q.Namespace]
+		for range steps {
+			time.Sleep(2 * time.Second / time.Duration(steps))
+			if !yield(empty, nil) {
+				return
+			}
+		}
 		if q.Namespace == "slow" {
 			<-ctx.Done()
 		}
@@ -52,6 +62,8 @@ func TestBundle(t *testing.T) {
 		"invalid query":   {[]wire.Part{good, {Path: wire.ChunksPath, RawQuery: "what=1"}, good}, []int{0, 2}},
 		"no query":        {[]wire.Part{{Path: wire.BundlePath, Body: "x"}, {Path: states.UpdatePath, Body: "{}"}, {Path: wire.DebugPath}, good}, []int{3}},
 		"slow query":      {[]wire.Part{slow, good}, []int{1}},
+		"busy node":       {[]wire.Part{selecting("starved"), good}, []int{0, 1}},
+		"large query":     {[]wire.Part{selecting("large"), good}, []int{1}},
 		"no time is left": {append(slices.Repeat([]wire.Part{slow}, 10), good), nil},
 	} {
 		t.Run(name, func(t *testing.T) {

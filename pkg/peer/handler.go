@@ -206,7 +206,8 @@ func (p *server) reject(w http.ResponseWriter, err error) {
 // respond writes a response of frames. operation writes those between the header and the end. It
 // reports whether the requested object is known, and why the response is incomplete.
 func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(context.Context, *wire.Writer) (known bool, err error)) {
-	began, counted := time.Now(), !isPart(w)
+	began := time.Now()
+	part, bundled := w.(*partResponse)
 	w.Header().Set("Content-Type", wire.ContentType)
 	if s.queue != nil {
 		w = impatient{w}
@@ -223,10 +224,13 @@ func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, oper
 		if r.Header.Get(wire.ProgressHeader) != "" {
 			out.EnableProgress()
 		}
+		if bundled {
+			out.OnProgress(part.progress)
+		}
 		known, failed := s.run(r.Context(), out, func(ctx context.Context) (bool, error) { return operation(ctx, out) })
 		result = p.end(r.Context(), out, known, failed)
 	}
-	if counted {
+	if !bundled {
 		p.count(result, began)
 	}
 }

@@ -142,14 +142,14 @@ func (f *Fanout) Begin(ctx context.Context, nodes int, timeout time.Duration) (*
 		f.metrics.refused.Inc()
 		return nil, query.Errorf(query.TooManyRequests, "other queries, and responses that are still being read, hold %vB of %vB: try again later, or query one node or pod", cli.Bytes(held), cli.Bytes(f.processBudget))
 	}
-	return f.begin(ctx, q, f.admission, f.responseLimit, nodes, timeout)
+	return f.begin(ctx, q, f.admission, f.responseLimit, nodes, timeout/2)
 }
 
 // begin waits until a admits q. The query may then receive bytes while all queries
 // together hold at most maxBytes.
-func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, maxBytes int64, nodes int, timeout time.Duration) (*Query, error) {
+func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, maxBytes int64, nodes int, maxWait time.Duration) (*Query, error) {
 	weight := int64(min(nodes, f.places))
-	if err := a.enter(ctx, weight, timeout/2); err != nil {
+	if err := a.enter(ctx, weight, maxWait); err != nil {
 		if ctx.Err() == nil {
 			f.metrics.refused.Inc()
 		}

@@ -2,6 +2,7 @@ package fanout
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
@@ -26,11 +27,25 @@ func (f *Fanout) Reserve() *Reserved {
 // Begin is like [Fanout.Begin], but a query to many nodes waits only for other queries of
 // r. It may also use half of the bytes that are set aside for queries to few nodes.
 func (r *Reserved) Begin(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
+	return r.begin(ctx, nodes, timeout, timeout/2)
+}
+
+// Await is like [Reserved.Begin], but waits for other queries until ctx ends. The timeout starts afterwards.
+func (r *Reserved) Await(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
+	q, err := r.begin(ctx, nodes, timeout, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	q.deadline = time.Now().Add(timeout)
+	return q, nil
+}
+
+func (r *Reserved) begin(ctx context.Context, nodes int, timeout, maxWait time.Duration) (*Query, error) {
 	f := r.fanout
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
 	if nodes <= fewNodes {
 		return q, nil
 	}
-	return f.begin(ctx, q, r.admission, f.processBudget-f.processBudget/reservePart/2, nodes, timeout)
+	return f.begin(ctx, q, r.admission, f.processBudget-f.processBudget/reservePart/2, nodes, maxWait)
 }

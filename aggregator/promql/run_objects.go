@@ -8,12 +8,17 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
@@ -22,25 +27,65 @@ func (q *querier) aggregateObjects(ctx context.Context, p *plan.Objects, at seri
 	if p.InAggregator {
 		return q.aggregateLocally(ctx, p, at, set)
 	}
-	merger := kubemetrics.NewMerger(&p.Op, q.cfg.MaxSamples, set.Reserve)
-	filter := q.ownersInView(p.Op.Filter(), p.Op.Families)
-	covered, err := q.readStates(ctx, states.Query{Filter: filter, Aggregate: &p.Op}, func(_ string, record []byte) error {
-		return merger.Add(record)
-	})
+	cached, err := q.readCachedObjects(ctx, p.Op, set)
 	if err != nil {
 		return err
 	}
+	if groups := cached.whole(); groups != nil {
+		return addGroups(set, groups, at)
+	}
+	rest := p.Op
+	rest.Start += cached.length()
+	groups, covered, err := q.aggregateLogs(ctx, &rest, set)
+	if err != nil {
+		return err
+	}
+	if err := cached.prependTo(groups, set); err != nil {
+		return err
+	}
+	q.writeCache(&cached, groups, &covered, fleet.SettledAfter)
+	if err := addGroups(set, groups, at); err != nil {
+		return err
+	}
+	return q.reportMissing(&covered, set)
+}
+
+// readCachedObjects looks up an aggregation of pods or nodes. The history of other kinds is in memory.
+func (q *querier) readCachedObjects(ctx context.Context, op kubemetrics.Aggregate, memory *seriesset.Set) (cacheLookup, error) {
+	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
+	filter := op.Filter()
+	ofPods := slices.Equal(filter.Kinds, []state.Kind{state.KindPod})
+	ofNodes := slices.Equal(filter.Kinds, []state.Kind{state.KindNode})
+	if at.Every == 0 || !ofPods && !ofNodes || q.resolver.View.Nodes != nil {
+		return cacheLookup{}, nil
+	}
+	var subject query.Subject
+	if ofPods {
+		subject = query.Subject{Pods: true, Namespace: filter.Namespace}
+	}
+	op.Start, op.End, op.Now = 0, 0, 0
+	return q.readCache(ctx, op, []query.Subject{subject}, at, memory)
+}
+
+// aggregateLogs runs an aggregation on the change logs. memory accounts for the groups.
+func (q *querier) aggregateLogs(ctx context.Context, op *kubemetrics.Aggregate, memory *seriesset.Set) (cache.Groups, coverage.Coverage, error) {
+	merger := kubemetrics.NewMerger(op, q.cfg.MaxSamples, memory.Reserve)
+	filter := q.ownersInView(op.Filter(), op.Families)
+	covered, err := q.readStates(ctx, states.Query{Filter: filter, Aggregate: op}, func(_ string, record []byte) error {
+		return merger.Add(record)
+	})
+	if err != nil {
+		return nil, covered, err
+	}
+	groups := cache.Groups{}
 	var b labels.ScratchBuilder
 	for pairs, values := range merger.Groups() {
-		if err := set.Reserve(int64(len(values)) * seriesset.ValueBytes); err != nil {
-			return err
+		if err := memory.Reserve(int64(len(values)) * seriesset.ValueBytes); err != nil {
+			return nil, covered, err
 		}
-		if err := set.Add(seriesset.Stepped(labelsOfState(&b, pairs), withStaleMarkers(slices.Clone(values)), at)); err != nil {
-			return err
-		}
+		groups[labelsOfState(&b, pairs)] = withStaleMarkers(slices.Clone(values))
 	}
-	set.Sort() // Nodes respond in any order.
-	return q.reportMissing(&covered, set)
+	return groups, covered, nil
 }
 
 // withStaleMarkers replaces each NaN, which means that an object has no value, by a stale marker.

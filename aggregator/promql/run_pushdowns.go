@@ -2,13 +2,9 @@ package promql
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -31,10 +27,7 @@ type pushdown struct {
 	// outcome describes the steps that were not cached.
 	outcome eval.Outcome
 	memory  *seriesset.Set // accounts for the groups
-
-	key         string       // in the cache
-	cached      *cache.Entry // may be nil
-	cachedSteps int
+	cached  cacheLookup
 }
 
 // runPushdowns sets the results of some pushdowns. The nodes compute the steps that are not
@@ -43,7 +36,7 @@ func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 	// Older agents can compute the sources, but only in requests without the summary.
 	var ofSummary, ofSources, joins []*pushdown
 	for _, p := range all {
-		if err := q.readCache(ctx, p); err != nil {
+		if err := p.readCache(ctx, q); err != nil {
 			return err
 		}
 		switch {
@@ -84,7 +77,6 @@ func (q *querier) runBatches(ctx context.Context, batches [][]*pushdown) error {
 
 // runBatch computes some pushdowns with one request to each node.
 func (q *querier) runBatch(ctx context.Context, batch []*pushdown) error {
-	queried := time.Now()
 	mergers := make([]*eval.Merger, len(batch))
 	for i, p := range batch {
 		limit := q.cfg.MaxSamples
@@ -105,10 +97,10 @@ func (q *querier) runBatch(ctx context.Context, batch []*pushdown) error {
 		for _, g := range found {
 			p.groups[g.Labels] = g.Values
 		}
-		if err := p.prependCached(); err != nil {
+		if err := p.cached.prependTo(p.groups, p.memory); err != nil {
 			return err
 		}
-		q.writeCache(p, queried)
+		p.writeCache(q)
 	}
 	return nil
 }
@@ -116,35 +108,17 @@ func (q *querier) runBatch(ctx context.Context, batch []*pushdown) error {
 // uncached returns the operation for the steps that the cache lacks.
 func (p *pushdown) uncached() eval.Operation {
 	rest := p.Op
-	rest.Start += int64(p.cachedSteps) * rest.Step.Milliseconds()
+	rest.Start += p.cached.length()
 	return rest
 }
 
-// readCache looks up the first steps of a pushdown. It sets the groups if all steps are cached.
-func (q *querier) readCache(ctx context.Context, p *pushdown) (err error) {
-	op := &p.Op
-	step := p.Op.Step.Milliseconds()
-	if step == 0 {
+// readCache looks up the first steps of the pushdown. It sets the groups if all steps are cached.
+func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
+	op := p.Op
+	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
+	if at.Every == 0 {
 		return nil
 	}
-	p.key, err = q.cacheKey(ctx, *op)
-	if err != nil {
-		return err
-	}
-	p.cached = q.cache.Get(p.key, op.Start)
-	if p.cached == nil {
-		return nil
-	}
-	p.cachedSteps = min(op.Steps(), int((p.cached.End-op.Start)/step)+1)
-	if p.cachedSteps == op.Steps() {
-		p.groups = maps.Collect(p.cached.Between(op.Start, p.cachedSteps))
-	}
-	return p.memory.Reserve(p.cached.Size()) // It may be evicted while the query uses it.
-}
-
-// cacheKey returns a key for an operation's values at all steps with its alignment, as the caller sees them.
-// The key is a hash, because conditions can be long.
-func (q *querier) cacheKey(ctx context.Context, op eval.Operation) (string, error) {
 	var subjects []query.Subject
 	selected := op.Subjects()
 	if selected.Pods {
@@ -153,16 +127,7 @@ func (q *querier) cacheKey(ctx context.Context, op eval.Operation) (string, erro
 	if selected.Nodes {
 		subjects = append(subjects, query.Subject{})
 	}
-	key := fmt.Append(nil, q.fleet.Revision(), op.Optional)
-	for _, subject := range subjects {
-		grant, err := q.fleet.Policy().Scope(ctx).Objects(ctx, subject)
-		if err != nil {
-			return "", err
-		}
-		key = fmt.Appendln(key, grant.Key())
-	}
-	op.Start %= op.Step.Milliseconds()
-	op.End = 0
+	op.Start, op.End = 0, 0
 	if op.Join != nil {
 		join := *op.Join
 		join.Owners.Now = 0
@@ -171,63 +136,23 @@ func (q *querier) cacheKey(ctx context.Context, op eval.Operation) (string, erro
 		}
 		op.Join = &join
 	}
-	encoded, err := json.Marshal(op)
-	return fmt.Sprintf("%x", sha256.Sum256(append(key, encoded...))), err
+	p.cached, err = q.readCache(ctx, []any{op, op.Optional}, subjects, at, p.memory)
+	p.groups = p.cached.whole()
+	return err
 }
 
-// prependCached copies the cached and the new values into one slice per group.
-func (p *pushdown) prependCached() error {
-	if p.cached == nil {
-		return nil
-	}
-	n := len(p.groups)
-	steps := p.Op.Steps()
-	for l := range p.cached.Groups {
-		if p.groups[l] == nil {
-			n++
-		}
-	}
-	if err := p.memory.Reserve(int64(n) * int64(steps) * seriesset.ValueBytes); err != nil {
-		return err
-	}
-	for l, values := range p.groups {
-		p.groups[l] = slices.Concat(eval.NoValues(p.cachedSteps), values)
-	}
-	for l, values := range p.cached.Between(p.Op.Start, p.cachedSteps) {
-		if p.groups[l] == nil {
-			p.groups[l] = eval.NoValues(steps)
-		}
-		copy(p.groups[l], values)
-	}
-	return nil
-}
-
-// writeCache stores the steps of a complete result that had settled when the nodes were queried.
-func (q *querier) writeCache(p *pushdown, queried time.Time) {
-	op := &p.Op
-	step := p.Op.Step.Milliseconds()
-	covered := &p.outcome.Coverage
-	settled := queried.Add(-fleet.SettledAfter).UnixMilli()
-	if !op.Summary { // A point stands for its series until the next reading arrives.
-		settled -= eval.Reach(q.cfg.Resolution).Milliseconds()
-	}
-	if step == 0 || op.Start > settled || !covered.Complete() || len(covered.Lacking()) > 0 {
-		return
-	}
+// writeCache stores the settled steps of the result.
+func (p *pushdown) writeCache(q *querier) {
 	// The groups lack the nodes that were skipped, and [pushdown.fetch] will add to them. A copy may also
 	// report a source as disabled only because its series have not arrived yet.
 	if len(p.outcome.Disabled) > 0 {
 		return
 	}
-	n := min(op.Steps(), int((settled-op.Start)/step)+1)
-	entry := &cache.Entry{
-		Start: op.Start, End: op.Start + int64(n-1)*step, Step: step, Groups: make(cache.Groups, len(p.groups)),
-		Used: queried, Span: op.End - op.Start, SpanAt: queried,
+	settledAfter := fleet.SettledAfter
+	if !p.Op.Summary { // A point stands for its series until the next reading arrives.
+		settledAfter += eval.Reach(q.cfg.Resolution)
 	}
-	for l, values := range p.groups {
-		entry.Groups[l] = values[:n]
-	}
-	q.cache.Put(p.key, entry)
+	q.writeCache(&p.cached, p.groups, &p.outcome.Coverage, settledAfter)
 }
 
 // fetch adds the groups to the set. The result must have been computed.
@@ -245,10 +170,18 @@ func (p *pushdown) fetch(ctx context.Context, q *querier, at seriesset.Steps, se
 			return err
 		}
 	}
+	if err := addGroups(set, groups, at); err != nil {
+		return err
+	}
+	return q.reportMissing(&p.outcome.Coverage, set)
+}
+
+// addGroups adds a series for each group to the set, in the order of their labels.
+func addGroups(set *seriesset.Set, groups cache.Groups, at seriesset.Steps) error {
 	for _, l := range slices.SortedFunc(maps.Keys(groups), labels.Compare) {
 		if err := set.Add(seriesset.Stepped(l, groups[l], at)); err != nil {
 			return err
 		}
 	}
-	return q.reportMissing(&p.outcome.Coverage, set)
+	return nil
 }

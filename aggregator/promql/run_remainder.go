@@ -63,7 +63,7 @@ func (r *remainder) add(ctx context.Context, q *querier) error {
 
 // evaluate adds the result of the expression at the steps in [from, to) to the groups.
 func (r *remainder) evaluate(ctx context.Context, q *querier, from, to int) error {
-	from = max(from, r.cachedSteps)
+	from = max(from, r.cached.steps)
 	if from >= to {
 		return nil
 	}

@@ -123,7 +123,7 @@ func (c *Cache) Put(key string, e *Entry) {
 		e = both
 	}
 	size := e.Size()
-	if len(e.Groups) == 0 || size > c.limit/entryPart {
+	if size > c.limit/entryPart {
 		return
 	}
 	if cached != nil {

@@ -1,0 +1,107 @@
+package promql
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// A cacheLookup is what the result cache has of an aggregation. The zero value bypasses the cache.
+type cacheLookup struct {
+	key   string
+	at    seriesset.Steps // of the whole aggregation
+	time  time.Time       // precedes the requests to nodes
+	entry *cache.Entry    // may be nil
+	steps int             // the number of first steps that entry has
+}
+
+// readCache looks up the first steps of an aggregation, as a caller sees its subjects. The JSON of op must
+// identify the aggregation, and must not depend on its time. memory accounts for the entry.
+func (q *querier) readCache(ctx context.Context, op any, subjects []query.Subject, at seriesset.Steps, memory *seriesset.Set) (cacheLookup, error) {
+	key, err := json.Marshal(op)
+	if err != nil {
+		return cacheLookup{}, err
+	}
+	key = fmt.Appendln(key, q.fleet.Revision(), at.Every, at.Start%at.Every)
+	for _, subject := range subjects {
+		grant, err := q.fleet.Policy().Scope(ctx).Objects(ctx, subject)
+		if err != nil {
+			return cacheLookup{}, err
+		}
+		key = fmt.Appendln(key, grant.Key())
+	}
+	// The key is a hash, because conditions can be long.
+	c := cacheLookup{key: fmt.Sprintf("%x", sha256.Sum256(key)), at: at, time: time.Now()}
+	c.entry = q.cache.Get(c.key, at.Start)
+	if c.entry == nil {
+		return c, nil
+	}
+	c.steps = min(at.Count(), int((c.entry.End-at.Start)/at.Every)+1)
+	return c, memory.Reserve(c.entry.Size()) // It may be evicted while the query uses it.
+}
+
+// whole returns the groups if all steps are cached, and otherwise nil. Their values must not be modified.
+func (c *cacheLookup) whole() cache.Groups {
+	if c.entry == nil || c.steps < c.at.Count() {
+		return nil
+	}
+	return maps.Collect(c.entry.Between(c.at.Start, c.steps))
+}
+
+// length returns the time from the first step to the first one that is not cached, in milliseconds.
+func (c *cacheLookup) length() int64 { return int64(c.steps) * c.at.Every }
+
+// prependTo adds the cached steps to the groups of the other steps.
+func (c *cacheLookup) prependTo(groups cache.Groups, memory *seriesset.Set) error {
+	if c.entry == nil {
+		return nil
+	}
+	n := len(groups)
+	for l := range c.entry.Groups {
+		if groups[l] == nil {
+			n++
+		}
+	}
+	if err := memory.Reserve(int64(n) * int64(c.at.Count()) * seriesset.ValueBytes); err != nil {
+		return err
+	}
+	absent := eval.NoValues(c.steps)
+	for l, values := range groups {
+		groups[l] = slices.Concat(absent, values)
+	}
+	for l, values := range c.entry.Between(c.at.Start, c.steps) {
+		if groups[l] == nil {
+			groups[l] = eval.NoValues(c.at.Count())
+		}
+		copy(groups[l], values)
+	}
+	return nil
+}
+
+// writeCache stores the steps of a complete result that had the age settledAfter at the time of the lookup.
+func (q *querier) writeCache(c *cacheLookup, groups cache.Groups, covered *coverage.Coverage, settledAfter time.Duration) {
+	at := c.at
+	settled := c.time.Add(-settledAfter).UnixMilli()
+	if c.key == "" || at.Start > settled || !covered.Complete() || len(covered.Lacking()) > 0 {
+		return
+	}
+	n := min(at.Count(), int((settled-at.Start)/at.Every)+1)
+	entry := &cache.Entry{
+		Start: at.Start, End: at.At(n - 1), Step: at.Every, Groups: make(cache.Groups, len(groups)),
+		Used: c.time, Span: at.End - at.Start, SpanAt: c.time,
+	}
+	for l, values := range groups {
+		entry.Groups[l] = values[:n]
+	}
+	q.cache.Put(c.key, entry)
+}

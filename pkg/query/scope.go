@@ -140,6 +140,9 @@ func (g Grant) Key() string {
 	return fmt.Sprintf("%t %t %q", g.allowed, all, names)
 }
 
+// NamesNodes reports whether a coverage may name nodes; see [Grant.Redact].
+func (g Grant) NamesNodes() bool { return g.namesNodes }
+
 // Narrow adds the granted namespaces to a selector, if the subject is the pods of all
 // namespaces. Otherwise it returns where.
 func (g Grant) Narrow(where *model.Selector) *model.Selector {

@@ -18,6 +18,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
+// fetchedMaxAge is how long a result of the agents is used. The kubelet measures volumes once a minute.
+const fetchedMaxAge = time.Minute
+
 // fetched holds the facts that only agents have. Callers with the same namespaces share it, so its
 // notes name no node.
 type fetched struct {
@@ -33,7 +36,7 @@ func (r *run) readAgents(ctx context.Context) error {
 	if r.pods.Empty() {
 		return nil
 	}
-	f, err := r.cache.get(ctx, r.pods.Key(), r.deadline, func() (f fetched, keep bool) {
+	f, err := r.fetches.get(ctx, r.pods.Key(), fetchedMaxAge, r.deadline, func() (f fetched, keep bool) {
 		var wg sync.WaitGroup
 		var killsErr, volumesErr, throttlingErr error
 		wg.Go(func() {
@@ -52,8 +55,14 @@ func (r *run) readAgents(ctx context.Context) error {
 		wg.Wait()
 		f.noKills, f.noVolumes = describe(f.noKills, killsErr), describe(f.noVolumes, volumesErr)
 		f.noThrottling = describe(f.noThrottling, throttlingErr)
-		return f, cmp.Or(killsErr, volumesErr, throttlingErr) == nil && r.request.Timeout >= r.Timeout
+		r.fetchFailed = cmp.Or(killsErr, volumesErr, throttlingErr) != nil
+		return f, !r.fetchFailed && r.request.Timeout >= r.Timeout
 	})
+	if errors.Is(err, errLate) {
+		const why = "the agents did not respond within the timeout"
+		f, err = fetched{noKills: why, noVolumes: why, noThrottling: why}, nil
+		r.fetchFailed = true
+	}
 	r.facts.Kills, r.facts.Volumes, r.facts.Throttling = f.kills, f.volumes, f.throttled
 	if f.noKills != "" {
 		r.skip(f.noKills, problems.OOMKill)

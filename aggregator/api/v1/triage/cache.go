@@ -2,37 +2,36 @@ package triage
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
 )
 
-const (
-	// maxAge is how long a result of the agents is used. The kubelet measures volumes once a minute.
-	maxAge = time.Minute
-	// maxScopes limits the cached results. Further scopes are served without the cache.
-	maxScopes = 128
-)
+// maxEntries limits the results in a cache. Further scopes are served without it.
+const maxEntries = 128
 
-// A cache holds the last result of the agents for each scope. The zero cache is empty.
-type cache struct {
+var errLate = errors.New("the result of another request did not arrive in time")
+
+// A cache holds the last result for each scope. The zero cache is empty.
+type cache[T any] struct {
 	mu      sync.Mutex
-	entries map[string]*entry
+	entries map[string]*entry[T]
 }
 
-type entry struct {
-	began time.Time
-	done  chan struct{}
+type entry[T any] struct {
+	expires time.Time
+	done    chan struct{}
 	// value and valid are set before done is closed.
-	value fetched
+	value T
 	valid bool
 }
 
 // get returns a recent result for the key, or else that of fetch. Concurrent calls share one fetch, and
-// wait for it until their deadline. A result that fetch rejects, or that ctx has cut short, is not shared.
-func (c *cache) get(ctx context.Context, key string, deadline time.Time, fetch func() (_ fetched, keep bool)) (fetched, error) {
+// fail with errLate at their deadline. A result that fetch rejects, or that ctx has cut short, is not shared.
+func (c *cache[T]) get(ctx context.Context, key string, maxAge time.Duration, deadline time.Time, fetch func() (_ T, keep bool)) (none T, _ error) {
 	for {
-		e, found := c.lookup(key)
+		e, found := c.lookup(key, maxAge)
 		if !found {
 			defer c.finish(key, e)
 			e.value, e.valid = fetch()
@@ -41,10 +40,9 @@ func (c *cache) get(ctx context.Context, key string, deadline time.Time, fetch f
 		}
 		select {
 		case <-ctx.Done():
-			return fetched{}, ctx.Err()
+			return none, ctx.Err()
 		case <-time.After(max(time.Until(deadline), time.Millisecond)):
-			const why = "the agents did not respond within the timeout"
-			return fetched{noKills: why, noVolumes: why, noThrottling: why}, nil
+			return none, errLate
 		case <-e.done:
 			if e.valid {
 				return e.value, nil
@@ -54,25 +52,25 @@ func (c *cache) get(ctx context.Context, key string, deadline time.Time, fetch f
 }
 
 // lookup returns the entry of a key, or a new one that the caller must finish.
-func (c *cache) lookup(key string) (e *entry, found bool) {
+func (c *cache[T]) lookup(key string, maxAge time.Duration) (e *entry[T], found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.entries, func(_ string, e *entry) bool { return time.Since(e.began) >= maxAge })
+	maps.DeleteFunc(c.entries, func(_ string, e *entry[T]) bool { return !time.Now().Before(e.expires) })
 	e = c.entries[key]
 	if e != nil {
 		return e, true
 	}
 	if c.entries == nil {
-		c.entries = map[string]*entry{}
+		c.entries = map[string]*entry[T]{}
 	}
-	e = &entry{began: time.Now(), done: make(chan struct{})}
-	if len(c.entries) < maxScopes {
+	e = &entry[T]{expires: time.Now().Add(maxAge), done: make(chan struct{})}
+	if len(c.entries) < maxEntries {
 		c.entries[key] = e
 	}
 	return e, false
 }
 
-func (c *cache) finish(key string, e *entry) {
+func (c *cache[T]) finish(key string, e *entry[T]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !e.valid && c.entries[key] == e {

@@ -1,7 +1,8 @@
 // Package triage serves /api/v1/problem. It gathers the facts that package problems checks.
 //
 // The current states and the newest samples are in memory. Only volumes, throttling and past OOM kills need
-// requests to agents, and their results are cached.
+// requests to agents, and their results are cached for a minute. The checks visit all pods, so the requests
+// of one slot share their result.
 package triage
 
 import (
@@ -62,7 +63,8 @@ type Source struct {
 	// Log receives panics. It may be nil.
 	Log *slog.Logger
 
-	cache cache
+	fetches  cache[fetched]
+	findings cache[finding]
 }
 
 // A run is one query.
@@ -77,22 +79,33 @@ type run struct {
 	covered   coverage.Coverage
 	unchecked []problems.Unchecked
 	alerting  *problems.Alerting
+	// fetchFailed is set if a query to the agents has failed.
+	fetchFailed bool
+	// alertsUnchecked is set if the alerts have not been restored yet.
+	alertsUnchecked bool
 }
 
 // Select implements [apiv1.Problems].
 func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.List, coverage.Coverage, error) {
 	now := time.Now()
 	r := run{Source: s, request: q, deadline: now.Add(q.Timeout), facts: problems.Facts{Now: now.Unix()}}
-	for _, step := range []func(context.Context) error{r.authorize, r.readStates, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readAlerts} {
-		if err := step(ctx); err != nil {
-			return problems.List{}, coverage.Coverage{}, err
-		}
+	if err := r.authorize(ctx); err != nil {
+		return problems.List{}, coverage.Coverage{}, err
 	}
-	list := problems.Find(&r.facts, q.Limit)
-	list.Unchecked, list.Alerting = r.unchecked, r.alerting
+	began := time.Now()
+	if err := r.readAlerts(ctx); err != nil {
+		return problems.List{}, coverage.Coverage{}, err
+	}
+	r.deadline = r.deadline.Add(time.Since(began)) // The wait for restored alerts has its own limit.
+	found, err := r.findShared(ctx)
+	if err != nil {
+		return problems.List{}, coverage.Coverage{}, err
+	}
+	found.list.Alerting = r.alerting
+	r.covered = found.covered
 	r.covered.LeftOut = r.leftOut()
-	err := r.explain(ctx, list.Problems)
-	return list, r.covered, err
+	err = r.explain(ctx, found.list.Problems)
+	return found.list, r.covered, err
 }
 
 func (r *run) skip(why string, types ...problems.Type) {
@@ -157,7 +170,7 @@ func (r *run) readAlerts(ctx context.Context) (err error) {
 	}
 	r.facts.Alerts, r.alerting, err = r.Alerts.Problems(ctx, r.request.Namespace)
 	if errors.Is(err, problems.ErrAlertsNotRestored) {
-		r.skip(problems.ErrAlertsNotRestored.Error(), problems.Alert)
+		r.alertsUnchecked = true
 		return nil
 	}
 	return err

@@ -97,6 +97,57 @@ func TestAgentsAreQueriedOnceAMinute(t *testing.T) {
 	})
 }
 
+// firing implements [Alerts].
+type firing []problems.Firing
+
+func (f firing) Problems(context.Context, string) ([]problems.Firing, *problems.Alerting, error) {
+	return f, nil, nil
+}
+
+func TestRequestsOfASlotShareTheChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, s := troubled(t, 1)
+		checks := 0
+		s.Allocatable = func(string) model.Resources {
+			checks++
+			return model.Resources{}
+		}
+		first := report(t.Context(), s, "")
+		slot := model.NewestVisibleSlot(time.Now(), resolution)
+		for model.NewestVisibleSlot(time.Now(), resolution) == slot {
+			if got := report(t.Context(), s, ""); got != first || checks != 1 {
+				t.Fatalf("after %d checks: got %s, want %s", checks, got, first)
+			}
+			time.Sleep(time.Second)
+		}
+		report(t.Context(), s, "")
+		if checks != 2 {
+			t.Errorf("got %d checks in two slots", checks)
+		}
+		s.Alerts = firing{{Name: "ShopDown"}}
+		if got := report(t.Context(), s, ""); !strings.Contains(got, "alert") {
+			t.Errorf("the new alert is missing: %s", got)
+		}
+	})
+}
+
+func TestSharedChecksRespectRights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := troubled(t, 2)
+		c.down = "node-1"
+		shop := []string{"shop"}
+		for _, r := range []rights{{true, shop, shop}, {true, shop, nil}, {false, shop, nil}} {
+			ctx := query.WithCaller(t.Context(), query.NewCaller(r))
+			list, covered, err := s.Select(ctx, apiv1.ProblemRequest{Namespace: "shop", Limit: 100, Timeout: 5 * time.Second})
+			hasMessage := strings.Contains(fmt.Sprint(list), "no room")
+			namesNode := strings.Contains(fmt.Sprint(covered.Missing), c.down)
+			if err != nil || hasMessage != (r.events != nil) || namesNode != r.nodes {
+				t.Errorf("%+v: got %v, %v and %v", r, list, covered.Missing, err)
+			}
+		}
+	})
+}
+
 func TestMissingFactsAreNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := troubled(t, 2)
@@ -165,15 +216,15 @@ func TestThrottling(t *testing.T) {
 
 func TestCacheSharesOnlyWholeResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c cache
+		var c cache[fetched]
 		var calls atomic.Int32
-		get := func(ctx context.Context, keep bool, timeout time.Duration) fetched {
-			f, _ := c.get(ctx, "", time.Now().Add(timeout), func() (fetched, bool) {
+		get := func(ctx context.Context, keep bool, timeout time.Duration) error {
+			_, err := c.get(ctx, "", time.Minute, time.Now().Add(timeout), func() (fetched, bool) {
 				calls.Add(1)
 				time.Sleep(2 * time.Second)
 				return fetched{}, keep
 			})
-			return f
+			return err
 		}
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -182,13 +233,13 @@ func TestCacheSharesOnlyWholeResults(t *testing.T) {
 		go get(t.Context(), true, time.Minute)
 		synctest.Wait()
 		impatient, patient := get(t.Context(), true, time.Second), get(t.Context(), true, time.Minute)
-		if calls.Load() != 3 || impatient.noVolumes == "" || patient.noVolumes != "" {
+		if calls.Load() != 3 || impatient != errLate || patient != nil {
 			t.Errorf("got %d calls, %+v and %+v", calls.Load(), impatient, patient)
 		}
 	})
 }
 
-// BenchmarkSelect checks 5000 nodes with 150,000 pods, with the snapshot and the cache in place.
+// BenchmarkSelect checks 5000 nodes with 150,000 pods, with the snapshot and the results of agents in place.
 func BenchmarkSelect(b *testing.B) {
 	c, s := newCluster(b, 5000, 15)
 	c.fleet.Recorder.Replace(state.KindPod, c.pods())
@@ -196,6 +247,7 @@ func BenchmarkSelect(b *testing.B) {
 	report(b.Context(), s, "")
 	b.ReportAllocs()
 	for b.Loop() {
+		clear(s.findings.entries)
 		if got := report(b.Context(), s, ""); !slices.Contains(strings.Split(got, ", "), "near_memory_limit shop-0") {
 			b.Fatal(got)
 		}

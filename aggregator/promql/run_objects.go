@@ -69,7 +69,9 @@ func (q *querier) readCachedObjects(ctx context.Context, op kubemetrics.Aggregat
 
 // aggregateLogs runs an aggregation on the change logs. memory accounts for the groups.
 func (q *querier) aggregateLogs(ctx context.Context, op *kubemetrics.Aggregate, memory *seriesset.Set) (cache.Groups, coverage.Coverage, error) {
-	merger := kubemetrics.NewMerger(op, q.cfg.MaxSamples, memory.Reserve)
+	merging := q.newSet()
+	defer merging.Release()
+	merger := kubemetrics.NewMerger(op, q.cfg.MaxSamples, merging.Reserve)
 	filter := q.ownersInView(op.Filter(), op.Families)
 	covered, err := q.readStates(ctx, states.Query{Filter: filter, Aggregate: op}, func(_ string, record []byte) error {
 		return merger.Add(record)

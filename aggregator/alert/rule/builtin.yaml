@@ -536,8 +536,8 @@ groups:
   # Usage and limit are joined in the aggregator. Leaving out small containers makes that cheaper.
   - alert: ContainerNearMemoryLimit
     expr: |
-      (max by (namespace, pod, container, node) (container_memory_working_set_bytes{container!=""}) > 100e6)
-      / (max by (namespace, pod, container, node) (kube_pod_container_resource_limits{resource="memory"}) > 100e6)
+      max by (namespace, pod, container, node) (container_memory_working_set_bytes{container!=""} > 100e6)
+      / max by (namespace, pod, container, node) (kube_pod_container_resource_limits{resource="memory"} > 100e6)
       > 0.95
     for: 15m
     keep_firing_for: 15m

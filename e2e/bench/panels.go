@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 
 // panelConcurrency is the number of requests that a browser sends to one host at a time.
 const panelConcurrency = 6
+
+// sourcePanels are omitted, because they need the source cadvisor, which is off by default.
+var sourcePanels = []string{"CPU throttling", "Disk I/O"}
 
 // A query is a query of a dashboard's panel.
 type query struct {
@@ -32,11 +36,19 @@ func readQueries(namespace string) ([]query, error) {
 		if err != nil {
 			return nil, err
 		}
-		var dashboard struct{ Panels []struct{ Targets []query } }
+		var dashboard struct {
+			Panels []struct {
+				Title   string
+				Targets []query
+			}
+		}
 		if err := json.Unmarshal(text, &dashboard); err != nil {
 			return nil, fmt.Errorf("dashboard %s: %w", name, err)
 		}
 		for _, panel := range dashboard.Panels {
+			if slices.Contains(sourcePanels, panel.Title) {
+				continue
+			}
 			for _, q := range panel.Targets {
 				queries = append(queries, query{strings.ReplaceAll(q.Expr, "$namespace", namespace), q.Instant})
 			}

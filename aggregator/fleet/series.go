@@ -38,6 +38,7 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 		run.operations = append(run.operations, o)
 		whole.Operations = append(whole.Operations, o.sent)
 	}
+	run.sent = whole.Operations
 	if err := whole.Validate(); err != nil {
 		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
 	}
@@ -54,7 +55,8 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 // A seriesRun is one call of [Scoped.Series].
 type seriesRun struct {
 	operations []seriesOperation
-	logs       *statesRun // nil without a join
+	sent       []eval.Operation // of all operations
+	logs       *statesRun       // nil without a join
 
 	mu      sync.Mutex
 	replies map[string]*seriesReply // by node
@@ -117,13 +119,23 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merge
 	return outcomes, nil
 }
 
+// operationsOf returns the operations of a node's tasks, which must not be modified. Most nodes share one
+// slice, so [agents.Encodings] need not compare its elements.
+func (r *seriesRun) operationsOf(tasks []task) []eval.Operation {
+	if len(tasks) == len(r.sent) {
+		return r.sent
+	}
+	some := make([]eval.Operation, len(tasks))
+	for i, t := range tasks {
+		some[i] = r.sent[t.operation]
+	}
+	return some
+}
+
 // request is a [recordsFunc].
 func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, reserve func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
 	node := tasks[0].Node
-	req := eval.Request{Operations: make([]eval.Operation, len(tasks)), Ended: tasks[0].end}
-	for i, t := range tasks {
-		req.Operations[i] = r.operations[t.operation].sent
-	}
+	req := eval.Request{Operations: r.operationsOf(tasks), Ended: tasks[0].end}
 	var tail agents.Tail
 	if r.logs != nil {
 		tail = r.logs.tailOf(node)

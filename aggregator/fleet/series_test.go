@@ -43,6 +43,7 @@ func (f *fakeAgents) Series(ctx context.Context, node string, r *eval.Request, _
 			m.AddSeries(s)
 		}
 	}
+	r.Operations = slices.Clone(r.Operations)
 	for i := 0; node == "careless" && i < len(r.Operations); i++ {
 		r.Operations[i].Scope = eval.Scope{Namespaces: []string{"shop", "vault"}, Nodes: true}
 	}

@@ -170,6 +170,12 @@ func (p *pushdown) fetch(ctx context.Context, q *querier, at seriesset.Steps, se
 			return err
 		}
 	}
+	if p.Top != 0 { // The engine would copy each point of each group.
+		groups = maps.Clone(groups)
+		if err := eval.DropOutranked(groups, p.Top, at.Count(), set.Reserve); err != nil {
+			return err
+		}
+	}
 	if err := addGroups(set, groups, at); err != nil {
 		return err
 	}

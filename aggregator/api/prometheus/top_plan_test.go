@@ -26,6 +26,7 @@ func testTopAsPulled(t *testing.T) {
 	for _, of := range []string{
 		cpu, "sum by (node, pod) (" + cpu + ")", "avg without (container) (" + cpu + ")", "sum by (container) (" + cpu + ")",
 		`container_memory_working_set_bytes`, `last_over_time(container_memory_working_set_bytes{container="app"}[2m])`,
+		"sum by (pod) (" + cpu + ")", "avg by (pod) (" + cpu + ")",
 		`sum by (node) (container_memory_working_set_bytes)`, "node_namespace_pod_container:container_memory_working_set_bytes",
 	} {
 		for _, choice := range []string{"topk(1", "topk(3", "bottomk(2", "topk(100"} {

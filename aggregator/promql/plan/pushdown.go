@@ -18,6 +18,8 @@ type Pushdown struct {
 	Op eval.Operation
 	// Text is the expression. It is evaluated for the nodes that need the approximation of a source's metric.
 	Text string
+	// Top is like that of Op, but applies to the merged groups, which may span nodes.
+	Top int
 }
 
 // planPushdown returns the plan of an aggregation over the series of m, or nil if the engine has to

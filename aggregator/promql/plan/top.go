@@ -8,8 +8,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 )
 
-// planTop returns a plan for the operand of topk or bottomk, in which nodes drop most groups that
-// cannot be chosen. It returns nil unless each candidate belongs to one node. A pod that has moved
+// planTop returns a plan for the operand of topk or bottomk, which drops the groups that cannot be
+// chosen, or nil. Nodes drop them only if each candidate belongs to one node. A pod that has moved
 // may be among the largest although neither of its parts is.
 func (p *planner) planTop(a *parser.AggregateExpr, at seriesset.Steps) *Plan {
 	k, ok := syntax.Unwrap(a.Param).(*parser.NumberLiteral)
@@ -28,13 +28,13 @@ func (p *planner) planTop(a *parser.AggregateExpr, at seriesset.Steps) *Plan {
 			return found
 		}
 	}
-	op := &found.Pushdown.Op
-	if !op.GroupsByNode() {
-		return nil
-	}
-	op.Top = int(k.Val)
+	pushdown := found.Pushdown
+	pushdown.Top = int(k.Val)
 	if a.Op == parser.BOTTOMK {
-		op.Top = -op.Top
+		pushdown.Top = -pushdown.Top
+	}
+	if pushdown.Op.GroupsByNode() {
+		pushdown.Op.Top = pushdown.Top
 	}
 	return found
 }

@@ -1,8 +1,11 @@
 package eval
 
 import (
+	"maps"
 	"math"
 	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
 )
 
 // MaxTop limits [Operation.Top]. A ranking holds that many values per step.
@@ -21,8 +24,29 @@ func newRanking(o *Operation) *ranking {
 	if o.Top == 0 {
 		return nil
 	}
-	size := max(o.Top, -o.Top)
-	return &ranking{size: size, sign: float64(o.Top / size), best: make([][]float64, o.Steps())}
+	return rankingOf(o.Top, o.Steps())
+}
+
+func rankingOf(top, steps int) *ranking {
+	size := max(top, -top)
+	return &ranking{size: size, sign: float64(top / size), best: make([][]float64, steps)}
+}
+
+// DropOutranked deletes the groups that topk or bottomk cannot choose at any of their steps. top is like
+// [Operation.Top], and not 0. reserve is called with the bytes that the ranking needs.
+func DropOutranked(groups map[labels.Labels][]float64, top, steps int, reserve func(bytes int64) error) error {
+	if len(groups) <= max(top, -top) {
+		return nil
+	}
+	r := rankingOf(top, steps)
+	if err := reserve(int64(r.bytes())); err != nil {
+		return err
+	}
+	for _, values := range groups {
+		r.add(&Group{Values: values})
+	}
+	maps.DeleteFunc(groups, func(_ labels.Labels, values []float64) bool { return !r.accepts(&Group{Values: values}) })
+	return nil
 }
 
 // bytes returns the memory of the full ranking, whose slices grow by doubling.

@@ -28,8 +28,6 @@ SOAK          ?= 1h
 FUZZ_TIME     ?= 1m
 # Flags of make bench. See go run ./e2e/bench --help.
 BENCH_FLAGS   ?=
-# How long make bench-stack measures.
-STACK_TIME    ?= 30m
 # A regular expression: make microbench BENCH=Fanout. Naming packages saves linking the others.
 BENCH         ?= .
 BENCH_IN      ?= ./...
@@ -61,7 +59,7 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .PHONY: help compile build demo try lint test test-race test-smoke test-race-rest test-fleet test-long test-release test-cluster \
-	soak test-outages test-scale test-random test-fuzz test-reproducible bench bench-stack microbench cluster images release push reference generate clean
+	soak test-outages test-scale test-random test-fuzz test-reproducible bench microbench cluster images release push reference generate clean
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -179,11 +177,8 @@ test-reproducible: release ## build a release twice, and compare the checksums
 	@$(MAKE) --no-print-directory release
 	diff bin/SHA256SUMS dist/SHA256SUMS
 
-bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, for 30 minutes or more
+bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, as root, for more than an hour
 	$(GO) run ./e2e/bench $(BENCH_FLAGS)
-
-bench-stack: ## measure Rollcall beside the programs that it replaces, on a real cluster, as root, for STACK_TIME (30m)
-	cd e2e/cluster && ROLLCALL_STACK=$(STACK_TIME) $(SOAK_TEST) -run '^TestWholeStack$$' .
 
 microbench: ## run the Go benchmarks, or those that match BENCH
 	$(GO) test -vet=off -timeout $(TEST_TIMEOUT) -run '^$$' -bench '$(BENCH)' -benchmem $(BENCH_IN)

@@ -22,6 +22,9 @@ type config struct {
 	history        time.Duration
 	dashboardNodes int
 	clusterCopies  int
+
+	stackDuration             time.Duration
+	stackRules, stackBaseline string
 }
 
 // AddFlags implements [cli.Config].
@@ -33,6 +36,9 @@ func (c *config) AddFlags(fs *pflag.FlagSet) {
 	timetext.DurationVar(fs, &c.history, "agentless-history", direct.DefaultRetention, "how long the aggregator collects the history of nodes without agents before it is measured")
 	fs.IntVar(&c.clusterCopies, "copies", manifestCopies, "copies of each node's history in the sizing and the comparisons, at most 2; use 0 for a release without copies")
 	fs.IntVar(&c.dashboardNodes, "dashboard-nodes", 100, "nodes in the cluster for dashboards; copying their history to the peers takes most of the time")
+	timetext.DurationVar(fs, &c.stackDuration, "stack-duration", 15*time.Minute, "how long the part stack measures beside each kind of peers; the default is one block")
+	fs.StringVar(&c.stackRules, "stack-rules", "", "directory with the PrometheusRule objects for the part stack, such as kube-prometheus' manifests; by default, the peers evaluate Rollcall's rules")
+	fs.StringVar(&c.stackBaseline, "stack-baseline", "", "checkout of another version of Rollcall, which the part stack installs and measures too")
 }
 
 // Validate implements [cli.Config].

@@ -14,6 +14,8 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/rollcall-metrics/rollcall/e2e/harness/panels"
 )
 
 const (
@@ -34,10 +36,10 @@ type copier struct {
 }
 
 // metricNames returns the names of the metrics that the queries read.
-func metricNames(queries []query) ([]string, error) {
+func metricNames(queries []panels.Query) ([]string, error) {
 	var names []string
 	for _, q := range queries {
-		_, params := timeRange{step: resolution}.request(q, time.Time{})
+		_, params := panels.Range{Step: resolution}.Request(q, time.Time{})
 		expr, err := parser.NewParser(parser.Options{}).ParseExpr(params.Get("query"))
 		if err != nil {
 			return nil, err

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
+	"github.com/rollcall-metrics/rollcall/e2e/harness/panels"
 )
 
 // refreshInterval is that of our dashboards.
@@ -20,7 +22,7 @@ var patientFlags = []string{"--node-timeout", "1m", "--request-timeout", "1m"}
 type dashboards struct {
 	*cluster
 	client     *http.Client
-	queries    []query
+	queries    []panels.Query
 	copier     *copier
 	aggregator *pod
 	agents     []*pod
@@ -32,12 +34,12 @@ func (b *bench) measureDashboards(ctx context.Context, s size) error {
 	s.copies = b.clusterCopies
 	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
 		// Without compression, because only some of the programs would spend CPU time on it.
-		d := &dashboards{cluster: c, client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: panelConcurrency}}}
+		d := &dashboards{cluster: c, client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: panels.Concurrency}}}
 		defer d.client.CloseIdleConnections()
 		if err := d.prepare(ctx); err != nil {
 			return err
 		}
-		for _, r := range []timeRange{{time.Hour, resolution}, {retention, 2 * time.Minute}} {
+		for _, r := range []panels.Range{{Length: time.Hour, Step: resolution}, {Length: retention, Step: 2 * time.Minute}} {
 			began := time.Now()
 			if err := d.compare(ctx, r, "cold"); err != nil {
 				return err
@@ -55,9 +57,12 @@ func (b *bench) measureDashboards(ctx context.Context, s size) error {
 
 // prepare starts all programs, and copies a day of samples to the stores.
 func (d *dashboards) prepare(ctx context.Context) (err error) {
-	if d.queries, err = readQueries(d.deployments[0].Namespace); err != nil {
+	const dir = "manifests/chart/files/grafana/"
+	if d.queries, err = panels.Read(d.deployments[0].Namespace, dir+"fleet.json", dir+"namespace.json"); err != nil {
 		return err
 	}
+	// These panels need the source cadvisor, which is off by default.
+	d.queries = slices.DeleteFunc(d.queries, func(q panels.Query) bool { return q.Panel == "CPU throttling" || q.Panel == "Disk I/O" })
 	metrics, err := metricNames(d.queries)
 	if err != nil {
 		return err
@@ -105,8 +110,8 @@ func strictURL(aggregator *pod) string {
 }
 
 // compare loads all panels from each program in turn, and checks that the results agree.
-func (d *dashboards) compare(ctx context.Context, r timeRange, state string) error {
-	result := comparison{work: fmt.Sprintf("dashboards, %d nodes, %.0f h, %s", d.nodes, r.length.Hours(), state)}
+func (d *dashboards) compare(ctx context.Context, r panels.Range, state string) error {
+	result := comparison{work: fmt.Sprintf("dashboards, %d nodes, %.0f h, %s", d.nodes, r.Length.Hours(), state)}
 	d.log.Info("measuring", "work", result.work)
 	if err := d.copier.catchUp(ctx); err != nil {
 		return err
@@ -114,7 +119,9 @@ func (d *dashboards) compare(ctx context.Context, r timeRange, state string) err
 	now := time.Now()
 	measure := func(base string, pods ...*pod) (responses [][]byte, usage map[*container.Container]container.Usage, err error) {
 		usage, err = container.Measure(func() (err error) {
-			responses, err = r.load(ctx, d.client, base, d.queries, now)
+			responses, err = r.Load(ctx, d.queries, now, func(ctx context.Context, route string, params url.Values) ([]byte, error) {
+				return postForm(ctx, d.client, base+"/api/v1/"+route, params)
+			})
 			return err
 		}, containers(pods)...)
 		return responses, usage, err

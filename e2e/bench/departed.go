@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
+	"github.com/rollcall-metrics/rollcall/e2e/harness/panels"
 )
 
 const (
@@ -45,7 +46,7 @@ func (b *bench) measureDeparted(ctx context.Context) error {
 			var cpu [2]float64 // ms per request
 			var last [2][]byte
 			for n := range repeats {
-				route, params := timeRange{dayRange, 2 * time.Minute}.request(query{Expr: strings.ReplaceAll(q.expr, "$unique", fmt.Sprint("none-", n))}, end)
+				route, params := panels.Range{Length: dayRange, Step: 2 * time.Minute}.Request(panels.Query{Expr: strings.ReplaceAll(q.expr, "$unique", fmt.Sprint("none-", n))}, end)
 				for i, s := range sides {
 					usage, err := container.Measure(func() (err error) {
 						last[i], err = postForm(ctx, client, strictURL(s.aggregator)+"/api/v1/"+route, params)

@@ -13,7 +13,7 @@ import (
 
 const about = `
 bench compares Rollcall with metrics-server, Prometheus and VictoriaMetrics, and
-prints the tables of docs/performance.md. It takes 30 minutes or more, after it has
+prints the tables of docs/performance.md. It takes more than an hour, after it has
 compiled those programs once. Run it as root, in the root of the repository:
 
   make bench

@@ -61,10 +61,12 @@ func (r *report) addSizing(s sizing) {
 	r.sizings = append(r.sizings, s)
 }
 
-func (r *report) addTable(header []string, rows [][]string) {
+func (r *report) addTable(header []string, rows [][]string) { r.addText(table(header, rows)) }
+
+func (r *report) addText(markdown string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.tables += table(header, rows)
+	r.tables += markdown
 }
 
 // ratioRow returns a row with two values and the ratio of the second to the first.

@@ -50,6 +50,7 @@ var parts = []part{
 	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {
 		return b.measureDashboards(ctx, size{nodes: b.dashboardNodes, pods: 30, realAgents: 1})
 	}},
+	{"stack", []peer{prometheusServer, stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureStack(ctx) }},
 }
 
 func partNames() []string {

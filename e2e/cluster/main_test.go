@@ -57,6 +57,10 @@ func images() (all build.Choice) {
 	if upgrades {
 		all.Tags = append(all.Tags, newTag)
 	}
+	if checkout := os.Getenv(baselineVariable); measures && checkout != "" {
+		all.Tags = append(all.Tags, baselineTag)
+		all.Checkouts = map[string]string{baselineTag: checkout}
+	}
 	return all
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,120 +12,171 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A meter measures the processes of Rollcall and its peers, on all nodes and beside them.
+// A system is a set of programs that do a job together.
+type system struct {
+	name     string
+	programs []program
+}
+
+// A program describes the processes of one executable.
+type program struct {
+	name string
+	// If set, argument is a part of their command line, and namespace is that of their pods.
+	argument, namespace string
+	processes           int
+}
+
+// matches reports whether a directory in /proc belongs to the program.
+func (p program) matches(dir string) bool {
+	line, _ := os.ReadFile(dir + "/cmdline") // The process may have ended.
+	path, arguments, _ := strings.Cut(string(line), "\x00")
+	if filepath.Base(path) != p.name || !strings.Contains(arguments, p.argument) {
+		return false
+	}
+	if p.namespace == "" {
+		return true
+	}
+	namespace, _ := os.ReadFile(dir + "/root/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+	return string(namespace) == p.namespace
+}
+
+// A meter measures processes on all nodes and beside them.
 //
 // Memory is the resident set, and not the working set of a cgroup. The pages of a program are charged to
 // the cgroup that first reads them, which differs between a pod and a process beside the cluster.
 type meter struct {
 	t         *testing.T
+	systems   []system
+	processes map[program][]*process
 	began     time.Time
-	processes []*process
+	elapsed   time.Duration // until the last reading
 	readings  int
 }
 
 // A process is a measured process.
 type process struct {
-	program string
-	pid     int
-	// before and cpu are its CPU time at the start and at the last reading.
-	before, cpu time.Duration
+	pid         int
+	first, last counters
 	// resident and anonymous add up the readings, in KiB.
 	resident, anonymous float64
 }
 
-// newMeter finds the processes of the sandbox, and starts the measurement.
-func newMeter(t *testing.T) *meter {
-	m := &meter{t: t, began: time.Now()}
-	dirs, err := filepath.Glob("/proc/[0-9]*")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, dir := range dirs {
-		line, _ := os.ReadFile(dir + "/cmdline") // The process may have ended.
-		program, _, _ := strings.Cut(string(line), "\x00")
-		p := &process{program: filepath.Base(program)}
-		if slices.Contains(slices.Concat(ownPrograms(), peerPrograms()), p.program) {
-			p.pid, _ = strconv.Atoi(filepath.Base(dir))
-			p.before = m.cpuTime(p)
-			m.processes = append(m.processes, p)
+type counters struct {
+	cpu time.Duration
+	// written is in bytes. The kernel counts a whole page each time that one becomes dirty.
+	written float64
+}
+
+// newMeter finds the processes in the sandbox, and starts the measurement.
+func newMeter(t *testing.T, systems []system) *meter {
+	m := &meter{t: t, systems: systems, processes: map[program][]*process{}, began: time.Now()}
+	for _, s := range systems {
+		for _, p := range s.programs {
+			m.processes[p] = m.find(p)
 		}
 	}
 	return m
 }
 
-func ownPrograms() []string { return []string{"rollcall-aggregator", "rollcall-agent"} }
-
-func peerPrograms() []string {
-	return []string{"prometheus", "kube-state-metrics", "metrics-server", nodeExporter}
+func (m *meter) find(p program) (found []*process) {
+	dirs, _ := filepath.Glob("/proc/[0-9]*") // The pattern is valid.
+	for _, dir := range dirs {
+		if p.matches(dir) {
+			pid, _ := strconv.Atoi(filepath.Base(dir))
+			found = append(found, &process{pid: pid, first: m.counters(p, pid)})
+		}
+	}
+	if len(found) != p.processes {
+		m.t.Fatalf("found %d processes of %+v", len(found), p)
+	}
+	return found
 }
 
-// cpuTime reads the CPU clock of a process, which is finer than the ticks in /proc.
-func (m *meter) cpuTime(p *process) time.Duration {
+// counters reads the counters of a process. Its CPU clock is finer than the ticks in /proc.
+func (m *meter) counters(p program, pid int) counters {
 	var t unix.Timespec
 	// MAKE_PROCESS_CPUCLOCK(pid, CPUCLOCK_SCHED) in linux/posix-timers_types.h.
-	if err := unix.ClockGettime(int32(^p.pid)<<3|2, &t); err != nil {
-		m.t.Fatalf("%s has ended: %v", p.program, err)
+	if err := unix.ClockGettime(int32(^pid)<<3|2, &t); err != nil {
+		m.t.Fatalf("%s has ended: %v", p.name, err)
 	}
-	return time.Duration(t.Nano())
+	return counters{time.Duration(t.Nano()), m.numbers(pid, "io")["write_bytes:"]}
+}
+
+// numbers returns the first number in each line of a file in /proc, by the line's first word.
+func (m *meter) numbers(pid int, file string) map[string]float64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	all := map[string]float64{}
+	for line := range strings.Lines(string(text)) {
+		var name string
+		var value float64
+		_, _ = fmt.Sscan(line, &name, &value) // Some lines have no number.
+		all[name] = value
+	}
+	return all
 }
 
 // read takes one reading of each process.
 func (m *meter) read() {
 	m.readings++
-	for _, p := range m.processes {
-		p.cpu = m.cpuTime(p)
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.pid))
-		if err != nil {
-			m.t.Fatal(err)
-		}
-		for line := range strings.Lines(string(status)) {
-			var name string
-			var kib float64
-			_, _ = fmt.Sscan(line, &name, &kib) // Other lines have no number.
-			switch name {
-			case "VmRSS:":
-				p.resident += kib
-			case "RssAnon:":
-				p.anonymous += kib
-			}
+	m.elapsed = time.Since(m.began)
+	for program, processes := range m.processes {
+		for _, p := range processes {
+			p.last = m.counters(program, p.pid)
+			status := m.numbers(p.pid, "status")
+			p.resident += status["VmRSS:"]
+			p.anonymous += status["RssAnon:"]
 		}
 	}
 }
 
 // A total is the mean usage of some processes together.
 type total struct {
-	processes int
-	// resident and anonymous are in MiB.
-	millicores, resident, anonymous float64
+	millicores          float64
+	resident, anonymous float64 // MiB
+	written             float64 // MB a day
 }
 
-func (m *meter) total(elapsed time.Duration, programs ...string) (sum total) {
-	for _, p := range m.processes {
-		if slices.Contains(programs, p.program) {
-			sum.processes++
-			sum.millicores += 1000 * (p.cpu - p.before).Seconds() / elapsed.Seconds()
+func (m *meter) total(programs ...program) (sum total) {
+	for _, program := range programs {
+		for _, p := range m.processes[program] {
+			sum.millicores += 1000 * (p.last.cpu - p.first.cpu).Seconds() / m.elapsed.Seconds()
 			sum.resident += p.resident / float64(m.readings) / 1024
 			sum.anonymous += p.anonymous / float64(m.readings) / 1024
+			sum.written += megabytesPerDay(p.last.written-p.first.written, m.elapsed)
 		}
 	}
 	return sum
 }
 
-// report returns a Markdown table. It must be called right after the last reading.
-func (m *meter) report(nodes int) string {
-	elapsed := time.Since(m.began)
-	text := "| program | processes | CPU, millicores | resident memory, MiB | of which anonymous |\n|---|---|---|---|---|\n"
-	row := func(name string, programs ...string) total {
-		sum := m.total(elapsed, programs...)
-		text += fmt.Sprintf("| %s | %d | %.1f | %.0f | %.0f |\n", name, sum.processes, sum.millicores, sum.resident, sum.anonymous)
-		return sum
+func megabytesPerDay(bytes float64, elapsed time.Duration) float64 {
+	return bytes / 1e6 * 24 / elapsed.Hours()
+}
+
+func (t total) row(name, format string) []string {
+	row := []string{name}
+	for _, value := range []float64{t.millicores, t.resident, t.anonymous, t.written} {
+		row = append(row, fmt.Sprintf(format, value))
 	}
-	for _, program := range slices.Concat(ownPrograms(), peerPrograms()) {
-		row(program, program)
+	return row
+}
+
+// table returns the usage of each program and system, and the ratios of the first system to the others.
+func (m *meter) table(title string) [][]string {
+	rows := [][]string{{title, "CPU, millicores", "resident memory, MiB", "of which anonymous", "written to disk, MB a day"}}
+	first := m.total(m.systems[0].programs...)
+	for i, s := range m.systems {
+		for _, p := range s.programs {
+			rows = append(rows, m.total(p).row(fmt.Sprintf("%d × %s", p.processes, p.name), "%.1f"))
+		}
+		sum := m.total(s.programs...)
+		rows = append(rows, sum.row("**"+s.name+"**", "%.1f"))
+		if i > 0 {
+			ratio := total{first.millicores / sum.millicores, first.resident / sum.resident, first.anonymous / sum.anonymous, first.written / sum.written}
+			rows = append(rows, ratio.row(m.systems[0].name+" ÷ "+s.name, "%.2f"))
+		}
 	}
-	ours, theirs := row("Rollcall", ownPrograms()...), row("its peers", peerPrograms()...)
-	if ours.processes != 2+nodes || theirs.processes != 3+nodes {
-		m.t.Errorf("found %d processes of Rollcall and %d of its peers, want %d and %d", ours.processes, theirs.processes, 2+nodes, 3+nodes)
-	}
-	return text + fmt.Sprintf("| ratio | | %.2f | %.2f | %.2f |\n", ours.millicores/theirs.millicores, ours.resident/theirs.resident, ours.anonymous/theirs.anonymous)
+	return rows
 }

@@ -140,18 +140,18 @@ func rulesOf(ctx context.Context, server string) (rules promtest.Rules, err erro
 }
 
 // startAlertmanager runs an Alertmanager that sends one message for each change of an alert, and returns its URL.
-func (d *drill) startAlertmanager(to *webhook) string {
-	dir, address := d.TempDir(), net.JoinHostPort(cluster.HostAddress, "19093")
+func (e *env) startAlertmanager(to *webhook) string {
+	dir, address := e.TempDir(), net.JoinHostPort(cluster.HostAddress, "19093")
 	config := filepath.Join(dir, "alertmanager.yml")
 	err := os.WriteFile(config, fmt.Appendf(nil, `
 route: {receiver: test, group_by: ["..."], group_wait: 1s, group_interval: 1s, repeat_interval: 4h}
 receivers: [{name: test, webhook_configs: [{url: %q}]}]
 `, to.url), 0o600)
 	if err != nil {
-		d.Fatal(err)
+		e.Fatal(err)
 	}
-	d.background(alertmanager, "--config.file="+config, "--storage.path="+dir, "--web.listen-address="+address, "--cluster.listen-address=")
-	d.eventually("Alertmanager is ready", func(ctx context.Context) error {
+	e.background(alertmanager, "--config.file="+config, "--storage.path="+dir, "--web.listen-address="+address, "--cluster.listen-address=")
+	e.eventually("Alertmanager is ready", func(ctx context.Context) error {
 		return expect(ctx, plainClient(), "http://"+address+"/-/ready", "", 200)
 	})
 	return "http://" + address

@@ -43,7 +43,7 @@ func TestSources(t *testing.T) {
 	s.kubectl(nil, "create", "namespace", rollcall)
 	receiver := startWebhook(t, "direct", "19001") // Without a receiver, RollcallNotificationsFailing would be pending.
 	s.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace", rollcall, "--from-literal=urls="+receiver.url)
-	s.startNodeExporters()
+	s.startNodeExporters("9100")
 	s.startPrometheus()
 
 	s.install(3 * slot)
@@ -92,12 +92,12 @@ func (s *sources) install(collect time.Duration, components ...string) {
 
 // startNodeExporters runs node_exporter on each node, as root and with the node's namespaces. Like the
 // agent, it omits the interfaces and mounts of single pods.
-func (e *env) startNodeExporters(flags ...string) {
+func (e *env) startNodeExporters(port string, flags ...string) {
 	var running sync.WaitGroup
 	e.Cleanup(running.Wait) // The end of the context has killed them.
 	for _, n := range e.c.Nodes {
 		running.Go(func() {
-			_, err := n.Run(e.Context(), nodeExporter, append([]string{"--web.listen-address=" + n.IP.String() + ":9100",
+			_, err := n.Run(e.Context(), nodeExporter, append([]string{"--web.listen-address=" + n.IP.String() + ":" + port,
 				`--collector.diskstats.device-exclude=^(z?ram|loop|fd|(h|s|v|xv)d[a-z]|nvme\d+n\d+p)\d+$`, // Version 1.5 includes zram.
 				"--collector.netdev.device-exclude=^veth", "--collector.netclass.ignored-devices=^veth",
 				"--collector.filesystem.mount-points-exclude=^/(dev|proc|sys|run/containerd/.+|var/lib/kubelet/pods/.+)($|/)"}, flags...)...)

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,8 @@ type Choice struct {
 	// Tags are of Rollcall, which is built from the repository, and says the tag as
 	// its --version.
 	Tags []string
+	// Checkouts has the directory of each tag that is built from another checkout instead.
+	Checkouts map[string]string
 	// MetricsServer is for those who replace it.
 	MetricsServer bool
 }
@@ -64,7 +67,7 @@ func (b *Builder) Images(ctx context.Context, dir, binaries string, choice Choic
 	}
 	for _, tag := range choice.Tags {
 		b.Progress("building images of Rollcall %s", tag)
-		if err := i.rollcall(ctx, tag); err != nil {
+		if err := i.rollcall(ctx, cmp.Or(choice.Checkouts[tag], b.Repository), tag); err != nil {
 			return err
 		}
 	}
@@ -126,12 +129,12 @@ func (i images) image(ctx context.Context, name, binary string, command ...strin
 }
 
 // rollcall builds Rollcall's own, as its users do, with make.
-func (i images) rollcall(ctx context.Context, tag string) error {
+func (i images) rollcall(ctx context.Context, checkout, tag string) error {
 	cache, err := cacheDir()
 	if err != nil {
 		return err
 	}
-	make := exec.CommandContext(ctx, "make", "-C", i.Repository, "images",
+	make := exec.CommandContext(ctx, "make", "-C", checkout, "images",
 		"ARCHES="+runtime.GOARCH, "VERSION="+tag, "IMAGE_BUILDER="+strings.Join(i.buildah(ctx).Args, " "))
 	make.Env = append(i.goCommand(ctx, "").Env, "MAKEFLAGS=", "MAKELEVEL=")
 	// It leaves binaries in bin/ between compiler and image.

@@ -70,7 +70,7 @@ items:
 - apiVersion: rbac.authorization.k8s.io/v1
   kind: ClusterRole
   metadata: {name: prometheus}
-  rules: [{apiGroups: [""], resources: [nodes/metrics], verbs: [get]}]
+  rules: [{apiGroups: [""], resources: [nodes/metrics], verbs: [get]}, {nonResourceURLs: [/metrics, /metrics/slis], verbs: [get]}]
 - apiVersion: rbac.authorization.k8s.io/v1
   kind: ClusterRoleBinding
   metadata: {name: prometheus}

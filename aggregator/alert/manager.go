@@ -177,7 +177,8 @@ func align(t time.Time, interval time.Duration) time.Time {
 }
 
 func (m *Manager) untilNext() time.Duration {
-	now, wait := time.Now().Add(-m.env.Delay), pollEvery
+	now := time.Now().Add(-m.env.Delay)
+	wait := time.Until(sleep.NextTick(time.Now(), pollEvery))
 	for _, g := range m.groups {
 		wait = min(wait, align(now, g.Interval).Add(g.Interval).Sub(now))
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -27,14 +28,7 @@ const (
 
 // Run drops expired history until ctx ends. The function retention returns the age limit.
 func (r *Recorder) Run(ctx context.Context, retention func() time.Duration) {
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for sleep.UntilTick(ctx, sweepInterval) {
 		age := offAge
 		if !r.cfg.Off {
 			age = retention()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 // reloadEvery is how often files are read. The kubelet takes up to a minute to update a mounted ConfigMap.
@@ -119,14 +120,10 @@ func NewLoader(cfg Config, log *slog.Logger) *Loader {
 
 // Run reloads the files until ctx ends, and then returns nil. It must be called only once.
 func (l *Loader) Run(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(reloadEvery):
-			l.publish(&l.fromFiles, l.files.read(l.cfg.Paths, l.log))
-		}
+	for sleep.UntilTick(ctx, reloadEvery) {
+		l.publish(&l.fromFiles, l.files.read(l.cfg.Paths, l.log))
 	}
+	return nil
 }
 
 // publish replaces the set of one source, and logs its new errors.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 const (
@@ -114,10 +115,8 @@ func (k *Keeper) Run(ctx context.Context) {
 			return
 		}
 		k.report(err)
-		select {
-		case <-ctx.Done():
+		if !sleep.UntilTick(ctx, every) {
 			return
-		case <-time.After(every):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
 
@@ -110,13 +111,11 @@ func (j *Journal) Add(s Supplier) {
 
 // Run reads the suppliers at each interval until ctx ends. Queries read them too.
 func (j *Journal) Run(ctx context.Context, interval time.Duration) {
-	for tick := time.Tick(interval); ; {
+	for {
 		j.mu.Lock()
 		j.update()
 		j.mu.Unlock()
-		select {
-		case <-tick:
-		case <-ctx.Done():
+		if !sleep.UntilTick(ctx, interval) {
 			return
 		}
 	}

@@ -65,7 +65,7 @@ func (k *keyring) ids() []string {
 // watch reloads the keys at each interval until ctx ends. After an error, the old keys
 // stay in use.
 func (k *keyring) watch(ctx context.Context, every time.Duration) {
-	for sleep.For(ctx, every) {
+	for sleep.UntilTick(ctx, every) {
 		keys, err := k.read()
 		now := fingerprint(keys, err)
 		if now == k.seen {

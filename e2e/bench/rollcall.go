@@ -49,7 +49,7 @@ func (c *cluster) startAggregator(ctx context.Context, name string, more ...stri
 	url := "http://" + hostPort(addr, apiPort)
 	return c.startPod(ctx, podSpec{
 		name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-aggregator"), args: slices.Concat(args, more), memoryLimit: aggregatorMemoryLimit,
-		readiness: probe{url + "/readyz", time.Second}, liveness: probe{url + "/healthz", 10 * time.Second},
+		readiness: probe{url + "/readyz", 10 * time.Second}, liveness: probe{url + "/healthz", 20 * time.Second},
 	})
 }
 
@@ -94,7 +94,7 @@ func (c *cluster) agentSpec(i int, bin string) (podSpec, error) {
 	url := "http://" + hostPort(addr, metricsPort)
 	return podSpec{
 		name: name, addr: addr, program: filepath.Join(bin, "rollcall-agent"), args: args, memoryLimit: agentMemoryLimit,
-		readiness: probe{url + "/readyz", 5 * time.Second}, liveness: probe{url + "/livez", 10 * time.Second},
+		readiness: probe{url + "/readyz", 10 * time.Second}, liveness: probe{url + "/livez", 20 * time.Second},
 	}, err
 }
 

@@ -116,9 +116,9 @@ spec:
           httpGet:
             path: /livez
             port: metrics
-          periodSeconds: 10
+          periodSeconds: 20
           timeoutSeconds: 5
-          failureThreshold: 6
+          failureThreshold: 3
         readinessProbe:
           # The same check as /readyz. With gRPC, the pod's event includes the cause of a failure.
           grpc:
@@ -127,7 +127,7 @@ spec:
           # otherwise only every 60 to 90 s. The delay gives the first aggregator of a new
           # installation time to write its contents.
           initialDelaySeconds: 15
-          periodSeconds: 5
+          periodSeconds: 10
           timeoutSeconds: 2
           failureThreshold: 2
         securityContext:

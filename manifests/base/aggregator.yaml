@@ -116,27 +116,30 @@ spec:
           # for responses.
           limits:
             memory: 1Gi
+        # metrics.k8s.io is unavailable until an aggregator is ready, so the kubelet checks that
+        # each second, for up to ten minutes. It then runs the readiness probe at once. Frequent
+        # probes would be a large part of a small aggregator's CPU time.
         startupProbe:
           httpGet:
-            path: /healthz
+            path: /readyz
             port: http
-          periodSeconds: 2
+          periodSeconds: 1
           timeoutSeconds: 2
-          failureThreshold: 150
+          failureThreshold: 600
         livenessProbe:
           httpGet:
             path: /healthz
             port: http
-          periodSeconds: 10
+          periodSeconds: 20
           timeoutSeconds: 5
-          failureThreshold: 6
+          failureThreshold: 3
         readinessProbe:
           httpGet:
             path: /readyz
             port: http
-          periodSeconds: 1 # metrics.k8s.io is unavailable until an aggregator is ready
+          periodSeconds: 10
           timeoutSeconds: 2
-          failureThreshold: 10
+          failureThreshold: 2
         lifecycle:
           preStop:
             sleep:

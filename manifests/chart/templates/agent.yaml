@@ -172,14 +172,14 @@ spec:
           httpGet:
             path: /livez
             port: metrics
-          periodSeconds: 10
+          periodSeconds: 20
           timeoutSeconds: 5
-          failureThreshold: 6
+          failureThreshold: 3
         readinessProbe:
           grpc:
             port: 9812
           initialDelaySeconds: 15
-          periodSeconds: 5
+          periodSeconds: 10
           timeoutSeconds: 2
           failureThreshold: 2
         securityContext:

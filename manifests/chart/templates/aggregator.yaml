@@ -213,25 +213,25 @@ spec:
           {{- toYaml $resources | nindent 10 }}
         startupProbe:
           httpGet:
-            path: /healthz
-            port: {{ .Values.aggregator.loopback | ternary "metrics" "http" }}
-          periodSeconds: 2
-          timeoutSeconds: 2
-          failureThreshold: 150
-        livenessProbe:
-          httpGet:
-            path: /healthz
-            port: {{ .Values.aggregator.loopback | ternary "metrics" "http" }}
-          periodSeconds: 10
-          timeoutSeconds: 5
-          failureThreshold: 6
-        readinessProbe:
-          httpGet:
             path: /readyz
             port: {{ .Values.aggregator.loopback | ternary "metrics" "http" }}
           periodSeconds: 1
           timeoutSeconds: 2
-          failureThreshold: 10
+          failureThreshold: 600
+        livenessProbe:
+          httpGet:
+            path: /healthz
+            port: {{ .Values.aggregator.loopback | ternary "metrics" "http" }}
+          periodSeconds: 20
+          timeoutSeconds: 5
+          failureThreshold: 3
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: {{ .Values.aggregator.loopback | ternary "metrics" "http" }}
+          periodSeconds: 10
+          timeoutSeconds: 2
+          failureThreshold: 2
         lifecycle:
           preStop:
             sleep:

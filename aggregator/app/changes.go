@@ -30,7 +30,8 @@ func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.In
 	}, changelog.NewMetrics(recorder, a.registry), a.log)
 	handover := changelog.NewHandover(changelog.HandoverConfig{Recorder: recorder, Peers: a.otherAggregators, Get: peers.get}, a.log)
 	archive := changelog.NewArchive(changelog.ArchiveConfig{
-		Recorder: recorder, Sender: sender, Agents: a.agents, Identity: id, Files: inv.ClusterFiles, Holders: keeper.ClusterHolders,
+		Recorder: recorder, Sender: sender, Agents: a.agents, Identity: id,
+		Files: inv.ClusterFiles, Reported: inv.Changed, Holders: keeper.ClusterHolders,
 	}, a.log)
 	expire := func(ctx context.Context) { recorder.Run(ctx, retention) }
 	deliver := func(ctx context.Context) {

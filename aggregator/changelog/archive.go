@@ -21,8 +21,6 @@ import (
 )
 
 const (
-	// archiveInterval is the time between two segments of the cluster log.
-	archiveInterval = 10 * time.Second
 	// archiveTimeout limits a request with a whole file. A smaller one has sendTimeout.
 	archiveTimeout = 30 * time.Second
 	// A file is replaced after fileAge, which repairs damage and renews its signatures. It is replaced sooner
@@ -55,6 +53,8 @@ type ArchiveConfig struct {
 	Identity *identity.Source
 	// Files yields each live agent with each file that it has reported.
 	Files iter.Seq2[string, copies.ClusterFile]
+	// Reported returns a channel that is closed when Files may have changed.
+	Reported func() <-chan struct{}
 	// Holders returns the agents that may store the cluster log, best first, and how many of them should.
 	Holders func() (agents []string, want int)
 }
@@ -120,12 +120,12 @@ func (a *Archive) Run(ctx context.Context) {
 		return
 	}
 	a.locked(func() { a.status.Started = time.Now() })
-	a.due = time.Now().Add(2 * sendInterval) // Until its first round, the sender serves no node.
+	a.due = time.Now().Add(2 * roundInterval) // Until its first round, the sender serves no node.
 	var restoring sync.WaitGroup
 	defer restoring.Wait()
 	restoring.Go(func() { a.restoreFiles(ctx) })
-	for sleep.For(ctx, sendInterval) {
-		if !time.Now().Before(a.due) && a.write(ctx) {
+	for sleep.For(ctx, max(roundInterval, time.Until(a.due))) {
+		if a.write(ctx) {
 			a.deleteObsolete(ctx)
 		}
 	}
@@ -176,7 +176,9 @@ func (a *Archive) write(ctx context.Context) bool {
 	s := a.cfg.Recorder.summarizeSince(f.extended.Unix())
 	pieces := a.cfg.Recorder.pieces(slices.Sorted(maps.Keys(s.Watches)), a.cfg.Sender.served(), f.bytes == 0)
 	segment, err := encodeSegment(a.cfg.Identity, f.name, f.bytes, s, pieces)
-	f.extended, f.holders, a.due = now, nil, now.Add(max(archiveInterval, pauseFactor*time.Since(now)))
+	f.extended, f.holders = now, nil
+	// A segment follows the updates of the sender, so that it has the changes which an agent has just refused.
+	a.due = sleep.NextTick(now.Add(pauseFactor*time.Since(now)), storeInterval).Add(roundInterval)
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()

@@ -11,6 +11,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
+// recheckInterval is how soon the restorer notices a new watch, or that a further fetch of a file is due.
+const recheckInterval = 5 * time.Second
+
 var errUnwatched = errors.New("it has kinds that this aggregator does not watch")
 
 // A restoreState records which files of other aggregators are in memory.
@@ -64,8 +67,9 @@ func (a *Archive) Ready() error {
 func (a *Archive) restoreFiles(ctx context.Context) {
 	r := &restorer{Archive: a, started: time.Now(), failed: backoffs[storedFile]{}, growing: map[string]time.Time{}}
 	for ctx.Err() == nil {
+		reported := a.cfg.Reported()
 		if !r.round(ctx) {
-			sleep.For(ctx, sendInterval)
+			awaitRound(ctx, sleep.NextTick(time.Now(), recheckInterval), reported)
 		}
 	}
 }
@@ -101,7 +105,7 @@ func (r *restorer) round(ctx context.Context) bool {
 			err = errors.New("it is shorter than the agent has reported")
 		}
 		if err != nil {
-			r.failed.add(stored, archiveInterval, fileAge)
+			r.failed.add(stored, storeInterval, fileAge)
 			r.log.Info("a file of the cluster log was not restored in full", "agent", c.agent, "file", c.Name, "err", err)
 		}
 	}
@@ -160,8 +164,8 @@ func (r *restorer) restoreFile(ctx context.Context, agent, file string) error {
 	}
 	_, lastWatch := recorder.watchesBegun()
 	delete(r.growing, file)
-	if found.until < lastWatch && time.Since(time.Unix(found.until, 0)).Abs() <= 2*archiveInterval {
-		r.growing[file] = time.Now().Add(archiveInterval)
+	if found.until < lastWatch && time.Since(time.Unix(found.until, 0)).Abs() <= 2*storeInterval {
+		r.growing[file] = time.Now().Add(storeInterval)
 	}
 	r.locked(func() {
 		r.restored.read[file] = max(r.restored.read[file], found.bytes)

@@ -127,6 +127,8 @@ func (s *shelf) expectFiles(want string) {
 // start runs an aggregator until stop is called or the test ends. It sees the files that pass all filters.
 func (s *shelf) start(r *Recorder, filters ...func(file string) bool) (a *Archive, stop func()) {
 	sender, stopSender := s.nodes.serve(s.t, r)
+	reported := make(chan struct{})
+	close(reported) // The list is always current.
 	a = NewArchive(ArchiveConfig{
 		Recorder: r, Sender: sender, Agents: s, Identity: s.id,
 		Files: func(yield func(string, copies.ClusterFile) bool) {
@@ -134,6 +136,7 @@ func (s *shelf) start(r *Recorder, filters ...func(file string) bool) (a *Archiv
 				return slices.ContainsFunc(filters, func(passes func(string) bool) bool { return !passes(f.Name) }) || yield(agent, f)
 			})
 		},
+		Reported: func() <-chan struct{} { return reported },
 		Holders: func() (ranked []string, want int) {
 			s.with(func() { ranked = s.ranked })
 			return ranked, 2
@@ -380,7 +383,7 @@ func TestLogLeavesTheFileOnceItsAgentHasIt(t *testing.T) {
 		s.start(r)
 		expectArchived := func(want bool) {
 			t.Helper()
-			time.Sleep(archiveInterval + 2*time.Second)
+			time.Sleep(storeInterval + 2*time.Second)
 			s.expectFiles("xy")
 			for agent, f := range s.list {
 				content, _ := s.ReadClusterLog(t.Context(), agent, f.Name)

@@ -54,6 +54,16 @@ func (d *delivery) confirm(number uint64, now int64) {
 // behind reports whether the agent lacks a change.
 func (d *delivery) behind() bool { return d.confirmed.until == 0 || d.confirmed.change < d.changes }
 
+// overstated reports whether the agent lacks a change in the time that it has stored as watched. An update covers
+// all of the second in which it is sent.
+func (d *delivery) overstated() bool {
+	if len(d.receipts) == 0 {
+		return false
+	}
+	last := d.receipts[len(d.receipts)-1]
+	return last.complete < last.until
+}
+
 // release removes the receipts up to a time. The agent has every change before the time that it returns.
 func (d *delivery) release(until int64) (complete int64) {
 	for len(d.receipts) > 0 && d.receipts[0].at <= until {

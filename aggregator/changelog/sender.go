@@ -12,12 +12,16 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const (
-	// sendInterval is the time in which the changes of a node are collected into one update.
-	sendInterval = time.Second
+	// storeInterval is the time in which changes are collected into one update of a node, or one segment of the
+	// cluster log. Queries read them from memory meanwhile, so only a crash of all aggregators loses them.
+	storeInterval = 15 * time.Second
+	// roundInterval is the shortest time between two rounds. Whole updates and retries wait only for a round.
+	roundInterval = time.Second
 	// A round starts at most maxWhole whole updates and maxUpdates in all. So the first updates of 5000
 	// nodes take 25 s, and leave room for the others.
 	maxWhole, maxUpdates = 200, 500
@@ -66,10 +70,11 @@ type Sender struct {
 type target struct {
 	roster.Member
 	busy bool
-	// retry is the earliest time of the next update, and renew the latest.
-	retry, renew time.Time
-	backoff      backoff
-	err          error // of the last update
+	// retry is the earliest time of the next update after a failure. After a success, changes are sent from the
+	// time collected, and an empty update from the time renew.
+	retry, collected, renew time.Time
+	backoff                 backoff
+	err                     error // of the last update
 }
 
 // NewSender returns a Sender, which sends nothing until [Sender.Run].
@@ -80,20 +85,9 @@ func NewSender(cfg SenderConfig, metrics *Metrics, log *slog.Logger) *Sender {
 // Run sends updates until ctx ends. It then sends a last one to each agent, so that the stored logs
 // cover the time up to the exit.
 func (s *Sender) Run(ctx context.Context) {
-	tick := time.NewTicker(sendInterval)
-	defer tick.Stop()
 	var changed <-chan struct{}
-	for {
-		select {
-		case <-ctx.Done():
-			s.requests.Wait()
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
-			defer cancel()
-			s.sendAll(last, s.due(true))
-			s.requests.Wait()
-			return
-		case <-tick.C:
-		}
+	for next := time.Now().Add(roundInterval); awaitRound(ctx, next, changed); {
+		next = time.Now().Add(roundInterval)
 		select {
 		case <-changed:
 			changed = nil
@@ -104,8 +98,43 @@ func (s *Sender) Run(ctx context.Context) {
 			members, changed = s.cfg.Members()
 			s.setMembers(members)
 		}
-		s.sendAll(ctx, s.due(false))
+		due := s.due(false)
+		s.sendAll(ctx, due)
+		if changed != nil && len(due) == 0 && s.idle() {
+			next = sleep.NextTick(time.Now(), storeInterval)
+		}
 	}
+	s.requests.Wait()
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
+	defer cancel()
+	s.sendAll(last, s.due(true))
+	s.requests.Wait()
+}
+
+// awaitRound waits until a time. If changed is closed, it waits only until roundInterval has passed. It returns false
+// if ctx has ended.
+func awaitRound(ctx context.Context, until time.Time, changed <-chan struct{}) bool {
+	began := time.Now()
+	if !began.Before(until) {
+		return ctx.Err() == nil
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(until.Sub(began)):
+	case <-changed:
+		sleep.For(ctx, roundInterval-time.Since(began))
+	}
+	return ctx.Err() == nil
+}
+
+// idle reports whether no update waits for a watch, is in flight or has failed.
+func (s *Sender) idle() bool {
+	if !s.cfg.Recorder.deliverable() {
+		return s.cfg.Recorder.Off()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc(s.targets, func(t *target) bool { return t.busy || t.err != nil })
 }
 
 // setMembers updates the targets.
@@ -158,7 +187,16 @@ func (s *Sender) due(last bool) (due []*target) {
 		if !t.busy && t.Capabilities.Has(roster.CanRecord) && !now.Before(t.retry) && (last || len(due) < maxUpdates) {
 			s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) {
 				whole = d.confirmed.until == 0
-				send = last || (d.behind() || !now.Before(t.renew)) && (!whole || wholes < maxWhole)
+				switch {
+				case last:
+					send = true
+				case whole:
+					send = wholes < maxWhole
+				case d.behind():
+					send = !now.Before(t.collected) || d.overstated()
+				default:
+					send = !now.Before(t.renew)
+				}
 			})
 		}
 		if !send {
@@ -218,7 +256,9 @@ func (s *Sender) finish(t *target, err error, canceled bool) {
 	t.busy = false
 	switch {
 	case err == nil:
-		t.err, t.backoff, t.renew = nil, backoff{}, time.Now().Add(spread(heartbeat))
+		t.err, t.backoff = nil, backoff{}
+		t.collected = sleep.NextTick(time.Now(), storeInterval)
+		t.renew = time.Now().Add(spread(heartbeat - storeInterval))
 	case !canceled:
 		s.log.Debug("changes were not delivered", "node", t.Name, "err", err)
 		t.err, t.backoff = err, t.backoff.next(minBackoff, maxBackoff)

@@ -25,6 +25,7 @@ import (
 type fleet struct {
 	mu      sync.Mutex
 	members []roster.Member
+	changed chan struct{} // closed when members changes
 	logs    map[string]state.Log
 	down    bool
 	updates []string
@@ -33,7 +34,7 @@ type fleet struct {
 }
 
 func newFleet(nodes ...string) *fleet {
-	f := &fleet{logs: map[string]state.Log{}}
+	f := &fleet{logs: map[string]state.Log{}, changed: make(chan struct{})}
 	for _, node := range nodes {
 		f.members = append(f.members, roster.Member{Name: node, Capabilities: roster.CanRecord})
 	}
@@ -44,7 +45,12 @@ func newFleet(nodes ...string) *fleet {
 func (f *fleet) with(do func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	before := slices.Clone(f.members)
 	do()
+	if !slices.Equal(f.members, before) {
+		close(f.changed)
+		f.changed = make(chan struct{})
+	}
 }
 
 func (f *fleet) SendChanges(_ context.Context, node string, u state.Update) error {
@@ -80,9 +86,9 @@ func (f *fleet) log(node string) (l state.Log) {
 
 // serve runs a recorder and its sender until stop is called or the test ends.
 func (f *fleet) serve(t *testing.T, r *Recorder) (s *Sender, stop func()) {
-	s = NewSender(SenderConfig{Recorder: r, Agents: f, Retention: day, Members: func() (members []roster.Member, _ <-chan struct{}) {
-		f.with(func() { members = slices.Clone(f.members) })
-		return members, nil
+	s = NewSender(SenderConfig{Recorder: r, Agents: f, Retention: day, Members: func() (members []roster.Member, changed <-chan struct{}) {
+		f.with(func() { members, changed = slices.Clone(f.members), f.changed })
+		return members, changed
 	}}, NewMetrics(r, prometheus.NewRegistry()), slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -90,7 +96,7 @@ func (f *fleet) serve(t *testing.T, r *Recorder) (s *Sender, stop func()) {
 	wg.Go(func() { s.Run(ctx) })
 	stop = func() { cancel(); wg.Wait() }
 	t.Cleanup(stop)
-	time.Sleep(sendInterval / 2) // Tests then act between two rounds.
+	time.Sleep(roundInterval / 2) // Tests then act between two rounds.
 	return s, stop
 }
 
@@ -108,7 +114,7 @@ func TestDelivery(t *testing.T) {
 		after("first", 10*time.Second, "false [0,2) p: Pending@0 q: Running@0")
 		r.Record(pod("p", "a", "Running", 3))
 		expect(t, "tail", r.Tail("a", nil, false).Log, "[1,11) p: Pending@0 Running@10")
-		after("change", 10*time.Second, "true [1,12) p: Pending@0 Running@10")
+		after("change", 10*time.Second, "true [1,16) p: Pending@0 Running@10")
 		r.Replace(state.KindPod, []Change{pod("p", "a", "Running", 4), pod("q", "a", "Running", 2)})
 		after("relist", 100*time.Second)
 		expect(t, "lingering", r.NodeLog("a", nil), "[0,121) p: Pending@0 Running@10 q: Running@0")
@@ -117,16 +123,40 @@ func TestDelivery(t *testing.T) {
 
 		f.with(func() { delete(f.logs, "a") })
 		r.Record(deleted(pod("q", "", "", 5)))
-		after("gap", 10*time.Second, "true [11,142) q: Running@0 end@140", "false [11,143) p: Running@10 q: Running@0 end@140")
+		after("gap", 15*time.Second, "true [15,151) q: Running@0 end@140", "false [11,152) p: Running@10 q: Running@0 end@140")
 		f.with(func() { f.members[0].Start = time.Now() })
-		after("restart", 10*time.Second, "false [11,152) p: Running@10 q: Running@0 end@140")
+		after("restart", 5*time.Second, "false [11,156) p: Running@10 q: Running@0 end@140")
 
 		time.Sleep(time.Hour)
-		if n, lag := len(f.take()), time.Now().Unix()-f.log("a").Watched.Bounds().To; n < 11 || n > 24 || lag > 301 {
+		if n, lag := len(f.take()), time.Now().Unix()-f.log("a").Watched.Bounds().To; n < 11 || n > 25 || lag > 301 {
 			t.Errorf("%d updates in a quiet hour, and the log ends %d s ago", n, lag)
 		}
 		stop()
 		expect(t, "after the exit", f.log("a"), "[11,3761) p: Running@10 q: Running@0 end@140")
+	})
+}
+
+func TestChangesAreCollected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, r := newFleet("a"), watching(Config{}, pod("p", "a", "1", 1))
+		f.serve(t, r)
+		at(2)
+		f.take()
+		for _, second := range []int64{3, 8, 14, 15, 17} {
+			at(second)
+			time.Sleep(time.Second / 2)
+			r.Record(pod("p", "a", fmt.Sprint(second), uint64(second)))
+		}
+		at(60)
+		want := []string{
+			"true [1,16) p: 1@0 3@3 8@8 14@14",
+			// The first update has covered this change's second, so its correction does not wait.
+			"true [15,17) p: 1@0 3@3 8@8 14@14 15@15",
+			"true [16,31) p: 1@0 3@3 8@8 14@14 15@15 17@17",
+		}
+		if got := f.take(); !slices.Equal(got, want) {
+			t.Errorf("got %q\nwant %q", got, want)
+		}
 	})
 }
 
@@ -195,9 +225,9 @@ func TestFirstUpdatesArePaced(t *testing.T) {
 		}
 		f := newFleet(nodes...)
 		f.serve(t, r)
-		time.Sleep(sendInterval / 4)
+		time.Sleep(roundInterval / 4)
 		for round, want := range []int{maxWhole, maxWhole, maxWhole, 0} {
-			time.Sleep(sendInterval)
+			time.Sleep(roundInterval)
 			if n := len(f.take()); n != want {
 				t.Errorf("round %d has %d updates, want %d", round, n, want)
 			}
@@ -215,8 +245,8 @@ func TestPastChangesAreDelivered(t *testing.T) {
 		past := pod("p", "a", "Running", 0)
 		past.At = epoch - 40000
 		r.Record(past)
-		time.Sleep(time.Second)
-		expect(t, "agent", f.log("a"), "[-80000,4) p: Pending@-80000 Running@-40000")
+		time.Sleep(storeInterval)
+		expect(t, "agent", f.log("a"), "[-80000,16) p: Pending@-80000 Running@-40000")
 	})
 }
 

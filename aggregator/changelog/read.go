@@ -83,7 +83,7 @@ func (r *Recorder) UnhealthyPods(node string, f *state.Filter) (part state.Log, 
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	l := cmp.Or(r.nodes[node], &log{floor: r.forgotten})
-	for _, e := range l.entries {
+	for _, e := range l.candidates(f) {
 		if !e.healthy || len(e.Versions) > 1 {
 			if h, ok := e.selected(f); ok {
 				part.Histories = append(part.Histories, h)

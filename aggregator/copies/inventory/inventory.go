@@ -92,14 +92,15 @@ type Inventory struct {
 	missed map[string]absence
 	// started holds the nodes with a new agent, whose facts may have changed.
 	started      map[string]bool
-	expected     []string  // at the last pass
-	settled      time.Time // zero until Config.Settled has succeeded
-	described    time.Time // when the facts of all nodes were last recorded
-	nextPass     time.Time // unless something changes before
-	polling      int       // the agents whose poll is queued or running
-	awaiting     bool      // see [View.Awaiting]
-	halfReported time.Time // since when half of the expected agents have reported, or zero
-	joined       bool      // no agent is awaited any more
+	expected     []string       // at the last pass
+	settled      time.Time      // zero until Config.Settled has succeeded
+	described    time.Time      // when the facts of all nodes were last recorded
+	compared     *register.View // the last one whose capacities were compared with the Nodes
+	nextPass     time.Time      // unless something changes before
+	polling      int            // the agents whose poll is queued or running
+	awaiting     bool           // see [View.Awaiting]
+	halfReported time.Time      // since when half of the expected agents have reported, or zero
+	joined       bool           // no agent is awaited any more
 	ready        bool
 	stale        bool // the view lacks a change of the agents
 }

@@ -16,7 +16,7 @@ import (
 const zoneLabel = "topology.kubernetes.io/zone"
 
 // describeEvery is how often the facts of nodes that already have some are recorded again. The capacity is compared after
-// each change of the nodes, because queries apply the current one to the past until its change is recorded.
+// each change of the nodes or the register, because queries apply the current one to the past until its change is recorded.
 const describeEvery = 5 * time.Minute
 
 // shortGap is the longest time without samples during which a node is taken to have existed, in
@@ -33,13 +33,14 @@ func (inv *Inventory) describe(nodesChanged bool, now time.Time) {
 	lacks := func(n *register.Node) bool {
 		return n != nil && n.Open && (all || n.Machine == nil || inv.started[n.Name] || n.Listed.Bounds().To != register.Forever)
 	}
-	if !nodesChanged && !slices.ContainsFunc(known.Nodes(), lacks) {
+	if !nodesChanged && known == inv.compared && !slices.ContainsFunc(known.Nodes(), lacks) {
 		return
 	}
 	nodes := inv.cfg.Objects.Nodes()
 	if nodes == nil {
 		return
 	}
+	inv.compared = known
 	for n := range nodes {
 		r := known.Node(n.Name)
 		resized := r != nil && r.Open && r.Machine != nil && !slices.Equal(r.Machine.Capacity, n.Capacity)

@@ -91,11 +91,11 @@ func (inv *Inventory) work(ctx context.Context) {
 				return
 			}
 		}
-		_ = inv.fetch(ctx, a.name, nil) // the agent keeps the error
+		err := inv.fetch(ctx, a.name, nil) // the agent keeps the error
 		inv.mu.Lock()
 		a.polling = false
 		inv.polling--
-		if urgent || a.urgent || inv.polling == 0 {
+		if err != nil || urgent || a.urgent || inv.polling == 0 {
 			inv.notify()
 		}
 		inv.mu.Unlock()

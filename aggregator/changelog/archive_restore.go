@@ -68,9 +68,14 @@ func (a *Archive) restoreFiles(ctx context.Context) {
 	r := &restorer{Archive: a, started: time.Now(), failed: backoffs[storedFile]{}, growing: map[string]time.Time{}}
 	for ctx.Err() == nil {
 		reported := a.cfg.Reported()
-		if !r.round(ctx) {
-			awaitRound(ctx, sleep.NextTick(time.Now(), recheckInterval), reported)
+		if r.round(ctx) {
+			continue
 		}
+		next := sleep.NextTick(time.Now(), recheckInterval)
+		if time.Since(r.started) < listWait { // Watches begin, and predecessors write their last segments.
+			next = time.Now().Add(roundInterval)
+		}
+		awaitRound(ctx, next, reported)
 	}
 }
 

@@ -404,6 +404,28 @@ func TestLogLeavesTheFileOnceItsAgentHasIt(t *testing.T) {
 	})
 }
 
+func TestCollectedChangesSurviveAStopWithoutWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := newShelf(t), watching(Config{}, pod("p", "a", "Running", 1))
+		s.nodes = newFleet("a")
+		_, stop := s.start(r)
+		at(32)
+		r.Record(pod("p", "a", "Failed", 2))
+		at(40)
+		r.SetStatus(state.KindPod, Status{Failing: "timeout"})
+		stop()
+		s.expectFiles("xy")
+		for agent, f := range s.list {
+			content, _ := s.ReadClusterLog(t.Context(), agent, f.Name)
+			a, err := decodeFile(s.id, f.Name, content)
+			got := show(state.Merge(a.logs[logName{Node: "a"}]...))
+			if err != nil || !strings.Contains(got, "Failed@32") {
+				t.Errorf("the file on %s has %q: %v", agent, got, err)
+			}
+		}
+	})
+}
+
 func TestNothingIsArchivedWhenOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelf(t)

@@ -20,7 +20,7 @@ const (
 	// storeInterval is the time in which changes are collected into one update of a node, or one segment of the
 	// cluster log. Queries read them from memory meanwhile, so only a crash of all aggregators loses them.
 	storeInterval = 15 * time.Second
-	// roundInterval is the shortest time between two rounds. Whole updates and retries wait only for a round.
+	// roundInterval is the shortest time between two rounds. It applies while updates are in flight or fail.
 	roundInterval = time.Second
 	// A round starts at most maxWhole whole updates and maxUpdates in all. So the first updates of 5000
 	// nodes take 25 s, and leave room for the others.
@@ -87,7 +87,8 @@ func NewSender(cfg SenderConfig, metrics *Metrics, log *slog.Logger) *Sender {
 func (s *Sender) Run(ctx context.Context) {
 	var changed <-chan struct{}
 	for next := time.Now().Add(roundInterval); awaitRound(ctx, next, changed); {
-		next = time.Now().Add(roundInterval)
+		began := time.Now()
+		next = began.Add(roundInterval)
 		select {
 		case <-changed:
 			changed = nil
@@ -101,7 +102,7 @@ func (s *Sender) Run(ctx context.Context) {
 		due := s.due(false)
 		s.sendAll(ctx, due)
 		if changed != nil && len(due) == 0 && s.idle() {
-			next = sleep.NextTick(time.Now(), storeInterval)
+			next = sleep.NextTick(began, storeInterval)
 		}
 	}
 	s.requests.Wait()
@@ -162,13 +163,18 @@ func (s *Sender) setMembers(members []roster.Member) {
 	}
 }
 
-// served returns the nodes whose agents accept updates, as far as the last request shows.
+// served returns the nodes whose agents accept updates, as far as the last request shows. It omits those whose
+// changes cannot be sent, because a watch fails.
 func (s *Sender) served() map[string]bool {
+	deliverable := s.cfg.Recorder.deliverable()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	nodes := make(map[string]bool, len(s.targets))
 	for _, t := range s.targets {
 		nodes[t.Name] = t.err == nil && t.Capabilities.Has(roster.CanRecord)
+		if nodes[t.Name] && !deliverable {
+			s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) { nodes[t.Name] = !d.behind() })
+		}
 	}
 	return nodes
 }
@@ -222,7 +228,7 @@ func (s *Sender) sendAll(ctx context.Context, targets []*target) {
 			if err == nil {
 				err = s.send(ctx, t.Name)
 			}
-			s.finish(t, err, ctx.Err() != nil)
+			s.finish(t, err, errors.Is(ctx.Err(), context.Canceled))
 		})
 	}
 }

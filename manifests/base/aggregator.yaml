@@ -117,7 +117,7 @@ spec:
           limits:
             memory: 1Gi
         # metrics.k8s.io is unavailable until an aggregator is ready, so the kubelet checks that
-        # each second, for up to ten minutes. It then runs the readiness probe at once. Frequent
+        # each second, for up to an hour. It then runs the readiness probe at once. Frequent
         # probes would be a large part of a small aggregator's CPU time.
         startupProbe:
           httpGet:
@@ -125,7 +125,7 @@ spec:
             port: http
           periodSeconds: 1
           timeoutSeconds: 2
-          failureThreshold: 600
+          failureThreshold: 3600
         livenessProbe:
           httpGet:
             path: /healthz

@@ -14,7 +14,7 @@ import (
 
 const (
 	// ownersWait is how long a list of Pods waits for the first lists of ReplicaSets and Jobs, which began
-	// at the same time. It is one period of the readiness probe.
+	// at the same time. It is one period of the startup probe.
 	ownersWait = time.Second
 	// correctEvery is the minimum interval between two passes over the pods whose owners may be wrong.
 	correctEvery = 5 * time.Second

@@ -217,7 +217,7 @@ spec:
             port: {{ .Values.aggregator.loopback | ternary "metrics" "http" }}
           periodSeconds: 1
           timeoutSeconds: 2
-          failureThreshold: 600
+          failureThreshold: 3600
         livenessProbe:
           httpGet:
             path: /healthz

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -57,6 +58,14 @@ func (c *config) Validate() error {
 	}
 	if c.clusterCopies < 0 || c.clusterCopies > manifestCopies {
 		errs = append(errs, fmt.Errorf("--copies %d is not between 0 and %d", c.clusterCopies, manifestCopies))
+	}
+	if c.stackDuration < time.Minute {
+		errs = append(errs, fmt.Errorf("--stack-duration %v is shorter than a minute", c.stackDuration))
+	}
+	for _, dir := range []string{c.stackRules, c.stackBaseline} {
+		if _, err := os.Stat(dir); dir != "" && err != nil {
+			errs = append(errs, err)
+		}
 	}
 	return errors.Join(errs...)
 }

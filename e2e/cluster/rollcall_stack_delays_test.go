@@ -38,19 +38,22 @@ func (s *stack) measureDelays() {
 		i := slices.IndexFunc(in.aggregators, func(p corev1.Pod) bool { return p.Spec.NodeName != node.Name })
 		return "http://" + in.aggregators[i].Status.PodIP + ":8000"
 	}
-	rows = append(rows, s.delayRow("until a copy replaces a dead node", func(in *installation) time.Duration {
-		return s.timeUntil(died, func() bool {
-			r, err := queryAt(s.Context(), survivor(in)+"/strict", "node_memory_working_set_bytes", died.Add(-time.Minute))
-			return err == nil && len(r.Data.Result) == len(s.c.Nodes)
+	replaced := make(chan []string)
+	go func() {
+		replaced <- s.delayRow("until a copy replaces a dead node", func(in *installation) time.Duration {
+			return s.timeUntil(died, func() bool {
+				r, err := queryAt(s.Context(), survivor(in)+"/strict", "node_memory_working_set_bytes", died.Add(-time.Minute))
+				return err == nil && len(r.Data.Result) == len(s.c.Nodes)
+			})
 		})
-	}))
-	rows = append(rows, s.delayRow("until a query of the present names it", func(in *installation) time.Duration {
+	}()
+	named := s.delayRow("until a query of the present names it", func(in *installation) time.Duration {
 		return s.timeUntil(died, func() bool {
 			r, err := queryAt(s.Context(), survivor(in), "node_memory_working_set_bytes", time.Now())
 			return err == nil && strings.Contains(strings.Join(r.Warnings, " "), node.Name)
 		})
-	}))
-	s.addTable(rows)
+	})
+	s.addTable(append(rows, <-replaced, named))
 }
 
 // delayRow measures all installations at the same time.

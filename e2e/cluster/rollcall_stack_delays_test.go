@@ -22,7 +22,7 @@ func (s *stack) measureDelays() {
 	rows := [][]string{header, s.delayRow("median age in metrics.k8s.io", s.medianAge)}
 
 	created := time.Now()
-	s.workloads.kubectl("run", "leak", "--image="+build.WorkloadImage, "--override-type=strategic",
+	s.kubectl(nil, "run", "leak", "--namespace="+healthyNamespace, "--image="+build.WorkloadImage, "--override-type=strategic",
 		`--overrides={"spec":{"containers":[{"name":"leak","resources":{"limits":{"memory":"32Mi"}}}]}}`,
 		"--", "leak", "--after=1s", "--marker=/dev/shm/leaked")
 	rows = append(rows, s.delayRow("from a leaking pod to its alert", func(in *installation) time.Duration {
@@ -30,7 +30,7 @@ func (s *stack) measureDelays() {
 	}))
 
 	node := s.spare()
-	if err := node.PowerOff(); err != nil {
+	if err := node.CutNetwork(s.Context()); err != nil {
 		s.Fatal(err)
 	}
 	died := time.Now()

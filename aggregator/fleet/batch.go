@@ -209,7 +209,9 @@ func (b *batch) startRound() {
 	b.overdue.Stop()
 	b.gathered, b.away = nil, b.away+len(jobs)
 	b.goroutines.Go(func() {
-		jobs[0].fleet.runBatchRound(b.ctx, jobs)
-		finish(jobs)
+		jobs[0].fleet.runRound(b.ctx, jobs)
+		for _, j := range jobs {
+			close(j.done)
+		}
 	})
 }

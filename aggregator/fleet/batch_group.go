@@ -68,10 +68,12 @@ func (g *Group) Wait() {
 	<-next.wake
 }
 
-// Once is like [sync.OnceValue] for the goroutines of a [Group]. In a batch, those that wait for f give up
-// their turn.
+// Once is like [sync.OnceValue] for the goroutines of a [Group]. Those that wait for f give up their turn.
 func Once(ctx context.Context, f func() error) func() error {
 	value := sync.OnceValue(f)
+	if memberOf(ctx) == nil {
+		return value
+	}
 	g := NewGroup(ctx, 1)
 	start := sync.OnceFunc(func() {
 		g.Go(func() {

@@ -2,16 +2,24 @@ package fleet
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // roundTimeout limits a round, and the further requests of each of its operations. Both fit in the
 // usual interval of alert rules, a minute.
 const roundTimeout = 20 * time.Second
+
+// Bundles sends several requests to a node in one. *agents.Client implements it.
+type Bundles interface {
+	CanBundle(node string) bool
+	SendBundle(ctx context.Context, node string, parts []agents.Part, reserve func(bytes int) bool) error
+}
 
 // batchShares are the shares of the fan-out for batches. They and other queries therefore never wait for
 // each other, and a round never waits for the further requests of a large query.
@@ -26,18 +34,34 @@ func (f *Fleet) shares() *batchShares {
 	return s
 }
 
+// A job is a call of [Fleet.run] that waits for a round.
+type job struct {
+	ctx       context.Context
+	fleet     *Fleet
+	all       []nodeQuery
+	attempt   attemptFunc
+	budget    *fanout.Query // counts the responses
+	own       []int         // the nodes that need only their own agent
+	settled   []bool        // by node: the round has left nothing to do
+	encodings agents.Encodings
+	done      chan struct{} // closed after the round
+}
+
 // runInBatch implements [Fleet.run] for a query of a batch. A round makes the first attempt for most nodes.
 // The query sends its own requests for the rest: copies, older agents, and responses that are too large or too
 // slow for a bundle.
-func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, attempt attemptFunc) (release func(), err error) {
-	budget, err := f.shares().further.Begin(ctx, 0, roundTimeout)
-	if err != nil {
+func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, pending []int, attempt attemptFunc) (release func(), err error) {
+	j := &job{ctx: ctx, fleet: f, all: all, attempt: attempt, settled: make([]bool, len(all)), done: make(chan struct{})}
+	if j.budget, err = f.shares().further.Begin(ctx, 0, roundTimeout); err != nil {
 		return nil, err
 	}
-	j := f.newJob(ctx, budget, all, attempt)
+	if f.Bundles != nil && f.Via != nil {
+		order, own := chooseAll(all, slices.Clone(pending))
+		j.own = slices.DeleteFunc(order[:own], func(i int) bool { return len(all[i].pieces) > 1 })
+	}
 	resume := m.join(j)
 	defer resume()
-	pending := j.pending()
+	pending = slices.DeleteFunc(pending, func(i int) bool { return j.settled[i] })
 	// All operations of a round arrive here at once, so a limit on the wait would refuse them together.
 	q, err := f.shares().further.Await(ctx, len(pending), roundTimeout)
 	if err != nil {
@@ -48,16 +72,79 @@ func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, atte
 	return func() { q.End(); j.budget.End() }, nil
 }
 
-// runBatchRound runs a round in the share of batches.
-func (f *Fleet) runBatchRound(ctx context.Context, jobs []*job) {
-	r := f.newRound(jobs, agents.Urgent)
-	if len(r.nodes) == 0 {
+// A call is the part of a job that concerns one node.
+type call struct {
+	*job
+	i int // in all
+}
+
+// runRound sends one bundle to each node of the jobs. Each response is merged as it arrives.
+func (f *Fleet) runRound(ctx context.Context, jobs []*job) {
+	var nodes []string
+	byNode := map[string][]call{}
+	for _, j := range jobs {
+		for _, i := range j.own {
+			node := j.all[i].node
+			if byNode[node] == nil {
+				nodes = append(nodes, node)
+			}
+			byNode[node] = append(byNode[node], call{j, i})
+		}
+	}
+	nodes = slices.DeleteFunc(nodes, func(node string) bool { return !f.Bundles.CanBundle(node) })
+	if len(nodes) == 0 {
 		return
 	}
-	q, err := f.shares().rounds.Await(ctx, len(r.nodes), roundTimeout)
+	q, err := f.shares().rounds.Await(ctx, len(nodes), roundTimeout)
 	if err != nil {
-		return // The jobs report that ctx has ended.
+		return // The jobs send their own requests, or report that they cannot.
 	}
 	defer q.End()
-	r.run(ctx, q)
+	results := q.Do(ctx, nodes, func(ctx context.Context, i int, reserve func(int) bool) error {
+		return f.sendBundle(ctx, nodes[i], byNode[nodes[i]], reserve)
+	})
+	for i := range results {
+		if r := &results[i]; r.Outcome != coverage.OK && r.Outcome != coverage.OverBudget {
+			for _, c := range byNode[nodes[i]] {
+				c.settle(r)
+			}
+		}
+	}
+}
+
+// sendBundle runs the calls of one node. It fails only if the bundle as a whole does.
+func (f *Fleet) sendBundle(ctx context.Context, node string, calls []call, reserve func(int) bool) error {
+	parts := make([]agents.Part, len(calls))
+	for i, c := range calls {
+		parts[i].Encodings = &c.encodings
+		c.run(&parts[i])
+	}
+	held := 0
+	defer func() { reserve(-held) }()
+	if err := f.Bundles.SendBundle(ctx, node, parts, func(bytes int) bool { held += bytes; return reserve(bytes) }); err != nil {
+		return err
+	}
+	for i, c := range calls {
+		c.run(&parts[i])
+	}
+	return nil
+}
+
+// run makes an attempt with a part of a bundle. A failure does not count, unless it cannot be repeated.
+func (c call) run(part *agents.Part) {
+	r := &c.all[c.i]
+	if c.settled[c.i] || c.ctx.Err() != nil {
+		return
+	}
+	err := c.budget.Read(func(reserve func(int) bool) error { return c.fleet.try(c.ctx, c.i, r, part, c.attempt, reserve) })
+	if err == nil || r.merged {
+		c.settle(&fanout.Result{Outcome: agents.Outcome(err), Err: err, Asked: true})
+	}
+}
+
+// settle records the result of the call, unless it has one.
+func (c call) settle(result *fanout.Result) {
+	if !c.settled[c.i] {
+		c.settled[c.i] = !c.all[c.i].settle(result)
+	}
 }

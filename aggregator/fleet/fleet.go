@@ -10,8 +10,7 @@
 // chooses the agents that serve each target: its own, the holder of a copy, or several. If one fails,
 // the fan-out runs again with the next choice. The newest values never come from a copy.
 //
-// The queries of a batch share one request to each node; see [RunBatch]. So do the small operations of
-// concurrent queries with the same scope and nodes, such as those of a dashboard that refreshes.
+// The queries of a batch share one request to each node; see [RunBatch].
 //
 // A query of states reads the change logs of objects. It goes only to the nodes for which it needs
 // samples, or changes that are no longer in memory.
@@ -101,7 +100,7 @@ type Fleet struct {
 	// [agents.Client.Via]. Without them, only the expected nodes are queried, each at its own agent.
 	Inventory Inventory
 	Via       func(agents.Route) Agents
-	// Bundles lets queries share requests. It may be nil, and needs Via.
+	// Bundles lets the queries of a batch share requests. It may be nil, and needs Via.
 	Bundles Bundles
 	// Direct may be nil.
 	Direct Direct
@@ -109,7 +108,6 @@ type Fleet struct {
 	lastIndexGaps atomic.Pointer[indexGapCache]
 	revision      revision
 	batchShares   batchShares
-	gatherings    gatherings
 }
 
 // Scoped is the fleet as one port serves it. Each query is limited to the scope of its request.

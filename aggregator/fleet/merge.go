@@ -3,7 +3,6 @@ package fleet
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,8 +20,6 @@ type operation struct {
 	selection
 	// idle is set if no node has data for the operation, whatever the caller's rights.
 	idle bool
-	// small is set if the operation costs a node about as much as the request for it does.
-	small bool
 	// kinds are those that the operation reads besides samples.
 	kinds []copies.Kind
 	// unwatched is the time that all nodes lack of the change logs.
@@ -84,7 +81,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 	}
 	var mu sync.Mutex
 	silences := make([]query.Silence, len(all))
-	release, err := f.runTogether(ctx, scopeToShare(ops), all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
+	release, err := f.run(ctx, f.Fanout, all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 		held := 0
 		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
 		defer func() { reserve(-held) }()
@@ -130,16 +127,4 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		}
 	}
 	return covered, nil
-}
-
-// scopeToShare returns the scope of some operations for [Fleet.runTogether], or "" unless all are small.
-func scopeToShare(ops []operation) string {
-	var keys []string
-	for _, op := range ops {
-		if !op.small {
-			return ""
-		}
-		keys = append(keys, op.grant.Key())
-	}
-	return strings.Join(slices.Compact(keys), "\n")
 }

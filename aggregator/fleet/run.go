@@ -68,24 +68,19 @@ type attemptFunc func(ctx context.Context, i int, via Agents, reserve func(bytes
 // and repeats until each is delivered or has no source left. It fails only if the query is not admitted.
 // release returns the bytes of the responses to the budget, and must be called.
 func (f *Fleet) run(ctx context.Context, share admission, all []nodeQuery, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
+	pending := make([]int, len(all))
+	for i := range pending {
+		pending[i] = i
+	}
 	if m := memberOf(ctx); m != nil && len(all) > 0 {
-		return f.runInBatch(ctx, m, all, attempt)
+		return f.runInBatch(ctx, m, all, pending, attempt)
 	}
 	q, err := share.Begin(ctx, len(all), timeout)
 	if err != nil {
 		return nil, err
 	}
-	f.runPending(ctx, q, all, indexes(all), attempt)
+	f.runPending(ctx, q, all, pending, attempt)
 	return q.End, nil
-}
-
-// indexes returns the index of each node.
-func indexes(all []nodeQuery) []int {
-	list := make([]int, len(all))
-	for i := range list {
-		list[i] = i
-	}
-	return list
 }
 
 // runPending is like [Fleet.run] for some of the nodes of an admitted query. It overwrites pending.

@@ -24,7 +24,6 @@ func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations i
 	o.Scope, o.Sources = eval.Scope{}, subjects.Sources
 	var op seriesOperation
 	op.selection = seriesSelection(&o, subjects, s.fleet.Resolution)
-	op.small = o.Kind == eval.Aggregate && isSmall(op.period(), o.Steps())
 	op.idle = !subjects.Pods && !subjects.Nodes
 	scope := s.policy.Scope(ctx)
 	if subjects.Pods {

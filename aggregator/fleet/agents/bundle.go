@@ -52,7 +52,7 @@ func (c *Client) CanBundle(node string) bool {
 // SendBundle sends the requests of some parts to a node's agent, in one request. It sends equal ones once,
 // and omits those that exceed the limits of a bundle. Cancellation, reserve and errors work as in
 // [Client.Select].
-func (c *Client) SendBundle(ctx context.Context, node string, parts []Part, priority Priority, reserve func(bytes int) bool) error {
+func (c *Client) SendBundle(ctx context.Context, node string, parts []Part, reserve func(bytes int) bool) error {
 	var body []byte
 	index := make(map[wire.Part]int, len(parts))
 	for i := range parts {
@@ -70,7 +70,7 @@ func (c *Client) SendBundle(ctx context.Context, node string, parts []Part, prio
 	}
 	responses := make([][]byte, 0, len(index))
 	// The limit allows for the frames around the groups.
-	_, err := c.fetch(ctx, node, request{path: wire.BundlePath, body: body, priority: priority, limit: 2 * wire.MaxBundle, reserve: reserve}, func(item wire.Item) {
+	_, err := c.fetch(ctx, node, request{path: wire.BundlePath, body: body, limit: 2 * wire.MaxBundle, reserve: reserve}, func(item wire.Item) {
 		responses = append(responses, item.Group)
 	})
 	if err != nil {

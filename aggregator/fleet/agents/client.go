@@ -158,7 +158,6 @@ func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, l
 type request struct {
 	path, rawQuery string
 	body           []byte // nil for GET
-	priority       Priority
 	// limit is the maximum size of the response in bytes. hint is appended to the error if
 	// the response is larger.
 	limit   int64

@@ -23,19 +23,9 @@ const (
 	lanes
 )
 
-// A Priority determines the requests with which a bundle competes for connections.
-type Priority int
-
-const (
-	// Ordinary bundles compete with other short queries.
-	Ordinary Priority = iota
-	// Urgent bundles compete only with the requests for the newest values.
-	Urgent
-)
-
-// laneOf returns the lane of a request.
-func (c *Client) laneOf(q *request) lane {
-	if q.path == wire.LatestPath || q.priority == Urgent {
+// laneOf returns the lane of a request to a path.
+func (c *Client) laneOf(path string) lane {
+	if path == wire.LatestPath || path == wire.BundlePath {
 		return urgentLane
 	}
 	if len(c.route.Pieces) == 0 {

@@ -107,24 +107,13 @@ func (q *Query) DoWithCopies(ctx context.Context, nodes []string, own int, reque
 	return a.results
 }
 
-// Deadline returns the time at which the query's timeout ends.
-func (q *Query) Deadline() time.Time { return q.deadline }
-
-// Shared returns a query that receives responses for q and for other admitted queries; see [Query.Read].
-// It has the deadline and the limits of q, but no account. The caller must end it before q.
-func (q *Query) Shared() *Query {
-	return &Query{fanout: q.fanout, deadline: q.deadline, maxBytes: q.maxBytes}
-}
-
 // Read calls read, which reads a response that another query has received. Its bytes count against the
 // budgets of q, unless it fails. Read may be called concurrently.
 func (q *Query) Read(read func(reserve func(bytes int) bool) error) error {
 	var taken int64
-	err := obs.Guard(q.fanout.log, func() error {
-		return read(func(bytes int) bool {
-			taken += int64(bytes)
-			return q.reserve(int64(bytes)) == nil
-		})
+	err := read(func(bytes int) bool {
+		taken += int64(bytes)
+		return q.reserve(int64(bytes)) == nil
 	})
 	if err != nil {
 		_ = q.reserve(-taken)

@@ -228,9 +228,9 @@ func TestCacheSharesOnlyWholeResults(t *testing.T) {
 		}
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		get(canceled, true, time.Minute)
-		get(t.Context(), false, time.Minute)
-		go get(t.Context(), true, time.Minute)
+		_ = get(canceled, true, time.Minute)
+		_ = get(t.Context(), false, time.Minute)
+		go func() { _ = get(t.Context(), true, time.Minute) }()
 		synctest.Wait()
 		impatient, patient := get(t.Context(), true, time.Second), get(t.Context(), true, time.Minute)
 		if calls.Load() != 3 || impatient != errLate || patient != nil {

@@ -2,9 +2,8 @@
 package cache
 
 import (
+	"container/list"
 	"iter"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +28,7 @@ type Cache struct {
 
 	mu      sync.Mutex
 	entries map[string]*Entry
+	keys    list.List // of the entries, least recently used first
 	bytes   int64
 }
 
@@ -49,6 +49,8 @@ type Entry struct {
 	// Span is the longest range of recent queries, in milliseconds. SpanAt is when it was queried.
 	Span   int64
 	SpanAt time.Time
+
+	place *list.Element // in Cache.keys
 }
 
 // extend returns e with the older cached steps prepended, as far back as the longest recent query
@@ -108,6 +110,7 @@ func (c *Cache) Get(key string, start int64) *Entry {
 		return nil
 	}
 	e.Used = time.Now()
+	c.keys.MoveToBack(e.place)
 	return e
 }
 
@@ -127,14 +130,20 @@ func (c *Cache) Put(key string, e *Entry) {
 		return
 	}
 	if cached != nil {
-		c.bytes -= cached.Size()
-		delete(c.entries, key)
+		c.remove(key)
 	}
 	for c.bytes+size > c.limit {
-		oldest := slices.MinFunc(slices.Collect(maps.Keys(c.entries)), func(a, b string) int { return c.entries[a].Used.Compare(c.entries[b].Used) })
-		c.bytes -= c.entries[oldest].Size()
-		delete(c.entries, oldest)
+		c.remove(c.keys.Front().Value.(string))
 	}
+	e.place = c.keys.PushBack(key)
 	c.entries[key] = e
 	c.bytes += size
+}
+
+// remove removes an existing entry. c.mu must be held.
+func (c *Cache) remove(key string) {
+	e := c.entries[key]
+	delete(c.entries, key)
+	c.keys.Remove(e.place)
+	c.bytes -= e.Size()
 }

@@ -2,6 +2,8 @@ package cache
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -52,5 +54,21 @@ func TestCacheStaysWithinItsLimit(t *testing.T) {
 	}
 	if len(r.entries) != 12 || r.entries["99"] == nil {
 		t.Errorf("%d entries of 80 kB in 1 MiB, want the newest 12", len(r.entries))
+	}
+}
+
+func TestLeastRecentlyUsedIsEvicted(t *testing.T) {
+	c := New(4 * new(Entry).Size())
+	put := func(keys ...string) {
+		for _, key := range keys {
+			c.Put(key, &Entry{Step: 1})
+		}
+	}
+	put("read", "replaced", "older", "old")
+	c.Get("read", 0)
+	put("replaced", "new", "newer")
+	want := []string{"new", "newer", "read", "replaced"}
+	if got := slices.Sorted(maps.Keys(c.entries)); !slices.Equal(got, want) {
+		t.Errorf("the cache has %q, want %q", got, want)
 	}
 }

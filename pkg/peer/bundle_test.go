@@ -50,10 +50,11 @@ func postBundle(body []byte) *httptest.ResponseRecorder {
 }
 
 func TestBundle(t *testing.T) {
-	selecting := func(namespace string) wire.Part {
-		q := model.Query{Pods: true, Namespace: namespace, From: 15, To: 30, Metrics: model.MetricsOf(model.Measured)}
+	reading := func(namespace string, seconds int64) wire.Part {
+		q := model.Query{Pods: true, Namespace: namespace, From: 15, To: 15 + seconds, Metrics: model.MetricsOf(model.Measured)}
 		return wire.Part{Path: wire.ChunksPath, RawQuery: wire.Values(q).Encode()}
 	}
+	selecting := func(namespace string) wire.Part { return reading(namespace, 15) }
 	good, slow := selecting("shop"), selecting("slow")
 	for name, c := range map[string]struct {
 		parts  []wire.Part
@@ -64,6 +65,7 @@ func TestBundle(t *testing.T) {
 		"slow query":      {[]wire.Part{slow, good}, []int{1}},
 		"busy node":       {[]wire.Part{selecting("starved"), good}, []int{0, 1}},
 		"large query":     {[]wire.Part{selecting("large"), good}, []int{1}},
+		"long period":     {[]wire.Part{reading("starved", 2*wire.MediumSeconds), good}, []int{1}},
 		"no time is left": {append(slices.Repeat([]wire.Part{slow}, 10), good), nil},
 	} {
 		t.Run(name, func(t *testing.T) {

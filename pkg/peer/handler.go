@@ -224,7 +224,8 @@ func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, oper
 		if r.Header.Get(wire.ProgressHeader) != "" {
 			out.EnableProgress()
 		}
-		if bundled {
+		// Progress gives a query more time. A longer one could spend that in its queue, and delay the whole bundle.
+		if bundled && (s.queue == nil || s.queue == &p.short) {
 			out.OnProgress(part.progress)
 		}
 		known, failed := s.run(r.Context(), out, func(ctx context.Context) (bool, error) { return operation(ctx, out) })

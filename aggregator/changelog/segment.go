@@ -1,9 +1,9 @@
 package changelog
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -12,6 +12,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/klauspost/compress/gzip"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -29,6 +31,9 @@ const (
 	segmentFormat     = 1
 	segmentHeaderSize = 16 // bytes
 )
+
+// compressedTogether is the size of a write to the compressor, in bytes. A stateless one finds repetitions only within a write.
+const compressedTogether = 32 << 10
 
 var errCutShort = errors.New("a segment is cut short")
 
@@ -69,24 +74,42 @@ func segmentStatement(file string, offset, signed int64, content []byte) []byte 
 // encodeSegment returns a segment for an offset of a file.
 func encodeSegment(id *identity.Source, file string, offset int64, s summary, pieces iter.Seq[piece]) ([]byte, error) {
 	signed := time.Now().Unix() // first, because the pieces reach at least this time
-	var content bytes.Buffer
-	z, _ := gzip.NewWriterLevel(&content, gzip.BestSpeed) // fails only for an invalid level
-	out := json.NewEncoder(z)
-	err := out.Encode(segmentHead{segmentFormat, s})
-	for p := range pieces {
-		err = cmp.Or(err, out.Encode(p))
+	// A compressor with state allocates far more than the usual segment of changes has.
+	level := gzip.StatelessCompression
+	if offset == 0 {
+		level = gzip.DefaultCompression
 	}
-	if err := cmp.Or(err, z.Close()); err != nil {
-		return nil, err
-	}
-	signature, err := id.Sign(segmentStatement(file, offset, signed, content.Bytes()))
+	content, err := encodeContent(s, pieces, level)
 	if err != nil {
 		return nil, err
 	}
-	header := binary.BigEndian.AppendUint32(nil, uint32(content.Len()))
+	signature, err := id.Sign(segmentStatement(file, offset, signed, content))
+	if err != nil {
+		return nil, err
+	}
+	header := binary.BigEndian.AppendUint32(nil, uint32(len(content)))
 	header = binary.BigEndian.AppendUint32(header, uint32(len(signature)))
 	header = binary.BigEndian.AppendUint64(header, uint64(signed))
-	return slices.Concat(header, signature, content.Bytes()), nil
+	return slices.Concat(header, signature, content), nil
+}
+
+// encodeContent returns the content of a segment, with a level of gzip.
+func encodeContent(s summary, pieces iter.Seq[piece], level int) ([]byte, error) {
+	var content bytes.Buffer
+	z, err := gzip.NewWriterLevel(&content, level)
+	if err != nil {
+		return nil, err
+	}
+	text := bufio.NewWriterSize(z, compressedTogether)
+	out := json.NewEncoder(text)
+	err = out.Encode(segmentHead{segmentFormat, s})
+	for p := range pieces {
+		err = cmp.Or(err, out.Encode(p))
+	}
+	if err := cmp.Or(err, text.Flush(), z.Close()); err != nil {
+		return nil, err
+	}
+	return content.Bytes(), nil
 }
 
 // An archived is the content of a file of the cluster log.

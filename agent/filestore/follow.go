@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
 )
 
 const (
@@ -15,31 +14,6 @@ const (
 	// block is sent whole.
 	maxFollowedLog = 4 << 20
 )
-
-// A signal wakes the goroutines that wait for an event. The zero signal is ready for use.
-type signal struct {
-	mu    sync.Mutex
-	fired chan struct{} // nil if none waits
-}
-
-// next returns a channel that the next call of fire closes.
-func (s *signal) next() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.fired == nil {
-		s.fired = make(chan struct{})
-	}
-	return s.fired
-}
-
-func (s *signal) fire() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.fired != nil {
-		close(s.fired)
-		s.fired = nil
-	}
-}
 
 // A position is the part of a log that a holder has received.
 type position struct {

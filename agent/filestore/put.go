@@ -59,7 +59,7 @@ func (s *Store) writeOwn(ctx context.Context, id ID, payload []byte, write func(
 		return write(c, newFrame(id, payload))
 	})
 	if parent := s.parent.Load(); parent != nil && err == nil {
-		parent.written.fire()
+		parent.written.Notify()
 	}
 	return err
 }

@@ -157,7 +157,7 @@ func (o *sender) run(ctx context.Context) error {
 	for ; ; own = nil {
 		var written <-chan struct{} // nil if each entry would cost a whole block
 		if o.logs != nil {
-			written = o.store.written.next()
+			written = o.store.written.Changed()
 		}
 		// A restored copy may grow while the holder follows.
 		if err := o.files(ctx, own); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 )
 
 const (
@@ -74,7 +75,7 @@ type Store struct {
 
 	// parent is the store that lists this one in [Config.Own]. Its signal written fires after each write here.
 	parent  atomic.Pointer[Store]
-	written signal
+	written broadcast.Signal
 
 	mu      sync.Mutex
 	err     error // the reason why the directory is not in use

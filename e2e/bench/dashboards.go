@@ -58,7 +58,8 @@ func (b *bench) measureDashboards(ctx context.Context, s size) error {
 // prepare starts all programs, and copies a day of samples to the stores.
 func (d *dashboards) prepare(ctx context.Context) (err error) {
 	const dir = "manifests/chart/files/grafana/"
-	if d.queries, err = panels.Read(d.deployments[0].Namespace, dir+"fleet.json", dir+"namespace.json"); err != nil {
+	d.queries, err = panels.Read(d.deployments[0].Namespace, dir+"fleet.json", dir+"namespace.json")
+	if err != nil {
 		return err
 	}
 	// These panels need the source cadvisor, which is off by default.

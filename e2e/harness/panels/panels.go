@@ -87,7 +87,8 @@ func (r Range) Load(ctx context.Context, queries []Query, now time.Time, send Se
 	for i, q := range queries {
 		g.Go(func() (err error) {
 			route, params := r.Request(q, now)
-			if responses[i], err = send(ctx, route, params); err != nil {
+			responses[i], err = send(ctx, route, params)
+			if err != nil {
 				return fmt.Errorf("%s: %w", params.Get("query"), err)
 			}
 			return nil

@@ -76,15 +76,17 @@ func TestAwaitRelease(t *testing.T) {
 			t.Errorf("after an early release, it waited %v", d)
 		}
 
-		a = f.start("b")
-		a.order(copies.Orders{})
-		result := make(chan time.Duration)
-		go func() { result <- waited() }()
-		time.Sleep(time.Second)
-		synctest.Wait()
-		a.order(copies.Orders{Release: a.Report().Stopping})
-		if d := <-result; d != time.Second {
-			t.Errorf("it waited %v for a release after 1s", d)
+		for node, delay := range map[string]time.Duration{"b": time.Second, "c": 3 * time.Second} {
+			a = f.start(node)
+			a.order(copies.Orders{})
+			result := make(chan time.Duration)
+			go func() { result <- waited() }()
+			time.Sleep(delay)
+			synctest.Wait()
+			a.order(copies.Orders{Release: a.Report().Stopping})
+			if d := <-result; d != max(delay, lastChangesWait) {
+				t.Errorf("it waited %v for a release after %v", d, delay)
+			}
 		}
 	})
 }

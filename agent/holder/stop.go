@@ -3,12 +3,17 @@ package holder
 import (
 	"context"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 const (
 	// releaseTimeout limits the wait for a release. A pod's termination grace period is 30 s, and
 	// leaving the roster and stopping the servers need the rest.
 	releaseTimeout = 18 * time.Second
+	// lastChangesWait is the least time from the announcement of a stop to the stop. Aggregators send the changes that
+	// they have collected within a second.
+	lastChangesWait = 2 * time.Second
 	// finishTimeout limits the time to send the last slot.
 	finishTimeout = time.Second
 	// flushTimeout limits the wait for the open block of series to be written.
@@ -20,8 +25,8 @@ const (
 func (h *Holder) Managed() bool { return h.managed.Load() }
 
 // AwaitRelease reports that the agent is stopping, and waits until an aggregator releases it. It
-// returns at once unless the agent is [Holder.Managed], and after 18 s or when ctx is done at the
-// latest. Meanwhile the agent must keep sampling and serving.
+// returns at once unless the agent is [Holder.Managed], and otherwise after 2 to 18 s, or when ctx is
+// done. Meanwhile the agent must keep sampling and serving.
 func (h *Holder) AwaitRelease(ctx context.Context) {
 	if !h.Managed() {
 		return
@@ -32,6 +37,7 @@ func (h *Holder) AwaitRelease(ctx context.Context) {
 	select {
 	case <-h.released:
 		h.log.Info("released by an aggregator", "tookMs", time.Since(began).Milliseconds())
+		sleep.For(ctx, lastChangesWait-time.Since(began))
 	case <-time.After(releaseTimeout):
 		h.log.Warn("stopping without a release; the history may have fewer copies than wanted")
 	case <-ctx.Done():

@@ -71,11 +71,12 @@ type Archive struct {
 	writer  string // the prefix of this process's files
 
 	// Only the goroutine of Run uses these.
-	file    openFile
-	files   int                 // counts the files that were begun
-	due     time.Time           // of the next segment
-	failed  backoffs[string]    // by agent
-	deleted map[storedFile]bool // since the agent's last report
+	file     openFile
+	files    int                 // counts the files that were begun
+	due      time.Time           // of the next segment
+	failed   backoffs[string]    // by agent
+	deleted  map[storedFile]bool // since the agent's last report
+	stopping []string            // the holders whose stop has caused a segment
 
 	mu       sync.Mutex
 	restored restoreState
@@ -124,7 +125,7 @@ func (a *Archive) Run(ctx context.Context) {
 	var restoring sync.WaitGroup
 	defer restoring.Wait()
 	restoring.Go(func() { a.restoreFiles(ctx) })
-	for sleep.For(ctx, max(roundInterval, time.Until(a.due))) {
+	for a.awaitSegment(ctx) {
 		if a.write(ctx) {
 			a.deleteObsolete(ctx)
 		}
@@ -132,6 +133,27 @@ func (a *Archive) Run(ctx context.Context) {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
 	a.write(last)
+}
+
+// awaitSegment waits until the next segment is due, or until a holder begins to stop. In a shutdown of the cluster,
+// no holder is left when the aggregator exits. It returns false if ctx has ended.
+func (a *Archive) awaitSegment(ctx context.Context) bool {
+	due := time.After(max(roundInterval, time.Until(a.due)))
+	for {
+		announced := a.cfg.Sender.stopAnnounced.Changed()
+		known := a.stopping
+		a.stopping = a.cfg.Sender.stopping(a.file.holders)
+		if slices.ContainsFunc(a.stopping, func(agent string) bool { return !slices.Contains(known, agent) }) {
+			return ctx.Err() == nil
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-due:
+			return true
+		case <-announced:
+		}
+	}
 }
 
 // locked calls do with a.mu held.

@@ -12,15 +12,16 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const (
 	// storeInterval is the time in which changes are collected into one update of a node, or one segment of the
-	// cluster log. Queries read them from memory meanwhile, so only a crash of all aggregators loses them.
+	// cluster log. Queries read them from memory meanwhile, and agents and aggregators that stop do not wait for it.
 	storeInterval = 15 * time.Second
-	// roundInterval is the shortest time between two rounds. It applies while updates are in flight or fail.
+	// roundInterval is the shortest time between two rounds. It applies while the sender is not idle.
 	roundInterval = time.Second
 	// A round starts at most maxWhole whole updates and maxUpdates in all. So the first updates of 5000
 	// nodes take 25 s, and leave room for the others.
@@ -61,6 +62,8 @@ type Sender struct {
 	metrics  *Metrics
 	inFlight chan struct{}
 	requests sync.WaitGroup
+	// stopAnnounced fires when an agent begins to stop.
+	stopAnnounced broadcast.Signal
 
 	mu      sync.Mutex
 	targets []*target // the live agents; each round starts where the previous one stopped
@@ -110,6 +113,8 @@ func (s *Sender) Run(ctx context.Context) {
 	defer cancel()
 	s.sendAll(last, s.due(true))
 	s.requests.Wait()
+	s.sendAll(last, s.due(false)) // An agent that has reported a gap needs a whole update.
+	s.requests.Wait()
 }
 
 // awaitRound waits until a time. If changed is closed, it waits only until roundInterval has passed. It returns false
@@ -128,14 +133,26 @@ func awaitRound(ctx context.Context, until time.Time, changed <-chan struct{}) b
 	return ctx.Err() == nil
 }
 
-// idle reports whether no update waits for a watch, is in flight or has failed.
+// idle reports whether no update waits for a watch, is in flight or has failed, and no agent is stopping.
 func (s *Sender) idle() bool {
 	if !s.cfg.Recorder.deliverable() {
 		return s.cfg.Recorder.Off()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !slices.ContainsFunc(s.targets, func(t *target) bool { return t.busy || t.err != nil })
+	return !slices.ContainsFunc(s.targets, func(t *target) bool { return t.busy || t.err != nil || t.Stopping })
+}
+
+// stopping returns those of some agents that have announced their stop.
+func (s *Sender) stopping(agents []string) (found []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.targets {
+		if t.Stopping && slices.Contains(agents, t.Name) {
+			found = append(found, t.Name)
+		}
+	}
+	return found
 }
 
 // setMembers updates the targets.
@@ -149,6 +166,11 @@ func (s *Sender) setMembers(members []roster.Member) {
 	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
 		if m, ok := added[t.Name]; ok && m.Start.Equal(t.Start) && m.Addr == t.Addr && m.Capabilities == t.Capabilities {
 			delete(added, t.Name)
+			if m.Stopping && !t.Stopping {
+				t.Stopping = true
+				t.renew = time.Time{}
+				s.stopAnnounced.Notify()
+			}
 			return false
 		}
 		// The agent's last updates may not have reached its holders, so their history stays in memory.
@@ -199,7 +221,7 @@ func (s *Sender) due(last bool) (due []*target) {
 				case whole:
 					send = wholes < maxWhole
 				case d.behind():
-					send = !now.Before(t.collected) || d.overstated()
+					send = !now.Before(t.collected) || d.overstated() || t.Stopping
 				default:
 					send = !now.Before(t.renew)
 				}

@@ -33,22 +33,30 @@ func TestPastStaysOrIsReported(t *testing.T) {
 	for _, seed := range randomSeeds() {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			p := &past{harsh: seed%2 == 1, first: map[string]string{}, lives: map[string]period.Set{}, running: map[string]*entity{}}
-			withChurn(t, 0, seed, func(*churn) { p.run() }, func(c *churn) {
-				p.churn = c
-				// The API server has a kind from its first object on.
-				p.create(&apps.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}})
-				p.create(&apps.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "proxy"}})
-				p.rollOut()
-				for i := range 4 {
-					p.addNode(fmt.Sprint("node-", i+1))
-				}
+			withPast(t, seed, 4, func(p *past) {
+				p.harsh = seed%2 == 1
+				p.run()
 			})
 			if t.Failed() {
 				t.Logf("to repeat: go test ./e2e/simulated -run TestPastStaysOrIsReported -seed %d -seeds 1", seed)
 			}
 		})
 	}
+}
+
+// withPast runs a test on a fleet with some nodes and a Deployment.
+func withPast(t *testing.T, seed uint64, nodes int, test func(*past)) {
+	p := &past{first: map[string]string{}, lives: map[string]period.Set{}, running: map[string]*entity{}}
+	withChurn(t, 0, seed, func(*churn) { test(p) }, func(c *churn) {
+		p.churn = c
+		// The API server has a kind from its first object on.
+		p.create(&apps.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}})
+		p.create(&apps.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "proxy"}})
+		p.rollOut()
+		for i := range nodes {
+			p.addNode(fmt.Sprint("node-", i+1))
+		}
+	})
 }
 
 // A past is a fleet whose objects change, with a record of the changes and of earlier results.

@@ -35,6 +35,8 @@ func TestShutdownKeepsCollectedChanges(t *testing.T) {
 			t.Parallel()
 			withPast(t, 1, c.nodes, func(p *past) {
 				p.running["web"] = p.launch("node-1", ownedBy("web", "ReplicaSet", "web-1"), "64Mi")
+				p.advance(149) // This change causes an update at 150 s.
+				p.launch("node-1", ownedBy("other", "ReplicaSet", "web-1"), "64Mi")
 				p.advance(153)
 				p.endOrKill("web", false)
 				p.rollOut()

@@ -52,6 +52,7 @@ func (r *Recorder) inherit(s summary, p part) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.enforceBudget()
+	r.revision++
 	for _, kind := range p.Complete {
 		if w := r.watchOf(kind); w.status.Unwatched == "" {
 			w.inherit(s.Watches[kind])

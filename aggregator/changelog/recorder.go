@@ -52,6 +52,8 @@ type Recorder struct {
 	expired int64
 	// evicted counts the bytes that were dropped for lack of room.
 	evicted int
+	// revision is the result of [Recorder.Revision].
+	revision uint64
 }
 
 // New returns an empty recorder. History expires only while [Recorder.Run] runs.
@@ -179,6 +181,7 @@ func (r *Recorder) watchOf(kind state.Kind) *watch {
 // add makes v the current version of an object.
 func (r *Recorder) add(e *entry, v state.Version) {
 	if len(e.Versions) > 0 && e.Ended() != 0 { // The end was inferred from a list that lacked the object.
+		r.revise(e.Ended())
 		r.rewrite(e, slices.Clone(e.Versions[:len(e.Versions)-1]))
 		e.log.archived.complete = 0 // A partial piece cannot remove the end.
 	}
@@ -194,6 +197,7 @@ func (r *Recorder) add(e *entry, v state.Version) {
 		if len(v.Object.Owners) >= len(last.Object.Owners) {
 			versions := slices.Clone(e.Versions)
 			versions[len(versions)-1].Object = v.Object
+			r.revise(last.At)
 			r.rewrite(e, versions)
 		}
 	default:

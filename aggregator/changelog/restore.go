@@ -106,6 +106,7 @@ func (r *Recorder) endRestore(name logName, other *state.Log, missing period.Set
 	}
 	l.restored, l.restoring = l.restored.Union(missing), false
 	l.delivery.reset()
+	r.revision++
 	r.enforceBudget()
 	return r.expired
 }

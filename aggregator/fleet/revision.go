@@ -35,9 +35,14 @@ type reviewed struct {
 
 // Revision returns a number that changes when a complete result about the settled past may no longer
 // be what a new query returns. That happens when history is lost, when the register gains older
-// periods or learns of a wrong clock, and when the name of a departed node returns. A cache must make it a part of its keys.
+// periods or learns of a wrong clock, when the name of a departed node returns, and when states are corrected or restored.
+// A cache must make it a part of its keys.
 func (s *Scoped) Revision() uint64 {
-	f := s.fleet
+	return s.fleet.registerRevision() + s.fleet.recorder().Revision()
+}
+
+// registerRevision counts the changes of the past that the register and the copies show.
+func (f *Fleet) registerRevision() uint64 {
 	if f.Inventory == nil {
 		return 0
 	}

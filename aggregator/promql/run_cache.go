@@ -16,6 +16,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
+// statesMaxAge is how long a result that depends on states is cached. Another aggregator may correct an agent's log
+// unnoticed, for example if this one's watch has stalled.
+const statesMaxAge = 10 * time.Minute
+
 // A cacheLookup is what the result cache has of an aggregation. The zero value bypasses the cache.
 type cacheLookup struct {
 	key   string
@@ -23,6 +27,8 @@ type cacheLookup struct {
 	time  time.Time       // precedes the requests to nodes
 	entry *cache.Entry    // may be nil
 	steps int             // the number of first steps that entry has
+	// ofStates is set if the result depends on states.
+	ofStates bool
 }
 
 // readCache looks up the first steps of an aggregation, as a caller sees its subjects. The JSON of op must
@@ -99,6 +105,12 @@ func (q *querier) writeCache(c *cacheLookup, groups cache.Groups, covered *cover
 	entry := &cache.Entry{
 		Start: at.Start, End: at.At(n - 1), Step: at.Every, Groups: make(cache.Groups, len(groups)),
 		Used: c.time, Span: at.End - at.Start, SpanAt: c.time,
+	}
+	switch {
+	case c.entry != nil:
+		entry.Expires = c.entry.Expires
+	case c.ofStates:
+		entry.Expires = c.time.Add(statesMaxAge)
 	}
 	for l, values := range groups {
 		entry.Groups[l] = values[:n]

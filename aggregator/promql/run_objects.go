@@ -64,7 +64,9 @@ func (q *querier) readCachedObjects(ctx context.Context, op kubemetrics.Aggregat
 		subject = query.Subject{Pods: true, Namespace: filter.Namespace}
 	}
 	op.Start, op.End, op.Now = 0, 0, 0
-	return q.readCache(ctx, op, []query.Subject{subject}, at, memory)
+	cached, err := q.readCache(ctx, op, []query.Subject{subject}, at, memory)
+	cached.ofStates = true
+	return cached, err
 }
 
 // aggregateLogs runs an aggregation on the change logs. memory accounts for the groups.

@@ -49,6 +49,8 @@ type Entry struct {
 	// Span is the longest range of recent queries, in milliseconds. SpanAt is when it was queried.
 	Span   int64
 	SpanAt time.Time
+	// Expires is when the steps must be computed again. It is zero if they are final.
+	Expires time.Time
 
 	place *list.Element // in Cache.keys
 }
@@ -61,6 +63,7 @@ func (e *Entry) extend(cached *Entry) *Entry {
 	}
 	both := *e
 	both.Span, both.SpanAt = cached.Span, cached.SpanAt
+	both.Expires = cached.Expires
 	both.Start = max(cached.Start, e.Start-(e.Start-(e.End-cached.Span))/e.Step*e.Step)
 	both.Groups = make(Groups, len(e.Groups))
 	before := int((e.Start - both.Start) / e.Step)
@@ -106,6 +109,10 @@ func (c *Cache) Get(key string, start int64) *Entry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.entries[key]
+	if e != nil && !e.Expires.IsZero() && time.Now().After(e.Expires) {
+		c.remove(key)
+		return nil
+	}
 	if e == nil || start < e.Start || start > e.End {
 		return nil
 	}

@@ -13,7 +13,7 @@
 //
 // An agent shuts down in this order:
 //
-//  1. [Holder.AwaitRelease] waits until the history and the copies are stored elsewhere.
+//  1. [Holder.AwaitRelease] waits for the last changes, and until the history and the copies are stored elsewhere.
 //  2. The sampler and the collector stop.
 //  3. [Holder.Finish] sends the last slot, changes and series to the followers.
 //  4. The server and [Holder.Run] stop, and [Holder.Close] closes the files.

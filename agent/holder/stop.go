@@ -12,7 +12,7 @@ const (
 	// leaving the roster and stopping the servers need the rest.
 	releaseTimeout = 18 * time.Second
 	// lastChangesWait is the least time from the announcement of a stop to the stop. Aggregators send the changes that
-	// they have collected within a second.
+	// they have collected within a second after gossip has brought them the announcement.
 	lastChangesWait = 2 * time.Second
 	// finishTimeout limits the time to send the last slot.
 	finishTimeout = time.Second

@@ -126,26 +126,21 @@ func (a *Archive) Run(ctx context.Context) {
 	defer restoring.Wait()
 	restoring.Go(func() { a.restoreFiles(ctx) })
 	for a.awaitSegment(ctx) {
-		if a.write(ctx) {
+		if a.write(ctx, a.chooseHolders()) {
 			a.deleteObsolete(ctx)
 		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
-	a.write(last)
+	a.write(last, a.chooseHolders())
 }
 
-// awaitSegment waits until the next segment is due, or until a holder begins to stop. In a shutdown of the cluster,
-// no holder is left when the aggregator exits. It returns false if ctx has ended.
+// awaitSegment waits until the next segment is due. It returns false if ctx has ended.
 func (a *Archive) awaitSegment(ctx context.Context) bool {
 	due := time.After(max(roundInterval, time.Until(a.due)))
 	for {
 		announced := a.cfg.Sender.stopAnnounced.Changed()
-		known := a.stopping
-		a.stopping = a.cfg.Sender.stopping(a.file.holders)
-		if slices.ContainsFunc(a.stopping, func(agent string) bool { return !slices.Contains(known, agent) }) {
-			return ctx.Err() == nil
-		}
+		a.writeBeforeStop(ctx)
 		select {
 		case <-ctx.Done():
 			return false
@@ -153,6 +148,17 @@ func (a *Archive) awaitSegment(ctx context.Context) bool {
 			return true
 		case <-announced:
 		}
+	}
+}
+
+// writeBeforeStop writes an extra segment if a holder has begun to stop. In a shutdown of the cluster, no holder is left
+// when the aggregator exits. It adds no holder, which would need a whole file.
+func (a *Archive) writeBeforeStop(ctx context.Context) {
+	alive, stopping := a.cfg.Sender.among(a.file.holders)
+	announced := slices.ContainsFunc(stopping, func(agent string) bool { return !slices.Contains(a.stopping, agent) })
+	a.stopping = stopping
+	if announced && ctx.Err() == nil {
+		a.write(ctx, alive)
 	}
 }
 
@@ -181,8 +187,8 @@ func (a *Archive) chooseHolders() []string {
 }
 
 // write sends the next segment to the holders. It returns false if there are none, or if nothing is watched.
-func (a *Archive) write(ctx context.Context) bool {
-	holders, f, now := a.chooseHolders(), &a.file, time.Now()
+func (a *Archive) write(ctx context.Context, holders []string) bool {
+	f, now := &a.file, time.Now()
 	if watches, _ := a.cfg.Recorder.watchesBegun(); len(holders) == 0 || watches == 0 {
 		return false
 	}
@@ -199,7 +205,7 @@ func (a *Archive) write(ctx context.Context) bool {
 	pieces := a.cfg.Recorder.pieces(slices.Sorted(maps.Keys(s.Watches)), a.cfg.Sender.served(), f.bytes == 0)
 	segment, err := encodeSegment(a.cfg.Identity, f.name, f.bytes, s, pieces)
 	f.extended, f.holders = now, nil
-	// A segment follows the updates of the sender, so that it has the changes which an agent has just refused.
+	// A regular segment follows the updates of the sender, so that it has the changes which an agent has just refused.
 	a.due = sleep.NextTick(now.Add(pauseFactor*time.Since(now)), storeInterval).Add(roundInterval)
 	if err == nil {
 		limited, cancel := context.WithTimeout(ctx, timeout)
@@ -246,6 +252,7 @@ func (a *Archive) send(ctx context.Context, agents []string, segment []byte) (st
 		case errs[i] == nil:
 			stored = append(stored, agent)
 		case errors.Is(ctx.Err(), context.Canceled):
+		case slices.Contains(a.stopping, agent): // It may have exited.
 		case errors.Is(errs[i], copies.ErrOffset) && time.Since(a.file.began) >= lostTooSoon: // It gets a new file.
 		default:
 			a.failed.add(agent, minRest, maxRest)

@@ -81,7 +81,7 @@ func (s *Sender) describe(p *page) {
 	defer s.mu.Unlock()
 	var failed, outdated []*target
 	for _, t := range s.targets {
-		if t.err != nil {
+		if t.err != nil && !t.Stopping {
 			failed = append(failed, t)
 		} else if !t.Capabilities.Has(roster.CanRecord) {
 			outdated = append(outdated, t)

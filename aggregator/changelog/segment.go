@@ -32,8 +32,9 @@ const (
 	segmentHeaderSize = 16 // bytes
 )
 
-// compressedTogether is the size of a write to the compressor, in bytes. A stateless one finds repetitions only within a write.
-const compressedTogether = 32 << 10
+// compressedTogether is the size of a write to the compressor, in bytes. A stateless one finds repetitions only within a write,
+// and splits a larger one.
+const compressedTogether = 32<<10 - 1
 
 var errCutShort = errors.New("a segment is cut short")
 
@@ -74,10 +75,10 @@ func segmentStatement(file string, offset, signed int64, content []byte) []byte 
 // encodeSegment returns a segment for an offset of a file.
 func encodeSegment(id *identity.Source, file string, offset int64, s summary, pieces iter.Seq[piece]) ([]byte, error) {
 	signed := time.Now().Unix() // first, because the pieces reach at least this time
-	// A compressor with state allocates far more than the usual segment of changes has.
+	// A stateful compressor allocates far more memory than a typical segment's size.
 	level := gzip.StatelessCompression
 	if offset == 0 {
-		level = gzip.DefaultCompression
+		level = gzip.BestSpeed
 	}
 	content, err := encodeContent(s, pieces, level)
 	if err != nil {

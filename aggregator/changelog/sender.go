@@ -19,7 +19,7 @@ import (
 
 const (
 	// storeInterval is the time in which changes are collected into one update of a node, or one segment of the
-	// cluster log. Queries read them from memory meanwhile, and agents and aggregators that stop do not wait for it.
+	// cluster log. Queries read them from memory meanwhile. The stop of an agent or aggregator ends the interval early.
 	storeInterval = 15 * time.Second
 	// roundInterval is the shortest time between two rounds. It applies while the sender is not idle.
 	roundInterval = time.Second
@@ -73,6 +73,8 @@ type Sender struct {
 type target struct {
 	roster.Member
 	busy bool
+	// flushed is set once an update has begun after the agent announced its stop.
+	flushed bool
 	// retry is the earliest time of the next update after a failure. After a success, changes are sent from the
 	// time collected, and an empty update from the time renew.
 	retry, collected, renew time.Time
@@ -143,16 +145,20 @@ func (s *Sender) idle() bool {
 	return !slices.ContainsFunc(s.targets, func(t *target) bool { return t.busy || t.err != nil || t.Stopping })
 }
 
-// stopping returns those of some agents that have announced their stop.
-func (s *Sender) stopping(agents []string) (found []string) {
+// among returns those of the given agents that are alive, and those of them that have announced their stop.
+func (s *Sender) among(agents []string) (alive, stopping []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.targets {
-		if t.Stopping && slices.Contains(agents, t.Name) {
-			found = append(found, t.Name)
+		if !slices.Contains(agents, t.Name) {
+			continue
+		}
+		alive = append(alive, t.Name)
+		if t.Stopping {
+			stopping = append(stopping, t.Name)
 		}
 	}
-	return found
+	return alive, stopping
 }
 
 // setMembers updates the targets.
@@ -168,7 +174,7 @@ func (s *Sender) setMembers(members []roster.Member) {
 			delete(added, t.Name)
 			if m.Stopping && !t.Stopping {
 				t.Stopping = true
-				t.renew = time.Time{}
+				t.retry = time.Time{}
 				s.stopAnnounced.Notify()
 			}
 			return false
@@ -181,6 +187,9 @@ func (s *Sender) setMembers(members []roster.Member) {
 		if _, ok := added[m.Name]; ok {
 			s.cfg.Recorder.withDelivery(m.Name, (*delivery).reset) // It may have lost its disk.
 			s.targets = append(s.targets, &target{Member: m})
+			if m.Stopping {
+				s.stopAnnounced.Notify()
+			}
 		}
 	}
 }
@@ -201,7 +210,8 @@ func (s *Sender) served() map[string]bool {
 	return nodes
 }
 
-// due returns the targets of a round, and marks them as busy. The last round has no limit.
+// due returns the targets of a round, and marks them as busy. The last round has no limit, and maxUpdates does not
+// apply to stopping agents.
 func (s *Sender) due(last bool) (due []*target) {
 	if !s.cfg.Recorder.deliverable() {
 		return nil
@@ -212,7 +222,7 @@ func (s *Sender) due(last bool) (due []*target) {
 	others := s.targets[:0]
 	for _, t := range s.targets {
 		send, whole := false, false
-		if !t.busy && t.Capabilities.Has(roster.CanRecord) && !now.Before(t.retry) && (last || len(due) < maxUpdates) {
+		if !t.busy && t.Capabilities.Has(roster.CanRecord) && !now.Before(t.retry) && (last || t.Stopping || len(due) < maxUpdates) {
 			s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) {
 				whole = d.confirmed.until == 0
 				switch {
@@ -223,7 +233,7 @@ func (s *Sender) due(last bool) (due []*target) {
 				case d.behind():
 					send = !now.Before(t.collected) || d.overstated() || t.Stopping
 				default:
-					send = !now.Before(t.renew)
+					send = !now.Before(t.renew) || t.Stopping && (!t.flushed || t.err != nil)
 				}
 			})
 		}
@@ -234,7 +244,9 @@ func (s *Sender) due(last bool) (due []*target) {
 		if whole {
 			wholes++
 		}
-		t.busy, due = true, append(due, t)
+		t.busy = true
+		t.flushed = t.Stopping
+		due = append(due, t)
 	}
 	s.targets = append(others, due...)
 	return due
@@ -248,14 +260,15 @@ func (s *Sender) sendAll(ctx context.Context, targets []*target) {
 			defer func() { <-s.inFlight }()
 			err := ctx.Err()
 			if err == nil {
-				err = s.send(ctx, t.Name)
+				err = s.send(ctx, t.Name, t.flushed)
 			}
 			s.finish(t, err, errors.Is(ctx.Err(), context.Canceled))
 		})
 	}
 }
 
-func (s *Sender) send(ctx context.Context, node string) error {
+// send sends the next update of a node. stopping is set if its agent has announced its stop.
+func (s *Sender) send(ctx context.Context, node string, stopping bool) error {
 	u, number := s.cfg.Recorder.nextUpdate(node)
 	if !u.Partial { // A quiet node may have been watched for months.
 		u.Watched = u.Watched.Within(period.Period{From: time.Now().Add(-s.cfg.Retention()).Unix(), To: math.MaxInt64})
@@ -266,7 +279,9 @@ func (s *Sender) send(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	err := s.cfg.Agents.SendChanges(ctx, node, u)
-	s.metrics.countUpdate(u, err)
+	if !stopping || err == nil || errors.Is(err, state.ErrGap) { // A stopping agent may have closed its log.
+		s.metrics.countUpdate(u, err)
+	}
 	switch {
 	case err == nil:
 		s.cfg.Recorder.withDelivery(node, func(d *delivery) { d.confirm(number, time.Now().Unix()) })

@@ -35,14 +35,9 @@ type reviewed struct {
 
 // Revision returns a number that changes when a complete result about the settled past may no longer
 // be what a new query returns. That happens when history is lost, when the register gains older
-// periods or learns of a wrong clock, when the name of a departed node returns, and when states are corrected or restored.
-// A cache must make it a part of its keys.
+// periods or learns of a wrong clock, and when the name of a departed node returns. A cache must make it a part of its keys.
 func (s *Scoped) Revision() uint64 {
-	return s.fleet.registerRevision() + s.fleet.recorder().Revision()
-}
-
-// registerRevision counts the changes of the past that the register and the copies show.
-func (f *Fleet) registerRevision() uint64 {
+	f := s.fleet
 	if f.Inventory == nil {
 		return 0
 	}
@@ -56,6 +51,9 @@ func (f *Fleet) registerRevision() uint64 {
 	r.used = now
 	return r.number
 }
+
+// StatesRevision returns a number that changes when this aggregator corrects or restores settled states.
+func (s *Scoped) StatesRevision() uint64 { return s.fleet.recorder().Revision() }
 
 // review compares the past with that of the last review.
 func (r *revision) review(known topology, now time.Time) {

@@ -40,6 +40,8 @@ type Fleet interface {
 	Unrecorded(kind state.Kind) error
 	// Revision changes when cached results about the past may no longer be valid.
 	Revision() uint64
+	// StatesRevision is like Revision, but concerns only the results that depend on states.
+	StatesRevision() uint64
 }
 
 // An Evaluator evaluates PromQL over a fleet. It is safe for concurrent use.

@@ -29,6 +29,8 @@ type twoNodes struct{}
 
 func (twoNodes) Revision() uint64 { return 0 }
 
+func (twoNodes) StatesRevision() uint64 { return 0 }
+
 func (twoNodes) Unrecorded(state.Kind) error { return errors.New("there is no API server") }
 
 func (twoNodes) States(context.Context, states.Query, time.Duration, func(string, []byte) error) (coverage.Coverage, error) {

@@ -33,12 +33,15 @@ type cacheLookup struct {
 
 // readCache looks up the first steps of an aggregation, as a caller sees its subjects. The JSON of op must
 // identify the aggregation, and must not depend on its time. memory accounts for the entry.
-func (q *querier) readCache(ctx context.Context, op any, subjects []query.Subject, at seriesset.Steps, memory *seriesset.Set) (cacheLookup, error) {
+func (q *querier) readCache(ctx context.Context, op any, ofStates bool, subjects []query.Subject, at seriesset.Steps, memory *seriesset.Set) (cacheLookup, error) {
 	key, err := json.Marshal(op)
 	if err != nil {
 		return cacheLookup{}, err
 	}
 	key = fmt.Appendln(key, q.fleet.Revision(), at.Every, at.Start%at.Every)
+	if ofStates {
+		key = fmt.Appendln(key, q.fleet.StatesRevision())
+	}
 	for _, subject := range subjects {
 		grant, err := q.fleet.Policy().Scope(ctx).Objects(ctx, subject)
 		if err != nil {
@@ -47,7 +50,7 @@ func (q *querier) readCache(ctx context.Context, op any, subjects []query.Subjec
 		key = fmt.Appendln(key, grant.Key())
 	}
 	// The key is a hash, because conditions can be long.
-	c := cacheLookup{key: fmt.Sprintf("%x", sha256.Sum256(key)), at: at, time: time.Now()}
+	c := cacheLookup{key: fmt.Sprintf("%x", sha256.Sum256(key)), at: at, time: time.Now(), ofStates: ofStates}
 	c.entry = q.cache.Get(c.key, at.Start)
 	if c.entry == nil {
 		return c, nil

@@ -64,9 +64,7 @@ func (q *querier) readCachedObjects(ctx context.Context, op kubemetrics.Aggregat
 		subject = query.Subject{Pods: true, Namespace: filter.Namespace}
 	}
 	op.Start, op.End, op.Now = 0, 0, 0
-	cached, err := q.readCache(ctx, op, []query.Subject{subject}, at, memory)
-	cached.ofStates = true
-	return cached, err
+	return q.readCache(ctx, op, true, []query.Subject{subject}, at, memory)
 }
 
 // aggregateLogs runs an aggregation on the change logs. memory accounts for the groups.

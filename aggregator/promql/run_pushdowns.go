@@ -136,8 +136,7 @@ func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 		}
 		op.Join = &join
 	}
-	p.cached, err = q.readCache(ctx, []any{op, op.Optional}, subjects, at, p.memory)
-	p.cached.ofStates = op.Join != nil
+	p.cached, err = q.readCache(ctx, []any{op, op.Optional}, op.Join != nil, subjects, at, p.memory)
 	p.groups = p.cached.whole()
 	return err
 }

@@ -40,7 +40,7 @@ func TestShutdownKeepsCollectedChanges(t *testing.T) {
 				p.advance(153)
 				p.endOrKill("web", false)
 				p.rollOut()
-				// The next list then shows neither change.
+				// The next list then shows neither the kill nor this generation.
 				p.advance(155)
 				p.endOrKill("web", true)
 				p.rollOut()

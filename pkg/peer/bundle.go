@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// partTimeout stops a query of a bundle that makes no progress, has taken partSteps, or reads more than
-	// [wire.MediumSeconds] of history. The aggregator waits a second for progress.
+	// partTimeout stops a query of a bundle that makes no progress, or that has taken partSteps. The
+	// aggregator waits a second for progress.
 	partTimeout = 500 * time.Millisecond
 	// partSteps is the number of steps, each a chunk or a series, up to which a query is small. It allows
 	// two blocks of a full node. Time alone cannot identify a large query: on a busy node, all queries

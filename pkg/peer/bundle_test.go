@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,18 +43,45 @@ func (slowRing) Chunks(ctx context.Context, q model.Query) iter.Seq2[[]byte, err
 
 func (slowRing) HasSamples(string, string) (bool, error) { return false, nil }
 
-func postBundle(body []byte) *httptest.ResponseRecorder {
-	h := Handler(Config{Node: "a", Resolution: 15 * time.Second}, slowRing{}, http.NotFoundHandler(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+func slowAgent() http.Handler {
+	return Handler(Config{Node: "a", Resolution: 15 * time.Second}, slowRing{}, http.NotFoundHandler(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+}
+
+func postBundle(h http.Handler, body []byte) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequestWithContext(context.Background(), http.MethodPost, wire.BundlePath, bytes.NewReader(body)))
 	return w
 }
 
-func TestBundle(t *testing.T) {
-	reading := func(namespace string, seconds int64) wire.Part {
-		q := model.Query{Pods: true, Namespace: namespace, From: 15, To: 15 + seconds, Metrics: model.MetricsOf(model.Measured)}
-		return wire.Part{Path: wire.ChunksPath, RawQuery: wire.Values(q).Encode()}
+// reading returns a query of some seconds of a namespace.
+func reading(namespace string, seconds int64) wire.Part {
+	q := model.Query{Pods: true, Namespace: namespace, From: 15, To: 15 + seconds, Metrics: model.MetricsOf(model.Measured)}
+	return wire.Part{Path: wire.ChunksPath, RawQuery: wire.Values(q).Encode()}
+}
+
+// servedParts sends a bundle, and returns the indexes of the parts that have a response.
+func servedParts(t *testing.T, h http.Handler, parts ...wire.Part) (served []int) {
+	var body []byte
+	for _, p := range parts {
+		body = wire.AppendPart(body, p)
 	}
+	in, err := wire.NewReader(postBundle(h, body).Body, -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range parts {
+		item, err := in.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(item.Group) > 0 {
+			served = append(served, i)
+		}
+	}
+	return served
+}
+
+func TestBundle(t *testing.T) {
 	selecting := func(namespace string) wire.Part { return reading(namespace, 15) }
 	good, slow := selecting("shop"), selecting("slow")
 	for name, c := range map[string]struct {
@@ -65,35 +93,38 @@ func TestBundle(t *testing.T) {
 		"slow query":      {[]wire.Part{slow, good}, []int{1}},
 		"busy node":       {[]wire.Part{selecting("starved"), good}, []int{0, 1}},
 		"large query":     {[]wire.Part{selecting("large"), good}, []int{1}},
-		"long period":     {[]wire.Part{reading("starved", 2*wire.MediumSeconds), good}, []int{1}},
 		"no time is left": {append(slices.Repeat([]wire.Part{slow}, 10), good), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var body []byte
-				for _, p := range c.parts {
-					body = wire.AppendPart(body, p)
-				}
-				in, err := wire.NewReader(postBundle(body).Body, -1)
-				if err != nil {
-					t.Fatal(err)
-				}
-				var served []int
-				for i := range c.parts {
-					item, err := in.Next()
-					if err != nil {
-						t.Fatal(err)
-					}
-					if len(item.Group) > 0 {
-						served = append(served, i)
-					}
-				}
+				served := servedParts(t, slowAgent(), c.parts...)
 				if !slices.Equal(served, c.served) {
 					t.Errorf("served %v, want %v", served, c.served)
 				}
 			})
 		})
 	}
+}
+
+func TestBundleDoesNotWaitBehindLongQueries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := slowAgent()
+		long, short := reading("starved", 2*wire.LongSeconds), reading("shop", 15)
+		var others sync.WaitGroup
+		for range 3 {
+			others.Go(func() {
+				h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, long.Path+"?"+long.RawQuery, nil))
+			})
+		}
+		synctest.Wait()
+		if served := servedParts(t, h, long, short); !slices.Equal(served, []int{1}) {
+			t.Errorf("behind other queries, served %v, want only the short one", served)
+		}
+		others.Wait()
+		if served := servedParts(t, h, long, short); len(served) != 2 {
+			t.Errorf("served %v, want both", served)
+		}
+	})
 }
 
 func TestInvalidBundle(t *testing.T) {
@@ -103,7 +134,7 @@ func TestInvalidBundle(t *testing.T) {
 		"too many parts": bytes.Repeat(one, wire.MaxParts+1),
 		"too large":      wire.AppendPart(nil, wire.Part{Body: string(make([]byte, wire.MaxBundle))}),
 	} {
-		if w := postBundle(body); w.Code != http.StatusBadRequest {
+		if w := postBundle(slowAgent(), body); w.Code != http.StatusBadRequest {
 			t.Errorf("%s: status %d", name, w.Code)
 		}
 	}

@@ -224,11 +224,17 @@ func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, oper
 		if r.Header.Get(wire.ProgressHeader) != "" {
 			out.EnableProgress()
 		}
-		// Progress gives a query more time. A longer one could spend that in its queue, and delay the whole bundle.
-		if bundled && (s.queue == nil || s.queue == &p.short) {
+		// Waiting counts as progress only in the short queue, which most queries of a bundle need. A long wait in
+		// another would delay them all.
+		if bundled && s.queue == &p.short {
 			out.OnProgress(part.progress)
 		}
-		known, failed := s.run(r.Context(), out, func(ctx context.Context) (bool, error) { return operation(ctx, out) })
+		known, failed := s.run(r.Context(), out, func(ctx context.Context) (bool, error) {
+			if bundled {
+				out.OnProgress(part.progress)
+			}
+			return operation(ctx, out)
+		})
 		result = p.end(r.Context(), out, known, failed)
 	}
 	if !bundled {

@@ -48,6 +48,8 @@ type fakeFleet struct {
 
 func (*fakeFleet) Revision() uint64 { return 0 }
 
+func (*fakeFleet) StatesRevision() uint64 { return 0 }
+
 func (*fakeFleet) Policy() query.Policy { return query.Policy{Anonymous: true} }
 
 func (f *fakeFleet) covered() coverage.Coverage {

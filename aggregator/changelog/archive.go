@@ -154,7 +154,7 @@ func (a *Archive) awaitSegment(ctx context.Context) bool {
 // writeBeforeStop writes an extra segment if a holder has begun to stop. In a shutdown of the cluster, no holder is left
 // when the aggregator exits. It adds no holder, which would need a whole file.
 func (a *Archive) writeBeforeStop(ctx context.Context) {
-	alive, stopping := a.cfg.Sender.among(a.file.holders)
+	alive, stopping := a.cfg.Sender.agentStates(a.file.holders)
 	announced := slices.ContainsFunc(stopping, func(agent string) bool { return !slices.Contains(a.stopping, agent) })
 	a.stopping = stopping
 	if announced && ctx.Err() == nil {

@@ -16,7 +16,7 @@ type Metrics struct {
 // NewMetrics registers the metrics.
 func NewMetrics(r *Recorder, reg prometheus.Registerer) *Metrics {
 	m := &Metrics{updates: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "rollcall_changelog_updates_total", Help: "Updates of change logs that were sent to agents, by result: whole or partial if stored, gap if the agent needs a whole one, or failed.",
+		Name: "rollcall_changelog_updates_total", Help: "Updates of change logs that were sent to agents, by result: whole or partial if stored, gap if the agent needs a whole one, or failed. Failures of a stopping agent are not counted.",
 	}, []string{"result"})}
 	for _, result := range []string{"whole", "partial", "gap", "failed"} {
 		m.updates.WithLabelValues(result)

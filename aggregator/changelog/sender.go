@@ -69,19 +69,6 @@ type Sender struct {
 	targets []*target // the live agents; each round starts where the previous one stopped
 }
 
-// A target is one process of an agent.
-type target struct {
-	roster.Member
-	busy bool
-	// flushed is set once an update has begun after the agent announced its stop.
-	flushed bool
-	// retry is the earliest time of the next update after a failure. After a success, changes are sent from the
-	// time collected, and an empty update from the time renew.
-	retry, collected, renew time.Time
-	backoff                 backoff
-	err                     error // of the last update
-}
-
 // NewSender returns a Sender, which sends nothing until [Sender.Run].
 func NewSender(cfg SenderConfig, metrics *Metrics, log *slog.Logger) *Sender {
 	return &Sender{cfg: cfg, log: log, metrics: metrics, inFlight: make(chan struct{}, maxInFlight)}
@@ -145,8 +132,8 @@ func (s *Sender) idle() bool {
 	return !slices.ContainsFunc(s.targets, func(t *target) bool { return t.busy || t.err != nil || t.Stopping })
 }
 
-// among returns those of the given agents that are alive, and those of them that have announced their stop.
-func (s *Sender) among(agents []string) (alive, stopping []string) {
+// agentStates returns those of the given agents that are alive, and those of them that have announced their stop.
+func (s *Sender) agentStates(agents []string) (alive, stopping []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.targets {
@@ -222,7 +209,7 @@ func (s *Sender) due(last bool) (due []*target) {
 	others := s.targets[:0]
 	for _, t := range s.targets {
 		send, whole := false, false
-		if !t.busy && t.Capabilities.Has(roster.CanRecord) && !now.Before(t.retry) && (last || t.Stopping || len(due) < maxUpdates) {
+		if t.available(now) && (last || t.Stopping || len(due) < maxUpdates) {
 			s.cfg.Recorder.withDelivery(t.Name, func(d *delivery) {
 				whole = d.confirmed.until == 0
 				switch {
@@ -230,10 +217,8 @@ func (s *Sender) due(last bool) (due []*target) {
 					send = true
 				case whole:
 					send = wholes < maxWhole
-				case d.behind():
-					send = !now.Before(t.collected) || d.overstated() || t.Stopping
 				default:
-					send = !now.Before(t.renew) || t.Stopping && (!t.flushed || t.err != nil)
+					send = t.needsPartialUpdate(d, now)
 				}
 			})
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -202,6 +203,27 @@ func TestHistoryOfDyingNodeStays(t *testing.T) {
 		time.Sleep(570 * time.Second)
 		expect(t, "memory", r.NodeLog("a", nil), "[0,601) p: Running@0 Failed@0")
 	})
+}
+
+func TestFailuresOfStoppingAgentAreNotCounted(t *testing.T) {
+	for _, stopping := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f, r := newFleet("a"), watching(Config{}, pod("p", "a", "Running", 1))
+			s, _ := f.serve(t, r)
+			time.Sleep(5 * time.Second)
+			f.take()
+			f.with(func() { f.down, f.members[0].Stopping = true, stopping })
+			r.Record(pod("p", "a", "Failed", 2))
+			time.Sleep(time.Minute)
+			if len(f.take()) == 0 {
+				t.Errorf("stopping is %t, and no update was sent", stopping)
+			}
+			failed := testutil.ToFloat64(s.metrics.updates.WithLabelValues("failed"))
+			if counted := failed > 0; counted == stopping {
+				t.Errorf("stopping is %t, and %v failures are counted", stopping, failed)
+			}
+		})
+	}
 }
 
 func TestNothingIsSentWhenOff(t *testing.T) {

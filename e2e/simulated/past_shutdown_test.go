@@ -17,6 +17,16 @@ func TestShutdownKeepsCollectedChanges(t *testing.T) {
 			p.powerOn(p.nodes[name])
 		}
 	}
+	staggeredReboot := func(p *past) {
+		nodes, _ := p.agents()
+		for _, name := range nodes {
+			p.terminate(name)
+		}
+		p.stopAggregators(0)
+		for _, name := range nodes {
+			p.powerOn(p.nodes[name])
+		}
+	}
 	loseLog := func(p *past) {
 		if err := p.nodes["node-1"].disk.RemoveAll("changes"); err != nil {
 			p.t.Fatal(err)
@@ -29,6 +39,7 @@ func TestShutdownKeepsCollectedChanges(t *testing.T) {
 	}{
 		"reboot of the only node":    {1, reboot},
 		"reboot of all nodes":        {3, reboot},
+		"nodes stop in turn":         {3, staggeredReboot},
 		"the agent has lost its log": {3, loseLog},
 	} {
 		t.Run(name, func(t *testing.T) {

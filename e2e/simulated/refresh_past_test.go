@@ -49,6 +49,9 @@ func (g graph) wantAsCold() {
 	g.t.Helper()
 	got, gotComplete := g.load("refreshed")
 	want, wantComplete := g.load(fmt.Sprint("cold", g.second()))
+	if want == "" {
+		g.t.Fatalf("at %d s, the cold graph is empty", g.second())
+	}
 	if got != want || gotComplete != wantComplete {
 		g.t.Errorf("at %d s, refreshed (complete: %t):%s\ncold (complete: %t):%s", g.second(), gotComplete, got, wantComplete, want)
 	}

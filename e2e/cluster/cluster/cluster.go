@@ -236,10 +236,15 @@ func (c *Cluster) AwaitNodes(ctx context.Context, names ...string) error {
 				missing = slices.DeleteFunc(missing, func(name string) bool { return name == n.Name })
 			}
 		}
-		if len(missing) > 0 {
-			return fmt.Errorf("not Ready: %s", strings.Join(missing, ", "))
+		if len(missing) == 0 {
+			return nil
 		}
-		return nil
+		for _, n := range c.Nodes {
+			if err := n.restartKubeletAfterRace(); err != nil {
+				return err
+			}
+		}
+		return fmt.Errorf("not Ready: %s", strings.Join(missing, ", "))
 	})
 }
 

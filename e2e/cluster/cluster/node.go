@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,8 @@ type Node struct {
 
 	host                       *sandbox.Host
 	containerd, kubelet, proxy *component
+	// kubeletRaces counts the data races in the kubelet's log, each of which has caused a restart.
+	kubeletRaces int
 }
 
 // nodeDir is a node's own directory as the node sees it.
@@ -117,6 +120,26 @@ func (n *Node) settle(ctx context.Context) error {
 // be Ready; see [Cluster.AwaitNodes].
 func (n *Node) StartKubelet(context.Context) error {
 	return errors.Join(n.kubelet.start(), n.proxy.start())
+}
+
+// restartKubeletAfterRace restarts the kubelet if a data race has ended it, as systemd would. While kubelet 1.34 starts,
+// its container manager writes the node's capacity without a lock, and other goroutines may read it.
+func (n *Node) restartKubeletAfterRace() error {
+	running := n.kubelet.alive() == nil
+	if running {
+		return nil
+	}
+	log, err := os.ReadFile(n.kubelet.log)
+	if err != nil {
+		return err
+	}
+	races := bytes.Count(log, []byte("fatal error: concurrent map"))
+	if races == n.kubeletRaces {
+		return nil
+	}
+	n.kubeletRaces = races
+	n.kubelet.kill()
+	return n.kubelet.start()
 }
 
 // StopKubelet stops kubelet. Its pods go on, and Services as they are.

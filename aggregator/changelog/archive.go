@@ -152,14 +152,35 @@ func (a *Archive) awaitSegment(ctx context.Context) bool {
 }
 
 // writeBeforeStop writes an extra segment if a holder has begun to stop. In a shutdown of the cluster, no holder is left
-// when the aggregator exits. It adds no holder, which would need a whole file.
+// when the aggregator exits. A new holder needs a whole file, so it adds some only if all holders are stopping.
 func (a *Archive) writeBeforeStop(ctx context.Context) {
 	alive, stopping := a.cfg.Sender.agentStates(a.file.holders)
 	announced := slices.ContainsFunc(stopping, func(agent string) bool { return !slices.Contains(a.stopping, agent) })
 	a.stopping = stopping
-	if announced && ctx.Err() == nil {
-		a.write(ctx, alive)
+	if !announced || ctx.Err() != nil {
+		return
 	}
+	a.write(ctx, alive)
+	alive, stopping = a.cfg.Sender.agentStates(a.file.holders) // without those that have just failed
+	if len(stopping) < len(alive) {
+		return
+	}
+	if successors := a.chooseSuccessors(); len(successors) > 0 {
+		a.write(ctx, slices.Concat(successors, alive)) // The successors may be about to stop too.
+	}
+}
+
+// chooseSuccessors returns the agents that should take over the file from stopping holders. It checks the ranking
+// against the roster, which may be newer.
+func (a *Archive) chooseSuccessors() (successors []string) {
+	ranked, want := a.cfg.Holders()
+	alive, stopping := a.cfg.Sender.agentStates(ranked)
+	for _, agent := range ranked {
+		if slices.Contains(alive, agent) && !slices.Contains(stopping, agent) && !a.failed.waits(agent) {
+			successors = append(successors, agent)
+		}
+	}
+	return successors[:min(len(successors), want)]
 }
 
 // locked calls do with a.mu held.
@@ -252,7 +273,8 @@ func (a *Archive) send(ctx context.Context, agents []string, segment []byte) (st
 		case errs[i] == nil:
 			stored = append(stored, agent)
 		case errors.Is(ctx.Err(), context.Canceled):
-		case slices.Contains(a.stopping, agent): // It may have exited.
+		case slices.Contains(a.stopping, agent): // It may have exited, which is no error.
+			a.failed.add(agent, minRest, maxRest)
 		case errors.Is(errs[i], copies.ErrOffset) && time.Since(a.file.began) >= lostTooSoon: // It gets a new file.
 		default:
 			a.failed.add(agent, minRest, maxRest)

@@ -357,6 +357,67 @@ func TestFailingHolder(t *testing.T) {
 	}
 }
 
+// announceStop marks an agent as stopping, and returns once the archive has reacted.
+func (s *shelf) announceStop(agent string) {
+	s.nodes.with(func() {
+		i := slices.IndexFunc(s.nodes.members, func(m roster.Member) bool { return m.Name == agent })
+		s.nodes.members[i].Stopping = true
+	})
+	time.Sleep(2 * roundInterval)
+}
+
+// powerOff makes all requests to an agent fail. The agent stays in the roster.
+func (s *shelf) powerOff(agent string) {
+	s.with(func() { s.faults[agent] = func(context.Context) error { return errors.New("connection refused") } })
+}
+
+func TestFileMovesWhenAllHoldersStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.nodes = newFleet("x", "y", "z")
+		r := watching(Config{}, pod("p", "dead", "Running", 1))
+		_, stop := s.start(r)
+		at(92) // Regular segments are due at 91 and 106 s.
+		for _, holder := range []string{"x", "y"} {
+			s.announceStop(holder)
+			s.powerOff(holder)
+		}
+		at(99)
+		r.Record(deleted(pod("p", "", "", 2)))
+		s.announceStop("z")
+		s.powerOff("z")
+		stop()
+
+		at(1000)
+		s.with(func() { clear(s.faults) })
+		s.nodes = newFleet()
+		r = successor()
+		s.start(r)
+		time.Sleep(2 * time.Second)
+		f := timeless(nil)
+		f.To = epoch + 100
+		expect(t, "dead node", r.NodeLog("dead", f), "[0,100) p: Running@0 end@99")
+	})
+}
+
+func TestHolderThatExitsEarlyCausesNoWholeFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.nodes, s.ranked = newFleet("x", "y"), []string{"x", "y"}
+		a, stop := s.start(successor())
+		at(92)
+		s.powerOff("x")
+		s.announceStop("x")
+		at(110)
+		stop()
+		var p page
+		a.describe(&p)
+		if s.begun != 1 || len(p.Problems) > 0 {
+			t.Errorf("%d whole files were written, and the problems are %q; want one file and none", s.begun, p.Problems)
+		}
+	})
+}
+
 func TestLackOfHoldersIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelf(t)

@@ -162,6 +162,7 @@ func (s *Sender) setMembers(members []roster.Member) {
 			if m.Stopping && !t.Stopping {
 				t.Stopping = true
 				t.retry = time.Time{}
+				t.backoff = backoff{}
 				s.stopAnnounced.Notify()
 			}
 			return false

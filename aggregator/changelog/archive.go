@@ -170,41 +170,11 @@ func (a *Archive) writeBeforeStop(ctx context.Context) {
 	}
 }
 
-// chooseSuccessors returns the agents that should take over the file from stopping holders. It checks the ranking
-// against the roster, which may be newer.
-func (a *Archive) chooseSuccessors() (successors []string) {
-	ranked, want := a.cfg.Holders()
-	alive, stopping := a.cfg.Sender.agentStates(ranked)
-	for _, agent := range ranked {
-		if slices.Contains(alive, agent) && !slices.Contains(stopping, agent) && !a.failed.waits(agent) {
-			successors = append(successors, agent)
-		}
-	}
-	return successors[:min(len(successors), want)]
-}
-
 // locked calls do with a.mu held.
 func (a *Archive) locked(do func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	do()
-}
-
-// chooseHolders returns the agents that should have the file.
-func (a *Archive) chooseHolders() []string {
-	ranked, want := a.cfg.Holders()
-	a.failed.expire(suspectTime)
-	var trusted, suspect []string
-	for _, agent := range ranked {
-		switch _, failed := a.failed[agent]; {
-		case !failed:
-			trusted = append(trusted, agent)
-		case !a.failed.waits(agent):
-			suspect = append(suspect, agent)
-		}
-	}
-	all := slices.Concat(trusted, suspect)
-	return all[:min(len(all), want)]
 }
 
 // write sends the next segment to the holders. It returns false if there are none, or if nothing is watched.

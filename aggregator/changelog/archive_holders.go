@@ -19,20 +19,21 @@ func (a *Archive) chooseSuccessors() []string {
 	return a.mostReliable(staying, want)
 }
 
-// mostReliable returns up to count of the ranked agents. Those that are stopping or have failed recently come last,
-// and those that rest after a failure are omitted.
+// mostReliable returns up to count of the ranked agents. It omits those that rest after a failure. Agents that are
+// stopping or have failed recently come after the others, and those that have left the roster come last.
 func (a *Archive) mostReliable(ranked []string, count int) []string {
-	_, stopping := a.cfg.Sender.agentStates(ranked)
+	alive, stopping := a.cfg.Sender.agentStates(ranked)
 	a.failed.expire(suspectTime)
-	var trusted, suspect []string
-	for _, agent := range ranked {
-		switch _, failed := a.failed[agent]; {
-		case !failed && !slices.Contains(stopping, agent):
-			trusted = append(trusted, agent)
-		case !a.failed.waits(agent):
-			suspect = append(suspect, agent)
+	penalty := func(agent string) (points int) {
+		if _, failed := a.failed[agent]; failed || slices.Contains(stopping, agent) {
+			points++
 		}
+		if !slices.Contains(alive, agent) {
+			points += 2
+		}
+		return points
 	}
-	all := slices.Concat(trusted, suspect)
-	return all[:min(len(all), count)]
+	usable := slices.DeleteFunc(slices.Clone(ranked), a.failed.waits)
+	slices.SortStableFunc(usable, func(x, y string) int { return penalty(x) - penalty(y) })
+	return usable[:min(len(usable), count)]
 }

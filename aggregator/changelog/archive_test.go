@@ -418,6 +418,21 @@ func TestHolderThatExitsEarlyCausesNoWholeFile(t *testing.T) {
 	})
 }
 
+func TestStoppingHoldersArePreferredToDepartedAgents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.nodes = newFleet("x", "y") // The ranking still has z.
+		a, stop := s.start(successor())
+		at(92)
+		s.announceStop("x")
+		s.announceStop("y")
+		stop()
+		if want := []string{"x", "y"}; !slices.Equal(a.file.holders, want) {
+			t.Errorf("the last segment is on %q, want %q", a.file.holders, want)
+		}
+	})
+}
+
 func TestLackOfHoldersIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelf(t)

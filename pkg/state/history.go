@@ -82,6 +82,16 @@ func (h *History) Within(p period.Period) (History, bool) {
 	return part, part.Last() != nil
 }
 
+// cutInferredEnd removes an end that no aggregator saw, and returns its time, or 0. It is only the latest
+// time at which the object may have ended, so another log may show an earlier one.
+func cutInferredEnd(all []Version) (_ []Version, end int64) {
+	n := len(all) - 1
+	if n < 1 || all[n].Object != nil || all[n].Serial != all[n-1].Serial {
+		return all, 0
+	}
+	return all[:n], all[n].At
+}
+
 // mergeVersions sorts the versions of one object, and removes repetitions. It reuses the slice.
 func mergeVersions(all []Version) []Version {
 	ends := func(v Version) int {

@@ -23,11 +23,12 @@ func Merge(logs ...Log) Log {
 	merged := Union(logs...)
 	for i := range merged.Histories {
 		h := &merged.Histories[i]
+		var end int64
+		h.Versions, end = cutInferredEnd(h.Versions)
 		last := h.Versions[len(h.Versions)-1]
 		if last.Object == nil {
 			continue
 		}
-		var end int64
 		for _, l := range logs {
 			next := slices.IndexFunc(l.Watched, func(p period.Period) bool { return p.From > last.At })
 			if next >= 0 && (end == 0 || l.Watched[next].From < end) && l.Find(h.Ref) == nil {

@@ -113,3 +113,20 @@ func TestValidate(t *testing.T) {
 		}
 	}
 }
+
+func TestMergeCorrectsAnInferredEnd(t *testing.T) {
+	between := Log{Watched: period.Set{{From: 200, To: 250}}}
+	for name, tt := range map[string]struct {
+		end  Version
+		want int64
+	}{
+		"inferred later":   {Version{Serial: 1, At: 300}, 200},
+		"inferred earlier": {Version{Serial: 1, At: 150}, 150},
+		"seen":             {Version{Serial: 2, At: 201}, 201},
+	} {
+		h := History{Versions: []Version{{Serial: 1, At: 100, Object: new(Object)}, tt.end}}
+		if got := Merge(Log{Histories: []History{h}}, between).Histories[0].Ended(); got != tt.want {
+			t.Errorf("%s: the object ends at %d, want %d", name, got, tt.want)
+		}
+	}
+}

@@ -47,6 +47,7 @@ func (s Source) Select(ctx context.Context, q apiv1.EventRequest) (list events.L
 // queryOf returns a query that reads only the kinds from which the requested events can come.
 func queryOf(q apiv1.EventRequest) states.Query {
 	f := state.Filter{Period: q.Period, Namespace: q.Namespace, Name: q.Pod}
+	f.From-- // A change in unwatched time is dated at the first watched second, so the coverage must show such a gap.
 	f.To += events.Delay
 	read := func(kind state.Kind, types ...events.Type) {
 		if len(q.Types) == 0 || slices.ContainsFunc(types, func(t events.Type) bool { return slices.Contains(q.Types, t) }) {

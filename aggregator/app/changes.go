@@ -33,13 +33,19 @@ func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.In
 		Recorder: recorder, Sender: sender, Agents: a.agents, Identity: id,
 		Files: inv.ClusterFiles, Reported: inv.Changed, Holders: keeper.ClusterHolders,
 	}, a.log)
+	keeper.AwaitRestore(archive.Restoring)
 	expire := func(ctx context.Context) { recorder.Run(ctx, retention) }
 	deliver := func(ctx context.Context) {
 		handover.Run(ctx) // first, because each log that it extends must be sent whole
 		archiving, stop := context.WithCancel(context.WithoutCancel(ctx))
 		var archived sync.WaitGroup
 		archived.Go(func() { archive.Run(archiving) })
-		sender.Run(ctx)
+		sending, flush := context.WithCancel(context.WithoutCancel(ctx))
+		context.AfterFunc(ctx, func() {
+			recorder.EndWatches()
+			flush()
+		})
+		sender.Run(sending)
 		stop() // last, because the cluster log takes the logs whose updates have failed
 		archived.Wait()
 	}

@@ -69,6 +69,7 @@ type Archive struct {
 	log     *slog.Logger
 	writing *obs.TransitionLog
 	writer  string // the prefix of this process's files
+	created time.Time
 
 	// Only the goroutine of Run uses these.
 	file     openFile
@@ -77,6 +78,8 @@ type Archive struct {
 	failed   backoffs[string]    // by agent
 	deleted  map[storedFile]bool // since the agent's last report
 	stopping []string            // the holders whose stop has caused a segment
+	// processes has the start of the process to which each holder's or failed agent's last segment was sent.
+	processes map[string]time.Time
 
 	mu       sync.Mutex
 	restored restoreState
@@ -111,6 +114,7 @@ type archiveStatus struct {
 func NewArchive(cfg ArchiveConfig, log *slog.Logger) *Archive {
 	return &Archive{
 		cfg: cfg, log: log, writing: obs.NewTransitionLog(log, "cluster log"), writer: fmt.Sprintf("%016x", rand.Uint64()),
+		created: time.Now(), processes: map[string]time.Time{},
 		failed: backoffs[string]{}, restored: restoreState{read: map[string]int64{}, overtaken: map[string]bool{}},
 	}
 }
@@ -154,6 +158,7 @@ func (a *Archive) awaitSegment(ctx context.Context) bool {
 // writeBeforeStop writes an extra segment if a holder has begun to stop. In a shutdown of the cluster, no holder is left
 // when the aggregator exits. A new holder needs a whole file, so it adds some only if all holders are stopping.
 func (a *Archive) writeBeforeStop(ctx context.Context) {
+	a.forgetRestarted()
 	alive, stopping := a.cfg.Sender.agentStates(a.file.holders)
 	announced := slices.ContainsFunc(stopping, func(agent string) bool { return !slices.Contains(a.stopping, agent) })
 	a.stopping = stopping
@@ -232,6 +237,7 @@ func (a *Archive) report(err error) {
 
 // send appends a segment to the file on some agents, and returns those that have stored it.
 func (a *Archive) send(ctx context.Context, agents []string, segment []byte) (stored []string, failed error) {
+	maps.Copy(a.processes, a.cfg.Sender.startsOf(agents))
 	errs := make([]error, len(agents))
 	var requests sync.WaitGroup
 	for i, agent := range agents {
@@ -256,7 +262,8 @@ func (a *Archive) send(ctx context.Context, agents []string, segment []byte) (st
 
 // deleteObsolete deletes the files whose history is in the open one, once all holders have that.
 func (a *Archive) deleteObsolete(ctx context.Context) {
-	if len(a.file.holders) < max(1, len(a.chooseHolders())) {
+	wanted := a.chooseHolders() // first, because it may remove holders from the file
+	if len(a.file.holders) < max(1, len(wanted)) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)

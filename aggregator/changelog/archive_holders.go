@@ -1,11 +1,37 @@
 package changelog
 
-import "slices"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // chooseHolders returns the agents that should have the file.
 func (a *Archive) chooseHolders() []string {
+	a.forgetRestarted()
 	ranked, want := a.cfg.Holders()
 	return a.mostReliable(ranked, want)
+}
+
+// forgetRestarted forgets what is known about the earlier process of an agent. The new one may have an empty
+// disk, and must not inherit its predecessor's backoff. After a failure, other agents are still preferred.
+func (a *Archive) forgetRestarted() {
+	for agent, start := range a.cfg.Sender.startsOf(slices.Collect(maps.Keys(a.processes))) {
+		if start.Equal(a.processes[agent]) {
+			continue
+		}
+		isAgent := func(name string) bool { return name == agent }
+		a.file.holders = slices.DeleteFunc(slices.Clone(a.file.holders), isAgent) // The status shares the slice.
+		a.stopping = slices.DeleteFunc(a.stopping, isAgent)
+		if b, failed := a.failed[agent]; failed {
+			a.failed[agent] = backoff{at: b.at}
+		}
+		delete(a.processes, agent)
+	}
+	maps.DeleteFunc(a.processes, func(agent string, _ time.Time) bool {
+		_, failed := a.failed[agent]
+		return !failed && !slices.Contains(a.file.holders, agent)
+	})
 }
 
 // chooseSuccessors returns the agents that should take over the file from stopping holders. It checks the ranking

@@ -63,6 +63,22 @@ func (a *Archive) Ready() error {
 	return nil
 }
 
+// Restoring reports whether an agent has a file that is not in memory yet. Some files can never be restored, so
+// it returns false once the process has run for two minutes.
+func (a *Archive) Restoring() bool {
+	if a.cfg.Recorder.Off() || time.Since(a.created) >= listWait {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, f := range a.cfg.Files {
+		if writerOf(f.Name) != a.writer && !a.restored.has(f) {
+			return true
+		}
+	}
+	return false
+}
+
 // restoreFiles restores the files of other aggregators until ctx ends.
 func (a *Archive) restoreFiles(ctx context.Context) {
 	r := &restorer{Archive: a, started: time.Now(), failed: backoffs[storedFile]{}, growing: map[string]time.Time{}}

@@ -160,6 +160,7 @@ func (s *shelf) leaveFile(cfg Config) {
 	_, stop := s.start(r)
 	at(99)
 	r.Record(deleted(pod("p", "", "", 3)))
+	at(100)
 	stop()
 	at(1000)
 }
@@ -397,6 +398,39 @@ func TestFileMovesWhenAllHoldersStop(t *testing.T) {
 		f := timeless(nil)
 		f.To = epoch + 100
 		expect(t, "dead node", r.NodeLog("dead", f), "[0,100) p: Running@0 end@99")
+	})
+}
+
+func TestFileMovesToARestartedHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.nodes, s.ranked = newFleet("x", "y"), []string{"x", "y"}
+		s.start(successor())
+		at(92)
+		s.announceStop("x")
+		s.with(func() { maps.DeleteFunc(s.files, func(f storedFile, _ shelved) bool { return f.agent == "x" }) })
+		s.nodes.with(func() {
+			s.nodes.members[0].Stopping = false
+			s.nodes.members[0].Start = time.Now()
+		})
+		s.announceStop("y")
+		s.expectFiles("xyy")
+	})
+}
+
+func TestFileOmitsTheUnfinishedSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		_, stop := s.start(successor())
+		at(99)
+		stop()
+		at(1000)
+		r := successor()
+		s.start(r)
+		at(1002)
+		if got := kindLog(r, state.KindDeployment).Watched[0].To - epoch; got != 99 {
+			t.Errorf("the restored time ends at %d s, want 99", got)
+		}
 	})
 }
 

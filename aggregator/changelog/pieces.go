@@ -83,8 +83,9 @@ func (r *Recorder) nextPiece(name logName, served, full, whole bool) (p piece, o
 		l.archived = receipt{}
 	}
 	p = piece{name, f.From == 0, l.read(f, l.archived.change)}
-	p.Log.Watched = l.watched(watched, period.Period{From: l.archived.until - 1, To: math.MaxInt64})
+	// The current second may have further changes, and no later file corrects the time that one has restored.
 	now := time.Now().Unix()
+	p.Log.Watched = l.watched(watched, period.Period{From: l.archived.until - 1, To: now})
 	l.archived = receipt{change: l.delivery.changes, until: now + 1, complete: now}
 	return p, len(l.entries), true
 }

@@ -54,6 +54,8 @@ type Recorder struct {
 	evicted int
 	// revision is the result of [Recorder.Revision].
 	revision uint64
+	// exiting is set by [Recorder.EndWatches].
+	exiting bool
 }
 
 // New returns an empty recorder. History expires only while [Recorder.Run] runs.
@@ -101,7 +103,9 @@ func (r *Recorder) ReplaceAt(kind state.Kind, at int64, all []Change) {
 			r.end(e, state.Version{At: at})
 		}
 	}
-	w.start(at)
+	if !r.exiting {
+		w.start(at)
+	}
 	r.enforceBudget()
 }
 

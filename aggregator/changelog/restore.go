@@ -97,7 +97,7 @@ func (r *Recorder) endRestore(name logName, other *state.Log, missing period.Set
 	defer r.mu.Unlock()
 	l, watched := r.logNamed(name)
 	for _, e := range other.Events { // A list also has events of unwatched time.
-		if e.First < watched[len(watched)-1].From && e.Last >= l.floor && e.Object.Within(r.cfg.Namespaces) {
+		if len(watched) > 0 && e.First < watched[len(watched)-1].From && e.Last >= l.floor && e.Object.Within(r.cfg.Namespaces) {
 			r.insert(l, e)
 		}
 	}

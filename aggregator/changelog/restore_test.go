@@ -33,7 +33,7 @@ func TestRestoreInAnyOrder(t *testing.T) {
 			if !r.restore(files[0]) || !r.restore(files[1]) || r.restore(files[0]) {
 				t.Error("each file must add time once")
 			}
-			expect(t, "log", r.NodeLog("a", nil), "[0,10)[20,30)[40,41) back: A@0 B@20 A@40 early: A@0 end@20 late: A@20 end@40 same: A@0")
+			expect(t, "log", r.NodeLog("a", nil), "[0,9)[20,29)[40,41) back: A@0 B@20 A@40 early: A@0 end@20 late: A@20 end@40 same: A@0")
 			checkSizes(t, r)
 		}
 	})
@@ -68,7 +68,7 @@ func TestPodsEndAtTheirOwnList(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		r.Replace(state.KindNode, nil)
 		r.restore(file)
-		expect(t, "pods", r.NodeLog("a", &state.Filter{Period: always, Kinds: []state.Kind{state.KindPod}}), "[0,10)[20,26) p: Running@0 end@20")
+		expect(t, "pods", r.NodeLog("a", &state.Filter{Period: always, Kinds: []state.Kind{state.KindPod}}), "[0,9)[20,26) p: Running@0 end@20")
 	})
 }
 
@@ -86,7 +86,7 @@ func TestRestoreEventsAndFailures(t *testing.T) {
 		if onNode, others := r.NodeLog("a", nil).Events, kindLog(r, state.KindEvent).Events; len(onNode) != 1 || len(others) != 0 {
 			t.Errorf("the events are %v and %v", onNode, others)
 		}
-		if gaps := r.Gaps(state.KindPod, always); len(gaps) != 2 || !strings.HasPrefix(showGaps(gaps), "[5,10) true") {
+		if gaps := r.Gaps(state.KindPod, always); len(gaps) != 2 || !strings.HasPrefix(showGaps(gaps), "[5,9) true") {
 			t.Errorf("the gaps are %s", showGaps(gaps))
 		}
 	})
@@ -101,7 +101,7 @@ func TestRestoredTimeExpires(t *testing.T) {
 		r := watching(Config{})
 		r.restore(file)
 		r.sweep(epoch+200, 1000)
-		expect(t, "empty log", r.NodeLog("deleted", nil), "[5,100)[200,201)")
+		expect(t, "empty log", r.NodeLog("deleted", nil), "[5,99)[200,201)")
 		r.sweep(epoch+200, 150)
 		if r.restore(file) || len(r.Nodes()) > 0 {
 			t.Errorf("expired time counts as added, or the nodes %v remain", r.Nodes())

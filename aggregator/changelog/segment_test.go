@@ -72,7 +72,7 @@ func TestOnlyValidSegmentsAreRead(t *testing.T) {
 			b[at] ^= 1
 			return b
 		}
-		const none, one, two = "", "[0,1) p: Pending@0", "[0,11) p: Pending@0 Running@10"
+		const none, one, two = "", " p: Pending@0", "[0,10) p: Pending@0 Running@10"
 		for name, c := range map[string]struct {
 			file    string
 			content []byte
@@ -112,10 +112,10 @@ func TestSegmentHasOnlyNewVersions(t *testing.T) {
 			return decoded(t, id, extend(t, id, file, r)).logs[logName{Node: "a"}][1]
 		}
 		next(func() { r.Record(pod("p", "a", "2", 2)) })
-		expect(t, "a change", next(func() { r.Record(pod("p", "a", "3", 3)) }), "[20,41) p: 2@10 3@30")
+		expect(t, "a change", next(func() { r.Record(pod("p", "a", "3", 3)) }), "[20,40) p: 2@10 3@30")
 		late := pod("p", "a", "4", 4)
 		late.At = epoch + 35
-		expect(t, "a late change", next(func() { r.Record(late); r.Record(pod("p", "a", "5", 5)) }), "[40,61) p: 3@30 4@35 5@50")
+		expect(t, "a late change", next(func() { r.Record(late); r.Record(pod("p", "a", "5", 5)) }), "[40,60) p: 3@30 4@35 5@50")
 	})
 }
 
@@ -128,6 +128,6 @@ func TestRevokedEndLeavesTheFile(t *testing.T) {
 		file := extend(t, id, nil, r)
 		r.Record(pod("p", "a", "Running", 1))
 		a := decoded(t, id, extend(t, id, file, r))
-		expect(t, "file", state.Union(a.logs[logName{Node: "a"}]...), "[0,11) p: Running@0")
+		expect(t, "file", state.Union(a.logs[logName{Node: "a"}]...), "[0,10) p: Running@0")
 	})
 }

@@ -132,22 +132,6 @@ func (s *Sender) idle() bool {
 	return !slices.ContainsFunc(s.targets, func(t *target) bool { return t.busy || t.err != nil || t.Stopping })
 }
 
-// agentStates returns those of the given agents that are alive, and those of them that have announced their stop.
-func (s *Sender) agentStates(agents []string) (alive, stopping []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range s.targets {
-		if !slices.Contains(agents, t.Name) {
-			continue
-		}
-		alive = append(alive, t.Name)
-		if t.Stopping {
-			stopping = append(stopping, t.Name)
-		}
-	}
-	return alive, stopping
-}
-
 // setMembers updates the targets.
 func (s *Sender) setMembers(members []roster.Member) {
 	s.mu.Lock()

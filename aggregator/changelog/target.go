@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -34,4 +35,33 @@ func (t *target) needsPartialUpdate(d *delivery, now time.Time) bool {
 		return !now.Before(t.collected) || d.overstated()
 	}
 	return !now.Before(t.renew)
+}
+
+// agentStates returns those of the given agents that are alive, and those of them that have announced their stop.
+func (s *Sender) agentStates(agents []string) (alive, stopping []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.targets {
+		if !slices.Contains(agents, t.Name) {
+			continue
+		}
+		alive = append(alive, t.Name)
+		if t.Stopping {
+			stopping = append(stopping, t.Name)
+		}
+	}
+	return alive, stopping
+}
+
+// startsOf returns when the process of each given agent started. It omits the agents that are not alive.
+func (s *Sender) startsOf(agents []string) map[string]time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	starts := map[string]time.Time{}
+	for _, t := range s.targets {
+		if slices.Contains(agents, t.Name) {
+			starts[t.Name] = t.Start
+		}
+	}
+	return starts
 }

@@ -58,6 +58,17 @@ func (r *Recorder) SetStatus(kind state.Kind, s Status) {
 	r.watchOf(kind).setStatus(s, time.Now().Unix())
 }
 
+// EndWatches ends the watched time of all kinds, because the aggregator is exiting. Its last updates may take
+// seconds, in which nothing is recorded.
+func (r *Recorder) EndWatches() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.exiting = true
+	for _, w := range r.kinds {
+		w.watched = w.watched.Within(period.Period{To: time.Now().Unix()})
+	}
+}
+
 func (w *watch) setStatus(s Status, now int64) {
 	failed := len(w.failures) > 0 && w.failures[len(w.failures)-1].To == math.MaxInt64
 	switch failing := s.Failing != "" && s.Unwatched == "" && w.since != 0; {

@@ -1,7 +1,9 @@
 package simulated
 
 import (
+	"net/http"
 	"net/url"
+	"sync"
 	"testing"
 	"time"
 )
@@ -67,4 +69,55 @@ func TestShutdownKeepsCollectedChanges(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An agent that hangs delays the aggregators' exit after their watches have ended.
+func TestSlowExitIsUnwatched(t *testing.T) {
+	t.Parallel()
+	withPast(t, 1, 3, func(p *past) {
+		p.advance(170)
+		p.nodes["node-1"].answering(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		var exits sync.WaitGroup
+		for _, a := range p.all {
+			exits.Go(a.close)
+		}
+		p.advance(171)
+		p.rollOut()
+		exits.Wait()
+		p.nodes["node-1"].answering(nil)
+		p.advance(200)
+		p.stopAggregators(0)
+		p.wait(closedAfter * time.Second)
+		for _, request := range []string{
+			"query?query=kube_deployment_metadata_generation&time=" + p.at(172),
+			"event?type=rollout&start=" + p.at(200) + "&end=" + p.at(210), // It has the rollout, with a wrong time.
+		} {
+			if r := p.all[0].fetch("/api/v1/" + request); !r.ok || r.complete() {
+				p.t.Errorf("%s reports no gap", request)
+			}
+		}
+	})
+}
+
+func TestHoldersWaitUntilTheClusterLogIsRestored(t *testing.T) {
+	t.Parallel()
+	withPast(t, 1, 3, func(p *past) {
+		p.advance(150)
+		p.rollOut()
+		p.advance(170)
+		for _, a := range p.all {
+			a.close()
+		}
+		p.all[0].start()
+		nodes, _ := p.agents()
+		p.terminate(nodes...)
+		for _, name := range nodes {
+			p.nodes[name].restart(false)
+		}
+		p.wait(closedAfter * time.Second)
+		r := p.all[0].fetch("/api/v1/query?query=kube_deployment_metadata_generation&time=" + p.at(160))
+		if len(r.Data.Result) != 1 || !r.complete() {
+			p.t.Errorf("got %d series and the warnings %q, want one and none", len(r.Data.Result), r.Warnings)
+		}
+	})
 }

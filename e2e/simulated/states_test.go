@@ -239,7 +239,7 @@ func TestOutageOfAllAggregatorsIsUnwatched(t *testing.T) {
 		for _, u := range covered.Unwatched {
 			got = append(got, fmt.Sprintf("%s %d-%d", u.Subject(), u.From-c.epoch, u.To-c.epoch))
 		}
-		if want := "kind Pod 481-600"; strings.Join(got, ", ") != want || len(covered.Missing) > 0 {
+		if want := "kind Pod 480-600"; strings.Join(got, ", ") != want || len(covered.Missing) > 0 {
 			t.Errorf("unwatched: %q, want %s; missing: %v", got, want, covered.Missing)
 		}
 		c.wantResponse(http.StatusServiceUnavailable, "no aggregator watched", "/api/v1/event", "start", c.at(500), "end", c.at(560), "partial", "min:0.5")

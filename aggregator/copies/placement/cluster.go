@@ -11,6 +11,17 @@ func (k *Keeper) ClusterHolders() (agents []string, want int) {
 	return k.Status().ClusterHolders, k.copies + 1
 }
 
+// AwaitRestore makes the keeper release no holder of the cluster log while restoring returns true. Call it
+// before [Keeper.Run].
+func (k *Keeper) AwaitRestore(restoring func() bool) { k.restoring = restoring }
+
+// keepClusterHolders marks the holders of the cluster log as needed while this aggregator restores it.
+func (r *round) keepClusterHolders() {
+	for _, a := range r.agents {
+		a.needed = a.needed || r.restoring && len(a.Cluster) > 0
+	}
+}
+
 // rankClusterHolders returns the best agents for the cluster log. Those that have it keep it. An agent without a
 // budget for copies is chosen only if there are too few others.
 func (r *round) rankClusterHolders() (ranked []string) {

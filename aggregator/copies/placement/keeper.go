@@ -62,6 +62,8 @@ type Keeper struct {
 	status  atomic.Pointer[Status]
 	metrics *metrics
 	failLog *obs.LogLimiter
+	// restoring may be nil; see [Keeper.AwaitRestore].
+	restoring func() bool
 
 	// Only Run uses these.
 	memory      memory
@@ -194,6 +196,7 @@ func (k *Keeper) input() input {
 		k.issuer = issuer
 	}
 	in.renewBefore = k.renewBefore
+	in.restoring = k.restoring != nil && k.restoring()
 	return in
 }
 

@@ -44,6 +44,8 @@ type input struct {
 	view   *inventory.View
 	// renewBefore is when the aggregator's CA changed. Older grants are replaced at once.
 	renewBefore time.Time
+	// restoring is set until this aggregator has restored the cluster log.
+	restoring bool
 }
 
 // A copyID identifies the copy of a node on a holder.
@@ -137,6 +139,7 @@ func plan(in input, last memory) result {
 		}
 		r.addCopies(want)
 	}
+	r.keepClusterHolders()
 	r.release() // also without copies, because an agent that has had orders waits for it
 	if mayDrop {
 		r.drop()

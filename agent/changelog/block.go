@@ -203,10 +203,10 @@ func parse[T head | title | state.Version | state.Event](in *lines, line []byte)
 // A decoder decodes the objects that a filter selects, at any time. Each block repeats the last versions
 // of the previous one, and the decoder reuses those.
 type decoder struct {
-	filter  *state.Filter
-	seed    maphash.Seed
-	last    map[state.Ref]lastVersion
-	entries int // versions and events that were decoded
+	filter *state.Filter
+	seed   maphash.Seed
+	last   map[state.Ref]lastVersion
+	specs  map[state.Owner]*state.PodSpec // the last of each workload
 }
 
 type lastVersion struct {
@@ -215,7 +215,7 @@ type lastVersion struct {
 }
 
 func newDecoder(f *state.Filter) decoder {
-	return decoder{filter: f, seed: maphash.MakeSeed(), last: map[state.Ref]lastVersion{}}
+	return decoder{filter: f, seed: maphash.MakeSeed(), last: map[state.Ref]lastVersion{}, specs: map[state.Owner]*state.PodSpec{}}
 }
 
 // decodeAll returns the selected part of a block, given a non-empty result of [filestore.Store.Entries].
@@ -255,7 +255,6 @@ func (d *decoder) decode(payload []byte, left *room) (state.Log, error) {
 	for i := 0; i < h.Events && in.err == nil && slices.Contains(d.filter.Kinds, state.KindEvent); i++ {
 		if e := parse[state.Event](in, in.next()); d.filter.Matches(e.Object) {
 			l.Events = append(l.Events, e)
-			d.entries++
 		}
 	}
 	return l, cmp.Or(in.err, l.Validate())
@@ -269,17 +268,29 @@ func (d *decoder) version(in *lines, ref state.Ref, line []byte) state.Version {
 		return last.Version
 	}
 	v := parse[state.Version](in, line)
-	if o, before := v.Object, last.Object; o != nil && before != nil {
-		if slices.Equal(o.Labels, before.Labels) {
-			o.Labels = before.Labels
-		}
-		if o.Pod != nil && before.Pod != nil && reflect.DeepEqual(o.Pod.Spec, before.Pod.Spec) {
-			o.Pod.Spec = before.Pod.Spec
-		}
+	if in.err != nil || v.Object == nil {
+		delete(d.last, ref)
+		return v
 	}
-	if in.err == nil {
-		d.last[ref] = lastVersion{v, hash}
-		d.entries++
-	}
+	d.share(v.Object, last.Object)
+	d.last[ref] = lastVersion{v, hash}
 	return v
+}
+
+// share replaces parts of an object with equal ones of its previous state, which may be nil, or of its workload.
+func (d *decoder) share(o, before *state.Object) {
+	if before != nil && slices.Equal(o.Labels, before.Labels) {
+		o.Labels = before.Labels
+	}
+	if before != nil && slices.Equal(o.Owners, before.Owners) {
+		o.Owners = before.Owners
+	}
+	if o.Pod == nil {
+		return
+	}
+	workload := o.Workload("")
+	if reflect.DeepEqual(o.Pod.Spec, d.specs[workload]) {
+		o.Pod.Spec = d.specs[workload]
+	}
+	d.specs[workload] = o.Pod.Spec
 }

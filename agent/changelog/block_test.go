@@ -46,13 +46,18 @@ func TestDecoderSelectsAndReuses(t *testing.T) {
 	u := whole(0, 9, version("cart", 1, "Pending"), version("cart", 2, "Running"), version("job", 3, "Running"))
 	u.Events = []state.Event{{UID: "1", Object: u.Histories[0].Ref}, {UID: "2", Object: u.Histories[1].Ref}}
 	d := newDecoder(&state.Filter{Kinds: kinds(), Name: "cart"})
+	var running []*state.Object
 	for _, block := range []state.Log{u.Log, during(&u.Log, span(5, 9))} {
 		payload, err := encode(block)
 		must(t, err)
 		l, err := d.decodeAll(newID(0), [][]byte{payload})
-		if err != nil || len(l.Histories) != 1 || l.Histories[0].Last().Pod.Phase != "Running" || d.entries != 3 {
-			t.Errorf("got %q from %d decoded entries, %v; want cart from 3", describe(l), d.entries, err)
+		if err != nil || len(l.Histories) != 1 || l.Histories[0].Last().Pod.Phase != "Running" || len(l.Events) > 1 {
+			t.Fatalf("got %q, %v; want only cart", describe(l), err)
 		}
+		running = append(running, l.Histories[0].Last())
+	}
+	if running[0] != running[1] {
+		t.Error("the repeated state was decoded again")
 	}
 }
 

@@ -2,6 +2,7 @@ package changelog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,10 +11,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// maxEntries limits the states and events that one query holds in memory.
-const maxEntries = 25_000
+const (
+	// maxEntries limits the distinct versions and events that one query holds in memory.
+	maxEntries = 25_000
+	// maxOutlineEntries replaces it for [state.Filter.Outlines], whose versions are smaller. A pod usually has
+	// three, so two weeks of a CronJob that runs every minute take 60,000, or 80,000 if every run fails.
+	maxOutlineEntries = 100_000
+)
 
-var errTooMany = fmt.Errorf("the node's change log has more than %d changes in this period; select a shorter period or fewer pods", maxEntries)
+var errTooMany = errors.New("the node's change log has too many changes in this period")
 
 // A block is the address of a file.
 type block struct {
@@ -59,16 +65,20 @@ func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail sta
 	if tail.Partial { // It needs the state at its start, even if that is before the period.
 		needed.From = min(needed.From, joint)
 	}
+	limit := maxEntries
+	if f.Outlines {
+		limit = maxOutlineEntries
+	}
 	for _, b := range s.blocks(node, needed) {
 		if _, err := r.add(b); err != nil {
 			return state.Log{}, fmt.Errorf("read the change log of %s: %w", node, err)
 		}
-		if r.entries > maxEntries {
-			return state.Log{}, errTooMany
+		if r.merger.Len() > limit {
+			return state.Log{}, fmt.Errorf("%w (over %d); select a shorter period, a namespace or fewer pods", errTooMany, limit)
 		}
 		progress()
 	}
-	stored := state.Merge(r.logs...)
+	stored := r.merger.Log()
 	if tail.Partial && joint >= needed.To { // That block was not read.
 		stored.Watched = stored.Watched.Union(period.Set{{From: joint, To: joint + 1}})
 	}
@@ -76,16 +86,16 @@ func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail sta
 	return l.Select(f), err // A filter by time drops deletions, so it must follow the merge.
 }
 
-// A reader collects the selected parts of blocks.
+// A reader merges the selected parts of blocks.
 type reader struct {
 	decoder
-	ctx   context.Context
-	store *Store
-	logs  []state.Log
+	ctx    context.Context
+	store  *Store
+	merger *state.Merger
 }
 
 func (s *Store) newReader(ctx context.Context, f *state.Filter) *reader {
-	return &reader{decoder: newDecoder(f), ctx: ctx, store: s}
+	return &reader{decoder: newDecoder(f), ctx: ctx, store: s, merger: state.NewMerger(f.Outlines)}
 }
 
 // add reads a block, and returns its selected part. That is nil if the block is gone or damaged.
@@ -103,6 +113,6 @@ func (r *reader) add(b block) (*state.Log, error) {
 		r.store.log.Debug("invalid block of a change log skipped", "node", b.node, "from", b.id.From, "err", err)
 		return nil, nil
 	}
-	r.logs = append(r.logs, l)
+	r.merger.Add(l)
 	return &l, nil
 }

@@ -89,7 +89,7 @@ func (s *Store) merge(ctx context.Context, u state.Update, changed period.Period
 			extend = l != nil && s.hasRoom(changed.To)
 		}
 	}
-	stored := state.Merge(r.logs...)
+	stored := r.merger.Log()
 	updated, err := stored.Apply(u)
 	if err != nil {
 		return err

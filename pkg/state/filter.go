@@ -20,6 +20,9 @@ type Filter struct {
 	// Where has conditions on the labels namespace and pod. The latter stands for the name of an object
 	// of any kind.
 	Where *model.Selector `json:"where,omitempty"`
+	// Outlines allows a store to return the [History.Outline] of a pod. It follows from the operation, so it
+	// is not sent.
+	Outlines bool `json:"-"`
 }
 
 // Matches reports whether the filter selects the names of an object.

@@ -17,31 +17,6 @@ type Log struct {
 	Events    []Event   `json:"events,omitempty"`
 }
 
-// Merge returns the union of logs about the same set of objects. If a log lacks an object that existed
-// before a period that it watched, the object ends at the start of that period.
-func Merge(logs ...Log) Log {
-	merged := Union(logs...)
-	for i := range merged.Histories {
-		h := &merged.Histories[i]
-		var end int64
-		h.Versions, end = cutInferredEnd(h.Versions)
-		last := h.Versions[len(h.Versions)-1]
-		if last.Object == nil {
-			continue
-		}
-		for _, l := range logs {
-			next := slices.IndexFunc(l.Watched, func(p period.Period) bool { return p.From > last.At })
-			if next >= 0 && (end == 0 || l.Watched[next].From < end) && l.Find(h.Ref) == nil {
-				end = l.Watched[next].From
-			}
-		}
-		if end != 0 {
-			h.Versions = append(h.Versions, Version{Serial: last.Serial, At: end})
-		}
-	}
-	return merged
-}
-
 // Union is like [Merge] for logs that may lack objects, such as partial updates.
 func Union(logs ...Log) (merged Log) {
 	var all []History

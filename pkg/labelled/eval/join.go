@@ -61,6 +61,7 @@ func (o *Operation) LogFilter() state.Filter {
 	return state.Filter{
 		Period: o.Period(), Kinds: []state.Kind{state.KindPod}, Where: model.Select(where...),
 		Namespace: where.Required(model.NamespaceLabel), Name: where.Required(model.PodLabel),
+		Outlines: len(o.Join.matchers().Only("pod_ip", "host_ip")) == 0,
 	}
 }
 

@@ -75,6 +75,21 @@ func (q *Query) IgnoresHealthyPods() bool {
 	return q.Select != nil && q.Select.IgnoresHealthyPods() || q.Aggregate != nil && q.Aggregate.IgnoresHealthyPods()
 }
 
+// LogFilter returns the filter with which an agent reads its stored log.
+func (q *Query) LogFilter() *state.Filter {
+	f := q.Filter
+	switch {
+	case q.Whole, q.Join != nil:
+	case q.Select != nil:
+		f.Outlines = q.Select.NeedsOnlyOutlines()
+	case q.Aggregate != nil:
+		f.Outlines = q.Aggregate.NeedsOnlyOutlines()
+	case q.Workloads != nil, q.Pods != nil, q.Top != nil, q.Events != nil:
+		f.Outlines = true
+	}
+	return &f
+}
+
 // Run runs the operation, and calls yield with each record. A record is not empty, and is valid until
 // yield returns.
 func (q *Query) Run(s *state.Source, yield func([]byte) error) error {

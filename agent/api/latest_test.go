@@ -358,3 +358,23 @@ func TestLatestLeavesScrape(t *testing.T) {
 		t.Error("the scrape was sorted in place")
 	}
 }
+
+// A cronRing has samples of the pods of a CronJob that has run every minute for two weeks.
+type cronRing struct{ peer.Ring }
+
+func (cronRing) Pods(context.Context, model.Query) (all []model.PodRef, _ error) {
+	for i := range 14 * 1440 {
+		all = append(all, model.PodRef{Namespace: "batch", Name: fmt.Sprintf("send-reminders-%08d-x7k2p", i)})
+	}
+	return all, nil
+}
+
+func TestLongListKeepsNewestValues(t *testing.T) {
+	r := cronRing{ringOf(t, map[int][]string{0: {"a/1"}})}
+	for since, want := range map[int64]int{0: 0, wire.SinceEver: 14 * 1440} {
+		got := askLatest(t, r, 0, since, false)
+		if len(got.chunks) != 2 || len(got.pods) != want || (got.unlisted != "") != (want == 0) {
+			t.Errorf("since %d: chunks %v and %d pods, unlisted %q; want %d pods", since, got.chunks, len(got.pods), got.unlisted, want)
+		}
+	}
+}

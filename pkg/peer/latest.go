@@ -15,6 +15,9 @@ import (
 const (
 	// maxListBytes limits the list of pods. Aggregators accept 1 MiB for the list and the newest scrape.
 	maxListBytes = 768 << 10
+	// maxWholeListBytes replaces it for [wire.SinceEver], for which aggregators accept 4 MiB by default. That
+	// is about 60,000 pods.
+	maxWholeListBytes = 3 << 20
 	// podFrameBytes is the most that a frame adds to a pod's names.
 	podFrameBytes = 10
 	// listTimeout limits the search for all pods of a long history, from the start of the request.
@@ -64,14 +67,14 @@ func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (k
 	}
 	// The list extends beyond To, because the next request may use the same Since. An
 	// unreadable older block makes the list incomplete, but does not invalidate the scrape.
-	if q.Since == 0 {
+	if q.Since != wire.SinceEver && q.To-q.Since > wire.MediumSeconds {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, began.Add(listTimeout))
 		defer cancel()
 	}
 	pods, err := p.ring.Pods(ctx, model.Query{Pods: true, From: q.Since, To: 1 << 62})
 	names := PodNames(pods)
-	if !fitsList(names) {
+	if !fitsList(names, q) {
 		names, err = nil, errLongList
 	}
 	out.Unlisted(err)
@@ -85,10 +88,13 @@ func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (k
 
 // fitsList reports whether an aggregator accepts a list of pods. It treats a node without a list as one
 // that may have any pod.
-func fitsList(pods []model.PodRef) bool {
+func fitsList(pods []model.PodRef, q wire.Latest) bool {
 	size := 0
 	for _, p := range pods {
 		size += len(p.Namespace) + len(p.Name) + podFrameBytes
+	}
+	if q.Since == wire.SinceEver {
+		return size <= maxWholeListBytes
 	}
 	return len(pods) <= wire.MaxListedPods && size <= maxListBytes
 }

@@ -150,6 +150,10 @@ type Latest struct {
 	Late bool
 }
 
+// SinceEver, as [Latest.Since], lists all pods for an aggregator that does not wait for the scrape. The list
+// may take longer than others, and exceed [MaxListedPods].
+const SinceEver = 1
+
 // Values encodes the request as URL parameters.
 func (l Latest) Values() url.Values {
 	v := url.Values{"to": {strconv.FormatInt(l.To, 10)}, "since": {strconv.FormatInt(l.Since, 10)}}

@@ -165,6 +165,8 @@ type request struct {
 	reserve func(bytes int) bool // may be nil
 	// memory, if not nil, is the read buffer. It is replaced if a larger one was needed.
 	memory *[]byte
+	// background is set if no query waits for the response.
+	background bool
 }
 
 // buffer returns a read buffer, which the caller must put back into c.buffers. A query of one hour reads

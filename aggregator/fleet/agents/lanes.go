@@ -23,9 +23,12 @@ const (
 	lanes
 )
 
-// laneOf returns the lane of a request to a path.
-func (c *Client) laneOf(path string) lane {
-	if path == wire.LatestPath || path == wire.BundlePath {
+// laneOf returns the lane of a request.
+func (c *Client) laneOf(q *request) lane {
+	if q.background {
+		return longLane
+	}
+	if q.path == wire.LatestPath || q.path == wire.BundlePath {
 		return urgentLane
 	}
 	if len(c.route.Pieces) == 0 {

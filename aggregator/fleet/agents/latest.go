@@ -47,9 +47,11 @@ type PodName struct{ Namespace, Name string }
 func (c *Client) Latest(ctx context.Context, node string, q wire.Latest, reserve func(bytes int) bool) (Latest, error) {
 	var reply Latest
 	chunks := make([][]byte, 0, 128) // on the stack, with room for a full node
-	in, err := c.fetch(ctx, node, request{
-		path: wire.LatestPath, rawQuery: c.latest.of(wire.Latest.Values, q), limit: min(c.budget, maxLatest), reserve: reserve,
-	}, func(item wire.Item) {
+	r := request{path: wire.LatestPath, rawQuery: c.latest.of(wire.Latest.Values, q), limit: min(c.budget, maxLatest), reserve: reserve}
+	if q.Since == wire.SinceEver {
+		r.limit, r.background = c.budget, true
+	}
+	in, err := c.fetch(ctx, node, r, func(item wire.Item) {
 		switch {
 		case item.Chunk != nil:
 			chunks = append(chunks, item.Chunk)

@@ -37,7 +37,7 @@ func (c *Client) send(ctx context.Context, to Target, q *request) (*Response, er
 	}
 	h := c.local(to.Node)
 	if h == nil {
-		return c.transport.send(ctx, to, c.laneOf(q.path), q.path, q.rawQuery, q.body)
+		return c.transport.send(ctx, to, c.laneOf(q), q.path, q.rawQuery, q.body)
 	}
 	r := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: q.path, RawQuery: q.rawQuery}, Body: io.NopCloser(bytes.NewReader(q.body))}
 	if q.body != nil {

@@ -24,34 +24,43 @@ type Node struct {
 	Reported int64
 	// Expires is the slot in which a listed node is due to list all its pods again.
 	Expires int64
-	// Overflow has the node's further pods.
+	// Overflow has the node's further recent pods, and Past its older ones.
 	Overflow Overflow
+	Past     Past
 }
 
 // An Index maps pods to the nodes that have samples of them. Its methods return nodes
 // in the order of their numbers.
 type Index struct {
-	pods  Pods
-	nodes []Node // by number
+	pods           Pods
+	nodes          []Node // by number
+	pastNamespaces []string
 }
 
 // New returns an index. Each [Location] in pods must refer to an element of nodes.
-func New(pods Pods, nodes []Node) *Index { return &Index{pods, nodes} }
+// pastNamespaces lists the namespaces in any node's [Past].
+func New(pods Pods, nodes []Node, pastNamespaces []string) *Index {
+	return &Index{pods, nodes, pastNamespaces}
+}
 
 // Namespaces returns the sorted namespaces of which any node has reported samples.
 func (x *Index) Namespaces() []string {
-	names := make([]string, len(x.pods))
-	for i, ns := range x.pods {
-		names[i] = ns.Name
+	names := slices.Clone(x.pastNamespaces)
+	for _, ns := range x.pods {
+		names = append(names, ns.Name)
 	}
-	return names
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Has reports whether any node may have reported samples of the pod, or of the namespace if
 // pod is empty.
 func (x *Index) Has(namespace, pod string) bool {
 	k := keyOf(namespace, pod)
-	return len(x.pods.Find(namespace, pod)) > 0 || slices.ContainsFunc(x.nodes, func(n Node) bool { return n.Overflow.has(k, 0) })
+	inPast := slices.Contains(x.pastNamespaces, namespace)
+	return len(x.pods.Find(namespace, pod)) > 0 || slices.ContainsFunc(x.nodes, func(n Node) bool {
+		return n.Overflow.has(k, 0) || inPast && n.Past.pods.has(k)
+	})
 }
 
 // Running reports whether the pod is in a node's newest scrape. An empty pod matches
@@ -106,9 +115,15 @@ func (x *Index) Without(matches func(namespace string) bool, from int64) map[str
 			ns.mark(found, from)
 		}
 	}
+	var keys []key
+	for _, namespace := range x.pastNamespaces {
+		if matches(namespace) {
+			keys = append(keys, keyOf(namespace, ""))
+		}
+	}
 	nodes := map[string]int64{}
 	for number, n := range x.nodes {
-		if n.Name != "" && !found[number] && n.Overflow.last <= from { // An overflow may hold any namespace.
+		if n.Name != "" && !found[number] && n.Overflow.last <= from && !n.Past.mayHave(keys, from) { // An overflow may hold any namespace.
 			nodes[n.Name] = max(from, n.Reported)
 		}
 	}
@@ -131,7 +146,8 @@ func (x *Index) match(namespace string, pods []string, from int64, failed bool) 
 		}
 		k := keyOf(namespace, pod)
 		for number := range x.nodes {
-			found[number] = found[number] || x.nodes[number].Overflow.has(k, from)
+			n := &x.nodes[number]
+			found[number] = found[number] || n.Overflow.has(k, from) || n.Past.mayHave([]key{k}, from)
 		}
 	}
 	var names []string

@@ -17,7 +17,7 @@ func TestOverflow(t *testing.T) {
 		now += 4 * day / pods
 		o = o.With([]Change{pod(i)}, now, day)
 	}
-	x := New(nil, []Node{{Name: "a", Listed: true, Through: now, Overflow: o}})
+	x := New(nil, []Node{{Name: "a", Listed: true, Through: now, Overflow: o}}, nil)
 	count := func(first, end int, from int64) (found int) {
 		for i := first; i < end; i++ {
 			found += len(x.Candidates(pod(i).Namespace, pod(i).Pod, from))

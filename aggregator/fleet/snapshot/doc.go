@@ -18,6 +18,7 @@
 //	fetch.go      the request to one node
 //	due.go        the slot to request from a node with another sampling interval
 //	scrape.go     one node's response
+//	past.go       the pods of a history of more than a day
 //	view.go       the result of a round
 //	node_view.go  one node's part of a view
 package snapshot

@@ -97,6 +97,9 @@ func (f *fleet) Latest(ctx context.Context, node string, q wire.Latest, _ func(i
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if q.To-q.Since > day {
+		q.Since = 0 // That is all of its history.
+	}
 	f.asked = append(f.asked, fmt.Sprint(node, " ", q.Since))
 	if err := f.fault[node]; err != nil && !f.part[node] {
 		return agents.Latest{}, &agents.Error{Node: node, Outcome: coverage.Refused, Err: err}

@@ -62,7 +62,8 @@ func (n NodeView) Indexed() period.Set {
 	if len(a.indexed) > 0 && a.silent != "" { // The kubelet has failed, so nothing was sampled since.
 		since = min(since, a.indexed.Bounds().To)
 	}
-	return a.indexed.Union(period.Set{{From: since, To: math.MaxInt64}})
+	older := n.past.Union(a.stored).Within(period.Period{To: a.horizon()})
+	return older.Union(a.indexed).Union(period.Set{{From: since, To: math.MaxInt64}})
 }
 
 // Own returns the single-slot chunk of the node itself, or nil.

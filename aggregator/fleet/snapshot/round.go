@@ -43,7 +43,7 @@ func (s *Snapshot) start(slot int64, expected []string) {
 		f.nodes = append(f.nodes, name)
 		f.requests = append(f.requests, request{
 			node: n.number, before: n.scrape, to: slot,
-			list: n.scrape.wantsList(slot, n.number), resolution: s.resolution, room: maxEnded/len(expected) - n.past,
+			list: n.scrape.wantsList(slot, n.number), resolution: s.resolution, room: maxEnded/len(expected) - n.ended,
 		})
 	}
 	f.replies = make([]reply, 0, 2*len(f.nodes)) // a scrape and a result per node
@@ -68,6 +68,7 @@ func (s *Snapshot) run(f *round) {
 	s.apply(f)
 	s.round = nil
 	s.schedule(f.slot)
+	s.listPasts(f)
 	close(f.done)
 	s.metrics.rounds.Inc()
 	s.metrics.seconds.Observe(time.Since(f.began).Seconds())
@@ -94,7 +95,7 @@ func (s *Snapshot) apply(f *round) {
 			changes = append(changes, replies[i].changes...)
 			for _, c := range replies[i].changes {
 				if c.Gone > 0 {
-					n.past++
+					n.ended++
 				}
 			}
 		}
@@ -108,7 +109,7 @@ func (s *Snapshot) apply(f *round) {
 }
 
 // sweep removes the nodes that are no longer expected. At least once per block, it also
-// removes the pods whose samples have expired.
+// removes the pods whose samples have expired or are no longer recent.
 func (s *Snapshot) sweep(f *round) {
 	dropped := s.nodes.drop()
 	if dropped == nil && f.slot-s.swept < model.BlockSeconds {
@@ -120,11 +121,11 @@ func (s *Snapshot) sweep(f *round) {
 			return true
 		}
 		a := s.nodes.all[p.Node].scrape
-		return p.Gone != 0 && a != nil && f.slot-p.Gone > int64(a.keep/time.Second)+model.BlockSeconds
+		return p.Gone != 0 && a != nil && p.Gone+model.BlockSeconds < max(f.slot-int64(a.keep/time.Second), a.horizon())
 	})
-	for number, past := range s.pods.GoneByNode(len(s.nodes.all)) {
+	for number, ended := range s.pods.GoneByNode(len(s.nodes.all)) {
 		if n := s.nodes.all[number]; n != nil {
-			n.past = past
+			n.ended = ended
 		}
 	}
 }

@@ -54,11 +54,13 @@ type scrape struct {
 	responded, listed int64
 	// tried is the slot of the last round that requested the pod list.
 	tried int64
-	// indexed is the time of which the node has listed its pods, if hasIndexed is set. It includes
+	// indexed is the recent time of which the node has listed its pods, if hasIndexed is set. It includes
 	// history that the agent has lost since. Older agents do not report their periods.
 	indexed    period.Set
 	hasIndexed bool
 	overflow   index.Overflow
+	// stored is the time in which the node may have had samples at its last complete response.
+	stored period.Set
 }
 
 // wantsList reports whether the round for slot should request the node's full pod list.
@@ -100,12 +102,17 @@ type request struct {
 }
 
 // since returns the slot after which the node must list its pods. That is the slot that
-// was due at its last complete response, or 0 for the full list.
+// was due at its last complete response, or the start of the recent history for the full list.
 func (q *request) since() int64 {
 	if q.list {
-		return 0
+		return max(0, q.to-recentSeconds)
 	}
 	return due(q.before.responded, q.resolution, q.before.resolution)
+}
+
+// listedSeconds returns the part of a retention for which the index keeps the pods that rounds list.
+func listedSeconds(retention time.Duration) int64 {
+	return min(int64(retention/time.Second), recentSeconds)
 }
 
 // gained reports whether the node's history has gained time that an incremental list omits. That
@@ -114,12 +121,12 @@ func (q *request) gained(resp *agents.Latest) bool {
 	if q.list || !resp.HasPeriods || q.before.listed == 0 {
 		return false
 	}
-	return !q.before.indexed.Contains(resp.Periods.Within(period.Period{From: q.to - int64(resp.Retention/time.Second), To: q.since()}))
+	return !q.before.indexed.Contains(resp.Periods.Within(period.Period{From: q.to - listedSeconds(resp.Retention), To: q.since()}))
 }
 
 // index adds the time that a whole response has listed to a.indexed.
 func (q *request) index(a *scrape, resp *agents.Latest) {
-	kept := period.Period{From: q.to - int64(resp.Retention/time.Second), To: q.to + int64(resp.Resolution/time.Second)}
+	kept := period.Period{From: q.to - listedSeconds(resp.Retention), To: q.to + int64(resp.Resolution/time.Second)}
 	a.indexed, a.hasIndexed = a.indexed.Union(resp.Periods).Within(kept), resp.HasPeriods
 	a.indexed = a.indexed[max(0, len(a.indexed)-maxIndexed):]
 }
@@ -132,12 +139,13 @@ func (q *request) parse(resp *agents.Latest, to int64, whole bool) (*scrape, []i
 	if q.before != nil {
 		before, a.responded, a.listed, a.tried = q.before.pods, q.before.responded, q.before.listed, q.before.tried
 		a.indexed, a.hasIndexed, a.overflow = q.before.indexed, q.before.hasIndexed, q.before.overflow
+		a.stored = q.before.stored
 	}
 	if q.list {
 		a.tried = q.to
 	}
 	if whole {
-		a.responded = q.to
+		a.responded, a.stored = q.to, storedPeriods(resp, q.to)
 		if q.list {
 			a.listed = q.to
 		}
@@ -252,7 +260,7 @@ func (q *request) changes(a *scrape, before [][]byte, named []agents.PodName, wh
 			addEnded(n.Namespace, n.Name)
 		}
 	}
-	a.overflow = a.overflow.With(overflow, q.to, int64(a.keep/time.Second)+model.BlockSeconds)
+	a.overflow = a.overflow.With(overflow, q.to, listedSeconds(a.keep)+model.BlockSeconds)
 	return all
 }
 

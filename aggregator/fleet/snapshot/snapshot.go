@@ -58,12 +58,16 @@ type Snapshot struct {
 	life   context.Context // of rounds
 	stop   context.CancelFunc
 	rounds sync.WaitGroup
+	// listing has an element for each running request for a [past].
+	listing chan struct{}
 
 	mu    sync.Mutex
 	nodes table
 	pods  index.Pods
 	swept int64 // slot in which expired pods were last removed
 	round *round
+	// pastNamespaces has the namespaces of each [past], with the slot in which their samples have expired.
+	pastNamespaces map[string]int64
 }
 
 // New returns a snapshot, which is empty until the first request. It registers its metrics
@@ -71,6 +75,8 @@ type Snapshot struct {
 func New(resolution time.Duration, client Agents, f Fanout, e Expected, reg prometheus.Registerer) *Snapshot {
 	s := &Snapshot{resolution: resolution, client: client, fanout: f, expected: e}
 	s.nodes.numbers = map[string]int32{}
+	s.listing = make(chan struct{}, pastListers)
+	s.pastNamespaces = map[string]int64{}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.current.Store(&View{resolution: resolution, Index: new(index.Index)})
 	s.metrics = newMetrics(reg, s)

@@ -23,7 +23,8 @@ type node struct {
 	downSince, downSeen int64
 
 	expected uint64 // the table's mark when it was last expected
-	past     int    // upper bound of the node's ended pods in the index
+	ended    int    // upper bound of the node's ended pods in the index
+	past     past
 }
 
 // indexed returns the node's entry in the index. complete reports whether its agent and
@@ -32,6 +33,7 @@ func (n *node) indexed(complete bool) index.Node {
 	x := index.Node{Name: n.name}
 	if a := n.scrape; a != nil {
 		x.Listed, x.Expires, x.Overflow = a.listed != 0, a.expires(n.number), a.overflow
+		x.Past = n.past.indexed(a)
 		if x.Listed {
 			x.Reported = min(a.slot, a.responded)
 		}

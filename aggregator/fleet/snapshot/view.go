@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/index"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -40,7 +41,8 @@ type nodeState struct {
 	scrape  *scrape           // nil if the node has no values to serve
 	missing *coverage.Missing // nil if the node is complete
 	queried bool
-	last    *scrape // the last usable scrape, even if it is too old to serve; may be nil
+	last    *scrape    // the last usable scrape, even if it is too old to serve; may be nil
+	past    period.Set // the time that the node's [past] covers
 	// pending reports whether the node's response for the view's slot is outstanding.
 	pending bool
 	// current reports whether the node sent a complete response for the view's slot.
@@ -77,7 +79,7 @@ func (s *Snapshot) view(f *round) *View {
 		torn = torn || x.scrape != nil && x.scrape.torn
 		v.stats.add(x, n.scrape)
 	}
-	v.Index = index.New(v.pods, indexed)
+	v.Index = index.New(v.pods, indexed, s.keptNamespaces(f.slot))
 	v.stats.locations, v.stats.gone = v.pods.Count()
 	if !torn {
 		v.tag = fmt.Sprintf("%d-%d-%x", v.slot, v.ok, names.Sum64())
@@ -111,7 +113,7 @@ var errNotYet = errors.New("it has not responded yet")
 
 // stateOf returns a node's values and outcome for the view's slot.
 func (v *View) stateOf(n *node) nodeState {
-	x := nodeState{name: n.name, last: n.scrape, queried: n.tried == v.slot && n.result.Asked}
+	x := nodeState{name: n.name, last: n.scrape, past: n.past.periods, queried: n.tried == v.slot && n.result.Asked}
 	a := n.scrape
 	slot := v.slot // the node's own slot that is due
 	if a != nil {

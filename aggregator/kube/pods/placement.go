@@ -10,9 +10,6 @@ import (
 const (
 	// linger is how long a kubelet may report a pod after the pod has left the watch, in seconds.
 	linger = 30
-	// keepDepartures is how long the departure of a pod is recorded, in seconds. It is the
-	// agents' default retention.
-	keepDepartures = 24 * 3600
 	// maxDepartures limits the record of departures, which would grow with the turnover of pods. At
 	// about 70 bytes each, it takes under 5 MB.
 	maxDepartures = 50_000
@@ -82,16 +79,12 @@ func (d *placements) departLocked(from placement) {
 	if from.node == "" {
 		return
 	}
-	now := time.Now().Unix()
-	d.departed[from] = now + linger
-	switch {
-	case len(d.departed) > maxDepartures: // drop the older half
-		d.since = max(d.since, slices.Sorted(maps.Values(d.departed))[maxDepartures/2]+1)
-	case now-d.since > keepDepartures+3600: // at most once an hour
-		d.since = now - keepDepartures
-	default:
+	d.departed[from] = time.Now().Unix() + linger
+	if len(d.departed) <= maxDepartures {
 		return
 	}
+	// Drop the older half.
+	d.since = max(d.since, slices.Sorted(maps.Values(d.departed))[maxDepartures/2]+1)
 	maps.DeleteFunc(d.departed, func(_ placement, at int64) bool { return at < d.since })
 }
 

@@ -71,3 +71,20 @@ func TestDeparturesAreBounded(t *testing.T) {
 		}
 	})
 }
+
+func TestDeparturesOfTwoWeeks(t *testing.T) {
+	inCluster(t, nil, func(f *fixture) {
+		watchStore{f.Store}.Replace(nil)
+		began := time.Now().Unix()
+		f.placements.depart(&Pod{Namespace: "shop", Node: "n1"})
+		for range 14 * 24 {
+			f.wait(time.Hour)
+			f.placements.depart(&Pod{Namespace: "batch", Node: "n2"})
+		}
+		nodes := map[string]int64{"n1": began, "n2": began}
+		f.RuleOut(nodes, func(namespace string) bool { return namespace == "shop" })
+		if _, ok := nodes["n2"]; len(nodes) != 1 || !ok {
+			t.Errorf("ruled out %v, want n2", nodes)
+		}
+	})
+}

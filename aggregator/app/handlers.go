@@ -13,12 +13,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/web"
 )
 
 // apiWrite limits the time to write a response. Its encoded chunks stay in memory until then.
-// The server counts from the start of the request, so --request-timeout is added to it.
-const apiWrite = 2 * time.Minute
+// The server counts from the start of the request, so it allows for a long query, and --request-timeout is added.
+const apiWrite = query.LongTimeout + time.Minute
 
 // routes is a mux that records its patterns, so that a test can send a request to each of them.
 type routes struct {

@@ -3,7 +3,7 @@ package changelog
 import "time"
 
 // unsettled is the age up to which a correction is no revision, in seconds. The owners of new pods are often corrected.
-// It must be less than fleet.SettledAfter, the age from which results are cached.
+// It must be less than query.SettledAfter, the age from which results are cached.
 const unsettled = 60
 
 // Revision returns a number that rises when states are restored, or when those of over a minute ago are corrected.

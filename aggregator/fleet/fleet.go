@@ -45,6 +45,7 @@ type Expected interface {
 // Fanout admits queries to many nodes. *fanout.Fanout implements it.
 type Fanout interface {
 	Begin(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
+	BeginLong(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
 	Reserve() *fanout.Reserved
 }
 

@@ -107,7 +107,7 @@ func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error
 	for i, t := range targets {
 		all[i] = known.nodeQuery(t)
 	}
-	release, err := r.fleet.run(ctx, r.share, all, s.Timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (first error) {
+	release, err := r.fleet.run(ctx, r.share.Begin, all, s.Timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (first error) {
 		t, q, state := &left[i], s.Query, &all[i]
 		for t.From <= t.To {
 			q.From, q.To = t.From, min(t.To, t.From+page-slot)

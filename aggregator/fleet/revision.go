@@ -7,11 +7,8 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
-
-// SettledAfter is the age at which samples are final. A kubelet's response may arrive several slots
-// late, and the points of rare metrics are extrapolated until then.
-const SettledAfter = 2 * time.Minute
 
 // A register of more than reviewAlways nodes is reviewed at most once per reviewPerNode and node. That
 // bounds the share of a processor that reviews take.
@@ -58,7 +55,7 @@ func (s *Scoped) StatesRevision() uint64 { return s.fleet.recorder().Revision() 
 // review compares the past with that of the last review.
 func (r *revision) review(known topology, now time.Time) {
 	// Only time that had settled at the last use of the number can be in a cache.
-	cached := period.Period{To: r.used.Add(-SettledAfter).Unix()}
+	cached := period.Period{To: r.used.Add(-query.SettledAfter).Unix()}
 	all := period.Period{To: register.Forever}
 	nodes, changed := make(map[string]reviewed, len(r.nodes)), false
 	for _, entry := range known.inventory.Register.Nodes() {

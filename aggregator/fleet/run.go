@@ -21,8 +21,14 @@ const maxCorrections = 8
 var errCorrected = errors.New("the periods that its agents store kept changing during the query")
 
 // An admission starts a query in one share of the fan-out.
-type admission interface {
-	Begin(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
+type admission func(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
+
+// admissionFor returns the admission of a query that has no reserved share.
+func (f *Fleet) admissionFor(all []nodeQuery) admission {
+	if len(all) > 0 && query.IsLong(all[0].period) { // The nodes have about the same period.
+		return f.Fanout.BeginLong
+	}
+	return f.Fanout.Begin
 }
 
 // A nodeQuery is the state of one node within a query.
@@ -67,7 +73,7 @@ type attemptFunc func(ctx context.Context, i int, via Agents, reserve func(bytes
 // run calls attempt for all nodes concurrently. It then chooses other sources for those that failed,
 // and repeats until each is delivered or has no source left. It fails only if the query is not admitted.
 // release returns the bytes of the responses to the budget, and must be called.
-func (f *Fleet) run(ctx context.Context, share admission, all []nodeQuery, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
+func (f *Fleet) run(ctx context.Context, begin admission, all []nodeQuery, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
 	pending := make([]int, len(all))
 	for i := range pending {
 		pending[i] = i
@@ -75,7 +81,7 @@ func (f *Fleet) run(ctx context.Context, share admission, all []nodeQuery, timeo
 	if m := memberOf(ctx); m != nil && len(all) > 0 {
 		return f.runInBatch(ctx, m, all, pending, attempt)
 	}
-	q, err := share.Begin(ctx, len(all), timeout)
+	q, err := begin(ctx, len(all), timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -32,6 +32,8 @@ type Config struct {
 	Resolution time.Duration
 	// Timeout applies to queries that have no timeout of their own.
 	Timeout time.Duration
+	// Retention returns that of the agents. It affects only the cost of queries, and may be nil.
+	Retention func() time.Duration
 	// Memory is the budget of all queries and of the result cache.
 	Memory *budget.Memory
 	// Objects provides the nodes for the series about hardware. It may be nil.

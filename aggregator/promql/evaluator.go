@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -22,10 +23,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
-
-// maxTimeout limits the timeout of a query, unless [Config.Timeout] is longer. Grafana
-// requests more.
-const maxTimeout = time.Minute
 
 // A Fleet provides the samples and the change logs of all nodes. *fleet.Scoped implements it.
 type Fleet interface {
@@ -65,7 +62,7 @@ func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil},
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{
-		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.MaxTimeout(), LookbackDelta: e.defaultLookback(),
+		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.maxTimeout(), LookbackDelta: e.defaultLookback(),
 		EnableAtModifier: true, EnableNegativeOffset: true, FeatureRegistry: e.features,
 		NoStepSubqueryIntervalFn: func(int64) int64 { return cfg.Resolution.Milliseconds() },
 	})
@@ -99,9 +96,6 @@ func (e *Evaluator) Settings() Settings {
 	return Settings{e.cfg.Resolution, e.defaultLookback(), e.cfg.Timeout, e.cfg.MaxSamples, e.features.Get()}
 }
 
-// MaxTimeout returns the upper limit of [Options.Timeout].
-func (e *Evaluator) MaxTimeout() time.Duration { return max(maxTimeout, e.cfg.Timeout) }
-
 // OpenAccount opens a memory account with an initial usage of n bytes, for [Options.Account].
 // It waits for the memory for at most half of [Config.Timeout]. The caller must close the account.
 func (e *Evaluator) OpenAccount(ctx context.Context, n int64) (*budget.Account, error) {
@@ -110,7 +104,8 @@ func (e *Evaluator) OpenAccount(ctx context.Context, n int64) (*budget.Account, 
 
 // Options are the settings of one query or [Session]. The zero value selects the defaults.
 type Options struct {
-	// Timeout limits the duration, including any wait for memory. The default is [Config.Timeout].
+	// Timeout limits the duration, including any wait for memory. The default is [Config.Timeout], and
+	// at least [query.LongTimeout] if the session reads a long period.
 	Timeout time.Duration
 	// Lookback is the engine's lookback delta. If it is not positive, it is one minute, or
 	// four sampling intervals if that is longer. The interval is the one with which a sample was stored.
@@ -138,14 +133,31 @@ type Session struct {
 	// instant is set while an instant query runs. Lost samples then cause only a warning. Otherwise
 	// each node that leaves without a copy would stop autoscalers for the length of their window.
 	instant bool
+	// needsTime is set once the session has refused a long period. It is nil if the timeout is final.
+	needsTime *atomic.Bool
 }
 
 // Do calls run with a new session, and returns its error.
 //
 // If run fails because other queries hold the memory, Do waits for at most half of the timeout
-// and calls run again. A run that fails must therefore have no lasting effects.
-func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Context, *Session) error) (err error) {
-	opts.Timeout = min(cmp.Or(opts.Timeout, e.cfg.Timeout), e.MaxTimeout())
+// and calls run again. It also starts again if run turns out to need the timeout of a long query. A run
+// that fails must therefore have no lasting effects.
+func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Context, *Session) error) error {
+	if opts.Timeout == 0 {
+		opts.Timeout = e.cfg.Timeout
+		var needsTime atomic.Bool
+		err := e.do(ctx, opts, &needsTime, run)
+		if err == nil || !needsTime.Load() {
+			return err
+		}
+		opts.Timeout = e.maxTimeout()
+	}
+	opts.Timeout = min(opts.Timeout, e.maxTimeout())
+	return e.do(ctx, opts, nil, run)
+}
+
+// do is like [Evaluator.Do] with a given timeout. See [Session] for needsTime.
+func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool, run func(context.Context, *Session) error) (err error) {
 	share, _ := coverage.ParseShare(e.cfg.Partial)
 	if opts.Strict {
 		share = 1
@@ -167,7 +179,7 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
 		own := *e
 		own.resolver.Recordings = rules
-		s := &Session{evaluator: &own, opts: opts, defaultsLookback: defaultsLookback}
+		s := &Session{evaluator: &own, opts: opts, defaultsLookback: defaultsLookback, needsTime: needsTime}
 		s.covered = s.newUnion()
 		return cmp.Or(run(ctx, s), failure())
 	})

@@ -98,6 +98,9 @@ func (l *listing) list(ctx context.Context, all []selector.Selector, each func(l
 	if l.period.End < l.period.Start {
 		return nil
 	}
+	if err := l.session.checkPeriod(l.period); err != nil {
+		return err
+	}
 	for _, m := range all {
 		m = l.resolver.Available(m)
 		l := l.reading(m)

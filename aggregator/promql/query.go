@@ -93,6 +93,10 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 	if err := limits.CheckSubqueries(expr, end.Sub(start).Seconds(), e.cfg.Resolution, e.cfg.MaxSamples); err != nil {
 		return nil, &InvalidError{err}
 	}
+	reach := max(longestRange(expr), s.opts.Lookback.Milliseconds())
+	if err := s.checkPeriod(Period{start.UnixMilli() - reach, end.UnixMilli()}); err != nil {
+		return nil, err
+	}
 	q := &evaluation{querier: s.querier()}
 	q.warnsOnce = true
 	if m, ok := syntax.Unwrap(expr).(*parser.MatrixSelector); ok {

@@ -44,6 +44,9 @@ func (q *querier) newSet() *seriesset.Set { return &seriesset.Set{Memory: q.memo
 
 // fetchAll adds the series that match to the set.
 func (q *querier) fetchAll(ctx context.Context, ms model.Matchers, hints *storage.SelectHints, set *seriesset.Set) error {
+	if err := q.session.checkPeriod(Period{hints.Start, hints.End}); err != nil {
+		return err
+	}
 	m := q.resolver.Available(q.resolver.Resolve(ctx, ms))
 	q = q.reading(m)
 	for _, s := range m.Samples {

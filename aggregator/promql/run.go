@@ -60,7 +60,7 @@ func (e *evaluation) releasePlans() {
 		}
 	}
 	for _, p := range e.pushdowns {
-		p.memory.Release()
+		p.release()
 	}
 }
 

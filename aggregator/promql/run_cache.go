@@ -6,8 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
@@ -70,30 +71,40 @@ func (c *cacheLookup) whole() cache.Groups {
 // length returns the time from the first step to the first one that is not cached, in milliseconds.
 func (c *cacheLookup) length() int64 { return int64(c.steps) * c.at.Every }
 
-// prependTo adds the cached steps to the groups of the other steps.
-func (c *cacheLookup) prependTo(groups cache.Groups, memory *seriesset.Set) error {
+// addTo adds the cached steps to the result.
+func (c *cacheLookup) addTo(result *concatenation) error {
 	if c.entry == nil {
 		return nil
 	}
-	n := len(groups)
-	for l := range c.entry.Groups {
-		if groups[l] == nil {
-			n++
-		}
-	}
-	if err := memory.Reserve(int64(n) * int64(c.at.Count()) * seriesset.ValueBytes); err != nil {
-		return err
-	}
-	absent := eval.NoValues(c.steps)
-	for l, values := range groups {
-		groups[l] = slices.Concat(absent, values)
-	}
 	for l, values := range c.entry.Between(c.at.Start, c.steps) {
-		if groups[l] == nil {
-			groups[l] = eval.NoValues(c.at.Count())
+		if err := result.put(l, 0, values); err != nil {
+			return err
 		}
-		copy(groups[l], values)
 	}
+	return nil
+}
+
+// A concatenation builds groups from consecutive ranges of their steps.
+type concatenation struct {
+	groups cache.Groups
+	steps  int
+	memory *seriesset.Set // accounts for the values that are copied
+}
+
+// put sets the values of a group from the step first on. It retains them if they are all steps.
+func (c *concatenation) put(group labels.Labels, first int, values []float64) error {
+	if len(values) == c.steps {
+		c.groups[group] = values
+		return nil
+	}
+	if c.groups[group] == nil {
+		size := seriesset.EntryBytes + int(group.ByteSize()) + c.steps*seriesset.ValueBytes
+		if err := c.memory.Reserve(int64(size)); err != nil {
+			return err
+		}
+		c.groups[group] = eval.NoValues(c.steps)
+	}
+	copy(c.groups[group][first:], values)
 	return nil
 }
 

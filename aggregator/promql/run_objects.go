@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
@@ -40,11 +39,17 @@ func (q *querier) aggregateObjects(ctx context.Context, p *plan.Objects, at seri
 	if err != nil {
 		return err
 	}
-	if err := cached.prependTo(groups, set); err != nil {
+	joined := concatenation{groups: cache.Groups{}, steps: at.Count(), memory: set}
+	if err := cached.addTo(&joined); err != nil {
 		return err
 	}
-	q.writeCache(&cached, groups, &covered, fleet.SettledAfter)
-	if err := addGroups(set, groups, at); err != nil {
+	for l, values := range groups {
+		if err := joined.put(l, cached.steps, values); err != nil {
+			return err
+		}
+	}
+	q.writeCache(&cached, joined.groups, &covered, query.SettledAfter)
+	if err := addGroups(set, joined.groups, at); err != nil {
 		return err
 	}
 	return q.reportMissing(&covered, set)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -16,7 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // A pushdown is an aggregation that nodes compute, with its result.
@@ -24,40 +25,86 @@ type pushdown struct {
 	*plan.Pushdown
 	// groups is nil until it is computed. Values that are also in the cache must not be modified.
 	groups cache.Groups
-	// outcome describes the steps that were not cached.
-	outcome eval.Outcome
-	memory  *seriesset.Set // accounts for the groups
-	cached  cacheLookup
+	// parts have the steps that were not cached.
+	parts  []*part
+	memory *seriesset.Set // accounts for the groups
+	cached cacheLookup
 }
 
-// runPushdowns sets the results of some pushdowns. The nodes compute the steps that are not
-// cached, for up to maxFetches pushdowns in one request.
+// A part is one operation of a pushdown; see [plan.Split].
+type part struct {
+	op    eval.Operation
+	first int // the index of its first step in the pushdown
+	// groups is the result until the pushdown has taken it.
+	groups  []eval.Group
+	outcome eval.Outcome
+	memory  *seriesset.Set // accounts for the groups
+}
+
+// runPushdowns sets the results of some pushdowns. The nodes compute the steps that are not cached.
 func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
-	// Older agents can compute the sources, but only in requests without the summary.
-	var ofSummary, ofSources, joins []*pushdown
+	var uncached []*pushdown
 	for _, p := range all {
 		if err := p.readCache(ctx, q); err != nil {
 			return err
 		}
-		switch {
-		case p.groups != nil:
-		case p.Op.Join != nil:
-			joins = append(joins, p)
-		case p.Op.Summary:
-			ofSummary = append(ofSummary, p)
-		default:
-			ofSources = append(ofSources, p)
+		if p.groups == nil {
+			p.split(q)
+			uncached = append(uncached, p)
 		}
 	}
-	batches := slices.Collect(slices.Chunk(joins, 1))
-	batches = slices.AppendSeq(batches, slices.Chunk(ofSummary, maxFetches))
-	batches = slices.AppendSeq(batches, slices.Chunk(ofSources, maxFetches))
-	return q.runBatches(ctx, batches)
+	if err := q.runBatches(ctx, batchesOf(uncached)); err != nil {
+		return err
+	}
+	for _, p := range uncached {
+		if err := p.join(); err != nil {
+			return err
+		}
+		p.writeCache(q)
+	}
+	return nil
+}
+
+// split sets the parts.
+func (p *pushdown) split(q *querier) {
+	rest := p.Op
+	rest.Start += p.cached.length()
+	first := p.cached.steps
+	for _, op := range plan.Split(rest, time.Now()) {
+		p.parts = append(p.parts, &part{op: op, first: first, memory: q.newSet()})
+		first += op.Steps()
+	}
+}
+
+// batchesOf returns the parts that share a request to each node. Those of one pushdown never do, because
+// agents cache whole requests.
+func batchesOf(all []*pushdown) (batches [][]*part) {
+	for i := 0; ; i++ {
+		// Older agents can compute the sources, but only in requests without the summary.
+		var ofSummary, ofSources, joins []*part
+		for _, p := range all {
+			switch {
+			case i >= len(p.parts):
+			case p.Op.Join != nil:
+				joins = append(joins, p.parts[i])
+			case p.Op.Summary:
+				ofSummary = append(ofSummary, p.parts[i])
+			default:
+				ofSources = append(ofSources, p.parts[i])
+			}
+		}
+		if len(joins)+len(ofSummary)+len(ofSources) == 0 {
+			return batches
+		}
+		batches = slices.AppendSeq(batches, slices.Chunk(joins, 1))
+		batches = slices.AppendSeq(batches, slices.Chunk(ofSummary, maxFetches))
+		batches = slices.AppendSeq(batches, slices.Chunk(ofSources, maxFetches))
+	}
 }
 
 // runBatches runs two batches at a time, so that a query of the summary and a source waits for a slow node
 // only once.
-func (q *querier) runBatches(ctx context.Context, batches [][]*pushdown) error {
+func (q *querier) runBatches(ctx context.Context, batches [][]*part) error {
 	if len(batches) == 1 {
 		return q.runBatch(ctx, batches[0])
 	}
@@ -75,15 +122,15 @@ func (q *querier) runBatches(ctx context.Context, batches [][]*pushdown) error {
 	return context.Cause(ctx)
 }
 
-// runBatch computes some pushdowns with one request to each node.
-func (q *querier) runBatch(ctx context.Context, batch []*pushdown) error {
+// runBatch computes some parts with one request to each node.
+func (q *querier) runBatch(ctx context.Context, batch []*part) error {
 	mergers := make([]*eval.Merger, len(batch))
 	for i, p := range batch {
 		limit := q.cfg.MaxSamples
-		if p.Op.Operator == "" && p.Op.Top == 0 {
+		if p.op.Operator == "" && p.op.Top == 0 {
 			limit = math.MaxInt // The engine applies the limit, and counts no steps without a value.
 		}
-		mergers[i] = eval.NewMerger(p.uncached(), limit)
+		mergers[i] = eval.NewMerger(p.op, limit)
 		mergers[i].Charge(p.memory.Reserve)
 	}
 	outcomes, err := q.runSeries(ctx, mergers...)
@@ -91,25 +138,51 @@ func (q *querier) runBatch(ctx context.Context, batch []*pushdown) error {
 		return err
 	}
 	for i, p := range batch {
-		found := mergers[i].Groups()
+		p.groups = mergers[i].Groups()
 		p.outcome = outcomes[i]
-		p.groups = make(cache.Groups, len(found))
-		for _, g := range found {
-			p.groups[g.Labels] = g.Values
-		}
-		if err := p.cached.prependTo(p.groups, p.memory); err != nil {
-			return err
-		}
-		p.writeCache(q)
 	}
 	return nil
 }
 
-// uncached returns the operation for the steps that the cache lacks.
-func (p *pushdown) uncached() eval.Operation {
-	rest := p.Op
-	rest.Start += p.cached.length()
-	return rest
+// join sets the groups to the cached steps and those of the parts.
+func (p *pushdown) join() error {
+	joined := concatenation{groups: cache.Groups{}, steps: p.Op.Steps(), memory: p.memory}
+	if err := p.cached.addTo(&joined); err != nil {
+		return err
+	}
+	for _, part := range p.parts {
+		for _, g := range part.groups {
+			if err := joined.put(g.Labels, part.first, g.Values); err != nil {
+				return err
+			}
+		}
+		part.groups = nil
+		if part.op.Steps() < joined.steps { // Its values were copied.
+			part.memory.Release()
+		}
+	}
+	p.groups = joined.groups
+	return nil
+}
+
+// release returns the memory of the result to the session.
+func (p *pushdown) release() {
+	p.memory.Release()
+	for _, part := range p.parts {
+		part.memory.Release()
+	}
+}
+
+// coverage returns that of the steps that were not cached.
+func (p *pushdown) coverage() *coverage.Coverage {
+	if len(p.parts) == 1 {
+		return &p.parts[0].outcome.Coverage
+	}
+	var all coverage.Union
+	for _, part := range p.parts {
+		all.Add(&part.outcome.Coverage)
+	}
+	return new(all.Coverage())
 }
 
 // readCache looks up the first steps of the pushdown. It sets the groups if all steps are cached.
@@ -128,14 +201,7 @@ func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 		subjects = append(subjects, query.Subject{})
 	}
 	op.Start, op.End = 0, 0
-	if op.Join != nil {
-		join := *op.Join
-		join.Owners.Now = 0
-		if join.Info != nil {
-			join.Info = &kubemetrics.Selection{Matchers: join.Info.Matchers}
-		}
-		op.Join = &join
-	}
+	op.Join = op.Join.Timeless()
 	p.cached, err = q.readCache(ctx, []any{op, op.Optional}, op.Join != nil, subjects, at, p.memory)
 	p.groups = p.cached.whole()
 	return err
@@ -145,14 +211,14 @@ func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 func (p *pushdown) writeCache(q *querier) {
 	// The groups lack the nodes that were skipped, and [pushdown.fetch] will add to them. A copy may also
 	// report a source as disabled only because its series have not arrived yet.
-	if len(p.outcome.Disabled) > 0 {
+	if slices.ContainsFunc(p.parts, func(p *part) bool { return len(p.outcome.Disabled) > 0 }) {
 		return
 	}
-	settledAfter := fleet.SettledAfter
+	settledAfter := query.SettledAfter
 	if !p.Op.Summary { // A point stands for its series until the next reading arrives.
 		settledAfter += eval.Reach(q.cfg.Resolution)
 	}
-	q.writeCache(&p.cached, p.groups, &p.outcome.Coverage, settledAfter)
+	q.writeCache(&p.cached, p.groups, p.coverage(), settledAfter)
 }
 
 // fetch adds the groups to the set. The result must have been computed.
@@ -164,8 +230,12 @@ func (p *pushdown) fetch(ctx context.Context, q *querier, at seriesset.Steps, se
 			groups[l.DropReserved(func(name string) bool { return name == model.NameLabel })] = values
 		}
 	}
-	if len(p.outcome.Skipped) > 0 { // The groups are then not in the cache.
-		rest := remainder{pushdown: p, steps: at, groups: groups, set: set}
+	for _, part := range p.parts {
+		if len(part.outcome.Skipped) == 0 {
+			continue
+		}
+		// The groups are not in the cache, so they may be modified.
+		rest := remainder{Pushdown: p.Pushdown, part: part, steps: at, groups: groups, set: set}
 		if err := rest.add(ctx, q); err != nil {
 			return err
 		}
@@ -179,7 +249,7 @@ func (p *pushdown) fetch(ctx context.Context, q *querier, at seriesset.Steps, se
 	if err := addGroups(set, groups, at); err != nil {
 		return err
 	}
-	return q.reportMissing(&p.outcome.Coverage, set)
+	return q.reportMissing(p.coverage(), set)
 }
 
 // addGroups adds a series for each group to the set, in the order of their labels.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/approximation"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
@@ -20,7 +21,9 @@ const switchedNodes = 200
 
 // A remainder adds the nodes on which the source was off to the groups of a pushdown.
 type remainder struct {
-	*pushdown
+	*plan.Pushdown
+	// part has the steps that these nodes have skipped.
+	part   *part
 	steps  seriesset.Steps
 	groups cache.Groups
 	set    *seriesset.Set
@@ -30,7 +33,7 @@ type remainder struct {
 func (r *remainder) add(ctx context.Context, q *querier) error {
 	op := &r.Op
 	n := r.steps.Count()
-	off := approximation.OffNodesOf(new(r.uncached()), &r.outcome, op.Subjects().Sources[0])
+	off := approximation.OffNodesOf(&r.part.op, &r.part.outcome, op.Subjects().Sources[0])
 	if len(off.Always) > 0 {
 		if err := r.evaluate(ctx, q.approximationsOn(slices.Sorted(maps.Keys(off.Always)), off.Expected), 0, n); err != nil {
 			return err
@@ -63,7 +66,8 @@ func (r *remainder) add(ctx context.Context, q *querier) error {
 
 // evaluate adds the result of the expression at the steps in [from, to) to the groups.
 func (r *remainder) evaluate(ctx context.Context, q *querier, from, to int) error {
-	from = max(from, r.cached.steps)
+	from = max(from, r.part.first)
+	to = min(to, r.part.first+r.part.op.Steps())
 	if from >= to {
 		return nil
 	}

@@ -44,6 +44,9 @@ func (q *querier) shortenSubqueries(ctx context.Context, n parser.Node, t int64)
 }
 
 func (q *querier) shorten(ctx context.Context, sub *parser.SubqueryExpr, t int64) error {
+	if q.cfg.Retention != nil && sub.Range <= 2*q.cfg.Retention() {
+		return nil // Finding the first input would cost more than it saves.
+	}
 	input, reach := syntax.RequiredInput(sub.Expr)
 	if input == nil || sub.Timestamp != nil || sub.StartOrEnd != 0 || sub.OriginalOffset != 0 || sub.OriginalOffsetExpr != nil || sub.RangeExpr != nil || sub.StepExpr != nil {
 		return nil

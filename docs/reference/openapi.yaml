@@ -147,8 +147,9 @@ components:
         default: false
         type: boolean
     timeout:
-      description: The time limit of the request, at most 1m. An aggregator's default
-        is `--request-timeout`, but at least 30s for workloads and `top`.
+      description: The time limit of the request, at most 2m. An aggregator's default
+        is `--request-timeout`, but at least 30s for workloads and `top`, and at least
+        2m for more than 26 hours.
       example: 10s
       in: query
       name: timeout

@@ -280,7 +280,7 @@ func TestBadParameters(t *testing.T) {
 		"partial=perhaps":         `"partial": "perhaps"`,
 		"partial=min:2":           `"partial": "min:2"`,
 		"partial=min:NaN":         `"partial"`,
-		"timeout=1h":              `"timeout": 1h0m0s is longer than 1m0s`,
+		"timeout=1h":              `"timeout": 1h0m0s is longer than 2m0s`,
 		"timeout=-1":              `"timeout"`,
 		"window=5m&window=6m":     `"window" is given 2 times`,
 		"teapot=1":                `unknown parameter "teapot"`,

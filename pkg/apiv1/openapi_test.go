@@ -57,7 +57,7 @@ func parameters() []parameter {
 		{"q", series + " workload top", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
 		{"partial", all + " problem", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
 		{"timeout", all + " problem", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
-			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads and `top`."},
+			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads and `top`, and at least 2m for more than 26 hours."},
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
 		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](../api.md#rankings) to sort by."},

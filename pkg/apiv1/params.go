@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -22,7 +23,7 @@ const (
 	// defaultWindow is the default of the window parameter.
 	defaultWindow = 15 * time.Minute
 	// maxTimeout is the maximum of the timeout parameter.
-	maxTimeout = time.Minute
+	maxTimeout = query.LongTimeout
 	// maxSteps limits the steps of a response. It allows a week at 15 s. The
 	// limit is needed because steps are inserted one by one, in any order.
 	maxSteps = 50_000
@@ -134,8 +135,17 @@ func parseParams(v url.Values, cfg Config, now time.Time, pods bool) (params, er
 	if p.latest {
 		return p, p.rejectTime(v)
 	}
-	return p, p.parseTime(v, now)
+	if err := p.parseTime(v, now); err != nil {
+		return p, err
+	}
+	if p.isLong() && !v.Has("timeout") {
+		p.timeout = max(p.timeout, query.LongTimeout)
+	}
+	return p, nil
 }
+
+// isLong reports whether the request is a long query; see [query.IsLong].
+func (p *params) isLong() bool { return query.IsLong(period.Period{From: p.from, To: p.to}) }
 
 // checkSum returns an error if the parameters do not allow a sum over containers.
 func (p *params) checkSum() error {

@@ -12,8 +12,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// stateTimeout limits the time by which reading the state of a pod delays its samples.
-const stateTimeout = 2 * time.Second
+// stateTimeout limits the time by which reading the state of a pod delays its samples. longStateTimeout
+// applies to a long query, which may wait for others at the agent.
+const stateTimeout, longStateTimeout = 2 * time.Second, 30 * time.Second
 
 // States reports the recorded states of pods. It returns the same errors as a [query.Source].
 type States interface {
@@ -168,7 +169,11 @@ func (h *handler) readState(ctx context.Context, a *response) {
 		return
 	}
 	q := a.podRequest()
-	q.Timeout = min(q.Timeout, stateTimeout)
+	limit := stateTimeout
+	if a.params.isLong() {
+		limit = longStateTimeout
+	}
+	q.Timeout = min(q.Timeout, limit)
 	for p := range a.Parts {
 		if !slices.Contains(q.Sampled, p.Node) {
 			q.Sampled = append(q.Sampled, p.Node)

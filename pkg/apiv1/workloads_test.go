@@ -80,6 +80,8 @@ func TestWorkloadTime(t *testing.T) {
 	for query, want := range map[string]WorkloadRequest{
 		"":                                 {From: -86400, Timeout: 30 * time.Second},
 		"?window=1h&timeout=2s":            {From: -3600, Timeout: 2 * time.Second},
+		"?window=14d":                      {From: -14 * 86400, Timeout: 2 * time.Minute},
+		"?window=14d&timeout=2s":           {From: -14 * 86400, Timeout: 2 * time.Second},
 		"?end=1795230000":                  {From: 1795230000 - 86400, To: 1795230000, Timeout: 30 * time.Second},
 		"?start=1795230000&end=1795230060": {From: 1795230000, To: 1795230060, Timeout: 30 * time.Second},
 	} {

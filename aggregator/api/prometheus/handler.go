@@ -78,7 +78,7 @@ func (h *Handler) AddTo(mux obs.Mux) {
 		on(get, "/api/v1/metadata", with((*call).metadata))
 		on(get, "/api/v1/rules", with((*call).rules))
 		on(both, "/api/v1/rules/replay", func(w http.ResponseWriter, r *http.Request) {
-			h.serve(w, r, promql.Options{Timeout: h.evaluator.MaxTimeout()}, (*call).replay)
+			h.serve(w, r, promql.Options{Timeout: h.evaluator.BulkTimeout()}, (*call).replay)
 		})
 		on(get, "/api/v1/alerts", with((*call).alerts))
 		on(get, "/api/v1/silences", with((*call).silences))
@@ -93,7 +93,7 @@ func (h *Handler) AddTo(mux obs.Mux) {
 		on(get, "/api/v1/status/tsdb", with((*call).cardinality))
 		// A scrape streams many families in turn, and the scraper has its own timeout.
 		on(get, "/federate", func(w http.ResponseWriter, r *http.Request) {
-			h.serve(w, r, promql.Options{Strict: strict, Timeout: h.evaluator.MaxTimeout()}, (*call).federate)
+			h.serve(w, r, promql.Options{Strict: strict, Timeout: h.evaluator.BulkTimeout()}, (*call).federate)
 		})
 		on([]string{http.MethodPost}, "/api/v1/read", with((*call).read))
 		on(get, "/-/healthy", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("Rollcall is healthy.\n")) })

@@ -33,6 +33,9 @@ func (f *fakeFleet) runSeries(ctx context.Context, mergers []*eval.Merger, scope
 	for _, m := range mergers {
 		op := m.Operation()
 		op.Scope, op.Sources = scope, op.Subjects().Sources
+		if err := op.Validate(); err != nil {
+			return nil, err
+		}
 		if op.Kind == eval.Select {
 			f.selected.Add(1)
 		}

@@ -21,11 +21,13 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
 const (
-	// requestTimeout limits a request, including a slow client's read of a list of 150,000 pods.
-	requestTimeout = time.Minute
+	// requestTimeout limits a request, including a slow client's read of a list of 150,000 pods, or of the
+	// result of a long query.
+	requestTimeout = query.LongTimeout + time.Minute
 	// goawayChance is the probability that an HTTP/2 response makes the client reconnect. An API
 	// server sends all requests over one connection, which would otherwise stay with one aggregator
 	// forever.

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// DefaultNodeBudget limits the size of one node's response, in bytes.
+	// DefaultNodeBudget limits the size of one node's response, in bytes. A long query gets it for each day.
 	//
 	// CPU and memory of a node with 30 pods (and of a full node, with 110) take 0.1 MB an
 	// hour (0.3), 2.1 MB a day (7.7), or 0.9 MB a day with step=5m (3.2). The node's own
@@ -117,7 +117,7 @@ func (c *Client) Select(ctx context.Context, node string, q model.Query, reserve
 	if c.joined() {
 		return c.selectJoined(ctx, node, q, reserve)
 	}
-	return c.selectFrom(ctx, node, q, c.budget, reserve)
+	return c.selectFrom(ctx, node, q, c.budgetFor(periodOf(q)), reserve)
 }
 
 // selectFrom implements Select for one agent, whose response may have limit bytes.

@@ -60,6 +60,7 @@ type queuedKey struct{}
 
 // WithQueued returns a context for one request. While that request waits for a connection, it calls
 // advanced whenever the requests before it have made progress. Such a wait is no sign of a failed node.
+// It also calls advanced while the client computes the result from raw data.
 func WithQueued(ctx context.Context, advanced func()) context.Context {
 	return context.WithValue(ctx, queuedKey{}, advanced)
 }

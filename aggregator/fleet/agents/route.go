@@ -81,7 +81,7 @@ func (c *Client) selectJoined(ctx context.Context, node string, q model.Query, r
 		if part.From > part.To {
 			continue
 		}
-		reply, err := c.only(piece).selectFrom(ctx, node, part, inputBudgets*c.budget, reserve)
+		reply, err := c.only(piece).selectFrom(ctx, node, part, inputBudgets*c.budgetFor(periodOf(part)), reserve)
 		if err != nil {
 			return query.Reply{Node: node}, err
 		}

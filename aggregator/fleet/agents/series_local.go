@@ -23,7 +23,7 @@ func (c *Client) seriesLocally(ctx context.Context, node string, r *eval.Request
 		reserve = func(int) bool { return true }
 	}
 	history := &fetchedHistory{ctx: ctx, client: c, node: node, reserve: reserve}
-	local := eval.Node{Name: node, Summary: history, Resolution: c.resolution}
+	local := eval.Node{Name: node, Summary: history, Resolution: c.resolution, Progress: func() { reportAdvance(ctx) }}
 	if r.ReadsSources() {
 		if err := c.fetchSources(ctx, r, reserve, &local, &result.SeriesReply); err != nil {
 			return result, err
@@ -91,7 +91,7 @@ func (c *Client) selectInput(ctx context.Context, node string, q model.Query, re
 	if c.joined() {
 		return c.selectJoined(ctx, node, q, reserve)
 	}
-	return c.selectFrom(ctx, node, q, inputBudgets*c.budget, reserve)
+	return c.selectFrom(ctx, node, q, inputBudgets*c.budgetFor(periodOf(q)), reserve)
 }
 
 // fetchSources sets the sources of local to the merged points of the route's agents. Each agent returns
@@ -108,6 +108,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 	if len(pieces) == 0 {
 		pieces = []Piece{{local.Name, elapsed}}
 	}
+	limit := inputBudgets * c.budgetFor(input.Period(c.resolution))
 	memory := new(eval.Memory)
 	local.Sources = memory
 	local.Copy = pieces[len(pieces)-1].Agent != local.Name
@@ -123,7 +124,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 		if slices.ContainsFunc(pieces[:i], func(p Piece) bool { return p.Agent == piece.Agent }) {
 			continue
 		}
-		part, err := c.only(piece).fetchSeries(ctx, local.Name, &input, request{limit: inputBudgets * c.budget, reserve: reserve})
+		part, err := c.only(piece).fetchSeries(ctx, local.Name, &input, request{limit: limit, reserve: reserve})
 		if err != nil {
 			return err
 		}

@@ -7,14 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"net/http"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -90,9 +88,9 @@ func (c *Client) States(ctx context.Context, node string, q *states.Query, tail 
 	if c.joined() || c.cannotRecord(c.agentFor(node)) {
 		reply, records, err = c.statesLocally(ctx, node, q, tail(true).Log, reserve)
 	} else {
-		reply, records, err = c.fetchStates(ctx, node, states.Request{Query: *q, Tail: tail(false)}, c.budget, reserve)
+		reply, records, err = c.fetchStates(ctx, node, states.Request{Query: *q, Tail: tail(false)}, c.budgetFor(q.Period), reserve)
 		if errors.Is(err, state.ErrGap) {
-			reply, records, err = c.fetchStates(ctx, node, states.Request{Query: *q, Tail: tail(true)}, c.budget, reserve)
+			reply, records, err = c.fetchStates(ctx, node, states.Request{Query: *q, Tail: tail(true)}, c.budgetFor(q.Period), reserve)
 		}
 	}
 	if err != nil {
@@ -135,24 +133,8 @@ func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query
 		return reply, nil, err
 	}
 	reply.Outdated = outdated
-	var failed error // of a request for samples
-	source := state.Source{Node: node, Log: log, Resolution: c.resolution}
-	source.Chunks = func(q model.Query) iter.Seq2[[]byte, error] {
-		return func(yield func([]byte, error) bool) {
-			samples, err := c.Select(ctx, node, q, reserve)
-			reply.Silence.Add(samples.Silence)
-			if err != nil {
-				failed = cmp.Or(failed, err)
-				yield(nil, err)
-				return
-			}
-			for _, b := range samples.Chunks {
-				if !yield(b, nil) {
-					return
-				}
-			}
-		}
-	}
+	samples := c.newPager(ctx, node, reserve)
+	source := state.Source{Node: node, Log: log, Resolution: c.resolution, Chunks: samples.chunks}
 	err = q.Run(&source, func(record []byte) error {
 		if reserve != nil && !reserve(len(record)) {
 			return errOverBudget
@@ -164,7 +146,8 @@ func (c *Client) statesLocally(ctx context.Context, node string, q *states.Query
 		err = &Error{Node: node, Outcome: Outcome(err), Err: fmt.Errorf("evaluate its states: %w", err)}
 	}
 	reply.Watched = source.Log.Watched
-	return reply, records, cmp.Or(failed, err)
+	reply.Silence = samples.silence
+	return reply, records, cmp.Or(samples.err, err)
 }
 
 // mergedLog returns the selected part of memory and of the logs of the route's agents. outdated is set if
@@ -193,7 +176,7 @@ func (c *Client) mergedLog(ctx context.Context, node string, f *state.Filter, me
 
 // fetchLog returns the selected part of the log that the only agent of the route has stored.
 func (c *Client) fetchLog(ctx context.Context, node string, f state.Filter, reserve func(int) bool) (log state.Log, _ error) {
-	_, records, err := c.fetchStates(ctx, node, states.Request{Query: states.Query{Filter: f, Whole: true}}, inputBudgets*c.budget, reserve)
+	_, records, err := c.fetchStates(ctx, node, states.Request{Query: states.Query{Filter: f, Whole: true}}, inputBudgets*c.budgetFor(f.Period), reserve)
 	if err != nil {
 		return log, err
 	}

@@ -29,7 +29,7 @@ func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve fu
 		}
 		in, err := c.fetch(ctx, node, request{
 			path: sum.Path, rawQuery: c.sums.of(wire.Values, q), memory: buffer,
-			limit: c.budget, hint: "; select a namespace or a shorter window", reserve: reserve,
+			limit: c.budgetFor(periodOf(q)), hint: "; select a namespace or a shorter window", reserve: reserve,
 		}, func(item wire.Item) {
 			if len(item.Group) > 0 {
 				records = append(records, item.Group)
@@ -51,43 +51,24 @@ func (c *Client) Sum(ctx context.Context, node string, q model.Query, reserve fu
 	return silent, nil
 }
 
-// A day of a full node's slots exceeds DefaultNodeBudget. sumLocally therefore fetches them in
-// about sumPages requests, each for at least sumPageBlocks blocks.
-const sumPages, sumPageBlocks = 12, 8
-
-// sumLocally fetches a node's samples page by page, and adds them up.
-func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) (all [][]byte, silent query.Silence, failed error) {
-	if reserve == nil {
-		reserve = func(int) bool { return true }
-	}
-	length := max(sumPageBlocks, (q.To-q.From)/model.BlockSeconds/sumPages) * model.BlockSeconds
-	page := q
-	page.Sum, page.Step, page.Agg = false, 0, ""
+// sumLocally fetches a node's samples, and adds them up.
+func (c *Client) sumLocally(ctx context.Context, node string, q model.Query, reserve func(bytes int) bool) ([][]byte, query.Silence, error) {
+	samples := c.newPager(ctx, node, reserve)
+	slots := q
+	slots.Sum, slots.Step, slots.Agg = false, 0, ""
+	var records [][]byte
 	fits := true
-	_, err := sum.Node(q, func(yield func([]byte, error) bool) {
-		for ; page.From <= q.To && failed == nil; page.From = page.To + 1 {
-			page.To = min(q.To, model.BlockOf(page.From)+length-1)
-			held := 0
-			reply, err := c.Select(ctx, node, page, func(bytes int) bool { held += bytes; return reserve(bytes) })
-			failed = err
-			silent.Add(reply.Silence)
-			for _, b := range reply.Chunks {
-				if !yield(b, nil) {
-					return
-				}
-			}
-			reserve(-held)
-		}
-	}, func(b []byte) {
-		all, fits = append(all, bytes.Clone(b)), reserve(len(b)) && fits
+	_, err := sum.Node(q, samples.chunks(slots), func(b []byte) {
+		records = append(records, bytes.Clone(b))
+		fits = samples.reserve(len(b)) && fits
 	})
 	switch {
-	case failed != nil:
-		return nil, silent, failed
+	case samples.err != nil:
+		return nil, samples.silence, samples.err
 	case !fits:
-		return nil, silent, &Error{Node: node, Outcome: coverage.OverBudget, Err: errOverBudget}
+		return nil, samples.silence, &Error{Node: node, Outcome: coverage.OverBudget, Err: errOverBudget}
 	case err != nil:
-		return nil, silent, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("add up its samples: %w", err)}
+		return nil, samples.silence, &Error{Node: node, Outcome: coverage.Truncated, Err: fmt.Errorf("add up its samples: %w", err)}
 	}
-	return all, silent, nil
+	return records, samples.silence, nil
 }

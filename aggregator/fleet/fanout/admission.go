@@ -19,6 +19,8 @@ const (
 	// so more would not finish sooner. A few are needed to use the time in which one waits
 	// for its last nodes.
 	maxFull = 4
+	// maxLong is the same for long queries. An agent runs one at a time, so more would only wait there.
+	maxLong = 2
 )
 
 // admission admits queries to many nodes in order of arrival. It limits their total

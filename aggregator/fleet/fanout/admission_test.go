@@ -145,3 +145,20 @@ func TestHeldBytesRefuse(t *testing.T) {
 	}
 	q.End()
 }
+
+func TestLongQueriesDelayNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := newFanout(t, Config{}, new(nodes))
+		for range maxLong {
+			if _, err := f.BeginLong(t.Context(), 5000, time.Minute); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := f.BeginLong(t.Context(), 5000, time.Minute); err == nil {
+			t.Errorf("more than %d long queries were admitted", maxLong)
+		}
+		for range maxFull {
+			begin(t, f, 5000)
+		}
+	})
+}

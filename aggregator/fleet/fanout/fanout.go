@@ -78,6 +78,7 @@ type Fanout struct {
 	inFlight      atomic.Int64 // requests of all queries
 	held          atomic.Int64 // bytes of all queries
 	admission     *admission
+	longAdmission *admission
 	memory        *budget.Memory
 	responseLimit int64 // processBudget, less the reserve
 	prober        *prober
@@ -108,6 +109,7 @@ func New(cfg Config, a Agents, reg prometheus.Registerer) *Fanout {
 	f.responseLimit = f.processBudget - f.processBudget/reservePart
 	f.memory.ShareWith(f.responseLimit)
 	f.admission = newAdmission(maxFull, int64(f.places))
+	f.longAdmission = newAdmission(maxLong, int64(f.places))
 	f.history = newHistory(a.Incarnation)
 	f.metrics = newMetrics(reg, f)
 	f.prober = newProber(f.nodeTimeout, a.Probe, func(node string, err error, took time.Duration) bool {
@@ -132,6 +134,17 @@ func (f *Fanout) Close() { f.prober.close() }
 // with [query.TooManyRequests]. It fails at once with that code if other responses hold
 // half of the process budget. Queries to few nodes are never refused.
 func (f *Fanout) Begin(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
+	return f.beginShared(ctx, f.admission, nodes, timeout)
+}
+
+// BeginLong is like [Fanout.Begin] for a long query, which may run for minutes. Long queries wait only for
+// each other, and no other query waits for them.
+func (f *Fanout) BeginLong(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
+	return f.beginShared(ctx, f.longAdmission, nodes, timeout)
+}
+
+// beginShared begins a query that shares the memory of the process with all others.
+func (f *Fanout) beginShared(ctx context.Context, a *admission, nodes int, timeout time.Duration) (*Query, error) {
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
 	q.shares = q.account == nil
@@ -142,7 +155,7 @@ func (f *Fanout) Begin(ctx context.Context, nodes int, timeout time.Duration) (*
 		f.metrics.refused.Inc()
 		return nil, query.Errorf(query.TooManyRequests, "other queries, and responses that are still being read, hold %vB of %vB: try again later, or query one node or pod", cli.Bytes(held), cli.Bytes(f.processBudget))
 	}
-	return f.begin(ctx, q, f.admission, f.responseLimit, nodes, timeout/2)
+	return f.begin(ctx, q, a, f.responseLimit, nodes, timeout/2)
 }
 
 // begin waits until a admits q. The query may then receive bytes while all queries

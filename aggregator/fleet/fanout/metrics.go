@@ -46,7 +46,7 @@ func newMetrics(reg prometheus.Registerer, f *Fanout) *metrics {
 	}
 	reg.MustRegister(m.answers, m.querySeconds, m.nodeSeconds, m.refused, probes,
 		gauge("waiting", "Queries waiting because too many others are running.", func() float64 {
-			return float64(f.admission.waiting.Load())
+			return float64(f.admission.waiting.Load() + f.longAdmission.waiting.Load())
 		}),
 		gauge("in_flight", "Running requests to nodes.", func() float64 { return float64(f.inFlight.Load()) }),
 		gauge("held_bytes", "Bytes of responses that are being read or written.", func() float64 { return float64(f.held.Load()) }),

@@ -76,7 +76,8 @@ type NodeStatus struct {
 func (f *Fanout) Status() Status {
 	s := f.history.status()
 	s.InFlight, s.Places = int(f.inFlight.Load()), f.places
-	s.Full, s.Waiting = int(f.admission.inside.Load()), int(f.admission.waiting.Load())
+	s.Full = int(f.admission.inside.Load() + f.longAdmission.inside.Load())
+	s.Waiting = int(f.admission.waiting.Load() + f.longAdmission.waiting.Load())
 	s.HeldBytes, s.QueryBudget, s.ProcessBudget = f.held.Load(), f.queryBudget, f.processBudget
 	s.Probing = f.prober.len()
 	s.Problems = s.problems()

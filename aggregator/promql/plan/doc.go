@@ -3,6 +3,7 @@
 // reads no data.
 //
 //	pushdown.go    an aggregation of the summary or of a source
+//	split.go       the parts in which nodes compute a long one
 //	series.go      a function of each series
 //	top.go         topk and bottomk
 //	comparison.go  a comparison with a number, which lets nodes omit series and groups

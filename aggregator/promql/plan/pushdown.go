@@ -15,6 +15,7 @@ import (
 
 // A Pushdown is an aggregation over one metric of the summary or of a source, which nodes compute.
 type Pushdown struct {
+	// Op may have more steps than nodes accept; see [Split].
 	Op eval.Operation
 	// Text is the expression. It is evaluated for the nodes that need the approximation of a source's metric.
 	Text string
@@ -42,7 +43,7 @@ func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Se
 	op.Operator = aggregate.Operator(a.Op.String())
 	op.Grouping = a.Grouping
 	op.Without = a.Without
-	if op.Validate() != nil {
+	if !isValid(op) {
 		return nil
 	}
 	return &Plan{Steps: at, Pushdown: &Pushdown{Op: op, Text: a.String()}}

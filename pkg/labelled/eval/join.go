@@ -41,6 +41,20 @@ func (j *Join) validate() error {
 	return nil
 }
 
+// Timeless returns a copy of the join without the current time, which matters only to the newest steps. j may be nil.
+func (j *Join) Timeless() *Join {
+	if j == nil {
+		return nil
+	}
+	timeless := *j
+	timeless.Owners.Now = 0
+	if j.Info != nil {
+		timeless.Info = new(*j.Info)
+		timeless.Info.Now = 0
+	}
+	return &timeless
+}
+
 // matchers returns those of both selections. j may be nil.
 func (j *Join) matchers() model.Matchers {
 	switch {

@@ -1,0 +1,29 @@
+package agents
+
+import (
+	"math"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+const (
+	// daySeconds is the period for which the node budget applies to a long query.
+	daySeconds = 24 * 3600
+	// maxBudgetDays limits the days that count, because a query may begin in 1970.
+	maxBudgetDays = 32
+	// maxBudget keeps multiples of a budget from overflowing. No query may use as many bytes.
+	maxBudget = math.MaxInt64 >> 20
+)
+
+// budgetFor returns the limit of a node's response about a period, in bytes.
+func (c *Client) budgetFor(p period.Period) int64 {
+	if !query.IsLong(p) {
+		return c.budget
+	}
+	days := (query.Elapsed(p) + daySeconds - 1) / daySeconds
+	return min(c.budget, maxBudget) * min(days, maxBudgetDays)
+}
+
+func periodOf(q model.Query) period.Period { return period.Period{From: q.From, To: q.To} }

@@ -1,0 +1,59 @@
+package plan
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+)
+
+const day = 24 * time.Hour
+
+// until returns an aggregate whose last step is at end.
+func until(end time.Time, length, step, window time.Duration) eval.Operation {
+	return eval.Operation{Start: end.Add(-length).UnixMilli(), End: end.UnixMilli(), Step: step, Window: window}
+}
+
+func TestSplit(t *testing.T) {
+	now := time.Date(2027, 1, 15, 13, 0, 0, 0, time.UTC)
+	for name, tt := range map[string]struct {
+		op    eval.Operation
+		steps []int
+	}{
+		"instant":           {until(now, 0, 0, 14*day), []int{1}},
+		"a day":             {until(now, day, time.Minute, time.Minute), []int{1441}},
+		"a day, many steps": {until(now, day, 5*time.Second, time.Minute), []int{11_000, 6281}},
+		"two weeks":         {until(now, 14*day, time.Hour, time.Hour), []int{2, 333, 2}},
+		"KRR":               {until(now, 14*day, 75*time.Second, 75*time.Second), []int{96, 11_000, 4984, 49}},
+		"long windows":      {until(now, 14*day, time.Hour, 7*day), []int{337}},
+		"long steps":        {until(now, 14*day, 14*day, time.Hour), []int{1, 1}},
+		"the future":        {until(now.Add(13*day), 14*day, time.Hour, time.Hour), []int{337}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var steps []int
+			next := tt.op.Start
+			for _, part := range Split(tt.op, now) {
+				if part.Start != next {
+					t.Errorf("a part starts at %d, want %d", part.Start, next)
+				}
+				next = part.End + part.Step.Milliseconds()
+				steps = append(steps, part.Steps())
+			}
+			if !slices.Equal(steps, tt.steps) {
+				t.Errorf("the parts have %v steps, want %v", steps, tt.steps)
+			}
+		})
+	}
+}
+
+func TestMiddleStaysWhileRangeMoves(t *testing.T) {
+	middleAt := func(hour, minute int) [2]int64 {
+		now := time.Date(2027, 1, 15, hour, minute, 0, 0, time.UTC)
+		middle := Split(until(now, 14*day, 5*time.Minute, time.Hour), now)[1]
+		return [2]int64{middle.Start, middle.End}
+	}
+	if first, later := middleAt(12, 10), middleAt(14, 55); first != later {
+		t.Errorf("the middle has moved from %v to %v", first, later)
+	}
+}

@@ -85,6 +85,7 @@ func (r *reader) blocks() (all []location) {
 // read calls f with a block, unless that has expired or has an unknown format. The error wraps
 // [ring.ErrDamaged] if the block was damaged, and is now deleted.
 func (r *reader) read(ctx context.Context, at location, f func(contents) error) error {
+	labelled.ReportProgress(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

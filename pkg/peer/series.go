@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -56,7 +57,7 @@ func (p *server) parseSeries(w http.ResponseWriter, r *http.Request) (node strin
 	return node, req, validateLog(&req.Tail.Log, node)
 }
 
-// runSeries writes the records and the report.
+// runSeries runs a request, or replays its cached result.
 func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req *eval.Request) error {
 	progress := func() error { return s.progress(ctx, out) }
 	n := eval.Node{
@@ -80,6 +81,21 @@ func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req
 		}
 		n.Log = log
 	}
+	in := input{path: eval.Path, period: req.Period(s.resolution), log: n.Log, request: req.Key}
+	if req.ReadsSources() {
+		in.sources = n.Sources
+	}
+	reading := labelled.WithProgress(ctx, n.Progress)
+	_, err := s.cached(reading, out, in, func() (bool, error) { return true, writeSeries(reading, out, &n, req) })
+	if err != nil {
+		return err
+	}
+	s.reportSilence(ctx, out, model.Query{From: in.period.From, To: in.period.To - 1})
+	return nil
+}
+
+// writeSeries writes the records and the report.
+func writeSeries(ctx context.Context, out *wire.Writer, n *eval.Node, req *eval.Request) error {
 	var frame []byte
 	report, err := n.Run(ctx, req, func(operation int, record []byte) error {
 		frame = binary.AppendUvarint(frame[:0], uint64(operation))
@@ -89,8 +105,6 @@ func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req
 	if err != nil {
 		return err
 	}
-	read := req.Period(s.resolution)
-	s.reportSilence(ctx, out, model.Query{From: read.From, To: read.To - 1})
 	encoded, _ := json.Marshal(report) // cannot fail for strings and numbers
 	return out.Group(encoded)
 }

@@ -21,6 +21,8 @@ type source struct {
 	resolution time.Duration
 	periods    period.Set
 	hasPeriods bool
+	stored     func() period.Set // returns the current periods; may be nil
+	cache      *cache            // may be nil
 	silence    Silence
 	gaps       *gaps                   // nil if gaps are not reported
 	expired    int64                   // gaps that ended before this time are dropped; Unix seconds
@@ -93,9 +95,23 @@ func (s *source) reportSilence(ctx context.Context, out *wire.Writer, q model.Qu
 	}
 }
 
-// chunks writes exactly the data that a query selects. A damaged chunk does not prevent
-// the others from being written.
+// chunks serves [wire.ChunksPath].
 func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
+	in := input{path: wire.ChunksPath, period: periodOfQuery(q), request: encoderOf(q)}
+	known, failed = s.cached(ctx, out, in, func() (bool, error) { return s.writeChunks(ctx, out, q) })
+	if errors.Is(failed, wire.ErrBroken) {
+		return known, failed
+	}
+	s.reportSilence(ctx, out, q)
+	if !known && q.Namespace != "" && failed == nil {
+		return s.history.HasSamples(q.Namespace, q.Pod)
+	}
+	return known, failed
+}
+
+// writeChunks writes exactly the data that a query selects. A damaged chunk does not prevent
+// the others from being written.
+func (s *source) writeChunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
 	n := columnar.NewPushdown(q, out)
 	for c, err := range s.read(ctx, out, q) {
 		if err == nil {
@@ -111,17 +127,22 @@ func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (k
 	if err := n.End(); failed == nil || errors.Is(err, wire.ErrBroken) {
 		failed = err
 	}
-	s.reportSilence(ctx, out, q)
-	if !known && q.Namespace != "" && failed == nil {
-		return s.history.HasSamples(q.Namespace, q.Pod)
-	}
 	return known, failed
 }
 
 // sums writes the sum of each namespace.
 func (s *source) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	var gone error
-	known, failed = sum.Node(q, s.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
+	in := input{path: sum.Path, period: periodOfQuery(q), request: encoderOf(q)}
+	known, failed = s.cached(ctx, out, in, func() (bool, error) {
+		var gone error
+		known, err := sum.Node(q, s.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
+		return known, cmp.Or(gone, err)
+	})
 	s.reportSilence(ctx, out, q)
-	return known, cmp.Or(gone, failed)
+	return known, failed
+}
+
+// encoderOf returns the request of an [input] for a query of samples.
+func encoderOf(q model.Query) func() ([]byte, error) {
+	return func() ([]byte, error) { return []byte(wire.Values(q).Encode()), nil }
 }

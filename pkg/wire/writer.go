@@ -63,8 +63,10 @@ type Writer struct {
 	chunks     uint64
 	flushed    bool
 	failed     error
-	progressAt time.Time // when the next progress frame is due; zero: never
-	onProgress func()    // may be nil
+	progressAt time.Time  // when the next progress frame is due; zero: never
+	onProgress func()     // may be nil
+	recording  *Recording // nil unless Record is running, and has room
+	binned     []byte     // the buffer of Binned
 
 	unlisted error
 	silent   error
@@ -88,16 +90,22 @@ func (w *Writer) Group(b []byte) error { return w.bytes(fieldGroup, b) }
 
 func (w *Writer) bytes(field protowire.Number, b []byte) error {
 	w.chunks++
+	start := len(w.buf)
 	w.head(field, protowire.SizeBytes(len(b)))
 	w.buf = protowire.AppendBytes(w.buf, b)
+	w.record(w.buf[start:])
 	return w.flush(false)
 }
 
 // Binned writes a downsampled chunk, as described at type [Binned]. It does not retain
 // the bytes.
 func (w *Writer) Binned(values, weights []byte) error {
-	w.chunks++
-	return w.message(fieldBinned, &Binned{Values: values, Weights: weights})
+	var err error
+	w.binned, err = proto.MarshalOptions{}.MarshalAppend(w.binned[:0], &Binned{Values: values, Weights: weights})
+	if err != nil {
+		return err
+	}
+	return w.bytes(fieldBinned, w.binned)
 }
 
 // Pod writes the name of a pod that has samples, but none in this response.

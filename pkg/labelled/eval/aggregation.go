@@ -24,19 +24,28 @@ const maxPasses = 8
 // Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
 // until yield returns. ended is [Request.Ended].
 func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield func(*Group) error) error {
-	a := newAggregation(o, yield)
 	selected := *o
+	var pods memberships
 	if o.Join != nil {
 		var err error
-		a.pods, err = o.Join.memberships(&n.Log)
-		if err != nil || len(a.pods) == 0 {
+		pods, err = o.Join.memberships(&n.Log)
+		if err != nil || len(pods) == 0 {
 			return err
 		}
-		selected.Matchers = o.Matchers.With(a.pods.matcher())
+		selected.Matchers = o.Matchers.With(pods.matcher())
 	}
+	return inSlices(&selected, yield, func(slice *Operation, yield func(*Group) error) error {
+		a := newAggregation(slice, yield)
+		a.pods = pods
+		return a.run(ctx, n, ended)
+	})
+}
+
+// run reads the series of a node, and yields all groups.
+func (a *aggregation) run(ctx context.Context, n *Node, ended int64) error {
 	for a.pass = 1; ; a.pass++ {
 		a.postponed = false
-		if err := n.read(ctx, &selected, ended, a.addSeries); err != nil {
+		if err := n.read(ctx, a.Operation, ended, a.addSeries); err != nil {
 			return err
 		}
 		if !a.postponed {

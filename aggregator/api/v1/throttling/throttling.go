@@ -30,9 +30,6 @@ const (
 	maxCandidates = 20_000
 	// maxContainers limits the result.
 	maxContainers = 2000
-	// batch is the number of containers per query of periods. The names of their pods and nodes must
-	// fit into a request to an agent.
-	batch = 200
 	// maxWindow exceeds any retention, in seconds, and fits into a Duration.
 	maxWindow = 1 << 30
 )
@@ -66,17 +63,16 @@ func (r Reader) Read(ctx context.Context, namespace string, p period.Period, tim
 		slices.SortFunc(found, func(a, b eval.Group) int { return cmp.Compare(b.Values[0], a.Values[0]) })
 		found, lacks = found[:maxContainers], fmt.Sprintf("only the worst %d of %d throttled containers were read", maxContainers, len(found))
 	}
-	slices.SortFunc(found, func(a, b eval.Group) int { return cmp.Compare(a.Labels.Get("node"), b.Labels.Get("node")) })
-	for some := range slices.Chunk(found, batch) {
-		op := increase("container_cpu_cfs_periods_total", namespace, p)
-		op.Matchers = append(op.Matchers, oneOf("node", some), oneOf("pod", some))
-		totals, missing, err := r.run(ctx, op, time.Until(deadline))
-		if err != nil {
-			return nil, "", err
-		}
-		all, lacks = append(all, pair(some, totals)...), cmp.Or(lacks, missing)
+	if len(found) == 0 {
+		return nil, lacks, nil
 	}
-	return all, lacks, nil
+	op = increase("container_cpu_cfs_periods_total", namespace, p)
+	op.Matchers = append(op.Matchers, oneOf("node", found), oneOf("pod", found))
+	totals, missing, err := r.run(ctx, op, time.Until(deadline))
+	if err != nil {
+		return nil, "", err
+	}
+	return pair(found, totals), cmp.Or(lacks, missing), nil
 }
 
 // increase returns the operation for the increase of a counter in each container.
@@ -98,6 +94,7 @@ func oneOf(label string, groups []eval.Group) *labels.Matcher {
 	for i, g := range groups {
 		values[i] = g.Labels.Get(label)
 	}
+	slices.Sort(values)
 	return model.OneOf(label, slices.Compact(values))
 }
 

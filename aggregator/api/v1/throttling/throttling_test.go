@@ -78,9 +78,9 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func TestReadInBatches(t *testing.T) {
-	all, lacks, err := Reader{newFleet(slices.Repeat([]float64{300}, batch+1)...)}.Read(t.Context(), "shop", period.Period{From: t0 + 70, To: t0 + 370}, time.Minute)
-	if len(all) != batch+1 || lacks != "" || err != nil || !strings.HasPrefix(all[batch].Pod.Name, "web.") || all[batch].Share() != 0.5 {
-		t.Errorf("got %d containers, %q and %v, want %d", len(all), lacks, err, batch+1)
+func TestReadManyContainers(t *testing.T) {
+	all, lacks, err := Reader{newFleet(slices.Repeat([]float64{300}, maxContainers)...)}.Read(t.Context(), "shop", period.Period{From: t0 + 70, To: t0 + 370}, time.Minute)
+	if len(all) != maxContainers || lacks != "" || err != nil || !strings.HasPrefix(all[maxContainers-1].Pod.Name, "web.") || all[maxContainers-1].Share() != 0.5 {
+		t.Errorf("got %d containers, %q and %v, want %d", len(all), lacks, err, maxContainers)
 	}
 }

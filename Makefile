@@ -135,7 +135,7 @@ LONG = $(filter-out ./e2e/fleet/ ./e2e/live/gossip/ ./e2e/live/memory/ ./e2e/clu
 	$(sort $(dir $(shell grep -rlF --include='*_test.go' 'testing.Short()' ./agent ./aggregator ./pkg ./e2e ./manifests))))
 test-long: ## run the slow tests of all other packages; needs buildah, as root
 	$(TEST) -count=1 -p 4 -parallel 4 $(LONG); status=$$?; \
-		$(TEST) -count=1 -p 1 -run '^(TestMemoryLimit|TestLongQueries)$$' ./e2e/fleet ./e2e/live/memory && exit $$status
+		$(TEST) -count=1 -p 1 -run '^(TestMemoryLimit|TestLongQueries|TestTwoWeeks)$$' ./e2e/fleet ./e2e/live/memory && exit $$status
 
 test-release: release ## build a release and test it, as root
 	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(TEST) -count=1 -run '^TestRelease$$' ./manifests

@@ -31,12 +31,49 @@ import (
 const (
 	// root is the repository's directory.
 	root = "../../.."
-	node = "node-1"
-	// host is a loopback address that no other test uses.
-	host = "127.85.0.1"
 	// maxResponse is the client's limit in bytes. The default would reject a month of chunks.
 	maxResponse = 512 << 20
 )
+
+func nodeName(n int) string { return fmt.Sprint("node-", n) }
+
+// hostOf returns a loopback address for a node that no other test uses.
+func hostOf(node string) string { return "127.85.0." + strings.TrimPrefix(node, "node-") }
+
+// An installation has what the members of a test share.
+type installation struct {
+	dir, program, gossipKey string
+	authority               *identitytest.Authority
+	client                  *agents.Client
+	// limit is the agents' memory limit, in bytes.
+	limit int64
+}
+
+// install builds the agent. It ends the test if it cannot create a memory cgroup.
+func install(t *testing.T) *installation {
+	dir := t.TempDir()
+	in := &installation{dir: dir, program: filepath.Join(dir, "agent"), gossipKey: filepath.Join(dir, "gossip.key"), limit: manifestLimit(t)}
+	requireCgroups(t, in.limit)
+	must(t, child.BuildIn(t.Context(), root, in.program, "./agent"))
+	must(t, identitytest.WriteGossipKey(in.gossipKey))
+	var err error
+	in.authority, err = identitytest.New(dir)
+	must(t, err)
+	in.client = newClient(t, in.authority)
+	return in
+}
+
+func (in *installation) dataDir(node string) string { return filepath.Join(in.dir, node, "data") }
+
+// memberFlags returns the flags that agents and aggregators have in common.
+func (in *installation) memberFlags(t *testing.T, self identity.Peer, host string) []string {
+	files, err := in.authority.Issue(self)
+	must(t, err)
+	return []string{
+		"--tls-cert-file=" + files.Cert, "--tls-key-file=" + files.Key, "--tls-ca-file=" + files.CA,
+		"--gossip-bind=" + host, "--gossip-key-file=" + in.gossipKey, "--metrics-listen=" + host + ":9812",
+	}
+}
 
 // An agent is a running agent, and an aggregator's client for it.
 type agent struct {
@@ -74,35 +111,23 @@ func requireCgroups(t *testing.T, limit int64) {
 	must(t, probe.Stop())
 }
 
-// startAgent starts an agent on dir/data, with a memory limit in bytes. It kills the agent and removes
-// its cgroup when the test ends.
-func startAgent(t *testing.T, dir string, h *history, limit int64) *agent {
-	program := filepath.Join(t.TempDir(), "agent")
-	must(t, child.BuildIn(t.Context(), root, program, "./agent"))
-	authority, err := identitytest.New(dir)
-	must(t, err)
-	files, err := authority.Issue(identity.Peer{Role: identity.Agent, Name: node})
-	must(t, err)
-	gossipKey := filepath.Join(dir, "gossip.key")
-	must(t, identitytest.WriteGossipKey(gossipKey))
-
-	args := []string{
-		"--node-name=" + node, "--data-dir=" + filepath.Join(dir, "data"), "--log-level=debug",
-		fmt.Sprint("--metric-duration=", h.retention()), fmt.Sprint("--max-disk=", int64(maxDisk)), fmt.Sprint("--max-series-disk=", maxSeriesDisk),
-		"--peer-listen=" + host + ":9810", "--local-listen=" + host + ":9811", "--metrics-listen=" + host + ":9812",
-		"--tls-cert-file=" + files.Cert, "--tls-key-file=" + files.Key, "--tls-ca-file=" + files.CA,
-		"--gossip-bind=" + host, "--gossip-key-file=" + gossipKey,
-	}
-	args = append(args, serveKubelet(t, authority)...)
-	c, err := container.Start(container.Config{Dir: dir, Program: program, Args: args, MemoryLimit: limit})
+// startAgent starts the agent of a history's node. It kills the agent and removes its cgroup when the test ends.
+func (in *installation) startAgent(t *testing.T, h *history, flags ...string) *agent {
+	host := hostOf(h.node)
+	args := []string{"--node-name=" + h.node, "--data-dir=" + in.dataDir(h.node), "--peer-listen=" + host + ":9810", "--local-listen=" + host + ":9811"}
+	args = append(args, in.memberFlags(t, identity.Peer{Role: identity.Agent, Name: h.node}, host)...)
+	args = append(args, serveKubelet(t, in.authority, h.node)...)
+	args = append(args, flags...)
+	dir := filepath.Join(in.dir, h.node)
+	c, err := container.Start(container.Config{Dir: dir, Program: in.program, Args: args, MemoryLimit: in.limit})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Kill()) })
-	return &agent{Container: c, client: newClient(t, authority), history: h, log: filepath.Join(dir, "log")}
+	return &agent{Container: c, client: in.client, history: h, log: filepath.Join(dir, "log")}
 }
 
 // serveKubelet serves a full node until the test ends, and returns the agent's flags for it. Its pods
 // are not those of the history.
-func serveKubelet(t *testing.T, authority *identitytest.Authority) []string {
+func serveKubelet(t *testing.T, authority *identitytest.Authority, node string) []string {
 	token := rand.Text()
 	tokenFile := filepath.Join(t.TempDir(), "token")
 	must(t, os.WriteFile(tokenFile, []byte(token), 0o600))
@@ -124,7 +149,7 @@ func serveKubelet(t *testing.T, authority *identitytest.Authority) []string {
 	}
 }
 
-// newClient returns a client with an aggregator's certificate, whose roster has only the agent.
+// newClient returns a client with an aggregator's certificate, whose roster has all agents.
 func newClient(t *testing.T, authority *identitytest.Authority) *agents.Client {
 	log := slog.New(slog.DiscardHandler)
 	reg := prometheus.NewRegistry()
@@ -132,8 +157,8 @@ func newClient(t *testing.T, authority *identitytest.Authority) *agents.Client {
 	must(t, err)
 	id, err := identity.Load(files, log, reg)
 	must(t, err)
-	member := roster.Member{Name: node, Role: identity.Agent, Addr: netip.MustParseAddr(host), PeerPort: 9810, Capabilities: holder.Capabilities}
-	lookup := func(identity.Role, string) (roster.Departure, roster.State) {
+	lookup := func(_ identity.Role, node string) (roster.Departure, roster.State) {
+		member := roster.Member{Name: node, Role: identity.Agent, Addr: netip.MustParseAddr(hostOf(node)), PeerPort: 9810, Capabilities: holder.Capabilities}
 		return roster.Departure{Member: member}, roster.Alive
 	}
 	client := agents.New(agents.Config{NodeBudget: maxResponse}, agents.RosterFunc(lookup), id, log, reg)

@@ -1,5 +1,9 @@
-// Package memory tests that long queries fit into the memory limit of the agent's manifest.
+// Package memory tests long queries with real agents, under the memory limit of their manifest. It needs
+// Linux and root.
 //
-// It writes the history of a full node, runs the real agent in a memory cgroup, and sends queries of
-// every kind at once to its peer API. It needs Linux and root. The flag -days shortens the history.
+// TestLongQueries writes the history of a full node, and sends queries of every kind at once to the agent's
+// peer API. The flag -days shortens that history.
+//
+// TestTwoWeeks queries three such nodes through an aggregator, and replaces an agent and a node. With the flag
+// -measure, TestCostOfTwoWeeks prints the figures of docs/performance.md. It needs Prometheus 3 on the PATH.
 package memory

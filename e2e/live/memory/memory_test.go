@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -42,16 +41,16 @@ func TestLongQueries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the agent, and queries 30 days of 110 pods")
 	}
-	limit := manifestLimit(t)
-	requireCgroups(t, limit)
+	in := install(t)
+	limit := in.limit
 
 	began := time.Now()
-	dir := filepath.Join(t.TempDir(), "agent")
-	h := newHistory(*days)
-	must(t, h.write(t.Context(), filepath.Join(dir, "data")))
+	h := newHistory(1, lastHours(*days*24), 0)
+	must(t, h.write(t.Context(), in.dataDir(h.node)))
 	t.Logf("wrote %d days in %.1f s", *days, time.Since(began).Seconds())
 
-	a := startAgent(t, dir, h, limit)
+	a := in.startAgent(t, h, "--log-level=debug", fmt.Sprint("--metric-duration=", h.retention()),
+		fmt.Sprint("--max-disk=", int64(maxDisk)), fmt.Sprint("--max-series-disk=", maxSeriesDisk))
 	first := a.awaitHistory(t)
 	goMemLimit, err := a.goMemLimit()
 	must(t, err)
@@ -85,7 +84,7 @@ func TestLongQueries(t *testing.T) {
 func (a *agent) runQueries(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), queryPatience)
 	defer cancel()
-	truth := a.history.truth()
+	truth := truthOf(a.history)
 	var queries sync.WaitGroup
 	for _, q := range []struct {
 		name string
@@ -168,7 +167,7 @@ func (a *agent) latest(ctx context.Context) (int64, period.Set, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	to := model.NewestSampledSlot(time.Now(), resolution)
-	reply, err := a.client.Latest(ctx, node, wire.Latest{To: to, Since: to - slot}, nil)
+	reply, err := a.client.Latest(ctx, a.history.node, wire.Latest{To: to, Since: to - slot}, nil)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -212,7 +211,7 @@ func (a *agent) awaitSlot(t *testing.T, want int64) (newest int64, stored period
 func (a *agent) awaitHistory(t *testing.T) int64 {
 	h := a.history
 	a.eventually(t, "the ring", func(ctx context.Context) error {
-		report, err := a.client.Report(ctx, node)
+		report, err := a.client.Report(ctx, a.history.node)
 		if err == nil && !report.Ring.Periods.Contains(period.Of(h.Period)) {
 			return fmt.Errorf("it has %v, want %v", report.Ring.Periods, h.Period)
 		}
@@ -220,11 +219,11 @@ func (a *agent) awaitHistory(t *testing.T) int64 {
 	})
 	a.eventually(t, "the labelled series", func(ctx context.Context) error {
 		got, err := a.seriesUntil(ctx, h.From+hour)
-		return errors.Join(err, got.compare(values{node: {cores}}))
+		return errors.Join(err, got.compare(values{h.node: {cores}}))
 	})
 	for from := h.From; from < h.To; from += updateSpan {
-		update := h.update(period.Period{From: from, To: from + updateSpan})
-		a.eventually(t, "the change log", func(ctx context.Context) error { return a.client.SendChanges(ctx, node, update) })
+		update := h.update(period.Period{From: from, To: min(h.To, from+updateSpan)})
+		a.eventually(t, "the change log", func(ctx context.Context) error { return a.client.SendChanges(ctx, a.history.node, update) })
 	}
 	newest, _ := a.awaitSlot(t, h.To)
 	return newest

@@ -49,7 +49,7 @@ func (h *history) podFilter() state.Filter {
 func (a *agent) chunks(ctx context.Context) (values, error) {
 	q := query.Request{Query: a.history.hourlyMemory()}
 	q.NoOwn = true
-	reply, err := a.client.Select(ctx, node, q.Query, nil)
+	reply, err := a.client.Select(ctx, a.history.node, q.Query, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (a *agent) sums(ctx context.Context) (values, error) {
 	q := a.history.hourlyMemory()
 	q.Sum = true
 	totals := sum.NewTotals(q)
-	_, err := a.client.Sum(ctx, node, q, nil, func(record []byte) error {
+	_, err := a.client.Sum(ctx, a.history.node, q, nil, func(record []byte) error {
 		_, err := totals.Add(record)
 		return err
 	})
@@ -108,12 +108,12 @@ func (a *agent) averages(ctx context.Context) (values, error) {
 // aggregate returns the result of an aggregation by one label. A group without labels has the node's name.
 func (a *agent) aggregate(ctx context.Context, o eval.Operation) (values, error) {
 	merger := eval.NewMerger(o, maxValues)
-	_, err := a.client.Series(ctx, node, &eval.Request{Operations: []eval.Operation{o}}, noTail, nil, func(_ int, records [][]byte) error {
+	_, err := a.client.Series(ctx, a.history.node, &eval.Request{Operations: []eval.Operation{o}}, noTail, nil, func(_ int, records [][]byte) error {
 		return merger.Add(records...)
 	})
 	got := values{}
 	for _, g := range merger.Groups() {
-		name := node
+		name := a.history.node
 		g.Labels.Range(func(l labels.Label) { name = l.Value })
 		got.add(name, g.Values...)
 	}
@@ -135,7 +135,7 @@ func (a *agent) top(ctx context.Context) (values, error) {
 	h := a.history
 	q := top.Request{Period: h.Period, End: h.last(), Resolution: slot, Of: top.Workloads, Sort: top.Memory, By: top.Mean, Step: hour}
 	run := func(o *top.Operation, _ []string, add func(string, []byte) error) error {
-		return a.states(ctx, states.Query{Filter: h.podFilter(), Top: o}, func(record []byte) error { return add(node, record) })
+		return a.states(ctx, states.Query{Filter: h.podFilter(), Top: o}, func(record []byte) error { return add(h.node, record) })
 	}
 	ranking, err := top.Rank(q, run, func(int64) error { return nil })
 	if err != nil {
@@ -169,7 +169,7 @@ func (a *agent) workloads(ctx context.Context) (values, error) {
 }
 
 func (a *agent) states(ctx context.Context, q states.Query, each func([]byte) error) error {
-	_, err := a.client.States(ctx, node, &q, noTail, nil, each)
+	_, err := a.client.States(ctx, a.history.node, &q, noTail, nil, each)
 	return err
 }
 

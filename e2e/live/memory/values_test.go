@@ -3,6 +3,7 @@ package memory
 import (
 	"fmt"
 	"math"
+	"slices"
 )
 
 // tolerance is the relative error that rounding may cause.
@@ -32,6 +33,15 @@ func (v values) means() values {
 	return means
 }
 
+// present returns the steps in which each group has usage.
+func (v values) present() values {
+	present := values{}
+	for group, steps := range v {
+		present[group] = slices.DeleteFunc(slices.Clone(steps), func(x float64) bool { return x == 0 })
+	}
+	return present
+}
+
 // compare returns an error that describes the first difference.
 func (v values) compare(want values) error {
 	if len(v) != len(want) {
@@ -53,20 +63,21 @@ func (v values) compare(want values) error {
 
 // A truth holds the right results, with a step for each hour.
 type truth struct {
-	podMemory, workloadMemory, namespaceMemory, namespaceCPU, nodeCPU values
+	podMemory, workloadMemory, namespaceMemory, nodeMemory, namespaceCPU, nodeCPU values
 }
 
-// truth returns the usage that [history.write] has stored.
-func (h *history) truth() truth {
-	t := truth{values{}, values{}, values{}, values{}, values{}}
-	for _, p := range h.pods {
-		t.podMemory.add(p.Name, p.memory...)
-		t.workloadMemory.add(p.workload, p.memory...)
-		t.namespaceMemory.add(p.Namespace, p.memory...)
-		t.namespaceCPU.add(p.Namespace, p.cpu...)
-	}
-	for range h.hours() {
-		t.nodeCPU[node] = append(t.nodeCPU[node], cores)
+// truthOf returns the usage that [history.write] has stored.
+func truthOf(histories ...*history) truth {
+	t := truth{values{}, values{}, values{}, values{}, values{}, values{}}
+	for _, h := range histories {
+		for _, p := range h.pods {
+			t.podMemory.add(p.Name, p.memory...)
+			t.workloadMemory.add(p.workload, p.memory...)
+			t.namespaceMemory.add(p.Namespace, p.memory...)
+			t.nodeMemory.add(h.node, p.memory...)
+			t.namespaceCPU.add(p.Namespace, p.cpu...)
+		}
+		t.nodeCPU[h.node] = slices.Repeat([]float64{cores}, h.hours())
 	}
 	return t
 }

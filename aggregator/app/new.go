@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
@@ -130,7 +129,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// PromQL and the alerts, whose manager is nil if they are off.
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, inv.Objects(kube.Objects), fan.Memory()
-	cfg.PromQL.Retention = func() time.Duration { return time.Duration(inv.View().Register.Retention()) * time.Second }
+	cfg.PromQL.Retention = a.fleet.Retention
 	if rules != nil {
 		cfg.PromQL.Recordings, cfg.PromQL.Journal = alert.Recordings(rules), journal.New()
 	}

@@ -81,7 +81,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 	}
 	var mu sync.Mutex
 	silences := make([]query.Silence, len(all))
-	release, err := f.run(ctx, f.admissionFor(all), all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
+	release, err := f.run(ctx, f.admissionFor(ctx, all), all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 		held := 0
 		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
 		defer func() { reserve(-held) }()

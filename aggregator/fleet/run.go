@@ -20,17 +20,6 @@ const maxCorrections = 8
 
 var errCorrected = errors.New("the periods that its agents store kept changing during the query")
 
-// An admission starts a query in one share of the fan-out.
-type admission func(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
-
-// admissionFor returns the admission of a query that has no reserved share.
-func (f *Fleet) admissionFor(all []nodeQuery) admission {
-	if len(all) > 0 && query.IsLong(all[0].period) { // The nodes have about the same period.
-		return f.Fanout.BeginLong
-	}
-	return f.Fanout.Begin
-}
-
 // A nodeQuery is the state of one node within a query.
 type nodeQuery struct {
 	node    string
@@ -179,7 +168,8 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part,
 			r.ahead = ahead
 		}
 	}
-	err := attempt(ctx, i, f.Via(agents.Route{Pieces: r.pieces, Also: r.also, Clock: clock, Check: r.check, Part: part}), func(bytes int) bool { held += bytes; return reserve(bytes) })
+	route := agents.Route{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Part: part}
+	err := attempt(ctx, i, f.Via(route), func(bytes int) bool { held += bytes; return reserve(bytes) })
 	if r.corrected {
 		reserve(-held)
 		return nil

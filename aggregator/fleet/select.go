@@ -73,7 +73,7 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 	for i, t := range p.targets {
 		all[i], replies[i].Node = known.nodeQuery(t), t.Node
 	}
-	release, err := f.run(ctx, f.admissionFor(all), all, p.timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
+	release, err := f.run(ctx, f.admissionFor(ctx, all), all, p.timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 		t, sent := p.targets[i], q.Query
 		sent.Where, sent.From, sent.To = where, t.From, t.To
 		reply, err := q.Fetch(sent, reserve, func(sent model.Query, reserve func(int) bool) (query.Reply, error) {

@@ -168,7 +168,7 @@ func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, time
 		all[i].timeless = !t.sampled
 	}
 	var mu sync.Mutex
-	release, err := r.fleet.run(ctx, r.fleet.admissionFor(all), all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {
+	release, err := r.fleet.run(ctx, r.fleet.admissionFor(ctx, all), all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {
 		held, node := 0, targets[i].Node
 		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
 		defer func() { reserve(-held) }()

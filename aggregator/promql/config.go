@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -32,7 +33,7 @@ type Config struct {
 	Resolution time.Duration
 	// Timeout applies to queries that have no timeout of their own.
 	Timeout time.Duration
-	// Retention returns that of the agents. It affects only the cost of queries, and may be nil.
+	// Retention returns that of the agents. If it is nil, no query counts as long.
 	Retention func() time.Duration
 	// Memory is the budget of all queries and of the result cache.
 	Memory *budget.Memory
@@ -46,6 +47,11 @@ type Config struct {
 	Journal *journal.Journal
 	// NoPushdown makes Prometheus' engine compute everything from raw reads. Tests compare results with it.
 	NoPushdown bool
+}
+
+// hasLongRetention reports whether there may be long queries.
+func (c *Config) hasLongRetention() bool {
+	return c.Retention != nil && query.IsLongRetention(c.Retention())
 }
 
 // AddFlags adds the flags of c to fs.

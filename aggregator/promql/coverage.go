@@ -114,7 +114,8 @@ func describeLacking(c *coverage.Coverage) string {
 		some = append(some, "…")
 	}
 	problem := "did not answer, and are not in the result"
-	if len(lacking) > len(c.Missing) || c.FromCopies > 0 { // The result may have a part of a missing node.
+	partly := slices.ContainsFunc(lacking, func(m coverage.Missing) bool { return m.Partly })
+	if len(lacking) > len(c.Missing) || c.FromCopies > 0 || partly { // The result may have a part of a missing node.
 		problem = "lack samples of the queried period"
 	}
 	if slices.ContainsFunc(lacking, func(m coverage.Missing) bool { return m.WrongClock }) {

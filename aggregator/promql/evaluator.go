@@ -143,7 +143,7 @@ type Session struct {
 // and calls run again. It also starts again if run turns out to need the timeout of a long query. A run
 // that fails must therefore have no lasting effects.
 func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Context, *Session) error) error {
-	if opts.Timeout == 0 {
+	if opts.Timeout == 0 && e.cfg.hasLongRetention() {
 		opts.Timeout = e.cfg.Timeout
 		var needsTime atomic.Bool
 		err := e.do(ctx, opts, &needsTime, run)
@@ -152,7 +152,7 @@ func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Conte
 		}
 		opts.Timeout = e.maxTimeout()
 	}
-	opts.Timeout = min(opts.Timeout, e.maxTimeout())
+	opts.Timeout = min(cmp.Or(opts.Timeout, e.cfg.Timeout), e.maxTimeout())
 	return e.do(ctx, opts, nil, run)
 }
 

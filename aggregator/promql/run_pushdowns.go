@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -53,6 +54,9 @@ func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 			uncached = append(uncached, p)
 		}
 	}
+	if slices.ContainsFunc(uncached, func(p *pushdown) bool { return len(p.parts) > 1 }) {
+		ctx = fleet.AsLong(ctx)
+	}
 	if err := q.runBatches(ctx, batchesOf(uncached)); err != nil {
 		return err
 	}
@@ -70,7 +74,11 @@ func (p *pushdown) split(q *querier) {
 	rest := p.Op
 	rest.Start += p.cached.length()
 	first := p.cached.steps
-	for _, op := range plan.Split(rest, time.Now()) {
+	ops := []eval.Operation{rest}
+	if rest.Steps() > aggregate.MaxSteps || q.cfg.hasLongRetention() && plan.HasMiddle(rest, time.Now()) {
+		ops = plan.Split(rest, time.Now())
+	}
+	for _, op := range ops {
 		p.parts = append(p.parts, &part{op: op, first: first, memory: q.newSet()})
 		first += op.Steps()
 	}
@@ -178,7 +186,7 @@ func (p *pushdown) coverage() *coverage.Coverage {
 	if len(p.parts) == 1 {
 		return &p.parts[0].outcome.Coverage
 	}
-	var all coverage.Union
+	all := coverage.Union{OfParts: true}
 	for _, part := range p.parts {
 		all.Add(&part.outcome.Coverage)
 	}

@@ -44,8 +44,8 @@ func (q *querier) shortenSubqueries(ctx context.Context, n parser.Node, t int64)
 }
 
 func (q *querier) shorten(ctx context.Context, sub *parser.SubqueryExpr, t int64) error {
-	if q.cfg.Retention != nil && sub.Range <= 2*q.cfg.Retention() {
-		return nil // Finding the first input would cost more than it saves.
+	if q.cfg.hasLongRetention() && sub.Range <= q.cfg.Retention() {
+		return nil // Finding the first input would double the cost.
 	}
 	input, reach := syntax.RequiredInput(sub.Expr)
 	if input == nil || sub.Timestamp != nil || sub.StartOrEnd != 0 || sub.OriginalOffset != 0 || sub.OriginalOffsetExpr != nil || sub.RangeExpr != nil || sub.StepExpr != nil {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -47,7 +48,7 @@ func (e *cacheEntry) size() int { return entryBytes + e.frames.Size() }
 
 // newCache returns nil unless the retention is long. A node reads a day within a second.
 func newCache(retention time.Duration) *cache {
-	if retention <= wire.LongSeconds*time.Second {
+	if !query.IsLongRetention(retention) {
 		return nil
 	}
 	return &cache{entries: map[cacheKey]*cacheEntry{}}

@@ -18,6 +18,9 @@ const SettledAfter = 2 * time.Minute
 // IsLong reports whether the elapsed part of a period exceeds [wire.LongSeconds].
 func IsLong(p period.Period) bool { return Elapsed(p) > wire.LongSeconds }
 
+// IsLongRetention reports whether agents with a retention may have the history for a long query.
+func IsLongRetention(retention time.Duration) bool { return retention > wire.LongSeconds*time.Second }
+
 // Elapsed returns the seconds of a period that lie between 1970 and now.
 func Elapsed(p period.Period) int64 {
 	return period.Of(p).Within(period.Period{To: time.Now().Unix()}).Seconds()

@@ -5,13 +5,19 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
+
+func twoWeeks(c *promql.Config) {
+	c.Retention = func() time.Duration { return 14 * 24 * time.Hour }
+}
 
 func TestSplitKeepsResults(t *testing.T) { still(t, testSplitKeepsResults) }
 
@@ -20,7 +26,7 @@ func TestSplitKeepsResults(t *testing.T) { still(t, testSplitKeepsResults) }
 func testSplitKeepsResults(t *testing.T) {
 	time.Sleep(10 * time.Minute)
 	f := mixedFleet(t)
-	pushing := handlerOf(f)
+	pushing := handlerOf(f, twoWeeks)
 	plain := handlerOf(f, func(c *promql.Config) { c.NoPushdown = true })
 	const seeds = 150
 	withValues := 0
@@ -67,6 +73,17 @@ func testLongSubqueriesRunOnNodes(t *testing.T) {
 	}
 }
 
+func TestSplitQueryNamesMissingNodes(t *testing.T) {
+	still(t, func(t *testing.T) {
+		f := newFleet(t, 1)
+		f.missing = []coverage.Missing{{Node: "node-2", Outcome: coverage.Timeout}}
+		w := get(handlerOf(f, twoWeeks), "/api/v1/query", "query", "max_over_time(sum(container_memory_working_set_bytes)[14d:1h])")
+		if want := "1 of 2 nodes lack samples of the queried period (node-2: timeout)"; !strings.Contains(w.Body.String(), want) {
+			t.Errorf("got %s, want the warning %q", w.Body, want)
+		}
+	})
+}
+
 // A leisurelyFleet takes 20 s for each operation on series.
 type leisurelyFleet struct{ *fakeFleet }
 
@@ -81,7 +98,7 @@ func (f leisurelyFleet) Series(ctx context.Context, mergers []*eval.Merger, time
 func TestLongQueriesGetMoreTime(t *testing.T) { still(t, testLongQueriesGetMoreTime) }
 
 func testLongQueriesGetMoreTime(t *testing.T) {
-	h := handlerOf(leisurelyFleet{newFleet(t, 1)}, func(c *promql.Config) { c.Timeout = 5 * time.Second })
+	h := handlerOf(leisurelyFleet{newFleet(t, 1)}, twoWeeks, func(c *promql.Config) { c.Timeout = 5 * time.Second })
 	const metric = "container_memory_working_set_bytes"
 	daysAgo := func(days int) string { return fmt.Sprint(time.Now().AddDate(0, 0, -days).Unix()) }
 	for _, tt := range []struct {

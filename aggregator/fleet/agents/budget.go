@@ -11,7 +11,7 @@ import (
 const (
 	// daySeconds is the period for which the node budget applies to a long query.
 	daySeconds = 24 * 3600
-	// maxBudgetDays limits the days that count, because a query may begin in 1970.
+	// maxBudgetDays limits the days that count, because one agent can claim any retention.
 	maxBudgetDays = 32
 	// maxBudget keeps multiples of a budget from overflowing. No query may use as many bytes.
 	maxBudget = math.MaxInt64 >> 20
@@ -19,10 +19,11 @@ const (
 
 // budgetFor returns the limit of a node's response about a period, in bytes.
 func (c *Client) budgetFor(p period.Period) int64 {
-	if !query.IsLong(p) {
+	if !query.IsLong(p) || !query.IsLongRetention(c.route.Retention) {
 		return c.budget
 	}
-	days := (query.Elapsed(p) + daySeconds - 1) / daySeconds
+	seconds := min(query.Elapsed(p), int64(c.route.Retention.Seconds()))
+	days := (seconds + daySeconds - 1) / daySeconds
 	return min(c.budget, maxBudget) * min(days, maxBudgetDays)
 }
 

@@ -31,6 +31,8 @@ type Route struct {
 	// Also lists further agents, which have changes or labelled series that those of the pieces lack. The client
 	// then merges the data of all, and runs the operation itself.
 	Also []string
+	// Retention is that of the agents. If it is long, the node budget applies to each day of a long query.
+	Retention time.Duration
 	// Clock, if not nil, is called with how far the clock of the node's own agent is ahead.
 	Clock func(ahead time.Duration)
 	// Check is called with the periods that an agent's response lists for the node, before any of

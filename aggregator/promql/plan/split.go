@@ -5,7 +5,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -17,15 +16,19 @@ const (
 	closedAfter = 10 * time.Minute
 	// minWindows is the length of the shortest range with edges, in windows. Each edge reads a window again.
 	minWindows = 8
+	// partSteps limits the steps of a part, so that a node can hold a group for each container.
+	partSteps = 2500
+	// maxSteps limits the steps of all parts, each of which is a request to every node. It allows two weeks of slots.
+	maxSteps = 100_000
 )
 
 // Split divides the steps of an aggregate among operations that nodes accept. They are in the order of time.
 func Split(op eval.Operation, now time.Time) (parts []eval.Operation) {
-	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
+	at := stepsOf(op)
 	first := 0
-	for _, end := range append(edgesOf(&op, at, now), op.Steps()) {
+	for _, end := range append(edgesOf(op, now), op.Steps()) {
 		for first < end {
-			steps := min(end-first, aggregate.MaxSteps)
+			steps := min(end-first, partSteps)
 			part := op
 			part.Start = at.At(first)
 			part.End = at.At(first + steps - 1)
@@ -36,8 +39,15 @@ func Split(op eval.Operation, now time.Time) (parts []eval.Operation) {
 	return parts
 }
 
+func stepsOf(op eval.Operation) seriesset.Steps {
+	return seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
+}
+
+// HasMiddle reports whether [Split] returns parts that agents can cache.
+func HasMiddle(op eval.Operation, now time.Time) bool { return edgesOf(op, now) != nil }
+
 // edgesOf returns the number of steps before the start and the end of an operation's middle, or nil if it has none.
-func edgesOf(op *eval.Operation, at seriesset.Steps, now time.Time) []int {
+func edgesOf(op eval.Operation, now time.Time) []int {
 	closed := min(op.End, now.Add(-closedAfter).UnixMilli())
 	length := closed - op.Start
 	if length <= wire.LongSeconds*1000 || length < minWindows*max(op.Window, op.Lookback).Milliseconds() {
@@ -45,6 +55,7 @@ func edgesOf(op *eval.Operation, at seriesset.Steps, now time.Time) []int {
 	}
 	from := (op.Start/splitGrid + 1) * splitGrid
 	to := closed / splitGrid * splitGrid
+	at := stepsOf(op)
 	return []int{at.Before(from), at.Before(to)}
 }
 
@@ -53,5 +64,5 @@ func isValid(op eval.Operation) bool {
 	first, last := op, op
 	first.End = op.Start
 	last.Start = op.End
-	return op.Start <= op.End && first.Validate() == nil && last.Validate() == nil
+	return op.Start <= op.End && first.Validate() == nil && last.Validate() == nil && op.Steps() <= maxSteps
 }

@@ -23,9 +23,9 @@ func TestSplit(t *testing.T) {
 	}{
 		"instant":           {until(now, 0, 0, 14*day), []int{1}},
 		"a day":             {until(now, day, time.Minute, time.Minute), []int{1441}},
-		"a day, many steps": {until(now, day, 5*time.Second, time.Minute), []int{11_000, 6281}},
+		"a day, many steps": {until(now, day, 5*time.Second, time.Minute), []int{2500, 2500, 2500, 2500, 2500, 2500, 2281}},
 		"two weeks":         {until(now, 14*day, time.Hour, time.Hour), []int{2, 333, 2}},
-		"KRR":               {until(now, 14*day, 75*time.Second, 75*time.Second), []int{96, 11_000, 4984, 49}},
+		"KRR":               {until(now, 14*day, 75*time.Second, 75*time.Second), []int{96, 2500, 2500, 2500, 2500, 2500, 2500, 984, 49}},
 		"long windows":      {until(now, 14*day, time.Hour, 7*day), []int{337}},
 		"long steps":        {until(now, 14*day, 14*day, time.Hour), []int{1, 1}},
 		"the future":        {until(now.Add(13*day), 14*day, time.Hour, time.Hour), []int{337}},
@@ -50,10 +50,10 @@ func TestSplit(t *testing.T) {
 func TestMiddleStaysWhileRangeMoves(t *testing.T) {
 	middleAt := func(hour, minute int) [2]int64 {
 		now := time.Date(2027, 1, 15, hour, minute, 0, 0, time.UTC)
-		middle := Split(until(now, 14*day, 5*time.Minute, time.Hour), now)[1]
+		middle := Split(until(now, 14*day, 10*time.Minute, time.Hour), now)[1]
 		return [2]int64{middle.Start, middle.End}
 	}
-	if first, later := middleAt(12, 10), middleAt(14, 55); first != later {
+	if first, later := middleAt(12, 10), middleAt(14, 50); first != later {
 		t.Errorf("the middle has moved from %v to %v", first, later)
 	}
 }

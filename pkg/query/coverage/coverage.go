@@ -66,6 +66,8 @@ type Missing struct {
 	// CopyUntil is the time up to which the result has the node's samples from
 	// a copy, in Unix seconds. It is 0 if no copy was used.
 	CopyUntil int64
+	// Partly is set if the result may have the node in other parts of its period; see [Union.OfParts].
+	Partly bool
 	// WrongClock is set if the node's clock is off. Err then has the offset, unless the nodes are hidden.
 	WrongClock bool
 	// Err is a human-readable explanation. It may be empty.
@@ -143,7 +145,7 @@ func (c *Coverage) HideNodes() {
 	strip := func(all []Missing) []Missing {
 		stripped := make([]Missing, len(all))
 		for i, m := range all {
-			stripped[i] = Missing{Outcome: m.Outcome, Age: m.Age, WrongClock: m.WrongClock}
+			stripped[i] = Missing{Outcome: m.Outcome, Age: m.Age, Partly: m.Partly, WrongClock: m.WrongClock}
 		}
 		return stripped
 	}

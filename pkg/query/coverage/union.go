@@ -13,6 +13,8 @@ import (
 type Union struct {
 	// Tolerance is the age up to which a [Stale] node does not count as missing.
 	Tolerance time.Duration
+	// OfParts is set if the queries cover consecutive parts of one period.
+	OfParts bool
 
 	nodes                 map[string]bool
 	expected              int // the largest count, for coverages without Nodes
@@ -49,6 +51,7 @@ func (u *Union) Add(c *Coverage) {
 		u.nodes[node] = true
 	}
 	for _, m := range c.Missing {
+		m.Partly = m.Partly || u.OfParts
 		if m.Outcome != Stale || m.Age > u.Tolerance {
 			u.nodes[m.Node], u.missing[m.Node] = true, m
 		}

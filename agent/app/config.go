@@ -45,6 +45,8 @@ type Config struct {
 	MaxCopiesDisk int64
 	// MaxSeriesDisk limits the node's labelled series in DataDir, in bytes. It is in addition to MaxDisk.
 	MaxSeriesDisk int64
+	// StopTimeout limits how long a stopping agent waits for other agents to fetch its data. Zero means the default.
+	StopTimeout time.Duration
 	// Collect chooses the sources of labelled series. Its Node and Namespaces are set from those above.
 	Collect collect.Config
 	// NodeFiles names the directories of the sources proc and host.
@@ -89,6 +91,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
 	c.MaxSeriesDisk = series.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxSeriesDisk), "max-series-disk", "size limit of the series from --sources, in addition to --max-disk; the oldest are deleted to stay within it")
+	timetext.DurationVar(fs, &c.StopTimeout, "stop-timeout", holder.DefaultStopTimeout, "how long a stopping agent may keep running until other agents have its history and its copies; the pod's termination grace period must be 12s longer; above 1m, also the time limit of a handover")
 	c.Collect.AddFlags(fs)
 	c.NodeFiles.AddFlags(fs)
 
@@ -125,6 +128,9 @@ func (c *Config) Validate() error {
 	}
 	if c.Duration < model.BlockSeconds*time.Second {
 		errs = append(errs, fmt.Errorf("--metric-duration %v is shorter than a block, 15m", c.Duration))
+	}
+	if c.StopTimeout < 0 {
+		errs = append(errs, fmt.Errorf("--stop-timeout %v is negative", c.StopTimeout))
 	}
 	if c.DataDir == "" {
 		errs = append(errs, errors.New("--data-dir is empty"))

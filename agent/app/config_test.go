@@ -31,6 +31,7 @@ func TestFlags(t *testing.T) {
 		"--kubelet-client-certificate x":     "--kubelet-client-key",
 		"--metric-resolution 7s":             "--metric-resolution",
 		"--metric-duration 1m":               "--metric-duration 1m0s",
+		"--stop-timeout -1s":                 "--stop-timeout",
 		"--data-dir=":                        "--data-dir",
 		"--max-disk 1Mi":                     "--max-disk 1Mi",
 		"--max-disk 12parsec":                "--max-disk",

@@ -38,6 +38,8 @@ type Config struct {
 	Node string
 	// Resolution is the sampling interval. Retention is how long the ring keeps samples.
 	Resolution, Retention time.Duration
+	// StopTimeout limits [Holder.AwaitRelease]. Zero means [DefaultStopTimeout].
+	StopTimeout time.Duration
 	// Dir is the agent's data directory. FS is its file system; nil means that of the machine.
 	Dir string
 	FS  vfs.FS

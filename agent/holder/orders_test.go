@@ -72,7 +72,7 @@ func TestAwaitRelease(t *testing.T) {
 			t.Errorf("without orders, it waited %v", d)
 		}
 		a.order(copies.Orders{Release: true})
-		if d := waited(); d != releaseTimeout {
+		if d := waited(); d != DefaultStopTimeout {
 			t.Errorf("after an early release, it waited %v", d)
 		}
 

@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -8,9 +9,9 @@ import (
 )
 
 const (
-	// releaseTimeout limits the wait for a release. A pod's termination grace period is 30 s, and
+	// DefaultStopTimeout is the default of [Config.StopTimeout]. A pod's termination grace period is 30 s, and
 	// leaving the roster and stopping the servers need the rest.
-	releaseTimeout = 18 * time.Second
+	DefaultStopTimeout = 18 * time.Second
 	// lastChangesWait is the least time from the announcement of a stop to the stop. Aggregators send the changes that
 	// they have collected within a second after gossip has brought them the announcement.
 	lastChangesWait = 2 * time.Second
@@ -25,8 +26,8 @@ const (
 func (h *Holder) Managed() bool { return h.managed.Load() }
 
 // AwaitRelease reports that the agent is stopping, and waits until an aggregator releases it. It
-// returns at once unless the agent is [Holder.Managed], and otherwise after 2 to 18 s, or when ctx is
-// done. Meanwhile the agent must keep sampling and serving.
+// returns at once unless the agent is [Holder.Managed], and otherwise after 2 s to [Config.StopTimeout], or when
+// ctx is done. Meanwhile the agent must keep sampling and serving.
 func (h *Holder) AwaitRelease(ctx context.Context) {
 	if !h.Managed() {
 		return
@@ -38,7 +39,7 @@ func (h *Holder) AwaitRelease(ctx context.Context) {
 	case <-h.released:
 		h.log.Info("released by an aggregator", "tookMs", time.Since(began).Milliseconds())
 		sleep.For(ctx, lastChangesWait-time.Since(began))
-	case <-time.After(releaseTimeout):
+	case <-time.After(cmp.Or(h.cfg.StopTimeout, DefaultStopTimeout)):
 		h.log.Warn("stopping without a release; the history may have fewer copies than wanted")
 	case <-ctx.Done():
 	}

@@ -54,6 +54,10 @@ type fleet struct {
 	register  shared.Memory   // the ConfigMap
 	budget    int64           // of the agents for copies, in bytes; 0 means the default
 	released  []string        // the nodes that join with an agent that has no capabilities
+	// retention and stopTimeout are those of the agents; 0 means the default.
+	retention, stopTimeout time.Duration
+	// bandwidth, if not 0, limits each transfer between agents, in bytes per second.
+	bandwidth atomic.Int64
 	// alertStates and notifications are the ConfigMaps with the states of alerts and of direct messages.
 	alertStates, notifications shared.Memory
 }

@@ -98,7 +98,7 @@ func (n *node) start() {
 	a := &agent{began: time.Now(), listener: memnet.Listen(n.at), link: n.fleet.network.link(n.at.Addr())}
 	id, disk := n.fleet.identity(identity.Agent, n.name), newFillable(n.disk, &n.full)
 	ctx, stop := context.WithCancel(n.fleet.t.Context())
-	retention := cmp.Or(n.retention, retention)
+	retention := cmp.Or(n.retention, n.fleet.retention, retention)
 	a.ring = ring.Open(ring.Config{Dir: "ring", FS: disk, Resolution: n.every, Retention: retention}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
 	var handler http.Handler
@@ -111,6 +111,7 @@ func (n *node) start() {
 		a.holder = holder.New(holder.Config{
 			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
 			SeriesBudget: series.DefaultBudget, Sources: collect.Names(n.sources), Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
+			StopTimeout: n.fleet.stopTimeout,
 		}, silent, reg)
 		handler = a.holder.Handler(http.NotFoundHandler())
 		a.running.Go(func() { a.holder.Run(ctx) })
@@ -129,7 +130,7 @@ func (n *node) start() {
 			n.shifted(handler, w, r)
 			return
 		}
-		handler.ServeHTTP(w, r)
+		handler.ServeHTTP(n.fleet.throttled(w, r), r)
 	})}
 	sampling, cancel := context.WithCancel(ctx)
 	sampled, sources := make(chan struct{}), n.sources

@@ -16,7 +16,7 @@ const (
 	// the nodes that have no other holder.
 	maxOldFollows = 32
 	// maxTaking and maxGiving limit the transfers to and from one agent. Further ones would only
-	// wait there, and appear to make no progress.
+	// wait there.
 	maxTaking, maxGiving = 8, 16
 	// maxStalled limits the stalled copies of a node that are replaced. If more stall, the cause is
 	// the source, and further orders would only spread the node's history.

@@ -28,7 +28,8 @@
 //	history.go   the copies of one node, and which of them count
 //	stock.go     the periods of each kind of data
 //	choose.go    the choice of new holders
-//	transfer.go  sources, progress, restoring, and the release of stopping agents
+//	transfer.go  sources, progress and restoring
+//	release.go   when a stopping agent may exit
 //	cluster.go   the choice of holders for the cluster log
 //	drop.go      renewing grants and dropping copies
 //	keeper.go    when rounds run; send.go delivers their orders

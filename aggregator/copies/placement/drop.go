@@ -164,7 +164,11 @@ func (r *round) dropRejected() {
 func (r *round) whollySafe(node string) bool {
 	n := r.view.Register.Node(node)
 	i, ok := slices.BinarySearchFunc(r.histories, node, func(h *history, node string) int { return cmp.Compare(h.node, node) })
-	return ok && n != nil && r.histories[i].safe()[samples].Contains(n.Periods.Within(r.histories[i].window))
+	if !ok || n == nil {
+		return false
+	}
+	safe, _ := r.histories[i].safe()
+	return safe[samples].Contains(n.Periods.Within(r.histories[i].window))
 }
 
 func (r *round) rememberRejected() {

@@ -58,6 +58,7 @@ type memory struct {
 	rejected  map[copyID]time.Time  // since when the grant has been invalid
 	ordered   map[string]time.Time  // when the agent's running process last got orders
 	failed    map[string]time.Time  // when a request to the agent last failed
+	received  map[string]time.Time  // when any unfinished copy of the agent last gained a period
 	minority  time.Time             // since when most agents have been silent, or zero
 }
 
@@ -108,7 +109,7 @@ type agent struct {
 	follows, taking, giving int
 	// troubled is set if one of the agent's transfers makes no progress.
 	troubled bool
-	// needed is set while history that no staying agent has is being copied from this one.
+	// needed is set if the agent has history that too few staying agents have. It is valid only for a stopping agent.
 	needed bool
 }
 
@@ -128,7 +129,7 @@ type round struct {
 func plan(in input, last memory) result {
 	r := &round{input: in, last: last, result: result{orders: map[string]*copies.Orders{}, memory: memory{
 		transfers: map[string][]transfer{}, kept: map[copyID]time.Time{}, rejected: map[copyID]time.Time{},
-		ordered: map[string]time.Time{}, failed: map[string]time.Time{},
+		ordered: map[string]time.Time{}, failed: map[string]time.Time{}, received: map[string]time.Time{},
 	}}}
 	r.readAgents()
 	r.readHistories()
@@ -167,6 +168,9 @@ func (r *round) readAgents() {
 		}
 		if at := r.last.failed[a.Name]; r.since(at) < restFor {
 			r.memory.failed[a.Name], a.reachable, r.pending = at, false, true
+		}
+		if at := r.last.received[a.Name]; r.since(at) < stallAfter {
+			r.memory.received[a.Name] = at
 		}
 		if node.Labels == nil {
 			node.Labels = labels.Set(nil)

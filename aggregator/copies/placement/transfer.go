@@ -22,8 +22,6 @@ const (
 	freshGrant = 10 * time.Second
 	// refusedFor is how long an agent that ignored a Hold is not chosen for that node again.
 	refusedFor = 10 * time.Minute
-	// releaseReport is the age up to which the report of a stopping agent allows its release.
-	releaseReport = maxPause + time.Second
 	// maxSources limits the sources of one Hold.
 	maxSources = 8
 )
@@ -55,6 +53,11 @@ func (r *round) track(c *holding) {
 		})
 		if !gained.empty() {
 			t.progressed = r.now
+			r.memory.received[c.Holder] = r.now
+		}
+		// An agent runs only a few transfers at a time. One that waits for its turn reports no error.
+		if received := r.last.received[c.Holder]; c.Error == "" && received.After(t.progressed) {
+			t.progressed = received
 		}
 	}
 	t.exists, t.had = c.exists(), c.reported()
@@ -209,44 +212,6 @@ func (r *round) account(c *holding) {
 			r.to(own)
 		}
 	}
-}
-
-// release lets each stopping agent exit, unless history that no staying agent has is still being
-// copied from it.
-func (r *round) release() {
-	for _, h := range r.histories {
-		underWay := h.deferred || slices.ContainsFunc(h.all(), func(c *holding) bool { return c.state == making && c.wanted && !c.agent.Stopping })
-		if !underWay {
-			continue
-		}
-		safe := h.safe()
-		if h.own != nil && !safe.contains(h.ownHas) {
-			h.own.needed = true
-		}
-		for _, c := range h.holdings {
-			c.agent.needed = c.agent.needed || !safe.contains(c.has.intersect(h.available))
-		}
-	}
-	for _, a := range r.agents {
-		if a.Stopping && a.reachable {
-			// An older report may lack copies that another aggregator has ordered since.
-			r.to(a).Release = !a.needed && r.since(a.At) <= releaseReport
-			r.pending = r.pending || !r.to(a).Release
-		}
-	}
-}
-
-// safe returns the time that staying agents have, by their current reports.
-func (h *history) safe() (safe stock) {
-	if h.own != nil && h.own.stays && !h.own.Stale {
-		safe = h.ownHas
-	}
-	for _, c := range h.holdings {
-		if c.agent.stays && !c.agent.Stale {
-			safe = safe.union(c.has)
-		}
-	}
-	return safe
 }
 
 func names(agents []*agent) []string {

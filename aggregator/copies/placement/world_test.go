@@ -23,9 +23,10 @@ const (
 
 // A world is a model of a fleet: agents that obey orders, and a register that is always right.
 type world struct {
-	now      time.Time
-	machines map[string]*machine
-	sampled  map[string]period.Set // the register; a living node's last period is open
+	now       time.Time
+	retention int64 // in seconds; 0 means the default
+	machines  map[string]*machine
+	sampled   map[string]period.Set // the register; a living node's last period is open
 }
 
 // A machine is a node and its agent.
@@ -135,7 +136,7 @@ func (w *world) reports() (all []*inventory.Agent) {
 func (w *world) input(want int, reports []*inventory.Agent) input {
 	var known []*register.Node
 	for name, periods := range w.sampled {
-		known = append(known, &register.Node{Name: name, Periods: periods, Open: w.machines[name] != nil})
+		known = append(known, &register.Node{Name: name, Periods: periods, Retention: w.retention, Open: w.machines[name] != nil})
 	}
 	in := input{
 		now: w.now, started: w.now.Add(-time.Hour), copies: want, holders: labels.Everything(), nodes: map[string]Node{}, listed: true,

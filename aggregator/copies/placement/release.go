@@ -1,0 +1,82 @@
+package placement
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+)
+
+// releaseReport is the age up to which the report of a stopping agent allows its release.
+const releaseReport = maxPause + time.Second
+
+// release lets each stopping agent exit, unless it has data that too few staying agents have.
+func (r *round) release() {
+	stopping := pool(r.agents).where(func(a *agent) bool { return a.Stopping && a.reachable })
+	if len(stopping) == 0 {
+		return
+	}
+	canMove := r.copies > 0 && slices.ContainsFunc(r.agents, func(a *agent) bool { return a.stays })
+	for _, h := range r.histories {
+		if !h.onStoppingAgent() {
+			continue
+		}
+		long := r.retention(h.node) > register.DefaultRetention
+		underWay := h.underWay()
+		once, twice := h.safe()
+		switch {
+		case long && underWay:
+			// Transfers take longer than the start of an agent. Without this wait, a rollout would leave
+			// most data on only one agent.
+			h.markNeeded(twice)
+		case underWay, long && canMove: // A long transfer may fail for a while.
+			h.markNeeded(once)
+		}
+	}
+	for _, a := range stopping {
+		// An older report may lack copies that another aggregator has ordered since.
+		r.to(a).Release = !a.needed && r.since(a.At) <= releaseReport
+		r.pending = r.pending || !r.to(a).Release
+	}
+}
+
+// onStoppingAgent reports whether the node's agent or one of its holders is stopping.
+func (h *history) onStoppingAgent() bool {
+	return h.own != nil && h.own.Stopping || h.count(func(c *holding) bool { return c.agent.Stopping }) > 0
+}
+
+// underWay reports whether a further agent is fetching the history, or will do so after other transfers.
+func (h *history) underWay() bool {
+	return h.deferred || slices.ContainsFunc(h.all(), func(c *holding) bool { return c.state == making && c.wanted && !c.agent.Stopping })
+}
+
+// markNeeded marks the agents that have more of the history than is safe.
+func (h *history) markNeeded(safe stock) {
+	if h.own != nil && !safe.contains(h.ownHas) {
+		h.own.needed = true
+	}
+	atRisk := h.available.subtract(safe)
+	if h.own != nil && h.own.stays && !h.own.Stale {
+		// A stopping holder is polled more often, so it lists blocks that the node's agent has not reported yet.
+		unreported := stock{nil, h.own.Has(copies.States), h.own.Has(copies.Series)}.subtract(h.ownHas)
+		atRisk = atRisk.subtract(unreported)
+	}
+	for _, c := range h.holdings {
+		c.agent.needed = c.agent.needed || !c.has.intersect(atRisk).empty()
+	}
+}
+
+// safe returns the time that at least one staying agent has, and that at least two have, by their current reports.
+func (h *history) safe() (once, twice stock) {
+	if h.own != nil && h.own.stays && !h.own.Stale {
+		once = h.ownHas
+	}
+	for _, c := range h.holdings {
+		if c.agent.stays && !c.agent.Stale {
+			twice = twice.union(once.intersect(c.has))
+			once = once.union(c.has)
+		}
+	}
+	return once, twice
+}

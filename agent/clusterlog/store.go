@@ -106,6 +106,9 @@ func (s *Store) Files() []copies.ClusterFile {
 	return all
 }
 
+// MaxFile returns the size limit of one file, in bytes.
+func (s *Store) MaxFile() int64 { return s.cfg.Budget / 2 }
+
 // Read copies a file to w. The error wraps [fs.ErrNotExist] if there is none.
 func (s *Store) Read(name string, w io.Writer) error {
 	listed, ok := s.lookup(name)
@@ -296,8 +299,8 @@ func (s *Store) extend(name string, offset int64, r io.Reader) (size int64, _ er
 // fill copies r to an offset of f, syncs and closes f, and returns its size.
 func (s *Store) fill(f vfs.File, offset int64, r io.Reader) (size int64, err error) {
 	defer func() { err = errors.Join(err, f.Close()) }()
-	room := s.cfg.Budget/2 - offset
-	full := fmt.Errorf("a file of the cluster log may take %d MiB, an eighth of --max-disk", s.cfg.Budget/2>>20)
+	room := s.MaxFile() - offset
+	full := fmt.Errorf("a file of the cluster log may take %d MiB, an eighth of --max-disk", s.MaxFile()>>20)
 	if usage, err := s.cfg.FS.GetDiskUsage(s.cfg.Dir); err == nil && usage.AvailBytes < uint64(max(room, 0)+ring.MinFree) {
 		room, full = int64(usage.AvailBytes)-ring.MinFree, errors.New("the file system is nearly full")
 	}

@@ -86,6 +86,9 @@ func (r *Ring) Bytes() (size int64) {
 // up to an eighth of them at a time, so it counts as full from three quarters on.
 func (r *Ring) Full() bool { return r.Bytes() > r.cfg.budget()/4*3 }
 
+// Budget returns the value of [Ring.Bytes] from which the ring deletes blocks early.
+func (r *Ring) Budget() int64 { return r.cfg.budget() }
+
 // MaxDisk returns the limit of the ring's size, in bytes.
 func (r *Ring) MaxDisk() int64 { return r.cfg.MaxDisk }
 

@@ -37,6 +37,7 @@ type nodeCopy struct {
 	state
 	files      []*file          // sorted by From
 	bytes      int64            // disk space of the files
+	revision   uint64           // the highest that any of its files has had
 	namespaces map[string]int64 // the start of each namespace's newest block, in Unix seconds
 
 	// resolution caches the sampling interval of the block whose first slot is resolutionFrom.
@@ -54,6 +55,7 @@ type file struct {
 	ID
 	path      string
 	size      int64     // in bytes; of a log, up to its last valid frame
+	revision  uint64    // that of the store when the file was last added or extended
 	receiving bool      // a transfer or the agent appends to this log
 	failing   time.Time // when reads began to fail; zero if the last one succeeded
 }
@@ -69,22 +71,17 @@ func (s *Store) newCopy(node string) *nodeCopy {
 	return &nodeCopy{node: node, dir: s.fs.PathJoin(s.cfg.Dir, node), namespaces: map[string]int64{}, heldAt: time.Now()}
 }
 
-// blocks lists the blocks of samples.
-func (c *nodeCopy) blocks() []ring.BlockID {
-	ids := make([]ring.BlockID, 0, len(c.files))
-	for _, f := range c.files {
-		if f.Kind == kindSamples {
-			ids = append(ids, f.BlockID)
-		}
-	}
-	return ids
+// startingAt returns the files whose blocks begin at a time. They include all versions of such a block.
+func (c *nodeCopy) startingAt(from int64) []*file {
+	first, _ := slices.BinarySearchFunc(c.files, from, compareFrom)
+	end, _ := slices.BinarySearchFunc(c.files, from+1, compareFrom)
+	return c.files[first:end]
 }
 
 // find returns the file with the longest version of a block, or nil if none covers id.
 func (c *nodeCopy) find(id ID) (found *file) {
-	i, _ := slices.BinarySearchFunc(c.files, id.From, compareFrom)
-	for ; i < len(c.files) && c.files[i].From == id.From; i++ {
-		if f := c.files[i]; f.covers(id) {
+	for _, f := range c.startingAt(id.From) {
+		if f.covers(id) {
 			found, id = f, f.ID
 		}
 	}
@@ -93,7 +90,7 @@ func (c *nodeCopy) find(id ID) (found *file) {
 
 // hasClosed reports whether a closed block covers id.
 func (c *nodeCopy) hasClosed(id ID) bool {
-	return slices.ContainsFunc(c.files, func(f *file) bool { return !f.isLog() && f.covers(id) })
+	return slices.ContainsFunc(c.startingAt(id.From), func(f *file) bool { return !f.isLog() && f.covers(id) })
 }
 
 func compareFrom(f *file, from int64) int { return cmp.Compare(f.From, from) }
@@ -114,7 +111,12 @@ func (s *Store) grown(c *nodeCopy, f *file, namespaces []string) {
 			c.namespaces[name] = max(from, f.From)
 		}
 	}
-	s.remove(c, func(old *file) bool { return old != f && !old.receiving && f.covers(old.ID) })
+	s.revision++
+	c.revision, f.revision = s.revision, s.revision
+	replaced := func(old *file) bool { return old != f && !old.receiving && f.covers(old.ID) }
+	if slices.ContainsFunc(c.startingAt(f.From), replaced) {
+		s.remove(c, replaced)
+	}
 }
 
 // remove deletes the files that match, and reports whether there were any.

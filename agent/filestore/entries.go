@@ -80,8 +80,8 @@ func (s *Store) areEntries(frames []logFrame) bool {
 
 // openLog returns the log of a block if it is still being extended, or nil. The caller holds s.mu.
 func (s *Store) openLog(c *nodeCopy, id ID) *file {
-	for _, f := range c.files {
-		if f.receiving && f.Kind == id.Kind && f.From == id.From && f.Seq == id.Seq {
+	for _, f := range c.startingAt(id.From) {
+		if f.receiving && f.Kind == id.Kind && f.Seq == id.Seq {
 			return f
 		}
 	}

@@ -49,16 +49,16 @@ func (s *Store) copyOf(node string) *nodeCopy {
 
 // Periods returns the periods of all intact blocks. It never waits for the disk.
 func (h *History) Periods() period.Set {
-	var blocks []ring.BlockID
+	var periods period.Set
 	h.store.mu.Lock()
 	if c := h.store.copies[h.node]; c != nil {
-		blocks = c.blocks()
+		periods = c.periods(kindSamples)
 	}
 	h.store.mu.Unlock()
 	if h.Ring != nil {
-		blocks = append(blocks, h.Ring.Blocks()...)
+		return periods.Union(h.Ring.Periods())
 	}
-	return ring.PeriodsOf(blocks)
+	return periods
 }
 
 // Resolution returns the sampling interval of the copy's newest block, or 0 if that is unknown. It
@@ -72,9 +72,9 @@ func (h *History) Resolution(ctx context.Context) time.Duration {
 		return 0
 	}
 	var newest ring.BlockID
-	for _, b := range c.blocks() {
-		if b.To > newest.To {
-			newest = b
+	for _, f := range c.files {
+		if f.Kind == kindSamples && f.To > newest.To {
+			newest = f.BlockID
 		}
 	}
 	resolution, known := c.resolution, c.resolutionFrom == newest.From

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,92 +11,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 )
-
-const (
-	// maxHave limits the files in a Want. It allows for 170 days of samples, or 85 days with series.
-	maxHave = 1 << 14
-	// MaxWant is an upper bound on the size of a [Want] as JSON, in bytes.
-	MaxWant = maxHave * 128
-)
-
-// A Want selects the files that a holder lacks.
-type Want struct {
-	// Have lists the holder's files.
-	Have []ID `json:"have,omitempty"`
-	// After excludes the blocks that end at or before this time, in Unix seconds. The holder has
-	// expired or evicted them.
-	After int64 `json:"after,omitempty"`
-	// SeriesAfter is like After, but applies only to [KindSeries]. Older agents ignore it.
-	SeriesAfter int64 `json:"seriesAfter,omitempty"`
-	// Kind, if not empty, excludes the blocks of other kinds. Older agents ignore it.
-	Kind string `json:"kind,omitempty"`
-	// Entries is set if the holder accepts the entries of logs. Holders of 52dc209 get the whole open block
-	// with the next slot instead.
-	Entries bool `json:"entries,omitempty"`
-}
-
-// ParseWant decodes a holder's [Want] from JSON. It first limits the number of values, because three
-// bytes of JSON can become one [ID].
-func ParseWant(text []byte) (w Want, err error) {
-	const fields = 4 // of an ID
-	if bytes.Count(text, []byte(",")) > maxHave*fields+1 {
-		return w, fmt.Errorf("it has more than %d files", maxHave)
-	}
-	err = json.Unmarshal(text, &w)
-	return w, err
-}
-
-// Want returns the argument for a source's [Store.Send]. For the agent's own node, it also excludes
-// the blocks of the ring and of [Config.Own].
-func (s *Store) Want(node string) Want {
-	w := Want{Have: slices.Concat(s.ids(s.copyOf(node)), s.ringIDs(node), s.ownIDs(node)), Kind: s.cfg.Kind, Entries: len(s.cfg.Sealers) > 0}
-	w.limit()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	w.After = s.horizon
-	if c := s.copies[node]; c != nil {
-		w.After, w.SeriesAfter = max(w.After, c.EvictedBefore), max(w.SeriesAfter, c.SeriesEvictedBefore)
-	}
-	return w
-}
-
-// ids lists the files of a copy, which may be nil.
-func (s *Store) ids(c *nodeCopy) (ids []ID) {
-	if c == nil {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, f := range c.files {
-		ids = append(ids, f.ID)
-	}
-	return ids
-}
-
-// ringIDs lists the ring's blocks if node is the agent's own.
-func (s *Store) ringIDs(node string) (ids []ID) {
-	if node == s.cfg.Node {
-		for _, b := range s.cfg.Ring.Blocks() {
-			ids = append(ids, ID{kindSamples, b})
-		}
-	}
-	return ids
-}
-
-// ownIDs lists the blocks of [Config.Own] if node is the agent's own.
-func (s *Store) ownIDs(node string) (ids []ID) {
-	for _, own := range s.ownStores(node) {
-		ids = append(ids, own.ids(own.copyOf(node))...)
-	}
-	return ids
-}
-
-func (s *Store) ownStores(node string) []*Store {
-	if node != s.cfg.Node {
-		return nil
-	}
-	return s.cfg.Own
-}
 
 // Send writes the wanted part of a node's history to w, for [Store.Receive]. The history of the
 // agent's own node is its ring, its restored copy and the blocks of [Config.Own].
@@ -111,10 +24,7 @@ func (s *Store) Send(ctx context.Context, w io.Writer, node string, want Want, f
 	if node != s.cfg.Node && s.copyOf(node) == nil {
 		return ErrNotHeld
 	}
-	out := &sender{store: s, w: w, node: node, after: want.After, seriesAfter: want.SeriesAfter, kind: want.Kind, has: map[ID]int64{}}
-	for _, id := range want.Have {
-		out.sent(id)
-	}
+	out := s.newSender(w, node, want)
 	if follow && node == s.cfg.Node {
 		out.follower = s.cfg.Ring.Follow()
 		if want.Entries {
@@ -138,6 +48,16 @@ type sender struct {
 	follower           *ring.Follower // nil unless the holder follows
 	wake               <-chan struct{}
 	logs               map[*Store]position // nil unless the holder follows logs
+	// handled has the revision of each store up to which all wanted files were sent.
+	handled map[*Store]uint64
+}
+
+func (s *Store) newSender(w io.Writer, node string, want Want) *sender {
+	out := &sender{store: s, w: w, node: node, after: want.After, seriesAfter: want.SeriesAfter, kind: want.Kind, has: map[ID]int64{}, handled: map[*Store]uint64{}}
+	for _, id := range want.Have {
+		out.sent(id)
+	}
+	return out
 }
 
 func (o *sender) sent(id ID) {
@@ -185,7 +105,9 @@ func (o *sender) run(ctx context.Context) error {
 // records take precedence.
 func (o *sender) files(ctx context.Context, own []ID) error {
 	c := o.store.copyOf(o.node)
-	ids := slices.DeleteFunc(append(o.store.ids(c), own...), func(id ID) bool { return !o.wanted(id) })
+	ids, revision := o.store.changedSince(c, o.handled[o.store])
+	o.handled[o.store] = revision
+	ids = slices.DeleteFunc(append(ids, own...), func(id ID) bool { return !o.wanted(id) })
 	slices.SortStableFunc(ids, func(a, b ID) int { return cmp.Or(seriesLast(a, b), cmp.Compare(b.To, a.To)) })
 	for _, id := range ids {
 		if err := cmp.Or(ctx.Err(), o.records()); err != nil {
@@ -221,7 +143,8 @@ func (o *sender) ownFiles() error {
 
 func (o *sender) filesOf(own *Store) error {
 	c := own.copyOf(o.node)
-	for _, id := range slices.Backward(own.ids(c)) {
+	ids, revision := own.changedSince(c, o.handled[own])
+	for _, id := range slices.Backward(ids) {
 		if !o.wanted(id) {
 			continue
 		}
@@ -232,6 +155,7 @@ func (o *sender) filesOf(own *Store) error {
 		if frame == nil {
 			var block bytes.Buffer
 			if own.sendFile(&block, c, id) != nil {
+				revision = o.handled[own]
 				continue
 			}
 			frame = block.Bytes()
@@ -241,6 +165,7 @@ func (o *sender) filesOf(own *Store) error {
 		}
 		o.sent(id)
 	}
+	o.handled[own] = revision
 	return nil
 }
 

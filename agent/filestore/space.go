@@ -98,6 +98,19 @@ func (s *Store) reserved() int64 {
 	return bytes
 }
 
+// perCopy returns the size limit of one copy, in bytes. A node with this agent's settings has no more data. So a
+// faulty source cannot displace all other copies.
+func (s *Store) perCopy() int64 {
+	if s.isOwn() {
+		return s.cfg.Budget
+	}
+	bytes := s.cfg.Ring.MaxDisk()
+	for _, own := range s.cfg.Own {
+		bytes += own.cfg.Budget
+	}
+	return bytes
+}
+
 // makeRoom evicts blocks until need more bytes fit, for the block id of c. It returns false if that block is
 // the one to evict. The agent's own blocks are evicted only for their budget, because the file system may be
 // full for just a moment. The caller runs in change.
@@ -107,11 +120,7 @@ func (s *Store) makeRoom(c *nodeCopy, id ID, need int64) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// No ring is larger than this. So a faulty source cannot displace all other copies.
-	perCopy, incoming := s.cfg.Ring.MaxDisk(), s.incoming
-	if s.isOwn() {
-		perCopy = s.cfg.Budget
-	}
+	perCopy, incoming := s.perCopy(), s.incoming
 	if id.isSeries() {
 		incoming += s.incomingSeries
 	}
@@ -154,7 +163,7 @@ func (s *Store) enforceLimit() {
 	}
 	for _, c := range s.copies {
 		refetch := func(before *int64, free, size int64) {
-			if *before != 0 && free > s.cfg.Budget/2 && size < s.cfg.Ring.MaxDisk()/2 && time.Since(c.evictedAt) >= refetchAfter {
+			if *before != 0 && free > s.cfg.Budget/2 && size < s.perCopy()/2 && time.Since(c.evictedAt) >= refetchAfter {
 				*before, c.unsaved = 0, true
 				c.losses++
 			}

@@ -82,6 +82,8 @@ type Store struct {
 	copies  map[string]*nodeCopy
 	garbage []string // paths to delete
 	limit   int64    // the budget, or less if the file system is nearly full
+	// revision counts the additions and extensions of files.
+	revision uint64
 	// incoming and incomingSeries are the bytes reserved for files that are being received.
 	incoming, incomingSeries int64
 	// expireBefore is the last argument of Expire, in Unix seconds, and expireAt the time of that call.
@@ -164,6 +166,13 @@ func (s *Store) Budget() int64 {
 	return s.limit
 }
 
+// Usage returns the disk space of all blocks, and the configured budget.
+func (s *Store) Usage() copies.Usage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return copies.Usage{Bytes: s.used(), Budget: s.cfg.Budget}
+}
+
 // ValidNode reports whether name can be a node's, and so is safe as the name of a directory.
 func ValidNode(name string) bool {
 	return name != "" && len(name) <= maxNode && name[0] != '.' &&
@@ -217,7 +226,7 @@ func (s *Store) drop(c *nodeCopy) {
 	s.wakeUp()
 }
 
-// Copies describes the copies, sorted by node. It leaves Following, Kept and Error unset. The sizes omit
+// Copies describes the copies, sorted by node. It leaves Following, Kept and Error unset. Bytes omits
 // series, because their room is available for other copies.
 func (s *Store) Copies() []copies.Copy {
 	s.mu.Lock()
@@ -225,8 +234,9 @@ func (s *Store) Copies() []copies.Copy {
 	var all []copies.Copy
 	for _, node := range slices.Sorted(maps.Keys(s.copies)) {
 		c := s.copies[node]
+		series := c.seriesBytes()
 		all = append(all, copies.Copy{
-			Node: node, History: copies.History{Periods: ring.PeriodsOf(c.blocks()), Kinds: c.kinds(), Bytes: c.bytes - c.seriesBytes()},
+			Node: node, History: copies.History{Periods: c.periods(kindSamples), Kinds: c.kinds(), Bytes: c.bytes - series}, SeriesBytes: series,
 			Grant: c.Grant, Namespaces: slices.Sorted(maps.Keys(c.namespaces)), EvictedBefore: c.EvictedBefore,
 		})
 	}

@@ -70,6 +70,10 @@ func (h *Holder) Report() copies.Report {
 		Budget: h.store.Budget(), Stopping: h.stopping.Load(), RingFull: h.cfg.Ring.Full(),
 		Sources: h.cfg.Sources, Time: time.Now().UnixMilli(), Cluster: h.cluster.Files(),
 	}
+	r.Space = copies.Space{
+		Samples: copies.Usage{Bytes: r.Ring.Bytes, Budget: h.cfg.Ring.Budget()},
+		Changes: h.own.Usage(), Series: h.ownSeries.Usage(), ClusterFile: h.cluster.MaxFile(),
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r.Copies = h.store.Copies()

@@ -51,9 +51,26 @@ type Report struct {
 	Cluster []ClusterFile `json:"cluster,omitzero"`
 	// Budget is the disk space for copies, in bytes. It is 0 if the agent cannot store any.
 	Budget int64 `json:"budget"`
+	// Space describes the other disk budgets. Agents of 52dc209 omit it.
+	Space Space `json:"space,omitzero"`
 	// Stopping is set while the agent waits for its history and its copies to be stored elsewhere
 	// before it exits. See [Orders.Release].
 	Stopping bool `json:"stopping,omitempty"`
+}
+
+// A Space holds the disk budgets of an agent's own data.
+type Space struct {
+	Samples Usage `json:"samples"`
+	Changes Usage `json:"changes"`
+	Series  Usage `json:"series"`
+	// ClusterFile is the size limit of a file of the cluster log, in bytes.
+	ClusterFile int64 `json:"clusterFile"`
+}
+
+// A Usage is the size of some blocks, and the size from which the oldest are deleted. Both are in bytes.
+type Usage struct {
+	Bytes  int64 `json:"bytes"`
+	Budget int64 `json:"budget"`
 }
 
 // A History describes the data of one node that an agent stores.
@@ -89,6 +106,8 @@ type Stored struct {
 type Copy struct {
 	Node string `json:"node"`
 	History
+	// SeriesBytes is the size of the series, which Bytes omits. Agents of 52dc209 do not report it.
+	SeriesBytes int64 `json:"seriesBytes,omitempty"`
 	// Grant shows that an aggregator ordered the copy. A copy without a valid grant is not used.
 	Grant Grant `json:"grant"`
 	// Namespaces lists the namespaces that have samples in the copy, sorted.

@@ -46,7 +46,8 @@ func (a *agent) public(nodes *register.View) *Agent {
 	p.At, p.Stale, p.Stopping = r.at, a.err != nil || !same, p.Stopping || a.alive && same && r.stopping
 	p.Ring, p.RingBytes, p.Budget, p.Used, p.Rejected = r.ring, r.ringBytes, r.budget, r.used, r.rejected
 	p.Newest, p.RingFull = r.ring.Bounds().To, r.ringFull
-	p.Cluster = r.cluster
+	p.Cluster, p.Space = r.cluster, r.space
+	p.Retention = min(r.retention, nodes.Retention())
 	p.Kinds, p.Started = r.kinds, min(startOf(r.from, r.at), r.at.Unix())
 	switch {
 	case !a.alive:

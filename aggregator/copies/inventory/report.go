@@ -48,6 +48,7 @@ type report struct {
 	cluster []copies.ClusterFile
 	sources []string
 	clock   clock
+	space   copies.Space
 
 	ringBytes, budget, used int64
 	resolution, retention   int64
@@ -108,7 +109,7 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 // validate bounds a report, and separates the copies with a valid grant from the others.
 func (inv *Inventory) validate(holder string, raw *copies.Report, previous *report) *report {
 	r := &report{
-		ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget),
+		ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget), space: raw.Space,
 		resolution: min(max(raw.Resolution, 1), 3600), retention: raw.Retention, stopping: raw.Stopping, ringFull: raw.RingFull,
 	}
 	// The blocks from before a clock was set back lie ahead. They would hide the period that is growing.
@@ -152,7 +153,7 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 		periods := periodsOf(c.Periods, present)
 		r.grants, r.copies = append(r.grants, digest), append(r.copies, &Copy{
 			Node: c.Node, Holder: holder, Periods: periods, Reported: periods, Kinds: kindsOf(c.Kinds, present), Issued: issued, Bytes: size(c.Bytes), Namespaces: slices.Clone(slices.Compact(c.Namespaces)),
-			Following: c.Following, Followed: c.Followed, Kept: c.Kept, EvictedBefore: c.EvictedBefore, Error: strings.Clone(strings.ToValidUTF8(c.Error[:min(len(c.Error), maxError)], "")),
+			SeriesBytes: size(c.SeriesBytes), Following: c.Following, Followed: c.Followed, Kept: c.Kept, EvictedBefore: c.EvictedBefore, Error: strings.Clone(strings.ToValidUTF8(c.Error[:min(len(c.Error), maxError)], "")),
 		})
 	}
 	return r

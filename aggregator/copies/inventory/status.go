@@ -38,6 +38,9 @@ type departedNode struct {
 	Holders []string  `json:"holders,omitempty"`
 }
 
+// RegisterBytes returns the size of the stored register, which is at most shared.MaxContent.
+func (inv *Inventory) RegisterBytes() int { return inv.register.Status().Bytes }
+
 // Page returns the debug page of the register.
 func (inv *Inventory) Page() obs.Page {
 	return obs.Page{Name: "register", Title: "The nodes that have run during the retention", Data: inv.pageData}

@@ -42,6 +42,9 @@ type Agent struct {
 	// RingBytes is the size of the ring, Budget the disk space for copies, and Used the size of all
 	// copies, trusted or not. All are in bytes.
 	RingBytes, Budget, Used int64
+	// Space is [copies.Report.Space], and Retention the agent's own, in seconds.
+	Space     copies.Space
+	Retention int64
 	// Stopping is set while the agent waits to be released.
 	Stopping bool
 	// Copies lists the copies with a valid grant, sorted by node.
@@ -105,7 +108,7 @@ type Copy struct {
 	// Issued is when the grant was issued.
 	Issued time.Time
 	// The remaining fields are those of [copies.Copy].
-	Bytes                     int64
+	Bytes, SeriesBytes        int64
 	Namespaces                []string
 	Following, Followed, Kept bool
 	EvictedBefore             int64

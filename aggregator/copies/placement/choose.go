@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
 
 const (
@@ -39,9 +40,10 @@ func hash(name string) uint64 {
 // room returns the bytes that new copies may still take on a. It may be negative.
 func (a *agent) room() int64 { return a.Budget/100*fillPercent - a.load }
 
-// fullness returns the larger of the used shares of a's budget and of its connections, in steps.
+// fullness returns the largest of the used shares of a's budget, connections and number of copies, in steps.
 func (a *agent) fullness() int64 {
-	return max(a.load/max(1, a.Budget/loadSteps), int64(a.follows*loadSteps/maxFollows))
+	disk := (a.load + a.seriesLoad) / max(1, a.Budget/loadSteps)
+	return max(disk, int64(a.follows*loadSteps/maxFollows), int64(len(a.holdings)*loadSteps/copies.MaxCopies))
 }
 
 // A pool is a list of agents, sorted by hash.
@@ -89,7 +91,7 @@ func (h *history) chooseStaying(old, roomy, staying pool, first bool) *agent {
 	if h.count(func(c *holding) bool { return usable(c) && c.agent.old }) == 0 {
 		a := h.choose(old, first, func(a *agent) bool {
 			if h.own == nil {
-				return !a.troubled && h.fits(a)
+				return !a.troubled && h.fits(a) && !h.displacesSeries(a)
 			}
 			// Copies of departed nodes make room for a living one.
 			return !a.troubled && a.follows < maxOldFollows && h.size <= a.room()+a.spare
@@ -108,7 +110,16 @@ func (h *history) chooseStaying(old, roomy, staying pool, first bool) *agent {
 
 // fits reports whether a has room for a copy.
 func (h *history) fits(a *agent) bool {
-	return h.size <= a.room() && (h.own == nil || a.follows < maxFollows)
+	if h.own == nil { // The last places are for living nodes, and for only copies.
+		return h.size <= a.room() && len(a.holdings) < copies.MaxCopies*fillPercent/100
+	}
+	return h.size <= a.room() && a.follows < maxFollows
+}
+
+// displacesSeries reports whether a copy on a would leave too little room for all series there.
+func (h *history) displacesSeries(a *agent) bool {
+	series := a.seriesLoad + h.seriesSize
+	return series > 0 && h.size+series > a.room()
 }
 
 // choose returns the best agent of p that fits and has no copy, or nil. It considers the agents
@@ -120,11 +131,14 @@ func (h *history) choose(p pool, urgent bool, fits func(*agent) bool) (best *age
 	compared := false
 	for i := range min(len(p), candidates) {
 		a := p[(start+i)%len(p)]
+		if len(a.holdings)+len(a.Rejected) >= copies.MaxCopies {
+			continue
+		}
 		// A Hold on top of a copy without a valid grant would make its contents trusted.
 		if _, rejected := slices.BinarySearch(a.Rejected, h.node); rejected || a == h.own || h.on(a) != nil || !fits(a) {
 			continue
 		}
-		switch kind := bit(a.troubled)<<2 | bit(h.inZone(a.zone))<<1 | bit(urgent && a.taking >= maxTaking); {
+		switch kind := bit(a.troubled)<<3 | bit(h.displacesSeries(a))<<2 | bit(h.inZone(a.zone))<<1 | bit(urgent && a.taking >= maxTaking); {
 		case best == nil || kind < bestKind:
 			best, bestKind, compared = a, kind, false
 		case kind == bestKind && !compared:

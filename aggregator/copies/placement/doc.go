@@ -11,8 +11,8 @@
 //  2. A copy counts if its holder stays, it has all periods of all kinds that any agent has, and it follows the
 //     node's agent if that is alive. A copy that is being made counts while it makes progress.
 //  3. Copies stay where they are, so a node that joins moves nothing.
-//  4. One copy goes to a node that is older than a day. Other zones come next, and then the
-//     emptier of two candidates. A leaving node is chosen only if there is no other.
+//  4. One copy goes to a node that is older than a day. Room for the series comes next, then other
+//     zones, and then the emptier of two candidates. A leaving node is chosen only if there is no other.
 //  5. An agent that lacks periods of its own node restores them from the holders.
 //  6. An aggregator renews the grants of the copies that it wants. It drops another copy only once
 //     its grant has lapsed, which shows that no aggregator wants it. So aggregators with different

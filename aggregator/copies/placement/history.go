@@ -25,8 +25,8 @@ type history struct {
 	ownHas, available stock
 	// unsampled is set if an agent has series that the register confirms for time without samples.
 	unsampled bool
-	// size estimates a complete copy, in bytes.
-	size int64
+	// size estimates a complete copy without its series, and seriesSize these, in bytes.
+	size, seriesSize int64
 	// deferred is set if a new copy waits for other transfers. noRoom is set if there are agents
 	// without a copy, but none has room for one.
 	deferred, noRoom bool
@@ -110,6 +110,7 @@ func (h *history) add(a *agent, reported *inventory.Copy) *holding {
 	}
 	c.has = c.has.within(h.window)
 	a.holdings = append(a.holdings, c)
+	a.seriesLoad += c.SeriesBytes
 	if a == h.own {
 		h.restored = c
 		return c
@@ -128,6 +129,7 @@ func (r *round) readHistory(node string) *history {
 		if a := r.byName[reported.Holder]; a != nil {
 			c := h.add(a, reported)
 			h.available, h.size = h.available.union(c.has.intersect(c.reported())), max(h.size, c.Bytes)
+			h.seriesSize = max(h.seriesSize, c.SeriesBytes)
 		}
 	}
 	registered := r.view.Register.Node(node)

@@ -95,6 +95,18 @@ func (k *Keeper) setStatus(s Status) {
 	k.metrics.setStatus(&s)
 }
 
+// Excluded returns the nodes that --holders does not match.
+func (k *Keeper) Excluded() map[string]bool {
+	if k.holders.Empty() {
+		return nil
+	}
+	excluded := map[string]bool{}
+	for name, node := range k.from.Nodes.All() {
+		excluded[name] = !node.matches(k.holders)
+	}
+	return excluded
+}
+
 // Page returns the page /debug/copies.
 func (k *Keeper) Page() obs.Page {
 	return obs.Page{Name: "copies", Title: "Copies of each node's history", Data: func() any { return k.Status() }}

@@ -24,6 +24,13 @@ type Node struct {
 	Labels labels.Labels
 }
 
+func (n Node) matches(selector labels.Selector) bool {
+	if n.Labels == nil {
+		return selector.Matches(labels.Set(nil))
+	}
+	return selector.Matches(n.Labels)
+}
+
 // Nodes is the list of a cluster's nodes. Its owner updates it, and a keeper reads it. The zero
 // value has not been listed yet, and counts as listed from its first Set or Replace. It is safe for
 // concurrent use.

@@ -105,6 +105,8 @@ type agent struct {
 	// load is the size of the copies once all transfers have finished. spare is the part of it
 	// that belongs to departed nodes and that other holders have too. Both are in bytes.
 	load, spare int64
+	// seriesLoad is like load for the series, which take only the room that is left.
+	seriesLoad int64
 	// follows counts the copies of living nodes. taking and giving count transfers.
 	follows, taking, giving int
 	// troubled is set if one of the agent's transfers makes no progress.
@@ -172,10 +174,7 @@ func (r *round) readAgents() {
 		if at := r.last.received[a.Name]; r.since(at) < stallAfter {
 			r.memory.received[a.Name] = at
 		}
-		if node.Labels == nil {
-			node.Labels = labels.Set(nil)
-		}
-		matches := r.holders.Empty() || r.listed && r.holders.Matches(node.Labels)
+		matches := r.holders.Empty() || r.listed && node.matches(r.holders)
 		a.excluded = r.listed && !matches
 		a.allowed = expected && matches
 		a.eligible = a.allowed && a.reachable && !a.Stopping && a.Budget > 0

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -185,8 +186,8 @@ func (r *round) problems(why *causes) obs.Problems {
 	}
 	add(why.fewHolders, "node", "There are too few copies of %s (%s): --copies is %d, but only %s can hold copies, and none counts for its own node. "+
 		"Leaving nodes, older agents and nodes that --holders excludes do not count. Add nodes, widen --holders or lower --copies.", r.copies, obs.Count(why.holders, "agent"))
-	add(why.noRoom, "node", "There is no room for all copies of %s (%s). They need %s more, which is %s on each holder, and one holder follows at most %d living nodes. "+
-		"Raise the agents' --max-copies-disk, or allow more holders.", obs.Bytes(s.NeededBytes), obs.Bytes(s.NeededBytes/int64(max(1, why.holders))), maxFollows)
+	add(why.noRoom, "node", "There is no room for all copies of %s (%s). They need %s more, which is %s on each holder, and one holder keeps at most %d nodes, %d of them living. "+
+		"Raise the agents' --max-copies-disk, or allow more holders.", obs.Bytes(s.NeededBytes), obs.Bytes(s.NeededBytes/int64(max(1, why.holders))), copies.MaxCopies, maxFollows)
 	add(why.trimmed, "time", "Holders have deleted the oldest blocks of a copy for lack of room, %s (%s). Raise the agents' --max-copies-disk.")
 	add(why.stalled, "transfer", "There is no progress in %s (%s).%s Check whether agents can connect to each other's peer port, and the holder's disk.", why.lastError)
 	add(why.rejected, "agent", "There are copies without a valid grant on %s (%s). They are not used, and will be deleted. This is normal after the CA was replaced.")

@@ -199,6 +199,7 @@ func (r *round) account(c *holding) {
 		a.taking++
 		if c != c.of.restored {
 			a.load += max(0, c.of.size-c.Bytes)
+			a.seriesLoad += max(0, c.of.seriesSize-c.SeriesBytes)
 		}
 		if from := c.transfer.from; len(from) > 0 && r.byName[from[0]] != nil {
 			r.byName[from[0]].giving++

@@ -20,6 +20,7 @@ const (
 	AlertsForState       = "ALERTS_FOR_STATE"
 	HistoryLost          = "rollcall_history_lost_seconds"
 	NotificationsFailing = "rollcall_notifications_failing"
+	RetentionNeed        = "rollcall_retention_need_ratio"
 	RuleSourcesFailing   = "rollcall_rule_sources_failing"
 	RulesFailing         = "rollcall_rules_failing"
 	SinkFailing          = "rollcall_sink_failing"
@@ -31,6 +32,7 @@ var Help = map[string]string{
 	AlertsForState:       "When the condition of a pending or firing alert began to hold, in Unix seconds.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
 	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",
+	RetentionNeed:        "Share of a limit that the whole retention is expected to take, if that is 0.9 or more.",
 	RuleSourcesFailing:   "Files and PrometheusRule objects that fail to load.",
 	RulesFailing:         "Rules whose last evaluation failed.",
 	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",
@@ -38,6 +40,7 @@ var Help = map[string]string{
 
 // The labels of these metrics.
 const (
+	LimitLabel    = "limit"
 	NodeLabel     = "node"
 	ReceiverLabel = "receiver"
 	SinkLabel     = "sink"
@@ -52,6 +55,8 @@ func HasLabel(metric, label string) bool {
 		return label == NodeLabel
 	case NotificationsFailing:
 		return label == ReceiverLabel
+	case RetentionNeed:
+		return label == LimitLabel
 	case SinkFailing:
 		return label == SinkLabel
 	}

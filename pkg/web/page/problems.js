@@ -8,6 +8,7 @@ import { count, moment } from './units.js';
 const labels = {
   crash_loop: 'Crash loop', oom_kill: 'OOM kill', cannot_start: 'Cannot start', pending: 'Pending', near_memory_limit: 'Near memory limit',
   throttled: 'CPU throttled', volume_full: 'Volume full', node_hot: 'Hot node', node_missing: 'Node missing', node_not_ready: 'Node not ready', alert: 'Alert',
+  retention: 'Retention',
 };
 const label = type => labels[type] ?? type;
 

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/forecast"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
@@ -15,10 +16,11 @@ import (
 )
 
 // wireJournal supplies ALERTS and Rollcall's own health to PromQL. sink may be nil.
-func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, alerts alerting, rules *rule.Loader, sink *sqlsink.Sink) {
+func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, alerts alerting, rules *rule.Loader, sink *sqlsink.Sink, limits *forecast.Forecast) {
 	j.Begun = alerts.restored
 	j.Add(alerts.manager.Supply)
 	j.Add(lostHistory(a.fleet))
+	j.Add(retentionNeeds(limits))
 	j.Add(func(add func(labels.Labels, float64)) {
 		add(labels.FromStrings(model.MetricNameLabel, journal.RuleSourcesFailing), float64(len(rules.Errors())))
 		if sink != nil {
@@ -51,6 +53,19 @@ func lostHistory(f *fleet.Fleet) journal.Supplier {
 		}
 		for _, node := range undecided {
 			add(labels.FromStrings(model.MetricNameLabel, journal.HistoryLost, journal.NodeLabel, node), journal.Undecided)
+		}
+	}
+}
+
+// retentionNeeds returns the supplier of the limits that may not last for the retention.
+func retentionNeeds(limits *forecast.Forecast) journal.Supplier {
+	return func(add func(labels.Labels, float64)) {
+		shortages, err := limits.Shortages()
+		if err != nil {
+			add(labels.FromStrings(model.MetricNameLabel, journal.RetentionNeed), journal.Undecided)
+		}
+		for _, s := range shortages {
+			add(labels.FromStrings(model.MetricNameLabel, journal.RetentionNeed, journal.LimitLabel, string(s.Limit)), s.Need)
 		}
 	}
 }

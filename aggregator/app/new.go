@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/triage"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/workloads"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/forecast"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
@@ -141,6 +142,17 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return err
 	}
 
+	// The placement of copies, the delivery of change logs to agents, and their handover between aggregators.
+	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: inv, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
+	if err != nil {
+		return err
+	}
+	peers := aggregatorClient{id, cfg.Agents.Dial}
+	changes := a.wireChanges(recorder, inv, keeper, id, peers)
+	limits := forecast.New(forecast.Config{
+		Inventory: inv, Copies: cfg.Placement.Copies, Excluded: keeper.Excluded, ClusterFile: changes.archive.FileBytes, Memory: recorder.Fill,
+	})
+
 	// The protocols. The open routes have no authentication. The callers' routes return only the
 	// data that the authenticated caller may see.
 	open, callers, public := http.NewServeMux(), new(routes), http.NewServeMux()
@@ -156,7 +168,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
 			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
-			Problems: &triage.Source{Fleet: source, Throttling: throttled, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, Log: log},
+			Problems: &triage.Source{Fleet: source, Throttling: throttled, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, Shortages: limits.Shortages, Log: log},
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))
@@ -166,14 +178,6 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	site := web.Config{Resolution: cfg.Resolution, States: kube.Objects != nil}
 	page := web.New(site)
 	page.AddTo(public, http.NotFoundHandler()) // a browser loads the page before it has a token
-
-	// The placement of copies, the delivery of change logs to agents, and their handover between aggregators.
-	keeper, err := placement.New(cfg.Placement, placement.Sources{Inventory: inv, Identity: id, Expected: members.expected.Nodes, Nodes: kube.Nodes}, log, reg)
-	if err != nil {
-		return err
-	}
-	peers := aggregatorClient{id, cfg.Agents.Dial}
-	changes := a.wireChanges(recorder, inv, keeper, id, peers)
 
 	// Readiness. An aggregator that has waited for a fleet and found none is ready to report that.
 	ready.Add("roster", members.settled)
@@ -217,7 +221,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		a.work, pages = append(a.work, sink.Run), append(pages, sink.Page())
 	}
 	if rules != nil {
-		a.wireJournal(cfg.PromQL.Journal, cfg.Resolution, alerting, rules, sink)
+		a.wireJournal(cfg.PromQL.Journal, cfg.Resolution, alerting, rules, sink, limits)
 	}
 
 	// The plain HTTP servers.

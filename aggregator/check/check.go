@@ -33,7 +33,8 @@ Checks that every node responds, and reports the missing nodes with the reasons.
 
 It queries an aggregator until all nodes have new samples, and fails if some have
 none after --within. It warns if pods run on nodes that Rollcall does not read.
-It also warns of failing receivers and rule files of alerts. helm test runs it.
+It also warns of failing receivers and rule files of alerts, and of limits that
+will not last for the retention. helm test runs it.
 
   rollcall-aggregator check --server http://rollcall-aggregator.rollcall:8000`
 
@@ -79,6 +80,7 @@ func Command() cli.Command {
 			}
 			reportSources(ctx, api, c.sources, os.Stdout)
 			warnOfAlerting(ctx, api, os.Stdout)
+			warnOfRetention(ctx, api, os.Stdout)
 			return nil
 		}}
 }

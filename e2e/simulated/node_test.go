@@ -65,6 +65,8 @@ type node struct {
 	every time.Duration
 	// retention, if not 0, replaces the agent's retention from its next start on.
 	retention time.Duration
+	// seriesBudget, if not 0, replaces the disk space for its series, in bytes.
+	seriesBudget int64
 	// lacks are the capabilities that the agent does not announce, from its next start on.
 	lacks roster.Capabilities
 	// sources are the agent's sources of labelled series, from its next start on.
@@ -110,7 +112,7 @@ func (n *node) start() {
 	} else {
 		a.holder = holder.New(holder.Config{
 			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
-			SeriesBudget: series.DefaultBudget, Sources: collect.Names(n.sources), Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
+			SeriesBudget: cmp.Or(n.seriesBudget, series.DefaultBudget), Sources: collect.Names(n.sources), Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
 			StopTimeout: n.fleet.stopTimeout,
 		}, silent, reg)
 		handler = a.holder.Handler(http.NotFoundHandler())

@@ -74,6 +74,9 @@ func (c *churn) rollOut() {
 			c.t.Errorf("%v were not released", batch)
 		}
 		c.wait(readyAfter)
+		if got := c.retentionProblems(); len(got) > 0 {
+			c.t.Errorf("the rollout causes the problems %+v", got)
+		}
 	}
 	c.bandwidth.Store(0)
 	c.wait(2 * repairWithin)

@@ -38,6 +38,7 @@ func withTroubles(t *testing.T, objects []watchertest.Object, test func(c *churn
 			if name == "sick" {
 				n.entities[0].cpu = nodeCores * 1000 * milli
 				n.add("shop/database/database", "app", schedule{10, 0}).memory = 1000 * mebi
+				n.seriesBudget = 40 << 10
 				n.asks = withVolumes{n.standIn, objects}
 			}
 			for _, source := range labelled.Sources() {

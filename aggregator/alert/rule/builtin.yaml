@@ -651,6 +651,17 @@ groups:
       action: Check on the aggregator's debug pages that each node has a copy, and that the agents have enough disk space.
       link: /
 
+  - alert: RollcallRetentionAtRisk
+    expr: max by (limit) (rollcall_retention_need_ratio)
+    for: 15m
+    keep_firing_for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: A limit may end history before the retention does.
+      description: The whole retention is expected to need {{ humanizePercentage $value }} of Rollcall's limit for {{ $labels.limit }}.
+      action: Raise the agents' --max-disk for samples, changes or cluster_log, --max-series-disk for series, and --max-copies-disk for copies. Raise the aggregators' --state-budget for cluster_log_memory. Otherwise, lower the retention.
+      link: /
+
   - alert: RollcallSinkFailing
     expr: max by (sink) (rollcall_sink_failing) == 1
     for: 15m

@@ -39,6 +39,7 @@ type Facts struct {
 	Volumes []Volume
 	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
 	Throttling []Throttling
+	Shortages  []Shortage
 	Alerts     []Firing
 }
 
@@ -56,7 +57,8 @@ func Find(f *Facts, limit int) List {
 		all = append(all, check(f)...)
 	}
 	slices.SortFunc(all, compare)
-	all = withAlerts(f, group(withoutEchoes(all)))
+	all = append(group(withoutEchoes(all)), shortages(f)...)
+	all = withAlerts(f, all)
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {
 		list.Counts[p.Type]++

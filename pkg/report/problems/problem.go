@@ -32,12 +32,14 @@ const (
 	Throttled Type = "throttled"
 	// NodeHot means that a node uses nearly all of its allocatable CPU or memory.
 	NodeHot Type = "node_hot"
+	// Retention means that one of Rollcall's limits may end history before the retention does.
+	Retention Type = "retention"
 	// Alert means that an alert is firing, and that no other problem reports the same.
 	Alert Type = "alert"
 )
 
 // Types lists all types, the worst first.
-var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, Throttled, NodeHot, Alert}
+var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, Throttled, NodeHot, Retention, Alert}
 
 // A Severity ranks a problem.
 type Severity string
@@ -53,7 +55,7 @@ const (
 type Problem struct {
 	Type     Type     `json:"type"`
 	Severity Severity `json:"severity"`
-	// Kind, Namespace and Name identify the object. Of several pods, it is the worst. An alert may name none.
+	// Kind, Namespace and Name identify the object. Of several pods, it is the worst. An alert or a limit may name none.
 	Kind      state.Kind  `json:"kind"`
 	Namespace string      `json:"namespace,omitempty"`
 	Name      string      `json:"name"`
@@ -64,7 +66,7 @@ type Problem struct {
 	Since int64 `json:"since,omitempty"`
 	// Count is the number of objects that have the problem.
 	Count int `json:"count"`
-	// Reason is Kubernetes' word for the cause, such as OOMKilled or Unschedulable.
+	// Reason is Kubernetes' word for the cause, such as OOMKilled or Unschedulable. For [Retention], it is the [Limit].
 	Reason string `json:"reason,omitempty"`
 	// Detail is one sentence about the object. Message is that of a Warning event that explains the problem.
 	Detail  string `json:"detail"`

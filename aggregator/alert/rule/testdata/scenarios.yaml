@@ -585,12 +585,14 @@
 - name: Rollcall fails for an hour
   series: |
     rollcall_history_lost_seconds{node="n1"} 900x59
+    rollcall_retention_need_ratio{limit="series"} 2x59
     rollcall_sink_failing{sink="sql"} 1x59 0x120
     rollcall_rules_failing 2x59 0x120
     rollcall_rule_sources_failing 1x59 0x120
     rollcall_notifications_failing{receiver="slack"} 1x59 0x120
   fires:
   - 'RollcallHistoryLost{} 10-65'
+  - 'RollcallRetentionAtRisk{limit="series"} 15-90'
   - 'RollcallSinkFailing{sink="sql"} 15-65'
   - 'RollcallRulesFailing{} 15-65'
   - 'RollcallRulesNotLoaded{} 15-60'
@@ -600,6 +602,7 @@
     up{node="n1", job="kubelet", metrics_path="/metrics"} 0x3 1x176
     kube_node_status_condition{node="n1", condition="Ready", status="true"} 1x180
     rollcall_history_lost_seconds{node="n2"} 30x59
+    rollcall_retention_need_ratio{limit="series"} 1x3
     rollcall_sink_failing{sink="sql"} 1x3 0x176
     rollcall_rules_failing 1x3 0x176
     rollcall_rule_sources_failing 1x3 0x176

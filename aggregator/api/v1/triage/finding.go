@@ -58,6 +58,7 @@ func (r *run) find(ctx context.Context) (finding, error) {
 			return finding{}, err
 		}
 	}
+	r.readShortages()
 	if r.alertsUnchecked {
 		r.skip(problems.ErrAlertsNotRestored.Error(), problems.Alert)
 	}

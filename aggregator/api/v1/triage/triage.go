@@ -25,7 +25,7 @@ import (
 
 // The checks by the facts that they need.
 var (
-	ofNodes     = []problems.Type{problems.NodeNotReady, problems.NodeMissing, problems.NodeHot}
+	ofNodes     = []problems.Type{problems.NodeNotReady, problems.NodeMissing, problems.NodeHot, problems.Retention}
 	ofPodStates = []problems.Type{problems.CrashLoop, problems.OOMKill, problems.CannotStart, problems.Pending, problems.NearMemoryLimit}
 )
 
@@ -60,6 +60,8 @@ type Source struct {
 	Timeout time.Duration
 	// Allocatable, if not nil, returns the resources that a node offers to pods.
 	Allocatable func(node string) model.Resources
+	// Shortages, if not nil, returns the limits that may not last for the retention. Its error is shown to callers.
+	Shortages func() ([]problems.Shortage, error)
 	// Log receives panics. It may be nil.
 	Log *slog.Logger
 
@@ -174,6 +176,18 @@ func (r *run) readAlerts(ctx context.Context) (err error) {
 		return nil
 	}
 	return err
+}
+
+// readShortages reads the forecast for the retention. It names nodes, so it needs the right to see them.
+func (r *run) readShortages() {
+	if r.Shortages == nil || r.nodes.Empty() {
+		return
+	}
+	shortages, err := r.Shortages()
+	if err != nil {
+		r.skip(err.Error(), problems.Retention)
+	}
+	r.facts.Shortages = shortages
 }
 
 // since returns the last seconds, and the time in which the query runs.

@@ -53,13 +53,16 @@ func (r rights) Events(context.Context, []string) (query.Namespaces, error) {
 func TestCallersSeeTheirOwnProblems(t *testing.T) {
 	const (
 		shop     = "oom_kill shop-gone, pending shop-big%s, volume_full shop-data, near_memory_limit shop-0"
-		noNodes  = ", not [node_not_ready node_missing node_hot]"
+		noNodes  = ", not [node_not_ready node_missing node_hot retention]"
 		noPods   = ", not [crash_loop oom_kill cannot_start pending near_memory_limit volume_full throttled]"
 		together = "oom_kill shop-gone, oom_kill vault-gone, pending shop-big no room, pending vault-big no room, volume_full shop-data, " +
-			"volume_full vault-data, near_memory_limit shop-0, near_memory_limit vault-0, node_hot node-0"
+			"volume_full vault-data, near_memory_limit shop-0, near_memory_limit vault-0, node_hot node-0, retention node-0"
 	)
 	synctest.Test(t, func(t *testing.T) {
 		_, s := troubled(t, 1)
+		s.Shortages = func() ([]problems.Shortage, error) {
+			return []problems.Shortage{{Limit: problems.SamplesDisk, Node: "node-0"}}, nil
+		}
 		tenant, reader := rights{pods: []string{"shop"}}, rights{pods: []string{"shop"}, events: []string{"shop"}}
 		for _, tt := range []struct { // All share the cache.
 			caller          *query.Caller
@@ -69,7 +72,7 @@ func TestCallersSeeTheirOwnProblems(t *testing.T) {
 			{nil, "shop", fmt.Sprintf(shop, " no room")},
 			{query.NewCaller(tenant), "", fmt.Sprintf(shop, "") + noNodes},
 			{query.NewCaller(reader), "shop", fmt.Sprintf(shop, " no room")},
-			{query.NewCaller(rights{nodes: true}), "", "node_hot node-0" + noPods},
+			{query.NewCaller(rights{nodes: true}), "", "node_hot node-0, retention node-0" + noPods},
 		} {
 			if got := report(query.WithCaller(t.Context(), tt.caller), s, tt.namespace); got != tt.want {
 				t.Errorf("got  %s\nwant %s", got, tt.want)

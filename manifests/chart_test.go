@@ -87,6 +87,7 @@ func kustomize(t *testing.T, components string, lines ...string) string {
 var switches = map[string]string{
 	"":                     "",
 	"persistent":           "persistence: {type: hostPath}",
+	"two-weeks":            "retention: 2w",
 	"hand-over":            "agent: {updateStrategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 10%, maxUnavailable: 0}}}",
 	"kubelet-insecure-tls": "kubelet: {insecureTLS: true}",
 	"monitoring":           "prometheus: {enabled: true, podMonitor: {enabled: true}}",
@@ -155,6 +156,7 @@ func text(t *testing.T, object map[string]any) string {
 // everything sets all values that are for users to set.
 const everything = `
 createNamespace: true
+retention: 3d
 image: {registry: registry.example.com/rollcall, pullPolicy: Always}
 imagePullSecrets: [{name: password}]
 commonLabels: {team: observing}

@@ -14,15 +14,41 @@ func TestNotesOnReboots(t *testing.T) {
 		"{openShift: true, copies: {count: 0}}": "set copies.count=2 and reboot one node at a time",
 		"persistence: {type: hostPath}":         "",
 	} {
-		args := append([]string{"install", "rollcall", "chart", "--namespace", "rollcall", "--values", "-"}, connected(t, nil, empty(1))...)
-		out, err := tool(t, []byte(values), "helm", args...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, notes, _ := strings.Cut(out, "\nNOTES:\n")
+		notes := notesFor(t, values)
 		warns := strings.Contains(notes, "graceful node shutdown")
 		if warns != (remedy != "") || !strings.Contains(notes, remedy) {
 			t.Errorf("%s: want the remedy %q in\n%s", values, remedy, notes)
 		}
 	}
+}
+
+func TestNotesOnRetention(t *testing.T) {
+	for _, tt := range []struct {
+		values, want string
+		recommends   bool
+	}{
+		{"", "1d of history, and use up to 0.5 GiB", false},
+		{"retention: 14d", "14d of history, and use up to 5.5 GiB", true},
+		{"{retention: 14d, persistence: {type: hostPath}}", "5.5 GiB", false},
+		{"{retention: 14d, openShift: true}", "Each update moves", false},
+		{"retention: 30d", "longest tested retention is 14d", true},
+		{"agent: {extraArgs: [--max-disk=1Gi]}", "does not account for --max-disk=1Gi", false},
+	} {
+		notes := notesFor(t, tt.values)
+		if !strings.Contains(notes, tt.want) || strings.Contains(notes, "persistent storage is recommended") != tt.recommends {
+			t.Errorf("want %+v, got\n%s", tt, notes)
+		}
+	}
+}
+
+// notesFor returns the notes of an installation on one node.
+func notesFor(t *testing.T, values string) string {
+	t.Helper()
+	args := append([]string{"install", "rollcall", "chart", "--namespace", "rollcall", "--values", "-"}, connected(t, nil, empty(1))...)
+	out, err := tool(t, []byte(values), "helm", args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, notes, _ := strings.Cut(out, "\nNOTES:\n")
+	return notes
 }

@@ -26,6 +26,10 @@ createNamespace: false
 # Leave user and group IDs to OpenShift. See docs/platforms.md.
 openShift: false
 
+# How long agents keep all kinds of history, such as 36h, 14d or 2w. The default is a day. The chart derives
+# the disk budgets and the size of the volume from it. See docs/settings.md.
+retention: ""
+
 # The DaemonSet of agents, which read the kubelet and store their node's history.
 agent: &agent
   image:
@@ -114,8 +118,9 @@ persistence: &persistence
   # The directory on the node, for the type hostPath.
   hostPath: /var/lib/rollcall
   # The size limit of the emptyDir, for the node's own history. It must be twice the agents'
-  # --max-disk. The chart adds copies.maxDisk and sources.maxDisk.
-  sizeLimit: 256Mi
+  # --max-disk. The chart adds copies.maxDisk and sources.maxDisk. The default is 256Mi, or more with
+  # retention.
+  sizeLimit: ""
 
 # Copies of each node's history on other nodes, so that it outlives the node.
 copies: &copies
@@ -124,8 +129,8 @@ copies: &copies
   # A label selector for the nodes that may keep copies, such as pool=system. The default is all
   # nodes. See docs/security.md.
   holders: ""
-  # The disk space for copies on each node, in Mi or Gi.
-  maxDisk: 256Mi
+  # The disk space for copies on each node, in Mi or Gi. The default is 256Mi, or more with retention.
+  maxDisk: ""
 
 # What agents read beside the kubelet's summary. See docs/sources.md.
 sources: &sources
@@ -137,8 +142,8 @@ sources: &sources
   # CPU throttling, disk I/O and packets from cAdvisor, and the kubelet's own metrics. Agents may
   # then get nodes/metrics.
   kubeletMetrics: false
-  # The disk space for these series on each node, in Mi or Gi.
-  maxDisk: 32Mi
+  # The disk space for these series on each node, in Mi or Gi. The default is 32Mi, or more with retention.
+  maxDisk: ""
 
 # The history of pods, workloads and events, for /api/v1/workload, /api/v1/event and kube_* series.
 states: &states

@@ -56,19 +56,3 @@ its lookup. Without a cluster, this only detects that copies are off.
 {{- end }}
 {{- if ne $count "0" }}true{{ end }}
 {{- end }}
-
-{{/* The size limit of the agents' emptyDir. Agents keep their copies for a while after copies are turned off. */}}
-{{- define "rollcall.sizeLimit" -}}
-{{- if .Values.persistence.sizeLimit -}}
-{{ add (include "rollcall.mebibytes" .Values.persistence.sizeLimit) (include "rollcall.mebibytes" .Values.copies.maxDisk) (include "rollcall.mebibytes" .Values.sources.maxDisk) }}Mi
-{{- else -}}
-{{ .Values.persistence.sizeLimit }}
-{{- end }}
-{{- end }}
-
-{{/* A quantity in Mi, rounded up: "1Gi", or a number of bytes. */}}
-{{- define "rollcall.mebibytes" -}}
-{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 "Ei" 0x1p60 }}
-{{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
-{{- divf (mulf (trimSuffix $unit (toString .)) (get $units $unit)) 0x1p20 | ceil | int64 }}
-{{- end }}

@@ -20,14 +20,12 @@ lacked are missing too, so templates must accept nil for every key.
 {{- end }}
 {{- /* --reuse-values from a chart without copies has neither their values nor their defaults. */}}
 {{- $_ := set .Values "copies" (.Values.copies | default dict) }}
-{{- range $key, $default := dict "count" 2 "maxDisk" "256Mi" }}
-  {{- if kindIs "invalid" (index $.Values.copies $key) }}
-    {{- $_ := set $.Values.copies $key $default }}
-  {{- end }}
+{{- if kindIs "invalid" .Values.copies.count }}
+  {{- $_ := set .Values.copies "count" 2 }}
 {{- end }}
 {{- /* The same holds for sources, states and agentless. */}}
 {{- $_ := set .Values "sources" (.Values.sources | default dict) }}
-{{- range $key, $default := dict "proc" true "host" false "kubeletMetrics" false "maxDisk" "32Mi" }}
+{{- range $key, $default := dict "proc" true "host" false "kubeletMetrics" false }}
   {{- if kindIs "invalid" (index $.Values.sources $key) }}
     {{- $_ := set $.Values.sources $key $default }}
   {{- end }}

@@ -2,6 +2,8 @@
 {{- if and .Values.openShift (eq .Values.persistence.type "hostPath") }}
 {{- fail "openShift and persistence.type=hostPath exclude each other: the node's directory belongs to a fixed user" }}
 {{- end }}
+{{- $hours := include "rollcall.retentionHours" . | int }}
+{{- $disk := include "rollcall.disk" . | fromYaml }}
 # manifests/base/agent.yaml explains the fixed settings.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -45,7 +47,7 @@ spec:
       {{- with .Values.agent.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: {{ gt $hours 24 | ternary 612 30 }}
       {{- with .Values.agent.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}
@@ -108,11 +110,20 @@ spec:
         {{- if .Values.sources.kubeletMetrics }}
         - --sources=cadvisor,kubelet
         {{- end }}
-        {{- if ne .Values.sources.maxDisk "32Mi" }}
-        - --max-series-disk={{ .Values.sources.maxDisk }}
+        {{- if ne $hours 24 }}
+        - --metric-duration={{ $hours }}h
         {{- end }}
-        {{- if ne .Values.copies.maxDisk "256Mi" }}
-        - --max-copies-disk={{ .Values.copies.maxDisk }}
+        {{- if ne $disk.samples "128Mi" }}
+        - --max-disk={{ $disk.samples }}
+        {{- end }}
+        {{- if ne $disk.series "32Mi" }}
+        - --max-series-disk={{ $disk.series }}
+        {{- end }}
+        {{- if ne $disk.copies "256Mi" }}
+        - --max-copies-disk={{ $disk.copies }}
+        {{- end }}
+        {{- if gt $hours 24 }}
+        - --stop-timeout=10m
         {{- end }}
         {{- if .Values.kubelet.caConfigMap }}
         - --kubelet-certificate-authority=/var/run/kubelet-ca/ca.crt
@@ -215,7 +226,7 @@ spec:
           sizeLimit: 1Mi
         {{- else }}
         emptyDir:
-          sizeLimit: {{ include "rollcall.sizeLimit" . }}
+          sizeLimit: {{ $disk.volume }}
         {{- end }}
       # Optional, so that the agent can start sampling before an aggregator has written
       # them.

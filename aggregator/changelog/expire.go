@@ -13,25 +13,25 @@ import (
 )
 
 const (
-	// Budget is the default limit of the history in memory, in bytes. Current objects do not count.
-	Budget = 64 << 20
-	// nodeBudget limits the history of one node, in bytes, so that a whole update fits into a request.
-	nodeBudget = 6 << 20
 	// minLinger is the lowest [Config.Linger]. In this time, history reaches the holders of the node's copies.
 	minLinger = 2 * time.Minute
 	// offAge is how long history is kept if recording is off. It covers a range of five minutes
 	// and PromQL's lookback.
 	offAge = 10 * time.Minute
+	// unknownAge is how long history is kept while the retention is unknown. A new aggregator would otherwise
+	// drop what it has just received from another.
+	unknownAge = 31 * DefaultRetention
 	// sweepInterval is the time between two searches for expired history.
 	sweepInterval = 10 * time.Second
 )
 
-// Run drops expired history until ctx ends. The function retention returns the age limit.
+// Run drops expired history until ctx ends. The function retention returns the age limit, or 0 while that
+// is unknown.
 func (r *Recorder) Run(ctx context.Context, retention func() time.Duration) {
 	for sleep.UntilTick(ctx, sweepInterval) {
 		age := offAge
 		if !r.cfg.Off {
-			age = retention()
+			age = cmp.Or(retention(), unknownAge)
 		}
 		r.sweep(time.Now().Unix(), int64(age.Seconds()))
 	}
@@ -42,9 +42,11 @@ func (r *Recorder) sweep(now, age int64) {
 	defer r.mu.Unlock()
 	r.quotas.expire(now)
 	r.expired = now - age
+	r.budget = r.cfg.budgetFor(age)
 	kept := period.Period{From: r.expired, To: math.MaxInt64}
 	for _, w := range r.kinds {
 		w.log.restored = w.log.restored.Within(kept)
+		w.evictedEarlier = w.evictedEarlier.Within(kept)
 		if r.trim(w.log, now-age) {
 			w.log.tight = false
 		}
@@ -124,86 +126,4 @@ func (r *Recorder) evict(l *log, before int64) bool {
 		l.delivery.reset()
 	}
 	return dropped
-}
-
-// charge adds to the size of a log's history.
-func (r *Recorder) charge(l *log, bytes int) {
-	l.bytes += bytes
-	r.bytes += bytes
-	if l.node != "" && l.bytes > nodeBudget {
-		r.oversized = l
-	}
-}
-
-// enforceBudget drops the oldest history of the largest logs while there is too much. Each kind has an
-// equal claim, and so have all nodes together. What one does not use goes to the others. It frees a
-// tenth more than necessary, so that it rarely has work.
-func (r *Recorder) enforceBudget() {
-	if l := r.oversized; l != nil {
-		r.oversized = nil
-		r.shrink(l, nodeBudget/10*9)
-	}
-	if r.bytes <= r.cfg.Budget {
-		return
-	}
-	var kinds, nodes []int
-	ofNodes := r.bytes
-	for _, w := range r.kinds {
-		kinds, ofNodes = append(kinds, w.log.bytes), ofNodes-w.log.bytes
-	}
-	for _, l := range r.nodes {
-		nodes = append(nodes, l.bytes)
-	}
-	share := fairShare(append(kinds, ofNodes), r.cfg.Budget/10*9)
-	for _, w := range r.kinds {
-		r.shrink(w.log, share)
-	}
-	share = fairShare(nodes, share)
-	for _, l := range r.nodes {
-		r.shrink(l, share)
-	}
-}
-
-// fairShare returns the limit for each of the sizes at which their sum is at most total.
-func fairShare(sizes []int, total int) int {
-	slices.Sort(sizes)
-	rest := total
-	for i, size := range sizes {
-		if share := rest / (len(sizes) - i); size > share {
-			return share
-		}
-		rest -= size
-	}
-	return total
-}
-
-// shrink drops the oldest history of a log until it has at most limit bytes.
-func (r *Recorder) shrink(l *log, limit int) {
-	if l.bytes <= limit {
-		return
-	}
-	type piece struct {
-		ended int64
-		size  int
-	}
-	var pieces []piece
-	for _, e := range l.entries {
-		for i := 1; i < len(e.Versions); i++ {
-			pieces = append(pieces, piece{e.Versions[i].At, historySize(&state.History{Ref: e.Ref, Versions: e.Versions[i-1 : i+1]})})
-		}
-	}
-	for i := range l.events {
-		pieces = append(pieces, piece{l.events[i].Last, eventSize(&l.events[i].Event)})
-	}
-	slices.SortFunc(pieces, func(a, b piece) int { return cmp.Compare(a.ended, b.ended) })
-	size, rest := l.bytes, l.bytes
-	for _, p := range pieces {
-		rest -= p.size
-		if rest <= limit {
-			r.evict(l, p.ended+1)
-			break
-		}
-	}
-	l.tight = true
-	r.evicted += size - l.bytes
 }

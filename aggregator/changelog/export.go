@@ -26,6 +26,8 @@ type summary struct {
 type watchSummary struct {
 	Watched  period.Set `json:"watched"`
 	Failures []Gap      `json:"failures,omitempty"`
+	// Evicted is the time that the log of the kind has lost for lack of room.
+	Evicted period.Set `json:"evicted,omitempty"`
 }
 
 // A part holds some histories or events of the log of a node or a kind. Or it lists the kinds whose
@@ -49,7 +51,7 @@ func (r *Recorder) summarize() summary {
 	for kind, w := range r.kinds {
 		if len(w.watched) > 0 {
 			failures := slices.DeleteFunc(w.gaps(past), func(g Gap) bool { return !g.Failing })
-			s.Watches[kind] = watchSummary{w.watched.Within(past), failures}
+			s.Watches[kind] = watchSummary{w.watched.Within(past), failures, w.evictedTime()}
 		}
 	}
 	return s

@@ -34,8 +34,8 @@ const (
 	rosterPoll = 50 * time.Millisecond
 	// maxTransfers limits the transfers that an aggregator serves at a time.
 	maxTransfers = 2
-	// maxPart limits a part, in bytes. One history may fill the budget, and its JSON is larger.
-	maxPart = 4 * Budget
+	// partBudgets limits a part, in multiples of the budget. One history may fill the budget, and its JSON is larger.
+	partBudgets = 4
 )
 
 var (
@@ -180,6 +180,7 @@ func (h *Handover) fetch(ctx context.Context, m roster.Member, patient bool) err
 	default:
 		return fmt.Errorf("GET %s: %s", HandoverPath, resp.Status)
 	}
+	maxPart := partBudgets * int64(max(Budget, h.cfg.Recorder.cfg.MaxBudget))
 	body := &io.LimitedReader{R: resp.Body, N: maxPart}
 	in := json.NewDecoder(body)
 	var s summary

@@ -148,4 +148,5 @@ func (w *watch) inherit(s watchSummary) {
 	}
 	w.setFailures(append(failures, w.failures...))
 	w.watched = w.watched.Union(s.Watched)
+	w.evictedEarlier = w.evictedEarlier.Union(s.Evicted)
 }

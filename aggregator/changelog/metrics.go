@@ -30,8 +30,11 @@ func NewMetrics(r *Recorder, reg prometheus.Registerer) *Metrics {
 	}
 	reg.MustRegister(m.updates,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "rollcall_changelog_history_bytes", Help: "Estimated size of the earlier states and the events in memory. The limit is 64 MiB.",
+			Name: "rollcall_changelog_history_bytes", Help: "Estimated size of the earlier states and the events in memory.",
 		}, read(&r.bytes)),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "rollcall_changelog_budget_bytes", Help: "Limit of rollcall_changelog_history_bytes; see --state-budget.",
+		}, read(&r.budget)),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "rollcall_changelog_evicted_bytes_total", Help: "Estimated size of the earlier states and the events that were dropped from memory for lack of room.",
 		}, read(&r.evicted)),

@@ -48,7 +48,7 @@ func Page(r *Recorder, s *Sender, h *Handover, a *Archive) obs.Page {
 func (r *Recorder) describe(p *page) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	p.Recording, p.HistoryBytes, p.BudgetBytes, p.Nodes = !r.cfg.Off, r.bytes, r.cfg.Budget, len(r.nodes)
+	p.Recording, p.HistoryBytes, p.BudgetBytes, p.Nodes = !r.cfg.Off, r.bytes, r.budget, len(r.nodes)
 	for _, l := range r.nodes {
 		if l.delivery.behind() {
 			p.WaitingNodes++

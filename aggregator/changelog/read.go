@@ -164,13 +164,15 @@ func (r *Recorder) KindLog(kind state.Kind, f *state.Filter) (state.Log, []Gap) 
 	part := w.log.read(f, 0)
 	part.Watched = w.log.watched(w.watched, p)
 	dropped := w.watched.Union(w.log.restored).Within(period.Period{From: p.From, To: min(p.To, w.log.floor)})
-	return part, appendGaps(w.gaps(p), dropped, r.whyDropped(w))
+	evicted := w.evictedEarlier.Within(p).Subtract(part.Watched).Subtract(dropped)
+	gaps := appendGaps(w.gaps(p), evicted, r.whyEvicted(kind))
+	return part, appendGaps(gaps, dropped, r.whyDropped(w))
 }
 
 func (r *Recorder) whyDropped(w *watch) string {
 	switch {
 	case w.log.tight:
-		return fmt.Sprintf("the changes of kind %s exceeded their share of the %d MiB that an aggregator has for history", w.kind, r.cfg.Budget>>20)
+		return r.whyEvicted(w.kind)
 	case r.cfg.Off:
 		return "the history of states is not recorded; turn on --record-states"
 	default:

@@ -18,8 +18,10 @@ type Config struct {
 	Off bool
 	// Namespaces, if not empty, are the only namespaces whose objects are recorded.
 	Namespaces []string
-	// Budget limits the history in memory, in bytes. If it is 0, [Budget] applies.
+	// Budget limits the history in memory, in bytes. Current objects do not count. If it is 0, [Budget] applies.
 	Budget int
+	// MaxBudget, if it is higher, allows Budget for each day of the retention, up to this many bytes.
+	MaxBudget int
 	// Linger is how long history stays in memory after an agent has confirmed it. The minimum is two minutes.
 	Linger time.Duration
 	// Log receives the panics of single objects in a list. It may be nil.
@@ -44,6 +46,7 @@ type Recorder struct {
 	names  []string // the keys of nodes, sorted
 	quotas quotas
 	bytes  int // of all logs
+	budget int // limits bytes
 	// oversized is the log of a node that has just exceeded nodeBudget, or nil.
 	oversized *log
 	// forgotten is the highest floor of the logs that were removed from nodes.
@@ -61,9 +64,10 @@ type Recorder struct {
 // New returns an empty recorder. History expires only while [Recorder.Run] runs.
 func New(cfg Config) *Recorder {
 	cfg.Budget = cmp.Or(cfg.Budget, Budget)
+	cfg.MaxBudget = max(cfg.MaxBudget, cfg.Budget)
 	cfg.Linger = max(cfg.Linger, minLinger)
 	cfg.Namespaces = slices.Sorted(slices.Values(cfg.Namespaces))
-	r := &Recorder{cfg: cfg, kinds: map[state.Kind]*watch{}, nodes: map[string]*log{}, quotas: quotas{}}
+	r := &Recorder{cfg: cfg, budget: cfg.MaxBudget, kinds: map[state.Kind]*watch{}, nodes: map[string]*log{}, quotas: quotas{}}
 	r.watchOf(state.KindPod)
 	r.watchOf(state.KindNode)
 	return r

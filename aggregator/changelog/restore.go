@@ -104,6 +104,10 @@ func (r *Recorder) endRestore(name logName, other *state.Log, missing period.Set
 	for _, kind := range name.filter().Kinds {
 		r.peek(kind).restoreFailures(s.Watches[kind].Failures, missing)
 	}
+	if name.Node == "" {
+		w := r.peek(name.Kind)
+		w.evictedEarlier = w.evictedEarlier.Union(s.Watches[name.Kind].Evicted)
+	}
 	l.restored, l.restoring = l.restored.Union(missing), false
 	l.delivery.reset()
 	r.revision++

@@ -31,11 +31,12 @@ type fleet struct {
 	down    bool
 	updates []string
 	// seams holds the result of [seam] for all stored updates, until a later one covers it.
-	seams period.Set
+	seams     period.Set
+	retention func() time.Duration
 }
 
 func newFleet(nodes ...string) *fleet {
-	f := &fleet{logs: map[string]state.Log{}, changed: make(chan struct{})}
+	f := &fleet{logs: map[string]state.Log{}, changed: make(chan struct{}), retention: day}
 	for _, node := range nodes {
 		f.members = append(f.members, roster.Member{Name: node, Capabilities: roster.CanRecord})
 	}
@@ -87,13 +88,13 @@ func (f *fleet) log(node string) (l state.Log) {
 
 // serve runs a recorder and its sender until stop is called or the test ends.
 func (f *fleet) serve(t *testing.T, r *Recorder) (s *Sender, stop func()) {
-	s = NewSender(SenderConfig{Recorder: r, Agents: f, Retention: day, Members: func() (members []roster.Member, changed <-chan struct{}) {
+	s = NewSender(SenderConfig{Recorder: r, Agents: f, Retention: f.retention, Members: func() (members []roster.Member, changed <-chan struct{}) {
 		f.with(func() { members, changed = slices.Clone(f.members), f.changed })
 		return members, changed
 	}}, NewMetrics(r, prometheus.NewRegistry()), slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	wg.Go(func() { r.Run(ctx, day) })
+	wg.Go(func() { r.Run(ctx, f.retention) })
 	wg.Go(func() { s.Run(ctx) })
 	stop = func() { cancel(); wg.Wait() }
 	t.Cleanup(stop)

@@ -49,6 +49,8 @@ type watch struct {
 	// so does a current failure.
 	watched  period.Set
 	failures []Gap
+	// evictedEarlier is the time that earlier aggregators have dropped from the log for lack of room.
+	evictedEarlier period.Set
 }
 
 // SetStatus records the condition of a watch.

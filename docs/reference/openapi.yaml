@@ -230,7 +230,8 @@ components:
         type: boolean
     window:
       description: The length of the period, before now or `end`, or after `start`.
-        The default is 15m, or 24h for workloads, or 1h for events and `top`.
+        The default is 15m, or 1h for events and `top`. For workloads it is the retention
+        in whole days, but at least 24h and at most 14d.
       example: 1h
       in: query
       name: window
@@ -1110,6 +1111,21 @@ components:
       - counts
       - coverage
       type: object
+    Retentions:
+      properties:
+        oldest:
+          format: int64
+          type: integer
+        seconds:
+          format: int64
+          type: integer
+        workloadSeconds:
+          format: int64
+          type: integer
+      required:
+      - seconds
+      - workloadSeconds
+      type: object
     Tops:
       properties:
         coverage:
@@ -1983,6 +1999,20 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: What is wrong in a namespace now
+  /api/v1/retention:
+    get:
+      operationId: retentions
+      parameters: []
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Retentions'
+          description: The result.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: How far the history reaches
   /api/v1/top/{level}:
     get:
       operationId: tops-by-level

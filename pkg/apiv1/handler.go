@@ -39,6 +39,8 @@ type Config struct {
 	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
 	// adds up the pods of the source, which suits a single node.
 	Sums Sums
+	// Retention returns the first two fields of a [Retention]. If it is nil, the retention is a day.
+	Retention func() (length time.Duration, oldest int64)
 }
 
 // New returns the handler of /api/v1. It responds to other paths with 404 and
@@ -89,6 +91,7 @@ func (h *handler) routes() map[string]gin.HandlerFunc {
 		"/api/v1/top/:level":                      h.top,
 		"/api/v1/problem":                         h.problems,
 		"/api/v1/problem/:namespace":              h.problems,
+		"/api/v1/retention":                       h.retention,
 		"/api/v1/workload":                        h.workloads,
 		"/api/v1/workload/:namespace":             h.workloads,
 		"/api/v1/workload/:namespace/:kind/:name": h.workloads,

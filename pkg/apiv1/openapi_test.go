@@ -35,7 +35,7 @@ func parameters() []parameter {
 	flag := object{"type": "boolean", "default": false}
 	return []parameter{
 		{"window", all, typed("string"), "1h", "The length of the period, before now or `end`, or after `start`. The default is " +
-			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or " + strings.TrimSuffix(workloadWindow.String(), "0m0s") + " for workloads, or 1h for events and `top`."},
+			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or 1h for events and `top`. For workloads it is the retention in whole days, but at least 24h and at most 14d."},
 		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive: Unix seconds, RFC 3339 or [another form](../api.md#times-and-durations)."},
 		{"end", all, typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in the same forms. The default is now."},
 		{"step", series + " top", typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
@@ -99,6 +99,7 @@ var summaries = map[string]string{
 	"/api/v1/pod/:namespace/:pod/:container":  "One container",
 	"/api/v1/problem":                         "What is wrong in the cluster now, worst first",
 	"/api/v1/problem/:namespace":              "What is wrong in a namespace now",
+	"/api/v1/retention":                       "How far the history reaches",
 	"/api/v1/top/:level":                      "Statistics of `nodes`, `namespaces`, `workloads`, `pods` or `containers` over a period",
 	"/api/v1/workload":                        "The requests, limits and usage of all workloads",
 	"/api/v1/workload/:namespace":             "The requests, limits and usage of a namespace's workloads",
@@ -129,7 +130,7 @@ func openAPI(t *testing.T) object {
 		shared[p.id()] = object{"name": p.name, "in": "query", "description": p.help, "schema": p.schema, "example": p.example}
 	}
 	for _, route := range Routes() {
-		var list []object
+		list := []object{}
 		id := kindOf(route) + "s"
 		body := content(strings.ToUpper(id[:1]) + id[1:])
 		for _, m := range segment.FindAllStringSubmatch(route, -1) {
@@ -149,9 +150,12 @@ func openAPI(t *testing.T) object {
 			"200":     object{"description": "The result. `coverage` lists the nodes that it lacks.", "content": body},
 			"default": object{"$ref": "#/components/responses/Error"},
 		}
-		if kindOf(route) == "workload" {
+		switch kindOf(route) {
+		case "workload":
 			body["text/csv"] = object{"schema": typed("string")}
-		} else if kindOf(route) != "problem" && kindOf(route) != "event" && kindOf(route) != "top" {
+		case "retention":
+			responses["200"] = object{"description": "The result.", "content": body}
+		case "node", "namespace", "pod":
 			responses["304"] = object{"description": "The `ETag` in `If-None-Match` is current."}
 		}
 		paths[template(route)] = object{"get": object{"operationId": id, "summary": summaries[route], "parameters": list, "responses": responses}}
@@ -205,12 +209,13 @@ func schemas(t *testing.T) object {
 		"Problems": record(wrong, "problems", "total", "counts", "coverage"),
 		"Tops":     record(ranking, "items", "total", "coverage"),
 		"Nodes":    list("nodes", "Node"), "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
-		"Node":      record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
-		"Pod":       record(pod, "namespace", "name", "node"),
-		"Container": record(container, "name", "metrics"),
-		"Namespace": record(object{"name": text, "pods": number, "metrics": points}, "name", "pods", "metrics"),
-		"Workload":  schemaOf(reflect.TypeFor[Workload]()),
-		"Events":    list("events", "Event"), "Event": schemaOf(reflect.TypeFor[events.Event]()),
+		"Node":       record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
+		"Pod":        record(pod, "namespace", "name", "node"),
+		"Container":  record(container, "name", "metrics"),
+		"Namespace":  record(object{"name": text, "pods": number, "metrics": points}, "name", "pods", "metrics"),
+		"Retentions": schemaOf(reflect.TypeFor[Retention]()),
+		"Workload":   schemaOf(reflect.TypeFor[Workload]()),
+		"Events":     list("events", "Event"), "Event": schemaOf(reflect.TypeFor[events.Event]()),
 		"Point": record(point, "timestamp"),
 		"Coverage": record(object{
 			"expected": number, "asked": number, "answered": number, "complete": typed("boolean"),

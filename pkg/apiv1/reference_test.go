@@ -139,7 +139,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 				source = nodeFleet(t)
 			}
 			period := span
-			if kind == "problem" {
+			if kind == "problem" || kind == "retention" {
 				period = ""
 			}
 			w, name := request(source, route, period+more), strings.ToUpper(kind[:1])+kind[1:]+"s"

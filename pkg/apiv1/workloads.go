@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// workloadWindow is the default window for workloads. It equals the agents'
-	// default retention.
-	workloadWindow = 24 * time.Hour
+	// The default window for workloads is the retention in whole days, within these bounds.
+	// A day has a workload's daily peak, and two weeks have its weekly peak twice.
+	workloadWindow, maxWorkloadWindow = 24 * time.Hour, 14 * 24 * time.Hour
 	// workloadTimeout is the minimum default timeout, because nodes read their
 	// whole history.
 	workloadTimeout = 30 * time.Second
@@ -89,7 +89,7 @@ func parseWorkloads(v url.Values, cfg Config) (params, error) {
 	}
 	v.Del("format")
 	if !v.Has("window") && (!v.Has("start") || !v.Has("end")) {
-		v.Set("window", workloadWindow.String())
+		v.Set("window", strconv.FormatInt(cfg.retention().WorkloadSeconds, 10))
 	}
 	cfg.Timeout = max(cfg.Timeout, workloadTimeout)
 	return parseParams(v, cfg, time.Now(), false)

@@ -22,6 +22,8 @@ type Response struct {
 	RecommendationRule string
 	// ThrottlingUnknown explains why they may not reflect throttling.
 	ThrottlingUnknown string
+	// WorkloadSeconds is the default window for workloads, from the route retention.
+	WorkloadSeconds int64
 
 	// Items, PeakStep and StatesError are those of [top.Result].
 	Items       []top.Item
@@ -119,6 +121,8 @@ type Recommendation struct {
 	Limits   Resources `json:"limits,omitzero"`
 	// Throttled is the share of throttled periods, if it kept the CPU request from being lowered.
 	Throttled float64 `json:"throttled,omitempty"`
+	// Seconds is the time from the first sample that counted to the last.
+	Seconds int64 `json:"seconds,omitempty"`
 }
 
 // Resources holds CPU in millicores and memory in bytes. A nil value is

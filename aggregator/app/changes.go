@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -23,8 +24,22 @@ type changes struct {
 	work     []func(context.Context)
 }
 
+func (a *Aggregator) newRecorder(cfg *Config) *changelog.Recorder {
+	c := changelog.Config{Off: cfg.StatesOff, Namespaces: cfg.Namespaces, Budget: cfg.StateBudget, Linger: alertLookback(cfg.Resolution), Log: a.log}
+	if c.Budget == 0 {
+		c.MaxBudget = changelog.MaxBudget(debug.SetMemoryLimit(-1))
+	}
+	return changelog.New(c)
+}
+
 func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.Inventory, keeper *placement.Keeper, id *identity.Source, peers aggregatorClient) changes {
 	retention := func() time.Duration { return time.Duration(inv.View().Register.Retention()) * time.Second }
+	knownRetention := func() time.Duration {
+		if !inv.View().Ready {
+			return 0
+		}
+		return retention()
+	}
 	sender := changelog.NewSender(changelog.SenderConfig{
 		Recorder: recorder, Agents: a.agents, Members: a.members.gossip.agents, Retention: retention,
 	}, changelog.NewMetrics(recorder, a.registry), a.log)
@@ -34,7 +49,7 @@ func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.In
 		Files: inv.ClusterFiles, Reported: inv.Changed, Holders: keeper.ClusterHolders,
 	}, a.log)
 	keeper.AwaitRestore(archive.Restoring)
-	expire := func(ctx context.Context) { recorder.Run(ctx, retention) }
+	expire := func(ctx context.Context) { recorder.Run(ctx, knownRetention) }
 	deliver := func(ctx context.Context) {
 		handover.Run(ctx) // first, because each log that it extends must be sent whole
 		archiving, stop := context.WithCancel(context.WithoutCancel(ctx))

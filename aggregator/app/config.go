@@ -67,6 +67,8 @@ type Config struct {
 	Placement placement.Config
 	// StatesOff turns off the recording of the history of objects. [Cluster.Validate] may set it.
 	StatesOff bool
+	// StateBudget limits the history of objects in memory, in bytes. If it is 0, it follows the retention.
+	StateBudget int
 	// Standalone runs the aggregator without agents or other aggregators. It has no certificate, gossip,
 	// copies or register, and no port other than Listen. Its nodes are those of [Connection.Direct].
 	Standalone bool
@@ -105,6 +107,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.Int64Var(&c.Agents.NodeBudget, "node-budget", agents.DefaultNodeBudget, "maximum size of one node's response, in bytes; for a query of more than 26 hours, per day")
 	fs.Int64Var(&c.Fanout.QueryBudget, "query-budget", fanout.DefaultQueryBudget, "maximum total size of the responses to one query, and maximum memory of one PromQL query, in bytes")
 	fs.Int64Var(&c.Fanout.ProcessBudget, "process-budget", 0, "maximum total size of the responses to all concurrent queries, in bytes; 0 means 512 MiB or a quarter of the memory limit (GOMEMLIMIT, or the container's), whichever is less")
+	fs.IntVar(&c.StateBudget, "state-budget", 0, "maximum memory for the history of workloads and other objects without a node, in bytes; 0 means 64 MiB for each day of the agents' retention, up to 512 MiB or a fifth of the memory limit, and at least 64 MiB")
 	fs.Bool("net-http", false, "has no effect; accepted for compatibility")
 	if c.Cluster != nil {
 		c.Cluster.AddFlags(fs)
@@ -150,6 +153,9 @@ func (c *Config) Validate() error {
 		if n <= 0 {
 			errs = append(errs, fmt.Errorf("%s %d is not positive", flag, n))
 		}
+	}
+	if c.StateBudget < 0 {
+		errs = append(errs, fmt.Errorf("--state-budget %d is negative", c.StateBudget))
 	}
 	if c.Fanout.ProcessBudget < 0 {
 		errs = append(errs, fmt.Errorf("--process-budget %d is negative", c.Fanout.ProcessBudget))

@@ -19,7 +19,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/timeline"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/triage"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/workloads"
-	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/forecast"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
@@ -82,7 +81,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// Kubernetes and membership: the nodes that should respond, and where their agents are.
 	gossip := new(liveRoster)
-	recorder := changelog.New(changelog.Config{Off: cfg.StatesOff, Namespaces: cfg.Namespaces, Linger: alertLookback(cfg.Resolution), Log: a.log})
+	recorder := a.newRecorder(&cfg)
 	var (
 		rules    *rule.Loader
 		silences *silence.Index
@@ -167,8 +166,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled}
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
-			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source},
 			Problems: &triage.Source{Fleet: source, Throttling: throttled, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, Shortages: limits.Shortages, Log: log},
+			Sums:     &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source}, Retention: inv.Retention,
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

@@ -60,6 +60,8 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 		why = "it has no agent that could store them"
 	case outdated:
 		why = agents.ErrCannotRecord.Error() + "; update it"
+	case r.recorder.Evicted(from.node):
+		why += "; its changes have exceeded their share of an aggregator's memory (--state-budget)"
 	}
 	// Sampled time that was not served is already reported as missing or lost. A node also has
 	// changes in time without samples.

@@ -1,0 +1,21 @@
+package inventory
+
+import (
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// Retention returns the longest retention of any node, and the first time within its retention at which a node
+// sampled. That is in Unix seconds, or 0 if no agent has reported samples.
+func (inv *Inventory) Retention() (length time.Duration, oldest int64) {
+	r := inv.View().Register
+	for _, n := range r.Nodes() {
+		sampled := n.Within(period.Period{To: register.Forever})
+		if !n.Unreported && len(sampled) > 0 && (oldest == 0 || sampled[0].From < oldest) {
+			oldest = sampled[0].From
+		}
+	}
+	return time.Duration(r.Retention()) * time.Second, oldest
+}

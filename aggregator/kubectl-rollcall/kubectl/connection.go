@@ -35,8 +35,8 @@ const (
 	debugPort = 9811
 )
 
-// timeout bounds one request. An aggregator responds to any query within a minute.
-const timeout = 70 * time.Second
+// timeout bounds one request. An aggregator responds to any query within two minutes.
+const timeout = 130 * time.Second
 
 // A connection holds the flags that select an aggregator and how to reach it.
 type connection struct {

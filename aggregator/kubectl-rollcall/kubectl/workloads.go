@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -19,6 +20,9 @@ import (
 // workloadSorts are the values of --sort. cpu and memory sort by the total unused request.
 var workloadSorts = []string{"cpu", "memory", "name"}
 
+// minWorkloadPeriod is the agents' default retention.
+const minWorkloadPeriod = 24 * time.Hour
+
 // newWorkloads returns the command that compares containers' requests with their usage.
 func newWorkloads(o *options) *cobra.Command {
 	var p period
@@ -27,7 +31,8 @@ func newWorkloads(o *options) *cobra.Command {
 	c := &cobra.Command{Use: "workloads [KIND/NAME]", Aliases: []string{"workload", "resources"}, Short: "Compare requests with usage, or the revisions of a workload", Args: cobra.MaximumNArgs(1),
 		Long: "Compare the requests and limits of the containers of Deployments, StatefulSets\n" +
 			"and so on with their usage. For 95 % of the samples, a pod used at most P95.\n" +
-			"With -o wide, RECOMMENDED is a request and a limit.\n\n" +
+			"With -o wide, RECOMMENDED is a request and a limit. If the retention is longer\n" +
+			"than a day, --since defaults to the retention, up to 14d.\n\n" +
 			"With a name, show a workload's revisions and its recommendation. -o patch then\n" +
 			"prints the recommendation for kubectl patch.",
 		Example: "  kubectl rollcall workloads -A --sort memory -o csv\n  kubectl rollcall workload deployment/cart -n shop",
@@ -44,7 +49,14 @@ func newWorkloads(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			explicit := c.Flags().Changed("since")
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (_ report, err error) {
+				if !explicit {
+					p.since, err = workloadPeriod(ctx, c)
+					if err != nil {
+						return nil, err
+					}
+				}
 				path := below("workload", namespace)
 				if len(args) > 0 {
 					if path, err = findWorkload(ctx, c, namespace, args[0], p); err != nil {
@@ -65,10 +77,22 @@ func newWorkloads(o *options) *cobra.Command {
 				return r, nil
 			})
 		}}
-	p.addFlags(c, 24*time.Hour)
+	p.addFlags(c, minWorkloadPeriod)
 	addSort(c, &sort, workloadSorts, "sort by cpu or memory (requested but unused) or name")
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list the workloads of all namespaces")
 	return c
+}
+
+// workloadPeriod returns the aggregator's default period for workloads.
+func workloadPeriod(ctx context.Context, c *client.Client) (time.Duration, error) {
+	resp, err := c.Get(ctx, "retention", nil)
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Status < http.StatusInternalServerError {
+		return minWorkloadPeriod, nil // Earlier releases lack the route.
+	}
+	if err != nil {
+		return 0, err
+	}
+	return max(minWorkloadPeriod, time.Duration(resp.WorkloadSeconds)*time.Second), nil
 }
 
 // workloads is a report of workloads' requests, limits and usage.
@@ -108,6 +132,7 @@ func (r *workloads) remarks() (lines []string) {
 	if len(r.Items) == 0 {
 		lines = append(lines, r.coverage.empty(scope(r.namespace), r.period.text(r.now)))
 	}
+	lines = append(lines, r.basis()...)
 	var throttled []string
 	for _, w := range r.Items {
 		for _, c := range w.Containers {
@@ -125,6 +150,26 @@ func (r *workloads) remarks() (lines []string) {
 		lines = append(lines, "Throttling may hide a higher need for CPU: "+r.ThrottlingUnknown+".")
 	}
 	return append(lines, r.coverage.remarks(r.now.Location())...)
+}
+
+// basis states how much history the recommendations rest on, if there are any.
+func (r *workloads) basis() []string {
+	var spans []time.Duration
+	for _, w := range r.Items {
+		for _, c := range w.Containers {
+			if c.Recommended.Seconds > 0 {
+				spans = append(spans, time.Duration(c.Recommended.Seconds)*time.Second)
+			}
+		}
+	}
+	if len(spans) == 0 {
+		return nil
+	}
+	text := obs.Duration(slices.Min(spans))
+	if longest := obs.Duration(slices.Max(spans)); longest != text {
+		text += " to " + longest
+	}
+	return []string{"The recommendations rest on " + text + " of history with the current images."}
 }
 
 func (r *workloads) tables() []table {

@@ -1,0 +1,40 @@
+package kubectl
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestWorkloadsUseRetention(t *testing.T) {
+	const twoWeeks = `{"seconds":2592000,"workloadSeconds":1209600}`
+	for name, tt := range map[string]struct{ retention, flags, query string }{
+		"default":          {twoWeeks, "", "window=1209600s"},
+		"explicit day":     {twoWeeks, "--since 24h", "timeout=1m&window=86400s"},
+		"older aggregator": {"", "", "timeout=1m&window=86400s"},
+		"explicit weeks":   {"", "--since 14d", "window=1209600s"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mux := http.NewServeMux()
+			if tt.retention != "" {
+				mux.HandleFunc("/api/v1/retention", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, tt.retention) })
+			}
+			mux.HandleFunc("/api/v1/workload", func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.RawQuery != tt.query {
+					t.Errorf("the query is %q, want %q", r.URL.RawQuery, tt.query)
+				}
+				fmt.Fprint(w, `{"workloads":[{"kind":"Deployment","name":"cart","containers":[
+					{"name":"app","recommended":{"requests":{"cpu":10},"seconds":7200}},
+					{"name":"proxy","recommended":{"requests":{"cpu":10},"seconds":72000}}]}],"coverage":{"complete":true}}`)
+			})
+			server := httptest.NewServer(mux)
+			defer server.Close()
+			got := call(t.Context(), false, strings.Fields("workloads -A --server "+server.URL+" "+tt.flags)...)
+			if want := "The recommendations rest on 2h to 20h of history"; !strings.Contains(got, want) {
+				t.Errorf("the output lacks %q:\n%s", want, got)
+			}
+		})
+	}
+}

@@ -51,6 +51,8 @@ type Config struct {
 	Resolution time.Duration
 	// Backfill is how much history is there at the start.
 	Backfill time.Duration
+	// Retention is that of the real agents, if it exceeds a day. A story has its own.
+	Retention time.Duration
 	// Listen is where the first aggregator serves; the next ones take the
 	// ports after it. Admin is where faults are ordered.
 	Listen, Admin netip.AddrPort
@@ -83,6 +85,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.IntVar(&c.Copies, "copies", 2, "number of other agents that keep a copy of each node's history; 0 with virtual nodes if it is not set")
 	fs.IntVar(&c.Pods, "pods", podsOfNode, "pods on each node; virtual nodes have 30 if it is not set")
 	timetext.DurationVar(fs, &c.Resolution, "resolution", 15*time.Second, "distance of samples; below 15s the trace is replayed faster than it was recorded")
+	timetext.DurationVar(fs, &c.Retention, "retention", 24*time.Hour, "retention of the real agents, at least 24h; a story has its own")
 	timetext.DurationVar(fs, &c.Backfill, "backfill", 0, "history to replay before going live")
 	fs.TextVar(&c.Listen, "listen", netip.MustParseAddrPort("127.0.0.1:8000"), "address of the first aggregator's API; the others take the next ports")
 	fs.TextVar(&c.Admin, "admin", netip.MustParseAddrPort("127.0.0.1:8090"), "address of the admin API: faults and truth")

@@ -70,7 +70,7 @@ func (f *Fleet) newNode(i int) (*node, error) {
 	}
 	source := standin.Config{
 		Node: name, Seed: f.cfg.Seed, Pods: f.cfg.Pods, Resolution: f.cfg.Resolution,
-		Token: f.token, Trace: f.trace, Retention: 24 * time.Hour,
+		Token: f.token, Trace: f.trace, Retention: max(f.cfg.Retention, 24*time.Hour),
 	}
 	if f.story != nil {
 		f.cast(n, i)

@@ -1,5 +1,6 @@
 // Queries to the server. URLs are relative, so that the page works under any path.
 import { h } from './dom.js';
+import { day } from './state.js';
 import { headers } from './token.js';
 
 const meta = name => document.querySelector(`meta[name=${name}]`)?.content;
@@ -30,11 +31,19 @@ let ahead = 0;
 // now returns the server's time in Unix seconds.
 export const now = () => (Date.now() + ahead) / 1000;
 
-// timeout limits a request, in milliseconds. A server responds within seconds,
-// but a connection may have died while the computer slept.
-const timeout = 30_000;
+// These limit a request, in milliseconds, because a connection may have died while
+// the computer slept. A server takes up to two minutes for more than a day.
+const shortTimeout = 30_000, longTimeout = 130_000;
 
-async function request(url, signal) {
+/**
+ * @param {{window?: number, start?: number, end?: number, query?: string}} parameters
+ * @returns {boolean} whether a query may read more than a day. PromQL may do so in any range.
+ */
+function mayBeLong({ window, start, end = now(), query }) {
+  return Boolean(query) || (window ?? end - (start ?? end)) > day;
+}
+
+async function request(url, signal, timeout = shortTimeout) {
   let response, text;
   try {
     // With no-cache, the browser revalidates its cached response.
@@ -63,7 +72,8 @@ async function request(url, signal) {
 }
 
 // get queries /api/v1 and returns the parsed response. It throws an APIError.
-export const get = (path, parameters, signal) => request(`api/v1/${path}?${new URLSearchParams(parameters)}`, signal);
+export const get = (path, parameters, signal) =>
+  request(`api/v1/${path}?${new URLSearchParams(parameters)}`, signal, mayBeLong(parameters) ? longTimeout : shortTimeout);
 
 // period returns the parameters that select a time range.
 export const period = ({ start, end, seconds }) => start ? { start, end } : { window: seconds };

@@ -29,10 +29,9 @@ const identity = ({ time, type, kind, namespace, name, container, reason, messag
 export class EventFeed {
   events = []; // newest first
   unlisted = 0;
-  retry = new Retry();
 
   // get(parameters) queries the events. types restricts them, if it is set.
-  constructor(time, get, types) { Object.assign(this, { time, get, types }); }
+  constructor(time, get, types) { Object.assign(this, { time, get, types, retry: new Retry(time) }); }
 
   // update fetches what is due, and reports whether it fetched anything.
   async update() {

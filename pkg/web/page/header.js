@@ -1,7 +1,8 @@
 // The header: breadcrumbs, the links to the main views, and the time range.
 import { debug, node, now, states } from './api.js';
 import { h } from './dom.js';
-import { here, ranges, write } from './state.js';
+import { offeredRanges } from './retention.js';
+import { here, write } from './state.js';
 import { TimeError, parseTime, writeTime } from './timetext.js';
 import { utcOffset, zone } from './zone.js';
 
@@ -42,7 +43,7 @@ export function showHeader() {
   $('views').replaceChildren(...views.map(view =>
     h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time }), 'aria-current': view === current ? 'true' : null }, view.name)));
   $('ranges').hidden = $('when').hidden = kind === 'debug' || kind === 'alerts';
-  $('ranges').replaceChildren(...Object.entries(ranges).map(([range, seconds], i) =>
+  $('ranges').replaceChildren(...offeredRanges().map(({ range, seconds }, i) =>
     h('a', { href: write({ ...state, time: { range, seconds } }), 'aria-current': time.range === range ? 'true' : null, title: `Key ${i + 1}` }, range)));
   const ahead = `UTC${utcOffset(time.end ?? now()).replace('+00:00', '')}`;
   $('zone').replaceChildren(zone() === ahead ? '' : h('span', { class: 'minor' }, `${zone().replaceAll('_', ' ')}, `), ahead);
@@ -50,7 +51,7 @@ export function showHeader() {
 }
 
 function showField(time) {
-  field.value = Object.hasOwn(ranges, time.range ?? '') ? '' : writeTime(time);
+  field.value = offeredRanges().some(({ range }) => range === time.range) ? '' : writeTime(time);
   field.classList.toggle('chosen', Boolean(field.value));
   showTimeError('');
 }

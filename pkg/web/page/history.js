@@ -1,6 +1,7 @@
 // Time series with common steps. Unknown values are NaN.
 import { now } from './api.js';
 import { merge, returned, since, withGaps } from './coverage.js';
+import { daysOf } from './state.js';
 
 // resolution is the server's sampling interval, in seconds.
 export const resolution = Number(document.querySelector('meta[name=resolution]').content);
@@ -45,16 +46,18 @@ export function readSteps(samples, { first, step, size }) {
 
 // A Retry schedules the repetition of a query whose response lacked nodes. The
 // delay doubles from 1 slot to 16, because a node may be down for days and the
-// query may be expensive.
+// query may be expensive. It is multiplied by the days of the time range.
 export class Retry {
   slots = 0;
   at = Infinity;
+
+  constructor(time) { this.days = daysOf(time); }
 
   get due() { return newestSlot() >= this.at; }
 
   after({ complete }) {
     this.slots = complete ? 0 : Math.min(16, 2 * this.slots || 1);
-    this.at = complete ? Infinity : newestSlot() + this.slots * resolution;
+    this.at = complete ? Infinity : newestSlot() + this.slots * this.days * resolution;
   }
 }
 
@@ -71,7 +74,7 @@ export class History {
     this.first = 0; // the first step, in Unix seconds
     this.fetchedTo = 0; // the last step that was fetched
     this.partial = []; // {from, to, coverage} of each fetch that lacked data or used copies, oldest first
-    this.retry = new Retry();
+    this.retry = new Retry(time);
     this.series = new Map();
     this.starts = new Map();
   }

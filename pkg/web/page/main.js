@@ -3,11 +3,13 @@ import { APIError, TokenError, debug, get, getDebug, node, now } from './api.js'
 import { showCoverage, showVerdict } from './coverage.js';
 import { h } from './dom.js';
 import { focusTime, showHeader, showTimeError, trail } from './header.js';
-import { newestSlot, untilNextSlot } from './history.js';
+import { newestSlot, resolution, untilNextSlot } from './history.js';
+import { Progress } from './progress.js';
+import { lateStart, loadRetention, offeredRanges } from './retention.js';
 import { addSearch } from './search.js';
-import { around, between, here, ranges, write } from './state.js';
+import { around, between, day, daysOf, here, write } from './state.js';
 import { askForToken } from './token.js';
-import { duration } from './units.js';
+import { duration, moment } from './units.js';
 import { AlertsView } from './views/alerts.js';
 import { DebugView } from './views/debug.js';
 import { EventsView } from './views/events.js';
@@ -33,9 +35,15 @@ class Page {
     this.state = state;
     this.end = new AbortController();
     this.canvases = new Set(); // charts and maps, with a method draw
+    this.progress = new Progress();
   }
 
-  get(path, parameters) { return get(path, parameters, this.end.signal); }
+  // get queries /api/v1. The refreshes of a short range show no progress.
+  get(path, parameters) {
+    const query = get(path, parameters, this.end.signal);
+    return this.drawn && this.state.time.seconds <= day ? query : this.progress.track(query);
+  }
+
   getDebug(path) { return getDebug(path, this.end.signal); }
 
   // showProblems shows the number of a debug page's problems in the status line.
@@ -83,9 +91,21 @@ function show() {
   showHeader();
   if (!known) showTimeError(`The link's time zone “${page.state.tz}” is unknown. Times are in ${zone()}.`);
   const trouble = h('p', { role: 'alert', class: 'trouble', hidden: true });
-  $('main').replaceChildren(trouble, view.element);
+  const begins = h('p', { id: 'begins', class: 'soft', hidden: true });
+  $('main').replaceChildren(trouble, begins, view.element, page.progress.element);
   page.showStatus('Loading…');
   keepUpToDate(page, view, trouble);
+  applyRetention(page.state.time, begins);
+}
+
+// applyRetention shows where the history begins. If the retention has changed, it
+// renders the view again, because buttons and links depend on it.
+async function applyRetention(time, begins) {
+  if (await loadRetention()) return show();
+  const oldest = lateStart(time);
+  if (!oldest || $('ranges').hidden) return;
+  begins.textContent = `The history begins at ${moment(oldest)}.`;
+  begins.hidden = false;
 }
 
 // keepUpToDate refreshes a view every slot while the tab is visible. Static data
@@ -99,6 +119,7 @@ async function keepUpToDate(mine, view, trouble) {
     if (!mine.end.signal.aborted) showParts();
   };
   while (!mine.end.signal.aborted) {
+    let pause = 0; // in seconds
     try {
       await view.update(report);
       if (parts.delete(failed)) showParts();
@@ -112,13 +133,14 @@ async function keepUpToDate(mine, view, trouble) {
         return;
       }
       if (!(error instanceof APIError)) console.error(error);
+      if (error.status) pause = (daysOf(mine.state.time) - 1) * resolution; // The query may have cost much.
       trouble.textContent = error.message;
       trouble.hidden = false;
       if (error.coverage) report(failed, error.coverage);
       else if (!$('coverage').className) $('coverage').replaceChildren(); // remove the placeholder
     }
     if ((mine.state.time.start || view.still) && trouble.hidden && [...parts.values()].every(({ complete }) => complete)) return;
-    await new Promise(resolve => setTimeout(resolve, 1000 * Math.max(1, untilNextSlot())));
+    await new Promise(resolve => setTimeout(resolve, 1000 * (pause + Math.max(1, untilNextSlot()))));
     if (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
   }
 }
@@ -143,7 +165,7 @@ async function copyLink() {
 function shift(by) {
   const state = here(), { seconds } = state.time;
   const end = (state.time.end ?? now()) + by * seconds / 2;
-  const range = Object.keys(ranges).find(name => ranges[name] === seconds);
+  const range = offeredRanges().find(offered => offered.seconds === seconds)?.range;
   if (end < now() - 60) go({ ...state, time: between(end - seconds, end) });
   else go({ ...state, time: range ? { range, seconds } : between(now() - seconds, now()) });
 }
@@ -172,11 +194,10 @@ function remember(theme) {
   }
 }
 
-const help = () => $('help').showModal();
-const keys = new Map([
+const keys = () => new Map([
   ['/', ['Find a pod, workload, node or namespace', () => search.focus()]],
   ['t', ['Go to a time, such as 03:12, 03:00-04:00, yesterday 22:00 or 90m', focusTime]],
-  ...Object.entries(ranges).map(([range, seconds], i) => [String(i + 1), [`The last ${duration(seconds)}`, () => go({ ...here(), time: { range, seconds } })]]),
+  ...offeredRanges().map(({ range, seconds }, i) => [String(i + 1), [`The last ${duration(seconds)}`, () => go({ ...here(), time: { range, seconds } })]]),
   ['[', ['Earlier', () => shift(-1)]],
   [']', ['Later', () => shift(1)]],
   ['u', ['Up: from a pod to its namespace, from there to all nodes', up]],
@@ -185,13 +206,16 @@ const keys = new Map([
   ['?', ['Show this help', help]],
 ]);
 
-$('help').append(h('h2', {}, 'Keys'), h('dl', {}, [...keys].map(([key, [what]]) => [h('dt', {}, h('kbd', {}, key)), h('dd', {}, what)])),
-  h('p', {}, 'Drag over a chart to select a time range.'), h('form', { method: 'dialog' }, h('button', {}, 'Close')));
+function help() {
+  $('help').replaceChildren(h('h2', {}, 'Keys'), h('dl', {}, [...keys()].map(([key, [what]]) => [h('dt', {}, h('kbd', {}, key)), h('dd', {}, what)])),
+    h('p', {}, 'Drag over a chart to select a time range.'), h('form', { method: 'dialog' }, h('button', {}, 'Close')));
+  $('help').showModal();
+}
 
 document.addEventListener('keydown', event => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, select, dialog') || !keys.has(event.key)) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, textarea, select, dialog') || !keys().has(event.key)) return;
   event.preventDefault();
-  keys.get(event.key)[1]();
+  keys().get(event.key)[1]();
 });
 
 const search = addSearch($('search'));

@@ -3,6 +3,7 @@
 import { allAnswered } from './coverage.js';
 import { h } from './dom.js';
 import { Retry, newestSlot, resolution } from './history.js';
+import { daysOf } from './state.js';
 import { spark } from './spark.js';
 import { trend, usage } from './table.js';
 import { brief, bytes, cores, duration, moment } from './units.js';
@@ -18,18 +19,17 @@ export const period = ({ start, end, seconds }) => start ? { start, end } : { wi
 
 // A Pace schedules a query of a whole period. Its cost grows with the period and
 // the cluster, so it is repeated every slot only up to an hour of 200 nodes, and
-// at least every 120 slots. A past period is not repeated. An incomplete response
-// is retried in either case.
+// at least every 120 slots for each of its days. A past period is not repeated.
+// An incomplete response is retried in either case.
 export class Pace {
   next = 0;
-  retry = new Retry();
 
-  constructor(time) { this.time = time; }
+  constructor(time) { Object.assign(this, { time, retry: new Retry(time) }); }
 
   get due() { return newestSlot() >= this.next; }
 
   after(coverage) {
-    this.slots = Math.min(120, Math.ceil(this.time.seconds / 3600 * Math.max(1, coverage.expected / 200)));
+    this.slots = Math.min(120 * daysOf(this.time), Math.ceil(this.time.seconds / 3600 * Math.max(1, coverage.expected / 200)));
     this.retry.after(coverage);
     this.next = Math.min(this.retry.at, this.time.start ? Infinity : newestSlot() + this.slots * resolution);
   }

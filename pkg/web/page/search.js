@@ -3,6 +3,7 @@
 import { APIError, get, now, period, states } from './api.js';
 import { allAnswered, merge, unsearched, unkept } from './coverage.js';
 import { Listbox, pause } from './listbox.js';
+import { theLast, wholeRange } from './retention.js';
 import { here, write } from './state.js';
 import { moment } from './units.js';
 
@@ -31,7 +32,11 @@ const aWorkload = ({ namespace, workload: { kind, name } }) => ({ path: ['worklo
 const key = ({ path }) => path.join('/');
 
 // wider is suggested if a shorter period has no match.
-const wider = { path: [], name: 'Search the last 24 hours', time: { range: '24h', seconds: 86400 } };
+const wider = {
+  path: [],
+  get name() { return `Search ${theLast(this.time)}`; },
+  get time() { return wholeRange(); },
+};
 
 // A Search collects the matches of one text.
 class Search {

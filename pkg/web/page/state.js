@@ -2,7 +2,15 @@
 // links can be shared.
 import { localZone, zone } from './zone.js';
 
-// ranges are the time ranges that have a button, in seconds.
+export const day = 86400; // in seconds
+
+/**
+ * @param {{seconds: number}} time
+ * @returns {number} the whole days of a time range, and at least 1
+ */
+export const daysOf = ({ seconds }) => Math.max(1, Math.floor(seconds / day));
+
+// ranges are the time ranges that always have a button, in seconds.
 export const ranges = { '15m': 900, '1h': 3600, '6h': 21600, '24h': 86400 };
 const defaultRange = '1h';
 

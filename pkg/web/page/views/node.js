@@ -6,13 +6,11 @@ import { ofNode } from '../collected.js';
 import { allAnswered, merge } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, newest, pressures } from '../history.js';
-import { here } from '../state.js';
+import { wholeRange } from '../retention.js';
+import { day, here } from '../state.js';
 import { Timeline } from '../timeline.js';
 import { bytesPerSecond, moment, percent } from '../units.js';
 import { problemList } from './debug.js';
-
-// lookBack is how far the page searches for the end of a node, in seconds.
-const lookBack = 7 * 86400;
 
 // optional turns the failure of a query that only adds detail into {}.
 const optional = query => query.catch(error => error instanceof APIError && !(error instanceof TokenError) ? {} : Promise.reject(error));
@@ -80,7 +78,7 @@ export class NodeView {
   // its last minutes. It goes there if the user chose no time range, and the
   // default one has no samples of a node that is gone.
   async showFate(status) {
-    const { page, name } = this, search = { node: name, window: lookBack };
+    const { page, name } = this, search = { node: name, window: wholeRange().seconds + day }; // The range is rounded down.
     const [{ events = [] }, { items = [] }] = await Promise.all([
       optional(page.get('event', { ...search, type: ['node_lost', 'node_ready', 'node_deleted', 'node_added'] })), optional(page.get('top/nodes', search))]);
     // Events are newest first. Those before the node last came up do not matter.

@@ -4,6 +4,7 @@ import { Chart } from '../chart.js';
 import { ofPod } from '../collected.js';
 import { h } from '../dom.js';
 import { History, newest, pressures, quantile, resolution } from '../history.js';
+import { theLast, wholeRange } from '../retention.js';
 import { write } from '../state.js';
 import { Table } from '../table.js';
 import { Timeline } from '../timeline.js';
@@ -101,7 +102,8 @@ export class PodView {
   showUnknown(text = '') {
     const { path, time } = this.page.state;
     this.content.hidden = true;
-    this.verdict.replaceChildren(text, time.range === '24h' ? '' : h('a', { href: write({ path, time: { range: '24h' } }) }, 'Look for it in the last 24 hours'));
+    const whole = wholeRange();
+    this.verdict.replaceChildren(text, time.range === whole.range ? '' : h('a', { href: write({ path, time: whole }) }, `Look for it in ${theLast(whole)}`));
   }
 
   show() {

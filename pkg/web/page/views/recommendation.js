@@ -50,7 +50,7 @@ export function recommendation(workload, { recommendationRule: rule, throttlingU
       throttlingUnknown ? h('span', { class: 'soft' }, `Throttling may hide a higher need for CPU: ${throttlingUnknown}. `) : '',
       others.length ? `There is no recommendation for ${others.length > 1 ? count(others.length, 'container') + ':' : 'container'} ${others.join(', ')}. ` : '',
       coverage.complete ? '' : h('span', { class: 'bad' }, 'The data is incomplete, so a peak may be missing. '),
-      longer ? ['A short time range may miss the daily peak.', longer] : ''),
+      longer ? ['A short time range may miss a daily or weekly peak.', longer] : ''),
     h('div', { class: 'yaml' }, text, h('button', { type: 'button', 'aria-live': 'polite', onclick: ({ target }) => copy(text, target) }, 'Copy YAML')),
     podSpecs[kind] ? h('p', {}, 'Save it as patch.yaml, and run: ', h('code', {}, `kubectl -n ${namespace} patch ${kind.toLowerCase()} ${name} --patch-file patch.yaml`),
       containers.length > 1 ? 'First remove any container that a webhook injects.' : '')

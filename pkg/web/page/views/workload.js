@@ -3,7 +3,7 @@
 import { Breakdown } from '../breakdown.js';
 import { ofPods } from '../collected.js';
 import { h, replace } from '../dom.js';
-import { write } from '../state.js';
+import { adviceLink, adviceRange } from '../retention.js';
 import { Timeline } from '../timeline.js';
 import { count } from '../units.js';
 import { recommendation } from './recommendation.js';
@@ -49,17 +49,17 @@ export class WorkloadView {
     if (!response) return;
     const { workloads: [workload], coverage } = response, { path, time } = this.page.state;
     report('revisions', coverage);
-    const wholeDay = () => time.seconds < 86400 ? [' ', h('a', { href: write({ path, time: { range: '24h' } }) }, 'Show the last 24 hours'), '.'] : '';
+    const longer = () => time.seconds < adviceRange().seconds ? [' ', adviceLink({ path }), '.'] : '';
     this.body.hidden = !workload;
-    if (!workload) return replace(this.verdict, coverage.complete ? 'This workload had no pod in this time range.' : 'No pod of this workload is known in this time range.', wholeDay());
+    if (!workload) return replace(this.verdict, coverage.complete ? 'This workload had no pod in this time range.' : 'No pod of this workload is known in this time range.', longer());
     const { pods, podsEnded, podsMissing, containers } = workload, kills = containers.reduce((sum, { oomKills = 0 }) => sum + oomKills, 0);
     this.revisions.show(workload);
     replace(this.verdict, `${count(pods, 'pod')} ${time.start ? 'at the end of this time range' : 'now'}${podsEnded ? `, and ${podsEnded.toLocaleString('en')} that ended` : ''}. `,
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
       containers.some(container => overProvisioned(workload, container)) ? 'It is over-provisioned: it requests far more than it uses. ' : '',
-      this.revisions.verdict(), this.revisions.named.length < 2 ? wholeDay() : '');
+      this.revisions.verdict(), this.revisions.named.length < 2 ? longer() : '');
     // Rendering it again would clear the user's selection of the YAML.
-    if (!this.advice.contains(getSelection().anchorNode) || getSelection().isCollapsed) replace(this.advice, recommendation(workload, response, wholeDay()));
+    if (!this.advice.contains(getSelection().anchorNode) || getSelection().isCollapsed) replace(this.advice, recommendation(workload, response, longer()));
   }
 }

@@ -2,7 +2,8 @@
 import { download, now, period } from '../api.js';
 import { h } from '../dom.js';
 import { Retry, highest } from '../history.js';
-import { here, write } from '../state.js';
+import { adviceLink, adviceRange } from '../retention.js';
+import { day, here, write } from '../state.js';
 import { Table } from '../table.js';
 import { brief, bytes, cores, count, duration } from '../units.js';
 
@@ -19,15 +20,14 @@ const near = 0.9;
 const excess = 2, worth = { cpu: 500, memory: 2 ** 30 };
 
 // workloadsLink returns the URL of this view for one or all namespaces. It
-// selects a day, which includes a workload's daily peak.
-export const workloadsLink = ({ state: { time } }, ...namespace) => write({ path: ['workloads', ...namespace], time: time.start ? time : { range: '24h' } });
+// selects the range for recommendations.
+export const workloadsLink = ({ state: { time } }, ...namespace) => write({ path: ['workloads', ...namespace], time: time.start ? time : adviceRange() });
 
 // A WorkloadQuery queries the workloads below a path, such as a namespace.
 export class WorkloadQuery {
-  retry = new Retry();
-
   constructor(page, ...names) {
     Object.assign(this, { page, path: ['workload', ...names].map(encodeURIComponent).join('/'), when: period(page.state.time) });
+    this.retry = new Retry(page.state.time);
   }
 
   // next returns a new response, or null if none is due. Nodes read the whole
@@ -62,14 +62,16 @@ export class WorkloadsView {
     const more = rows.filter(({ cpu, memory }) => cpu.state || memory.state).length;
     const spare = rows.filter(({ spare }) => spare).length;
     this.covered = highest(rows.map(({ covered }) => covered));
+    const atMost = time.seconds > day ? 'at most ' : ''; // The share is rounded up, which adds hours to a long range.
+    const tooShort = time.seconds <= 3600 ? 'Most recommendations need a longer time range. ' : 'A short time range may miss a peak. ';
     this.verdict.replaceChildren(
       '“11m of 100m”: each pod requests 100m, and used at most 11m in 95 % of the time. ',
-      this.covered < most ? `The samples cover ${duration(this.covered * time.seconds)}. ` : '',
+      this.covered < most ? `The samples cover ${atMost}${duration(this.covered * time.seconds)}. ` : '',
+      basis(workloads),
       more ? h('span', { class: 'warm' }, `${count(more, 'container')} used more than requested, or ${near * 100} % of the memory limit. `) : '',
       spare ? `${count(spare, 'container is', 'containers are')} over-provisioned. ` : '',
       h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'),
-      time.seconds <= 3600 ? h('span', { class: 'below' }, 'Most recommendations need a longer time range. ',
-        h('a', { href: write({ ...here(), time: { range: '24h' } }) }, 'Show the last 24 hours'), '.') : '');
+      time.seconds < adviceRange().seconds ? h('span', { class: 'below' }, tooShort, adviceLink(here()), '.') : '');
     this.rule.replaceChildren(h('small', {}, recommendationRule ?? '',
       ` Over-provisioned means that a request is at least ${excess} times the recommended one, which would free ${brief(cores, worth.cpu)} or ${brief(bytes, worth.memory)} in all pods together.`,
       throttlingUnknown ? ` Throttling may hide a higher need for CPU: ${throttlingUnknown}.` : ''));
@@ -89,6 +91,17 @@ export class WorkloadsView {
       throttled ? [' ', h('span', { class: 'tag warm' }, 'throttled')] : '',
       spare ? [' ', h('span', { class: 'tag soft' }, 'over-provisioned')] : ''];
   }
+}
+
+/**
+ * @param {{containers: {recommended?: {seconds?: number}}[]}[]} workloads
+ * @returns {string} a sentence on the history behind the recommendations, or '' if there are none
+ */
+function basis(workloads) {
+  const spans = workloads.flatMap(({ containers }) => containers.map(({ recommended }) => recommended?.seconds ?? 0)).filter(Boolean);
+  if (!spans.length) return '';
+  const bounds = new Set([duration(Math.min(...spans)), duration(Math.max(...spans))]);
+  return `The recommendations rest on ${[...bounds].join(' to ')} of history with the current images. `;
 }
 
 // overProvisioned reports whether a container of a workload is over-provisioned.

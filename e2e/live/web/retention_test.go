@@ -1,0 +1,38 @@
+package web
+
+import "testing"
+
+// holdRankings makes the page's queries for rankings wait until window.release is called.
+const holdRankings = `{
+	const send = window.fetch, held = new Promise(resolve => { window.release = resolve; });
+	window.fetch = (url, options) => url.includes("top/") ? held.then(() => send(url, options)) : send(url, options);
+}; 0`
+
+func TestLongRetention(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a browser and a fleet in real time")
+	}
+	b := openTab(t)
+	f := runFleet(t, "--nodes=1", "--pods=5", "--retention=14d", "--backfill=24h")
+	u := visit(b, f.page)
+	await(b, `[...document.querySelectorAll("#ranges a")].map(a => a.innerText).join(" ")`, "15m 1h 6h 24h 3d 7d 14d")
+
+	eval[int](b, holdRankings)
+	b.press("7")
+	await(b, `document.getElementById("progress").hidden`, false)
+	b.shows("#progress", "queries done")
+	b.pictures("long-loading")
+	eval[int](b, `release(); 0`)
+	b.drawn()
+	await(b, `document.getElementById("progress").hidden`, true)
+	b.shows("#ranges [aria-current]", "14d")
+	await(b, `document.getElementById("begins").hidden`, false)
+	b.shows("#begins", "The history begins")
+	b.pictures("long-cluster")
+
+	u.follow("#ranges a", "1h")
+	u.follow("main a", "Requests and usage by workload")
+	b.shows("#ranges [aria-current]", "14d")
+	b.shows("#verdict", "The recommendations rest on", "24 h")
+	b.pictures("long-workloads")
+}

@@ -33,7 +33,7 @@ func (a *Aggregator) newRecorder(cfg *Config) *changelog.Recorder {
 }
 
 func (a *Aggregator) wireChanges(recorder *changelog.Recorder, inv *inventory.Inventory, keeper *placement.Keeper, id *identity.Source, peers aggregatorClient) changes {
-	retention := func() time.Duration { return time.Duration(inv.View().Register.Retention()) * time.Second }
+	retention := a.fleet.Retention
 	knownRetention := func() time.Duration {
 		if !inv.View().Ready {
 			return 0

@@ -15,7 +15,7 @@ func (r *Recorder) Fill(retention time.Duration) (now, expected float64) {
 		return 0, 0
 	}
 	for _, w := range r.kinds {
-		share := float64(w.log.bytes) / float64(r.cfg.Budget)
+		share := float64(w.log.bytes) / float64(r.budget)
 		watched := w.log.watched(w.watched, period.Period{To: time.Now().Unix()}).Seconds()
 		now += share
 		expected += share * max(1, retention.Seconds()/float64(max(1, watched)))

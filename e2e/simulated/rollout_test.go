@@ -114,8 +114,12 @@ func TestStoppingAgentServesUntilItsTimeout(t *testing.T) {
 		c.bandwidth.Store(1)
 		c.grow(1)
 		var exited atomic.Bool
+		began := time.Now()
 		go func() {
 			c.nodes["node-1"].terminate()
+			if took := time.Since(began); took < timeout {
+				c.t.Errorf("the agent exited after only %v", took)
+			}
 			exited.Store(true)
 		}()
 		c.wait(timeout - time.Minute)

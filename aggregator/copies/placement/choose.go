@@ -93,6 +93,9 @@ func (h *history) chooseStaying(old, roomy, staying pool, first bool) *agent {
 			if h.own == nil {
 				return !a.troubled && h.fits(a) && !h.displacesSeries(a)
 			}
+			if h.long && h.displacesSeries(a) {
+				return false
+			}
 			// Copies of departed nodes make room for a living one.
 			return !a.troubled && a.follows < maxOldFollows && h.size <= a.room()+a.spare
 		})

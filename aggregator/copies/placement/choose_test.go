@@ -34,3 +34,29 @@ func TestFullOldNodeIsNotChosen(t *testing.T) {
 		})
 	}
 }
+
+func TestOldNodeNeedsRoomForSeriesOfLivingNode(t *testing.T) {
+	for name, tt := range map[string]struct {
+		retention int64
+		own, held int64 // the size of the series, as the node's agent and its holder report it
+		want      string
+	}{
+		"a day":                       {0, 2 * defaultBudget, 0, "old holds from a"},
+		"weeks":                       {twoWeeks, 2 * defaultBudget, 0, "c holds from a"},
+		"weeks, inflated by a holder": {twoWeeks, 0, 2 * defaultBudget, "old holds from a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld("a", "b", "c")
+			w.retention = tt.retention
+			w.join("old", 48*hour)
+			w.machines["c"].budget = 10 * defaultBudget
+			w.give("a", "b")
+			in := w.input(2, w.reports())
+			in.view.Agent("a").Space.Series.Bytes = tt.own
+			in.view.Copies("a")[0].SeriesBytes = tt.held
+			if got := ordersFor("a", plan(in, memory{}).orders); !slices.Equal(got, []string{tt.want}) {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+}

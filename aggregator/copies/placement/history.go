@@ -23,6 +23,8 @@ type history struct {
 	// has, and available the time that any agent has.
 	window            period.Period
 	ownHas, available stock
+	// long is set if the retention is longer than the default.
+	long bool
 	// unsampled is set if an agent has series that the register confirms for time without samples.
 	unsampled bool
 	// size estimates a complete copy without its series, and seriesSize these, in bytes.
@@ -125,6 +127,7 @@ func (h *history) add(a *agent, reported *inventory.Copy) *holding {
 // readHistory collects the copies of a node, and determines their states.
 func (r *round) readHistory(node string) *history {
 	h := &history{node: node, hash: hash(node), own: r.byName[node], window: period.Period{From: r.now.Unix() - r.retention(node), To: register.Forever}}
+	h.long = r.retention(node) > register.DefaultRetention
 	for _, reported := range r.view.Copies(node) {
 		if a := r.byName[reported.Holder]; a != nil {
 			c := h.add(a, reported)
@@ -135,7 +138,7 @@ func (r *round) readHistory(node string) *history {
 	registered := r.view.Register.Node(node)
 	if h.own != nil {
 		// A live agent reports its size itself, so that no holder can inflate it.
-		h.size = h.own.RingBytes
+		h.size, h.seriesSize = h.own.RingBytes, h.own.Space.Series.Bytes
 		// Copies count only within the register's periods, so the ring does too.
 		if registered != nil && h.own.Newest > 0 {
 			h.ownHas[samples] = intersect(h.own.Ring, registered.Periods)
@@ -145,6 +148,7 @@ func (r *round) readHistory(node string) *history {
 		}
 		if h.restored != nil {
 			h.ownHas, h.size = h.ownHas.union(h.restored.has), h.size+h.restored.Bytes
+			h.seriesSize += h.restored.SeriesBytes
 		}
 		h.available = h.available.union(h.ownHas)
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
 
@@ -17,21 +16,24 @@ func (r *round) release() {
 	if len(stopping) == 0 {
 		return
 	}
-	canMove := r.copies > 0 && slices.ContainsFunc(r.agents, func(a *agent) bool { return a.stays })
+	awaitsHolder := r.awaitsHolder()
 	for _, h := range r.histories {
 		if !h.onStoppingAgent() {
 			continue
 		}
-		long := r.retention(h.node) > register.DefaultRetention
 		underWay := h.underWay()
 		once, twice := h.safe()
 		switch {
-		case long && underWay:
+		case h.long && underWay:
 			// Transfers take longer than the start of an agent. Without this wait, a rollout would leave
 			// most data on only one agent.
 			h.markNeeded(twice)
-		case underWay, long && canMove: // A long transfer may fail for a while.
+		case underWay, h.long && awaitsHolder:
 			h.markNeeded(once)
+		case h.long:
+			// A long transfer may fail for a while. Waiting cannot save data that no transfer is to fetch.
+			unordered := h.available.subtract(h.overdue())
+			h.markNeeded(once.union(unordered))
 		}
 	}
 	for _, a := range stopping {
@@ -39,6 +41,22 @@ func (r *round) release() {
 		r.to(a).Release = !a.needed && r.since(a.At) <= releaseReport
 		r.pending = r.pending || !r.to(a).Release
 	}
+}
+
+// awaitsHolder reports whether an agent that could take copies is unreachable, but may respond again soon.
+func (r *round) awaitsHolder() bool {
+	unreachable := func(a *agent) bool { return a.allowed && a.stays && a.Budget > 0 && !a.reachable }
+	return r.copies > 0 && (r.view.Awaiting || slices.ContainsFunc(r.agents, unreachable))
+}
+
+// overdue returns the time that the stalled copies on staying agents should fetch.
+func (h *history) overdue() (lacks stock) {
+	for _, c := range h.all() {
+		if c.state == stalled && c.wanted && c.agent.stays && c.agent.Budget > 0 {
+			lacks = lacks.union(c.lacks)
+		}
+	}
+	return lacks
 }
 
 // onStoppingAgent reports whether the node's agent or one of its holders is stopping.

@@ -4,6 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -12,20 +15,44 @@ const twoWeeks = 14 * 24 * hour
 // The agent a stops while it holds a departed node. No transfer makes progress.
 func TestReleaseByRetention(t *testing.T) {
 	const failing = 10 // rounds until all transfers have stalled
+	excluded := func(in *input) { in.holders = labels.SelectorFromSet(labels.Set{"pool": "none"}) }
+	noBudget := func(in *input) { in.view.Agent("b").Budget, in.view.Agent("c").Budget = 0, 0 }
+	unreachable := func(in *input) { in.view.Agent("b").Stale, in.view.Agent("c").Stale = true, true }
+	evictedSamples := func(in *input) { // as with the smaller budgets of a lowered retention
+		for _, c := range in.view.Copies("departed")[1:] {
+			c.EvictedBefore = c.Reported[0].From + hour/2
+			c.Reported = c.Reported.Within(period.Period{From: c.EvictedBefore, To: in.now.Unix()})
+		}
+	}
+	evictedSeries := func(in *input) {
+		held := in.view.Copies("departed")
+		held[0].Kinds.Series.Periods = held[0].Reported
+		for _, c := range held[1:] {
+			c.Kinds = inventory.Kinds{Known: true}
+			c.Kinds.Series.EvictedBefore = in.now.Unix()
+		}
+	}
 	for _, tt := range []struct {
 		name      string
 		retention int64
 		holders   []string
 		rounds    int
+		change    func(*input)
 		want      bool
 	}{
-		{"a day, second copy", 0, []string{"a", "b"}, 1, true},
-		{"a day, only copy", 0, []string{"a"}, 1, false},
-		{"a day, only copy, failing", 0, []string{"a"}, failing, true},
-		{"weeks, third copy", twoWeeks, []string{"a", "b", "c"}, 1, true},
-		{"weeks, second copy", twoWeeks, []string{"a", "b"}, 1, false},
-		{"weeks, second copy, failing", twoWeeks, []string{"a", "b"}, failing, true},
-		{"weeks, only copy, failing", twoWeeks, []string{"a"}, failing, false},
+		{"a day, second copy", 0, []string{"a", "b"}, 1, nil, true},
+		{"a day, only copy", 0, []string{"a"}, 1, nil, false},
+		{"a day, only copy, failing", 0, []string{"a"}, failing, nil, true},
+		{"weeks, third copy", twoWeeks, []string{"a", "b", "c"}, 1, nil, true},
+		{"weeks, second copy", twoWeeks, []string{"a", "b"}, 1, nil, false},
+		{"weeks, second copy, failing", twoWeeks, []string{"a", "b"}, failing, nil, true},
+		{"weeks, only copy, failing", twoWeeks, []string{"a"}, failing, nil, false},
+		{"weeks, no allowed holder", twoWeeks, []string{"a"}, 1, excluded, true},
+		{"weeks, no budget", twoWeeks, []string{"a"}, 1, noBudget, true},
+		{"weeks, evicted samples", twoWeeks, []string{"a", "b", "c"}, 1, evictedSamples, true},
+		{"weeks, evicted series", twoWeeks, []string{"a", "b", "c"}, 1, evictedSeries, true},
+		{"weeks, unreachable holders", twoWeeks, []string{"a"}, 1, unreachable, false},
+		{"a day, unreachable holders", 0, []string{"a"}, 1, unreachable, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := newWorld("a", "b", "c")
@@ -34,6 +61,7 @@ func TestReleaseByRetention(t *testing.T) {
 			w.give("departed", tt.holders...)
 			w.machines["a"].stopping = true
 			w.machines["b"].stuck, w.machines["c"].stuck = true, true
+			w.change = tt.change
 			w.run(tt.rounds, stallAfter/2, 2)
 			if got := w.machines["a"].released; got != tt.want {
 				t.Errorf("released: got %t, want %t", got, tt.want)

@@ -27,6 +27,7 @@ type world struct {
 	retention int64 // in seconds; 0 means the default
 	machines  map[string]*machine
 	sampled   map[string]period.Set // the register; a living node's last period is open
+	change    func(*input)          // if not nil, edits the input of each round
 }
 
 // A machine is a node and its agent.
@@ -144,6 +145,9 @@ func (w *world) input(want int, reports []*inventory.Agent) input {
 	}
 	for name, m := range w.machines {
 		in.nodes[name] = m.Node
+	}
+	if w.change != nil {
+		w.change(&in)
 	}
 	return in
 }

@@ -99,7 +99,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	}
 	a.ring = ring.Open(ring.Config{Dir: cfg.DataDir, Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, MaxDisk: cfg.MaxDisk}, log, a.reg)
 	if a.mayInherit() {
-		a.inheritUntil = a.started.Add(cfg.handoverTimeout())
+		a.inheritUntil = a.started.Add(handoverTimeout)
 	}
 	a.sampler = sampler.New(sampler.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Namespaces: cfg.Namespaces,
@@ -201,7 +201,7 @@ func (a *Agent) servers() []obs.Server {
 		{
 			Name: "peer", Listener: a.listeners[0], TLS: a.id.MemberConfig(),
 			Handler: handover.Handler(
-				&handover.Server{Node: a.cfg.Node, Ring: a.ring, Mark: a.remote.Mark, OnRequest: a.expectSuccessor, Timeout: a.cfg.handoverTimeout(), Log: a.log},
+				&handover.Server{Node: a.cfg.Node, Ring: a.ring, Mark: a.remote.Mark, OnRequest: a.expectSuccessor, Log: a.log},
 				a.holder.Handler(debug)),
 			IdleTimeout: peerIdleTimeout, ReadHeaderTimeout: peerHeaderTimeout, WriteTimeout: peerWriteTimeout,
 		},

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// minHandoverTimeout is enough for the history of a day, whose handover takes seconds.
-	minHandoverTimeout = time.Minute
+	// handoverTimeout limits the wait for the predecessor's history, including enrolment. A
+	// handover takes seconds. After the timeout, the update continues without the history.
+	handoverTimeout = time.Minute
 	// relievedFor is how long an agent leaves remote write to its successor after a handover
 	// request. Gossip announces the successor within seconds.
 	relievedFor = time.Minute
@@ -29,10 +30,6 @@ var (
 	errTakingOver = errors.New("taking over the history from the node's previous agent")
 	errNotJoined  = errors.New("this agent has taken over, but has not joined the roster yet")
 )
-
-// handoverTimeout limits the wait for the predecessor's history, including enrolment. After the timeout, the
-// update continues without the history.
-func (c *Config) handoverTimeout() time.Duration { return max(minHandoverTimeout, c.StopTimeout) }
 
 // mayInherit reports whether this agent may have a predecessor: it enrols, has no history, and the
 // CA is already published. Without a CA, this is a new installation.

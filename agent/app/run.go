@@ -3,12 +3,9 @@ package app
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member"
-	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
-	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
@@ -66,35 +63,4 @@ func (a *Agent) Run(ctx context.Context) error {
 	err = errors.Join(err, a.ring.Close())
 	a.log.Info("agent stopped", "node", a.cfg.Node)
 	return err
-}
-
-// awaitRelease waits until an aggregator releases the agent. It does not wait if a successor has
-// taken over, or if no aggregator is left.
-func (a *Agent) awaitRelease(ctx context.Context) {
-	r := a.roster.Load()
-	needless := func() bool {
-		staying := func(m roster.Member) bool { return !m.Stopping }
-		return a.isRelieved() || !slices.ContainsFunc(r.Snapshot().ByRole(identity.Aggregator), staying)
-	}
-	if r == nil || ctx.Err() != nil || !a.holder.Managed() || needless() {
-		return
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	var waiting sync.WaitGroup
-	waiting.Go(func() {
-		defer cancel()
-		a.holder.AwaitRelease(ctx)
-	})
-	r.AnnounceStop() // aggregators then fetch the report
-	for ctx.Err() == nil {
-		changed := r.Changed()
-		if needless() {
-			cancel()
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	waiting.Wait()
 }

@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -27,9 +26,7 @@ type Server struct {
 	Mark func() string
 	// OnRequest is called for each valid request of the successor.
 	OnRequest func()
-	// Timeout, if not 0, replaces the write timeout of the HTTP server.
-	Timeout time.Duration
-	Log     *slog.Logger
+	Log       *slog.Logger
 }
 
 // ServeHTTP implements [http.Handler]. If sending fails, the response is truncated.
@@ -40,9 +37,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.OnRequest()
-	if s.Timeout > 0 {
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.Timeout)) // fails only if the write does
-	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if mark := s.Mark(); mark != "" {
 		w.Header().Set(markHeader, mark)

@@ -32,7 +32,7 @@ var Help = map[string]string{
 	AlertsForState:       "When the condition of a pending or firing alert began to hold, in Unix seconds.",
 	HistoryLost:          "Seconds of the last hour for which no agent has the samples of a node any more.",
 	NotificationsFailing: "1 while a receiver or an Alertmanager accepts no notification, otherwise 0.",
-	RetentionNeed:        "Share of a limit that the whole retention is expected to take, if that is 0.9 or more.",
+	RetentionNeed:        "Share of a limit that the whole retention is expected to take, if that is 0.9 or more. At least 1 if the limit has been reached.",
 	RuleSourcesFailing:   "Files and PrometheusRule objects that fail to load.",
 	RulesFailing:         "Rules whose last evaluation failed.",
 	SinkFailing:          "1 if writing to a sink fails, otherwise 0.",

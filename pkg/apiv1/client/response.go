@@ -33,8 +33,9 @@ type Response struct {
 	// Events is sorted by time, newest first.
 	Events []events.Event
 
-	// Problems, Unchecked and Alerting are those of [problems.List].
+	// Problems, Counts, Unchecked and Alerting are those of [problems.List].
 	Problems  []problems.Problem
+	Counts    map[problems.Type]int
 	Unchecked []problems.Unchecked
 	Alerting  *problems.Alerting
 

@@ -19,9 +19,9 @@ func warnOfRetention(ctx context.Context, api *client.Client, out io.Writer) {
 		fmt.Fprintln(out, unchecked, err)
 		return
 	}
-	for _, p := range resp.Problems {
+	listed := slices.DeleteFunc(resp.Problems, func(p problems.Problem) bool { return p.Type != problems.Retention })
+	for _, p := range listed {
 		switch {
-		case p.Type != problems.Retention:
 		case p.Count > 1:
 			fmt.Fprintf(out, "warning: node %s and %d more: %s\n", p.Node, p.Count-1, p.Detail)
 		case p.Node != "":
@@ -30,8 +30,8 @@ func warnOfRetention(ctx context.Context, api *client.Client, out io.Writer) {
 			fmt.Fprintln(out, "warning:", p.Detail)
 		}
 	}
-	if resp.Total > len(resp.Problems) {
-		fmt.Fprintln(out, unchecked, "the cluster has too many other problems")
+	if resp.Counts[problems.Retention] > len(listed) {
+		fmt.Fprintln(out, "warning: a limit may not last for the retention, but the cluster has too many other problems to list it")
 	}
 	for _, u := range resp.Unchecked {
 		if slices.Contains(u.Types, problems.Retention) {

@@ -16,7 +16,8 @@ func TestWarnOfRetention(t *testing.T) {
 		`"problems":[{"type":"retention","node":"a","count":1,"detail":"Raise it."}]`: "warning: node a: Raise it.",
 		`"problems":[{"type":"retention","node":"a","count":3,"detail":"Raise it."}]`: "warning: node a and 2 more: Raise it.",
 		`"unchecked":[{"types":["retention"],"why":"starting"}]`:                      unchecked + "starting",
-		`"total":2000`: unchecked + "the cluster has too many other problems",
+		`"total":2000`:                          "",
+		`"total":2000,"counts":{"retention":1}`: "warning: a limit may not last for the retention, but the cluster has too many other problems to list it",
 	} {
 		var out strings.Builder
 		responses := answers{`{"coverage":{"expected":1},` + fields + "}"}

@@ -120,7 +120,7 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 		if rank(a.Labels) != harmless {
 			firing = append(firing, problems.Firing{
 				Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
-				Since: a.Since().Unix(), Text: Text(a.Annotations),
+				Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
 			})
 		}
 	}

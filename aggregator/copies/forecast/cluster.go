@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // minSpan is the time that a growing history must cover before its size counts, in seconds. An open block is
@@ -18,11 +19,13 @@ const minSpan = 3600
 // A cluster holds the totals by which the limits of the whole cluster are judged.
 type cluster struct {
 	view *inventory.View
-	// retention is the longest of any agent, in seconds, and window the time that it covers.
+	// retention is the median of the agents, in seconds, and window the time that it covers.
 	retention int64
 	window    period.Period
 	// holders includes the agents that are down or leaving, so that a rollout changes nothing.
 	holders []*inventory.Agent
+	// noSpace is set if other agents may hold a copy of some node, but none of them has a budget.
+	noSpace bool
 	// growth is the retention divided by the age of the oldest history. It is at least 1.
 	growth float64
 
@@ -34,10 +37,14 @@ type nodeTotals struct{ nodes, copies, seconds float64 }
 
 func newCluster(view *inventory.View, wanted int, excluded map[string]bool) *cluster {
 	c := &cluster{view: view}
-	isHolder := map[string]bool{}
+	c.retention = median(view.Agents(), func(a *inventory.Agent) int64 { return a.Retention })
+	allowed, isHolder := map[string]bool{}, map[string]bool{}
 	for _, a := range view.Agents() {
-		c.retention = max(c.retention, a.Retention)
-		if a.Budget > 0 && !excluded[a.Name] {
+		if excluded[a.Name] || a.At.IsZero() {
+			continue
+		}
+		allowed[a.Name] = true
+		if a.Budget > 0 {
 			c.holders = append(c.holders, a)
 			isHolder[a.Name] = true
 		}
@@ -51,9 +58,9 @@ func newCluster(view *inventory.View, wanted int, excluded map[string]bool) *clu
 			continue
 		}
 		oldest = min(oldest, sampled[0].From)
-		others := len(c.holders)
-		if isHolder[n.Name] {
-			others--
+		others := countOthers(isHolder, n.Name)
+		if wanted > 0 && others == 0 && countOthers(allowed, n.Name) > 0 {
+			c.noSpace = true
 		}
 		totals := &c.departed
 		if n.Open || view.Agent(n.Name) != nil {
@@ -68,48 +75,92 @@ func newCluster(view *inventory.View, wanted int, excluded map[string]bool) *clu
 	return c
 }
 
+// countOthers returns the size of a set without one name.
+func countOthers(set map[string]bool, name string) int {
+	if set[name] {
+		return len(set) - 1
+	}
+	return len(set)
+}
+
+// reported returns the agents' positive values in ascending order.
+func reported(agents []*inventory.Agent, value func(*inventory.Agent) int64) (values []int64) {
+	for _, a := range agents {
+		if v := value(a); v > 0 {
+			values = append(values, v)
+		}
+	}
+	slices.Sort(values)
+	return values
+}
+
+// median returns the lower median of the agents' positive values, or 0 if there is none.
+func median(agents []*inventory.Agent, value func(*inventory.Agent) int64) int64 {
+	values := reported(agents, value)
+	if len(values) == 0 {
+		return 0
+	}
+	return values[(len(values)-1)/2]
+}
+
 // copiesCount returns the fill of [copies.MaxCopies] on all holders.
 func (c *cluster) copiesCount() fill {
 	places := float64(len(c.holders) * copies.MaxCopies)
-	return fill{ratio(c.living.copies+c.departed.copies, places), ratio(c.living.copies+c.departed.copies*c.growth, places)}
+	return fill{now: ratio(c.living.copies+c.departed.copies, places), expected: ratio(c.living.copies+c.departed.copies*c.growth, places)}
 }
 
 // register returns the fill of a stored register of that size.
 func (c *cluster) register(bytes int) fill {
 	used := ratio(bytes, shared.MaxContent)
-	f := fill{used, used * ratio(c.living.nodes+c.departed.nodes*c.growth, c.living.nodes+c.departed.nodes)}
+	f := fill{now: used, expected: used * ratio(c.living.nodes+c.departed.nodes*c.growth, c.living.nodes+c.departed.nodes)}
 	if len(c.view.Register.Unnamed(c.window)) > 0 {
-		return f.reached()
+		return f.reached(problems.NamesDropped)
 	}
 	return f
 }
 
 // clusterFile returns the fill of the limit for a file of the cluster log.
 func (c *cluster) clusterFile(bytes int64) fill {
-	var limit int64
-	for _, a := range c.view.Agents() {
-		limit = max(limit, a.Space.ClusterFile)
+	used := ratio(bytes, median(c.view.Agents(), func(a *inventory.Agent) int64 { return a.Space.ClusterFile }))
+	f := fill{now: used, expected: used, evidence: problems.CurrentSize}
+	if c.growth > 1 {
+		f.expected *= clusterFileGrowth
 	}
-	used := ratio(bytes, limit)
-	return fill{used, used * clusterFileGrowth}
+	return f
+}
+
+// copiesBudget returns the sum of the holders' budgets. The largest counts only as much as the second, so that one
+// agent cannot hide a shortage. A median would misjudge a cluster with a pool of large disks.
+func (c *cluster) copiesBudget() (sum float64) {
+	budgets := reported(c.holders, func(a *inventory.Agent) int64 { return a.Budget })
+	second := max(0, len(budgets)-2)
+	for _, budget := range budgets {
+		sum += float64(min(budget, budgets[second]))
+	}
+	return sum
 }
 
 // copiesDisk returns the fill of all holders' budgets. It uses the size that the wanted copies should have, because
 // the actual copies may be incomplete or surplus.
 func (c *cluster) copiesDisk() fill {
-	var budget, restored float64
+	if c.noSpace {
+		return fill{}.reached(problems.NoSpace)
+	}
+	var restored float64
 	for _, a := range c.holders {
-		budget += float64(a.Budget)
 		for _, held := range a.Copies {
 			if held.Node == a.Name {
 				restored += float64(held.Bytes + held.SeriesBytes)
 			}
 		}
 	}
-	bytes := c.bytesPerSecond() * (c.living.seconds + c.departed.seconds)
-	f := fill{ratio(restored+bytes, budget), ratio(restored+bytes*c.growth, budget)}
+	budget, perSecond := c.copiesBudget(), c.bytesPerSecond()
+	bytes := perSecond * (c.living.seconds + c.departed.seconds)
+	// A cluster that has grown will need more than its past suggests.
+	expected := max(bytes*c.growth, perSecond*c.living.copies*float64(c.retention))
+	f := fill{now: ratio(restored+bytes, budget), expected: ratio(restored+expected, budget)}
 	if bytes > 0 && slices.ContainsFunc(c.view.Register.Nodes(), c.endangered) {
-		return f.reached()
+		return f.reached(problems.CopiesEvicted)
 	}
 	return f
 }

@@ -25,7 +25,7 @@ const (
 	// maxAge is how long a result is cached. Agents report once a minute.
 	maxAge = time.Minute
 	// clusterFileGrowth is the room that a file of the cluster log should have, as a multiple of its size. Much of
-	// the file is current objects, so its growth cannot be extrapolated.
+	// the file is current objects, so its growth cannot be extrapolated. It applies until the history is a retention old.
 	clusterFileGrowth = 1.5
 )
 
@@ -97,21 +97,26 @@ func (f *Forecast) compute(view *inventory.View) []problems.Shortage {
 	found.add(problems.RegisterSize, "", c.retention, c.register(f.cfg.Inventory.RegisterBytes()))
 	found.add(problems.ClusterLogDisk, "", c.retention, c.clusterFile(f.cfg.ClusterFile()))
 	now, expected := f.cfg.Memory(time.Duration(c.retention) * time.Second)
-	found.add(problems.ClusterLogMemory, "", c.retention, fill{now, expected})
+	found.add(problems.ClusterLogMemory, "", c.retention, fill{now: now, expected: expected})
 	return found
 }
 
 // A fill holds the shares of a limit that are needed now, and after a whole retention.
-type fill struct{ now, expected float64 }
+type fill struct {
+	now, expected float64
+	evidence      problems.Evidence
+}
 
-// reached returns the fill of a limit that has already caused deletions.
-func (f fill) reached() fill { return fill{1, max(1, f.expected)} }
+// reached returns the fill of a limit that has already been reached.
+func (f fill) reached(evidence problems.Evidence) fill {
+	return fill{now: 1, expected: max(1, f.expected), evidence: evidence}
+}
 
 // ownFill returns the fill of a budget for an agent's own blocks. A restored history counts neither in the usage nor
 // in the periods. The retention is in seconds.
 func ownFill(u copies.Usage, stored period.Set, retention int64) fill {
 	used := ratio(u.Bytes, u.Budget)
-	return fill{used, used * max(1, ratio(retention, stored.Seconds()))}
+	return fill{now: used, expected: used * max(1, ratio(retention, stored.Seconds()))}
 }
 
 // ratio returns a ÷ b, or 0 if b is unknown.
@@ -141,5 +146,6 @@ func (all *findings) add(limit problems.Limit, node string, retention int64, f f
 	}
 	if f.expected > s.Need {
 		s.Need, s.Node, s.Retention = f.expected, node, time.Duration(retention)*time.Second
+		s.Used, s.Evidence = f.now, f.evidence
 	}
 }

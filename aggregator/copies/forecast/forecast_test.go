@@ -47,7 +47,7 @@ func newFleet(age int64) *fleet {
 	space := copies.Space{Samples: usage(18, 444), Changes: usage(1, 224), Series: usage(20, 672), ClusterFile: 112 * mebi}
 	names := []string{"a", "b", "c"}
 	for _, name := range names {
-		a := &inventory.Agent{Name: name, Alive: true, Ring: open, Newest: now, Kinds: kinds, Space: space, Retention: 14 * day, Budget: 3584 * mebi}
+		a := &inventory.Agent{Name: name, Alive: true, At: time.Now(), Ring: open, Newest: now, Kinds: kinds, Space: space, Retention: 14 * day, Budget: 3584 * mebi}
 		for _, other := range names {
 			if other != name {
 				a.Copies = append(a.Copies, &inventory.Copy{
@@ -89,7 +89,7 @@ func (f *fleet) forecast() string {
 	}
 	var texts []string
 	for _, s := range shortages {
-		text := fmt.Sprintf("%s %.1f", s.Limit, s.Need)
+		text := strings.TrimSpace(fmt.Sprintf("%s %.1f %s", s.Limit, s.Need, s.Evidence))
 		if s.Nodes > 0 {
 			text += fmt.Sprintf(" on %s of %d", s.Node, s.Nodes)
 		}
@@ -141,16 +141,40 @@ func TestShortages(t *testing.T) {
 		{"both holders have evicted", 2 * day, func(f *fleet) {
 			evictSeriesOfA(f.agents[1])
 			evictSeriesOfA(f.agents[2])
-		}, "copies 1.0"},
+		}, "copies 1.0 copies_evicted"},
 		{"number of copies", 2 * day, func(f *fleet) { f.depart(440) }, "copies_per_agent 2.0"},
 		{"register", 2 * day, func(f *fleet) {
 			f.depart(300)
 			f.registerBytes = shared.MaxContent / 3
 		}, "register 2.3"},
 		{"register of living nodes", day, func(f *fleet) { f.registerBytes = shared.MaxContent / 3 }, ""},
-		{"register has dropped names", day, func(f *fleet) { f.unnamed = []register.Count{{Period: f.nodes[0].Periods[0]}} }, "register 1.0"},
-		{"cluster log", day, func(f *fleet) { f.clusterFile = 75 * mebi }, "cluster_log 1.0"},
-		{"memory", day, func(f *fleet) { f.memory = fill{0.3, 4.2} }, "cluster_log_memory 4.2"},
+		{"register has dropped names", day, func(f *fleet) { f.unnamed = []register.Count{{Period: f.nodes[0].Periods[0]}} }, "register 1.0 names_dropped"},
+		{"cluster log", day, func(f *fleet) { f.clusterFile = 75 * mebi }, "cluster_log 1.0 current_size"},
+		{"cluster log, steady", 14 * day, func(f *fleet) { f.clusterFile = 75 * mebi }, ""},
+		{"cluster log, nearly full", 14 * day, func(f *fleet) { f.clusterFile = 103 * mebi }, "cluster_log 0.9 current_size"},
+		{"no budgets", day, func(f *fleet) { copiesBudget(f, 0) }, "copies 1.0 no_space"},
+		{"one agent without a budget", day, func(f *fleet) { f.agents[0].Budget = 0 }, ""},
+		{"no peer with a budget", day, func(f *fleet) { f.agents[0].Budget, f.agents[1].Budget = 0, 0 }, "copies 1.0 no_space"},
+		{"single node without a budget", day, func(f *fleet) {
+			f.agents, f.nodes = f.agents[:1], f.nodes[:1]
+			copiesBudget(f, 0)
+		}, ""},
+		{"peers have not reported", day, func(f *fleet) {
+			f.agents[1], f.agents[2] = &inventory.Agent{Name: "b"}, &inventory.Agent{Name: "c"}
+		}, ""},
+		{"mature cluster grows", 14 * day, func(f *fleet) {
+			young := newFleet(hour).nodes[0].Periods
+			for i := range 9 {
+				f.nodes = append(f.nodes, &register.Node{Name: fmt.Sprint(i), Periods: young, Open: true, Retention: 14 * day})
+			}
+		}, "copies 1.2"},
+		{"one agent reports large limits", day, func(f *fleet) {
+			copiesBudget(f, 256)
+			f.clusterFile = 75 * mebi
+			a := f.agents[0]
+			a.Retention, a.Budget, a.Space.ClusterFile = 366*day, 1<<50, 1<<50
+		}, "copies 4.2, cluster_log 1.0 current_size"},
+		{"memory", day, func(f *fleet) { f.memory = fill{now: 0.3, expected: 4.2} }, "cluster_log_memory 4.2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -109,7 +109,7 @@ func (inv *Inventory) fetch(ctx context.Context, name string, orders *copies.Ord
 // validate bounds a report, and separates the copies with a valid grant from the others.
 func (inv *Inventory) validate(holder string, raw *copies.Report, previous *report) *report {
 	r := &report{
-		ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget), space: raw.Space,
+		ringBytes: size(raw.Ring.Bytes), budget: size(raw.Budget), space: spaceOf(raw.Space),
 		resolution: min(max(raw.Resolution, 1), 3600), retention: raw.Retention, stopping: raw.Stopping, ringFull: raw.RingFull,
 	}
 	// The blocks from before a clock was set back lie ahead. They would hide the period that is growing.
@@ -183,6 +183,12 @@ func kindsOf(reported map[copies.Kind]copies.Stored, present int64) Kinds {
 		return copies.Stored{Periods: periodsOf(reported[kind].Periods, present), EvictedBefore: reported[kind].EvictedBefore}
 	}
 	return Kinds{Known: reported != nil, States: valid(copies.States), Series: valid(copies.Series)}
+}
+
+// spaceOf bounds the sizes that an agent has reported.
+func spaceOf(s copies.Space) copies.Space {
+	valid := func(u copies.Usage) copies.Usage { return copies.Usage{Bytes: size(u.Bytes), Budget: size(u.Budget)} }
+	return copies.Space{Samples: valid(s.Samples), Changes: valid(s.Changes), Series: valid(s.Series), ClusterFile: size(s.ClusterFile)}
 }
 
 func size(bytes int64) int64 { return min(max(bytes, 0), maxBytes) }

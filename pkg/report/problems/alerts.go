@@ -15,6 +15,8 @@ type Firing struct {
 	// Object has only a namespace, or nothing, if the alert names no object.
 	Object    state.Ref
 	Container string
+	// Limit is the value of the label "limit".
+	Limit Limit
 	// Since is when the alert's condition began to hold, in Unix seconds.
 	Since int64
 	Text  string
@@ -101,7 +103,7 @@ func withAlerts(f *Facts, listed []Problem) []Problem {
 // reports reports whether an alert about the object of a problem is about that problem.
 func reports(a Firing, p Problem) bool {
 	if a.Object.Name == "" {
-		return a.Name == totals[p.Type]
+		return a.Name == totals[p.Type] && (p.Type != Retention || a.Limit == Limit(p.Reason))
 	}
 	words := synonyms[p.Type]
 	if p.Reason == state.OOMKilled { // This includes a crash loop of OOM kills.

@@ -35,10 +35,25 @@ var limitTexts = map[Limit]struct{ what, remedy string }{
 	ClusterLogMemory: {"an aggregator's memory for the changes of objects without a node", "Raise the aggregators' --state-budget and memory limit."},
 }
 
+// Evidence is what shows that a limit may not last.
+type Evidence string
+
+// The kinds of evidence. With the last three, the limit has been reached, and the real need is unknown.
+const (
+	Extrapolation Evidence = ""
+	CurrentSize   Evidence = "current_size"
+	CopiesEvicted Evidence = "copies_evicted"
+	NoSpace       Evidence = "no_space"
+	NamesDropped  Evidence = "names_dropped"
+)
+
 // A Shortage is a limit that may not last for the retention.
 type Shortage struct {
 	Limit     Limit
 	Retention time.Duration
+	Evidence  Evidence
+	// Used is the share of the limit that is needed now.
+	Used float64
 	// Need is the share of the limit that the whole retention is expected to take. It is at least [Full].
 	Need float64
 	// Node is the worst node, and Nodes the number of all that are affected. Both are unset for a limit of the cluster.
@@ -46,10 +61,27 @@ type Shortage struct {
 	Nodes int
 }
 
+// finding returns a sentence that states the evidence.
+func (s Shortage) finding() string {
+	what := limitTexts[s.Limit].what
+	switch s.Evidence {
+	case CurrentSize:
+		return fmt.Sprintf("The current data needs %s of %s.", percent(s.Used), what)
+	case CopiesEvicted:
+		return "At least one holder has deleted part of a copy for lack of room, so some history is on only one agent, or lost."
+	case NoSpace:
+		return "At least one node cannot be copied, because no agent that may hold its copies reports disk space for them."
+	case NamesDropped:
+		return "The register of nodes has dropped the names of departed nodes for lack of room."
+	default:
+		return fmt.Sprintf("At the current rate, %s of history needs %s of %s.", obs.Span(s.Retention), percent(s.Need), what)
+	}
+}
+
 func shortages(f *Facts) (all []Problem) {
 	for _, s := range f.Shortages {
 		p := Problem{Type: Retention, Severity: Warning, Reason: string(s.Limit), Count: max(1, s.Nodes), weight: s.Need}
-		p.Detail = fmt.Sprintf("At the current rate, %s of history need %s of %s. %s", obs.Span(s.Retention), percent(s.Need), limitTexts[s.Limit].what, limitTexts[s.Limit].remedy)
+		p.Detail = s.finding() + " " + limitTexts[s.Limit].remedy
 		if s.Node != "" {
 			p.Kind, p.Name, p.Node = state.KindNode, s.Node, s.Node
 		}

@@ -1,0 +1,16 @@
+package inventory
+
+import (
+	"math"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+)
+
+func TestSpaceIsBounded(t *testing.T) {
+	raw, valid := copies.Usage{Bytes: math.MaxInt64, Budget: -1}, copies.Usage{Bytes: maxBytes}
+	got := spaceOf(copies.Space{Samples: raw, Changes: raw, Series: raw, ClusterFile: -1})
+	if want := (copies.Space{Samples: valid, Changes: valid, Series: valid}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -31,12 +31,28 @@ func TestNotesOnRetention(t *testing.T) {
 		{"retention: 14d", "14d of history, and use up to 5.5 GiB", true},
 		{"{retention: 14d, persistence: {type: hostPath}}", "5.5 GiB", false},
 		{"{retention: 14d, openShift: true}", "Each update moves", false},
+		{"{retention: 14d, persistence: {type: hostPath}}", "may wait up to 10 minutes", false},
+		{"retention: 14d", "DiskPressure", true},
 		{"retention: 30d", "longest tested retention is 14d", true},
 		{"agent: {extraArgs: [--max-disk=1Gi]}", "does not account for --max-disk=1Gi", false},
 	} {
 		notes := notesFor(t, tt.values)
 		if !strings.Contains(notes, tt.want) || strings.Contains(notes, "persistent storage is recommended") != tt.recommends {
 			t.Errorf("want %+v, got\n%s", tt, notes)
+		}
+	}
+}
+
+func TestNotesOnSmallVolume(t *testing.T) {
+	for persistence, want := range map[string]bool{
+		"{}":                                 false,
+		"{sizeLimit: 512Mi}":                 true,
+		"{sizeLimit: null}":                  false,
+		"{sizeLimit: 512Mi, type: hostPath}": false,
+	} {
+		notes := notesFor(t, "retention: 14d\npersistence: "+persistence)
+		if strings.Contains(notes, "Raise persistence.sizeLimit to 1792Mi") != want {
+			t.Errorf("%s: want a warning: %t, got\n%s", persistence, want, notes)
 		}
 	}
 }

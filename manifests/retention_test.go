@@ -23,15 +23,15 @@ func TestRetention(t *testing.T) {
 		"retention: null":    "30 544Mi",
 		"copies: {count: 5}": "30 544Mi",
 		"retention: 6h":      "6h 30 544Mi",
-		"retention: 36h":     "36h 96Mi 512Mi 10m 612 864Mi",
-		"retention: 14d":     "336h 896Mi 672Mi 3584Mi 10m 612 6048Mi",
+		"retention: 36h":     "36h 96Mi 512Mi 10m 30 30 612 864Mi",
+		"retention: 14d":     "336h 896Mi 672Mi 3584Mi 10m 30 30 612 6048Mi",
 
-		"{retention: 2w, copies: {count: 3}}":                   "336h 896Mi 672Mi 4480Mi 10m 612 6944Mi",
-		"{retention: 2w, copies: {maxDisk: 256Mi}}":             "336h 896Mi 672Mi 10m 612 2720Mi",
-		"{retention: 2w, sources: {maxDisk: 1Gi}}":              "336h 896Mi 1Gi 3584Mi 10m 612 6400Mi",
-		"{retention: 2w, persistence: {sizeLimit: 4Gi}}":        "336h 896Mi 672Mi 3584Mi 10m 612 8352Mi",
-		"{retention: 2w, persistence: {sizeLimit: null}}":       "336h 896Mi 672Mi 3584Mi 10m 612 null",
-		"{retention: 2w, agent: {extraArgs: [--max-disk=1Gi]}}": "336h 896Mi 672Mi 3584Mi 10m 1Gi 612 6048Mi",
+		"{retention: 2w, copies: {count: 3}}":                   "336h 896Mi 672Mi 4480Mi 10m 30 30 612 6944Mi",
+		"{retention: 2w, copies: {maxDisk: 256Mi}}":             "336h 896Mi 672Mi 10m 30 30 612 2720Mi",
+		"{retention: 2w, sources: {maxDisk: 1Gi}}":              "336h 896Mi 1Gi 3584Mi 10m 30 30 612 6400Mi",
+		"{retention: 2w, persistence: {sizeLimit: 4Gi}}":        "336h 896Mi 672Mi 3584Mi 10m 30 30 612 8352Mi",
+		"{retention: 2w, persistence: {sizeLimit: null}}":       "336h 896Mi 672Mi 3584Mi 10m 30 30 612 null",
+		"{retention: 2w, agent: {extraArgs: [--max-disk=1Gi]}}": "336h 896Mi 672Mi 3584Mi 10m 1Gi 30 30 612 6048Mi",
 	} {
 		if got := retentionSettings(t, rendered(t, values)); got != want {
 			t.Errorf("%s: got %s, want %s", values, got, want)

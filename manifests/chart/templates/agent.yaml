@@ -179,6 +179,9 @@ spec:
           periodSeconds: 2
           timeoutSeconds: 2
           failureThreshold: 150
+          {{- if gt $hours 24 }}
+          terminationGracePeriodSeconds: 30
+          {{- end }}
         livenessProbe:
           httpGet:
             path: /livez
@@ -186,6 +189,9 @@ spec:
           periodSeconds: 20
           timeoutSeconds: 5
           failureThreshold: 3
+          {{- if gt $hours 24 }}
+          terminationGracePeriodSeconds: 30
+          {{- end }}
         readinessProbe:
           grpc:
             port: 9812

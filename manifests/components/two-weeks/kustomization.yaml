@@ -18,6 +18,9 @@ patches:
     - {op: add, path: /spec/template/spec/containers/0/args/-, value: --max-copies-disk=3584Mi}
     - {op: add, path: /spec/template/spec/containers/0/args/-, value: --stop-timeout=10m}
     - {op: replace, path: /spec/template/spec/terminationGracePeriodSeconds, value: 612}
+    # A hung agent moves no data, so it does not get that long.
+    - {op: add, path: /spec/template/spec/containers/0/startupProbe/terminationGracePeriodSeconds, value: 30}
+    - {op: add, path: /spec/template/spec/containers/0/livenessProbe/terminationGracePeriodSeconds, value: 30}
 
 # After the component persistent, the volume "data" has no size limit, and kustomize fails if a path
 # matches nothing. So the path also matches that component's volume "no-token", which stays empty.

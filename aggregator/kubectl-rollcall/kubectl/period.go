@@ -8,16 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // lookBack is how far the node and pod commands search for something that is gone.
 const lookBack = 30 * 24 * time.Hour
-
-// longPeriod is the length above which an aggregator's default timeout is two minutes. Earlier releases
-// refuse that as a parameter. The margin allows for the rounding of the period.
-const longPeriod = wire.LongSeconds*time.Second + time.Minute
 
 // A period is the time range that a command covers.
 type period struct {
@@ -77,9 +74,9 @@ func (p period) extended(by time.Duration, now time.Time) period {
 // query returns the query parameters for the period, and the given pairs of a name and a value.
 // It omits a parameter whose value is empty.
 func (p period) query(pairs ...string) url.Values {
-	q := url.Values{"window": {seconds(p.since)}}
-	if p.since <= longPeriod {
-		q.Set("timeout", "1m")
+	q := url.Values{"window": {seconds(p.since)}, "timeout": {client.Timeout}}
+	if p.since > wire.LongSeconds*time.Second {
+		q.Set("timeout", client.LongTimeout)
 	}
 	if !p.end.IsZero() {
 		q.Set("end", strconv.FormatInt(p.end.Unix(), 10))

@@ -51,8 +51,9 @@ func newWorkloads(o *options) *cobra.Command {
 			}
 			explicit := c.Flags().Changed("since")
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (_ report, err error) {
+				var remark string
 				if !explicit {
-					p.since, err = workloadPeriod(ctx, c)
+					p.since, remark, err = workloadPeriod(ctx, c)
 					if err != nil {
 						return nil, err
 					}
@@ -69,7 +70,7 @@ func newWorkloads(o *options) *cobra.Command {
 				}
 				covered := coverage{history: resp.Coverage}
 				r := &workloads{Since: obs.Duration(p.since), Items: resp.Workloads, verdict: covered.verdict(), coverage: covered, namespace: namespace, period: p, now: o.now()}
-				r.ThrottlingUnknown = resp.ThrottlingUnknown
+				r.ThrottlingUnknown, r.periodRemark = resp.ThrottlingUnknown, remark
 				if len(args) > 0 {
 					return &revisions{r, resp.RecommendationRule}, nil
 				}
@@ -83,16 +84,19 @@ func newWorkloads(o *options) *cobra.Command {
 	return c
 }
 
-// workloadPeriod returns the aggregator's default period for workloads.
-func workloadPeriod(ctx context.Context, c *client.Client) (time.Duration, error) {
+// workloadPeriod returns the aggregator's default period for workloads, or a day and a remark if the user may not read it.
+func workloadPeriod(ctx context.Context, c *client.Client) (_ time.Duration, remark string, _ error) {
 	resp, err := c.Get(ctx, "retention", nil)
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Status < http.StatusInternalServerError {
-		return minWorkloadPeriod, nil // Earlier releases lack the route.
+	e, refused := errors.AsType[*client.Error](err)
+	switch {
+	case refused && e.Status == http.StatusNotFound: // Earlier releases lack the route.
+		return minWorkloadPeriod, "", nil
+	case refused && e.Status == http.StatusForbidden: // A cluster may serve a tenant only at the lists of its namespaces.
+		return minWorkloadPeriod, "The period is 24h, because you may not read the retention. For a longer one, use --since.", nil
+	case err != nil:
+		return 0, "", err
 	}
-	if err != nil {
-		return 0, err
-	}
-	return max(minWorkloadPeriod, time.Duration(resp.WorkloadSeconds)*time.Second), nil
+	return max(minWorkloadPeriod, time.Duration(resp.WorkloadSeconds)*time.Second), "", nil
 }
 
 // workloads is a report of workloads' requests, limits and usage.
@@ -109,6 +113,8 @@ type workloads struct {
 	namespace string
 	period    period
 	now       time.Time
+	// periodRemark explains why the period may be shorter than the retention.
+	periodRemark string
 }
 
 // order sorts the items by the unused requests of all their pods, largest first.
@@ -131,6 +137,9 @@ func (r *workloads) order(by string) {
 func (r *workloads) remarks() (lines []string) {
 	if len(r.Items) == 0 {
 		lines = append(lines, r.coverage.empty(scope(r.namespace), r.period.text(r.now)))
+	}
+	if r.periodRemark != "" {
+		lines = append(lines, r.periodRemark)
 	}
 	lines = append(lines, r.basis()...)
 	var throttled []string

@@ -11,10 +11,10 @@ import (
 func TestWorkloadsUseRetention(t *testing.T) {
 	const twoWeeks = `{"seconds":2592000,"workloadSeconds":1209600}`
 	for name, tt := range map[string]struct{ retention, flags, query string }{
-		"default":          {twoWeeks, "", "window=1209600s"},
+		"default":          {twoWeeks, "", "timeout=2m&window=1209600s"},
 		"explicit day":     {twoWeeks, "--since 24h", "timeout=1m&window=86400s"},
 		"older aggregator": {"", "", "timeout=1m&window=86400s"},
-		"explicit weeks":   {"", "--since 14d", "window=1209600s"},
+		"explicit weeks":   {"", "--since 14d", "timeout=1m&window=1209600s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mux := http.NewServeMux()
@@ -22,6 +22,10 @@ func TestWorkloadsUseRetention(t *testing.T) {
 				mux.HandleFunc("/api/v1/retention", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, tt.retention) })
 			}
 			mux.HandleFunc("/api/v1/workload", func(w http.ResponseWriter, r *http.Request) {
+				if tt.retention == "" && r.FormValue("timeout") == "2m" {
+					http.Error(w, `{"error":{"message":"parameter \"timeout\": 2m0s is longer than 1m0s"}}`, http.StatusBadRequest)
+					return
+				}
 				if r.URL.RawQuery != tt.query {
 					t.Errorf("the query is %q, want %q", r.URL.RawQuery, tt.query)
 				}
@@ -36,5 +40,19 @@ func TestWorkloadsUseRetention(t *testing.T) {
 				t.Errorf("the output lacks %q:\n%s", want, got)
 			}
 		})
+	}
+}
+
+func TestWorkloadsReportUnknownRetention(t *testing.T) {
+	for status, want := range map[int]string{http.StatusTooManyRequests: "Too Many Requests", http.StatusForbidden: "The period is 24h"} {
+		mux := http.NewServeMux()
+		mux.HandleFunc("/api/v1/retention", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+		mux.HandleFunc("/api/v1/workload", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"coverage":{"complete":true}}`) })
+		server := httptest.NewServer(mux)
+		got := call(t.Context(), false, "workloads", "-A", "--server", server.URL)
+		server.Close()
+		if !strings.Contains(got, want) {
+			t.Errorf("the output lacks %q:\n%s", want, got)
+		}
 	}
 }

@@ -4,8 +4,10 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -15,6 +17,9 @@ import (
 
 // maxError limits the bytes of a non-JSON error response that are shown.
 const maxError = 300
+
+// LongTimeout is the highest value of the parameter timeout, and Timeout that of earlier releases.
+const Timeout, LongTimeout = "1m", "2m"
 
 // A Client queries one aggregator. HTTP and API must be set.
 type Client struct {
@@ -37,13 +42,19 @@ type Error struct {
 func (e *Error) Error() string { return e.Message }
 
 // Get requests a path below /api/v1, such as "node/node-1". For a status other
-// than 200 it returns an [*Error].
+// than 200 it returns an [*Error]. If the aggregator rejects [LongTimeout], Get retries with [Timeout].
 func (c *Client) Get(ctx context.Context, path string, query url.Values) (*Response, error) {
 	var body struct {
 		Response
 		Kind string // set if another server responds at apiv1.ThroughPath
 	}
-	if err := c.get(ctx, c.API+"/api/v1/"+path+"?"+query.Encode(), &body); err != nil {
+	err := c.get(ctx, c.API+"/api/v1/"+path+"?"+query.Encode(), &body)
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusBadRequest && query.Get("timeout") == LongTimeout && strings.Contains(e.Message, `"timeout"`) {
+		query = maps.Clone(query)
+		query.Set("timeout", Timeout)
+		return c.Get(ctx, path, query)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if body.Kind != "" {

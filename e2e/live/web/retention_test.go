@@ -2,10 +2,15 @@ package web
 
 import "testing"
 
-// holdRankings makes the page's queries for rankings wait until window.release is called.
+// holdRankings makes the page's queries for rankings wait until window.release is called. It counts
+// the queries for current values.
 const holdRankings = `{
 	const send = window.fetch, held = new Promise(resolve => { window.release = resolve; });
-	window.fetch = (url, options) => url.includes("top/") ? held.then(() => send(url, options)) : send(url, options);
+	window.refreshes = 0;
+	window.fetch = (url, options) => {
+		if (url.includes("node?latest") && location.hash.includes("14d")) window.refreshes++;
+		return url.includes("top/") ? held.then(() => send(url, options)) : send(url, options);
+	};
 }; 0`
 
 func TestLongRetention(t *testing.T) {
@@ -22,17 +27,19 @@ func TestLongRetention(t *testing.T) {
 	await(b, `document.getElementById("progress").hidden`, false)
 	b.shows("#progress", "queries done")
 	b.pictures("long-loading")
+	await(b, `refreshes > 1`, true)
 	eval[int](b, `release(); 0`)
 	b.drawn()
 	await(b, `document.getElementById("progress").hidden`, true)
 	b.shows("#ranges [aria-current]", "14d")
 	await(b, `document.getElementById("begins").hidden`, false)
 	b.shows("#begins", "The history begins")
+	b.shows("#nodes", "The means, peaks and trends are from")
 	b.pictures("long-cluster")
 
 	u.follow("#ranges a", "1h")
 	u.follow("main a", "Requests and usage by workload")
 	b.shows("#ranges [aria-current]", "14d")
-	b.shows("#verdict", "The recommendations rest on", "24 h")
+	b.shows("#verdict", "The recommendations rest on", "24 h", "The values are from")
 	b.pictures("long-workloads")
 }

@@ -39,7 +39,7 @@ const shortTimeout = 30_000, longTimeout = 130_000;
  * @param {{window?: number, start?: number, end?: number, query?: string}} parameters
  * @returns {boolean} whether a query may read more than a day. PromQL may do so in any range.
  */
-function mayBeLong({ window, start, end = now(), query }) {
+export function mayBeLong({ window, start, end = now(), query }) {
   return Boolean(query) || (window ?? end - (start ?? end)) > day;
 }
 

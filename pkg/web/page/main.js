@@ -1,5 +1,5 @@
 // The frame around all views: routing, keyboard shortcuts and refreshing.
-import { APIError, TokenError, debug, get, getDebug, node, now } from './api.js';
+import { APIError, TokenError, debug, get, getDebug, mayBeLong, node, now } from './api.js';
 import { showCoverage, showVerdict } from './coverage.js';
 import { h } from './dom.js';
 import { focusTime, showHeader, showTimeError, trail } from './header.js';
@@ -28,6 +28,12 @@ const go = to => { location.hash = write(to); };
 
 let page; // the current Page
 
+/**
+ * The first queries wait up to a second for the retention, because a long one would restart them.
+ * @type {Promise<void> | undefined}
+ */
+let firstRetention;
+
 // A Page gives a view its state, and methods for queries and links. Its
 // requests are aborted when another page is shown.
 class Page {
@@ -36,11 +42,14 @@ class Page {
     this.end = new AbortController();
     this.canvases = new Set(); // charts and maps, with a method draw
     this.progress = new Progress();
+    /** @type {Promise<boolean>[]} for each query of several days in this update, whether the server returned an error */
+    this.longFailures = [];
   }
 
   // get queries /api/v1. The refreshes of a short range show no progress.
   get(path, parameters) {
     const query = get(path, parameters, this.end.signal);
+    if (this.state.time.seconds > day && mayBeLong(parameters)) this.longFailures.push(query.then(() => false, error => Boolean(error.status)));
     return this.drawn && this.state.time.seconds <= day ? query : this.progress.track(query);
   }
 
@@ -94,8 +103,9 @@ function show() {
   const begins = h('p', { id: 'begins', class: 'soft', hidden: true });
   $('main').replaceChildren(trouble, begins, view.element, page.progress.element);
   page.showStatus('Loading…');
+  const applied = applyRetention(page.state.time, begins);
+  firstRetention ??= Promise.race([applied, new Promise(resolve => setTimeout(resolve, 1000))]);
   keepUpToDate(page, view, trouble);
-  applyRetention(page.state.time, begins);
 }
 
 // applyRetention shows where the history begins. If the retention has changed, it
@@ -118,8 +128,10 @@ async function keepUpToDate(mine, view, trouble) {
     parts.set(part, coverage);
     if (!mine.end.signal.aborted) showParts();
   };
+  await firstRetention;
   while (!mine.end.signal.aborted) {
     let pause = 0; // in seconds
+    mine.longFailures = [];
     try {
       await view.update(report);
       if (parts.delete(failed)) showParts();
@@ -133,11 +145,13 @@ async function keepUpToDate(mine, view, trouble) {
         return;
       }
       if (!(error instanceof APIError)) console.error(error);
-      if (error.status) pause = (daysOf(mine.state.time) - 1) * resolution; // The query may have cost much.
       trouble.textContent = error.message;
       trouble.hidden = false;
       if (error.coverage) report(failed, error.coverage);
       else if (!$('coverage').className) $('coverage').replaceChildren(); // remove the placeholder
+      // A long query is expensive, so it is repeated neither while it runs nor soon after it has failed.
+      const failures = await Promise.all(mine.longFailures);
+      if (failures.includes(true)) pause = (daysOf(mine.state.time) - 1) * resolution;
     }
     if ((mine.state.time.start || view.still) && trouble.hidden && [...parts.values()].every(({ complete }) => complete)) return;
     await new Promise(resolve => setTimeout(resolve, 1000 * (pause + Math.max(1, untilNextSlot()))));

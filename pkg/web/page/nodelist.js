@@ -6,7 +6,7 @@ import { NodeMap } from './nodemap.js';
 import { Pace, metrics, period, statColumns, toRow } from './ranking.js';
 import { here, keepOption } from './state.js';
 import { Table, full } from './table.js';
-import { bytes, cores, count, percent, withUnit } from './units.js';
+import { bytes, cores, count, moment, percent, withUnit } from './units.js';
 
 // maxPoints limits the points that the browser holds for all nodes together.
 const maxPoints = 60_000;
@@ -55,22 +55,27 @@ export class NodeList {
     this.show();
   }
 
+  // Querying 5000 nodes takes the aggregator a fifth of a second. At that
+  // size, refresh their values every fifth slot and their pressure every 25th.
+  get slots() { return Math.ceil(this.current.size / 1000); }
+
   async update(report) {
+    await this.updateCurrent(report);
+    if (this.forbidden) return;
+    if (this.pace.due) await this.updatePast(report);
+    await this.every(this.slots ** 2, 'pressure', () => this.updatePressure(report));
+  }
+
+  async updateCurrent(report) {
     if (this.forbidden) return;
     const { page } = this, live = !page.state.time.start;
-    // Querying 5000 nodes takes the aggregator a fifth of a second. At that
-    // size, refresh their values every fifth slot and their pressure every 25th.
-    const pace = Math.ceil(this.current.size / 1000);
-    await this.every(pace, 'current', async () => {
+    await this.every(this.slots, 'current', async () => {
       const response = await page.get('node', { latest: true });
       this.forbidden = Boolean(response.coverage.leftOut);
       this.setCurrent(response);
       if (live || this.forbidden) report('current values', response.coverage);
       if (live) this.show();
     });
-    if (this.forbidden) return;
-    if (this.pace.due) await this.updatePast(report);
-    await this.every(pace ** 2, 'pressure', () => this.updatePressure(report));
   }
 
   // every runs a task, unless it succeeded within the given number of slots.
@@ -86,6 +91,7 @@ export class NodeList {
     const { items, coverage } = await this.page.get('top/nodes', { ...period(time), step, limit: 0 });
     this.past = new Map(items.map(item => [item.name, toRow(item)]));
     this.pastCoverage = coverage;
+    this.pastAsOf = newestSlot();
     this.pace.after(coverage);
     report('history of nodes', coverage);
     this.show();
@@ -162,7 +168,8 @@ export class NodeList {
     const { page, table } = this, gone = rows.filter(row => row.left).length;
     // The coverage may not name all missing nodes.
     const named = rows.length < expected ? `${rows.length.toLocaleString('en')} of ` : '';
-    table.show(rows, { title: named + count(Math.max(rows.length, expected), 'node') + (gone ? `, ${gone.toLocaleString('en')} gone` : ''), columns: [
+    const note = !page.state.time.start && this.pace.slots > 1 ? `The means, peaks and trends are from ${moment(this.pastAsOf)}.` : '';
+    table.show(rows, { note, title: named + count(Math.max(rows.length, expected), 'node') + (gone ? `, ${gone.toLocaleString('en')} gone` : ''), columns: [
       { key: 'name', title: 'Node', value: row => row.name, cell: row => [h('a', { href: page.link('node', row.name) }, row.name),
         row.why ? h('span', { class: row.state === 'old' ? 'soft' : 'bad' }, ` ${row.why}`) : '', row.left ? [' ', h('span', { class: 'tag soft' }, 'gone')] : ''] },
       ...statColumns(page.state.time, rows, table.sort, share),

@@ -1,13 +1,16 @@
 // The cluster: its problems, its usage by part, its events and its nodes.
 import { Breakdown } from '../breakdown.js';
 import { h } from '../dom.js';
+import { resolution } from '../history.js';
 import { NodeList } from '../nodelist.js';
 import { Problems } from '../problems.js';
+import { day } from '../state.js';
 import { Timeline } from '../timeline.js';
 import { workloadsLink } from './workloads.js';
 
 export class FleetView {
   constructor(page) {
+    this.long = page.state.time.seconds > day;
     this.problems = new Problems(page);
     this.breakdown = new Breakdown(page, { of: ['namespaces', 'workloads', 'pods', 'nodes'] });
     this.timeline = new Timeline(page, { some: 6 });
@@ -19,7 +22,13 @@ export class FleetView {
 
   async update(report) {
     const { problems, breakdown, timeline } = this;
-    await Promise.all([problems.update(report), breakdown.update(report), timeline.update(report).then(() => breakdown.mark(timeline.marks)), this.updateNodes(report)]);
+    // A long ranking must not delay the current values. If they keep failing, the next update shows the error.
+    const timer = this.long ? setInterval(() => this.nodes.updateCurrent(report).catch(() => {}), 1000 * resolution) : 0;
+    try {
+      await Promise.all([problems.update(report), breakdown.update(report), timeline.update(report).then(() => breakdown.mark(timeline.marks)), this.updateNodes(report)]);
+    } finally {
+      clearInterval(timer);
+    }
   }
 
   async updateNodes(report) {

@@ -54,7 +54,8 @@ export class WorkloadView {
     if (!workload) return replace(this.verdict, coverage.complete ? 'This workload had no pod in this time range.' : 'No pod of this workload is known in this time range.', longer());
     const { pods, podsEnded, podsMissing, containers } = workload, kills = containers.reduce((sum, { oomKills = 0 }) => sum + oomKills, 0);
     this.revisions.show(workload);
-    replace(this.verdict, `${count(pods, 'pod')} ${time.start ? 'at the end of this time range' : 'now'}${podsEnded ? `, and ${podsEnded.toLocaleString('en')} that ended` : ''}. `,
+    const { age } = this.query, when = age ? 'at that time' : 'now';
+    replace(this.verdict, age, `${count(pods, 'pod')} ${time.start ? 'at the end of this time range' : when}${podsEnded ? `, and ${podsEnded.toLocaleString('en')} that ended` : ''}. `,
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
       containers.some(container => overProvisioned(workload, container)) ? 'It is over-provisioned: it requests far more than it uses. ' : '',

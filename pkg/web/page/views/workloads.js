@@ -5,7 +5,7 @@ import { Retry, highest } from '../history.js';
 import { adviceLink, adviceRange } from '../retention.js';
 import { day, here, write } from '../state.js';
 import { Table } from '../table.js';
-import { brief, bytes, cores, count, duration } from '../units.js';
+import { brief, bytes, cores, count, duration, moment } from '../units.js';
 
 // most is the share of a range with samples at which the range counts as
 // covered.
@@ -40,6 +40,12 @@ export class WorkloadQuery {
     this.retry.after(response.coverage);
     return response;
   }
+
+  /** @returns {string} a sentence on the time of the response, or '' if the range is fixed or refreshed within a minute */
+  get age() {
+    const { start, seconds } = this.page.state.time;
+    return !start && seconds / 100 > 60 ? `The values are from ${moment(this.fetchedAt)}. ` : '';
+  }
 }
 
 export class WorkloadsView {
@@ -68,6 +74,7 @@ export class WorkloadsView {
       '“11m of 100m”: each pod requests 100m, and used at most 11m in 95 % of the time. ',
       this.covered < most ? `The samples cover ${atMost}${duration(this.covered * time.seconds)}. ` : '',
       basis(workloads),
+      this.query.age,
       more ? h('span', { class: 'warm' }, `${count(more, 'container')} used more than requested, or ${near * 100} % of the memory limit. `) : '',
       spare ? `${count(spare, 'container is', 'containers are')} over-provisioned. ` : '',
       h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'),

@@ -59,7 +59,7 @@ func (s *Store) Watched(node string, at int64) bool {
 
 // Read applies tail to the log of a node without storing it, and returns the part that f selects. If
 // tail is partial, [Store.Watched] must have reported its first second. Read calls progress after each
-// block.
+// block, and after each step that copies the log.
 func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail state.Update, progress func()) (state.Log, error) {
 	r, needed, joint := s.newReader(ctx, f), f.Period, tail.Watched.Bounds().From
 	if tail.Partial { // It needs the state at its start, even if that is before the period.
@@ -79,10 +79,18 @@ func (s *Store) Read(ctx context.Context, node string, f *state.Filter, tail sta
 		progress()
 	}
 	stored := r.merger.Log()
+	progress()
+	if ctx.Err() != nil {
+		return state.Log{}, context.Cause(ctx)
+	}
 	if tail.Partial && joint >= needed.To { // That block was not read.
 		stored.Watched = stored.Watched.Union(period.Set{{From: joint, To: joint + 1}})
 	}
 	l, err := stored.Apply(tail)
+	progress()
+	if ctx.Err() != nil {
+		return state.Log{}, context.Cause(ctx)
+	}
 	return l.Select(f), err // A filter by time drops deletions, so it must follow the merge.
 }
 

@@ -1,6 +1,7 @@
 package changelog
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -35,6 +36,25 @@ func TestRepetitionsDoNotCount(t *testing.T) {
 	}
 	if got := len(n.read(0, changes, noTail).Histories[0].Versions); got != changes {
 		t.Errorf("got %d versions, want %d", got, changes)
+	}
+}
+
+func TestReadStopsAfterEachStep(t *testing.T) {
+	n := newNode(t, ample)
+	n.put(whole(0, 10, version("cart", 0, "Running")).Log)
+	for last, name := range []string{"block", "merge", "tail"} {
+		ctx, cancel := context.WithCancel(t.Context())
+		step := 0
+		_, err := n.Read(ctx, "a", &state.Filter{Period: span(0, 10), Kinds: kinds()}, noTail, func() {
+			if step == last {
+				cancel()
+			}
+			step++
+		})
+		cancel()
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("canceled after the %s: got %v", name, err)
+		}
 	}
 }
 

@@ -109,10 +109,10 @@ func TestTail(t *testing.T) {
 
 func TestQueryReadsOnlyItsBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, blocks := threeBlocks(t), 0
-		_, err := n.Read(t.Context(), "a", &state.Filter{Period: span(5*hour, 6*hour)}, partial(12*hour-1, 13*hour), func() { blocks++ })
-		if err != nil || blocks != 1 {
-			t.Errorf("read %d blocks, %v", blocks, err)
+		n, steps := threeBlocks(t), 0
+		_, err := n.Read(t.Context(), "a", &state.Filter{Period: span(5*hour, 6*hour)}, partial(12*hour-1, 13*hour), func() { steps++ })
+		if err != nil || steps != 3 { // one block, the merge and the tail
+			t.Errorf("took %d steps, %v", steps, err)
 		}
 	})
 }

@@ -87,7 +87,13 @@ func (p *server) rejectGap(w http.ResponseWriter, s *source, tail *state.Update)
 func (s *source) states(ctx context.Context, out *wire.Writer, changes Changes, req *states.Request) error {
 	q := &req.Query
 	progress := func() error { return s.progress(ctx, out) }
-	log, err := changes.Read(ctx, s.node, q.LogFilter(), req.Tail, func() { _ = progress() }) // Read checks ctx
+	log, err := changes.Read(ctx, s.node, q.LogFilter(), req.Tail, func() {
+		_ = progress() // Read checks ctx.
+		// A single step may copy the whole log.
+		if err := s.queue.checkHeap(); err != nil {
+			s.stop(err)
+		}
+	})
 	if err != nil {
 		return err
 	}

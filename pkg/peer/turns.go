@@ -116,7 +116,15 @@ func (q *queue) wait(ctx context.Context, out *wire.Writer) error {
 
 // step records the progress of a running operation. It returns errMemory if the operation must stop.
 func (q *queue) step() error {
-	if q.steps.Add(1)%heapCheckEvery != 0 || q.heapShare == 0 {
+	if q.steps.Add(1)%heapCheckEvery != 0 {
+		return nil
+	}
+	return q.checkHeap()
+}
+
+// checkHeap returns errMemory if a running operation must stop.
+func (q *queue) checkHeap() error {
+	if q.heapShare == 0 {
 		return nil
 	}
 	limit := float64(debug.SetMemoryLimit(-1))

@@ -39,12 +39,12 @@ func (r *Recorder) whyEvicted(kind state.Kind) string {
 	return fmt.Sprintf("the changes of kind %s exceeded their share of the %d MiB that an aggregator has for history; raise --state-budget", kind, r.budget>>20)
 }
 
-// Evicted reports whether the log of a node has lost history for lack of room.
-func (r *Recorder) Evicted(node string) bool {
+// Evicted reports whether the log of a node has lost history at or after from for lack of room.
+func (r *Recorder) Evicted(node string, from int64) bool {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	l := r.nodes[node]
-	return l != nil && l.tight
+	return l != nil && from < l.evictedUntil
 }
 
 // charge adds to the size of a log's history.
@@ -125,6 +125,6 @@ func (r *Recorder) shrink(l *log, limit int) {
 			break
 		}
 	}
-	l.tight = true
+	l.tight, l.evictedUntil = true, l.floor
 	r.evicted += size - l.bytes
 }

@@ -170,7 +170,7 @@ func TestLongHistoryOutlastsAggregators(t *testing.T) {
 				c := newControllers(tt.cfg)
 				minutes := tt.days * 1440
 				whole := period.Period{From: epoch, To: epoch + 60*(minutes-1)}
-				rollouts := int((tt.days - 1) * tt.deployments) // The first revision is none.
+				rollouts := int((tt.days - 1) * tt.deployments) // The first revision is not a rollout.
 				// Each file replaces the previous one, so the last two suffice.
 				c.run(0, minutes-70, tt.deployments)
 				s := newShelf(t)

@@ -3,7 +3,8 @@
 // Watches feed a [Recorder]. It has one log per node, with the Node, its pods and their events, and
 // one log per kind for the objects without a node. A [Sender] delivers each node's changes to its
 // agent, after which the recorder drops all but the current versions. The history that no node's agent takes
-// stays in memory, within [Budget]. An [Archive] stores it on some agents as the cluster log, and restores
+// stays in memory, within a budget that grows with the retention, from [Config.Budget] to [Config.MaxBudget].
+// An [Archive] stores it on some agents as the cluster log, and restores
 // it from there. A [Handover] passes it directly to an aggregator that starts, which also works without
 // agents and with aggregators of 52dc209.
 //

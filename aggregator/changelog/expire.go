@@ -55,6 +55,7 @@ func (r *Recorder) sweep(now, age int64) {
 		l := r.nodes[node]
 		r.trim(l, l.delivery.release(now-int64(r.cfg.Linger.Seconds())))
 		r.evict(l, now-age)
+		l.tight = l.tight && l.floor == l.evictedUntil
 		l.restored = l.restored.Within(kept)
 		// An empty log still records the time for which memory is incomplete. The floor of an earlier aggregator
 		// is the start of the restored time.

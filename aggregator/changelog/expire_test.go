@@ -55,6 +55,12 @@ func TestHistoryOfOneNodeIsLimited(t *testing.T) {
 		if r.bytes > nodeBudget || r.bytes < nodeBudget/2 {
 			t.Errorf("the node has %d bytes", r.bytes)
 		}
+		now := time.Now().Unix()
+		r.sweep(now, 10)
+		earlier, later := r.Evicted("a", 0), r.Evicted("a", now-20)
+		if !earlier || later || r.nodes["a"].tight {
+			t.Errorf("evicted earlier: %t, later: %t, tight: %t; want only the first", earlier, later, r.nodes["a"].tight)
+		}
 	})
 }
 

@@ -103,6 +103,9 @@ func (p *part) validate() error {
 func (r *Recorder) raiseFloor(l *log, p part, since int64) {
 	if floor := min(p.Floor, cmp.Or(since, math.MaxInt64)); floor > l.floor {
 		l.floor, l.tight = floor, p.Tight
+		if p.Tight {
+			l.evictedUntil = floor
+		}
 	}
 }
 

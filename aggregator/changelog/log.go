@@ -16,6 +16,8 @@ type log struct {
 	// of room.
 	floor int64
 	tight bool
+	// evictedUntil is the floor after the last drop for lack of room.
+	evictedUntil int64
 	// bytes is the size of the history: all but the current versions. No part of it ended before
 	// oldest, which is 0 without history.
 	bytes    int

@@ -52,7 +52,8 @@ func (r *statesRun) report(t statesTarget, from *nodeQuery, reply agents.StatesR
 // outdated if that stores no logs.
 func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, outdated bool) (all []coverage.Absence) {
 	sampled := from.sources.Needed(r.elapsed)
-	why := "no aggregator recorded them, or the record is lost"
+	const unrecorded = "no aggregator recorded them, or the record is lost"
+	why := unrecorded
 	switch {
 	case r.recorder.Off():
 		why = "the history of states is not recorded; turn on --record-states"
@@ -60,8 +61,6 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 		why = "it has no agent that could store them"
 	case outdated:
 		why = agents.ErrCannotRecord.Error() + "; update it"
-	case r.recorder.Evicted(from.node):
-		why += "; its changes have exceeded their share of an aggregator's memory (--state-budget)"
 	}
 	// Sampled time that was not served is already reported as missing or lost. A node also has
 	// changes in time without samples.
@@ -71,7 +70,11 @@ func (r *statesRun) unwatched(from *nodeQuery, stored bool, watched period.Set, 
 	}
 	needed = needed.Within(period.Period{From: r.start(from.node), To: register.Forever})
 	for _, p := range r.reportable(watched).Intersect(needed).Subtract(r.explained) {
-		all = append(all, coverage.Absence{Node: from.node, From: p.From, To: p.To, Why: why})
+		gap := coverage.Absence{Node: from.node, From: p.From, To: p.To, Why: why}
+		if why == unrecorded && r.recorder.Evicted(from.node, p.From) {
+			gap.Why += "; changes that its agent had not stored exceeded an aggregator's fixed limit for one node, or their share of --state-budget"
+		}
+		all = append(all, gap)
 	}
 	return all
 }

@@ -145,6 +145,11 @@ func (p *plan) describe(r *register.View, during period.Period) {
 // A node remains if either has such a pod, or if they do not span the period together.
 func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []string {
 	without := view.Without(s.matches, s.from)
+	if s.older && !s.latest && s.namespace != "" && !view.Has(s.namespace, s.pod) {
+		for _, node := range view.Uncertain(s.namespace, s.pod) {
+			delete(without, node) // Its response shows whether the pod has existed.
+		}
+	}
 	ruledOut := func(node string) bool { _, ok := without[node]; return ok }
 	if !slices.ContainsFunc(nodes, ruledOut) {
 		return nodes // the usual case, which needs no pass over the pods

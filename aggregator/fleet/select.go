@@ -46,13 +46,22 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 			return nil, err
 		}
 	}
-	if p.ruledOut > 0 && q.Namespace != "" && p.view.Has(q.Namespace, q.Pod) {
+	if p.ruledOut > 0 && isKnown(p.view, &q) {
 		result.Known = true // the older samples may be on a node that was not queried
 	}
 	if q.Node == "" && q.Namespace == "" {
 		f.addUnsupported(result)
 	}
 	return result, nil
+}
+
+// isKnown returns what the index contributes to [query.Result.Known]. A request for the newest values queries no node
+// that could resolve a doubt. Its empty result is true in either case, whereas "not found" may be false.
+func isKnown(view *snapshot.View, q *query.Request) bool {
+	if q.Namespace == "" {
+		return false
+	}
+	return view.Has(q.Namespace, q.Pod) || q.Latest && len(view.Uncertain(q.Namespace, q.Pod)) > 0
 }
 
 // absence returns the coverage of a namespace or pod that is on no node: the nodes whose reports
@@ -122,7 +131,7 @@ func latest(ctx context.Context, p plan, q query.Request) *query.Result {
 	}
 	if q.Pods {
 		result.Parts = view.Pods(q.Namespace, q.Pod, q.Node)
-		result.Known = q.Namespace != "" && view.Has(q.Namespace, q.Pod) // a pod that has ended
+		result.Known = isKnown(view, &q) // a pod that has ended
 	} else {
 		result.Parts = view.Nodes(q.Node)
 	}

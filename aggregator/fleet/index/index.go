@@ -53,14 +53,26 @@ func (x *Index) Namespaces() []string {
 	return slices.Compact(names)
 }
 
-// Has reports whether any node may have reported samples of the pod, or of the namespace if
-// pod is empty.
+// Has reports whether a node has certainly reported samples of the pod, or of the namespace if
+// pod is empty. If not, the nodes of [Index.Uncertain] may still have some.
 func (x *Index) Has(namespace, pod string) bool {
+	return len(x.pods.Find(namespace, pod)) > 0 || pod == "" && slices.Contains(x.pastNamespaces, namespace)
+}
+
+// Uncertain returns the nodes whose [Overflow] or [Past] may have the pod, or the namespace if pod is
+// empty. Only a query to these nodes shows whether they have samples of it.
+func (x *Index) Uncertain(namespace, pod string) (names []string) {
 	k := keyOf(namespace, pod)
-	inPast := slices.Contains(x.pastNamespaces, namespace)
-	return len(x.pods.Find(namespace, pod)) > 0 || slices.ContainsFunc(x.nodes, func(n Node) bool {
-		return n.Overflow.has(k, 0) || inPast && n.Past.pods.has(k)
-	})
+	var inPast []key
+	if slices.Contains(x.pastNamespaces, namespace) {
+		inPast = []key{k}
+	}
+	for _, n := range x.nodes {
+		if n.Overflow.has(k, 0) || n.Past.mayHave(inPast, 0) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // Running reports whether the pod is in a node's newest scrape. An empty pod matches

@@ -33,7 +33,7 @@ func TestOverflow(t *testing.T) {
 	if got := count(0, pods, now); got != 0 {
 		t.Errorf("found %d pods after their end", got)
 	}
-	if !x.Has("team-7", "") || len(x.Without(func(string) bool { return false }, 0)) != 0 {
+	if len(x.Uncertain("team-7", "")) != 1 || len(x.Without(func(string) bool { return false }, 0)) != 0 {
 		t.Error("the node is ruled out for a namespace")
 	}
 	if o = o.With(nil, now+day+1, day); o.current != nil || o.previous != nil {

@@ -16,7 +16,7 @@ type Past struct {
 	pods filter
 }
 
-// NewPast returns a Past with room for a number of pods. It takes at most maxBytes, or else 1 KiB.
+// NewPast returns a Past with room for a number of pods. Its size is capped at maxBytes, but is at least 1 KiB.
 func NewPast(pods, maxBytes int) Past {
 	return Past{pods: make(filter, max(minFilterBytes, min(bytesPerPod*pods, maxBytes)))}
 }

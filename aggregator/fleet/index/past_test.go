@@ -27,3 +27,20 @@ func TestPastRarelyMatchesOtherPods(t *testing.T) {
 		t.Errorf("%d of %d other pods match, want at most 0.2 %%", wrong, others)
 	}
 }
+
+func TestFiltersOnlyChooseCandidates(t *testing.T) {
+	full := NewPast(0, 0)
+	full.Until = 100
+	for i := range 20_000 {
+		full.Add("batch", fmt.Sprint("job-", i))
+	}
+	x := New(nil, []Node{{Name: "full", Past: full}, {Name: "unlisted", Past: Past{Until: 100, Unlisted: true}}, {Name: "new"}}, []string{"batch"})
+	if x.Has("batch", "unknown") || !x.Has("batch", "") {
+		t.Error("want only the namespace to be certain")
+	}
+	for namespace, want := range map[string]string{"batch": "[full unlisted]", "other": "[unlisted]"} {
+		if got := fmt.Sprint(x.Uncertain(namespace, "unknown")); got != want {
+			t.Errorf("%s: the uncertain nodes are %s, want %s", namespace, got, want)
+		}
+	}
+}

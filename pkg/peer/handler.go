@@ -155,8 +155,8 @@ var routes = map[string]func(*server, http.ResponseWriter, *http.Request){
 		serve(p, w, r, wire.ParseQuery, periodOfQuery, (*source).chunks)
 	},
 	"GET " + wire.LatestPath: func(p *server, w http.ResponseWriter, r *http.Request) {
-		serve(p, w, r, wire.ParseLatest, nil, func(_ *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
-			return p.latest(ctx, out, q)
+		serve(p, w, r, wire.ParseLatest, nil, func(s *source, ctx context.Context, out *wire.Writer, q wire.Latest) (bool, error) {
+			return p.latest(ctx, s, out, q)
 		})
 	},
 	"GET " + sum.Path: func(p *server, w http.ResponseWriter, r *http.Request) {

@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,6 +24,8 @@ const (
 	// listTimeout limits the search for all pods of a long history, from the start of the request.
 	// The aggregator gives up after 1.5 s, and would then lack the newest values too.
 	listTimeout = 1200 * time.Millisecond
+	// listStep is the time whose pods are read at once for [wire.SinceEver], in seconds.
+	listStep = 3600
 )
 
 var errLongList = errors.New("the node has samples of too many pods to list them")
@@ -36,7 +39,7 @@ type Restored struct {
 
 // latest writes the newest scrape, and the names of pods that have samples but are not in
 // it.
-func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (known bool, _ error) {
+func (p *server) latest(ctx context.Context, s *source, out *wire.Writer, q wire.Latest) (known bool, _ error) {
 	began := time.Now()
 	p.ring.Await(ctx, q.To)
 	from := q.To - model.StaleSlots*int64(p.cfg.Resolution/time.Second)
@@ -67,15 +70,16 @@ func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (k
 	}
 	// The list extends beyond To, because the next request may use the same Since. An
 	// unreadable older block makes the list incomplete, but does not invalidate the scrape.
-	if q.Since != wire.SinceEver && q.To-q.Since > wire.MediumSeconds {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, began.Add(listTimeout))
-		defer cancel()
-	}
-	pods, err := p.ring.Pods(ctx, model.Query{Pods: true, From: q.Since, To: 1 << 62})
-	names := PodNames(pods)
-	if !fitsList(names, q) {
-		names, err = nil, errLongList
+	var names []model.PodRef
+	var err error
+	if q.Since == wire.SinceEver {
+		s.queue = &p.long
+		_, err = s.run(ctx, out, func(ctx context.Context) (_ bool, err error) {
+			names, err = p.allPods(ctx, q.To, func() error { return s.progress(ctx, out) })
+			return true, err
+		})
+	} else {
+		names, err = p.recentPods(ctx, q, began)
 	}
 	out.Unlisted(err)
 	for _, ref := range names {
@@ -86,18 +90,56 @@ func (p *server) latest(ctx context.Context, out *wire.Writer, q wire.Latest) (k
 	return known, nil
 }
 
-// fitsList reports whether an aggregator accepts a list of pods. It treats a node without a list as one
-// that may have any pod.
-func fitsList(pods []model.PodRef, q wire.Latest) bool {
-	size := 0
-	for _, p := range pods {
-		size += len(p.Namespace) + len(p.Name) + podFrameBytes
+// recentPods returns the sorted names of the pods since q.Since, or none if an aggregator would not accept that
+// many. It treats a node without a list as one that may have any pod.
+func (p *server) recentPods(ctx context.Context, q wire.Latest, began time.Time) ([]model.PodRef, error) {
+	if q.To-q.Since > wire.MediumSeconds {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, began.Add(listTimeout))
+		defer cancel()
 	}
-	if q.Since == wire.SinceEver {
-		return size <= maxWholeListBytes
+	pods, err := p.ring.Pods(ctx, model.Query{Pods: true, From: q.Since, To: 1 << 62})
+	names, size := PodNames(pods), 0
+	for _, name := range names {
+		size += listedBytes(name)
 	}
-	return len(pods) <= wire.MaxListedPods && size <= maxListBytes
+	if len(names) > wire.MaxListedPods || size > maxListBytes {
+		return nil, errLongList
+	}
+	return names, err
 }
+
+// allPods is like recentPods for the whole history. It reads in steps, and stops as soon as the list is too long.
+func (p *server) allPods(ctx context.Context, now int64, progress func() error) ([]model.PodRef, error) {
+	names, size := map[model.PodRef]bool{}, 0
+	q := model.Query{Pods: true, From: wire.SinceEver}
+	for left := int64(p.cfg.Retention/time.Second) / listStep; left >= 0; left-- {
+		q.To = max(q.From, (now/listStep-left)*listStep-1)
+		if left == 0 {
+			q.To = 1 << 62
+		}
+		pods, err := p.ring.Pods(ctx, q)
+		if err == nil {
+			err = progress()
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range PodNames(pods) {
+			if !names[name] {
+				names[name] = true
+				size += listedBytes(name)
+			}
+		}
+		if size > maxWholeListBytes {
+			return nil, errLongList
+		}
+		q.From = q.To + 1
+	}
+	return slices.SortedFunc(maps.Keys(names), model.PodRef.Compare), nil
+}
+
+func listedBytes(p model.PodRef) int { return len(p.Namespace) + len(p.Name) + podFrameBytes }
 
 // PodNames drops the UIDs from sorted pods, and returns each name once.
 func PodNames(pods []model.PodRef) []model.PodRef {

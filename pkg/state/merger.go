@@ -22,6 +22,7 @@ func Merge(logs ...Log) Log {
 type Merger struct {
 	outlines bool
 	watched  []period.Set // of each log
+	covered  period.Set   // by any log
 	objects  map[Ref]*mergedObject
 	events   map[eventKey][]Event
 	entries  int
@@ -38,7 +39,8 @@ type eventKey struct {
 	interval int64
 }
 
-// NewMerger returns an empty Merger. If outlines is set, it keeps only the [History.Outline] of a deleted pod.
+// NewMerger returns an empty Merger. If outlines is set, it keeps only the [History.Outline] of a pod
+// that was watched until its deletion.
 func NewMerger(outlines bool) *Merger {
 	return &Merger{outlines: outlines, objects: map[Ref]*mergedObject{}, events: map[eventKey][]Event{}}
 }
@@ -48,6 +50,7 @@ func (m *Merger) Len() int { return m.entries }
 
 // Add adds a log.
 func (m *Merger) Add(l Log) {
+	m.covered = m.covered.Union(l.Watched)
 	for _, h := range l.Histories {
 		m.addHistory(h)
 	}
@@ -72,11 +75,23 @@ func (m *Merger) addHistory(h History) {
 	for _, v := range h.Versions {
 		o.insert(v)
 	}
-	if m.outlines && h.Kind == KindPod && h.Ended() != 0 {
+	if m.outlines && h.Kind == KindPod && o.complete(m.covered) {
 		h.Versions = mergeVersions(o.versions)
 		o.versions = h.Outline().Versions
 	}
 	m.entries += len(o.versions) - before
+}
+
+// complete reports whether the object was watched from its first version until a deletion that an aggregator saw.
+// Otherwise, another log may fill a gap or refute an inferred end, which takes the versions that an outline drops.
+func (o *mergedObject) complete(watched period.Set) bool {
+	last := o.versions[len(o.versions)-1]
+	if last.Object != nil {
+		return false
+	}
+	// An observed end has the last serial to itself.
+	inferred := slices.ContainsFunc(o.versions, func(v Version) bool { return (v.Object == nil) != (v.Serial == last.Serial) })
+	return !inferred && watched.Contains(period.Of(period.Period{From: o.versions[0].At, To: last.At}))
 }
 
 // insert adds a version, unless it is a repetition.
@@ -92,9 +107,7 @@ func (o *mergedObject) insert(v Version) {
 
 // Log returns the result. m must not be used afterwards.
 func (m *Merger) Log() (merged Log) {
-	for _, watched := range m.watched {
-		merged.Watched = merged.Watched.Union(watched)
-	}
+	merged.Watched = m.covered
 	for _, states := range m.events {
 		merged.Events = append(merged.Events, states...)
 	}

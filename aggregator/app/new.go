@@ -111,6 +111,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	cfg.Fanout.Log = log
 	fan := fanout.New(cfg.Fanout, client, reg)
 	newest := snapshot.New(cfg.Resolution, client, fan, reader, reg)
+	newest.Log = log
 	newest.Paused = func() bool { return members.search.err() != nil }
 	inv := inventory.New(inventory.Config{
 		Agents: client, Identity: id, Members: gossip.agents, Expected: members.expected, Settled: members.foundFleet,

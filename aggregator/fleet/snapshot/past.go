@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -33,10 +34,14 @@ const (
 type past struct {
 	pods    index.Past
 	periods period.Set // the time that the list covers
+	listed  int64      // the slot of the list, or 0
 	// next is the earliest slot for another request. failures counts those that have failed in a row.
 	next     int64
 	failures int
 }
+
+// A pastNamespace has the slot of the last list with a namespace, and the slot by which those samples have expired.
+type pastNamespace struct{ listed, expires int64 }
 
 // covers reports whether the list has the pods of all samples that a node stores before a time.
 func (p *past) covers(a *scrape, until int64) bool {
@@ -87,19 +92,27 @@ func (s *Snapshot) listPast(n *node, maxBytes int) {
 	defer cancel()
 	slot := s.shown()
 	resp, err := s.client.Latest(ctx, n.name, wire.Latest{To: slot, Since: wire.SinceEver}, nil)
+	if err == nil && resp.Unlisted != "" {
+		err = errors.New(resp.Unlisted)
+	}
 	pods, namespaces := pastOf(&resp, maxBytes)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err != nil || resp.Unlisted != "" {
+	if err != nil {
+		if n.past.failures == 0 && s.life.Err() == nil {
+			s.Log.Warn("older pods of a node not listed; it may receive queries about any pod", "node", n.name, "err", err)
+		}
 		n.past.next = slot + relistFailed<<min(n.past.failures, maxPastFailures)
 		n.past.failures++
 		return
 	}
 	// Like scrape.indexed, the periods may include time that the node loses later.
-	n.past = past{pods: pods, periods: storedPeriods(&resp, slot), next: slot + relistFailed}
+	n.past = past{pods: pods, periods: storedPeriods(&resp, slot), listed: slot, next: slot + relistFailed}
+	expires := slot + int64(resp.Retention/time.Second) + recentSeconds
 	for namespace := range namespaces {
-		s.pastNamespaces[namespace] = max(s.pastNamespaces[namespace], slot+int64(resp.Retention/time.Second)+recentSeconds)
+		old := s.pastNamespaces[namespace]
+		s.pastNamespaces[namespace] = pastNamespace{listed: max(old.listed, slot), expires: max(old.expires, expires)}
 	}
 }
 
@@ -119,9 +132,15 @@ func pastOf(resp *agents.Latest, maxBytes int) (index.Past, map[string]bool) {
 	return pods, namespaces
 }
 
-// keptNamespaces drops the namespaces of the lists whose samples have expired, and returns the others. The
-// caller holds s.mu.
+// keptNamespaces drops the namespaces whose lists have all been replaced or have expired, and returns the
+// others. The caller holds s.mu.
 func (s *Snapshot) keptNamespaces(slot int64) []string {
-	maps.DeleteFunc(s.pastNamespaces, func(_ string, expires int64) bool { return expires < slot })
+	oldest := int64(math.MaxInt64)
+	for _, n := range s.nodes.all {
+		if n != nil && n.past.listed != 0 {
+			oldest = min(oldest, n.past.listed)
+		}
+	}
+	maps.DeleteFunc(s.pastNamespaces, func(_ string, ns pastNamespace) bool { return ns.listed < oldest || ns.expires < slot })
 	return slices.Collect(maps.Keys(s.pastNamespaces))
 }

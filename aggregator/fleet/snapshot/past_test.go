@@ -3,8 +3,10 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -88,6 +90,11 @@ func TestTwoWeeksOfPods(t *testing.T) {
 		if locations, _ := v.pods.Count(); locations > 2*recentSeconds/60+200 {
 			t.Errorf("the index has %d names", locations)
 		}
+		for range 4 {
+			time.Sleep(18 * time.Hour)
+			v = s.Current(t.Context())
+		}
+		expect(t, "namespaces two days after the samples expired", fmt.Sprint(v.Namespaces()), "[batch shop]")
 	})
 }
 
@@ -95,6 +102,8 @@ func TestTwoWeeksOfPods(t *testing.T) {
 func TestUnlistedPast(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		f, s := openOldFleet(t)
+		var logged strings.Builder
+		s.Log = slog.New(slog.NewTextHandler(&logged, nil))
 		for _, step := range []struct {
 			name            string
 			days            int64
@@ -122,5 +131,6 @@ func TestUnlistedPast(t *testing.T) {
 				t.Errorf("%s: indexed %v after %d lists", step.name, n.Indexed(), f.lists.Load())
 			}
 		}
+		expect(t, "logged failures", fmt.Sprint(strings.Count(logged.String(), "too many pods")), "3")
 	})
 }

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,8 @@ type Snapshot struct {
 	// Paused, if not nil, reports whether no round may start, because its failures would be wrong and stay
 	// for the slot. It must be set before the first use.
 	Paused func() bool
+	// Log may be replaced before the first use. The default discards everything.
+	Log *slog.Logger
 
 	resolution time.Duration
 	client     Agents
@@ -66,17 +69,17 @@ type Snapshot struct {
 	pods  index.Pods
 	swept int64 // slot in which expired pods were last removed
 	round *round
-	// pastNamespaces has the namespaces of each [past], with the slot in which their samples have expired.
-	pastNamespaces map[string]int64
+	// pastNamespaces has the namespaces of each [past].
+	pastNamespaces map[string]pastNamespace
 }
 
 // New returns a snapshot, which is empty until the first request. It registers its metrics
 // with reg. The caller must call Close.
 func New(resolution time.Duration, client Agents, f Fanout, e Expected, reg prometheus.Registerer) *Snapshot {
-	s := &Snapshot{resolution: resolution, client: client, fanout: f, expected: e}
+	s := &Snapshot{Log: slog.New(slog.DiscardHandler), resolution: resolution, client: client, fanout: f, expected: e}
 	s.nodes.numbers = map[string]int32{}
 	s.listing = make(chan struct{}, pastListers)
-	s.pastNamespaces = map[string]int64{}
+	s.pastNamespaces = map[string]pastNamespace{}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.current.Store(&View{resolution: resolution, Index: new(index.Index)})
 	s.metrics = newMetrics(reg, s)

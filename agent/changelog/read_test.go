@@ -128,7 +128,7 @@ func TestTwoWeeksWithCronJob(t *testing.T) {
 			var blocks, peak int64
 			l, err := n.Read(t.Context(), "a", &tt.filter, noTail, func() {
 				blocks++
-				if blocks%100 == 0 {
+				if blocks%100 == 0 || blocks > 1000 { // The last steps copy the log.
 					peak = max(peak, liveHeap()-before)
 				}
 			})

@@ -54,7 +54,7 @@ func testCoverage(b *tab, f *fleet) {
 	const never = " "
 	failing.Store(never)
 	proxy := f.proxy(func(r *http.Response) error {
-		hasCoverage := strings.Contains(r.Request.URL.Path, "/api/v1/") && !strings.HasSuffix(r.Request.URL.Path, "/query_range")
+		hasCoverage := strings.Contains(r.Request.URL.Path, "/api/v1/") && !slices.Contains([]string{"/api/v1/query_range", "/api/v1/retention"}, r.Request.URL.Path)
 		if hasCoverage && strings.Contains(r.Request.URL.String(), failing.Load().(string)) {
 			return loseNode(r)
 		}

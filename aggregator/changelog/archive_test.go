@@ -385,6 +385,7 @@ func TestFileMovesWhenAllHoldersStop(t *testing.T) {
 		}
 		at(99)
 		r.Record(deleted(pod("p", "", "", 2)))
+		time.Sleep(roundInterval / 2) // The round at 99 s must not see the stop: its segment would omit that second.
 		s.announceStop("z")
 		s.powerOff("z")
 		stop()

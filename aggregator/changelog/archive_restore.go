@@ -14,7 +14,10 @@ import (
 // recheckInterval is how soon the restorer notices a new watch, or that a further fetch of a file is due.
 const recheckInterval = 5 * time.Second
 
-var errUnwatched = errors.New("it has kinds that this aggregator does not watch")
+var (
+	errUnwatched = errors.New("it has kinds that this aggregator does not watch")
+	errExiting   = errors.New("this aggregator is exiting")
+)
 
 // A restoreState records which files of other aggregators are in memory.
 type restoreState struct {
@@ -177,6 +180,9 @@ func (r *restorer) restoreFile(ctx context.Context, agent, file string) error {
 	r.forgetAfterNewWatch()
 	if recorder.restore(&found) {
 		r.locked(func() { r.restored.generation++ })
+	}
+	if recorder.isExiting() { // It restores nothing from then on, so the file must stay.
+		return errExiting
 	}
 	for kind := range found.Watches {
 		if recorder.Unrecorded(kind) != nil { // The file must stay, in case the watch begins later.

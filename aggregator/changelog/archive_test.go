@@ -203,6 +203,25 @@ func TestHistoryOutlastsAggregators(t *testing.T) {
 	})
 }
 
+func TestExitingAggregatorKeepsUnrestoredFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.leaveFile(Config{})
+		exiting := successor()
+		at(1001)
+		exiting.EndWatches()
+		_, stop := s.start(exiting)
+		at(1030)
+		stop()
+
+		at(2000)
+		r := successor()
+		s.start(r)
+		at(2002)
+		expectPast(t, r)
+	})
+}
+
 func TestTwoAggregatorsComeToRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShelf(t)

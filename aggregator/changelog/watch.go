@@ -71,6 +71,13 @@ func (r *Recorder) EndWatches() {
 	}
 }
 
+// isExiting reports whether [Recorder.EndWatches] has been called.
+func (r *Recorder) isExiting() bool {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.exiting
+}
+
 func (w *watch) setStatus(s Status, now int64) {
 	failed := len(w.failures) > 0 && w.failures[len(w.failures)-1].To == math.MaxInt64
 	switch failing := s.Failing != "" && s.Unwatched == "" && w.since != 0; {

@@ -145,7 +145,7 @@ func (p *plan) describe(r *register.View, during period.Period) {
 // A node remains if either has such a pod, or if they do not span the period together.
 func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []string {
 	without := view.Without(s.matches, s.from)
-	if s.older && !s.latest && s.namespace != "" && !view.Has(s.namespace, s.pod) {
+	if s.older && !s.latest && !s.anyDelay && s.namespace != "" && !view.Has(s.namespace, s.pod) {
 		for _, node := range view.Uncertain(s.namespace, s.pod) {
 			delete(without, node) // Its response shows whether the pod has existed.
 		}

@@ -54,7 +54,8 @@ func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 			uncached = append(uncached, p)
 		}
 	}
-	if slices.ContainsFunc(uncached, func(p *pushdown) bool { return len(p.parts) > 1 }) {
+	splitsLong := func(p *pushdown) bool { return len(p.parts) > 1 && query.IsLong(p.Op.Period()) }
+	if slices.ContainsFunc(uncached, splitsLong) && q.cfg.hasLongRetention() {
 		ctx = fleet.AsLong(ctx)
 	}
 	if err := q.runBatches(ctx, batchesOf(uncached)); err != nil {

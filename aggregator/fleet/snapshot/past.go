@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/index"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -21,8 +22,10 @@ const (
 	recentSeconds = 26 * 3600
 	// pastLead is how long before it is needed a new list is requested, in seconds.
 	pastLead = 3600
-	// pastTimeout limits the request for a list, and pastListers the number of such requests at a time.
-	pastTimeout, pastListers = 30 * time.Second, 8
+	// pastTimeout limits the request for a list, which may have to wait for a long query.
+	pastTimeout = query.LongTimeout + 30*time.Second
+	// pastListers limits the number of such requests at a time.
+	pastListers = 8
 	// maxPastBytes limits the lists in the index. Each node has an equal share. At 5000 nodes, that suffices
 	// for 110 new pods a day for two weeks.
 	maxPastBytes = 24 << 20

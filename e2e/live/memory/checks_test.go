@@ -189,7 +189,8 @@ func send(ctx context.Context, method, address string, body io.Reader) ([]byte, 
 		return nil, err
 	}
 	request.Close = true
-	response, err := http.DefaultClient.Do(request)
+	client := http.Client{Timeout: 3 * time.Minute} // longer than any query
+	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/index"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -22,8 +21,9 @@ const (
 	recentSeconds = 26 * 3600
 	// pastLead is how long before it is needed a new list is requested, in seconds.
 	pastLead = 3600
-	// pastTimeout limits the request for a list, which may have to wait for a long query.
-	pastTimeout = query.LongTimeout + 30*time.Second
+	// pastTimeout limits the request for a list, which may have to wait for a long query. It equals the
+	// agents' write timeout.
+	pastTimeout = time.Minute
 	// pastListers limits the number of such requests at a time.
 	pastListers = 8
 	// maxPastBytes limits the lists in the index. Each node has an equal share. At 5000 nodes, that suffices

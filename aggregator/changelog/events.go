@@ -84,6 +84,9 @@ func (r *Recorder) attribute(e *state.Event) {
 		}
 		pod := found.Last()
 		e.Workload = pod.Workload(found.Name)
+		if e.Reason == "FailedScheduling" { // The pod had no node then, even if it has one by now.
+			return
+		}
 		// Another UID is that of a predecessor, which may have run on another node.
 		if uid := e.Object.UID; uid == "" || uid == found.UID || uid == pod.Pod.KubeletUID {
 			e.Node = found.log.node

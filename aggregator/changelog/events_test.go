@@ -123,3 +123,14 @@ func TestEventsOfClosedPeriod(t *testing.T) {
 		checkSizes(t, r)
 	})
 }
+
+// A new aggregator lists the warning after the pod was scheduled.
+func TestFailedSchedulingHasNoNode(t *testing.T) {
+	p := pod("p", "a", "Running", 1)
+	r := watching(Config{}, p)
+	r.AddEvent(state.Event{UID: "e", Object: p.Ref, Reason: "FailedScheduling"})
+	events := kindLog(r, state.KindEvent).Events
+	if len(events) != 1 || events[0].Node != "" || events[0].Workload.Name != "web" {
+		t.Errorf("got %+v, want one event with a workload and no node", events)
+	}
+}

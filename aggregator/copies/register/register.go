@@ -72,9 +72,29 @@ func (r *Register) View() *View {
 		for _, from := range slices.Sorted(maps.Keys(r.unnamed)) {
 			counts = append(counts, Count{Period: span(from, from+block)[0], Nodes: r.unnamed[from]})
 		}
-		r.view = NewView(r.since, slices.AppendSeq(make([]*Node, 0, len(r.nodes)), maps.Values(r.nodes)), counts...)
+		nodes := slices.AppendSeq(make([]*Node, 0, len(r.nodes)), maps.Values(r.nodes))
+		extendDeparted(nodes)
+		r.view = NewView(r.since, nodes, counts...)
 	}
 	return r.view
+}
+
+// extendDeparted gives departed nodes at least the shortest retention that a running agent reports. After the
+// retention is raised, they would otherwise vanish from periods for which results still have all other nodes.
+func extendDeparted(nodes []*Node) {
+	var shortest int64
+	for _, n := range nodes {
+		if n.Open && !n.Unreported && (shortest == 0 || n.Retention < shortest) {
+			shortest = n.Retention
+		}
+	}
+	for i, n := range nodes {
+		if !n.Open && n.Retention < shortest {
+			extended := *n // Earlier views share n.
+			extended.Retention = shortest
+			nodes[i] = &extended
+		}
+	}
 }
 
 // update changes the entry of a node. change is called with r.mu held.

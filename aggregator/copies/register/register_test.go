@@ -184,6 +184,28 @@ func TestHolderCannotReviveExpiredNode(t *testing.T) {
 	})
 }
 
+func TestRaisedRetentionAppliesToDepartedNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(nil)
+		report := func(node string, retention int64) {
+			r.Sampled(node, Ring{Periods: set(0, 600), Start: epoch, Retention: retention})
+		}
+		sample(r, 600, 0, 0, 600)
+		gone(r, 700)
+		report("a", 14*day)
+		report("b", day)
+		if got := r.View().Node("n").Retention; got != day {
+			t.Errorf("one agent has changed the retention to %d s", got)
+		}
+		report("b", 14*day)
+		at(2 * day)
+		r.expire()
+		if got := r.View().Node("n").Within(period.Period{To: Forever}); !slices.Equal(got, set(0, 700)) {
+			t.Errorf("got %v within the retention, want all that the node has sampled", got)
+		}
+	})
+}
+
 func TestRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRegister(nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -154,10 +155,16 @@ func (f *fleet) takeOver(chart string) {
 // team checks that a viewer of a namespace sees it with kubectl rollcall, as in docs/teams.md.
 func (f *fleet) team() {
 	f.kubectl(nil, "create", "rolebinding", "team", "--namespace", "shop", "--clusterrole=view", "--serviceaccount=shop:default")
+	// The team's other namespace has never had a pod.
+	f.kubectl(nil, "create", "namespace", "idle")
+	f.kubectl(nil, "create", "rolebinding", "team", "--namespace", "idle", "--clusterrole=view", "--serviceaccount=shop:default")
+	f.kubectl(nil, "create", "deployment", "--namespace", "idle", "dormant", "--replicas=0", "--image=rollcall.test/workload:test")
+	deployments := groupVersion + "?history=" + url.QueryEscape("/api/v1/query?query=kube_deployment_spec_replicas")
 	const as = " --as=system:serviceaccount:shop:default "
 	for line, want := range map[string]string{
-		"kubectl rollcall" + as + "top pods -A": "namespaces are not yours to see",
-		"kubectl rollcall" + as + "top nodes":   "nodes are not yours to see",
+		"kubectl rollcall" + as + "top pods -A":            "namespaces are not yours to see",
+		"kubectl" + as + "get --raw '" + deployments + "'": `"deployment":"dormant"`,
+		"kubectl rollcall" + as + "top nodes":              "nodes are not yours to see",
 		"timeout 9 kubectl rollcall" + as + "page --port 8123 & curl -s --retry 5 --retry-connrefused '127.0.0.1:8123/api/v1/pod?latest=true'; kill $!": `"name":"cart"`,
 	} {
 		f.eventually(line, func(context.Context) error {

@@ -26,8 +26,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// historyWrite limits the time to write a response. Its encoded chunks stay in memory until then.
-const historyWrite = 2 * time.Minute
+// historyWrite limits the time to compute and write a response. Its encoded chunks stay in memory until then.
+const historyWrite = query.LongTimeout + time.Minute
 
 // A HistoryConfig holds the routes of a [History], and the inputs of its access reviews.
 type HistoryConfig struct {
@@ -36,8 +36,8 @@ type HistoryConfig struct {
 	Routes *http.ServeMux
 	// Public routes need no authentication.
 	Public *http.ServeMux
-	// Namespaces returns all namespaces that have samples, sorted.
-	Namespaces func(context.Context) []string
+	// Namespaces returns all namespaces that may have history.
+	Namespaces func(context.Context) Namespaces
 	// Bindings select the namespaces to review in a large cluster. If nil, all are reviewed.
 	Bindings Bindings
 	// OnlyAtLists refuses the Routes at the discovery path, which the API server does not

@@ -40,7 +40,7 @@ func (s *served) history() *History {
 		fmt.Fprint(w, text, r.Header["Authorization"])
 	})
 	public.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") })
-	return NewHistory(HistoryConfig{Routes: routes, Public: public, Namespaces: func(context.Context) []string { return []string{"batch", "shop", "vault"} }}, s.metrics)
+	return NewHistory(HistoryConfig{Routes: routes, Public: public, Namespaces: func(context.Context) Namespaces { return Namespaces{Active: []string{"batch", "shop", "vault"}} }}, s.metrics)
 }
 
 // seen is what the caller may see.

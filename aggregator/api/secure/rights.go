@@ -40,12 +40,20 @@ type Bindings interface {
 	Namespaces(user.Info) (map[string]bool, bool)
 }
 
+// Namespaces lists those in which a user's rights are reviewed. The lists are sorted and disjoint.
+type Namespaces struct {
+	// Active namespaces have pods, or are known to have samples.
+	Active []string
+	// Idle namespaces may still have workloads, or samples in copies and in old history.
+	Idle []string
+}
+
 // rightsOf implements [query.Rights]. A user may see the history of the objects that it may list in
 // metrics.k8s.io.
 type rightsOf struct {
 	user       user.Info
 	authorizer authorizer.Authorizer
-	namespaces func(context.Context) []string
+	namespaces func(context.Context) Namespaces
 	bindings   Bindings     // may be nil
 	log        *slog.Logger // may be nil
 }
@@ -61,14 +69,21 @@ func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namesp
 		return seen, err
 	}
 	known := r.namespaces(ctx)
-	candidates, err := r.candidates(known)
+	candidates, err := r.candidates(known.Active)
 	if err != nil {
 		return seen, err
+	}
+	// Too many idle namespaces do not fail the query. They are reported as not reviewed.
+	idle, err := r.candidates(known.Idle)
+	if err == nil && len(candidates)+len(idle) <= maxNamespaces {
+		candidates = slices.Concat(candidates, idle)
+		slices.Sort(candidates)
 	}
 	if seen.Names, err = r.allowed(ctx, podMetrics, candidates); err != nil {
 		return seen, err
 	}
-	seen.Hidden, seen.Unbound = len(known)-len(seen.Names), len(known)-len(candidates)
+	total := len(known.Active) + len(known.Idle)
+	seen.Hidden, seen.Unbound = total-len(seen.Names), total-len(candidates)
 	return seen, nil
 }
 

@@ -40,7 +40,7 @@ func (b boundIn) Namespaces(u user.Info) (map[string]bool, bool) {
 func rightsIn(t *testing.T, api *slowAPI, namespaces int, bindings Bindings) func(name string) query.Rights {
 	reviews, all := api.rights(t, historyRate), namespacesUpTo(namespaces)
 	return func(name string) query.Rights {
-		return rightsOf{&user.DefaultInfo{Name: name}, reviews, func(context.Context) []string { return all }, bindings, nil}
+		return rightsOf{&user.DefaultInfo{Name: name}, reviews, func(context.Context) Namespaces { return Namespaces{Active: all} }, bindings, nil}
 	}
 }
 
@@ -85,6 +85,34 @@ func TestReviewsOfAllNamespaces(t *testing.T) {
 				}
 				if seen, err := of("guest").Pods(t.Context(), "ns-009"); err != nil || !seen.Has("ns-009") {
 					t.Errorf("a namespace that is named, without a RoleBinding: %v, %v", seen, err)
+				}
+			})
+		})
+	}
+}
+
+func TestIdleNamespaces(t *testing.T) {
+	for name, tt := range map[string]struct {
+		idle     int
+		bindings boundIn
+		want     string
+	}{
+		"few":                   {10, nil, "[ns-007 shop] [9 of 11 namespaces are not yours to see]"},
+		"many, with bindings":   {5000, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [4999 of 5001 namespaces are left out"},
+		"many, without":         {5000, nil, "[shop] [5000 of 5001 namespaces are left out"},
+		"too many with the one": {maxNamespaces, nil, "[shop] [1000 of 1001 namespaces are left out"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				api := new(slowAPI)
+				api.grants = map[string][]string{"tenant": {"pods/shop", "pods/ns-007"}}
+				known := func(context.Context) Namespaces {
+					return Namespaces{Active: []string{"shop"}, Idle: namespacesUpTo(tt.idle)}
+				}
+				c := query.NewCaller(rightsOf{&user.DefaultInfo{Name: "tenant"}, api.rights(t, historyRate), known, tt.bindings, nil})
+				seen, err := c.SeesPods(t.Context(), "")
+				if got := fmt.Sprint(seen.Names, c.LeftOut()); err != nil || !strings.HasPrefix(got, tt.want) {
+					t.Errorf("got %s, %v; want %s", got, err, tt.want)
 				}
 			})
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/nodes"
 	"github.com/rollcall-metrics/rollcall/aggregator/pki/authority"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // namespacesTimeout is how long a request waits for nodes that have not reported their pods yet.
@@ -36,7 +37,7 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 	}
 	history := secure.HistoryConfig{
 		Routes: b.Routes, Public: b.Public, OnlyAtLists: flags.onlyAtLists, Log: env.Log,
-		Namespaces: func(ctx context.Context) []string { return c.namespaces(ctx, b.Snapshot) },
+		Namespaces: func(ctx context.Context) secure.Namespaces { return c.namespaces(ctx, b.Snapshot) },
 	}
 	if flags.roleBindings {
 		store := bindings.New(c.kube.RbacV1().RoleBindings(""), c.watches, env.Log)
@@ -73,16 +74,30 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 	return nil
 }
 
-// namespaces returns the sorted, served namespaces that have Pods in the API server or samples on
-// a node.
-func (c *connection) namespaces(ctx context.Context, newest *snapshot.Snapshot) []string {
+// namespaces returns the served namespaces that exist or have samples on a node.
+func (c *connection) namespaces(ctx context.Context, newest *snapshot.Snapshot) secure.Namespaces {
 	ctx, cancel := context.WithTimeout(ctx, namespacesTimeout)
 	defer cancel()
-	var names []string
+	var active []string
 	if c.pods != nil {
-		names = c.pods.Namespaces()
+		active = c.pods.Namespaces()
 	}
-	names = append(names, newest.Current(ctx).Namespaces()...)
+	active = append(active, newest.Current(ctx).Namespaces()...)
+	active = c.served(active)
+
+	var idle []string
+	log, _ := c.env.Recorder.KindLog(state.KindNamespace, nil)
+	for _, h := range log.Histories {
+		_, isActive := slices.BinarySearch(active, h.Name)
+		if !isActive && h.Ended() == 0 {
+			idle = append(idle, h.Name)
+		}
+	}
+	return secure.Namespaces{Active: active, Idle: c.served(idle)}
+}
+
+// served sorts namespaces in place, and removes duplicates and those that are not served.
+func (c *connection) served(names []string) []string {
 	slices.Sort(names)
 	served := c.env.Config.Namespaces
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return len(served) > 0 && !slices.Contains(served, name) })

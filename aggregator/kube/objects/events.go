@@ -74,13 +74,26 @@ func (c *converter) event(e *corev1.Event) *state.Event {
 	if e.Series != nil {
 		event.Count, last = max(event.Count, e.Series.Count), max(last, seconds(e.Series.LastObservedTime.Time))
 	}
-	now := time.Now().Unix()
-	event.Last = min(cmp.Or(last, now), now) // The sender's clock sets the times.
+	written := writtenAt(e)
+	event.Last = min(cmp.Or(last, written), written) // The sender's clock sets the times.
 	event.First = event.Last
 	if first < event.Last && first/state.EventInterval == event.Last/state.EventInterval {
 		event.First = first
 	}
 	return event
+}
+
+// writtenAt returns when the API server last changed an event, which is the same for each aggregator and each
+// list. It returns the present if that time is unknown or in the future.
+func writtenAt(e *corev1.Event) int64 {
+	var written int64
+	for _, entry := range e.ManagedFields {
+		if entry.Time != nil {
+			written = max(written, seconds(entry.Time.Time))
+		}
+	}
+	now := time.Now().Unix()
+	return min(cmp.Or(written, now), now)
 }
 
 // cut returns at most limit bytes of s, as valid UTF-8.

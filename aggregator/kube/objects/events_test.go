@@ -33,6 +33,12 @@ func TestConvertEvent(t *testing.T) {
 		"once":          {corev1.Event{EventTime: micro(10)}, state.Event{Count: 1, First: 10, Last: 10}},
 		"without times": {corev1.Event{}, state.Event{Count: 1, First: now, Last: now}},
 		"in the future": {corev1.Event{EventTime: micro(now + 9000)}, state.Event{Count: 1, First: now, Last: now}},
+		"listed again, from a clock that is ahead": {
+			corev1.Event{EventTime: micro(703), ObjectMeta: metav1.ObjectMeta{ManagedFields: []metav1.ManagedFieldsEntry{
+				{Time: new(metav1.Unix(700, 0))}, {Time: new(metav1.Unix(600, 0))}, {},
+			}}},
+			state.Event{Count: 1, First: 700, Last: 700},
+		},
 		"container and long message": {
 			corev1.Event{InvolvedObject: corev1.ObjectReference{FieldPath: "spec.initContainers{migrate}"}, Message: "x" + strings.Repeat("é", 600)},
 			state.Event{Count: 1, First: now, Last: now, Container: "migrate", Message: "x" + strings.Repeat("é", 511)},

@@ -6,9 +6,6 @@ package events
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
-	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -70,38 +67,4 @@ type Event struct {
 func compare(a, b Event) int {
 	return cmp.Or(cmp.Compare(b.Time, a.Time), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name),
 		cmp.Compare(a.Container, b.Container), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Message, b.Message))
-}
-
-// A List holds the newest events of some logs.
-type List struct {
-	// Events is sorted by time, newest first.
-	Events []Event `json:"events"`
-	// Total counts the events before the limit was applied.
-	Total int `json:"total"`
-}
-
-// Add merges a record of [Request.Run] into the list, and keeps the newest events up to limit.
-func (l *List) Add(record []byte, limit int) error {
-	var more List
-	if err := json.Unmarshal(record, &more); err != nil {
-		return fmt.Errorf("decode events: %w", err)
-	}
-	l.Total += more.Total
-	known := len(l.Events)
-	for _, e := range more.Events {
-		// A new aggregator lists the API server's events again. It cannot assign those of deleted pods to a node.
-		i, found := slices.BinarySearchFunc(l.Events[:known], e, compare)
-		if !found || e.Type != Warning {
-			l.Events = append(l.Events, e)
-		} else if l.Total--; e.Node != "" {
-			l.Events[i] = e
-		}
-	}
-	l.cut(limit)
-	return nil
-}
-
-func (l *List) cut(limit int) {
-	slices.SortFunc(l.Events, compare)
-	l.Events = l.Events[:min(len(l.Events), limit)]
 }

@@ -36,26 +36,24 @@ func (r *Request) Run(s *state.Source, yield func([]byte) error) error {
 	if r.Limit < 1 || r.Limit > MaxLimit {
 		return fmt.Errorf("the limit of events is not between 1 and %d", MaxLimit)
 	}
-	var list List
+	var all []Event
 	for i := range s.Log.Histories {
-		list.Events = append(list.Events, throttle(slices.DeleteFunc(derive(&s.Log.Histories[i]), r.excludes))...)
+		all = append(all, throttle(slices.DeleteFunc(derive(&s.Log.Histories[i]), r.excludes))...)
 	}
 	for i := range s.Log.Events {
 		w, occurred := s.Log.Events[i].Before(r.To)
 		if e := warning(w); occurred && !r.excludes(e) {
-			list.Events = append(list.Events, e)
+			all = append(all, e)
 		}
 	}
-	list.Total = len(list.Events)
-	if list.Total == 0 {
+	if len(all) == 0 {
 		return nil
 	}
-	list.cut(r.Limit)
-	record, err := json.Marshal(list)
+	encoded, err := json.Marshal(newRecord(s.Node, all, r.Limit))
 	if err != nil {
 		return err
 	}
-	return yield(record)
+	return yield(encoded)
 }
 
 func (r *Request) excludes(e Event) bool {

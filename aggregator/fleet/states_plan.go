@@ -114,8 +114,9 @@ func (r *statesRun) candidates() []string {
 			nodes = append(nodes, departed.node)
 		}
 		if !r.inMemory() {
+			watchedSince := r.nodesWatchedSince()
 			for _, n := range r.known.inventory.Register.Nodes() {
-				mayOverlap := len(n.Listed) == 0 || n.Listed[0].From < r.elapsed.To && n.Listed.Bounds().To >= r.elapsed.From
+				mayOverlap := len(n.Listed) == 0 || n.Listed[0].From < r.elapsed.To && max(n.Listed.Bounds().To, watchedSince) >= r.elapsed.From
 				if mayOverlap && !r.known.expects(n.Name) && len(r.unobserved(n.Name)) > 0 {
 					nodes = append(nodes, n.Name)
 				}

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
@@ -93,6 +94,10 @@ func (r *statesRun) unobserved(node string) period.Set {
 	case n == nil:
 	case len(n.Listed) > 0:
 		for _, p := range n.Listed {
+			// An end with the samples is a guess, made for a Node that was deleted while no aggregator ran.
+			if slices.ContainsFunc(n.Periods, func(sampled period.Period) bool { return sampled.To == p.To }) {
+				p.To = max(p.To, r.nodesWatchedSince())
+			}
 			possible = possible.Union(period.Set{{From: p.From, To: p.To + 1}}) // with the second of the deletion
 		}
 	default: // The Node is assumed to outlast its samples until memory shows otherwise.
@@ -103,6 +108,13 @@ func (r *statesRun) unobserved(node string) period.Set {
 		}
 	}
 	return unwatched.Intersect(possible).Within(r.elapsed)
+}
+
+// nodesWatchedSince returns the first time at which an aggregator is known to have watched Nodes, or 0. Later
+// gaps are reported for the whole kind.
+func (r *statesRun) nodesWatchedSince() int64 {
+	log, _ := r.recorder.KindLog(state.KindNode, nil)
+	return log.Watched.Bounds().From
 }
 
 // hasAgent reports whether a node has had an agent during the retention, or should have one.

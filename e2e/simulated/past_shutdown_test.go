@@ -121,3 +121,47 @@ func TestHoldersWaitUntilTheClusterLogIsRestored(t *testing.T) {
 		}
 	})
 }
+
+// The time of a deletion that no aggregator has seen is unknown, so the whole outage must be reported.
+func TestDeletionWithoutAggregators(t *testing.T) {
+	t.Parallel()
+	for name, keepLog := range map[string]bool{"with the cluster log": true, "without it": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withPast(t, 1, 4, func(p *past) {
+				p.advance(170)
+				for _, a := range p.all {
+					a.close()
+				}
+				p.powerOff("node-4")
+				p.advance(260)
+				p.deleteNode("node-4")
+				if !keepLog {
+					for _, n := range p.nodes {
+						if err := n.disk.RemoveAll("cluster"); err != nil {
+							p.t.Fatal(err)
+						}
+					}
+				}
+				p.advance(280)
+				p.stopAggregators(0)
+				p.advance(700)
+				p.stopAggregators(0)
+				p.wait(closedAfter * time.Second)
+				isComplete := func(from, to int64) bool {
+					r := p.all[0].fetch("/api/v1/event?node=node-4&start=" + p.at(from) + "&end=" + p.at(to))
+					if !r.ok {
+						p.t.Fatal("the request has failed")
+					}
+					return r.complete()
+				}
+				if isComplete(250, 270) {
+					p.t.Error("the time of the deletion is complete")
+				}
+				if !isComplete(500, 600) {
+					p.t.Error("a later time is incomplete")
+				}
+			})
+		})
+	}
+}

@@ -37,6 +37,9 @@ func (s Source) Select(ctx context.Context, q apiv1.EventRequest) (list events.L
 	if err != nil {
 		return list, covered, err
 	}
+	if covered.KnownSince <= q.From { // The query begins a second before the request.
+		covered.KnownSince = 0
+	}
 	hidden, err := hideMessages(ctx, scope, list.Events)
 	if hidden {
 		covered.LeftOut = append(covered.LeftOut, "messages are left out where you may not list events")

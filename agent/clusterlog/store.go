@@ -107,7 +107,7 @@ func (s *Store) Files() []copies.ClusterFile {
 }
 
 // MaxFile returns the size limit of one file, in bytes.
-func (s *Store) MaxFile() int64 { return s.cfg.Budget / 2 }
+func (s *Store) MaxFile() int64 { return min(s.cfg.Budget/2, copies.MaxClusterFileBytes) }
 
 // Read copies a file to w. The error wraps [fs.ErrNotExist] if there is none.
 func (s *Store) Read(name string, w io.Writer) error {
@@ -300,7 +300,7 @@ func (s *Store) extend(name string, offset int64, r io.Reader) (size int64, _ er
 func (s *Store) fill(f vfs.File, offset int64, r io.Reader) (size int64, err error) {
 	defer func() { err = errors.Join(err, f.Close()) }()
 	room := s.MaxFile() - offset
-	full := fmt.Errorf("a file of the cluster log may take %d MiB, an eighth of --max-disk", s.MaxFile()>>20)
+	full := fmt.Errorf("a file of the cluster log may take %d MiB, an eighth of --max-disk up to %d MiB", s.MaxFile()>>20, copies.MaxClusterFileBytes>>20)
 	if usage, err := s.cfg.FS.GetDiskUsage(s.cfg.Dir); err == nil && usage.AvailBytes < uint64(max(room, 0)+ring.MinFree) {
 		room, full = int64(usage.AvailBytes)-ring.MinFree, errors.New("the file system is nearly full")
 	}

@@ -20,6 +20,9 @@ const (
 // MaxClusterFiles limits the files of the cluster log on one agent. Each aggregator has one or two.
 const MaxClusterFiles = 32
 
+// MaxClusterFileBytes limits one file with any budget, because an aggregator reads it into memory.
+const MaxClusterFileBytes = 128 << 20
+
 // ErrOffset means that an agent does not have a file of the cluster log up to the offset of a write.
 var ErrOffset = errors.New("the file does not end at the offset")
 

@@ -10,14 +10,11 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
 
-// maxClusterFile limits a file of the cluster log, in bytes. It is four times the default limit of agents.
-const maxClusterFile = 64 << 20
-
 // ReadClusterLog returns a file of the cluster log from an agent. Errors are of type [*Error], as for the
 // following methods.
 func (c *Client) ReadClusterLog(ctx context.Context, agent, file string) (content []byte, err error) {
 	err = c.sendCluster(ctx, agent, copies.ClusterPath, url.Values{copies.FileParam: {file}}, nil, func(r io.Reader) error {
-		content, err = io.ReadAll(io.LimitReader(r, maxClusterFile))
+		content, err = io.ReadAll(io.LimitReader(r, copies.MaxClusterFileBytes))
 		return err
 	})
 	return content, err

@@ -31,7 +31,7 @@ var limitTexts = map[Limit]struct{ what, remedy string }{
 	CopiesDisk:       {"the disk space for copies", "Raise the agents' --max-copies-disk (copies.maxDisk with Helm), and check that their disks have that much room."},
 	CopiesCount:      {"the number of copies that agents can hold", "Allow more holders, lower --copies or the retention, or replace nodes less often."},
 	RegisterSize:     {"the room in the register of nodes", "Lower the retention, or replace nodes less often."},
-	ClusterLogDisk:   {"the disk budget for the cluster log", "Raise the agents' --max-disk."},
+	ClusterLogDisk:   {"the disk budget for the cluster log", "Raise the agents' --max-disk up to 1Gi, or lower the retention."},
 	ClusterLogMemory: {"an aggregator's memory for the changes of objects without a node", "Raise the aggregators' --state-budget and memory limit."},
 }
 

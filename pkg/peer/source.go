@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"math"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -97,7 +98,7 @@ func (s *source) reportSilence(ctx context.Context, out *wire.Writer, q model.Qu
 
 // chunks serves [wire.ChunksPath].
 func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	in := input{path: wire.ChunksPath, period: periodOfQuery(q), request: encoderOf(q)}
+	in := inputOf(wire.ChunksPath, q)
 	known, failed = s.cached(ctx, out, in, func() (bool, error) { return s.writeChunks(ctx, out, q) })
 	if errors.Is(failed, wire.ErrBroken) {
 		return known, failed
@@ -132,7 +133,7 @@ func (s *source) writeChunks(ctx context.Context, out *wire.Writer, q model.Quer
 
 // sums writes the sum of each namespace.
 func (s *source) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	in := input{path: sum.Path, period: periodOfQuery(q), request: encoderOf(q)}
+	in := inputOf(sum.Path, q)
 	known, failed = s.cached(ctx, out, in, func() (bool, error) {
 		var gone error
 		known, err := sum.Node(q, s.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
@@ -142,7 +143,11 @@ func (s *source) sums(ctx context.Context, out *wire.Writer, q model.Query) (kno
 	return known, failed
 }
 
-// encoderOf returns the request of an [input] for a query of samples.
-func encoderOf(q model.Query) func() ([]byte, error) {
-	return func() ([]byte, error) { return []byte(wire.Values(q).Encode()), nil }
+// inputOf returns the input of a query of samples.
+func inputOf(path string, q model.Query) input {
+	return input{
+		path:    path,
+		period:  period.Period{From: q.From, To: min(q.To, math.MaxInt64-1) + 1}, // with its last second
+		request: func() ([]byte, error) { return []byte(wire.Values(q).Encode()), nil },
+	}
 }

@@ -3,7 +3,6 @@ package peer
 import (
 	"context"
 	"errors"
-	"math"
 	"net/http"
 	"runtime"
 	"runtime/debug"
@@ -59,10 +58,7 @@ func (p *server) queueFor(s *source, needed period.Period) *queue {
 	return &p.short
 }
 
-// periodOfQuery returns the time of a query, including its last second.
-func periodOfQuery(q model.Query) period.Period {
-	return period.Period{From: q.From, To: min(q.To, math.MaxInt64-1) + 1}
-}
+func periodOfQuery(q model.Query) period.Period { return period.Period{From: q.From, To: q.To} }
 
 // enter waits until an operation may run. Meanwhile it reports progress, but only while the running
 // operations make some, so that the aggregator still notices a hanging disk.

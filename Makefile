@@ -142,7 +142,7 @@ test-release: release ## build a release and test it, as root
 
 # Each of these tests starts its own cluster. The longest come first, so that all lanes end together.
 CLUSTER_TESTS := TestRollcall TestMetricsAPI TestAlerts TestPastStays TestHelm TestSources TestStates TestChart \
-	TestSilences TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
+	TestLongRetention TestSilences TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
 test-cluster: ## run all other tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
 	@$(MAKE) --no-print-directory --keep-going -j $(CLUSTERS) $(CLUSTER_TESTS) test-cluster-others
 .PHONY: $(CLUSTER_TESTS) test-cluster-others

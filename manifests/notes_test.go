@@ -31,6 +31,7 @@ func TestNotesOnRetention(t *testing.T) {
 		{"retention: 14d", "14d of history, and use up to 5.5 GiB", true},
 		{"{retention: 14d, persistence: {type: hostPath}}", "5.5 GiB", false},
 		{"{retention: 14d, openShift: true}", "Each update moves", false},
+		{"{retention: 14d, copies: {count: 0}}", "has one minute to take it over", true},
 		{"{retention: 14d, persistence: {type: hostPath}}", "may wait up to 10 minutes", false},
 		{"retention: 14d", "DiskPressure", true},
 		{"retention: 30d", "longest tested retention is 14d", true},

@@ -91,7 +91,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
 	c.MaxSeriesDisk = series.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxSeriesDisk), "max-series-disk", "size limit of the series from --sources, in addition to --max-disk; the oldest are deleted to stay within it")
-	timetext.DurationVar(fs, &c.StopTimeout, "stop-timeout", holder.DefaultStopTimeout, "how long a stopping agent may keep running until other agents have its history and its copies; the pod's termination grace period must be 12s longer")
+	timetext.DurationVar(fs, &c.StopTimeout, "stop-timeout", holder.DefaultStopTimeout, "how long a stopping agent may keep running until other agents have its history and its copies; the pod's termination grace period must be 12s longer; 0 means the default")
 	c.Collect.AddFlags(fs)
 	c.NodeFiles.AddFlags(fs)
 

@@ -19,17 +19,17 @@ type List struct {
 	// Total counts the events before the limit was applied.
 	Total int `json:"total"`
 
-	// unassigned has the keys of the warnings about pods that are in a log without a node.
+	// unassigned has the keys of the warnings that are in a log without a node.
 	unassigned map[uint64]bool
 }
 
 // A record is the result of a [Request] on one log.
 //
 // A warning may be in two logs: a new aggregator lists the API server's events again, and cannot assign those of
-// deleted pods to a node.
+// deleted pods and Nodes to the log of a node.
 type record struct {
 	List
-	// Cut has the keys of the warnings about pods that the limit has removed.
+	// Cut has the keys of the warnings that the limit has removed.
 	Cut []uint64 `json:"cut,omitempty"`
 	// Unassigned is set if the log is not that of a node.
 	Unassigned bool `json:"unassigned,omitempty"`
@@ -94,12 +94,12 @@ func (l *List) cut(limit int) (removed []Event) {
 	return removed
 }
 
-// keysOf returns a hash of each warning about a pod. All processes compute the same hash.
+// keysOf returns a hash of each warning about a pod or a Node. All processes compute the same hash.
 func keysOf(all []Event) (keys []uint64) {
 	for _, e := range all {
-		if e.Type == Warning && e.Kind == state.KindPod {
+		if e.Type == Warning && (e.Kind == state.KindPod || e.Kind == state.KindNode) {
 			hash := fnv.New64a()
-			_, _ = fmt.Fprintln(hash, e.Time, e.Namespace, e.Name, e.Container, e.Reason, e.Message) // cannot fail
+			_, _ = fmt.Fprintln(hash, e.Time, e.Kind, e.Namespace, e.Name, e.Container, e.Reason, e.Message) // cannot fail
 			keys = append(keys, hash.Sum64())
 		}
 	}

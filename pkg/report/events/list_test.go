@@ -10,7 +10,11 @@ func TestWarningInTwoLogsCountsOnce(t *testing.T) {
 	source := func(node string, times ...int64) *state.Source {
 		s := &state.Source{Node: node}
 		for _, at := range times {
-			s.Log.Events = append(s.Log.Events, state.Event{Object: state.Ref{Kind: state.KindPod}, Node: node, First: at, Last: at})
+			about := state.Ref{Kind: state.KindPod}
+			if at == 10 {
+				about.Kind = state.KindNode
+			}
+			s.Log.Events = append(s.Log.Events, state.Event{Object: about, Node: node, First: at, Last: at})
 		}
 		return s
 	}

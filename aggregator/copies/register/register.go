@@ -73,26 +73,33 @@ func (r *Register) View() *View {
 			counts = append(counts, Count{Period: span(from, from+block)[0], Nodes: r.unnamed[from]})
 		}
 		nodes := slices.AppendSeq(make([]*Node, 0, len(r.nodes)), maps.Values(r.nodes))
-		extendDeparted(nodes)
+		alignDeparted(nodes)
 		r.view = NewView(r.since, nodes, counts...)
 	}
 	return r.view
 }
 
-// extendDeparted gives departed nodes at least the shortest retention that a running agent reports. After the
-// retention is raised, they would otherwise vanish from periods for which results still have all other nodes.
-func extendDeparted(nodes []*Node) {
-	var shortest int64
+// alignDeparted keeps the retention of departed nodes between the median and the longest of the running agents.
+// After a change of the retention, old periods would otherwise lack these nodes, or have no others.
+func alignDeparted(nodes []*Node) {
+	var running []int64
 	for _, n := range nodes {
-		if n.Open && !n.Unreported && (shortest == 0 || n.Retention < shortest) {
-			shortest = n.Retention
+		if n.Open && !n.Unreported {
+			running = append(running, n.Retention)
 		}
 	}
+	if len(running) == 0 {
+		return
+	}
+	slices.Sort(running)
+	median := running[(len(running)-1)/2]
+	longest := running[len(running)-1]
 	for i, n := range nodes {
-		if !n.Open && n.Retention < shortest {
-			extended := *n // Earlier views share n.
-			extended.Retention = shortest
-			nodes[i] = &extended
+		retention := min(max(n.Retention, median), longest)
+		if !n.Open && n.Retention != retention {
+			aligned := *n // Earlier views share n.
+			aligned.Retention = retention
+			nodes[i] = &aligned
 		}
 	}
 }

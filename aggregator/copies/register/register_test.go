@@ -197,11 +197,24 @@ func TestRaisedRetentionAppliesToDepartedNodes(t *testing.T) {
 		if got := r.View().Node("n").Retention; got != day {
 			t.Errorf("one agent has changed the retention to %d s", got)
 		}
-		report("b", 14*day)
+		report("c", 14*day)
 		at(2 * day)
 		r.expire()
 		if got := r.View().Node("n").Within(period.Period{To: Forever}); !slices.Equal(got, set(0, 700)) {
 			t.Errorf("got %v within the retention, want all that the node has sampled", got)
+		}
+	})
+}
+
+func TestLoweredRetentionAppliesToDepartedNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(nil)
+		at(600)
+		r.Sampled("n", Ring{Periods: set(0, 600), Start: epoch, Retention: 14 * day})
+		gone(r, 700)
+		r.Sampled("a", Ring{Periods: set(0, 700), Start: epoch, Retention: 2 * day})
+		if got := r.View().Retention(); got != 2*day {
+			t.Errorf("the longest retention is %d s, want two days", got)
 		}
 	})
 }

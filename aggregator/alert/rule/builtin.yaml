@@ -659,7 +659,7 @@ groups:
     annotations:
       summary: A limit may end history before the retention does.
       description: Rollcall's limit for {{ $labels.limit }} has been reached, or may not last for the retention. The list of problems has the details.
-      action: Raise the agents' --max-disk for samples, changes or cluster_log, --max-series-disk for series, and --max-copies-disk for copies. Raise the aggregators' --state-budget for cluster_log_memory. Otherwise, lower the retention.
+      action: Raise the agents' --max-disk for samples, changes or cluster_log (the last up to 1Gi), --max-series-disk for series, and --max-copies-disk for copies. Raise the aggregators' --state-budget for cluster_log_memory. Otherwise, lower the retention.
       link: /
 
   - alert: RollcallSinkFailing

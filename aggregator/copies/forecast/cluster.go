@@ -159,7 +159,8 @@ func (c *cluster) copiesDisk() fill {
 	// A cluster that has grown will need more than its past suggests.
 	expected := max(bytes*c.growth, perSecond*c.living.copies*float64(c.retention))
 	f := fill{now: ratio(restored+bytes, budget), expected: ratio(restored+expected, budget)}
-	if bytes > 0 && slices.ContainsFunc(c.view.Register.Nodes(), c.endangered) {
+	wantsCopies := c.living.copies+c.departed.copies > 0
+	if wantsCopies && slices.ContainsFunc(c.view.Register.Nodes(), c.endangered) {
 		return f.reached(problems.CopiesEvicted)
 	}
 	return f

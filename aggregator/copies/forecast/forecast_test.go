@@ -142,6 +142,10 @@ func TestShortages(t *testing.T) {
 			evictSeriesOfA(f.agents[1])
 			evictSeriesOfA(f.agents[2])
 		}, "copies 1.0 copies_evicted"},
+		{"evicted copies that are too short for a rate", minSpan / 2, func(f *fleet) {
+			evictSeriesOfA(f.agents[1])
+			evictSeriesOfA(f.agents[2])
+		}, "copies 1.0 copies_evicted"},
 		{"number of copies", 2 * day, func(f *fleet) { f.depart(440) }, "copies_per_agent 2.0"},
 		{"register", 2 * day, func(f *fleet) {
 			f.depart(300)

@@ -122,7 +122,7 @@ func (c *Caller) namesNodes(ctx context.Context) (bool, error) {
 	return *c.nodes, nil
 }
 
-const notReviewed = "those without a RoleBinding for you are checked only if you name them"
+const notReviewed = "those without a RoleBinding for you, or without pods, may be checked only if you name them"
 
 // SeesPods returns the namespaces whose pods the caller may see, and adds a note about the
 // others to [Caller.LeftOut]. If namespace is not empty, only that one is reviewed. The result

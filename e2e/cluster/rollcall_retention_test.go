@@ -33,6 +33,9 @@ func TestLongRetention(t *testing.T) {
 			t.Errorf("the agent's log lacks %q:\n%s", want, log)
 		}
 	}
+	if strings.Contains(log, "stopping without a release") {
+		t.Errorf("the agent has reached its stop timeout:\n%s", log)
+	}
 	p.scaleAggregators(2)
 	p.same("after an agent was replaced without an aggregator")
 }

@@ -73,15 +73,16 @@ func (r *Register) View() *View {
 			counts = append(counts, Count{Period: span(from, from+block)[0], Nodes: r.unnamed[from]})
 		}
 		nodes := slices.AppendSeq(make([]*Node, 0, len(r.nodes)), maps.Values(r.nodes))
-		alignDeparted(nodes)
+		extendDeparted(nodes)
 		r.view = NewView(r.since, nodes, counts...)
 	}
 	return r.view
 }
 
-// alignDeparted keeps the retention of departed nodes between the median and the longest of the running agents.
-// After a change of the retention, old periods would otherwise lack these nodes, or have no others.
-func alignDeparted(nodes []*Node) {
+// extendDeparted gives departed nodes at least the retention of most running agents. After the retention is
+// raised, they would otherwise vanish from periods for which results still have all other nodes. It lowers none,
+// because that would delete the copies of a node that is only down.
+func extendDeparted(nodes []*Node) {
 	var running []int64
 	for _, n := range nodes {
 		if n.Open && !n.Unreported {
@@ -93,13 +94,11 @@ func alignDeparted(nodes []*Node) {
 	}
 	slices.Sort(running)
 	median := running[(len(running)-1)/2]
-	longest := running[len(running)-1]
 	for i, n := range nodes {
-		retention := min(max(n.Retention, median), longest)
-		if !n.Open && n.Retention != retention {
-			aligned := *n // Earlier views share n.
-			aligned.Retention = retention
-			nodes[i] = &aligned
+		if !n.Open && n.Retention < median {
+			extended := *n // Earlier views share n.
+			extended.Retention = median
+			nodes[i] = &extended
 		}
 	}
 }

@@ -206,15 +206,15 @@ func TestRaisedRetentionAppliesToDepartedNodes(t *testing.T) {
 	})
 }
 
-func TestLoweredRetentionAppliesToDepartedNodes(t *testing.T) {
+func TestDepartedNodeKeepsLongerRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRegister(nil)
 		at(600)
 		r.Sampled("n", Ring{Periods: set(0, 600), Start: epoch, Retention: 14 * day})
 		gone(r, 700)
 		r.Sampled("a", Ring{Periods: set(0, 700), Start: epoch, Retention: 2 * day})
-		if got := r.View().Retention(); got != 2*day {
-			t.Errorf("the longest retention is %d s, want two days", got)
+		if got := r.View().Retention(); got != 14*day {
+			t.Errorf("the longest retention is %d s, want 14 days", got)
 		}
 	})
 }

@@ -80,8 +80,11 @@ func (h *Holder) Report() copies.Report {
 	for i := range r.Copies {
 		c := &r.Copies[i]
 		c.Kept, c.Error = time.Now().Before(h.keptUntil[c.Node]), h.failures[c.Node]
+		if t := h.tasks[c.Node]; t != nil {
+			h.checkPause(t)
+			c.Following = t.following
+		}
 		c.Followed = h.followed[c.Node]
-		c.Following = h.tasks[c.Node] != nil && h.tasks[c.Node].following
 	}
 	return r
 }

@@ -27,6 +27,9 @@ const (
 	// giveUpAfter is how long a task retries without an order or a success. It outlasts the reboot
 	// of a node. Aggregators repeat an order that is still needed.
 	giveUpAfter = 30 * time.Minute
+	// resumeWithin is how long a copy counts as following after a new order has ended its stream. Otherwise
+	// the report in the response to that order would show an interruption.
+	resumeWithin = connectTimeout + time.Second
 )
 
 var (
@@ -46,6 +49,7 @@ type task struct {
 	// reordered has a token if from was replaced since the task last read it.
 	reordered chan struct{}
 	following bool
+	paused    time.Time          // when the stream that was followed last has ended
 	cancel    context.CancelFunc // nil until Run starts the task
 	interrupt func()             // ends following; nil unless the past blocks have arrived
 }
@@ -134,11 +138,12 @@ func (h *Holder) follow(ctx context.Context, t *task) (time.Duration, error) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(h.failures, t.node)
+		if len(t.reordered) > 0 {
+			cancel(errReordered)
+			return
+		}
 		h.followed[t.node] = true
 		t.following, t.interrupt = true, func() { cancel(errReordered) }
-		if len(t.reordered) > 0 {
-			t.interrupt()
-		}
 	})
 	if errors.Is(context.Cause(ctx), errReordered) {
 		err = errReordered
@@ -146,9 +151,11 @@ func (h *Holder) follow(ctx context.Context, t *task) (time.Duration, error) {
 		err = errStreamEnded
 	}
 	h.mu.Lock()
-	// After a new order, the copy counts as following until the next attempt fails. Otherwise the
-	// report in the response to that order would show an interruption.
-	t.following, t.interrupt = errors.Is(err, errReordered) && slices.Contains(t.from, t.node), nil
+	if t.interrupt != nil {
+		t.interrupt, t.paused = nil, time.Now()
+	}
+	h.checkPause(t)
+	t.following = t.following && errors.Is(err, errReordered) && slices.Contains(t.from, t.node)
 	if _, cut := errors.AsType[contactError](err); !cut && !errors.Is(err, errAbsent) && !errors.Is(err, errStreamEnded) && !errors.Is(err, errReordered) {
 		delete(h.followed, t.node) // the agent may go on sampling
 	}
@@ -160,6 +167,15 @@ func (h *Holder) follow(ctx context.Context, t *task) (time.Duration, error) {
 		return 0, err
 	}
 	return time.Since(began), err
+}
+
+// checkPause ends the claim to follow if the task has not resumed in time, as when it waits for other transfers.
+// Aggregators would otherwise let the node's agent exit with slots that no holder has. h.mu must be held.
+func (h *Holder) checkPause(t *task) {
+	if t.following && t.interrupt == nil && time.Since(t.paused) > resumeWithin {
+		t.following = false
+		delete(h.followed, t.node)
+	}
 }
 
 // fetchFrom finds an agent in the roster and fetches from it. See [Holder.fetch] for follow.

@@ -46,6 +46,27 @@ func TestFollowingEndsWithTheGrant(t *testing.T) {
 	})
 }
 
+// A new order ends the stream, and the next one may have to wait for long transfers.
+func TestWaitingCopyDoesNotFollow(t *testing.T) {
+	simulate(t, func(t *testing.T, f *fleet) {
+		a, b := f.start("a").fill(time.Hour, 0), f.start("b")
+		b.mustHold("a", "a")
+		before := a.periods()
+		for range maxTransfers {
+			b.transfers <- struct{}{}
+		}
+		b.mustHold("a", "a")
+		b.expect("a", before, true)
+		a.live(slot)
+		if c := b.copyOf("a"); c.Following || c.Followed {
+			t.Errorf("following %t and followed %t without a stream", c.Following, c.Followed)
+		}
+		<-b.transfers
+		a.live(slot)
+		b.expect("a", a.periods(), true)
+	})
+}
+
 // A slowConn waits before each write, so that a server can respond to a part of a request.
 type slowConn struct{ net.Conn }
 

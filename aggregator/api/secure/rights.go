@@ -69,12 +69,13 @@ func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namesp
 		return seen, err
 	}
 	known := r.namespaces(ctx)
-	candidates, err := r.candidates(known.Active)
+	total := len(known.Active) + len(known.Idle)
+	candidates, err := r.candidates(known.Active, len(known.Active))
 	if err != nil {
 		return seen, err
 	}
 	// Too many idle namespaces do not fail the query. They are reported as not reviewed.
-	idle, err := r.candidates(known.Idle)
+	idle, err := r.candidates(known.Idle, total)
 	if err == nil && len(candidates)+len(idle) <= maxNamespaces {
 		candidates = slices.Concat(candidates, idle)
 		slices.Sort(candidates)
@@ -82,7 +83,6 @@ func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namesp
 	if seen.Names, err = r.allowed(ctx, podMetrics, candidates); err != nil {
 		return seen, err
 	}
-	total := len(known.Active) + len(known.Idle)
 	seen.Hidden, seen.Unbound = total-len(seen.Names), total-len(candidates)
 	return seen, nil
 }
@@ -94,10 +94,11 @@ func (r rightsOf) Events(ctx context.Context, namespaces []string) (seen query.N
 	return seen, err
 }
 
-// candidates returns the namespaces to review, or an error if they are too many.
-func (r rightsOf) candidates(all []string) ([]string, error) {
+// candidates returns the namespaces to review, or an error if they are too many. RoleBindings select them
+// if counted, a number of namespaces, exceeds fewNamespaces.
+func (r rightsOf) candidates(all []string, counted int) ([]string, error) {
 	why := "this aggregator does not read RoleBindings, and the cluster has"
-	if len(all) > fewNamespaces && r.bindings != nil {
+	if counted > fewNamespaces && r.bindings != nil {
 		if bound, ok := r.bindings.Namespaces(r.user); ok {
 			all = slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !bound[name] })
 			why = "RoleBindings name you in"

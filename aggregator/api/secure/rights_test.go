@@ -99,6 +99,7 @@ func TestIdleNamespaces(t *testing.T) {
 	}{
 		"few":                   {10, nil, "[ns-007 shop] [9 of 11 namespaces are not yours to see]"},
 		"many, with bindings":   {5000, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [4999 of 5001 namespaces are left out"},
+		"many with the one":     {fewNamespaces, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [99 of 101 namespaces are left out"},
 		"many, without":         {5000, nil, "[shop] [5000 of 5001 namespaces are left out"},
 		"too many with the one": {maxNamespaces, nil, "[shop] [1000 of 1001 namespaces are left out"},
 	} {

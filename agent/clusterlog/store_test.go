@@ -121,6 +121,23 @@ func TestFailedWriteKeepsTheFile(t *testing.T) {
 	}
 }
 
+func TestMaxFile(t *testing.T) {
+	for name, tt := range map[string]struct{ maxDisk, want int64 }{
+		"an eighth of the disk limit": {896 << 20, 112 << 20},
+		"at the cap":                  {1 << 30, 128 << 20},
+		"above the cap":               {2 << 30, 128 << 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := Open(Config{FS: vfs.NewMem(), Dir: "cluster", Budget: Budget(tt.maxDisk), Retention: retention})
+				if got := s.MaxFile(); got != tt.want {
+					t.Errorf("a file may take %d bytes, want %d", got, tt.want)
+				}
+			})
+		})
+	}
+}
+
 func TestEvictionAndExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, half := start(t, vfs.NewMem()), strings.Repeat("x", budget/2)

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -49,6 +50,35 @@ func TestLongOperationsDoNotDelayShortOnes(t *testing.T) {
 			t.Errorf("%d operations run, want %d long, %d medium and 1 short", n, longTurns, mediumTurns)
 		}
 	})
+}
+
+// A query of up to 26 hours has the short timeout, so it must not wait for long operations.
+func TestLongQueueStartsAbove26Hours(t *testing.T) {
+	for name, tt := range map[string]struct {
+		seconds int
+		running int64
+	}{
+		"26 hours":        {26 * 3600, longTurns + 1},
+		"one second more": {26*3600 + 1, longTurns},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &slowCopy{steps: 1}
+				h := holderOf(c)
+				var running sync.WaitGroup
+				defer running.Wait()
+				for range longTurns {
+					running.Go(func() { readCopy(h, "900000") })
+				}
+				synctest.Wait()
+				running.Go(func() { readCopy(h, strconv.Itoa(tt.seconds)) })
+				synctest.Wait()
+				if n := c.readers.Load(); n != tt.running {
+					t.Errorf("%d operations run, want %d", n, tt.running)
+				}
+			})
+		})
+	}
 }
 
 func TestAbandonedOperationsGiveUpTheirTurns(t *testing.T) {

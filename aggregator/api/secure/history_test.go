@@ -6,18 +6,24 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+	"k8s.io/apiserver/pkg/authentication/authenticator"
+	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/server"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
 )
 
 // seenPath tells a caller what it may see.
@@ -147,6 +153,53 @@ func TestHistoryWithoutTheAPIServer(t *testing.T) {
 	// By a certificate it is known who asks, and not what he may.
 	if got := s.request(t, http.MethodGet, seenPath, c.clients.client(t, "other")); got.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("who is known by a certificate: %d %s", got.StatusCode, got.body)
+	}
+}
+
+// A query that runs into its timeout still has a response to write.
+func TestWriteDeadlineOutlastsLongQueries(t *testing.T) {
+	var cfg server.Config
+	cfg.Authentication.Authenticator = authenticator.RequestFunc(func(*http.Request) (*authenticator.Response, bool, error) {
+		return &authenticator.Response{User: &user.DefaultInfo{Name: "tenant"}}, true, nil
+	})
+	for name, tt := range map[string]struct {
+		delay time.Duration
+		cut   bool
+	}{
+		"after the longest timeout": {query.LongTimeout + time.Second, false},
+		"after the deadline":        {historyWrite + time.Second, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				routes := http.NewServeMux()
+				routes.HandleFunc("GET /slow", func(w http.ResponseWriter, _ *http.Request) {
+					time.Sleep(tt.delay)
+					w.WriteHeader(http.StatusNoContent)
+					w.(http.Flusher).Flush() // A buffered response would be sent after the deadline is cleared.
+				})
+				h := NewHistory(HistoryConfig{Routes: routes}, prometheus.NewRegistry())
+				listener := memnet.Listen(netip.MustParseAddrPort("127.0.0.1:8443"))
+				srv := &http.Server{Handler: h.chain(&cfg, nil)}
+				go func() { _ = srv.Serve(listener) }()
+				defer srv.Close()
+
+				req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://aggregator/slow", nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				resp, err := (&http.Transport{DialContext: listener.Dial}).RoundTrip(req)
+				if cut := err != nil; cut != tt.cut {
+					t.Fatalf("got error %v, want an error: %t", err, tt.cut)
+				}
+				if tt.cut {
+					return
+				}
+				defer resp.Body.Close()
+				if resp.StatusCode != http.StatusNoContent {
+					t.Errorf("got status %d, want %d", resp.StatusCode, http.StatusNoContent)
+				}
+			})
+		})
 	}
 }
 

@@ -26,7 +26,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
-// historyWrite limits the time to compute and write a response. Its encoded chunks stay in memory until then.
+// historyWrite, plus [HistoryConfig.Timeout], limits the time to compute and write a response. Its encoded chunks
+// stay in memory until then.
 const historyWrite = query.LongTimeout + time.Minute
 
 // A HistoryConfig holds the routes of a [History], and the inputs of its access reviews.
@@ -43,6 +44,8 @@ type HistoryConfig struct {
 	// OnlyAtLists refuses the Routes at the discovery path, which the API server does not
 	// authorize or audit as a resource.
 	OnlyAtLists bool
+	// Timeout is the default timeout of the Routes' queries.
+	Timeout time.Duration
 	// Log gets the panics of access reviews. It may be nil.
 	Log *slog.Logger
 }
@@ -114,7 +117,7 @@ func refuseDiscovery(w http.ResponseWriter, _ *http.Request) {
 func (h *History) chain(c *server.Config, reviews authorizer.Authorizer) http.Handler {
 	var chain http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		deadline := http.NewResponseController(w)
-		_ = deadline.SetWriteDeadline(time.Now().Add(historyWrite)) // a test checks that it can be set
+		_ = deadline.SetWriteDeadline(time.Now().Add(h.cfg.Timeout + historyWrite)) // a test checks that it can be set
 		defer func() { _ = deadline.SetWriteDeadline(time.Time{}) }()
 		ctx := r.Context()
 		if u, ok := request.UserFrom(ctx); ok {

@@ -163,11 +163,12 @@ func TestWriteDeadlineOutlastsLongQueries(t *testing.T) {
 		return &authenticator.Response{User: &user.DefaultInfo{Name: "tenant"}}, true, nil
 	})
 	for name, tt := range map[string]struct {
-		delay time.Duration
-		cut   bool
+		timeout, delay time.Duration
+		cut            bool
 	}{
-		"after the longest timeout": {query.LongTimeout + time.Second, false},
-		"after the deadline":        {historyWrite + time.Second, true},
+		"after the long timeout": {0, query.LongTimeout + time.Second, false},
+		"after a raised timeout": {10 * time.Minute, 10*time.Minute + time.Second, false},
+		"after the deadline":     {0, historyWrite + time.Second, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -177,7 +178,7 @@ func TestWriteDeadlineOutlastsLongQueries(t *testing.T) {
 					w.WriteHeader(http.StatusNoContent)
 					w.(http.Flusher).Flush() // A buffered response would be sent after the deadline is cleared.
 				})
-				h := NewHistory(HistoryConfig{Routes: routes}, prometheus.NewRegistry())
+				h := NewHistory(HistoryConfig{Routes: routes, Timeout: tt.timeout}, prometheus.NewRegistry())
 				listener := memnet.Listen(netip.MustParseAddrPort("127.0.0.1:8443"))
 				srv := &http.Server{Handler: h.chain(&cfg, nil)}
 				go func() { _ = srv.Serve(listener) }()

@@ -36,7 +36,7 @@ func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s 
 		return err
 	}
 	history := secure.HistoryConfig{
-		Routes: b.Routes, Public: b.Public, OnlyAtLists: flags.onlyAtLists, Log: env.Log,
+		Routes: b.Routes, Public: b.Public, OnlyAtLists: flags.onlyAtLists, Timeout: env.Config.Timeout, Log: env.Log,
 		Namespaces: func(ctx context.Context) secure.Namespaces { return c.namespaces(ctx, b.Snapshot) },
 	}
 	if flags.roleBindings {

@@ -58,6 +58,7 @@ func (r *Recorder) AddEvent(e state.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.attribute(&e)
+	e.FromKubelet = false
 	e, ok := r.quotas.of(e).admit(e)
 	if !ok {
 		return
@@ -84,7 +85,7 @@ func (r *Recorder) attribute(e *state.Event) {
 		}
 		pod := found.Last()
 		e.Workload = pod.Workload(found.Name)
-		if e.Reason == "FailedScheduling" { // The pod had no node then, even if it has one by now.
+		if precedesScheduling(e, pod.Pod) { // The pod had no node then, even if it has one by now.
 			return
 		}
 		// Another UID is that of a predecessor, which may have run on another node.
@@ -97,6 +98,18 @@ func (r *Recorder) attribute(e *state.Event) {
 			e.Workload = found.Last().Owners[0]
 		}
 	}
+}
+
+// precedesScheduling reports whether an event may have occurred before its pod had a node. The result is the same
+// when a later aggregator lists the event again.
+func precedesScheduling(e *state.Event, pod *state.Pod) bool {
+	if e.FromKubelet { // Its times are by the node's clock, which may be behind.
+		return false
+	}
+	scheduledSince := func(c state.Condition) bool {
+		return c.Type == "PodScheduled" && c.Status == "True" && c.Since >= e.Last
+	}
+	return e.Reason == "FailedScheduling" || slices.ContainsFunc(pod.Conditions, scheduledSince)
 }
 
 // insert adds an event to a log, or merges it with another state of its entry.

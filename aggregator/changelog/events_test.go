@@ -2,6 +2,7 @@ package changelog
 
 import (
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -124,13 +125,29 @@ func TestEventsOfClosedPeriod(t *testing.T) {
 	})
 }
 
-// A new aggregator lists the warning after the pod was scheduled.
-func TestFailedSchedulingHasNoNode(t *testing.T) {
-	p := pod("p", "a", "Running", 1)
-	r := watching(Config{}, p)
-	r.AddEvent(state.Event{UID: "e", Object: p.Ref, Reason: "FailedScheduling"})
-	events := kindLog(r, state.KindEvent).Events
-	if len(events) != 1 || events[0].Node != "" || events[0].Workload.Name != "web" {
-		t.Errorf("got %+v, want one event with a workload and no node", events)
+// A new aggregator lists the warnings after the pod was scheduled.
+func TestWarningBeforeSchedulingHasNoNode(t *testing.T) {
+	scheduled := time.Now().Unix() - 60
+	for name, c := range map[string]struct {
+		event state.Event
+		node  string
+	}{
+		"FailedScheduling":                 {state.Event{Reason: "FailedScheduling", Last: scheduled + 1}, ""},
+		"before":                           {state.Event{Reason: "FailedScaleUp", Last: scheduled - 30}, ""},
+		"in the same second":               {state.Event{Reason: "PolicyViolation", Last: scheduled}, ""},
+		"after":                            {state.Event{Reason: "FailedAttachVolume", Last: scheduled + 1}, "a"},
+		"from a kubelet with a slow clock": {state.Event{Reason: "FailedMount", Last: scheduled - 30, FromKubelet: true}, "a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := pod("p", "a", "Running", 1)
+			p.Object.Pod.Conditions = []state.Condition{{Type: "PodScheduled", Status: "True", Since: scheduled}}
+			r := watching(Config{}, p)
+			c.event.Object = p.Ref
+			r.AddEvent(c.event)
+			events := slices.Concat(kindLog(r, state.KindEvent).Events, r.NodeLog("a", nil).Events)
+			if len(events) != 1 || events[0].Node != c.node || events[0].Workload.Name != "web" {
+				t.Errorf("got %+v, want one event with a workload and the node %q", events, c.node)
+			}
+		})
 	}
 }

@@ -44,8 +44,8 @@ func TestConvertEvent(t *testing.T) {
 			state.Event{Count: 1, First: now, Last: now, Container: "migrate", Message: "x" + strings.Repeat("é", 511)},
 		},
 		"from a kubelet": {
-			corev1.Event{InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "n1", UID: "n1"}},
-			state.Event{Count: 1, First: now, Last: now, Object: state.Ref{Kind: state.KindNode, Name: "n1"}},
+			corev1.Event{InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "n1", UID: "n1"}, Source: corev1.EventSource{Component: "kubelet"}},
+			state.Event{Count: 1, First: now, Last: now, Object: state.Ref{Kind: state.KindNode, Name: "n1"}, FromKubelet: true},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
@@ -32,30 +31,4 @@ func (p topology) unkept(node string) period.Set {
 		retention = p.inventory.Register.Retention()
 	}
 	return unkept.Within(period.Period{From: time.Now().Unix() - retention, To: register.Forever})
-}
-
-// withUnkept returns nodes and those whose samples of the selection were not kept. The pod index
-// does not cover that time, so only the placements can rule such a node out.
-func (f *Fleet) withUnkept(known topology, nodes []string, s *selection) []string {
-	if known.direct == nil {
-		return nodes
-	}
-	candidates := map[string]int64{}
-	for _, node := range known.direct.Known() {
-		if unkept := known.unkept(node).Within(s.period()); len(unkept) > 0 {
-			candidates[node] = unkept[0].From
-		}
-	}
-	for i := 0; i < len(nodes) && len(candidates) > 0; i++ {
-		delete(candidates, nodes[i])
-	}
-	if f.Placements != nil && s.byNamespace() && len(candidates) > 0 {
-		f.Placements.RuleOut(candidates, s.matches)
-	}
-	nodes, listed := slices.Clip(nodes), len(nodes)
-	for node := range candidates {
-		nodes = append(nodes, node)
-	}
-	slices.Sort(nodes[listed:])
-	return nodes
 }

@@ -23,11 +23,12 @@ func (p *plan) coverage() coverage.Coverage {
 func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	p := t.period()
 	unkept := r.unkept.Within(p)
+	expired := r.sources.Expired(p)
 	var skewed []coverage.Absence
 	if !r.timeless {
 		skewed = r.sources.Skewed(p)
 	}
-	if !t.named && len(unkept)+len(skewed) == 0 && r.ahead == 0 && !r.sources.Existed(p) {
+	if !t.named && len(unkept)+len(expired)+len(skewed) == 0 && r.ahead == 0 && !r.sources.Existed(p) {
 		return false, false
 	}
 	c.Expected++
@@ -45,6 +46,9 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 		accounted = served.Union(r.exempt)
 	}
 	rest := r.sources.Rest(p, accounted)
+	for _, e := range expired.Subtract(accounted) {
+		c.Lost = append(c.Lost, coverage.Absence{Node: r.node, From: e.From, To: e.To, Why: coverage.Expired})
+	}
 	c.Lost = append(c.Lost, rest.Lost...)
 	for _, u := range unkept {
 		c.Lost = append(c.Lost, coverage.Absence{Node: r.node, From: u.From, To: u.To, Why: coverage.NoAgent})

@@ -1,7 +1,9 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 	"weak"
@@ -167,4 +169,42 @@ func (p topology) probes(others []indexGap, s *selection) (targets []Target) {
 		}
 	}
 	return targets
+}
+
+// dropping returns the nodes whose samples of a period were not kept, or have expired before those of other
+// nodes. Each has the start of that time.
+func (p topology) dropping(during period.Period) map[string]int64 {
+	nodes := map[string]int64{}
+	add := func(node string, dropped period.Set) {
+		if len(dropped) > 0 {
+			nodes[node] = min(dropped[0].From, cmp.Or(nodes[node], register.Forever))
+		}
+	}
+	if p.direct != nil {
+		for _, node := range p.direct.Known() {
+			add(node, p.unkept(node).Within(during))
+		}
+	}
+	if p.inventory != nil {
+		for _, n := range p.inventory.Register.Shorter() {
+			add(n.Name, p.inventory.Register.Expired(n, during))
+		}
+	}
+	return nodes
+}
+
+// withDropping returns nodes and those of [topology.dropping] for the selection. The pod index
+// does not cover their time, so only the placements can rule such a node out.
+func (f *Fleet) withDropping(known topology, nodes []string, s *selection) []string {
+	candidates := known.dropping(s.period())
+	for i := 0; i < len(nodes) && len(candidates) > 0; i++ {
+		delete(candidates, nodes[i])
+	}
+	if len(candidates) == 0 {
+		return nodes
+	}
+	if f.Placements != nil && s.byNamespace() {
+		f.Placements.RuleOut(candidates, s.matches)
+	}
+	return slices.Concat(nodes, slices.Sorted(maps.Keys(candidates)))
 }

@@ -552,6 +552,7 @@ components:
           - no_copy
           - holders_gone
           - no_room
+          - expired
           - no_agent
           - wrong_clock
           type: string

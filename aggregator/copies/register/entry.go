@@ -29,6 +29,8 @@ type entry struct {
 
 	copied  bool
 	evicted int64
+	// expired is the time before which history had expired when the retention was last raised, or 0.
+	expired int64
 
 	// series is the time without samples for which the node has labelled series.
 	series period.Set
@@ -86,6 +88,7 @@ func merge(a, b entry) entry {
 	}
 	m.gone, m.copied, m.evicted = max(a.gone, b.gone), a.copied || b.copied, max(a.evicted, b.evicted)
 	m.retention, m.machine, m.address = cmp.Or(a.retention, b.retention), cmp.Or(a.machine, b.machine), cmp.Or(a.address, b.address)
+	m.expired = max(a.expired, b.expired)
 	m.series, m.skewed = a.series.Union(b.series), a.skewed.Union(b.skewed)
 	m.sources, m.machines = a.sources.union(b.sources), a.machines.union(b.machines)
 	m.listed = a.listed.union(b.listed)

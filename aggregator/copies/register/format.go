@@ -41,7 +41,7 @@ type document struct {
 	Times [][]*int64 `json:"times"`
 	// More is empty, or has an element for each node. Aggregators of 52dc209 ignore and drop it. An element has the
 	// offset ahead, the sets series and skewed, and the timelines sources, machines and listed. A timeline is its length,
-	// and the start and the index in Machines of each era. Times are written as above.
+	// and the start and the index in Machines of each era. The time expired follows unless it is 0. Times are written as above.
 	More [][]*int64 `json:"more,omitempty"`
 }
 
@@ -136,6 +136,9 @@ func documentOf(s *state) *document {
 				more = append(more, new(end-era.from), new(index(era.value)))
 			}
 		}
+		if e.expired != 0 {
+			more = append(more, new(end-e.expired))
+		}
 		d.More = append(d.More, more)
 		d.Addresses = append(d.Addresses, e.address)
 		d.Facts = append(d.Facts, [3]int64{index(e.machine), e.retention, flags})
@@ -187,6 +190,9 @@ func decode(content []byte) (*state, error) {
 			e.series, e.skewed = row.set(end), row.set(end)
 			e.sources, e.machines = row.timeline(end, d.Machines), row.timeline(end, d.Machines)
 			e.listed = row.timeline(end, d.Machines)
+			if len(row.values) > 0 {
+				e.expired = row.time(end)
+			}
 		}
 		if row.invalid || machine < 0 || machine >= int64(len(d.Machines)) {
 			return nil, fmt.Errorf("the entry of %.253q is invalid", name)

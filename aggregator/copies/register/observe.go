@@ -68,7 +68,11 @@ func (r *Register) Sampled(node string, ring Ring) {
 			}
 		}
 		e.sampled, e.idle = e.sampled.Union(have), e.idle.Union(e.presumed.Within(idle))
-		e.unreported, e.retention = false, min(max(ring.Retention, 0), maxRetention)
+		retention := min(max(ring.Retention, 0), maxRetention)
+		if e.retention != 0 && retention > e.retention {
+			e.expired = max(e.expired, now-e.retention)
+		}
+		e.unreported, e.retention = false, retention
 		e.see(now)
 	})
 }

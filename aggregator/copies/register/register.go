@@ -84,9 +84,11 @@ func (r *Register) View() *View {
 // because that would delete the copies of a node that is only down.
 func extendDeparted(nodes []*Node) {
 	var running []int64
+	var expiredBefore int64
 	for _, n := range nodes {
 		if n.Open && !n.Unreported {
 			running = append(running, n.Retention)
+			expiredBefore = max(expiredBefore, n.ExpiredBefore)
 		}
 	}
 	if len(running) == 0 {
@@ -98,6 +100,7 @@ func extendDeparted(nodes []*Node) {
 		if !n.Open && n.Retention < median {
 			extended := *n // Earlier views share n.
 			extended.Retention = median
+			extended.ExpiredBefore = max(n.ExpiredBefore, expiredBefore)
 			nodes[i] = &extended
 		}
 	}
@@ -138,7 +141,7 @@ func (r *Register) put(name string, e entry) (changed bool) {
 	r.entries[name] = e
 	n := Node{
 		Name: name, Periods: e.periods(), Open: e.open(), Unreported: e.unreported, Retention: cmp.Or(e.retention, DefaultRetention),
-		Copied: e.copied, EvictedBefore: e.evicted, Machine: r.machine(e.machine), Address: e.address,
+		Copied: e.copied, EvictedBefore: e.evicted, ExpiredBefore: e.expired, Machine: r.machine(e.machine), Address: e.address,
 		Unsampled: e.unsampled(), Skewed: e.skewed, Ahead: time.Duration(e.ahead) * time.Second, sources: e.sources,
 		Listed: e.listed.where(func(value string) bool { return value == isListed }),
 	}
@@ -148,7 +151,7 @@ func (r *Register) put(name string, e entry) (changed bool) {
 	if old != nil && slices.Equal(old.Periods, n.Periods) && old.Unreported == n.Unreported && old.Retention == n.Retention &&
 		old.Copied == n.Copied && old.EvictedBefore == n.EvictedBefore && old.Machine == n.Machine && old.Address == n.Address &&
 		slices.Equal(old.Unsampled, n.Unsampled) && slices.Equal(old.Skewed, n.Skewed) && slices.Equal(old.sources, n.sources) && slices.Equal(old.Machines, n.Machines) &&
-		slices.Equal(old.Listed, n.Listed) {
+		slices.Equal(old.Listed, n.Listed) && old.ExpiredBefore == n.ExpiredBefore {
 		return false
 	}
 	r.nodes[name], r.view = new(n), nil

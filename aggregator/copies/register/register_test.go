@@ -206,6 +206,33 @@ func TestRaisedRetentionAppliesToDepartedNodes(t *testing.T) {
 	})
 }
 
+func TestTimeThatExpiredBeforeARaiseIsStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(nil)
+		sample(r, 600, 0, 0, 600)
+		gone(r, 700)
+		r.Sampled("a", Ring{Periods: set(0, 700), Start: epoch, Retention: day})
+		at(day + 900)
+		r.Sampled("a", Ring{Periods: set(900, day+900), Start: epoch + day + 890, Retention: 14 * day})
+		content, err := encode(&r.state, shared.MaxContent)
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored, err := decode(content)
+		if err != nil {
+			t.Fatal(err)
+		}
+		other := newRegister(nil)
+		other.Sampled("a", Ring{Periods: set(900, day+900), Start: epoch + day + 890, Retention: 14 * day})
+		other.absorb(stored)
+		for _, name := range []string{"a", "n"} {
+			if got := other.View().Node(name).ExpiredBefore; got != epoch+900 {
+				t.Errorf("the history of %s had expired before %d, want %d", name, got, epoch+900)
+			}
+		}
+	})
+}
+
 func TestDepartedNodeKeepsLongerRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRegister(nil)

@@ -38,6 +38,9 @@ type Node struct {
 	// EvictedBefore is the latest time before which a holder has deleted blocks for lack of room,
 	// in Unix seconds, or 0.
 	EvictedBefore int64
+	// ExpiredBefore is the time before which the node's history had expired when its retention was last
+	// raised, in Unix seconds, or 0.
+	ExpiredBefore int64
 	// Machine is nil without Kubernetes.
 	Machine *Machine
 	// Address is the node's internal IP address, or empty.
@@ -95,6 +98,7 @@ type View struct {
 	bounds    []period.Period
 	since     int64
 	retention int64
+	shorter   []*Node // the nodes whose retention is known to be below that
 	unnamed   []Count
 }
 
@@ -110,6 +114,11 @@ func NewView(since int64, nodes []*Node, unnamed ...Count) *View {
 		v.bounds[i], v.retention = n.Periods.Bounds(), max(v.retention, n.Retention)
 		if len(n.Unsampled) > 0 {
 			v.bounds[i] = n.Periods.Union(n.Unsampled).Bounds()
+		}
+	}
+	for _, n := range nodes {
+		if !n.Unreported && n.Retention < v.retention {
+			v.shorter = append(v.shorter, n)
 		}
 	}
 	return v
@@ -159,3 +168,18 @@ func (v *View) Since() int64 { return v.since }
 
 // Retention returns the longest retention of any node, in seconds.
 func (v *View) Retention() int64 { return cmp.Or(v.retention, DefaultRetention) }
+
+// Shorter returns the nodes whose retention is known to be below the longest, sorted by name.
+func (v *View) Shorter() []*Node { return v.shorter }
+
+// Expired returns the part of p that a node has sampled, and that is older than its retention but within the
+// longest. A result about that time lacks the node, and may have others.
+func (v *View) Expired(n *Node, p period.Period) period.Set {
+	if n.Unreported || n.Retention >= v.retention {
+		return nil
+	}
+	now := time.Now().Unix()
+	p.From = max(p.From, now-v.retention)
+	p.To = min(p.To, now-n.Retention)
+	return n.Periods.Within(p)
+}

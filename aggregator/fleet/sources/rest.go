@@ -69,9 +69,21 @@ func (n *Node) Rest(p period.Period, served period.Set) (r Rest) {
 			r.Lost = append(r.Lost, coverage.Absence{Node: n.name, From: q.From, To: q.To, Why: why})
 		}
 	}
-	add(period.Period{From: always.From, To: n.entry.EvictedBefore}, coverage.NoRoom)
-	add(period.Period{From: n.entry.EvictedBefore, To: always.To}, why)
+	expired := n.entry.ExpiredBefore
+	evicted := max(expired, n.entry.EvictedBefore)
+	add(period.Period{From: always.From, To: expired}, coverage.Expired)
+	add(period.Period{From: expired, To: evicted}, coverage.NoRoom)
+	add(period.Period{From: evicted, To: always.To}, why)
 	return r
+}
+
+// Expired returns the part of p that the node lacks because its retention is shorter than that of another node.
+// That time is not needed, so [Node.Rest] omits it.
+func (n *Node) Expired(p period.Period) period.Set {
+	if n.entry == nil {
+		return nil
+	}
+	return n.view.Register.Expired(n.entry, p)
 }
 
 // Contents reports whether the node may have samples of a matching namespace in p, apart from what

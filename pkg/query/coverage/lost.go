@@ -15,6 +15,9 @@ const (
 	HoldersGone = "holders_gone"
 	// NoRoom means that the holders had no disk space for the samples.
 	NoRoom = "no_room"
+	// Expired means that the samples became older than the node's retention. It is reported only within the
+	// longest retention of all nodes.
+	Expired = "expired"
 	// NoAgent means that the node had no agent. The aggregator keeps the samples of such a node only in
 	// memory: since its own start, for a short time, and while it reads the node's kubelet.
 	NoAgent = "no_agent"
@@ -27,6 +30,7 @@ var causeTexts = map[string]string{
 	NoCopy:      "it was not copied",
 	HoldersGone: "the nodes with its copies are gone",
 	NoRoom:      "there was no room for its copies",
+	Expired:     "it expired under a shorter retention",
 	NoAgent:     "the kubelet is read directly, and only recent samples are kept",
 	WrongClock:  "its clock was wrong, so samples are missing or misplaced",
 }

@@ -10,7 +10,7 @@ const outcomes = {
   dead: 'agent is dead', over_budget: 'response too large', canceled: 'canceled',
 };
 
-const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', wrong_clock: 'its clock was wrong', no_room: 'there was no room for its copies', no_agent: 'the kubelet is read directly, and only recent samples are kept' };
+const causes = { no_copy: 'it was not copied', holders_gone: 'the nodes with its copies are gone', wrong_clock: 'its clock was wrong', no_room: 'there was no room for its copies', expired: 'it expired under a shorter retention', no_agent: 'the kubelet is read directly, and only recent samples are kept' };
 
 // unkept reports whether all listed lost periods are of nodes without an agent.
 // Nothing has failed then, so the texts avoid the word "lost".

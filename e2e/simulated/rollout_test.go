@@ -106,6 +106,26 @@ func TestRolloutOutrunsSlowTransfersByDefault(t *testing.T) {
 	})
 }
 
+// The holders' last reports are from before their streams ended.
+func TestStoppingAgentWaitsForInterruptedHolders(t *testing.T) {
+	t.Parallel()
+	withChurn(t, 3, 1, func(c *churn) {
+		cut := func(lost bool) {
+			for _, name := range []string{"node-2", "node-3"} {
+				c.nodes[name].link.lose("node-1", lost)
+			}
+		}
+		c.advance(185) // just after a routine poll
+		cut(true)
+		c.wait(22 * time.Second)
+		time.AfterFunc(10*time.Second, func() { cut(false) })
+		c.terminate("node-1")
+		c.remove("node-1")
+		c.wait(repairWithin)
+		c.checkWhole()
+	}, func(c *churn) { c.retention, c.stopTimeout = twoWeeks, longStopTimeout })
+}
+
 // If its data cannot be moved, an agent serves current values until its timeout, and then exits.
 func TestStoppingAgentServesUntilItsTimeout(t *testing.T) {
 	t.Parallel()

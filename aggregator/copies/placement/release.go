@@ -7,7 +7,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 )
 
-// releaseReport is the age up to which the report of a stopping agent allows its release.
+// releaseReport is the age up to which the reports of a stopping agent and its followers allow its release.
 const releaseReport = maxPause + time.Second
 
 // release lets each stopping agent exit, unless it has data that too few staying agents have.
@@ -20,6 +20,9 @@ func (r *round) release() {
 	for _, h := range r.histories {
 		if !h.onStoppingAgent() {
 			continue
+		}
+		if h.own != nil && h.own.Stopping {
+			r.confirmFollowers(h)
 		}
 		underWay := h.underWay()
 		once, twice := h.safe()
@@ -40,6 +43,20 @@ func (r *round) release() {
 		// An older report may lack copies that another aggregator has ordered since.
 		r.to(a).Release = !a.needed && r.since(a.At) <= releaseReport
 		r.pending = r.pending || !r.to(a).Release
+	}
+}
+
+// confirmFollowers requests reports from the holders that follow a stopping agent, and keeps that agent until they
+// are recent. A holder whose stream has ended since its last report lacks the newest slots.
+func (r *round) confirmFollowers(h *history) {
+	for _, c := range h.holdings {
+		if !c.Following || !c.agent.stays || !c.agent.reachable {
+			continue
+		}
+		r.to(c.agent)
+		if r.since(c.agent.At) > releaseReport {
+			h.own.needed = true
+		}
 	}
 }
 

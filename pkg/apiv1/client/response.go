@@ -122,7 +122,7 @@ type Recommendation struct {
 	Limits   Resources `json:"limits,omitzero"`
 	// Throttled is the share of throttled periods, if it kept the CPU request from being lowered.
 	Throttled float64 `json:"throttled,omitempty"`
-	// Seconds is the time from the first sample that counted to the last.
+	// Seconds is the time from the first sample that counted to the last, including the second of the last.
 	Seconds int64 `json:"seconds,omitempty"`
 }
 

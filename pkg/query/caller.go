@@ -31,6 +31,8 @@ type Namespaces struct {
 	// Unbound is the number of hidden namespaces that were not reviewed, because none of their
 	// RoleBindings names the caller.
 	Unbound int
+	// Unlisted is set if namespaces without pods may exist that are unknown, and so were not reviewed.
+	Unlisted bool
 }
 
 // Has reports whether the set contains a namespace.
@@ -158,6 +160,9 @@ func (c *Caller) SeesPods(ctx context.Context, namespace string) (Namespaces, er
 		c.note("no namespace is yours to see")
 	case namespace == "" && seen.Hidden > 0:
 		c.note(fmt.Sprintf("%d of %d namespaces are not yours to see", seen.Hidden, seen.Hidden+len(seen.Names)))
+	}
+	if seen.Unlisted && seen.Unbound == 0 {
+		c.note("namespaces without pods are checked only if you name them, because this aggregator has no list of Namespaces")
 	}
 	return seen, nil
 }

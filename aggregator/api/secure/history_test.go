@@ -49,6 +49,11 @@ func (s *served) history() *History {
 	return NewHistory(HistoryConfig{Routes: routes, Public: public, Namespaces: func(context.Context) Namespaces { return Namespaces{Active: []string{"batch", "shop", "vault"}} }}, s.metrics)
 }
 
+// describe formats the members and the counts of a set.
+func describe(n query.Namespaces) string {
+	return fmt.Sprintf("{%t %v %d %d}", n.All, n.Names, n.Hidden, n.Unbound)
+}
+
 // seen is what the caller may see.
 func seen(ctx context.Context, namespace string) (string, error) {
 	c := query.CallerOf(ctx)
@@ -57,7 +62,7 @@ func seen(ctx context.Context, namespace string) (string, error) {
 		return "", err
 	}
 	pods, err := c.SeesPods(ctx, namespace)
-	return fmt.Sprint(nodes, pods), err
+	return fmt.Sprint(nodes, " ", describe(pods)), err
 }
 
 func TestWhoSeesWhichHistory(t *testing.T) {

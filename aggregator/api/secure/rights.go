@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -23,6 +24,9 @@ const (
 	fewNamespaces = 100
 	// maxNamespaces is how many namespaces are reviewed for one query at most.
 	maxNamespaces = 1000
+	// maxIdle is how many of them may be idle. More could use up the reviews of a user with several tokens,
+	// because results are cached for each token.
+	maxIdle = 100
 	// reviewsAtATime bounds the concurrent reviews of one query.
 	reviewsAtATime = reviewsInFlight / 4
 )
@@ -46,6 +50,8 @@ type Namespaces struct {
 	Active []string
 	// Idle namespaces may still have workloads, or samples in copies and in old history.
 	Idle []string
+	// Unlisted is set if the cluster's Namespaces are unknown, so that Idle may lack some.
+	Unlisted bool
 }
 
 // rightsOf implements [query.Rights]. A user may see the history of the objects that it may list in
@@ -68,7 +74,7 @@ func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namesp
 		seen.Names, err = r.allowed(ctx, podMetrics, []string{namespace})
 		return seen, err
 	}
-	known := r.namespaces(ctx)
+	known := r.knownNamespaces(ctx)
 	total := len(known.Active) + len(known.Idle)
 	candidates, err := r.candidates(known.Active, len(known.Active))
 	if err != nil {
@@ -76,7 +82,7 @@ func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namesp
 	}
 	// Too many idle namespaces do not fail the query. They are reported as not reviewed.
 	idle, err := r.candidates(known.Idle, total)
-	if err == nil && len(candidates)+len(idle) <= maxNamespaces {
+	if err == nil && len(idle) <= maxIdle && len(candidates)+len(idle) <= maxNamespaces {
 		candidates = slices.Concat(candidates, idle)
 		slices.Sort(candidates)
 	}
@@ -84,7 +90,27 @@ func (r rightsOf) Pods(ctx context.Context, namespace string) (seen query.Namesp
 		return seen, err
 	}
 	seen.Hidden, seen.Unbound = total-len(seen.Names), total-len(candidates)
+	seen.Unlisted = known.Unlisted
 	return seen, nil
+}
+
+// knownNamespaces returns the cluster's namespaces. If they are unlisted, the user's RoleBindings supply the idle ones.
+func (r rightsOf) knownNamespaces(ctx context.Context) Namespaces {
+	known := r.namespaces(ctx)
+	if !known.Unlisted || r.bindings == nil {
+		return known
+	}
+	bound, ok := r.bindings.Namespaces(r.user)
+	if !ok {
+		return known
+	}
+	idle := slices.Concat(known.Idle, slices.Collect(maps.Keys(bound)))
+	idle = slices.DeleteFunc(idle, func(name string) bool {
+		_, isActive := slices.BinarySearch(known.Active, name)
+		return isActive
+	})
+	slices.Sort(idle)
+	return Namespaces{Active: known.Active, Idle: slices.Compact(idle)}
 }
 
 func (r rightsOf) Events(ctx context.Context, namespaces []string) (seen query.Namespaces, err error) {

@@ -97,11 +97,12 @@ func TestIdleNamespaces(t *testing.T) {
 		bindings boundIn
 		want     string
 	}{
-		"few":                   {10, nil, "[ns-007 shop] [9 of 11 namespaces are not yours to see]"},
-		"many, with bindings":   {5000, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [4999 of 5001 namespaces are left out"},
-		"many with the one":     {fewNamespaces, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [99 of 101 namespaces are left out"},
-		"many, without":         {5000, nil, "[shop] [5000 of 5001 namespaces are left out"},
-		"too many with the one": {maxNamespaces, nil, "[shop] [1000 of 1001 namespaces are left out"},
+		"few":                 {10, nil, "[ns-007 shop] [9 of 11 namespaces are not yours to see]"},
+		"many, with bindings": {5000, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [4999 of 5001 namespaces are left out"},
+		"many with the one":   {fewNamespaces, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [99 of 101 namespaces are left out"},
+		"many, without":       {5000, nil, "[shop] [5000 of 5001 namespaces are left out"},
+		"the most, without":   {maxIdle, nil, "[ns-007 shop] [99 of 101 namespaces are not yours to see]"},
+		"too many, without":   {maxIdle + 1, nil, "[shop] [101 of 102 namespaces are left out"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -110,6 +111,29 @@ func TestIdleNamespaces(t *testing.T) {
 				known := func(context.Context) Namespaces {
 					return Namespaces{Active: []string{"shop"}, Idle: namespacesUpTo(tt.idle)}
 				}
+				c := query.NewCaller(rightsOf{&user.DefaultInfo{Name: "tenant"}, api.rights(t, historyRate), known, tt.bindings, nil})
+				seen, err := c.SeesPods(t.Context(), "")
+				if got := fmt.Sprint(seen.Names, c.LeftOut()); err != nil || !strings.HasPrefix(got, tt.want) {
+					t.Errorf("got %s, %v; want %s", got, err, tt.want)
+				}
+			})
+		})
+	}
+}
+
+func TestUnlistedNamespaces(t *testing.T) {
+	for name, tt := range map[string]struct {
+		bindings boundIn
+		want     string
+	}{
+		"with bindings": {boundIn{"tenant": {"night", "shop"}}, "[night shop] []"},
+		"without":       {nil, "[shop] [namespaces without pods are checked only if you name them"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				api := new(slowAPI)
+				api.grants = map[string][]string{"tenant": {"pods/shop", "pods/night"}}
+				known := func(context.Context) Namespaces { return Namespaces{Active: []string{"shop"}, Unlisted: true} }
 				c := query.NewCaller(rightsOf{&user.DefaultInfo{Name: "tenant"}, api.rights(t, historyRate), known, tt.bindings, nil})
 				seen, err := c.SeesPods(t.Context(), "")
 				if got := fmt.Sprint(seen.Names, c.LeftOut()); err != nil || !strings.HasPrefix(got, tt.want) {
@@ -156,7 +180,7 @@ func TestReviewsAreKeptForAMinute(t *testing.T) {
 			t.Helper()
 			c.reviews.Store(0)
 			got, err := of(name).Pods(t.Context(), namespace)
-			if body := fmt.Sprint(got, err != nil); body != want || c.reviews.Load() != reviews {
+			if body := fmt.Sprint(describe(got), " ", err != nil); body != want || c.reviews.Load() != reviews {
 				t.Errorf("%s: %s by %d reviews, want %s by %d", step, body, c.reviews.Load(), want, reviews)
 			}
 		}

@@ -93,7 +93,8 @@ func (c *connection) namespaces(ctx context.Context, newest *snapshot.Snapshot) 
 			idle = append(idle, h.Name)
 		}
 	}
-	return secure.Namespaces{Active: active, Idle: c.served(idle)}
+	unlisted := c.env.Recorder.Unrecorded(state.KindNamespace) != nil
+	return secure.Namespaces{Active: active, Idle: c.served(idle), Unlisted: unlisted}
 }
 
 // served sorts namespaces in place, and removes duplicates and those that are not served.

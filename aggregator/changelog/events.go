@@ -58,7 +58,7 @@ func (r *Recorder) AddEvent(e state.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.attribute(&e)
-	e.FromKubelet = false
+	e.Began = 0
 	e, ok := r.quotas.of(e).admit(e)
 	if !ok {
 		return
@@ -100,16 +100,13 @@ func (r *Recorder) attribute(e *state.Event) {
 	}
 }
 
-// precedesScheduling reports whether an event may have occurred before its pod had a node. The result is the same
-// when a later aggregator lists the event again.
+// precedesScheduling reports whether an event may have begun before its pod had a node. That is never so for the
+// kubelet's, whose times are by the node's clock.
 func precedesScheduling(e *state.Event, pod *state.Pod) bool {
-	if e.FromKubelet { // Its times are by the node's clock, which may be behind.
-		return false
+	scheduledLater := func(c state.Condition) bool {
+		return c.Type == "PodScheduled" && c.Status == "True" && c.Since >= e.Began
 	}
-	scheduledSince := func(c state.Condition) bool {
-		return c.Type == "PodScheduled" && c.Status == "True" && c.Since >= e.Last
-	}
-	return e.Reason == "FailedScheduling" || slices.ContainsFunc(pod.Conditions, scheduledSince)
+	return e.Reason == "FailedScheduling" || e.Began != 0 && slices.ContainsFunc(pod.Conditions, scheduledLater)
 }
 
 // insert adds an event to a log, or merges it with another state of its entry.

@@ -132,11 +132,12 @@ func TestWarningBeforeSchedulingHasNoNode(t *testing.T) {
 		event state.Event
 		node  string
 	}{
-		"FailedScheduling":                 {state.Event{Reason: "FailedScheduling", Last: scheduled + 1}, ""},
-		"before":                           {state.Event{Reason: "FailedScaleUp", Last: scheduled - 30}, ""},
-		"in the same second":               {state.Event{Reason: "PolicyViolation", Last: scheduled}, ""},
-		"after":                            {state.Event{Reason: "FailedAttachVolume", Last: scheduled + 1}, "a"},
-		"from a kubelet with a slow clock": {state.Event{Reason: "FailedMount", Last: scheduled - 30, FromKubelet: true}, "a"},
+		"FailedScheduling":                 {state.Event{Reason: "FailedScheduling", Began: scheduled + 1}, ""},
+		"before":                           {state.Event{Reason: "FailedScaleUp", Began: scheduled - 30, Last: scheduled - 30}, ""},
+		"repeated afterwards":              {state.Event{Reason: "PolicyViolation", Began: scheduled - 900}, ""},
+		"in the same second":               {state.Event{Reason: "PolicyViolation", Began: scheduled}, ""},
+		"after":                            {state.Event{Reason: "FailedAttachVolume", Began: scheduled + 1}, "a"},
+		"from a kubelet with a slow clock": {state.Event{Reason: "FailedMount", Last: scheduled - 30}, "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := pod("p", "a", "Running", 1)

@@ -33,8 +33,9 @@ type Event struct {
 	// Omissions has the values of Omitted over time, in the same way. If it is empty, Omitted applies
 	// from First on.
 	Omissions []Occurrence `json:"omissions,omitempty"`
-	// FromKubelet is set if a kubelet has reported the event. It is false once the event is in a log.
-	FromKubelet bool `json:"-"`
+	// Began is the first occurrence in any interval. It is 0 if a kubelet has reported the event, and once
+	// the event is in a log.
+	Began int64 `json:"-"`
 }
 
 // Compare orders by interval and UID. It returns 0 for two states of one entry.

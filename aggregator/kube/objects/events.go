@@ -62,7 +62,6 @@ func (c *converter) event(e *corev1.Event) *state.Event {
 		UID:    string(e.UID),
 		Object: state.Ref{Kind: state.Kind(c.str(cut(about.Kind, maxName))), Namespace: c.str(about.Namespace), Name: cut(about.Name, maxName), UID: cut(string(about.UID), maxName)},
 		Reason: c.str(cut(e.Reason, maxReason)), Message: cut(e.Message, maxMessage), Count: max(1, e.Count),
-		FromKubelet: e.Source.Component == "kubelet" || e.ReportingController == "kubelet",
 	}
 	if event.Object.UID == about.Name {
 		event.Object.UID = "" // The kubelet gives its node's name as the UID.
@@ -80,6 +79,9 @@ func (c *converter) event(e *corev1.Event) *state.Event {
 	event.First = event.Last
 	if first < event.Last && first/state.EventInterval == event.Last/state.EventInterval {
 		event.First = first
+	}
+	if e.Source.Component != "kubelet" && e.ReportingController != "kubelet" {
+		event.Began = min(first, event.Last)
 	}
 	return event
 }

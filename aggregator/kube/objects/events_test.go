@@ -24,28 +24,28 @@ func TestConvertEvent(t *testing.T) {
 	}{
 		"count": {
 			corev1.Event{Count: 4, FirstTimestamp: metav1.Unix(610, 0), LastTimestamp: metav1.Unix(700, 0)},
-			state.Event{Count: 4, First: 610, Last: 700},
+			state.Event{Count: 4, First: 610, Last: 700, Began: 610},
 		},
 		"series that began in an earlier interval": {
 			corev1.Event{EventTime: micro(10), Series: &corev1.EventSeries{Count: 9, LastObservedTime: micro(700)}},
-			state.Event{Count: 9, First: 700, Last: 700},
+			state.Event{Count: 9, First: 700, Last: 700, Began: 10},
 		},
-		"once":          {corev1.Event{EventTime: micro(10)}, state.Event{Count: 1, First: 10, Last: 10}},
+		"once":          {corev1.Event{EventTime: micro(10)}, state.Event{Count: 1, First: 10, Last: 10, Began: 10}},
 		"without times": {corev1.Event{}, state.Event{Count: 1, First: now, Last: now}},
-		"in the future": {corev1.Event{EventTime: micro(now + 9000)}, state.Event{Count: 1, First: now, Last: now}},
+		"in the future": {corev1.Event{EventTime: micro(now + 9000)}, state.Event{Count: 1, First: now, Last: now, Began: now}},
 		"listed again, from a clock that is ahead": {
 			corev1.Event{EventTime: micro(703), ObjectMeta: metav1.ObjectMeta{ManagedFields: []metav1.ManagedFieldsEntry{
 				{Time: new(metav1.Unix(700, 0))}, {Time: new(metav1.Unix(600, 0))}, {},
 			}}},
-			state.Event{Count: 1, First: 700, Last: 700},
+			state.Event{Count: 1, First: 700, Last: 700, Began: 700},
 		},
 		"container and long message": {
 			corev1.Event{InvolvedObject: corev1.ObjectReference{FieldPath: "spec.initContainers{migrate}"}, Message: "x" + strings.Repeat("é", 600)},
 			state.Event{Count: 1, First: now, Last: now, Container: "migrate", Message: "x" + strings.Repeat("é", 511)},
 		},
 		"from a kubelet": {
-			corev1.Event{InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "n1", UID: "n1"}, Source: corev1.EventSource{Component: "kubelet"}},
-			state.Event{Count: 1, First: now, Last: now, Object: state.Ref{Kind: state.KindNode, Name: "n1"}, FromKubelet: true},
+			corev1.Event{InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "n1", UID: "n1"}, Source: corev1.EventSource{Component: "kubelet"}, EventTime: micro(now)},
+			state.Event{Count: 1, First: now, Last: now, Object: state.Ref{Kind: state.KindNode, Name: "n1"}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

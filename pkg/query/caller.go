@@ -162,7 +162,7 @@ func (c *Caller) SeesPods(ctx context.Context, namespace string) (Namespaces, er
 		c.note(fmt.Sprintf("%d of %d namespaces are not yours to see", seen.Hidden, seen.Hidden+len(seen.Names)))
 	}
 	if seen.Unlisted && seen.Unbound == 0 {
-		c.note("namespaces without pods are checked only if you name them, because this aggregator has no list of Namespaces")
+		c.note("this aggregator has no list of namespaces; " + notReviewed)
 	}
 	return seen, nil
 }

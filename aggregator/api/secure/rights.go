@@ -44,7 +44,7 @@ type Bindings interface {
 	Namespaces(user.Info) (map[string]bool, bool)
 }
 
-// Namespaces lists those in which a user's rights are reviewed. The lists are sorted and disjoint.
+// Namespaces lists those in which a user's rights are reviewed. Active and Idle are sorted and disjoint.
 type Namespaces struct {
 	// Active namespaces have pods, or are known to have samples.
 	Active []string
@@ -52,6 +52,8 @@ type Namespaces struct {
 	Idle []string
 	// Unlisted is set if the cluster's Namespaces are unknown, so that Idle may lack some.
 	Unlisted bool
+	// Served, unless it is empty, lists the only namespaces that have history.
+	Served []string
 }
 
 // rightsOf implements [query.Rights]. A user may see the history of the objects that it may list in
@@ -107,10 +109,11 @@ func (r rightsOf) knownNamespaces(ctx context.Context) Namespaces {
 	idle := slices.Concat(known.Idle, slices.Collect(maps.Keys(bound)))
 	idle = slices.DeleteFunc(idle, func(name string) bool {
 		_, isActive := slices.BinarySearch(known.Active, name)
-		return isActive
+		return isActive || len(known.Served) > 0 && !slices.Contains(known.Served, name)
 	})
 	slices.Sort(idle)
-	return Namespaces{Active: known.Active, Idle: slices.Compact(idle)}
+	known.Idle = slices.Compact(idle)
+	return known
 }
 
 func (r rightsOf) Events(ctx context.Context, namespaces []string) (seen query.Namespaces, err error) {

@@ -126,14 +126,16 @@ func TestUnlistedNamespaces(t *testing.T) {
 		bindings boundIn
 		want     string
 	}{
-		"with bindings": {boundIn{"tenant": {"night", "shop"}}, "[night shop] []"},
-		"without":       {nil, "[shop] [namespaces without pods are checked only if you name them"},
+		"with bindings": {boundIn{"tenant": {"night", "shop", "unserved"}}, "[night shop] [this aggregator has no list of namespaces"},
+		"without":       {nil, "[shop] [this aggregator has no list of namespaces"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				api := new(slowAPI)
-				api.grants = map[string][]string{"tenant": {"pods/shop", "pods/night"}}
-				known := func(context.Context) Namespaces { return Namespaces{Active: []string{"shop"}, Unlisted: true} }
+				api.grants = map[string][]string{"tenant": {"pods/shop", "pods/night", "pods/unserved"}}
+				known := func(context.Context) Namespaces {
+					return Namespaces{Active: []string{"shop"}, Unlisted: true, Served: []string{"shop", "night"}}
+				}
 				c := query.NewCaller(rightsOf{&user.DefaultInfo{Name: "tenant"}, api.rights(t, historyRate), known, tt.bindings, nil})
 				seen, err := c.SeesPods(t.Context(), "")
 				if got := fmt.Sprint(seen.Names, c.LeftOut()); err != nil || !strings.HasPrefix(got, tt.want) {

@@ -94,7 +94,7 @@ func (c *connection) namespaces(ctx context.Context, newest *snapshot.Snapshot) 
 		}
 	}
 	unlisted := c.env.Recorder.Unrecorded(state.KindNamespace) != nil
-	return secure.Namespaces{Active: active, Idle: c.served(idle), Unlisted: unlisted}
+	return secure.Namespaces{Active: active, Idle: c.served(idle), Unlisted: unlisted, Served: c.env.Config.Namespaces}
 }
 
 // served sorts namespaces in place, and removes duplicates and those that are not served.

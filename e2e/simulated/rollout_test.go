@@ -106,24 +106,42 @@ func TestRolloutOutrunsSlowTransfersByDefault(t *testing.T) {
 	})
 }
 
-// The holders' last reports are from before their streams ended.
+// The holders' last reports are from before the fault, and show them as following.
 func TestStoppingAgentWaitsForInterruptedHolders(t *testing.T) {
 	t.Parallel()
-	withChurn(t, 3, 1, func(c *churn) {
-		cut := func(lost bool) {
-			for _, name := range []string{"node-2", "node-3"} {
-				c.nodes[name].link.lose("node-1", lost)
-			}
-		}
-		c.advance(185) // just after a routine poll
-		cut(true)
-		c.wait(22 * time.Second)
-		time.AfterFunc(10*time.Second, func() { cut(false) })
-		c.terminate("node-1")
-		c.remove("node-1")
-		c.wait(repairWithin)
-		c.checkWhole()
-	}, func(c *churn) { c.retention, c.stopTimeout = twoWeeks, longStopTimeout })
+	closed := func(c *churn, holder string, on bool) { c.nodes[holder].link.lose("node-1", on) }
+	hanging := func(c *churn, holder string, on bool) { c.nodes[holder].link.sever("node-1", on) }
+	unreachable := func(c *churn, holder string, on bool) {
+		closed(c, holder, on)
+		c.all[0].link.lose(holder, on)
+	}
+	for name, tt := range map[string]struct {
+		retention time.Duration
+		fault     func(c *churn, holder string, on bool)
+	}{
+		"a day, closed streams":      {retention, closed},
+		"a day, hanging streams":     {retention, hanging},
+		"weeks, closed streams":      {twoWeeks, closed},
+		"weeks, hanging streams":     {twoWeeks, hanging},
+		"weeks, unreachable holders": {twoWeeks, unreachable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withChurn(t, 3, 1, func(c *churn) {
+				setFault := func(on bool) {
+					tt.fault(c, "node-2", on)
+					tt.fault(c, "node-3", on)
+				}
+				c.advance(185) // just after a routine poll
+				setFault(true)
+				c.wait(22 * time.Second)
+				time.AfterFunc(5*time.Second, func() { setFault(false) })
+				c.terminate("node-1")
+				c.remove("node-1")
+				c.wait(2 * repairWithin)
+				c.checkWhole()
+			}, func(c *churn) { c.retention, c.stopTimeout, c.apis = tt.retention, longStopTimeout, c.apis[:1] })
+		})
+	}
 }
 
 // If its data cannot be moved, an agent serves current values until its timeout, and then exits.

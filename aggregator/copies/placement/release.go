@@ -21,9 +21,6 @@ func (r *round) release() {
 		if !h.onStoppingAgent() {
 			continue
 		}
-		if h.own != nil && h.own.Stopping {
-			r.confirmFollowers(h)
-		}
 		underWay := h.underWay()
 		once, twice := h.safe()
 		switch {
@@ -38,6 +35,9 @@ func (r *round) release() {
 			unordered := h.available.subtract(h.overdue())
 			h.markNeeded(once.union(unordered))
 		}
+		if h.own != nil && h.own.Stopping && !h.own.needed {
+			r.confirmFollowers(h)
+		}
 	}
 	for _, a := range stopping {
 		// An older report may lack copies that another aggregator has ordered since.
@@ -47,14 +47,14 @@ func (r *round) release() {
 }
 
 // confirmFollowers requests reports from the holders that follow a stopping agent, and keeps that agent until they
-// are recent. A holder whose stream has ended since its last report lacks the newest slots.
+// are recent and have its newest slot. A holder's stream may have ended since its last report, or may hang.
 func (r *round) confirmFollowers(h *history) {
 	for _, c := range h.holdings {
 		if !c.Following || !c.agent.stays || !c.agent.reachable {
 			continue
 		}
 		r.to(c.agent)
-		if r.since(c.agent.At) > releaseReport {
+		if r.since(c.agent.At) > releaseReport || c.Reported.Bounds().To < h.own.Newest {
 			h.own.needed = true
 		}
 	}
@@ -108,7 +108,7 @@ func (h *history) safe() (once, twice stock) {
 		once = h.ownHas
 	}
 	for _, c := range h.holdings {
-		if c.agent.stays && !c.agent.Stale {
+		if c.agent.stays && c.agent.reachable {
 			twice = twice.union(once.intersect(c.has))
 			once = once.union(c.has)
 		}

@@ -2,10 +2,11 @@ package fleet
 
 import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // Lost returns, by node, how many seconds of a period were sampled and are no longer on any agent. It
-// queries no agent, and omits the nodes without such time. undecided lists the nodes whose history is lost
+// queries no agent, and omits expired time and the nodes without other such time. undecided lists the nodes whose history is lost
 // unless an agent that has not reported has a copy.
 // Both are empty until the inventory is ready, so the caller must wait for that.
 func (f *Fleet) Lost(p period.Period) (lost map[string]int64, undecided []string) {
@@ -21,7 +22,9 @@ func (f *Fleet) Lost(p period.Period) (lost map[string]int64, undecided []string
 			undecided = append(undecided, n.Name)
 		}
 		for _, l := range rest.Lost {
-			lost[n.Name] += l.To - l.From
+			if l.Why != coverage.Expired {
+				lost[n.Name] += l.To - l.From
+			}
 		}
 	}
 	return lost, undecided

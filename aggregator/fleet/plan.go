@@ -121,7 +121,7 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 		p.describe(known.inventory.Register, s.period())
 	}
 	if s.node == "" && !s.latest {
-		nodes = f.withDropping(known, nodes, &s)
+		nodes = f.withDiscarded(known, nodes, &s)
 	}
 	p.absent = indexed && len(nodes)+len(probes)+len(p.unnamed) == 0
 	p.targets, err = s.targets(ctx, nodes)

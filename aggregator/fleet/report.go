@@ -3,6 +3,7 @@ package fleet
 import (
 	"fmt"
 
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -23,7 +24,10 @@ func (p *plan) coverage() coverage.Coverage {
 func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	p := t.period()
 	unkept := r.unkept.Within(p)
-	expired := r.sources.Expired(p)
+	var expired period.Set
+	if r.probe == "" { // Otherwise, the node has another target for that time.
+		expired = r.sources.Expired(p)
+	}
 	var skewed []coverage.Absence
 	if !r.timeless {
 		skewed = r.sources.Skewed(p)

@@ -171,13 +171,13 @@ func (p topology) probes(others []indexGap, s *selection) (targets []Target) {
 	return targets
 }
 
-// dropping returns the nodes whose samples of a period were not kept, or have expired before those of other
+// discarded returns the nodes whose samples of a period were not kept, or have expired before those of other
 // nodes. Each has the start of that time.
-func (p topology) dropping(during period.Period) map[string]int64 {
+func (p topology) discarded(during period.Period) map[string]int64 {
 	nodes := map[string]int64{}
-	add := func(node string, dropped period.Set) {
-		if len(dropped) > 0 {
-			nodes[node] = min(dropped[0].From, cmp.Or(nodes[node], register.Forever))
+	add := func(node string, periods period.Set) {
+		if len(periods) > 0 {
+			nodes[node] = min(periods[0].From, cmp.Or(nodes[node], register.Forever))
 		}
 	}
 	if p.direct != nil {
@@ -185,18 +185,18 @@ func (p topology) dropping(during period.Period) map[string]int64 {
 			add(node, p.unkept(node).Within(during))
 		}
 	}
-	if p.inventory != nil {
-		for _, n := range p.inventory.Register.Shorter() {
+	if p.inventory != nil && p.inventory.Register.MayHaveExpired(during) {
+		for _, n := range p.inventory.Register.Nodes() {
 			add(n.Name, p.inventory.Register.Expired(n, during))
 		}
 	}
 	return nodes
 }
 
-// withDropping returns nodes and those of [topology.dropping] for the selection. The pod index
+// withDiscarded returns nodes and those of [topology.discarded] for the selection. The pod index
 // does not cover their time, so only the placements can rule such a node out.
-func (f *Fleet) withDropping(known topology, nodes []string, s *selection) []string {
-	candidates := known.dropping(s.period())
+func (f *Fleet) withDiscarded(known topology, nodes []string, s *selection) []string {
+	candidates := known.discarded(s.period())
 	for i := 0; i < len(nodes) && len(candidates) > 0; i++ {
 		delete(candidates, nodes[i])
 	}
@@ -204,7 +204,11 @@ func (f *Fleet) withDropping(known topology, nodes []string, s *selection) []str
 		return nodes
 	}
 	if f.Placements != nil && s.byNamespace() {
-		f.Placements.RuleOut(candidates, s.matches)
+		ruledOut := maps.Clone(candidates)
+		f.Placements.RuleOut(ruledOut, s.matches)
+		for node := range ruledOut {
+			delete(candidates, node)
+		}
 	}
 	return slices.Concat(nodes, slices.Sorted(maps.Keys(candidates)))
 }

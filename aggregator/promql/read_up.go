@@ -136,7 +136,8 @@ func (q *querier) upHistory(ctx context.Context, req query.Request, hints *stora
 	}
 	for _, l := range covered.Lost {
 		if n := nodes[l.Node]; n != nil {
-			n.lost = n.lost.Union(period.Set{{From: l.From * 1000, To: l.To * 1000}})
+			// The next measurement may be later than the start of its slot, which is no outage.
+			n.lost = n.lost.Union(period.Set{{From: l.From * 1000, To: l.To*1000 + 1}})
 		}
 	}
 	if err := q.addPreviousBlock(ctx, req, needed, nodes, set); err != nil {

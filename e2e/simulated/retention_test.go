@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -71,8 +72,8 @@ func (c *churn) wantExpired(from, to int64, nodes ...string) {
 		var got []string
 		for _, l := range result.Coverage.Lost {
 			got = append(got, l.Node)
-			if l.Why != coverage.Expired {
-				c.t.Errorf("%s: got %+v, want the cause %s", path, l, coverage.Expired)
+			if l.Why != coverage.Expired || l.From > c.epoch+from || l.To <= c.epoch+to {
+				c.t.Errorf("%s: got %+v, want the whole period with the cause %s", path, l, coverage.Expired)
 			}
 		}
 		if !slices.Equal(got, nodes) {
@@ -132,6 +133,8 @@ func TestDifferentRetentionsAreReported(t *testing.T) {
 				c.advance(6300)
 				c.wantExpired(420, 720, change.expired...)
 				c.wantExpired(5700, 6000)
+				const everDown = `min_over_time(up{node="node-2",metrics_path="/metrics"}[90m])`
+				c.wantResponse(http.StatusOK, `,"1"]`, instantPath, "query", everDown, "time", c.at(6000))
 
 				// A change log may expire a little later than the samples.
 				events := c.all[0].respond("/api/v1/event/shop?start=" + c.at(420) + "&end=" + c.at(720)).Body.String()
@@ -141,4 +144,24 @@ func TestDifferentRetentionsAreReported(t *testing.T) {
 			}, func(c *churn) { c.retention, c.apis = change.before, c.apis[:1] })
 		})
 	}
+}
+
+// The pod index has forgotten the node, so only the placements show which namespaces it had.
+func TestExpiredNodeCountsForItsNamespaces(t *testing.T) {
+	t.Parallel()
+	withChurn(t, 3, 1, func(c *churn) {
+		c.setRetention(3*time.Hour, "node-1")
+		c.launch("node-3", ownedBy(oldPod, "ReplicaSet", "web-1"), "64Mi")
+		c.advance(1500)
+		c.destroy("node-3")
+		c.advance(6300)
+		for namespace, want := range map[string]bool{"shop": true, "other": false} {
+			query := fmt.Sprintf(`container_memory_working_set_bytes{namespace=%q}`, namespace)
+			body := c.all[0].respond(instantPath + "?time=" + c.at(720) + "&query=" + url.QueryEscape(query)).Body.String()
+			if got := strings.Contains(body, "node-3 from"); got != want {
+				t.Errorf("%s reports node-3: got %t, want %t: %s", query, got, want, body)
+			}
+		}
+		c.wantValue("count(machine_memory_bytes)", 720, "3")
+	}, func(c *churn) { c.retention, c.apis = 20*time.Minute, c.apis[:1] })
 }

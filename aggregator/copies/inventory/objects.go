@@ -173,7 +173,8 @@ func (o objects) machines(r *register.Node, before int64) (all []*hardware.Node)
 	if first := cmp.Or(r.Listed.Bounds().From, register.Forever); len(r.Periods) > 0 && r.Periods[0].From < first-shortGap {
 		lived = lived.Union(joined(r.Periods.Within(period.Period{To: first})))
 	}
-	lived = lived.Within(period.Period{From: time.Now().Unix() - r.Retention, To: before})
+	retention := max(r.Retention, o.inv.View().Register.LongestReported()) // Results have other nodes for that long.
+	lived = lived.Within(period.Period{From: time.Now().Unix() - retention, To: before})
 	eras := r.Machines
 	if len(eras) == 0 {
 		eras = []register.MachineEra{{Period: lived.Bounds(), Machine: r.Machine}}

@@ -123,7 +123,8 @@ func (e entry) trimmed(horizon int64) entry {
 func equivalent(a, b *entry, horizon int64) bool {
 	kept := period.Period{From: horizon, To: Forever}
 	return a.unreported == b.unreported && a.retention == b.retention && a.machine == b.machine && a.address == b.address &&
-		a.copied == b.copied && (a.evicted > 0) == (b.evicted > 0) && slices.Equal(a.periods().Within(kept), b.periods().Within(kept)) &&
+		a.copied == b.copied && (a.evicted > 0) == (b.evicted > 0) && (a.expired > 0) == (b.expired > 0) &&
+		slices.Equal(a.periods().Within(kept), b.periods().Within(kept)) &&
 		slices.Equal(a.unsampled().Within(kept), b.unsampled().Within(kept)) && slices.Equal(a.skewed.Within(kept), b.skewed.Within(kept)) &&
 		a.sources.equalSince(b.sources, horizon) && a.machines.equalSince(b.machines, horizon) && a.listed.equalSince(b.listed, horizon)
 }

@@ -88,8 +88,8 @@ func extendDeparted(nodes []*Node) {
 	for _, n := range nodes {
 		if n.Open && !n.Unreported {
 			running = append(running, n.Retention)
-			expiredBefore = max(expiredBefore, n.ExpiredBefore)
 		}
+		expiredBefore = max(expiredBefore, n.ExpiredBefore)
 	}
 	if len(running) == 0 {
 		return
@@ -100,7 +100,7 @@ func extendDeparted(nodes []*Node) {
 		if !n.Open && n.Retention < median {
 			extended := *n // Earlier views share n.
 			extended.Retention = median
-			extended.ExpiredBefore = max(n.ExpiredBefore, expiredBefore)
+			extended.ExpiredBefore = max(expiredBefore, n.Periods.Bounds().To-n.Retention)
 			nodes[i] = &extended
 		}
 	}

@@ -233,6 +233,30 @@ func TestTimeThatExpiredBeforeARaiseIsStored(t *testing.T) {
 	})
 }
 
+func TestExpiredNeedsALongerReportedRetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRegister(nil)
+		at(9000)
+		r.Sampled("a", Ring{Periods: set(0, 9000), Start: epoch, Retention: 3600})
+		r.Running("old", epoch)
+		all := period.Period{To: Forever}
+		if v := r.View(); v.MayHaveExpired(all) || len(v.Expired(v.Node("a"), all)) > 0 {
+			t.Error("the assumed retention of an old agent counts as the longest")
+		}
+		r.Sampled("b", Ring{Periods: set(0, 9000), Start: epoch, Retention: 7200})
+		v := r.View()
+		if got, want := v.Expired(v.Node("a"), all), set(1800, 5400); !v.MayHaveExpired(all) || !slices.Equal(got, want) {
+			t.Errorf("got %v as expired, want %v", got, want)
+		}
+		r.Gone("b", time.Now())
+		at(9000 + 7300)
+		r.expire()
+		if r.View().MayHaveExpired(all) {
+			t.Error("the retention of a node without history counts as the longest")
+		}
+	})
+}
+
 func TestDepartedNodeKeepsLongerRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRegister(nil)

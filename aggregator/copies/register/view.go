@@ -98,8 +98,10 @@ type View struct {
 	bounds    []period.Period
 	since     int64
 	retention int64
-	shorter   []*Node // the nodes whose retention is known to be below that
-	unnamed   []Count
+	// shortest and longest are the extremes of the retentions that agents have reported, in seconds. longest
+	// omits the nodes whose whole history has expired.
+	shortest, longest int64
+	unnamed           []Count
 }
 
 // NewView returns a view of the nodes, which is known since the given time in Unix seconds. A node
@@ -115,10 +117,12 @@ func NewView(since int64, nodes []*Node, unnamed ...Count) *View {
 		if len(n.Unsampled) > 0 {
 			v.bounds[i] = n.Periods.Union(n.Unsampled).Bounds()
 		}
-	}
-	for _, n := range nodes {
-		if !n.Unreported && n.Retention < v.retention {
-			v.shorter = append(v.shorter, n)
+		if n.Unreported {
+			continue
+		}
+		v.shortest = min(cmp.Or(v.shortest, n.Retention), n.Retention)
+		if v.bounds[i].To > time.Now().Unix()-n.Retention {
+			v.longest = max(v.longest, n.Retention)
 		}
 	}
 	return v
@@ -169,17 +173,22 @@ func (v *View) Since() int64 { return v.since }
 // Retention returns the longest retention of any node, in seconds.
 func (v *View) Retention() int64 { return cmp.Or(v.retention, DefaultRetention) }
 
-// Shorter returns the nodes whose retention is known to be below the longest, sorted by name.
-func (v *View) Shorter() []*Node { return v.shorter }
+// LongestReported returns the longest retention that the agent of a node with history has reported, in seconds, or 0.
+func (v *View) LongestReported() int64 { return v.longest }
 
-// Expired returns the part of p that a node has sampled, and that is older than its retention but within the
+// MayHaveExpired reports whether [View.Expired] can return a part of p for any node.
+func (v *View) MayHaveExpired(p period.Period) bool {
+	return v.shortest < v.longest && p.From < time.Now().Unix()-v.shortest
+}
+
+// Expired returns the part of p for which a node had samples or series, and that is older than its retention but within the
 // longest. A result about that time lacks the node, and may have others.
 func (v *View) Expired(n *Node, p period.Period) period.Set {
-	if n.Unreported || n.Retention >= v.retention {
+	if n.Unreported || n.Retention >= v.longest {
 		return nil
 	}
 	now := time.Now().Unix()
-	p.From = max(p.From, now-v.retention)
+	p.From = max(p.From, now-v.longest)
 	p.To = min(p.To, now-n.Retention)
-	return n.Periods.Within(p)
+	return n.Periods.Union(n.Unsampled).Within(p)
 }

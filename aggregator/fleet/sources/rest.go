@@ -80,10 +80,11 @@ func (n *Node) Rest(p period.Period, served period.Set) (r Rest) {
 // Expired returns the part of p that the node lacks because its retention is shorter than that of another node.
 // That time is not needed, so [Node.Rest] omits it.
 func (n *Node) Expired(p period.Period) period.Set {
-	if n.entry == nil {
+	r := n.registered()
+	if r == nil {
 		return nil
 	}
-	return n.view.Register.Expired(n.entry, p)
+	return n.view.Register.Expired(r, p)
 }
 
 // Contents reports whether the node may have samples of a matching namespace in p, apart from what

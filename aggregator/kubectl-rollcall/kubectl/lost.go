@@ -34,7 +34,7 @@ func lostRemarks(c client.Coverage, zone *time.Location) (lines []string) {
 	for _, l := range c.Lost[:min(len(c.Lost), namedInRemark)] {
 		fate := "is lost"
 		switch l.Why {
-		case covered.NoAgent:
+		case covered.NoAgent, covered.Expired:
 			fate = "is not available"
 		case covered.WrongClock:
 			fate = "may be wrong"

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -54,10 +55,18 @@ func (r *round) confirmFollowers(h *history) {
 			continue
 		}
 		r.to(c.agent)
-		if r.since(c.agent.At) > releaseReport || c.Reported.Bounds().To < h.own.Newest {
+		if r.since(c.agent.At) > releaseReport || c.lags() {
 			h.own.needed = true
 		}
 	}
+}
+
+// lags reports whether a copy lacked a slot that the node's agent had when the holder reported.
+func (c *holding) lags() bool {
+	own := c.of.own
+	reportedLater := max(0, own.At.Sub(c.agent.At))
+	newest := own.Newest - int64(math.Ceil(reportedLater.Seconds()))
+	return max(c.Reported.Bounds().To, c.EvictedBefore) < newest
 }
 
 // awaitsHolder reports whether an agent that could take copies is unreachable, but may respond again soon.

@@ -89,3 +89,31 @@ func TestQueuedTransferIsNotStalled(t *testing.T) {
 		w.pass(stallAfter / 4)
 	}
 }
+
+func TestFollowerLags(t *testing.T) {
+	const newest = 1000
+	for name, tt := range map[string]struct {
+		end, evicted int64
+		age          time.Duration // of the holder's report, at that of the node's agent
+		want         bool
+	}{
+		"has the newest slot":   {end: newest},
+		"lacks it":              {end: newest - 1, want: true},
+		"reported before it":    {end: newest - 3, age: 2500 * time.Millisecond},
+		"lacked one even then":  {end: newest - 4, age: 2500 * time.Millisecond, want: true},
+		"reported after it":     {end: newest - 1, age: -time.Second, want: true},
+		"has evicted its block": {evicted: newest},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := time.Now()
+			c := holding{
+				Copy:  &inventory.Copy{Reported: period.Of(period.Period{To: tt.end}), EvictedBefore: tt.evicted},
+				of:    &history{own: &agent{Agent: &inventory.Agent{At: now, Newest: newest}}},
+				agent: &agent{Agent: &inventory.Agent{At: now.Add(-tt.age)}},
+			}
+			if got := c.lags(); got != tt.want {
+				t.Errorf("got %t, want %t", got, tt.want)
+			}
+		})
+	}
+}

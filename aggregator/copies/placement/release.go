@@ -48,7 +48,7 @@ func (r *round) release() {
 }
 
 // confirmFollowers requests reports from the holders that follow a stopping agent, and keeps that agent until they
-// are recent and have its newest slot. A holder's stream may have ended since its last report, or may hang.
+// are recent and show no lag. A holder's stream may have ended since its last report, or may hang.
 func (r *round) confirmFollowers(h *history) {
 	for _, c := range h.holdings {
 		if !c.Following || !c.agent.stays || !c.agent.reachable {
@@ -61,7 +61,8 @@ func (r *round) confirmFollowers(h *history) {
 	}
 }
 
-// lags reports whether a copy lacked a slot that the node's agent had when the holder reported.
+// lags reports whether a copy lacked a slot that the node's agent had when the holder reported. With slots shorter
+// than [releaseReport], that is an estimate, which may be wrong by a slot.
 func (c *holding) lags() bool {
 	own := c.of.own
 	reportedLater := max(0, own.At.Sub(c.agent.At))

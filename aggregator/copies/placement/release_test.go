@@ -97,12 +97,13 @@ func TestFollowerLags(t *testing.T) {
 		age          time.Duration // of the holder's report, at that of the node's agent
 		want         bool
 	}{
-		"has the newest slot":   {end: newest},
-		"lacks it":              {end: newest - 1, want: true},
-		"reported before it":    {end: newest - 3, age: 2500 * time.Millisecond},
-		"lacked one even then":  {end: newest - 4, age: 2500 * time.Millisecond, want: true},
-		"reported after it":     {end: newest - 1, age: -time.Second, want: true},
-		"has evicted its block": {evicted: newest},
+		"has the newest slot":    {end: newest},
+		"lacks it":               {end: newest - 1, want: true},
+		"reported before it":     {end: newest - 3, age: 2500 * time.Millisecond},
+		"lacked one even then":   {end: newest - 4, age: 2500 * time.Millisecond, want: true},
+		"reported after it":      {end: newest - 1, age: -time.Second, want: true},
+		"has it, reported later": {end: newest, age: -time.Second},
+		"has evicted its block":  {evicted: newest},
 	} {
 		t.Run(name, func(t *testing.T) {
 			now := time.Now()

@@ -113,7 +113,7 @@ func TestStoppingAgentWaitsForInterruptedHolders(t *testing.T) {
 	hanging := func(c *churn, holder string, on bool) { c.nodes[holder].link.sever("node-1", on) }
 	unreachable := func(c *churn, holder string, on bool) {
 		closed(c, holder, on)
-		c.all[0].link.lose(holder, on)
+		c.all[0].lose(holder, on)
 	}
 	for name, tt := range map[string]struct {
 		retention time.Duration

@@ -97,12 +97,13 @@ func TestIdleNamespaces(t *testing.T) {
 		bindings boundIn
 		want     string
 	}{
-		"few":                 {10, nil, "[ns-007 shop] [9 of 11 namespaces are not yours to see]"},
-		"many, with bindings": {5000, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [4999 of 5001 namespaces are left out"},
-		"many with the one":   {fewNamespaces, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [99 of 101 namespaces are left out"},
-		"many, without":       {5000, nil, "[shop] [5000 of 5001 namespaces are left out"},
-		"the most, without":   {maxIdle, nil, "[ns-007 shop] [99 of 101 namespaces are not yours to see]"},
-		"too many, without":   {maxIdle + 1, nil, "[shop] [101 of 102 namespaces are left out"},
+		"few":                   {10, nil, "[ns-007 shop] [9 of 11 namespaces are not yours to see]"},
+		"many, with bindings":   {5000, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [4999 of 5001 namespaces are left out"},
+		"many with the one":     {fewNamespaces, boundIn{"tenant": {"ns-007"}}, "[ns-007 shop] [99 of 101 namespaces are left out"},
+		"many, without":         {5000, nil, "[shop] [5000 of 5001 namespaces are left out"},
+		"the most, without":     {maxIdle, nil, "[ns-007 shop] [99 of 101 namespaces are not yours to see]"},
+		"too many, without":     {maxIdle + 1, nil, "[shop] [101 of 102 namespaces are left out"},
+		"too many with the one": {maxNamespaces, nil, "[shop] [1000 of 1001 namespaces are left out"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -119,6 +120,21 @@ func TestIdleNamespaces(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestIdleNamespacesCountTowardsTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api := new(slowAPI)
+		api.grants = map[string][]string{"tenant": {"pods/ns-007", "pods/night"}}
+		known := func(context.Context) Namespaces {
+			return Namespaces{Active: namespacesUpTo(maxNamespaces), Idle: []string{"night"}}
+		}
+		rights := rightsOf{&user.DefaultInfo{Name: "tenant"}, api.rights(t, historyRate), known, nil, nil}
+		seen, err := rights.Pods(t.Context(), "")
+		if got, want := describe(seen), "{false [ns-007] 1000 1}"; err != nil || got != want {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
+	})
 }
 
 func TestUnlistedNamespaces(t *testing.T) {

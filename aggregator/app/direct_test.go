@@ -79,6 +79,16 @@ func (*agentless) Get(namespace, name string) (*pods.Pod, bool) {
 	return &pods.Pod{Namespace: namespace, Name: name, UID: "uid", Node: strings.TrimPrefix(name, "on-"), Containers: "app"}, true
 }
 
+// RuleOut implements [fleet.Placements]. The namespace shop runs on all nodes, and batch has run on the node b.
+func (*agentless) RuleOut(nodes map[string]int64, matches func(string) bool) {
+	if matches("shop") {
+		clear(nodes)
+	}
+	if matches("batch") {
+		delete(nodes, "b")
+	}
+}
+
 func (c *agentless) Connect(app.Env) (app.Connection, error) {
 	return app.Connection{
 		Direct: &direct.Config{
@@ -87,6 +97,7 @@ func (c *agentless) Connect(app.Env) (app.Connection, error) {
 			MaxNodes: 5,
 		},
 		NodesChanged: c.changes.Changed,
+		Placements:   c,
 		Services: func(_ context.Context, b app.Backend) (app.Services, error) {
 			c.storage = metricsapi.Storage(&metricsapi.Fleet{Snapshot: b.Snapshot, Nodes: c, Pods: c, Joined: b.InFleet}, prometheus.NewRegistry())
 			return app.Services{}, nil
@@ -251,6 +262,7 @@ func TestAgentlessHistoryIsShort(t *testing.T) {
 		check("/api/v1/node/a"+span(0, 2000), unkept("a", 0, 900))
 		// The pod index does not cover that time.
 		check("/api/v1/pod/shop/ended"+span(0, 600), unkept("a", 0, 601), unkept("b", 0, 601))
+		check("/api/v1/pod/batch/ended"+span(0, 600), unkept("b", 0, 601))
 		c.expect("/api/v1/query?query=count_over_time(node_memory_working_set_bytes[1h])", "lacks earlier samples of 2 of 2 nodes")
 
 		c.nodes.Store(&[]string{"a"})

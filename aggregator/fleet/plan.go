@@ -150,12 +150,24 @@ func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []stri
 			delete(without, node) // Its response shows whether the pod has existed.
 		}
 	}
-	ruledOut := func(node string) bool { _, ok := without[node]; return ok }
-	if !slices.ContainsFunc(nodes, ruledOut) {
+	isCandidate := func(node string) bool { _, ok := without[node]; return ok }
+	if !slices.ContainsFunc(nodes, isCandidate) {
 		return nodes // the usual case, which needs no pass over the pods
 	}
-	f.Placements.RuleOut(without, s.matches)
-	return slices.DeleteFunc(slices.Clone(nodes), ruledOut)
+	return slices.DeleteFunc(slices.Clone(nodes), f.ranNoPod(without, s.matches))
+}
+
+// ranNoPod returns a function that reports whether a node is in since, and has run no pod of a matching
+// namespace from its time there on. Without placements, that is true of no node. ranNoPod changes since.
+func (f *Fleet) ranNoPod(since map[string]int64, matches func(namespace string) bool) func(node string) bool {
+	if f.Placements == nil || len(since) == 0 {
+		return func(string) bool { return false }
+	}
+	f.Placements.RuleOut(since, matches)
+	return func(node string) bool {
+		_, remains := since[node]
+		return remains
+	}
 }
 
 // view returns a snapshot that is recent enough for the selection, or the best available one

@@ -32,7 +32,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 	narrow := r.excludesNamespaces()
 	skipHealthy := r.query.IgnoresHealthyPods()
 	elapsed := period.Of(r.elapsed)
-	ruledOut := map[string]int64{}
+	candidates := map[string]int64{} // the nodes that the placements may rule out
 	for _, node := range r.candidates() {
 		if err := ctx.Err(); err != nil {
 			return nil, 0, err
@@ -44,7 +44,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 		if r.query.NeedsStates() && !log.Watched.Contains(elapsed) {
 			remote = append(remote, statesTarget{Target: Target{Node: node, From: r.query.From, To: r.query.To - 1}})
 			if narrow && !selected {
-				ruledOut[node] = r.elapsed.From
+				candidates[node] = r.elapsed.From
 			}
 			continue
 		}
@@ -55,10 +55,8 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 			r.count(node)
 		}
 	}
-	if r.fleet.Placements != nil && len(ruledOut) > 0 {
-		r.fleet.Placements.RuleOut(ruledOut, r.matches)
-		remote = slices.DeleteFunc(remote, func(t statesTarget) bool { _, ok := ruledOut[t.Node]; return ok })
-	}
+	ruledOut := r.fleet.ranNoPod(candidates, r.matches)
+	remote = slices.DeleteFunc(remote, func(t statesTarget) bool { return ruledOut(t.Node) })
 	return remote, timeout, nil
 }
 

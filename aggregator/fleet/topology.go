@@ -132,7 +132,7 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 	}
 	nodes = slices.Clip(nodes)
 	var unknown []string
-	ruledOut := map[string]int64{}
+	since := map[string]int64{}
 	for _, o := range others {
 		if listed[o.node] {
 			continue
@@ -147,13 +147,11 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 		} else if found, maybe := n.Contents(s.period(), o.indexed, s.matches); found {
 			nodes = append(nodes, o.node)
 		} else if maybe {
-			unknown, ruledOut[o.node] = append(unknown, o.node), n.Needed(s.period())[0].From
+			unknown = append(unknown, o.node)
+			since[o.node] = n.Needed(s.period())[0].From
 		}
 	}
-	if f.Placements != nil && len(unknown) > 0 {
-		f.Placements.RuleOut(ruledOut, s.matches)
-		unknown = slices.DeleteFunc(unknown, func(node string) bool { _, ok := ruledOut[node]; return ok })
-	}
+	unknown = slices.DeleteFunc(unknown, f.ranNoPod(since, s.matches))
 	return append(nodes, unknown...)
 }
 
@@ -203,12 +201,9 @@ func (f *Fleet) withDiscarded(known topology, nodes []string, s *selection) []st
 	if len(candidates) == 0 {
 		return nodes
 	}
-	if f.Placements != nil && s.byNamespace() {
-		ruledOut := maps.Clone(candidates)
-		f.Placements.RuleOut(ruledOut, s.matches)
-		for node := range ruledOut {
-			delete(candidates, node)
-		}
+	more := slices.Sorted(maps.Keys(candidates))
+	if s.byNamespace() {
+		more = slices.DeleteFunc(more, f.ranNoPod(candidates, s.matches))
 	}
-	return slices.Concat(nodes, slices.Sorted(maps.Keys(candidates)))
+	return slices.Concat(nodes, more)
 }

@@ -56,6 +56,28 @@ type Namespaces struct {
 	Served []string
 }
 
+// AddActive adds the names that are served to Active. It must be called before AddIdle.
+func (n *Namespaces) AddActive(names []string) {
+	n.Active = n.served(slices.Concat(n.Active, names))
+}
+
+// AddIdle adds the names that are served and not active to Idle.
+func (n *Namespaces) AddIdle(names []string) {
+	isActive := func(name string) bool {
+		_, found := slices.BinarySearch(n.Active, name)
+		return found
+	}
+	idle := n.served(slices.Concat(n.Idle, names))
+	n.Idle = slices.DeleteFunc(idle, isActive)
+}
+
+// served sorts names in place, and removes duplicates and those that are not served.
+func (n *Namespaces) served(names []string) []string {
+	slices.Sort(names)
+	unserved := func(name string) bool { return len(n.Served) > 0 && !slices.Contains(n.Served, name) }
+	return slices.DeleteFunc(slices.Compact(names), unserved)
+}
+
 // rightsOf implements [query.Rights]. A user may see the history of the objects that it may list in
 // metrics.k8s.io.
 type rightsOf struct {
@@ -102,17 +124,9 @@ func (r rightsOf) knownNamespaces(ctx context.Context) Namespaces {
 	if !known.Unlisted || r.bindings == nil {
 		return known
 	}
-	bound, ok := r.bindings.Namespaces(r.user)
-	if !ok {
-		return known
+	if bound, ok := r.bindings.Namespaces(r.user); ok {
+		known.AddIdle(slices.Collect(maps.Keys(bound)))
 	}
-	idle := slices.Concat(known.Idle, slices.Collect(maps.Keys(bound)))
-	idle = slices.DeleteFunc(idle, func(name string) bool {
-		_, isActive := slices.BinarySearch(known.Active, name)
-		return isActive || len(known.Served) > 0 && !slices.Contains(known.Served, name)
-	})
-	slices.Sort(idle)
-	known.Idle = slices.Compact(idle)
 	return known
 }
 

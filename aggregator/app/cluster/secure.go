@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -83,25 +82,18 @@ func (c *connection) namespaces(ctx context.Context, newest *snapshot.Snapshot) 
 		active = c.pods.Namespaces()
 	}
 	active = append(active, newest.Current(ctx).Namespaces()...)
-	active = c.served(active)
 
-	var idle []string
+	var existing []string
 	log, _ := c.env.Recorder.KindLog(state.KindNamespace, nil)
 	for _, h := range log.Histories {
-		_, isActive := slices.BinarySearch(active, h.Name)
-		if !isActive && h.Ended() == 0 {
-			idle = append(idle, h.Name)
+		if h.Ended() == 0 {
+			existing = append(existing, h.Name)
 		}
 	}
-	unlisted := c.env.Recorder.Unrecorded(state.KindNamespace) != nil
-	return secure.Namespaces{Active: active, Idle: c.served(idle), Unlisted: unlisted, Served: c.env.Config.Namespaces}
-}
-
-// served sorts namespaces in place, and removes duplicates and those that are not served.
-func (c *connection) served(names []string) []string {
-	slices.Sort(names)
-	served := c.env.Config.Namespaces
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return len(served) > 0 && !slices.Contains(served, name) })
+	known := secure.Namespaces{Served: c.env.Config.Namespaces, Unlisted: c.env.Recorder.Unrecorded(state.KindNamespace) != nil}
+	known.AddActive(active)
+	known.AddIdle(existing)
+	return known
 }
 
 // clusterNodes adapts a store of Nodes to [metricsapi.Nodes].

@@ -33,8 +33,8 @@ type Event struct {
 	// Omissions has the values of Omitted over time, in the same way. If it is empty, Omitted applies
 	// from First on.
 	Omissions []Occurrence `json:"omissions,omitempty"`
-	// Began is the first occurrence in any interval. It is 0 if a kubelet has reported the event, and once
-	// the event is in a log.
+	// Began is the time of the first occurrence in any interval, in Unix seconds. It only serves to find the
+	// event's node: it is 0 if a kubelet has reported the event, and once the event is in a log.
 	Began int64 `json:"-"`
 }
 

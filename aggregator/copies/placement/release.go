@@ -61,7 +61,7 @@ func (r *round) confirmFollowers(h *history) {
 	}
 }
 
-// lags reports whether a copy lacked a slot that the node's agent had when the holder reported. With slots shorter
+// lags reports whether a copy lacked a slot that the node's agent had when the holder reported. With slots no longer
 // than [releaseReport], that is an estimate, which may be wrong by a slot.
 func (c *holding) lags() bool {
 	own := c.of.own

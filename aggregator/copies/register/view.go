@@ -170,7 +170,8 @@ func (v *View) Unnamed(p period.Period) []Count {
 // that, or before the retention, may be absent.
 func (v *View) Since() int64 { return v.since }
 
-// Retention returns the longest retention of any node, in seconds.
+// Retention returns how far back any node may have history, in seconds. Unlike [View.LongestReported], it is an upper
+// bound: it includes the retentions that are only assumed.
 func (v *View) Retention() int64 { return cmp.Or(v.retention, DefaultRetention) }
 
 // LongestReported returns the longest retention that the agent of a node with history has reported, in seconds, or 0.

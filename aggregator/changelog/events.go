@@ -25,6 +25,8 @@ const (
 	// quotaAge is the time for which the API server keeps events by default, and so lists them again,
 	// in seconds.
 	quotaAge = 3600
+	// maxUnplaced is how many events about pods without a node are kept for [Recorder.attributeAgain].
+	maxUnplaced = 256
 )
 
 // quotas holds a quota for each interval and object.
@@ -58,17 +60,32 @@ func (r *Recorder) AddEvent(e state.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.attribute(&e)
-	e.Began = 0
 	e, ok := r.quotas.of(e).admit(e)
 	if !ok {
 		return
 	}
-	l := r.nodes[e.Node]
-	if l == nil {
-		l = r.watchOf(state.KindEvent).log
+	if e.Object.Kind == state.KindPod && e.Node == "" {
+		r.unplaced = append(r.unplaced, e)
+		r.unplaced = r.unplaced[max(0, len(r.unplaced)-maxUnplaced):]
 	}
-	r.insert(l, e)
+	r.route(e)
 	r.enforceBudget()
+}
+
+// attributeAgain completes the recent events about a pod that was just created or scheduled. Events have their own
+// watch, which may be faster than that of Pods. Queries merge the two entries.
+func (r *Recorder) attributeAgain(pod state.Ref) {
+	for i := range r.unplaced {
+		e := &r.unplaced[i]
+		if nameOf(e.Object) != nameOf(pod) || e.Object.UID != "" && e.Object.UID != pod.UID {
+			continue
+		}
+		node, workload := e.Node, e.Workload
+		r.attribute(e)
+		if e.Node != node || e.Workload != workload {
+			r.route(*e)
+		}
+	}
 }
 
 // attribute sets the node and the workload of an event.
@@ -107,6 +124,16 @@ func precedesScheduling(e *state.Event, pod *state.Pod) bool {
 		return c.Type == "PodScheduled" && c.Status == "True" && c.Since >= e.Began
 	}
 	return e.Reason == "FailedScheduling" || e.Began != 0 && slices.ContainsFunc(pod.Conditions, scheduledLater)
+}
+
+// route inserts an event into the log of its node, or else into that of all events.
+func (r *Recorder) route(e state.Event) {
+	e.Began = 0
+	l := r.nodes[e.Node]
+	if l == nil {
+		l = r.watchOf(state.KindEvent).log
+	}
+	r.insert(l, e)
 }
 
 // insert adds an event to a log, or merges it with another state of its entry.

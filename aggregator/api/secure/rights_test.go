@@ -123,18 +123,23 @@ func TestIdleNamespaces(t *testing.T) {
 }
 
 func TestIdleNamespacesCountTowardsTheLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		api := new(slowAPI)
-		api.grants = map[string][]string{"tenant": {"pods/ns-007", "pods/night"}}
-		known := func(context.Context) Namespaces {
-			return Namespaces{Active: namespacesUpTo(maxNamespaces), Idle: []string{"night"}}
-		}
-		rights := rightsOf{&user.DefaultInfo{Name: "tenant"}, api.rights(t, historyRate), known, nil, nil}
-		seen, err := rights.Pods(t.Context(), "")
-		if got, want := describe(seen), "{false [ns-007] 1000 1}"; err != nil || got != want {
-			t.Errorf("got %s, %v; want %s", got, err, want)
-		}
-	})
+	for active, want := range map[int]string{
+		maxNamespaces - 1: "{false [night ns-007] 998 0}",
+		maxNamespaces:     "{false [ns-007] 1000 1}",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			api := new(slowAPI)
+			api.grants = map[string][]string{"tenant": {"pods/ns-007", "pods/night"}}
+			known := func(context.Context) Namespaces {
+				return Namespaces{Active: namespacesUpTo(active), Idle: []string{"night"}}
+			}
+			rights := rightsOf{&user.DefaultInfo{Name: "tenant"}, api.rights(t, historyRate), known, nil, nil}
+			seen, err := rights.Pods(t.Context(), "")
+			if got := describe(seen); err != nil || got != want {
+				t.Errorf("%d active namespaces: got %s, %v; want %s", active, got, err, want)
+			}
+		})
+	}
 }
 
 func TestUnlistedNamespaces(t *testing.T) {

@@ -131,9 +131,7 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 
 // describe records what the register lacks of a period.
 func (p *plan) describe(r *register.View, during period.Period) {
-	if during.From < r.Since() {
-		p.knownSince = r.Since()
-	}
+	p.knownSince = r.KnownSince(during.From)
 	for _, u := range r.Unnamed(during) {
 		u.Period = period.Set{u.Period}.Within(during).Bounds()
 		p.unnamed = append(p.unnamed, u)

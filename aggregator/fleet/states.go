@@ -106,8 +106,8 @@ func (r *statesRun) execute(ctx context.Context, timeout time.Duration) error {
 	if len(remote) > 0 && r.starting != nil {
 		return r.starting
 	}
-	if r.known.inventory != nil && r.query.From < r.known.inventory.Register.Since() {
-		r.covered.KnownSince = r.known.inventory.Register.Since()
+	if r.known.inventory != nil {
+		r.covered.KnownSince = r.known.inventory.Register.KnownSince(r.query.From)
 	}
 	if len(remote) == 0 {
 		return nil

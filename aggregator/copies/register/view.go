@@ -170,6 +170,16 @@ func (v *View) Unnamed(p period.Period) []Count {
 // that, or before the retention, may be absent.
 func (v *View) Since() int64 { return v.since }
 
+// KnownSince returns the time since which the view has all nodes, in Unix seconds, if that is after from. Otherwise it
+// returns 0. Running nodes may still have data of an earlier time.
+func (v *View) KnownSince(from int64) int64 {
+	since := max(v.since, time.Now().Unix()-v.Retention())
+	if from >= since {
+		return 0
+	}
+	return since
+}
+
 // Retention returns how far back any node may have history, in seconds. Unlike [View.LongestReported], it is an upper
 // bound: it includes the retentions that are only assumed.
 func (v *View) Retention() int64 { return cmp.Or(v.retention, DefaultRetention) }

@@ -1,0 +1,23 @@
+package register
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestKnownSince(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const hour = 3600
+		now := time.Now().Unix()
+		for name, c := range map[string]struct{ since, from, want int64 }{
+			"within the record":    {now - 48*hour, now - 24*hour, 0},
+			"before the record":    {now - hour, now - 2*hour, now - hour},
+			"before the retention": {now - 48*hour, now - 25*hour, now - 24*hour},
+		} {
+			if got := NewView(c.since, nil).KnownSince(c.from); got != c.want {
+				t.Errorf("%s: got %d, want %d", name, got, c.want)
+			}
+		}
+	})
+}

@@ -25,8 +25,6 @@ const (
 	// quotaAge is the time for which the API server keeps events by default, and so lists them again,
 	// in seconds.
 	quotaAge = 3600
-	// maxUnplaced is how many events about pods without a node are kept for [Recorder.attributeAgain].
-	maxUnplaced = 256
 )
 
 // quotas holds a quota for each interval and object.
@@ -60,32 +58,39 @@ func (r *Recorder) AddEvent(e state.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.attribute(&e)
+	e.Began = 0
 	e, ok := r.quotas.of(e).admit(e)
 	if !ok {
 		return
 	}
-	if e.Object.Kind == state.KindPod && e.Node == "" {
-		r.unplaced = append(r.unplaced, e)
-		r.unplaced = r.unplaced[max(0, len(r.unplaced)-maxUnplaced):]
+	l := r.nodes[e.Node]
+	if l == nil {
+		l = r.watchOf(state.KindEvent).log
 	}
-	r.route(e)
+	r.insert(l, e)
 	r.enforceBudget()
 }
 
-// attributeAgain completes the recent events about a pod that was just created or scheduled. Events have their own
-// watch, which may be faster than that of Pods. Queries merge the two entries.
-func (r *Recorder) attributeAgain(pod state.Ref) {
-	for i := range r.unplaced {
-		e := &r.unplaced[i]
-		if nameOf(e.Object) != nameOf(pod) || e.Object.UID != "" && e.Object.UID != pod.UID {
-			continue
-		}
-		node, workload := e.Node, e.Workload
-		r.attribute(e)
-		if e.Node != node || e.Workload != workload {
-			r.route(*e)
-		}
+// LacksPodOf reports whether an event needs a pod, or the node of a pod, that the recorder does not have.
+func (r *Recorder) LacksPodOf(e *state.Event) bool {
+	if e.Object.Kind != state.KindPod {
+		return false
 	}
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	found := r.lookup(state.KindPod, nameOf(e.Object))
+	if found == nil {
+		return true
+	}
+	needsNode := e.Began == 0 && e.Reason != "FailedScheduling"
+	return !isAbout(e, found) || needsNode && found.log.node == ""
+}
+
+// isAbout reports whether an event is about a pod with its object's name. Another UID is that of a predecessor or a
+// successor, which may run on another node.
+func isAbout(e *state.Event, pod *entry) bool {
+	uid := e.Object.UID
+	return uid == "" || uid == pod.UID || uid == pod.Last().Pod.KubeletUID
 }
 
 // attribute sets the node and the workload of an event.
@@ -105,8 +110,7 @@ func (r *Recorder) attribute(e *state.Event) {
 		if precedesScheduling(e, pod.Pod) { // The pod had no node then, even if it has one by now.
 			return
 		}
-		// Another UID is that of a predecessor, which may have run on another node.
-		if uid := e.Object.UID; uid == "" || uid == found.UID || uid == pod.Pod.KubeletUID {
+		if isAbout(e, found) {
 			e.Node = found.log.node
 		}
 	case state.KindReplicaSet, state.KindJob, state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet, state.KindCronJob:
@@ -124,16 +128,6 @@ func precedesScheduling(e *state.Event, pod *state.Pod) bool {
 		return c.Type == "PodScheduled" && c.Status == "True" && c.Since >= e.Began
 	}
 	return e.Reason == "FailedScheduling" || e.Began != 0 && slices.ContainsFunc(pod.Conditions, scheduledLater)
-}
-
-// route inserts an event into the log of its node, or else into that of all events.
-func (r *Recorder) route(e state.Event) {
-	e.Began = 0
-	l := r.nodes[e.Node]
-	if l == nil {
-		l = r.watchOf(state.KindEvent).log
-	}
-	r.insert(l, e)
 }
 
 // insert adds an event to a log, or merges it with another state of its entry.

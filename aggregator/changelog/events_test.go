@@ -49,36 +49,6 @@ func TestEventRouting(t *testing.T) {
 	}
 }
 
-func TestEventOvertakesItsPod(t *testing.T) {
-	web := state.Owner{Kind: state.KindDeployment, Name: "web"}
-	pending, running := pod("p", "", "Pending", 1), pod("p", "a", "Running", 2)
-	successor := running
-	successor.UID = "later"
-	for name, c := range map[string]struct {
-		reason        string
-		before, after []Change
-		node          string
-		workload      state.Owner
-	}{
-		"creation":             {"FailedScheduling", nil, []Change{pending, running}, "", web},
-		"binding":              {"FailedMount", []Change{pending}, []Change{running}, "a", web},
-		"creation and binding": {"FailedMount", nil, []Change{pending, running}, "a", web},
-		"another pod":          {"FailedMount", nil, []Change{successor}, "", state.Owner{}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := watching(Config{}, c.before...)
-			r.AddEvent(state.Event{UID: "e", Object: pending.Ref, Reason: c.reason})
-			for _, change := range c.after {
-				r.Record(change)
-			}
-			events := state.Merge(kindLog(r, state.KindEvent), r.NodeLog("a", nil)).Events
-			if len(events) != 1 || events[0].Node != c.node || events[0].Workload != c.workload {
-				t.Errorf("got %+v, want one event on %q of %v", events, c.node, c.workload)
-			}
-		})
-	}
-}
-
 func TestEventLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := pod("p", "a", "Running", 1)

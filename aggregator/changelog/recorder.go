@@ -47,8 +47,6 @@ type Recorder struct {
 	quotas quotas
 	bytes  int // of all logs
 	budget int // limits bytes
-	// unplaced has the latest events about pods that lacked a node on arrival.
-	unplaced []state.Event
 	// oversized is the log of a node that has just exceeded nodeBudget, or nil.
 	oversized *log
 	// forgotten is the highest floor of the logs that were removed from nodes.
@@ -143,7 +141,6 @@ func (r *Recorder) Record(c Change) {
 		return
 	}
 	l := r.logOf(c)
-	arrives := e == nil || e.UID != c.UID || e.log != l
 	switch {
 	case e == nil:
 	case e.UID != c.UID: // A relist found a successor with the same name.
@@ -154,9 +151,6 @@ func (r *Recorder) Record(c Change) {
 	e = l.entry(c.Ref)
 	w.objects[nameOf(c.Ref)], e.list = e, w.lists
 	r.add(e, c.Version)
-	if arrives && c.Kind == state.KindPod {
-		r.attributeAgain(c.Ref)
-	}
 }
 
 // logOf returns the log for a change that is not a deletion.

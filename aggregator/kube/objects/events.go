@@ -18,6 +18,10 @@ const (
 	maxName    = 253
 )
 
+// podDelay is how long an event waits for its pod. The watch of Pods may lag behind that of Events, usually by
+// milliseconds, and an event gets its node and workload only once.
+const podDelay = 2 * time.Second
+
 // An eventFeed passes Warning events to the recorder. It implements [watcher.Store]. An event that is
 // not recorded is nil.
 type eventFeed struct {
@@ -37,9 +41,17 @@ func (f *eventFeed) Convert(e *corev1.Event) (*state.Event, error) {
 }
 
 func (f *eventFeed) Set(e *state.Event) {
-	if e != nil {
-		f.recorder.AddEvent(*e)
+	switch {
+	case e == nil:
+	case f.recorder.LacksPodOf(e):
+		time.AfterFunc(podDelay, func() { f.add(e) })
+	default:
+		f.add(e)
 	}
+}
+
+func (f *eventFeed) add(e *state.Event) {
+	f.all.guard(e.Object, func() { f.recorder.AddEvent(*e) })
 }
 
 // Delete does nothing: the log keeps events that have expired in the API server.
@@ -48,7 +60,7 @@ func (*eventFeed) Delete(*state.Event) {}
 func (f *eventFeed) Replace(list []*state.Event) {
 	for _, e := range list {
 		if e != nil {
-			f.all.guard(e.Object, func() { f.Set(e) })
+			f.add(e)
 		}
 	}
 	f.replace(nil)

@@ -106,6 +106,9 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 		nodes = f.ruleOut(nodes, p.view, s)
 		p.ruledOut = candidates - len(nodes)
 	}
+	if known.inventory != nil && (s.node == "" || !known.expects(s.node)) {
+		p.knownSince = known.inventory.Register.KnownSince(s.period().From)
+	}
 	var probes []Target
 	if known.inventory != nil && s.node == "" {
 		var others []indexGap
@@ -129,9 +132,8 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	return p, err
 }
 
-// describe records what the register lacks of a period.
+// describe records the lost nodes of a period that the register only counts.
 func (p *plan) describe(r *register.View, during period.Period) {
-	p.knownSince = r.KnownSince(during.From)
 	for _, u := range r.Unnamed(during) {
 		u.Period = period.Set{u.Period}.Within(during).Bounds()
 		p.unnamed = append(p.unnamed, u)
@@ -156,7 +158,7 @@ func (f *Fleet) ruleOut(nodes []string, view *snapshot.View, s selection) []stri
 }
 
 // ranNoPod returns a function that reports whether a node is in since, and has run no pod of a matching
-// namespace from its time there on. Without placements, that is true of no node. ranNoPod changes since.
+// namespace since the time that it has there. Without placements, that is true of no node. ranNoPod changes since.
 func (f *Fleet) ranNoPod(since map[string]int64, matches func(namespace string) bool) func(node string) bool {
 	if f.Placements == nil || len(since) == 0 {
 		return func(string) bool { return false }

@@ -173,11 +173,14 @@ func (v *View) Since() int64 { return v.since }
 // KnownSince returns the time since which the view has all nodes, in Unix seconds, if that is after from. Otherwise it
 // returns 0. Running nodes may still have data of an earlier time.
 func (v *View) KnownSince(from int64) int64 {
-	since := max(v.since, time.Now().Unix()-v.Retention())
-	if from >= since {
+	expired := time.Now().Unix() - cmp.Or(v.longest, v.Retention())
+	switch {
+	case from >= max(v.since, expired):
 		return 0
+	case v.since >= expired:
+		return v.since
 	}
-	return since
+	return (expired + 59) / 60 * 60 // Successive results then have the same time.
 }
 
 // Retention returns how far back any node may have history, in seconds. Unlike [View.LongestReported], it is an upper

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 func TestKnownSince(t *testing.T) {
@@ -18,6 +20,11 @@ func TestKnownSince(t *testing.T) {
 			if got := NewView(c.since, nil).KnownSince(c.from); got != c.want {
 				t.Errorf("%s: got %d, want %d", name, got, c.want)
 			}
+		}
+		gone := &Node{Name: "gone", Retention: 48 * hour, Periods: period.Set{{From: now - 99*hour, To: now - 98*hour}}}
+		running := &Node{Name: "running", Retention: hour, Periods: period.Set{{From: now - hour, To: now}}}
+		if got := NewView(0, []*Node{gone, running}).KnownSince(now - 2*hour); got != now-hour {
+			t.Errorf("with the longer retention of an expired node: got %d, want %d", got, now-hour)
 		}
 	})
 }

@@ -162,7 +162,8 @@ type Coverage struct {
 	Lost                     []coverage.Absence
 	LostNotListed, LostNodes int
 	// KnownSince is set if the queried range starts before the aggregator's
-	// record of nodes does. It is the start of that record, in Unix seconds.
+	// record of nodes does. It is the start of that record, in Unix seconds. The
+	// record reaches back for the retention at most.
 	KnownSince int64
 	// Unwatched lists up to 100 periods for which the states of objects are unknown.
 	// UnwatchedNotListed counts the others.

@@ -118,8 +118,8 @@ type Coverage struct {
 	Uncollected []Absence
 	// KnownSince is the time since which the aggregator has a record of the
 	// cluster's nodes, in Unix seconds. A node that left earlier is not counted.
-	// It is set only if the queried range starts before it, and does not make the
-	// coverage incomplete.
+	// The record reaches back for the retention at most. KnownSince is set only if the
+	// queried range starts before it, and does not make the coverage incomplete.
 	KnownSince int64
 	// Unsupported lists the nodes that cannot run the agent, sorted by name. It
 	// is set only for queries to all nodes. No count includes these nodes. The

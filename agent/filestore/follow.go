@@ -12,7 +12,7 @@ const (
 	offsetSize = 8
 	// maxFollowedLog limits a log of entries on a holder, which parses it in memory, in bytes. A larger
 	// block is sent whole.
-	maxFollowedLog = 4 << 20
+	maxFollowedLog = 12 << 20
 )
 
 // A position is the part of a log that a holder has received.

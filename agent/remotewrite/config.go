@@ -37,7 +37,7 @@ type Config struct {
 	Backfill                  Backfill
 	// Headers are added to each request, and Labels to each series.
 	Headers, Labels Pairs
-	// Sources lists the sources whose labelled series are sent. Empty means cadvisor and kubelet.
+	// Sources lists the sources whose labelled series are sent. Empty means cadvisor, kubelet and scrape.
 	Sources string
 
 	unknown []string // environment variables with our prefix that no setting reads
@@ -98,7 +98,7 @@ func (c *Config) AddFlags(set *pflag.FlagSet) {
 	fs.text(&c.URL, "remote-write-url", "send this node's samples to the store at this URL, by Prometheus remote write; off if empty")
 	fs.pairs(&c.Headers, "remote-write-headers", "headers of each request, such as X-Scope-OrgID=team")
 	fs.pairs(&c.Labels, "remote-write-labels", "labels of each series, such as cluster=production")
-	fs.text(&c.Sources, "remote-write-sources", "which of --sources to send beside the kubelet's summary, separated by commas, or "+noSources+"; "+defaultSources+" if empty")
+	fs.text(&c.Sources, "remote-write-sources", "which of --sources and scrape to send beside the kubelet's summary, separated by commas, or "+noSources+"; "+defaultSources+" if empty")
 	fs.text(&c.Backfill.Initial, "remote-write-initial-backfill", "how much history to send to a new store; "+defaultInitialBackfill+" if empty")
 	fs.text(&c.Backfill.Max, "remote-write-max-backfill", "how much history to send after an outage, such as 2h; all if empty")
 	fs.text(&c.Backfill.Rate, "remote-write-backfill-rate", "samples per second that all agents share while they backfill; an agent may always send 1.5 times its usual rate; "+strconv.Itoa(defaultBackfillRate)+" if empty")

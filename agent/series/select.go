@@ -134,7 +134,7 @@ func (p *pass) gather(ctx context.Context) error {
 				}
 				needed = needed || needPrevious[r.Source]
 				delete(needPrevious, r.Source)
-				if r.First >= p.start {
+				if r.First >= p.start && r.Source != labelled.Scrape {
 					needPrevious[r.Source] = true
 				}
 			}
@@ -219,6 +219,9 @@ func (p *pass) points(g *gathered, points []aggregate.Point) (_ []aggregate.Poin
 
 	// A block repeats the last point of the previous one if the source does. A marker must end something.
 	selected, previous := points[:0], aggregate.Stale(-1)
+	if g.chunks[0].of.Source == labelled.Scrape { // Another agent may have the points before its marker.
+		previous.V = 0
+	}
 	for _, point := range points {
 		if point.T <= previous.T || point.IsStale() && previous.IsStale() {
 			continue

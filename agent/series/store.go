@@ -109,24 +109,36 @@ func (s *Store) Append(batch labelled.Batch) {
 	}
 	s.runs[batch.Source], s.now = run{r.since, p}, p.From
 
-	if s.open != nil && !s.open.accepts(&batch) {
+	if s.open != nil && !(s.open.spans(p.From) && s.open.Accepts(&batch)) {
 		s.closeBlock()
 	}
-	if s.open == nil {
-		s.seq++
-		s.open = &openBlock{Builder: &block.Builder{}}
-		s.open.id.Kind, s.open.id.Seq, s.open.id.From = filestore.KindSeries, s.seq, p.From
-	}
-	o := s.open
+	o := s.openAt(p.From)
 	o.Add(&batch, r.since)
-	// Holders identify a version by its end, so each version must end later than the previous one.
-	o.id.To, o.unsaved = max(o.id.To, o.encoded+1, o.id.From+1, p.To), true
+	o.extend(p.To)
 	s.requestWrite()
 }
 
-func (o *openBlock) accepts(batch *labelled.Batch) bool {
+// openAt returns the open block. If there is none, it begins one at a time in Unix seconds. The caller holds s.mu.
+func (s *Store) openAt(from int64) *openBlock {
+	if s.open == nil {
+		s.seq++
+		s.open = &openBlock{Builder: &block.Builder{}}
+		s.open.id.Kind, s.open.id.Seq, s.open.id.From = filestore.KindSeries, s.seq, from
+	}
+	return s.open
+}
+
+// spans reports whether a reading that begins at a time in Unix seconds belongs in the block.
+func (o *openBlock) spans(t int64) bool {
 	end := (o.id.From/model.BlockSeconds + 1) * model.BlockSeconds
-	return batch.Period.From >= o.id.From-maxLate && batch.Period.From < end && o.Accepts(batch)
+	return t >= o.id.From-maxLate && t < end
+}
+
+// extend records that the block has new contents, which end at a time in Unix seconds.
+func (o *openBlock) extend(to int64) {
+	// Holders identify a version by its end, so each version must end later than the previous one.
+	o.id.To = max(o.id.To, o.encoded+1, o.id.From+1, to)
+	o.unsaved = true
 }
 
 // closeBlock passes the open block to the writer. The caller holds s.mu.
@@ -262,7 +274,7 @@ func (s *Store) put(b closedBlock) error {
 func (s *Store) appendEntry() error {
 	s.mu.Lock()
 	o := s.open
-	if !o.unsaved {
+	if o == nil || !o.unsaved {
 		s.mu.Unlock()
 		return nil
 	}

@@ -61,7 +61,7 @@ func (t Target) storedFamily(ctx context.Context, r labelled.Reader, f *labelled
 			}
 			last := s.Points[len(s.Points)-1]
 			switch {
-			case promvalue.IsStaleNaN(last.V):
+			case s.Source != f.Source, promvalue.IsStaleNaN(last.V):
 			case f.Type == labelled.Histogram:
 				histograms.add(strings.TrimPrefix(name, f.Name), t.AppendStoredLabels(nil, s.Labels), last.T, last.V)
 			default:

@@ -23,7 +23,8 @@ type Sample struct {
 // A Batch is the result of reading a source once.
 type Batch struct {
 	Source Source
-	// Period is the sampling interval in which the source was read. It is aligned to its length.
+	// Period is the sampling interval in which the source was read. It is aligned to its length, except
+	// for [Scrape].
 	Period period.Period
 	// Samples has at most one sample of each series. A series of the source's previous batch that this
 	// one lacks has ended, unless its metric is in Dropped.
@@ -33,6 +34,14 @@ type Batch struct {
 	Dropped []string
 	// Err is why the source could not be read. Samples is then empty, and no series ends.
 	Err error
+}
+
+// Interval returns the time between two readings of the batch's source.
+func (b *Batch) Interval() time.Duration {
+	if b.Source == Scrape {
+		return ScrapeSlot
+	}
+	return time.Duration(b.Period.To-b.Period.From) * time.Second
 }
 
 // A Series is a series with its points, in the order of time. Its end is a stale marker. Any other NaN

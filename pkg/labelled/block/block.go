@@ -148,10 +148,10 @@ func (d *decoder) readSymbols() {
 func (d *decoder) series(metric string, buffer labelList) (labelList, Chunk) {
 	all := buffer[:0]
 	size, previous := 0, ""
-	for range d.number(maxLabelBytes) {
+	for range d.number(MaxLabelBytes) {
 		l := labels.Label{Name: d.symbol(), Value: d.symbol()}
 		size += len(l.Name) + len(l.Value)
-		if size > maxLabelBytes || l.Name <= previous {
+		if size > MaxLabelBytes || l.Name <= previous {
 			d.fail()
 			break
 		}

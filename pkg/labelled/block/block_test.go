@@ -95,7 +95,7 @@ func TestDamage(t *testing.T) {
 
 func TestLongLabelsDropTheMetric(t *testing.T) {
 	b, sample := &Builder{}, labelledtest.Sample
-	b.Add(new(labelledtest.Batch(labelled.Proc, 900, time.Minute, sample("a", 1), sample("a", 1, "x", strings.Repeat("x", maxLabelBytes)), sample("b", 1))), 900)
+	b.Add(new(labelledtest.Batch(labelled.Proc, 900, time.Minute, sample("a", 1), sample("a", 1, "x", strings.Repeat("x", MaxLabelBytes)), sample("b", 1))), 900)
 	if got, err := describe(encode(t, b)); err != nil || !strings.Contains(got, "map[a:[{900 960}]]") || strings.Contains(got, `"a"`) || !strings.Contains(got, `"b"`) {
 		t.Errorf("%v\n%s", err, got)
 	}
@@ -170,7 +170,7 @@ func TestLimits(t *testing.T) {
 		"unknown symbol":   assemble(validHead, validSymbols, "\x01\x02\x09\x02\x00\x00"),
 		"another metric":   assemble(validHead, validSymbols, "\x01\x02\x03\x02\x00\x00"),
 		"repeated label":   assemble(validHead, validSymbols, "\x02\x02\x00\x02\x00\x02\x00\x00"),
-		"long labels":      assemble(validHead, validSymbols+strings.Repeat("x", maxLabelBytes), "\x02\x02\x00\x03\x03\x02\x00\x00"),
+		"long labels":      assemble(validHead, validSymbols+strings.Repeat("x", MaxLabelBytes), "\x02\x02\x00\x03\x03\x02\x00\x00"),
 		"chunk too short":  assemble(validHead, validSymbols, "\x01\x02\x00\x01\x00"),
 		"points missing":   assemble(validHead, validSymbols, "\x01\x02\x00\x02\x00\x05"),
 		"too many points":  assemble(validHead, validSymbols, "\x01\x02\x00\x02\xff\xff"),

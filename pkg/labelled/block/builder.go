@@ -18,10 +18,10 @@ const (
 	// MaxSkew is how far the time of a sample may lie outside the period of its batch, in seconds. cAdvisor's
 	// samples are usually less than 20 s old.
 	MaxSkew = 120
-	// maxLabelBytes limits the names and values of a series' labels.
-	maxLabelBytes = 4 << 10
+	// MaxLabelBytes limits the names and values of a series' labels.
+	MaxLabelBytes = 4 << 10
 	// A block is full with maxChunkBytes of points, which is half the limit of a file, or with maxEnded series
-	// that have ended. The collector's budget limits the other series.
+	// that have ended, if those are half of its series. The collector's budget limits the other series.
 	maxChunkBytes, maxEnded = 8 << 20, 5000
 
 	metricLabel = "__name__"
@@ -36,6 +36,9 @@ type Builder struct {
 	batches    int           // the number of the current batch
 	ended      int
 	chunkBytes int
+	// text and labelBytes measure the labels of the scraped series.
+	text       Text
+	labelBytes int
 
 	// logged counts the series in the entries so far, and logBytes is their size before compression.
 	logged, logBytes int
@@ -61,15 +64,11 @@ type openSeries struct {
 // Accepts reports whether a batch can be added: the block is not full, and the batch follows the previous
 // one of its source and has the same interval.
 func (b *Builder) Accepts(batch *labelled.Batch) bool {
-	if b.chunkBytes >= maxChunkBytes || b.ended >= maxEnded {
+	if b.isFull() {
 		return false
 	}
 	r := b.record(batch.Source)
-	return r == nil || r.Interval == intervalOf(batch) && r.Enabled.Bounds().To <= batch.Period.From
-}
-
-func intervalOf(batch *labelled.Batch) time.Duration {
-	return time.Duration(batch.Period.To-batch.Period.From) * time.Second
+	return r == nil || r.Interval == batch.Interval() && r.Enabled.Bounds().To <= batch.Period.From
 }
 
 func (b *Builder) record(source labelled.Source) *Record {
@@ -79,18 +78,23 @@ func (b *Builder) record(source labelled.Source) *Record {
 	return nil
 }
 
+// changeRecord returns the record of a source, which it creates if necessary. The next entry includes it.
+func (b *Builder) changeRecord(source labelled.Source, interval time.Duration, since int64) *Record {
+	if b.record(source) == nil {
+		b.records = append(b.records, Record{Collection: labelled.Collection{Source: source, Interval: interval}, Since: since})
+	}
+	if !slices.Contains(b.changed, source) {
+		b.changed = append(b.changed, source)
+	}
+	return b.record(source)
+}
+
 // Add adds a batch that the block accepts. since is the value of [Record.Since]. A sample adds no point if it
 // is not newer than the last one of its series, or if it exceeds [MaxSkew]. A metric with labels that are too
 // long counts as dropped.
 func (b *Builder) Add(batch *labelled.Batch, since int64) {
-	r, during := b.record(batch.Source), period.Set{batch.Period}
-	if r == nil {
-		b.records = append(b.records, Record{Collection: labelled.Collection{Source: batch.Source, Interval: intervalOf(batch)}, Since: since})
-		r = b.record(batch.Source)
-	}
-	if !slices.Contains(b.changed, batch.Source) {
-		b.changed = append(b.changed, batch.Source)
-	}
+	r := b.changeRecord(batch.Source, batch.Interval(), since)
+	during := period.Set{batch.Period}
 	r.Enabled = r.Enabled.Union(during)
 	if batch.Err != nil {
 		r.Why = shorten(batch.Err.Error())
@@ -115,7 +119,9 @@ func (b *Builder) Add(batch *labelled.Batch, since int64) {
 			b.add(s, aggregate.Point{T: sample.T, V: sample.V})
 		}
 	}
-	b.endMissing(batch.Source, dropped, now)
+	if batch.Source != labelled.Scrape {
+		b.endMissing(batch.Source, dropped, now)
+	}
 
 	if len(r.Stored) == 0 {
 		r.First = now
@@ -137,7 +143,7 @@ func inspect(batch *labelled.Batch) (now int64, dropped map[string]bool) {
 	}
 	for _, sample := range batch.Samples {
 		now = max(now, sample.T)
-		if sample.Labels.ByteSize() > maxLabelBytes {
+		if sample.Labels.ByteSize() > MaxLabelBytes {
 			dropped[sample.Labels.Get(metricLabel)] = true
 		}
 	}
@@ -199,11 +205,18 @@ func (b *Builder) Records() []Record {
 // Select calls yield for each series that f selects, in no particular order. The chunk is valid during the
 // call. The error is always nil.
 func (b *Builder) Select(f *Filter, yield func(Series)) error {
+	var list []labels.Label
 	for key, section := range b.sections {
 		if !f.matchesMetric(key.metric) {
 			continue
 		}
 		for ls, s := range section {
+			if f.Skip != nil {
+				list = labelled.AppendLabels(list[:0], ls)
+				if f.Skip(key.source, list) {
+					continue
+				}
+			}
 			if k := (Key{key.metric, ls}); f.matches(ls.Get) && f.spans(k) {
 				yield(Series{Key: k, Source: key.source, Chunk: s.chunk.Bytes()})
 			}

@@ -36,4 +36,6 @@
 // A series has a stale marker at each reading of its source from which it is missing, unless it has
 // already ended. That includes the block's first reading, if the series appears later. A series that is
 // missing from the whole block has ended at [Record.EndOf]. The reader of several blocks adds that marker.
+//
+// Neither applies to the source scrape. Its series have only the markers that the agent has written.
 package block

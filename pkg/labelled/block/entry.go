@@ -19,8 +19,8 @@ const (
 	// countSize is the length of the number of points at the start of a chunk, in bytes.
 	countSize = 2
 	// maxLogBytes limits the entries of a block after decompression, and maxLogSeries their series. They bound
-	// the memory of Seal. A full node has about 4000 series.
-	maxLogBytes, maxLogSeries = 8 << 20, 1 << 15
+	// the memory of Seal. They allow a block that is full of scraped series.
+	maxLogBytes, maxLogSeries = 48 << 20, 1 << 17
 )
 
 var (
@@ -148,10 +148,10 @@ func (b *replay) readSeries(d *decoder) {
 		i := b.indexOf(labelled.Source(d.bytes()))
 		scratch.Reset()
 		size := 0
-		for range d.number(maxLabelBytes) {
+		for range d.number(MaxLabelBytes) {
 			name, value := d.bytes(), d.bytes()
 			size += len(name) + len(value)
-			if size > maxLabelBytes {
+			if size > MaxLabelBytes {
 				d.fail()
 				break
 			}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
 // A Key identifies a series. The zero Key precedes all others.
@@ -27,6 +29,8 @@ type Filter struct {
 	// Select may lower it while it receives a series.
 	From  Key
 	Until *Key
+	// Skip, if not nil, omits further series. It must not retain the list.
+	Skip func(labelled.Source, []labels.Label) bool
 }
 
 func (f *Filter) matchesMetric(name string) bool {

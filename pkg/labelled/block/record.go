@@ -33,8 +33,12 @@ type Record struct {
 }
 
 // EndOf returns the time at which a series of the metric has ended if the block lacks it, in Unix
-// milliseconds. ok is false if the block has no complete reading of the metric.
+// milliseconds. ok is false if the block has no complete reading of the metric, which is always so for
+// [labelled.Scrape].
 func (r *Record) EndOf(metric string) (t int64, ok bool) {
+	if r.Source == labelled.Scrape {
+		return 0, false
+	}
 	complete := r.Stored
 	if dropped := r.Dropped[metric]; len(dropped) > 0 {
 		complete = complete.Subtract(dropped)

@@ -111,7 +111,7 @@ func (r *run) read(section extent, f *Filter, yield func(Series)) (last Key, _ e
 		if d.failed || count == maxSeries {
 			return Key{}, errSection
 		}
-		if !f.matches(all.get) {
+		if !f.matches(all.get) || f.Skip != nil && f.Skip(r.source, all) {
 			continue
 		}
 		s.Labels = labels.New(all...)

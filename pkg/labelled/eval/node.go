@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -57,6 +59,11 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 		case o.Kind == Aggregate:
 			err = n.Aggregate(ctx, o, r.Ended, func(part *Group) error {
 				record = appendGroup(record[:0], o, part)
+				return yield(i, record)
+			})
+		case o.Kind == Names || o.Kind == LabelNames:
+			err = n.names(ctx, o, func(names labels.Labels) error {
+				record = appendSeries(record[:0], &labelled.Series{Labels: names})
 				return yield(i, record)
 			})
 		default:
@@ -148,7 +155,7 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 		if n.Progress != nil {
 			n.Progress()
 		}
-		if !o.Scope.has(s.Labels.Get(model.NamespaceLabel)) {
+		if !o.Scope.has(s.Labels.Get(model.NamespaceLabel)) || o.Scraped != (s.Source == labelled.Scrape) {
 			continue
 		}
 		if ended != 0 {
@@ -193,7 +200,7 @@ func (n *Node) selectSeries(ctx context.Context, o *Operation, ended int64, yiel
 			return nil
 		}
 		if o.Kind == List {
-			if !slices.ContainsFunc(s.Points, func(p aggregate.Point) bool { return !p.IsStale() }) {
+			if !labelled.HasValue(s.Points) {
 				return nil
 			}
 			s.Points = nil

@@ -29,16 +29,25 @@ const (
 	Select Kind = "select"
 	// List returns the series of Select, without points.
 	List Kind = "list"
+	// Names is like [List], but keeps only the label namespace and those of the grouping, and returns each result
+	// once. LabelNames also keeps the other labels, with the value [AnyValue].
+	Names, LabelNames Kind = "names", "labelNames"
 	// Aggregate returns groups with a value at each step.
 	Aggregate Kind = "aggregate"
 )
+
+// AnyValue stands for the values of a label in the result of [LabelNames].
+const AnyValue = "*"
 
 // An Operation is a query of labelled series.
 type Operation struct {
 	Kind Kind `json:"kind"`
 	// Summary selects the series of package summary instead of those of sources; some names exist in both.
 	// Matchers must then require one metric name.
-	Summary  bool           `json:"summary,omitempty"`
+	Summary bool `json:"summary,omitempty"`
+	// Scraped selects the series of [labelled.Scrape] instead of those of the other sources. Their labels do not
+	// show their node, and the same labels may occur on several nodes.
+	Scraped  bool           `json:"scraped,omitempty"`
 	Matchers model.Matchers `json:"matchers"`
 	// Start and End are the inclusive bounds of the points or, for [Aggregate], of the steps. They are in
 	// Unix milliseconds.
@@ -50,7 +59,8 @@ type Operation struct {
 	Window   time.Duration `json:"window,omitempty"`
 	Lookback time.Duration `json:"lookback,omitempty"`
 	// DefaultLookback is set unless the caller chose the lookback. Each point of the summary then lasts for
-	// the [summary.Lookback] of the interval with which it was stored.
+	// the [summary.Lookback] of the interval with which it was stored, and a scraped one for
+	// [labelled.ScrapedLifetime].
 	DefaultLookback bool `json:"defaultLookback,omitempty"`
 	// InputReach is set by [Operation.Input] to the [Reach] that its bounds allow for. A node whose stored
 	// points reach further extends the bounds. Its records then also have the Intervals of the series, which
@@ -91,7 +101,7 @@ type Operation struct {
 // Validate returns an error unless nodes can run the operation.
 func (o *Operation) Validate() error {
 	switch {
-	case o.Kind != Select && o.Kind != List && o.Kind != Aggregate:
+	case !slices.Contains([]Kind{Select, List, Names, LabelNames, Aggregate}, o.Kind):
 		return fmt.Errorf("unknown kind of operation %.32q", o.Kind)
 	case min(o.Window, o.Lookback, o.Step, o.InputReach) < 0:
 		return errors.New("the window, the lookback, the step or the reach is negative")
@@ -101,8 +111,14 @@ func (o *Operation) Validate() error {
 		return fmt.Errorf("more than %d sources", maxSources)
 	case o.Summary && o.family() == nil:
 		return fmt.Errorf("the summary has no metric %.64q", o.Matchers.Required(model.NameLabel))
+	case o.Scraped && (o.Summary || o.Join != nil):
+		return errors.New("scraped series are not in the summary, and cannot be joined")
+	case o.Summary && (o.Kind == Names || o.Kind == LabelNames):
+		return errors.New("the names of the summary are in its catalogue")
 	case o.Join != nil && (o.Kind != Aggregate || o.Operator == ""):
 		return errors.New("a join needs an aggregate with an operator")
+	case len(o.Grouping) > maxGrouping:
+		return fmt.Errorf("a grouping has more than %d labels", maxGrouping)
 	case o.Kind != Aggregate:
 		return nil
 	case o.Start > o.End || o.Start < -maxTime || o.End > maxTime:
@@ -115,8 +131,6 @@ func (o *Operation) Validate() error {
 		return errors.New("an aggregate needs a function with a window, or only a lookback")
 	case o.Operator != "" && !slices.Contains(aggregate.Operators, o.Operator):
 		return fmt.Errorf("the operator %.32q is not one of %s", o.Operator, aggregate.Operators)
-	case len(o.Grouping) > maxGrouping:
-		return fmt.Errorf("a grouping has more than %d labels", maxGrouping)
 	case o.Top < -MaxTop || o.Top > MaxTop:
 		return fmt.Errorf("top exceeds %d in magnitude", MaxTop)
 	}
@@ -177,6 +191,11 @@ func (o *Operation) input(reach time.Duration) Operation {
 	start, end := o.bounds()
 	switch {
 	case o.Summary: // Its reader adds points itself.
+	case o.Scraped:
+		if o.DefaultLookback && o.Lookback > 0 {
+			start -= labelled.ScrapedLifetime.Milliseconds()
+		}
+		return Operation{Kind: Select, Scraped: true, Matchers: o.Matchers, Start: start, End: end, Scope: o.Scope, Sources: o.Sources}
 	case 0 < o.Window && o.Window < reach: // Extrapolation needs two earlier points, and interpolation the next.
 		start -= 2 * reach.Milliseconds()
 		end += reach.Milliseconds()

@@ -25,6 +25,10 @@ func held(buffer *[]aggregate.Point, o *Operation, s *labelled.Series) []aggrega
 	switch {
 	case o.Lookback < time.Second:
 		return s.Points
+	case o.Scraped && o.DefaultLookback:
+		*buffer = aggregate.Hold((*buffer)[:0], s.Points, o.Lookback, func(int64) time.Duration { return labelled.ScrapedLifetime })
+	case o.Scraped:
+		return s.Points
 	case o.Summary && o.DefaultLookback && summary.NeedsHold(s.Intervals, o.Lookback):
 		*buffer = summary.Hold((*buffer)[:0], s.Points, s.Intervals, o.Lookback)
 	case !o.Summary && o.Lookback < Lifetime(s.LongestInterval()):

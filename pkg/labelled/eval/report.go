@@ -194,6 +194,8 @@ func remedy(source labelled.Source) string {
 	switch source {
 	case labelled.Host:
 		return "turn on the component node-host"
+	case labelled.Scrape:
+		return "turn on the component scrape"
 	case labelled.Cadvisor, labelled.Kubelet:
 		return "turn on the component kubelet-metrics"
 	}

@@ -52,6 +52,11 @@ func (r *Request) ReadsSources() bool {
 	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return !o.Summary })
 }
 
+// ReadsScraped reports whether any operation reads scraped series.
+func (r *Request) ReadsScraped() bool {
+	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Scraped })
+}
+
 // Key returns bytes that identify a request about a closed period, apart from its tail.
 func (r *Request) Key() ([]byte, error) {
 	key := Request{Operations: slices.Clone(r.Operations), Ended: r.Ended}
@@ -142,23 +147,11 @@ func (p *patterns) add(m matcherText) error {
 	if err != nil {
 		return fmt.Errorf("the matcher of %.64q: %w", m[0], err)
 	}
-	p.size += patternSize(parsed)
+	p.size += model.PatternSize(parsed)
 	if p.size > maxPatternSize {
 		return fmt.Errorf("the regular expressions have more than %d characters, counting repetitions", maxPatternSize)
 	}
 	return nil
-}
-
-// patternSize returns the characters and operators of an expression with its repetitions expanded.
-func patternSize(re *syntax.Regexp) int {
-	size := max(1, len(re.Rune))
-	for _, sub := range re.Sub {
-		size += patternSize(sub)
-	}
-	if re.Op == syntax.OpRepeat {
-		size *= max(1, re.Min, re.Max)
-	}
-	return size
 }
 
 // ParseRequest decodes and validates a request, apart from its tail. It checks the size of the operations

@@ -50,6 +50,9 @@ type Subjects struct {
 
 // Subjects returns what the operation may select. The result is zero if no series can match.
 func (o *Operation) Subjects() (s Subjects) {
+	if o.Scraped {
+		return Subjects{Pods: true, Nodes: o.Matchers.Match(model.NamespaceLabel, ""), Sources: []labelled.Source{labelled.Scrape}}
+	}
 	if f := o.family(); f != nil {
 		for _, selected := range f.Select(o.Matchers) {
 			s.Pods = s.Pods || selected.Pods
@@ -78,6 +81,9 @@ func (o *Operation) Subjects() (s Subjects) {
 // NodeMatchers returns the conditions on the node's name, as matchers of the label node. ofKubelet is
 // [Subjects.OfKubelet].
 func (o *Operation) NodeMatchers(ofKubelet bool) (found model.Matchers) {
+	if o.Scraped {
+		return nil
+	}
 	for _, m := range o.Matchers {
 		isNode := m.Name == model.NodeLabel || m.Name == "instance"
 		if isNode || m.Name == summary.ExporterNodeLabel && (!ofKubelet || !m.Matches("")) {
@@ -89,6 +95,9 @@ func (o *Operation) NodeMatchers(ofKubelet bool) (found model.Matchers) {
 
 // NodeLabels returns the labels that hold the node's name in every series of the operation.
 func (o *Operation) NodeLabels() []string {
+	if o.Scraped {
+		return nil
+	}
 	if o.Subjects().OfKubelet {
 		return []string{model.NodeLabel, "instance"}
 	}

@@ -37,6 +37,9 @@ const (
 	// CanEvaluate means that the agent runs the operations of package eval on the kubelet's summary, and
 	// that it applies their rankings and joins.
 	CanEvaluate
+	// CanServeScraped means that the agent runs operations on scraped series, including those of its copies. It may
+	// not scrape itself.
+	CanServeScraped
 )
 
 // Has reports whether c includes every capability in want.

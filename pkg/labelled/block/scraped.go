@@ -1,0 +1,84 @@
+package block
+
+import (
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+const (
+	// A block is full with these amounts of scraped series. They keep its index and its log within the limits of
+	// the format, whatever targets return, and leave room for the other sources. Text is measured by [Text].
+	maxScrapedText, maxScrapedLabels = 5 << 19, 24 << 20 // bytes
+	maxScrapedSeries                 = 80_000
+	// symbolBytes is the usual size of the references to a label's name and value.
+	symbolBytes = 4
+)
+
+// Text measures the distinct names and values of labels, which a block stores once. The zero value is empty.
+type Text struct {
+	// Bytes counts 16 bytes more for each string, and so also limits their number.
+	Bytes int
+	seen  map[string]struct{}
+}
+
+// Add adds the labels of a series.
+func (t *Text) Add(series labels.Labels) {
+	series.Range(func(l labels.Label) {
+		t.add(l.Name)
+		t.add(l.Value)
+	})
+}
+
+func (t *Text) add(s string) {
+	if _, ok := t.seen[s]; ok {
+		return
+	}
+	if t.seen == nil {
+		t.seen = map[string]struct{}{}
+	}
+	t.seen[s] = struct{}{}
+	t.Bytes += len(s) + 16
+}
+
+// AddScraped adds samples of [labelled.Scrape] until the block is full, and returns the others. A stale marker
+// ends its series. Labels must not exceed [MaxLabelBytes].
+//
+// last is the period of the source's previous batch, and since is the value of [Record.Since]. They give the
+// block a valid record until it gets a batch of its own.
+func (b *Builder) AddScraped(samples []labelled.Sample, last period.Period, since int64) (rest []labelled.Sample) {
+	if b.record(labelled.Scrape) == nil {
+		r := b.changeRecord(labelled.Scrape, labelled.ScrapeSlot, since)
+		r.Enabled = period.Set{last}
+	}
+	for i, sample := range samples {
+		if b.isFull() {
+			return samples[i:]
+		}
+		key := sectionKey{sample.Labels.Get(metricLabel), labelled.Scrape}
+		s := b.sections[key][sample.Labels]
+		if s == nil {
+			s = b.newSeries(key, sample.Labels)
+			b.text.Add(sample.Labels)
+			b.labelBytes += int(sample.Labels.ByteSize())
+			b.chunkBytes += symbolBytes * sample.Labels.Len()
+		}
+		point := aggregate.Point{T: sample.T, V: sample.V}
+		if point.IsStale() {
+			b.ended++
+		}
+		b.add(s, point)
+	}
+	return nil
+}
+
+// isFull reports whether a new block must begin.
+func (b *Builder) isFull() bool {
+	if b.chunkBytes >= maxChunkBytes || b.ended >= max(maxEnded, len(b.all)/2) {
+		return true
+	}
+	hasScraped := b.labelBytes > 0
+	return hasScraped && (b.text.Bytes >= maxScrapedText || b.labelBytes >= maxScrapedLabels || len(b.all) >= maxScrapedSeries)
+}

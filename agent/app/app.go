@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
@@ -61,6 +62,7 @@ type Agent struct {
 	sampler   *sampler.Sampler
 	holder    *holder.Holder
 	collector *collect.Collector
+	scraper   *scraper.Scraper              // nil if scraping is off
 	remote    *remotewrite.Sender           // nil if remote write is off
 	roster    atomic.Pointer[roster.Roster] // nil until Run
 
@@ -105,20 +107,27 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		Node: cfg.Node, Resolution: cfg.Resolution, Namespaces: cfg.Namespaces,
 	}, a.kubelet, a.ring, log, a.reg)
 	sources := a.sources()
+	names := sourceNames(sources, cfg.Scrape.Enabled)
 	a.holder = holder.New(holder.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Budget: cfg.MaxCopiesDisk,
-		SeriesBudget: cfg.MaxSeriesDisk, Sources: collect.Names(sources), Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
+		SeriesBudget: cfg.MaxSeriesDisk, Sources: names, Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
 		StopTimeout: cfg.StopTimeout,
 		Lookup: func(role identity.Role, name string) (roster.Departure, roster.State) {
 			return a.snapshot().Lookup(role, name)
 		},
 	}, log, a.reg)
 	a.collector = collect.New(cfg.Collect, sources, a.holder.Series(), log, a.reg)
+	if cfg.Scrape.Enabled {
+		a.scraper = scraper.New(cfg.Scrape, scraper.Env{
+			Address: a.address(), Namespaces: cfg.Namespaces, Dir: cfg.DataDir, Store: a.holder.Series(), Latest: a.ring.Latest,
+		}, log, a.reg)
+		a.holder.SetScraper(a.scraper)
+	}
 	if cfg.RemoteWrite.Enabled() {
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{
 			Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Version: version,
 			Relieved: a.isRelieved, Agents: a.agents, KubePrometheus: cfg.KubePrometheusLabels,
-			Sources: sourceNames(sources), Series: a.Series().Reader(cfg.Node),
+			Sources: names, Series: a.Series().Reader(cfg.Node),
 		}, a.ring, log, a.reg)
 	}
 	return a, nil
@@ -247,6 +256,10 @@ func (a *Agent) gossipKeys() []string {
 }
 
 func (a *Agent) debug() http.Handler {
+	more := []obs.Page{a.holder.Page(), a.holder.Changes().Page(), a.collector.Page(), a.holder.Series().Page(), a.remote.Page()}
+	if a.scraper != nil {
+		more = append(more, a.scraper.Page())
+	}
 	return api.Debug(api.Pages{
 		Node: a.cfg.Node, Resolution: a.cfg.Resolution,
 		Summary: a.sampler.Status,
@@ -255,7 +268,7 @@ func (a *Agent) debug() http.Handler {
 		Waiting: a.joinErr,
 		Keys:    a.gossipKeys,
 		Config:  cli.Settings(a.cfg.flags),
-		More:    []obs.Page{a.holder.Page(), a.holder.Changes().Page(), a.collector.Page(), a.holder.Series().Page(), a.remote.Page()},
+		More:    more,
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/member/enrol"
@@ -49,6 +50,8 @@ type Config struct {
 	StopTimeout time.Duration
 	// Collect chooses the sources of labelled series. Its Node and Namespaces are set from those above.
 	Collect collect.Config
+	// Scrape configures the scraping of pods.
+	Scrape scraper.Config
 	// NodeFiles names the directories of the sources proc and host.
 	NodeFiles node.Dirs
 	// Kubelet configures the kubelet client. Its Node is set from Node.
@@ -90,9 +93,10 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	c.MaxCopiesDisk = holder.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
 	c.MaxSeriesDisk = series.DefaultBudget
-	fs.Var((*cli.Bytes)(&c.MaxSeriesDisk), "max-series-disk", "size limit of the series from --sources, in addition to --max-disk; the oldest are deleted to stay within it")
+	fs.Var((*cli.Bytes)(&c.MaxSeriesDisk), "max-series-disk", "size limit of the series from --sources and --scrape, in addition to --max-disk; the oldest are deleted to stay within it")
 	timetext.DurationVar(fs, &c.StopTimeout, "stop-timeout", holder.DefaultStopTimeout, "how long a stopping agent may keep running until other agents have its history and its copies; the pod's termination grace period must be 12s longer; 0 means the default")
 	c.Collect.AddFlags(fs)
+	c.Scrape.AddFlags(fs)
 	c.NodeFiles.AddFlags(fs)
 
 	fs.StringVar(&c.Kubelet.Address, "kubelet-address", cli.Env("HOST_IP"), "IP address of the kubelet; from HOST_IP")
@@ -119,7 +123,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 // Validate reports all invalid settings by their flag names.
 func (c *Config) Validate() error {
 	c.complete("")
-	errs := []error{c.validateIdentity(), c.Kubelet.Validate(), c.Collect.Validate(), obs.RequireLoopback("--local-listen", c.LocalListen)}
+	errs := []error{c.validateIdentity(), c.Kubelet.Validate(), c.Collect.Validate(), c.Scrape.Validate(), obs.RequireLoopback("--local-listen", c.LocalListen)}
 	if c.Node != "" && !identity.ValidName(c.Node) {
 		errs = append(errs, fmt.Errorf("--node-name %q is not a valid node name", c.Node))
 	}
@@ -138,7 +142,7 @@ func (c *Config) Validate() error {
 	if c.MaxDisk < ring.MinMaxDisk {
 		errs = append(errs, fmt.Errorf("--max-disk %v is less than %v", cli.Bytes(c.MaxDisk), cli.Bytes(ring.MinMaxDisk)))
 	}
-	if len(c.Collect.Sources) > 0 && c.MaxSeriesDisk < minSeriesDisk {
+	if (len(c.Collect.Sources) > 0 || c.Scrape.Enabled) && c.MaxSeriesDisk < minSeriesDisk {
 		errs = append(errs, fmt.Errorf("--max-series-disk %v is less than %v", cli.Bytes(c.MaxSeriesDisk), cli.Bytes(minSeriesDisk)))
 	}
 	if c.Roster.PeerPort == 0 {

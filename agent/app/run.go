@@ -28,6 +28,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	var done, sampled sync.WaitGroup
 	sampled.Go(func() { a.sampler.Run(sampling) })
 	sampled.Go(func() { a.collector.Run(sampling) })
+	if a.scraper != nil {
+		sampled.Go(func() { a.scraper.Run(sampling) })
+	}
 	done.Go(func() { a.holder.Run(working) })
 	if a.enrol != nil {
 		done.Go(func() { a.enrol.Run(working) })

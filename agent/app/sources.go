@@ -30,10 +30,13 @@ func (a *Agent) sources() []collect.Source {
 	return on
 }
 
-func sourceNames(sources []collect.Source) []labelled.Source {
+func sourceNames(sources []collect.Source, scrapes bool) []labelled.Source {
 	var names []labelled.Source
 	for _, source := range sources {
 		names = append(names, source.Spec().Name)
+	}
+	if scrapes {
+		names = append(names, labelled.Scrape)
 	}
 	return names
 }

@@ -31,12 +31,3 @@ type Spec struct {
 	// and instance.
 	Target labels.Labels
 }
-
-// Names returns the names of sources.
-func Names(sources []Source) []string {
-	names := make([]string, len(sources))
-	for i, s := range sources {
-		names[i] = string(s.Spec().Name)
-	}
-	return names
-}

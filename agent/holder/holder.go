@@ -20,14 +20,16 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 const (
 	// Capabilities are those of an agent that serves [Holder.Handler].
-	Capabilities = peer.Capabilities | roster.CanHold | roster.CanRecord | roster.CanServeSeries
+	Capabilities = peer.Capabilities | roster.CanHold | roster.CanRecord | roster.CanServeSeries | roster.CanServeScraped
 	// DefaultBudget is the default disk space for copies, in bytes. After a scale-down from 100
 	// nodes to 5, each remaining node needs room for the history of 20 nodes.
 	DefaultBudget = 256 << 20
@@ -48,7 +50,7 @@ type Config struct {
 	// SeriesBudget is the disk space for the own node's labelled series, in bytes.
 	SeriesBudget int64
 	// Sources names the sources of labelled series that the agent reads.
-	Sources []string
+	Sources []labelled.Source
 	Ring    *ring.Ring
 	// Silence reports kubelet failures. It may be nil.
 	Silence peer.Silence
@@ -71,6 +73,7 @@ type Holder struct {
 	changes        *changelog.Store
 	series         *series.Store
 	cluster        *clusterlog.Store
+	scraper        Scraper // nil if the agent does not scrape
 
 	// transfers and follows have an element for each running transfer and each followed node.
 	transfers, follows chan struct{}
@@ -152,6 +155,11 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 	forAggregators.HandleFunc("GET "+copies.ClusterPath, h.readCluster)
 	forAggregators.HandleFunc("POST "+copies.ClusterPath, h.writeCluster)
 	forAggregators.HandleFunc("POST "+copies.ClusterDeletePath, h.deleteCluster)
+	if h.scraper != nil {
+		scraping := h.scraper.Handler()
+		forAggregators.Handle(targets.Path, scraping)
+		forAggregators.Handle(targets.CatalogPath, scraping)
+	}
 	forAggregators.Handle("/", peer.Handler(peer.Config{
 		Node: h.cfg.Node, Resolution: h.cfg.Resolution, Retention: h.cfg.Retention, Silence: h.cfg.Silence, ReportGaps: true,
 		Periods: own.Periods,
@@ -170,6 +178,8 @@ func (h *Holder) Handler(debug http.Handler) http.Handler {
 			h.serveHeld(w)
 		case client == h.cfg.ID.Self() && r.Method == http.MethodGet && r.URL.Path == copies.ClusterPath:
 			h.readCluster(w, r)
+		case client == h.cfg.ID.Self() && r.Method == http.MethodGet && r.URL.Path == targets.UpdatePath:
+			h.serveTargets(w)
 		default:
 			h.cfg.ID.Report(&identity.Refusal{Reason: identity.WrongRole, Err: fmt.Errorf("%s is not an aggregator", client)}, r.RemoteAddr)
 			w.Header().Set("Connection", "close")

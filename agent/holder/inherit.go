@@ -33,12 +33,13 @@ func (h *Holder) serveHeld(w http.ResponseWriter) {
 	writeJSON(w, held)
 }
 
-// Inherit takes over the change log, the cluster log, the series, the copies and the orders of the node's
+// Inherit takes over the targets, the change log, the cluster log, the series, the copies and the orders of the node's
 // previous agent at address ("host:port"). Call it after the handover of the ring, so that a restored copy
 // fetches only what that lacks. It continues after a failed transfer and returns the first error. Aggregators
 // repair missing copies, and send the changes of the last minutes again.
 func (h *Holder) Inherit(ctx context.Context, address string) (failed error) {
 	predecessor := remote{name: h.cfg.Node, address: address}
+	h.inheritTargets(ctx, predecessor)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+address+heldPath, nil)
 	if err != nil {
 		return err

@@ -68,7 +68,10 @@ func (h *Holder) Report() copies.Report {
 		Resolution: int64(h.cfg.Resolution / time.Second), Retention: int64(h.cfg.Retention / time.Second),
 		Ring:   copies.History{Periods: h.cfg.Ring.Periods(), Kinds: h.store.OwnKinds(), Bytes: h.cfg.Ring.Bytes()},
 		Budget: h.store.Budget(), Stopping: h.stopping.Load(), RingFull: h.cfg.Ring.Full(),
-		Sources: h.cfg.Sources, Time: time.Now().UnixMilli(), Cluster: h.cluster.Files(),
+		Time: time.Now().UnixMilli(), Cluster: h.cluster.Files(),
+	}
+	for _, source := range h.cfg.Sources {
+		r.Sources = append(r.Sources, string(source))
 	}
 	r.Space = copies.Space{
 		Samples: copies.Usage{Bytes: r.Ring.Bytes, Budget: h.cfg.Ring.Budget()},

@@ -27,6 +27,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -104,17 +105,19 @@ func (n *node) start() {
 	a.ring = ring.Open(ring.Config{Dir: "ring", FS: disk, Resolution: n.every, Retention: retention}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
 	var handler http.Handler
+	var scrapes *scraper.Scraper
 	secure := id.MemberConfig()
 	if n.lacks.Has(roster.CanHold) {
-		n.lacks |= roster.CanRecord | roster.CanServeSeries
+		n.lacks |= roster.CanRecord | roster.CanServeSeries | roster.CanServeScraped
 		secure = id.ServerConfig(identity.Aggregator)
 		handler = peer.Handler(peer.Config{Node: n.name, Resolution: n.every, Retention: retention, Silence: s.Silence, ReportGaps: true}, a.ring, http.NotFoundHandler(), silent, reg)
 	} else {
 		a.holder = holder.New(holder.Config{
 			Node: n.name, Resolution: n.every, Retention: retention, FS: disk, Budget: cmp.Or(n.fleet.budget, holder.DefaultBudget),
-			SeriesBudget: cmp.Or(n.seriesBudget, series.DefaultBudget), Sources: collect.Names(n.sources), Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
+			SeriesBudget: cmp.Or(n.seriesBudget, series.DefaultBudget), Sources: n.sourceNames(), Ring: a.ring, Silence: s.Silence, ID: id, Lookup: a.link.lookup, Dial: a.link.dial,
 			StopTimeout: n.fleet.stopTimeout,
 		}, silent, reg)
+		scrapes = n.newScraper(a, scraper.Env{FS: disk}, reg)
 		handler = a.holder.Handler(http.NotFoundHandler())
 		a.running.Go(func() { a.holder.Run(ctx) })
 	}
@@ -147,6 +150,9 @@ func (n *node) start() {
 			collecting.Go(func() {
 				collect.New(collect.Config{Node: n.name}, sources, a.holder.Series(), silent, reg).Run(sampling)
 			})
+		}
+		if scrapes != nil {
+			collecting.Go(func() { scrapes.Run(sampling) })
 		}
 		n.sample(sampling, s)
 		collecting.Wait()

@@ -1,0 +1,50 @@
+package holder
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// A Scraper scrapes the node's targets. *scraper.Scraper implements it.
+type Scraper interface {
+	// Handler serves aggregators.
+	Handler() http.Handler
+	// Update returns the update for the node's next agent, which passes it to Apply.
+	Update() targets.Update
+	Apply(targets.Update) targets.Reply
+}
+
+// SetScraper makes the holder serve the routes of a scraper, and take over its targets. It must be called before
+// [Holder.Handler] and [Holder.Inherit].
+func (h *Holder) SetScraper(s Scraper) { h.scraper = s }
+
+func (h *Holder) serveTargets(w http.ResponseWriter) {
+	var u targets.Update
+	if h.scraper != nil {
+		u = h.scraper.Update()
+	}
+	writeJSON(w, u)
+}
+
+// inheritTargets takes over the predecessor's targets, so that scraping has no gap. After a failure, an aggregator
+// sends them once this agent has joined.
+func (h *Holder) inheritTargets(ctx context.Context, predecessor remote) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+predecessor.address+targets.UpdatePath, nil)
+	if err != nil || h.scraper == nil {
+		return
+	}
+	var u targets.Update
+	err = h.exchange(req, predecessor, func(resp *http.Response, _ *connection) error {
+		return json.NewDecoder(io.LimitReader(resp.Body, targets.MaxBody)).Decode(&u)
+	})
+	if err := cmp.Or(err, u.List.Validate()); err != nil {
+		h.log.Info("targets not taken over from the previous agent", "err", err)
+		return
+	}
+	h.scraper.Apply(u)
+}

@@ -1,0 +1,235 @@
+package scraper
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+const (
+	// maxSpareLines limits the cached lines of a target that the budget of no series includes, in bytes, and
+	// maxConfinedSpareLines those of a confined one. Further lines are relabelled at each scrape.
+	maxSpareLines, maxConfinedSpareLines = 8 << 20, 128 << 10
+	// lineOverhead is the memory of a cached line without its text, in bytes.
+	lineOverhead = 64
+	// maxLargest is the length of [targets.Status.Largest].
+	maxLargest = 10
+)
+
+// A cache holds the series of a target's last successful scrape, and those of the current one. It finds them by the text
+// of their lines, because relabelling takes most of the time of a scrape.
+type cache struct {
+	account *account
+	scrape  uint32 // the number of the current scrape
+
+	lines   map[string]*line
+	series  map[labels.Labels]*series
+	metrics map[string]*metric
+	text    block.Text
+	// spareBytes is the memory of the lines that are not charged to the account.
+	spareBytes int
+}
+
+// A line is the result of relabelling the text before a sample's value.
+type line struct {
+	series *series // nil if the line is dropped
+	seen   uint32  // the last scrape that had the line
+	spare  bool    // it counts towards spareBytes
+}
+
+type series struct {
+	labels labels.Labels
+	metric *metric
+	// t and v are the latest sample, and seen is its scrape. t is in Unix milliseconds.
+	t    int64
+	v    float64
+	seen uint32
+	// timed is set if the target has set t.
+	timed bool
+	// stored is set once a sample is in the store. open is set while the series needs a stale marker when it ends.
+	stored, open bool
+	// hasLine is set while the cache has a line of the series that is not spare.
+	hasLine bool
+}
+
+type metric struct {
+	targets.Metric
+	series int
+}
+
+func newCache(a *account) *cache {
+	return &cache{account: a, lines: map[string]*line{}, series: map[labels.Labels]*series{}, metrics: map[string]*metric{}}
+}
+
+// addSeries adds a new series, which the target has exposed under some name. The error is a [limitError].
+func (c *cache) addSeries(l labels.Labels, exposedName string, of *family) (*series, error) {
+	name := l.Get(model.NameLabel)
+	m := c.metrics[name]
+	before := c.text.Bytes
+	c.text.Add(l)
+	more := usage{series: 1, labelBytes: int(l.ByteSize()), text: c.text.Bytes - before}
+	if m == nil {
+		m = &metric{Metric: describe(strings.Clone(name), exposedName, of)}
+		more.text += m.textBytes()
+	}
+	if err := c.account.grow(more); err != nil {
+		return nil, err
+	}
+	s := &series{labels: l, metric: m}
+	c.series[l], c.metrics[m.Name] = s, m
+	m.series++
+	return s, nil
+}
+
+// describe returns the description of a metric that was exposed under some name, after the comments of a family.
+func describe(name, exposedName string, of *family) targets.Metric {
+	suffix, ok := strings.CutPrefix(exposedName, string(of.name))
+	if !ok || !slices.Contains([]string{"", "_bucket", "_count", "_created", "_gcount", "_gsum", "_info", "_sum", "_total"}, suffix) {
+		return targets.Metric{Name: name}
+	}
+	m := targets.Metric{Name: name, Type: string(of.kind), Help: strings.ToValidUTF8(string(of.help), "")}
+	if family, ok := strings.CutSuffix(name, suffix); ok && suffix != "" {
+		m.Family = family
+	}
+	return m
+}
+
+// textBytes counts a quarter of the help, because only the memory holds it, and not each block.
+func (m *metric) textBytes() int { return len(m.Help) / 4 }
+
+// addLine caches a line if there is room. The budget of a series includes one line that is no longer than its labels.
+func (c *cache) addLine(text []byte, l *line) {
+	if s := l.series; s != nil && !s.hasLine && len(text) <= int(s.labels.ByteSize()) {
+		s.hasLine = true
+	} else {
+		limit := maxSpareLines
+		if c.account.namespace != nil {
+			limit = maxConfinedSpareLines
+		}
+		if c.spareBytes+len(text)+lineOverhead > limit {
+			return
+		}
+		l.spare = true
+		c.spareBytes += len(text) + lineOverhead
+	}
+	c.lines[string(text)] = l
+}
+
+// forgetLines makes the next scrape relabel all lines.
+func (c *cache) forgetLines() {
+	c.removeLines(func(*line) bool { return true })
+}
+
+// commit ends a successful scrape. It appends its samples, and a stale marker at the time t for each series that it
+// lacked. A series whose target sets its times gets a marker only if endsTimed is set.
+func (c *cache) commit(samples []labelled.Sample, t int64, endsTimed bool) []labelled.Sample {
+	missing := false
+	for _, s := range c.series {
+		if s.seen == c.scrape {
+			samples = append(samples, labelled.Sample{Labels: s.labels, T: s.t, V: s.v})
+			s.stored, s.open = true, !s.timed || endsTimed
+		} else {
+			samples = s.appendEnd(samples, t)
+			missing = true
+		}
+	}
+	if missing {
+		c.removeSeries(func(s *series) bool { return s.seen != c.scrape }, true)
+	}
+	c.removeLines(func(l *line) bool { return l.seen != c.scrape })
+	return samples
+}
+
+// abort ends a scrape that has failed. It appends a stale marker at the time t for each series. The stored ones stay
+// in the cache, so that a target keeps its share of the budget while it is down.
+func (c *cache) abort(samples []labelled.Sample, t int64) []labelled.Sample {
+	for _, s := range c.series {
+		samples = s.appendEnd(samples, t)
+	}
+	c.removeSeries(func(s *series) bool { return !s.stored }, false)
+	c.removeLines(func(l *line) bool { return l.series != nil && !l.series.stored })
+	return samples
+}
+
+// release empties the cache after [cache.abort].
+func (c *cache) release() {
+	c.account.shrinkTo(usage{}, true)
+	*c = *newCache(c.account)
+}
+
+// appendEnd appends a stale marker at the time t, if the series needs one.
+func (s *series) appendEnd(samples []labelled.Sample, t int64) []labelled.Sample {
+	if !s.open {
+		return samples
+	}
+	s.open = false
+	return append(samples, staleMarker(s.labels, t))
+}
+
+func staleMarker(series labels.Labels, t int64) labelled.Sample {
+	return labelled.Sample{Labels: series, T: t, V: math.Float64frombits(value.StaleNaN)}
+}
+
+// removeSeries removes some series, and lowers the account to the others. See [account.shrinkTo] for stored.
+func (c *cache) removeSeries(remove func(*series) bool, stored bool) {
+	rest := usage{}
+	c.text = block.Text{}
+	for key, s := range c.series {
+		if remove(s) {
+			delete(c.series, key)
+			s.metric.series--
+			continue
+		}
+		c.text.Add(s.labels)
+		rest = rest.plus(usage{series: 1, labelBytes: int(s.labels.ByteSize())})
+	}
+	maps.DeleteFunc(c.metrics, func(_ string, m *metric) bool { return m.series == 0 })
+	rest.text = c.text.Bytes
+	for _, m := range c.metrics {
+		rest.text += m.textBytes()
+	}
+	c.account.shrinkTo(rest, stored)
+}
+
+func (c *cache) removeLines(remove func(*line) bool) {
+	for text, l := range c.lines {
+		if !remove(l) {
+			continue
+		}
+		delete(c.lines, text)
+		if l.spare {
+			c.spareBytes -= len(text) + lineOverhead
+		} else {
+			l.series.hasLine = false
+		}
+	}
+}
+
+// largest returns the metrics with the most series.
+func (c *cache) largest() []targets.Count {
+	all := make([]targets.Count, 0, len(c.metrics))
+	for name, m := range c.metrics {
+		all = append(all, targets.Count{Metric: name, Series: m.series})
+	}
+	slices.SortFunc(all, func(a, b targets.Count) int { return cmp.Or(b.Series-a.Series, cmp.Compare(a.Metric, b.Metric)) })
+	return slices.Clone(all[:min(len(all), maxLargest)])
+}
+
+// catalog describes the metrics, sorted by name.
+func (c *cache) catalog() []targets.Metric {
+	all := make([]targets.Metric, 0, len(c.metrics))
+	for _, name := range slices.Sorted(maps.Keys(c.metrics)) {
+		all = append(all, c.metrics[name].Metric)
+	}
+	return all
+}

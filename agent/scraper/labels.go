@@ -1,0 +1,127 @@
+package scraper
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	prommodel "github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// maxLabels limits the labels of a series. Queries between members allow twice as many.
+const maxLabels = 128
+
+// A labeler gives the series of one target their final labels.
+type labeler struct {
+	target    *targets.Target
+	pool      *targets.Pool
+	relabeler targets.Relabeler
+	reserved  []string // sorted
+}
+
+// A verdict says what becomes of a line of a response.
+type verdict int
+
+const (
+	kept verdict = iota
+	// dropped is the result of a rule of the monitor.
+	dropped
+	// refused means that the series has a name or a job of Rollcall's own.
+	refused
+)
+
+// label returns the labels of a series that the target has exposed. An error fails the scrape. It overwrites b.
+func (l *labeler) label(b *labels.Builder, exposed labels.Labels) (labels.Labels, verdict, error) {
+	if name, twice := exposed.HasDuplicateLabelNames(); twice {
+		return exposed, dropped, fmt.Errorf("the label %.64q occurs twice", name)
+	}
+	b.Reset(exposed)
+	l.addTargetLabels(b, exposed)
+	keep, err := l.relabeler.Apply(b)
+	if err != nil || !keep {
+		return exposed, dropped, err
+	}
+	if l.target.Confined {
+		forceNamespace(b, l.target.Pod.Namespace)
+	}
+	series := b.Labels()
+	if l.isReserved(series) {
+		return series, refused, nil
+	}
+	return series, kept, l.check(series)
+}
+
+// addTargetLabels adds the target's labels. Unless the pool honours the exposed ones, those with the same names get the
+// prefix exported_.
+func (l *labeler) addTargetLabels(b *labels.Builder, exposed labels.Labels) {
+	var displaced []labels.Label
+	l.target.Labels.Range(func(own labels.Label) {
+		if l.pool.HonorLabels && exposed.Has(own.Name) {
+			return
+		}
+		if value := exposed.Get(own.Name); value != "" {
+			displaced = append(displaced, labels.Label{Name: own.Name, Value: value})
+		}
+		b.Set(own.Name, own.Value)
+	})
+	slices.SortStableFunc(displaced, func(a, b labels.Label) int { return len(a.Name) - len(b.Name) })
+	for _, label := range displaced {
+		export(b, label)
+	}
+}
+
+// export sets a label under the first free name that repeated prefixes give.
+func export(b *labels.Builder, l labels.Label) {
+	name := prommodel.ExportedLabelPrefix + l.Name
+	for b.Get(name) != "" {
+		name = prommodel.ExportedLabelPrefix + name
+	}
+	b.Set(name, l.Value)
+}
+
+// forceNamespace sets the label namespace. It exports another value, so that series stay distinct.
+func forceNamespace(b *labels.Builder, namespace string) {
+	if other := b.Get(model.NamespaceLabel); other != "" && other != namespace {
+		export(b, labels.Label{Name: model.NamespaceLabel, Value: other})
+	}
+	b.Set(model.NamespaceLabel, namespace)
+}
+
+func (l *labeler) isReserved(series labels.Labels) bool {
+	name := series.Get(model.NameLabel)
+	_, listed := slices.BinarySearch(l.reserved, name)
+	confined := l.target.Confined
+	mimics := targets.IsReservedPrefix(name) || targets.IsScrapeMetric(name)
+	return listed || confined && mimics || targets.IsReservedJob(series.Get(targets.JobLabel), confined)
+}
+
+// check applies the limits of the monitor and of the store.
+func (l *labeler) check(series labels.Labels) error {
+	limits := l.pool.Limits
+	switch {
+	case !series.Has(model.NameLabel):
+		return errors.New("the series has no name after relabelling")
+	case !series.IsValid(prommodel.UTF8Validation):
+		return errors.New("the labels are not valid UTF-8")
+	case series.ByteSize() > block.MaxLabelBytes:
+		return fmt.Errorf("the labels exceed %d bytes", block.MaxLabelBytes)
+	case series.Len() > maxLabels:
+		return fmt.Errorf("the series has more than %d labels", maxLabels)
+	case limits.Labels > 0 && series.Len() > limits.Labels:
+		return fmt.Errorf("the series has more labels than the labelLimit of %d", limits.Labels)
+	}
+	return series.Validate(func(label labels.Label) error {
+		switch {
+		case limits.LabelNameBytes > 0 && len(label.Name) > limits.LabelNameBytes:
+			return fmt.Errorf("the label name %.64q exceeds the labelNameLengthLimit of %d", label.Name, limits.LabelNameBytes)
+		case limits.LabelValueBytes > 0 && len(label.Value) > limits.LabelValueBytes:
+			return fmt.Errorf("the value of %.64q exceeds the labelValueLengthLimit of %d", label.Name, limits.LabelValueBytes)
+		}
+		return nil
+	})
+}

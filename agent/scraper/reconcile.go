@@ -1,0 +1,101 @@
+package scraper
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// reconcile starts, updates and stops loops, so that they match the list.
+func (s *Scraper) reconcile(ctx context.Context) {
+	u, _ := s.current()
+	if u.List == nil {
+		return
+	}
+	wanted := map[string]*targets.Target{}
+	for _, t := range u.List.Targets {
+		wanted[t.ID()] = t
+	}
+	for id, l := range s.loops {
+		// Its budget depends on whether a target is confined.
+		if t := wanted[id]; t == nil || t.Confined != l.settings.Load().target.Confined {
+			l.stop(errRemoved)
+			<-l.done // A new target may have the same series.
+			s.mu.Lock()
+			delete(s.loops, id)
+			s.mu.Unlock()
+		}
+	}
+	compiled := map[string]targets.Relabeler{} // by pool
+	for id, t := range wanted {
+		l := s.loops[id]
+		switch {
+		case l == nil:
+			s.start(ctx, id, s.settingsOf(t, &u, compiled))
+		case !l.settings.Load().match(t, &u):
+			l.settings.Store(s.settingsOf(t, &u, compiled))
+		}
+	}
+}
+
+// start starts the loop of a target.
+func (s *Scraper) start(ctx context.Context, id string, of *settings) {
+	var confinedTo string
+	if of.target.Confined {
+		confinedTo = of.target.Pod.Namespace
+	}
+	l := &loop{scraper: s, id: id, done: make(chan struct{}), cache: newCache(s.budget.open(confinedTo))}
+	l.settings.Store(of)
+	status := &targets.Status{ID: id, Health: targets.HealthUnknown}
+	if of.skipped != nil {
+		status.Error = of.skipped.Error()
+	}
+	l.status.Store(status)
+	ctx, l.stop = context.WithCancelCause(ctx)
+	s.mu.Lock()
+	s.loops[id] = l
+	s.mu.Unlock()
+	go l.run(ctx)
+}
+
+// match reports whether the settings are those of a target in an update.
+func (of *settings) match(t *targets.Target, u *targets.Update) bool {
+	return *of.target == *t && reflect.DeepEqual(of.pool, u.List.Pools[t.Pool]) &&
+		of.credentials == u.Credentials[t.Pool] && slices.Equal(of.reserved, u.List.Reserved)
+}
+
+// settingsOf returns the settings of a target in an update.
+func (s *Scraper) settingsOf(t *targets.Target, u *targets.Update, compiled map[string]targets.Relabeler) *settings {
+	pool := u.List.Pools[t.Pool]
+	of := &settings{labeler: labeler{target: t, pool: pool, reserved: u.List.Reserved}, credentials: u.Credentials[t.Pool]}
+	of.skipped = cmp.Or(t.Validate(), s.unreachable(t))
+	if of.skipped != nil {
+		return of
+	}
+	if _, ok := compiled[t.Pool]; !ok {
+		relabeler, err := targets.NewRelabeler(pool.MetricRelabelings, pool.Untrusted)
+		if err != nil {
+			of.skipped = fmt.Errorf("metricRelabelings: %w", err)
+			return of
+		}
+		compiled[t.Pool] = relabeler
+	}
+	of.relabeler = compiled[t.Pool]
+	return of
+}
+
+// unreachable returns the reason why this agent does not scrape a valid target, or nil.
+func (s *Scraper) unreachable(t *targets.Target) error {
+	switch {
+	case len(s.env.Namespaces) > 0 && !slices.Contains(s.env.Namespaces, t.Pod.Namespace):
+		return errors.New("the pod's namespace is not among the agent's --namespaces")
+	case t.Loopback && t.IP != s.env.Address:
+		return errors.New("the pod listens only at the node's loopback address; turn on the component host-network, or bind the pod to another address")
+	}
+	return nil
+}

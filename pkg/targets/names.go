@@ -1,0 +1,60 @@
+package targets
+
+import (
+	"slices"
+	"strings"
+)
+
+// JobLabel is the label that holds a target's job.
+const JobLabel = "job"
+
+// The jobs of the built-in targets, as kube-prometheus-stack names them.
+const (
+	APIServer         = "apiserver"
+	ControllerManager = "kube-controller-manager"
+	CoreDNS           = "coredns"
+	Etcd              = "kube-etcd"
+	Scheduler         = "kube-scheduler"
+)
+
+// OwnJobs returns the jobs whose metrics Rollcall has without scraping.
+func OwnJobs() []string { return []string{"kube-state-metrics", "kubelet", "node-exporter"} }
+
+// BuiltinJobs returns the jobs of the built-in targets.
+func BuiltinJobs() []string { return []string{APIServer, ControllerManager, CoreDNS, Etcd, Scheduler} }
+
+// IsReservedJob reports whether the series of a target must not have a job.
+func IsReservedJob(job string, confined bool) bool {
+	return slices.Contains(OwnJobs(), job) || confined && slices.Contains(BuiltinJobs(), job)
+}
+
+// IsReservedPrefix reports whether a metric name looks like one of Rollcall's own. Confined targets cannot supply it.
+func IsReservedPrefix(metric string) bool {
+	prefix, _, found := strings.Cut(metric, "_")
+	return found && slices.Contains([]string{"container", "kube", "kubelet", "node"}, prefix)
+}
+
+// The metrics that describe each scrape, as in Prometheus.
+const (
+	Up             = "up"
+	ScrapeDuration = "scrape_duration_seconds"
+	SamplesScraped = "scrape_samples_scraped"
+	SamplesKept    = "scrape_samples_post_metric_relabeling"
+	SeriesAdded    = "scrape_series_added"
+)
+
+// IsScrapeMetric reports whether a name is that of one of [ScrapeMetrics].
+func IsScrapeMetric(name string) bool {
+	return slices.Contains([]string{Up, ScrapeDuration, SamplesScraped, SamplesKept, SeriesAdded}, name)
+}
+
+// ScrapeMetrics describes the metrics of each scrape.
+func ScrapeMetrics() []Metric {
+	return []Metric{
+		{Name: Up, Type: "gauge", Help: "1 if the scrape succeeded, else 0."},
+		{Name: ScrapeDuration, Type: "gauge", Help: "Duration of the scrape."},
+		{Name: SamplesScraped, Type: "gauge", Help: "Samples that the target returned."},
+		{Name: SamplesKept, Type: "gauge", Help: "Samples that remained after metric relabelling."},
+		{Name: SeriesAdded, Type: "gauge", Help: "Series that were new in the scrape."},
+	}
+}

@@ -1,0 +1,113 @@
+package targets
+
+import (
+	"errors"
+	"time"
+)
+
+// ErrOff means that an agent does not scrape.
+var ErrOff = errors.New("the agent of the pod's node runs without --scrape")
+
+// The routes of the peer API, which use JSON. An agent that does not scrape responds with status 404.
+const (
+	// Path takes a POST of an [Update], and returns a [Reply]. A GET returns a list of [Status].
+	Path = "/peer/v1/targets"
+	// CatalogPath returns the list of [Metric] whose [Catalog.Hash] is in the parameter [HashParam].
+	CatalogPath = "/peer/v1/targets/catalog"
+	HashParam   = "hash"
+	// UpdatePath returns the current [Update], with its list. Only the node's next agent may request it.
+	UpdatePath = "/peer/v1/targets/update"
+)
+
+const (
+	// MaxBody limits a request or a response, in bytes.
+	MaxBody = 16 << 20
+	// ConfirmEvery is the longest time between two updates from an aggregator.
+	ConfirmEvery = time.Minute
+)
+
+// An Update sets or confirms the targets of a node.
+type Update struct {
+	// Hash identifies the list. List is nil if the agent probably has it.
+	Hash string `json:"hash"`
+	List *List  `json:"list,omitempty"`
+	// Serial is the highest resource version that the aggregator has seen. An agent prefers the list with the higher one.
+	Serial uint64 `json:"serial,omitempty"`
+	// Credentials has an element for each pool that needs one. Agents keep them, and the token, only in memory.
+	Credentials map[string]Credentials `json:"credentials,omitempty"`
+	Token       Token                  `json:"token,omitzero"`
+}
+
+// Credentials authenticate the agent to the targets of a pool.
+type Credentials struct {
+	// Authorization is the value of that header.
+	Authorization string `json:"authorization,omitempty"`
+	// Cert and Key are in PEM.
+	Cert string `json:"cert,omitempty"`
+	Key  string `json:"key,omitempty"`
+}
+
+// A Token belongs to a service account that may only get /metrics.
+type Token struct {
+	Value string `json:"value,omitempty"`
+	// Lifetime is the time that remains. It is relative, because the clocks of nodes may be wrong.
+	Lifetime time.Duration `json:"lifetime,omitempty"`
+}
+
+// A Reply is the response to an [Update].
+type Reply struct {
+	// NeedsList is set if the update had no list, and the agent has another.
+	NeedsList bool `json:"needsList,omitempty"`
+	// Outdated is set if the agent has kept a list with a higher serial.
+	Outdated bool `json:"outdated,omitempty"`
+	// Catalogs has the distinct catalogs of the targets that are scraped.
+	Catalogs []Catalog `json:"catalogs,omitempty"`
+}
+
+// A Catalog identifies the metrics of a target. Replicas usually have the same.
+type Catalog struct {
+	// Namespace and Job are the values of the target's labels.
+	Namespace string `json:"namespace,omitempty"`
+	Job       string `json:"job,omitempty"`
+	// Hash is empty if the target has no metrics.
+	Hash string `json:"hash,omitempty"`
+}
+
+// A Metric describes the series with one name.
+type Metric struct {
+	Name string `json:"name"`
+	// Family is the name in the line TYPE, if that differs.
+	Family string `json:"family,omitempty"`
+	Type   string `json:"type,omitempty"`
+	Help   string `json:"help,omitempty"`
+}
+
+// The values of [Status.Health], as in Prometheus.
+const (
+	HealthUp      = "up"
+	HealthDown    = "down"
+	HealthUnknown = "unknown"
+)
+
+// A Status describes the last scrape of a target.
+type Status struct {
+	// ID is the result of [Target.ID].
+	ID     string `json:"id"`
+	Health string `json:"health"`
+	// Error is why the target is down, or why it is not scraped.
+	Error    string        `json:"error,omitempty"`
+	Scraped  time.Time     `json:"scraped,omitzero"`
+	Duration time.Duration `json:"duration,omitempty"`
+	Series   int           `json:"series,omitempty"`
+	// Largest has the metrics with the most series, in descending order. If the target has exceeded a limit, they
+	// are those up to that point.
+	Largest []Count `json:"largest,omitempty"`
+	// Notes describe the samples that were not stored although the target is up.
+	Notes []string `json:"notes,omitempty"`
+}
+
+// A Count is the number of a metric's series.
+type Count struct {
+	Metric string `json:"metric"`
+	Series int    `json:"series"`
+}

@@ -54,7 +54,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringSliceVar(&c.Rules.Disabled, "alert-disable", nil, "names of built-in alerts to leave out")
 	fs.StringSliceVar(&c.Rules.Paths, "alert-rules", nil, "files or directories with rules in Prometheus' format; reloaded when they change")
 	fs.BoolVar(&c.Rules.Objects, "alert-prometheus-rules", false, "load rules from PrometheusRule objects, if that resource exists")
-	fs.StringSliceVar(&c.Rules.TrustedNamespaces, "alert-trusted-namespaces", nil, "namespaces whose PrometheusRule objects see the whole cluster; others see only their own namespace")
+	fs.StringSliceVar(&c.Rules.TrustedNamespaces, "alert-trusted-namespaces", nil, "namespaces whose PrometheusRule objects see the whole cluster, and whose monitors may select in it; others are confined to their own namespace")
 	timetext.DurationVar(fs, &c.Interval, "alert-interval", DefaultInterval, "time between evaluations of the groups of rules that set no interval")
 	fs.StringToStringVar(&c.Labels, "alert-labels", nil, "labels to add to all notifications, such as cluster=prod")
 	fs.StringSliceVar(&c.Alertmanagers, "alertmanager", nil, "URLs of Alertmanagers; each gets all alerts")

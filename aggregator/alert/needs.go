@@ -3,6 +3,7 @@ package alert
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
@@ -11,12 +12,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // A Catalogue reports which selectors can have no series in this cluster. [promql.Evaluator] implements it.
 type Catalogue interface {
 	Unavailable(ctx context.Context, text string) []promql.Lack
 	Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report
+	Scrapable(exprs, unknown []string) (missing, awaited []string)
 }
 
 // needs describes what a rule reads, including what it reads through recording rules.
@@ -25,6 +28,8 @@ type needs struct {
 	exprs []string
 	// unknown lists the metrics that Rollcall does not have.
 	unknown []string
+	// awaited lists those of them that a target could have, although none had them at the last call of [needs.lacks].
+	awaited []string
 	// absence is set if a series that is missing can add to the result.
 	absence bool
 	// shortfall is set if the rule matches a sum or count that is too low, as missing series make it.
@@ -98,7 +103,9 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 
 // lacks returns what the rule needs and cannot get at present.
 func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope) (all []promql.Lack) {
-	for _, name := range n.unknown {
+	var missing []string
+	missing, n.awaited = c.Scrapable(n.exprs, n.unknown)
+	for _, name := range missing {
 		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
 	}
 	for _, text := range n.exprs {
@@ -127,10 +134,14 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope) (all 
 	return nil
 }
 
-// warning describes the selectors that can never match, if the rule works without them.
+// warning describes the selectors that can never match, if the rule works without them, and the metrics that it awaits.
 func (n *needs) warning() string {
-	if n.unreachable == nil {
-		return ""
+	var all []string
+	if n.unreachable != nil && n.unreachable.Warning() != "" {
+		all = append(all, n.unreachable.Warning())
 	}
-	return n.unreachable.Warning()
+	if len(n.awaited) > 0 {
+		all = append(all, "no target has reported "+obs.Some(n.awaited, len(n.awaited)))
+	}
+	return strings.Join(all, "; ")
 }

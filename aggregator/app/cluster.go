@@ -17,12 +17,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A Cluster provides the components that need a Kubernetes client or server. Package cluster
@@ -78,6 +80,10 @@ type Connection struct {
 	AlertStates, Notifications shared.Store
 	// Placements records where the pods of each namespace have run.
 	Placements fleet.Placements
+	// Discovery has the targets of each node, and is required if Config.Scrape is enabled. Services must run it.
+	// ScrapeToken returns the token for the targets that need one.
+	Discovery   *discovery.Discovery
+	ScrapeToken func(context.Context) (targets.Token, error)
 	// Allocatable returns the resources that a node offers to pods.
 	Allocatable func(node string) model.Resources
 	// Authority installs certificates in Env.Identity. It is required if Config.Authority is set.

@@ -78,6 +78,7 @@ type Config struct {
 	Compat  promcompat.Config
 	SQL     sqlsink.Config
 	Alerts  alert.Config
+	Scrape  ScrapeConfig
 
 	// Gossip replaces memberlist, and Bind replaces [obs.Listen], unless they are nil. With these and the
 	// dialers of Agents and Alerts, a simulation runs an aggregator without a network.
@@ -117,6 +118,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	c.Compat.AddFlags(fs)
 	c.SQL.AddFlags(fs)
 	c.Alerts.AddFlags(fs)
+	c.Scrape.addFlags(fs)
 	c.Identity.AddFlags(fs)
 	c.Roster.AddFlags(fs)
 	c.scraper.addFlags(fs)
@@ -129,7 +131,7 @@ func (c *Config) Validate() error {
 	if c.Cluster != nil {
 		errs = append(errs, c.Cluster.Validate(c))
 	}
-	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.Alerts.Validate(), c.validateDashboard())
+	errs = append(errs, c.Placement.Validate(), c.PromQL.Validate(), c.Alerts.Validate(), c.Scrape.validate(), c.validateDashboard())
 	if !c.Standalone {
 		errs = append(errs, c.validateIdentity(), obs.RequireLoopback("--debug-listen", c.DebugListen))
 	}
@@ -180,6 +182,7 @@ func (c *Config) complete(version string) {
 		c.Bind = obs.Listen
 	}
 	c.Agents.Resolution = c.Resolution
+	c.Alerts.Rules.Scrapes = c.Scrape.Enabled
 	c.applyScraperFlags()
 	c.Roster.Name, c.Roster.Role, c.Roster.Version = c.Name, identity.Aggregator, version
 }

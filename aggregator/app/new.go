@@ -128,6 +128,15 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.members, a.agents = members, client
 	a.closers = []func(){client.Close, fan.Close, newest.Close, board.Close}
 
+	// The delivery of targets to agents, which is nil if scraping is off.
+	scraping, err := a.newSender(&cfg, kube)
+	if err != nil {
+		return err
+	}
+	if scraping != nil {
+		cfg.PromQL.Scraped = scraping.Catalog()
+	}
+
 	// PromQL and the alerts, whose manager is nil if they are off.
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, inv.Objects(kube.Objects), fan.Memory()
 	cfg.PromQL.Retention = a.fleet.Retention
@@ -173,6 +182,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))
 	prom := prometheus.New(evaluator, alertsFor(anyone), reg)
+	if scraping != nil {
+		prom.SetScraping(scraping)
+	}
 	prom.AddTo(open)
 	prom.WithFleet(restricted, alertsFor(callersOnly)).AddTo(callers)
 	site := web.Config{Resolution: cfg.Resolution, States: kube.Objects != nil}
@@ -207,6 +219,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	pages := append(services.Pages, inv.Page(), changes.page)
 	a.work = append(a.work, changes.work...)
 	a.work, pages = append(a.work, alerting.work...), append(pages, alerting.pages...)
+	if scraping != nil {
+		a.work, pages = append(a.work, scraping.Run), append(pages, scraping.Page())
+	}
 	if kube.Direct != nil {
 		a.work, pages = append(a.work, reader.Run), append(pages, reader.Page())
 	}

@@ -46,6 +46,8 @@ type selection struct {
 	older bool
 	// latest is set if the query reads the snapshot instead of the agents.
 	latest bool
+	// everywhere is set if the namespaces of the grant rule out no node.
+	everywhere bool
 }
 
 func (s *selection) period() period.Period { return (&Target{From: s.from, To: s.to}).period() }
@@ -79,7 +81,9 @@ type plan struct {
 // plan returns the targets of a selection under a grant that is not empty.
 func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selection, timeout time.Duration) (plan, error) {
 	s.node, s.where = g.Routing(s.node, s.where)
-	s.where = g.Narrow(s.where)
+	if !s.everywhere {
+		s.where = g.Narrow(s.where)
+	}
 	nodes, err := f.nodes(known, s.node)
 	if err != nil {
 		return plan{}, err

@@ -53,6 +53,9 @@ func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations i
 			o.Scope.Nodes = !nodes.Empty()
 		}
 	}
+	if o.Scraped { // A trusted target may give its series any namespace and pod, so the labels rule out no node.
+		op.namespace, op.pod, op.where, op.everywhere = "", "", nil, true
+	}
 	if _, routing := op.grant.Routing("", op.where); routing.Constrains(model.NodeLabel) {
 		o.Matchers = o.Matchers.Without(o.NodeLabels()...) // Only the nodes that match are queried.
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // DefaultMaxSamples is the default of [Config.MaxSamples]. It is an hour of 20,000 containers,
@@ -45,8 +46,19 @@ type Config struct {
 	Recordings func() *recording.Set
 	// Journal provides ALERTS and Rollcall's own health. It may be nil.
 	Journal *journal.Journal
+	// Scraped is nil if scraping is off. Selectors then match no scraped series.
+	Scraped Scraped
 	// NoPushdown makes Prometheus' engine compute everything from raw reads. Tests compare results with it.
 	NoPushdown bool
+}
+
+// Scraped describes what targets have recently had. *delivery.Catalog implements it.
+type Scraped interface {
+	// Has reports whether any has had a metric, and HasJob whether any has had one of [targets.BuiltinJobs].
+	Has(metric string) bool
+	HasJob(job string) bool
+	// Metrics returns the metrics of some namespaces by name. The caller owns the map.
+	Metrics(visible func(namespace string) bool) map[string]targets.Metric
 }
 
 // hasLongRetention reports whether there may be long queries.

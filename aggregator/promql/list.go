@@ -115,6 +115,9 @@ func (l *listing) list(ctx context.Context, all []selector.Selector, each func(l
 		if err := l.listCollected(ctx, m, each); err != nil {
 			return err
 		}
+		if err := l.listScraped(ctx, m, each); err != nil {
+			return err
+		}
 		for _, r := range m.Rules {
 			if err := l.listComputed(ctx, r, m.Matchers, each); err != nil {
 				return err

@@ -2,6 +2,7 @@ package promql
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -13,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -81,6 +83,17 @@ func CheckRange(start, end time.Time, step time.Duration) error {
 
 // evaluate parses, plans and runs a query. A step of 0 makes it an instant query.
 func (s *Session) evaluate(ctx context.Context, text string, start, end time.Time, step time.Duration) (*Result, error) {
+	result, err := s.evaluateOnce(ctx, text, start, end, step)
+	view := s.evaluator.resolver.View
+	if !errors.Is(err, eval.ErrMoved) || view.Moved {
+		return result, err
+	}
+	view.Moved = true
+	return s.querier().in(view).session.evaluateOnce(ctx, text, start, end, step)
+}
+
+// evaluateOnce is like evaluate, but may fail with [eval.ErrMoved].
+func (s *Session) evaluateOnce(ctx context.Context, text string, start, end time.Time, step time.Duration) (*Result, error) {
 	e := s.evaluator
 	expr, err := s.parse(ctx, text)
 	if err != nil {

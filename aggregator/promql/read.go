@@ -60,6 +60,9 @@ func (q *querier) fetchAll(ctx context.Context, ms model.Matchers, hints *storag
 	if err := q.fetchCollected(ctx, m, hints, set); err != nil {
 		return err
 	}
+	if err := q.fetchScraped(ctx, m, hints, set); err != nil {
+		return err
+	}
 	for _, r := range m.Rules {
 		if err := q.fetchRule(ctx, r, ms, hints, set); err != nil {
 			return err
@@ -122,7 +125,9 @@ func (q *querier) using(r selector.Resolver) *querier {
 // an approximation, or if the selector also matches other metrics.
 func (q *querier) reading(m selector.Selector) *querier {
 	otherRules := slices.ContainsFunc(m.Rules, func(r *catalog.Rule) bool { return len(m.Collected) > 0 || r.Name != m.Rules[0].Name })
-	if len(m.Collected)+len(m.Rules) == 0 || len(m.Approximated)+len(m.Samples)+len(m.Hardware)+len(m.States) == 0 && !otherRules {
+	othersMatch := len(m.Approximated)+len(m.Samples)+len(m.Hardware)+len(m.States) > 0 || otherRules
+	mixed := len(m.Collected)+len(m.Rules) > 0 && othersMatch || m.Scraped && m.CountKnown() > 0
+	if !mixed {
 		return q
 	}
 	v := q.resolver.View

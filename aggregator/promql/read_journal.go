@@ -54,7 +54,7 @@ func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p perio
 			return err
 		}
 	}
-	if p.From < since && len(m.Supplied) == m.Count() {
+	if p.From < since && len(m.Supplied) == m.CountKnown() {
 		for _, name := range m.Supplied {
 			covered.Unwatched = append(covered.Unwatched, coverage.Absence{
 				Kind: name, From: p.From, To: min(p.To, since), Why: coverage.WhyOnlyInMemory,

@@ -65,7 +65,7 @@ func (q *querier) firstInput(ctx context.Context, expr parser.Expr, at seriesset
 	const windows = 100 // per query
 	var inputs []*parser.VectorSelector
 	syntax.EachSelector(expr, func(v *parser.VectorSelector) {
-		if m := q.resolver.Resolve(ctx, v.LabelMatchers); len(m.Samples)+len(m.Collected) > 0 { // Samples begin later than objects.
+		if m := q.resolver.Resolve(ctx, v.LabelMatchers); len(m.Samples)+len(m.Collected) > 0 || m.Scraped { // Samples begin later than objects.
 			inputs = slices.Insert(inputs, 0, v)
 		} else {
 			inputs = append(inputs, v)

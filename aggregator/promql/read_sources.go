@@ -34,6 +34,26 @@ func (q *querier) runSeries(ctx context.Context, mergers ...*eval.Merger) (all [
 	return all, nil
 }
 
+// selectSeries runs a [eval.Select] within the limit of samples. The set accounts for its memory.
+func (q *querier) selectSeries(ctx context.Context, op eval.Operation, set *seriesset.Set) ([]labelled.Series, *eval.Outcome, error) {
+	merger := eval.NewMerger(op, q.cfg.MaxSamples-int(q.points.Load()))
+	merger.Charge(set.Reserve)
+	outcomes, err := q.runSeries(ctx, merger)
+	if _, ok := errors.AsType[*aggregate.TooMuchError](err); ok {
+		return nil, nil, &TooManySamplesError{q.cfg.MaxSamples}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	all := merger.Series()
+	for _, s := range all {
+		if q.points.Add(int64(len(s.Points))) > int64(q.cfg.MaxSamples) {
+			return nil, nil, &TooManySamplesError{q.cfg.MaxSamples}
+		}
+	}
+	return all, &outcomes[0], nil
+}
+
 // selectOperation returns the operation that reads the collected series of a selector.
 func (q *querier) selectOperation(m selector.Selector, hints *storage.SelectHints) eval.Operation {
 	op := eval.Operation{
@@ -58,20 +78,12 @@ func (q *querier) fetchCollected(ctx context.Context, m selector.Selector, hints
 		return nil
 	}
 	op := q.selectOperation(m, hints)
-	merger := eval.NewMerger(op, q.cfg.MaxSamples-int(q.points.Load()))
-	merger.Charge(set.Reserve)
-	outcomes, err := q.runSeries(ctx, merger)
-	if _, ok := errors.AsType[*aggregate.TooMuchError](err); ok {
-		return &TooManySamplesError{q.cfg.MaxSamples}
-	}
+	all, outcome, err := q.selectSeries(ctx, op, set)
 	if err != nil {
 		return err
 	}
 	approximated := map[string][]labelled.Series{} // by metric name
-	for _, s := range merger.Series() {
-		if q.points.Add(int64(len(s.Points))) > int64(q.cfg.MaxSamples) {
-			return &TooManySamplesError{q.cfg.MaxSamples}
-		}
+	for _, s := range all {
 		if len(s.Points) == 0 || s.Points[len(s.Points)-1].T < min(hints.Start, hints.End-eval.Lifetime(s.Interval).Milliseconds()) {
 			continue
 		}
@@ -82,10 +94,10 @@ func (q *querier) fetchCollected(ctx context.Context, m selector.Selector, hints
 		}
 	}
 	for _, name := range m.Approximated {
-		off := approximation.OffNodesOf(&op, &outcomes[0], labelled.FamilyOf(name).Source)
+		off := approximation.OffNodesOf(&op, outcome, labelled.FamilyOf(name).Source)
 		if err := q.approximate(ctx, name, m.Matchers, approximated[name], off, hints, set); err != nil {
 			return err
 		}
 	}
-	return q.reportMissing(&outcomes[0].Coverage, set)
+	return q.reportMissing(&outcome.Coverage, set)
 }

@@ -89,8 +89,8 @@ func (p *pushdown) split(q *querier) {
 // agents cache whole requests.
 func batchesOf(all []*pushdown) (batches [][]*part) {
 	for i := 0; ; i++ {
-		// Older agents can compute the sources, but only in requests without the summary.
-		var ofSummary, ofSources, joins []*part
+		// Older agents can compute the sources, but only in requests without the summary or scraped series.
+		var ofSummary, ofSources, scraped, joins []*part
 		for _, p := range all {
 			switch {
 			case i >= len(p.parts):
@@ -98,16 +98,19 @@ func batchesOf(all []*pushdown) (batches [][]*part) {
 				joins = append(joins, p.parts[i])
 			case p.Op.Summary:
 				ofSummary = append(ofSummary, p.parts[i])
+			case p.Op.Scraped:
+				scraped = append(scraped, p.parts[i])
 			default:
 				ofSources = append(ofSources, p.parts[i])
 			}
 		}
-		if len(joins)+len(ofSummary)+len(ofSources) == 0 {
+		if len(joins)+len(ofSummary)+len(ofSources)+len(scraped) == 0 {
 			return batches
 		}
 		batches = slices.AppendSeq(batches, slices.Chunk(joins, 1))
 		batches = slices.AppendSeq(batches, slices.Chunk(ofSummary, maxFetches))
 		batches = slices.AppendSeq(batches, slices.Chunk(ofSources, maxFetches))
+		batches = slices.AppendSeq(batches, slices.Chunk(scraped, maxFetches))
 	}
 }
 

@@ -72,7 +72,7 @@ func truncate(list []string, hints *storage.LabelHints) []string {
 func (*querier) Close() error { return nil }
 
 // Latest calls each with the latest measurement of every series that matches any selector, in order
-// of metric name. It omits ended series, and holds only one metric in memory at a time. It waits for
+// of metric name. It omits ended series, and holds only one metric in memory at a time, besides the scraped ones. It waits for
 // the memory of each metric separately, because the caller may already have sent the previous ones.
 func (s *Session) Latest(ctx context.Context, all []selector.Selector, each func(name string, l labels.Labels, p aggregate.Point)) error {
 	q := s.querier()
@@ -108,6 +108,9 @@ func (s *Session) Latest(ctx context.Context, all []selector.Selector, each func
 			fetches[name] = append(fetches[name], func(ctx context.Context, set *seriesset.Set) error {
 				return q.fetchCollected(ctx, m.OfMetric(name), hints, set)
 			})
+		}
+		if err := q.addScrapedFetches(ctx, m, hints, fetches); err != nil {
+			return err
 		}
 		for _, r := range m.Rules {
 			fetches[r.Name] = append(fetches[r.Name], func(ctx context.Context, set *seriesset.Set) error {

@@ -3,13 +3,17 @@ package promql
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A Lack is a metric that a query needs and that has no series, with the reason.
@@ -18,6 +22,7 @@ type Lack = reach.Lack
 // Unreachable is like [reach.Check], for the namespaces that the fleet serves. It sends no request.
 func (e *Evaluator) Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report {
 	scope.Served = e.fleet.Policy().Namespaces
+	scope.Scrapes = e.cfg.Scraped != nil
 	return reach.Check(ctx, text, scope)
 }
 
@@ -39,9 +44,14 @@ func (e *Evaluator) Unavailable(ctx context.Context, text string) (lacks []Lack)
 		target := only(model.NameLabel, "job", "metrics_path")
 		var why string
 		name := (&parser.VectorSelector{Name: v.Name, LabelMatchers: only(model.NameLabel)}).String()
-		if m := e.resolver.Resolve(ctx, target); m.Count() > 0 {
+		m := e.resolver.Resolve(ctx, target)
+		switch {
+		case m.Scraped && e.lacksBuiltinJob(target):
+			name = (&parser.VectorSelector{Name: v.Name, LabelMatchers: target}).String()
+			why = "no pod of this job is scraped; see kubectl rollcall targets"
+		case m.Count() > 0:
 			why = e.resolver.WhyUnwatched(m)
-		} else if e.resolver.Resolve(ctx, only(model.NameLabel)).Count() > 0 {
+		case e.resolver.Resolve(ctx, only(model.NameLabel)).CountKnown() > 0:
 			name = (&parser.VectorSelector{Name: v.Name, LabelMatchers: target}).String()
 			why = reach.WhyNoJob
 		}
@@ -50,4 +60,44 @@ func (e *Evaluator) Unavailable(ctx context.Context, text string) (lacks []Lack)
 		}
 	})
 	return lacks
+}
+
+// lacksBuiltinJob reports whether the matchers require a part of the control plane that has no target. In a managed
+// cluster, a rule such as absent(up{job="apiserver"}) would otherwise always fire.
+func (e *Evaluator) lacksBuiltinJob(ms model.Matchers) bool {
+	job := ms.Required(targets.JobLabel)
+	return slices.Contains(targets.BuiltinJobs(), job) && !e.cfg.Scraped.HasJob(job)
+}
+
+// Scrapable divides the result of [recording.Set.Inputs] for some expressions. missing are the metrics that no target is
+// likely to have. awaited are the others that none has had recently. It sends no request.
+func (e *Evaluator) Scrapable(exprs, unknown []string) (missing, awaited []string) {
+	if e.cfg.Scraped == nil || len(unknown) == 0 {
+		return unknown, nil
+	}
+	scrapable := map[string]bool{}
+	for _, text := range exprs {
+		expr, err := e.parser.ParseExpr(text)
+		if err != nil {
+			continue
+		}
+		for _, ms := range parser.ExtractSelectors(expr) {
+			for _, name := range recording.NamesIn(ms) {
+				scrapable[name] = scrapable[name] || catalog.MayBeScraped(ms)
+			}
+		}
+	}
+	for _, name := range unknown {
+		isPattern := strings.HasPrefix(name, model.NameLabel)
+		switch {
+		case !scrapable[name]:
+			missing = append(missing, name)
+		case isPattern || e.cfg.Scraped.Has(name) || targets.IsScrapeMetric(name):
+		case strings.Contains(name, ":") || targets.IsReservedPrefix(name): // It is that of a recording rule, or of an exporter that is skipped.
+			missing = append(missing, name)
+		default:
+			awaited = append(awaited, name)
+		}
+	}
+	return missing, awaited
 }

@@ -79,7 +79,7 @@ func TestDirection(t *testing.T) {
 // layers lists the folders of the aggregator, from the lowest to the highest.
 var layers = [][]string{
 	{"expression", "hardware", "shared", "silence"},
-	{"changelog", "copies", "direct"},
+	{"changelog", "copies", "direct", "scrape"},
 	{"fleet"},
 	{"kube", "promql"},
 	{"alert", "pki", "sink"},

@@ -29,6 +29,7 @@ var othersFlags = map[string][]string{
 	"Thanos":             {"compact", "tsdb"},
 	"apt-get":            {"no-install-recommends"},
 	"curl":               {"data-urlencode"},
+	"etcd":               {"listen-metrics-urls"},
 	"du":                 {"inodes"},
 	"node_exporter":      {"collector"},
 	"kube-state-metrics": {"metric-labels-allowlist"},

@@ -15,6 +15,7 @@ import (
 	kubeobjects "github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/pods"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -43,7 +44,13 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	}
 	watches := watcher.NewMetrics(env.Registry)
 	watched := kubeobjects.New(kubeobjects.Config{Client: client, Recorder: env.Recorder, Silences: env.Silences, Home: "rollcall"}, watches, env.Log)
-	running := pods.New(pods.Config{Pods: client.CoreV1().Pods(""), Feed: watched.Pods}, watches, env.Log, env.Registry)
+	podsConfig := pods.Config{Pods: client.CoreV1().Pods(""), Feed: watched.Pods}
+	var found *discovery.Discovery
+	discover := func(context.Context) {}
+	if f.scraping != nil {
+		found, podsConfig.Targets, discover = f.scraping.discover(env)
+	}
+	running := pods.New(podsConfig, watches, env.Log, env.Registry)
 	watchNodes := func(ctx context.Context) {
 		nodes := watcher.New("nodes", func() string { return "" }, env.Log, watches)
 		watcher.Run(ctx, nodes, watcher.Source[*core.NodeList]{Client: client.CoreV1().Nodes(), PageSize: 500}, watched.Nodes)
@@ -59,11 +66,11 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		mux := http.NewServeMux()
 		mux.Handle("GET "+changelog.HandoverPath, b.Handover)
 		handover := obs.Server{Name: "handover", Listener: listener, TLS: env.Identity.ServerConfig(identity.Aggregator), Handler: mux}
-		return app.Services{Servers: []obs.Server{handover}, Work: []func(context.Context){running.Run, watched.Run, watchNodes}}, nil
+		return app.Services{Servers: []obs.Server{handover}, Work: []func(context.Context){running.Run, watched.Run, watchNodes, discover}}, nil
 	}
 	return app.Connection{
 		Expected: &f.expected, Objects: objects{f}, NodesChanged: f.expected.changes.Changed, Nodes: &f.listed, Placements: running, Authority: readyAuthority{},
-		Register: &f.register, Services: services,
+		Register: &f.register, Services: services, Discovery: found,
 		AlertStates: mortalStore{&f.alertStates, a.killed}, Notifications: mortalStore{&f.notifications, a.killed},
 	}, nil
 }

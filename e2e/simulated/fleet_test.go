@@ -56,6 +56,8 @@ type fleet struct {
 	released  []string        // the nodes that join with an agent that has no capabilities
 	// retention and stopTimeout are those of the agents; 0 means the default.
 	retention, stopTimeout time.Duration
+	// scraping is nil unless agents and aggregators scrape.
+	scraping *scraping
 	// bandwidth, if not 0, limits each transfer between agents, in bytes per second.
 	bandwidth atomic.Int64
 	// alertStates and notifications are the ConfigMaps with the states of alerts and of direct messages.

@@ -8,13 +8,21 @@ const Watchdog = "Watchdog"
 //go:embed builtin.yaml
 var builtinFile []byte
 
+//go:embed builtin_scrape.yaml
+var scrapeFile []byte
+
 // lastHour is the query of a link to the hour before an evaluation.
 const lastHour = `?start={{ ((now | toTime).Add (toDuration -3600)).Unix }}&end={{ (now | toTime).Unix }}`
 
 // Builtin returns the built-in groups, which the caller owns. Each alert has the label severity, and the
 // annotations summary, description, action and link. The link is empty without an external URL.
-func Builtin() []Group {
-	groups, err := Parse(string(FromBuiltin), builtinFile)
+func Builtin() []Group { return parseBuiltin(builtinFile) }
+
+// BuiltinOfScraping is like [Builtin] for the further groups that exist while targets are scraped.
+func BuiltinOfScraping() []Group { return parseBuiltin(scrapeFile) }
+
+func parseBuiltin(file []byte) []Group {
+	groups, err := Parse(string(FromBuiltin), file)
 	if err != nil {
 		panic(err) // The file is embedded, and tests parse it.
 	}

@@ -227,8 +227,11 @@ func TestReferenceAlerts(t *testing.T) {
 		}
 		return model.Duration(d).String()
 	}
-	for _, g := range rule.Builtin() {
+	for _, g := range slices.Concat(rule.Builtin(), rule.BuiltinOfScraping()) {
 		fmt.Fprintf(&details, "\n## Group %s\n", g.Name)
+		if g.Name == rule.BuiltinOfScraping()[0].Name {
+			details.WriteString("\nThis group exists only while aggregators run with `--scrape`.\n")
+		}
 		if g.Interval > 0 {
 			fmt.Fprintf(&details, "\nThis group is evaluated every %s.\n", duration(g.Interval))
 		}

@@ -21,6 +21,8 @@ type Config struct {
 	// Builtin loads the built-in alerts, except those named in Disabled.
 	Builtin  bool
 	Disabled []string
+	// Scrapes adds the built-in alerts about targets.
+	Scrapes bool
 	// Paths are files and directories.
 	Paths []string
 	// Objects announces that a watch will supply PrometheusRule objects.
@@ -35,7 +37,7 @@ func (c Config) Validate() error {
 		return nil
 	}
 	known := map[string]bool{}
-	for _, g := range Builtin() {
+	for _, g := range slices.Concat(Builtin(), BuiltinOfScraping()) {
 		for _, r := range g.Rules {
 			known[r.Alert] = true
 		}
@@ -107,7 +109,11 @@ type Loader struct {
 func NewLoader(cfg Config, log *slog.Logger) *Loader {
 	l := &Loader{cfg: cfg, log: log, fromObjects: set{incomplete: cfg.Objects}}
 	if cfg.Builtin {
-		for _, g := range Builtin() {
+		groups := Builtin()
+		if cfg.Scrapes {
+			groups = append(groups, BuiltinOfScraping()...)
+		}
+		for _, g := range groups {
 			g.Rules = slices.DeleteFunc(g.Rules, func(r Rule) bool { return slices.Contains(cfg.Disabled, r.Alert) })
 			if len(g.Rules) > 0 {
 				l.builtin = append(l.builtin, g)

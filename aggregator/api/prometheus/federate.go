@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -22,10 +23,16 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 	metadata, out, current := s.Metadata(), &writer{w: c.w}, ""
 	c.w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	err = s.Latest(ctx, selectors, func(name string, l labels.Labels, p aggregate.Point) {
-		if d := metadata[name]; cmp.Or(d.Family, name) != current {
-			current = cmp.Or(d.Family, name)
-			out.text("# HELP " + current + " " + d.Help + "\n# TYPE " + current + " " + strings.Replace(d.Type, "unknown", "untyped", 1) + "\n")
+		d, described := metadata[name]
+		name = legacyName(name)
+		switch family := cmp.Or(d.Family, name); {
+		case family == current:
+		case described:
+			out.text("# HELP " + family + " " + d.Help + "\n# TYPE " + family + " " + strings.Replace(d.Type, "unknown", "untyped", 1) + "\n")
+		default: // It is scraped. Prometheus federates all metrics like this.
+			out.text("# TYPE " + family + " untyped\n")
 		}
+		current = cmp.Or(d.Family, name)
 		out.sample(name, l, p)
 	})
 	if err != nil {
@@ -45,6 +52,10 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 	return nil
 }
 
+// legacyName replaces the characters that the text format 0.0.4 does not allow in a name, as Prometheus does. Only scraped
+// series have any.
+func legacyName(name string) string { return model.EscapeName(name, model.UnderscoreEscaping) }
+
 var escapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // sample writes a line of the text format.
@@ -53,7 +64,7 @@ func (w *writer) sample(name string, l labels.Labels, p aggregate.Point) {
 	separator := byte('{')
 	l.Range(func(l labels.Label) {
 		if l.Name != "__name__" {
-			w.buf = append(append(append(w.buf, separator), l.Name...), `="`...)
+			w.buf = append(append(append(w.buf, separator), strings.ReplaceAll(legacyName(l.Name), ":", "_")...), `="`...)
 			w.buf = append(append(w.buf, escapes.Replace(l.Value)...), '"')
 			separator = ','
 		}

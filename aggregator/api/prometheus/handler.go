@@ -22,6 +22,7 @@ const strictPath = "/strict"
 type Handler struct {
 	evaluator   *promql.Evaluator
 	alerts      *alerts.Source
+	scraping    Scraping // nil if scraping is off
 	started     time.Time
 	compressing apiv1.CompressionLimit
 	queries     *prometheus.CounterVec
@@ -45,10 +46,13 @@ func New(evaluator *promql.Evaluator, rules *alerts.Source, reg prometheus.Regis
 	return h
 }
 
+// SetScraping makes the handler list scraped targets. It must be called before the other methods.
+func (h *Handler) SetScraping(s Scraping) { h.scraping = s }
+
 // WithFleet returns a handler for another port, which shares the metrics of h. See
 // [promql.Evaluator.WithFleet].
 func (h *Handler) WithFleet(fleet promql.Fleet, rules *alerts.Source) *Handler {
-	return &Handler{evaluator: h.evaluator.WithFleet(fleet), alerts: rules, started: h.started, queries: h.queries, seconds: h.seconds}
+	return &Handler{evaluator: h.evaluator.WithFleet(fleet), alerts: rules, scraping: h.scraping, started: h.started, queries: h.queries, seconds: h.seconds}
 }
 
 // AddTo adds the routes to mux. They are at the root, beside Rollcall's own /api/v1, and under
@@ -84,7 +88,7 @@ func (h *Handler) AddTo(mux obs.Mux) {
 		on(get, "/api/v1/silences", with((*call).silences))
 		on(get, "/api/v1/alertmanagers", with((*call).alertmanagers))
 		on(get, "/api/v1/targets", with((*call).targets))
-		on(get, "/api/v1/scrape_pools", constant(object{"scrapePools": []string{scrapePool}}))
+		on(get, "/api/v1/scrape_pools", with((*call).scrapePools))
 		on(get, "/api/v1/features", constant(h.evaluator.Settings().Features))
 		on(get, "/api/v1/status/buildinfo", status(buildInfo))
 		on(get, "/api/v1/status/runtimeinfo", status(h.runtimeInfo))

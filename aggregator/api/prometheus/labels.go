@@ -93,8 +93,11 @@ func (c *call) labelNames(ctx context.Context, s *promql.Session) error {
 		return err
 	}
 	if r.wantsCatalogue() {
-		c.sendList(catalog.KnownLabels(), nil, r.limit)
-		return nil
+		names, warnings, err := s.KnownLabels(ctx)
+		if err == nil {
+			c.sendList(names, warnings, r.limit)
+		}
+		return err
 	}
 	names, warnings, err := s.LabelNames(ctx, r.selectors, r.period)
 	if err == nil {
@@ -114,8 +117,11 @@ func (c *call) labelValues(ctx context.Context, s *promql.Session) error {
 		return err
 	}
 	if name == model.MetricNameLabel && r.wantsCatalogue() {
-		c.sendList(slices.Sorted(maps.Keys(s.Metadata())), nil, r.limit)
-		return nil
+		known, err := s.MetadataWithScraped(ctx)
+		if err == nil {
+			c.sendList(slices.Sorted(maps.Keys(known)), nil, r.limit)
+		}
+		return err
 	}
 	values, warnings, err := s.LabelValues(ctx, name, r.selectors, r.period)
 	if err == nil {
@@ -146,13 +152,17 @@ func (c *call) warnings(a annotations.Annotations) []string {
 }
 
 // metadata serves /api/v1/metadata.
-func (c *call) metadata(_ context.Context, s *promql.Session) error {
+func (c *call) metadata(ctx context.Context, s *promql.Session) error {
 	limit, err := c.integer("limit", 0)
 	_, perMetricErr := c.integer("limit_per_metric", 0) // Each metric has one description.
 	if err := cmp.Or(err, perMetricErr); err != nil {
 		return err
 	}
-	wanted, known := c.r.FormValue("metric"), s.Metadata()
+	known, err := s.MetadataWithScraped(ctx)
+	if err != nil {
+		return err
+	}
+	wanted := c.r.FormValue("metric")
 	all := map[string][]catalog.Description{}
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		if family := cmp.Or(known[name].Family, name); (wanted == "" || wanted == family) && (limit <= 0 || len(all) < limit) {

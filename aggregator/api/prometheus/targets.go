@@ -11,12 +11,14 @@ import (
 	engine "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/delivery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 )
 
-// scrapePool is the pool of all targets.
+// scrapePool is the pool of the kubelets.
 const scrapePool = "kubelet"
 
-// A target is a node's kubelet, in the format of /api/v1/targets.
+// A target is a node's kubelet or a scraped target, in the format of /api/v1/targets.
 type target struct {
 	Labels           labels.Labels `json:"labels"`
 	DiscoveredLabels labels.Labels `json:"discoveredLabels"`
@@ -24,32 +26,58 @@ type target struct {
 	ScrapeInterval   string        `json:"scrapeInterval"`
 	Health           string        `json:"health"`
 	LastScrape       time.Time     `json:"lastScrape,omitzero"`
+	*scraped
 }
 
-// targets serves /api/v1/targets from the metric up, and so lists only nodes that the caller may see.
+// A targetsData is the response of /api/v1/targets.
+type targetsData struct {
+	Active        []target `json:"activeTargets"`
+	DroppedCounts counts   `json:"droppedTargetCounts"`
+	Dropped       []target `json:"droppedTargets"`
+	// Monitors, which Prometheus lacks, is nil if scraping is off.
+	Monitors []*discovery.Pool `json:"monitors,omitzero"`
+}
+
+// targets serves /api/v1/targets. The parameter namespace limits it to the scraped targets of that namespace's pods.
 func (c *call) targets(ctx context.Context, s *promql.Session) error {
-	active := []target{}
-	state, pool := strings.ToLower(c.r.FormValue("state")), c.r.FormValue("scrapePool")
+	data := targetsData{Active: []target{}, DroppedCounts: counts{scrapePool: 0}, Dropped: []target{}}
+	pool := c.r.FormValue("scrapePool")
+	wantsActive := slices.Contains([]string{"", "any", "active"}, strings.ToLower(c.r.FormValue("state")))
 	var warnings []string
-	if slices.Contains([]string{"", "any", "active"}, state) && (pool == "" || pool == scrapePool) {
-		// The value is the time of the last sample, or 0 for a node that is down.
-		result, err := s.Instant(ctx, `max by (job, instance, node) (up * timestamp(up))`, time.Now())
+	var err error
+	if wantsActive && (pool == "" || pool == scrapePool) && c.r.FormValue("namespace") == "" {
+		if warnings, err = c.addKubelets(ctx, s, &data); err != nil {
+			return err
+		}
+	}
+	if c.handler.scraping != nil {
+		more, err := c.addScraped(ctx, s, delivery.Selection{Pool: pool, NoTargets: !wantsActive}, &data)
 		if err != nil {
 			return err
 		}
-		defer result.Close()
-		interval := model.Duration(c.handler.evaluator.Settings().Resolution).String()
-		vector, _ := result.Value.(engine.Vector)
-		for _, up := range vector {
-			t := target{Labels: up.Metric, DiscoveredLabels: up.Metric, ScrapePool: scrapePool, ScrapeInterval: interval, Health: "down"}
-			if up.F > 0 {
-				t.Health, t.LastScrape = "up", time.UnixMilli(int64(up.F*1000)).UTC()
-			}
-			active = append(active, t)
-		}
-		slices.SortFunc(active, func(a, b target) int { return labels.Compare(a.Labels, b.Labels) })
-		warnings = c.warnings(result.Warnings)
+		warnings = append(warnings, more...)
 	}
-	succeed(c.w, object{"activeTargets": active, "droppedTargets": []target{}, "droppedTargetCounts": counts{scrapePool: 0}}, warnings)
+	succeed(c.w, data, warnings)
 	return nil
+}
+
+// addKubelets adds the kubelets from the metric up, and so only those of the nodes that the caller may see. It returns warnings.
+func (c *call) addKubelets(ctx context.Context, s *promql.Session, data *targetsData) ([]string, error) {
+	// The value is the time of the last sample, or 0 for a node that is down.
+	result, err := s.Instant(ctx, `max by (job, instance, node) (up{job="kubelet"} * timestamp(up{job="kubelet"}))`, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	defer result.Close()
+	interval := model.Duration(c.handler.evaluator.Settings().Resolution).String()
+	vector, _ := result.Value.(engine.Vector)
+	for _, up := range vector {
+		t := target{Labels: up.Metric, DiscoveredLabels: up.Metric, ScrapePool: scrapePool, ScrapeInterval: interval, Health: "down"}
+		if up.F > 0 {
+			t.Health, t.LastScrape = "up", time.UnixMilli(int64(up.F*1000)).UTC()
+		}
+		data.Active = append(data.Active, t)
+	}
+	slices.SortFunc(data.Active, func(a, b target) int { return labels.Compare(a.Labels, b.Labels) })
+	return c.warnings(result.Warnings), nil
 }

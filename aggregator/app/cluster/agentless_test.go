@@ -79,7 +79,7 @@ func TestKubeletFollowsItsNode(t *testing.T) {
 func TestAccountToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		accounts := &fakeAccounts{}
-		token, down := newAccountToken(accounts, "reader"), errors.New("down")
+		token, down := newAccountToken(accounts, "reader", "agentless", tokenLifetime), errors.New("down")
 		for _, step := range []struct {
 			name     string
 			after    time.Duration

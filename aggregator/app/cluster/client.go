@@ -19,6 +19,8 @@ type client struct {
 	kubernetes.Interface
 	services *apiregistration.ApiregistrationV1Client
 	custom   *dynamic.DynamicClient
+	// ca is the CA of the API server's certificate, in PEM, or empty.
+	ca string
 
 	clock clock
 }
@@ -61,7 +63,11 @@ func newClient(kubeconfig, version string) (*client, error) {
 		cfg.Proxy = http.ProxyURL(nil)
 	}
 	cfg.WarningHandler = rest.NoWarnings{}
-	c := &client{}
+	files := rest.CopyConfig(cfg) // The client itself must keep reloading the files.
+	if err := rest.LoadTLSFiles(files); err != nil {
+		return nil, err
+	}
+	c := &client{ca: string(files.CAData)}
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper {
 		c.clock.RoundTripper = next
 		return &c.clock

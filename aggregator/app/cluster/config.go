@@ -32,6 +32,9 @@ type Config struct {
 	listen, service, auditPolicy       string
 	roleBindings, onlyAtLists, aliases bool
 
+	// scrapeAccount is the service account whose token trusted targets get.
+	scrapeAccount string
+
 	agentless agentlessFlags
 }
 
@@ -53,6 +56,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.namespace, "own-namespace", cli.Env("POD_NAMESPACE"), "namespace of the agents and of this aggregator; from POD_NAMESPACE")
 	fs.StringVar(&c.daemonSet, "agent-daemonset", nodes.DefaultDaemonSet, "name of the agents' DaemonSet")
 	fs.StringVar(&c.account, "agent-service-account", "rollcall-agent", "name of the agents' service account, the only one that may enrol")
+	fs.StringVar(&c.scrapeAccount, "scrape-service-account", "rollcall-scraper", "name of the service account whose token trusted targets get; it should only be allowed to get /metrics")
 	c.agentless.addFlags(fs)
 }
 
@@ -85,6 +89,8 @@ func (c *Config) validateExpected(a *app.Config) error {
 		return errors.New("--resource-metrics needs --expected-nodes=kubernetes")
 	case a.Expected != app.FromKubernetes && c.watchPods:
 		return errors.New("--watch-pods needs --expected-nodes=kubernetes")
+	case a.Scrape.Enabled && !c.watchesPods():
+		return errors.New("--scrape needs --watch-pods")
 	case a.Expected != app.FromKubernetes && c.agentless.on:
 		return errors.New("--agentless needs --expected-nodes=kubernetes")
 	case a.Expected != app.FromKubernetes:

@@ -34,6 +34,8 @@ type connection struct {
 	nodes   *nodes.Store
 	pods    *pods.Store
 	objects *objects.Watches
+	// scraping has the background tasks of the discovery of targets.
+	scraping []func(context.Context)
 }
 
 // Connect implements [app.Cluster]. It needs no API server unless a flag requires one.
@@ -72,7 +74,11 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 			Client: kube, Recorder: env.Recorder, Silences: env.Silences, Home: c.namespace, Namespaces: env.Config.Namespaces, Off: c.notRecording(),
 		}, watches, env.Log)
 		if c.watchesPods() {
-			conn.pods = pods.New(pods.Config{Pods: kube.CoreV1().Pods(""), Namespaces: env.Config.Namespaces, Feed: conn.objects.Pods}, watches, env.Log, env.Registry)
+			cfg := pods.Config{Pods: kube.CoreV1().Pods(""), Namespaces: env.Config.Namespaces, Feed: conn.objects.Pods}
+			if env.Config.Scrape.Enabled {
+				cfg.Targets = conn.connectScraping(&result)
+			}
+			conn.pods = pods.New(cfg, watches, env.Log, env.Registry)
 			result.Placements = conn.pods
 		} else {
 			env.Recorder.SetStatus(state.KindPod, changelog.Status{Unwatched: c.notRecording()})
@@ -114,6 +120,7 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 			prometheusrules.Watch(ctx, c.kube.custom, c.env.Config.Namespaces, c.env.Rules, c.watches, c.env.Log)
 		})
 	}
+	s.Work = append(s.Work, c.scraping...)
 	if c.pods != nil {
 		s.Work = append(s.Work, c.pods.Run)
 		b.Ready.Add("pods", c.pods.Synced)

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// tokenLifetime is the shortest that the API server grants. A token is renewed after half of it.
+	// tokenLifetime is the shortest that the API server grants.
 	tokenLifetime = 10 * time.Minute
 	// tokenTimeout limits a request for a token. It leaves time to read a kubelet in the same slot.
 	tokenTimeout = 3 * time.Second
@@ -27,6 +27,10 @@ type tokenCreator interface {
 type accountToken struct {
 	accounts tokenCreator
 	name     string
+	// component is the part of the manifests that creates the account.
+	component string
+	// lifetime is that of a token, which is renewed after half of it.
+	lifetime time.Duration
 
 	turn           chan struct{} // a lock for the fields below, which a caller can stop waiting for
 	token          string
@@ -34,40 +38,45 @@ type accountToken struct {
 	renew, expires time.Time
 }
 
-func newAccountToken(accounts tokenCreator, name string) *accountToken {
-	return &accountToken{accounts: accounts, name: name, turn: make(chan struct{}, 1)}
+func newAccountToken(accounts tokenCreator, name, component string, lifetime time.Duration) *accountToken {
+	return &accountToken{accounts: accounts, name: name, component: component, lifetime: lifetime, turn: make(chan struct{}, 1)}
 }
 
 // get returns a token. If it cannot be renewed, the old one is used until it expires.
 func (t *accountToken) get(ctx context.Context) (string, error) {
+	token, _, err := t.getWithExpiry(ctx)
+	return token, err
+}
+
+func (t *accountToken) getWithExpiry(ctx context.Context) (string, time.Time, error) {
 	select {
 	case t.turn <- struct{}{}:
 		defer func() { <-t.turn }()
 	case <-ctx.Done():
-		return "", fmt.Errorf("wait for a token of the service account %s: %w", t.name, ctx.Err())
+		return "", time.Time{}, fmt.Errorf("wait for a token of the service account %s: %w", t.name, ctx.Err())
 	}
 	if !time.Now().Before(t.renew) {
 		// All nodes share the result, so one node's deadline must not end the request.
 		t.request(context.WithoutCancel(ctx))
 	}
 	if t.err != nil && !time.Now().Before(t.expires) {
-		return "", t.err
+		return "", time.Time{}, t.err
 	}
-	return t.token, nil
+	return t.token, t.expires, nil
 }
 
 func (t *accountToken) request(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
-	began, seconds := time.Now(), int64(tokenLifetime/time.Second)
+	began, seconds := time.Now(), int64(t.lifetime/time.Second)
 	resp, err := t.accounts.CreateToken(ctx, t.name, &authenticationv1.TokenRequest{
 		Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: &seconds},
 	}, metav1.CreateOptions{})
 	if err != nil {
-		t.err = fmt.Errorf("request a token of the service account %s: %w; the component agentless creates the account and grants this right", t.name, err)
+		t.err = fmt.Errorf("request a token of the service account %s: %w; the component %s creates the account and grants this right", t.name, err, t.component)
 		t.renew = time.Now().Add(tokenRetry)
 		return
 	}
 	t.token, t.err = resp.Status.Token, nil
-	t.renew, t.expires = began.Add(tokenLifetime/2), began.Add(tokenLifetime)
+	t.renew, t.expires = began.Add(t.lifetime/2), began.Add(t.lifetime)
 }

@@ -79,6 +79,9 @@ func (c *Client) canRun(node string, r *eval.Request) bool {
 	if r.ReadsSources() {
 		need |= roster.CanServeSeries
 	}
+	if r.ReadsScraped() {
+		need |= roster.CanServeScraped
+	}
 	if r.ReadsSummary() {
 		need |= roster.CanEvaluate
 	}

@@ -116,7 +116,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 		pieces = append(slices.Clip(pieces), Piece{Agent: agent})
 	}
 	for i, piece := range pieces {
-		if why := c.unableToServeSeries(piece.Agent); why != "" {
+		if why := c.unableToServeSeries(piece.Agent, r); why != "" {
 			reply.Unable = why
 			local.Sampled = local.Sampled.Union(period.Of(piece.Period).Within(elapsed))
 			continue
@@ -156,9 +156,13 @@ func (r *seriesResult) addTo(memory *eval.Memory, reserve func(int) bool) error 
 
 // unableToServeSeries returns the value of [SeriesReply.Unable] for an agent. It is empty for one that is
 // not alive, so that the request fails as usual.
-func (c *Client) unableToServeSeries(agent string) string {
+func (c *Client) unableToServeSeries(agent string, r *eval.Request) string {
+	need := roster.CanServeSeries
+	if r.ReadsScraped() {
+		need = roster.CanServeScraped
+	}
 	switch m, s := c.roster.Lookup(identity.Agent, agent); {
-	case s != roster.Alive || m.Capabilities.Has(roster.CanServeSeries):
+	case s != roster.Alive || m.Capabilities.Has(need):
 		return ""
 	case c.local(agent) != nil:
 		return "only agents read this source, and the node has none"

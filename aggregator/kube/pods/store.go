@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/monitors"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
@@ -24,6 +25,8 @@ type Config struct {
 	Namespaces []string
 	// Feed, if not nil, receives the same Pods.
 	Feed *objects.Feed[corev1.Pod]
+	// Targets, if not nil, receives them too.
+	Targets *monitors.PodStore
 }
 
 // A Store holds the cluster's running pods, and the nodes of the others. It is safe for concurrent use.

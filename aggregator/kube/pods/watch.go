@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/monitors"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/objects"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 )
@@ -24,7 +25,13 @@ func (s *Store) Run(ctx context.Context) {
 		return err
 	}
 	from := watcher.Source[*corev1.PodList]{Client: s.cfg.Pods, PageSize: pageSize, Check: check}
-	objects.RunWith(ctx, s.watcher, from, watchStore{s}, s.cfg.Feed)
+	if s.cfg.Targets == nil {
+		objects.RunWith(ctx, s.watcher, from, watchStore{s}, s.cfg.Feed)
+		return
+	}
+	s.watcher.Notify(s.cfg.Targets.Report)
+	both := watcher.Tee[corev1.Pod, monitors.PodItem, *Pod]{First: s.cfg.Targets, Second: watchStore{s}}
+	objects.RunWith(ctx, s.watcher, from, both, s.cfg.Feed)
 }
 
 // watchStore implements [watcher.Store].

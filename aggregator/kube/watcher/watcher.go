@@ -52,9 +52,11 @@ func New(resource string, impact func() string, log *slog.Logger, metrics *Metri
 }
 
 // Notify makes w call f after each failed request, and with nil whenever a watch has begun.
-// It must be called before [Run].
+// Each call adds a function, and must precede [Run].
 func (w *Watcher) Notify(f func(*Failure)) {
+	others := w.notify
 	w.notify = func(failed *Failure) {
+		others(failed)
 		_ = obs.Guard(w.log, func() error {
 			f(failed)
 			return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -35,7 +36,7 @@ func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Se
 	if op.Function == "" {
 		op.Window, op.Lookback = 0, o.window
 	}
-	op.DefaultLookback = p.DefaultLookback && op.Summary && op.Lookback > 0
+	op.DefaultLookback = p.DefaultLookback && (op.Summary || op.Scraped) && op.Lookback > 0
 	offset := o.selector.OriginalOffset.Milliseconds()
 	op.Start = at.Start - offset
 	op.End = at.At(at.Count()-1) - offset
@@ -53,6 +54,10 @@ func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Se
 // them, under one name. Series of several metrics would collide without their names.
 func (p *planner) selectionFor(m selector.Selector) (op eval.Operation, ok bool) {
 	op.Kind = eval.Aggregate
+	if m.Scraped {
+		op.Scraped, op.Matchers, op.Optional = true, m.Matchers, p.Resolver.View.Optional
+		return op, m.Count() == 1 && m.Matchers.Required(model.NameLabel) != ""
+	}
 	if m.Count() == 1 && len(m.Collected) == 1 {
 		op.Matchers = catalog.WithNames(m.Matchers, m.Collected...)
 		op.OnlyEnabled = len(m.Approximated) > 0

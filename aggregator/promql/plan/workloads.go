@@ -43,7 +43,7 @@ func (p *planner) planWorkloads(a *parser.AggregateExpr, at seriesset.Steps) par
 		return nil
 	}
 	found := p.planPods(&parser.AggregateExpr{Op: a.Op, Grouping: a.Grouping, Expr: x}, at)
-	if found == nil || found.Pushdown.Op.Start != at.Start-owners.offset {
+	if found == nil || found.Pushdown.Op.Scraped || found.Pushdown.Op.Start != at.Start-owners.offset {
 		return nil
 	}
 	if !found.Pushdown.Op.Summary && found.Pushdown.Op.Window > maxSourceWindow {

@@ -21,6 +21,8 @@ type Scope struct {
 	Namespace string
 	// Served, if not empty, lists the only namespaces whose pods the aggregator serves.
 	Served []string
+	// Scrapes is set if targets are scraped. Their series may have any labels.
+	Scrapes bool
 	// Recordings holds the users' recording rules. It may be nil.
 	Recordings *recording.Set
 }

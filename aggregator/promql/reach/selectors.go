@@ -37,7 +37,13 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 	name := ms.Only(model.NameLabel)
 	known := resolve(ctx, name).Count() > 0
 	rules := c.scope.Recordings.Matching(ms)
+	scraped := c.scope.Scrapes && catalog.MayBeScraped(ms) && len(c.scope.Recordings.Matching(name)) == 0
 	switch {
+	case scraped && c.scope.Namespace != "" && !ms.Match(model.NamespaceLabel, c.scope.Namespace):
+		c.add(c.untrustedLack(v))
+		return empty
+	case scraped:
+		return varying
 	case len(rules) > 0 && known: // A pattern matches both kinds of metrics.
 		return varying
 	case len(rules) > 0 && c.mayMatchRecorded(ms):

@@ -40,7 +40,7 @@ func (s *Set) Inputs(text string) (exprs, missing []string, _ error) {
 		}
 		for _, ms := range selectors {
 			if len(s.named(ms)) == 0 && !slices.ContainsFunc(known, func(name string) bool { return model.Matchers(ms).Match(model.NameLabel, name) }) {
-				missing = append(missing, namesIn(ms)...)
+				missing = append(missing, NamesIn(ms)...)
 			}
 			for _, r := range s.Matching(ms) {
 				switch {
@@ -66,8 +66,8 @@ func (s *Set) Inputs(text string) (exprs, missing []string, _ error) {
 	return exprs, slices.Compact(missing), nil
 }
 
-// namesIn returns the metric name of a selector, or its patterns of names.
-func namesIn(ms model.Matchers) (names []string) {
+// NamesIn returns the metric name of a selector, or its patterns of names.
+func NamesIn(ms model.Matchers) (names []string) {
 	for _, m := range ms {
 		switch {
 		case m.Name != model.NameLabel:

@@ -3,6 +3,7 @@ package selector
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -23,6 +24,8 @@ type Resolver struct {
 	Kinds interface{ Unrecorded(state.Kind) error }
 	// HasJournal is set if the metrics of package journal exist.
 	HasJournal bool
+	// Scraped is nil if scraping is off. Scraped.Has reports whether a target has recently had a metric.
+	Scraped interface{ Has(metric string) bool }
 	// Recordings are the users' rules that selectors can match. It may be nil.
 	Recordings *recording.Set
 	View       View
@@ -39,6 +42,8 @@ type View struct {
 	Approximations bool
 	// Raw keeps nodes from aggregating collected series.
 	Raw bool
+	// Moved keeps nodes from computing single scraped series, because several nodes have parts of one.
+	Moved bool
 	// Optional omits a source that was off without a warning.
 	Optional bool
 	// Nodes, if not nil, is added to every selector.
@@ -94,8 +99,16 @@ func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
 		m.Collected = append(catalog.MatchingCollected(ctx, ms), m.Approximated...)
 		slices.Sort(m.Collected)
 		m.Collected = slices.Compact(m.Collected)
+		m.Scraped = r.Scraped != nil && catalog.MayBeScraped(ms) && !r.isOnlyRecorded(m)
 	}
 	return m
+}
+
+// isOnlyRecorded reports whether a selector names a recording rule, and no metric of a target. By convention, only rules
+// have a colon in their names.
+func (r Resolver) isOnlyRecorded(m Selector) bool {
+	name := m.Matchers.Required(model.NameLabel)
+	return len(m.Recorded) > 0 && strings.Contains(name, ":") && !r.Scraped.Has(name)
 }
 
 // StoredInput is like [syntax.RequiredInput], but follows users' rules to a selector of other metrics.

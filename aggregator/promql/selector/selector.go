@@ -28,6 +28,8 @@ type Selector struct {
 	// Collected names the metrics of package labelled, and Approximated those of them whose approximation
 	// can match. The other fields have no approximations, except in the view of approximations.
 	Collected, Approximated []string
+	// Scraped is set if scraped series may match. Only the nodes know their metrics.
+	Scraped bool
 }
 
 // OfMetric returns the part of a selector that selects one of its collected metrics.
@@ -55,8 +57,16 @@ func (m *Selector) removeApproximations() (names []string) {
 	return slices.Compact(names)
 }
 
-// Count returns the number of selections, families and rules that match.
+// Count returns the number of selections, families and rules that match. All scraped metrics count as one.
 func (m Selector) Count() int {
+	if m.Scraped {
+		return 1 + m.CountKnown()
+	}
+	return m.CountKnown()
+}
+
+// CountKnown is like Count, without the scraped metrics.
+func (m Selector) CountKnown() int {
 	return len(m.Samples) + len(m.Hardware) + len(m.States) + len(m.Rules) + len(m.Collected) + len(m.Recorded) + len(m.Supplied)
 }
 

@@ -1,0 +1,16 @@
+# The built-in alerts that exist only while targets are scraped. The notes of builtin.yaml apply.
+groups:
+- name: targets
+  interval: 5m
+  rules:
+  # A tenant chooses its jobs, so topk keeps it from exceeding the rule's limit of alerts.
+  - alert: ScrapeTargetDown
+    expr: topk by (namespace) (10, count by (namespace, job) (up{job!~"kubelet|node-exporter|kube-state-metrics"} == 0))
+    for: 15m
+    keep_firing_for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: A target has been down for 15 minutes.
+      description: The scrapes of {{ $value }} of the targets of the job {{ $labels.job }} in {{ $labels.namespace }} fail. Alerts about their metrics cannot start.
+      action: Read the errors with kubectl rollcall targets.
+      link: /targets

@@ -1,0 +1,59 @@
+package app
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/delivery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+	"github.com/rollcall-metrics/rollcall/pkg/timetext"
+)
+
+// A ScrapeConfig holds the settings of scraping.
+type ScrapeConfig struct {
+	// Enabled needs a [Cluster] that supplies [Connection.Discovery].
+	Enabled bool
+	// Interval applies to the targets that set none.
+	Interval time.Duration
+	// Annotations and ControlPlane turn on the targets that need no monitor.
+	Annotations, ControlPlane bool
+}
+
+func (c *ScrapeConfig) addFlags(fs *pflag.FlagSet) {
+	fs.BoolVar(&c.Enabled, "scrape", false, "assign the targets of ServiceMonitors and PodMonitors to agents, and serve their series; needs --watch-pods")
+	timetext.DurationVar(fs, &c.Interval, "scrape-interval", 30*time.Second, "interval of the targets that set none")
+	fs.BoolVar(&c.Annotations, "scrape-annotations", true, "with --scrape, also scrape the pods and Services with the annotation prometheus.io/scrape")
+	fs.BoolVar(&c.ControlPlane, "scrape-control-plane", true, "with --scrape, also scrape CoreDNS and the parts of the control plane that run as pods")
+}
+
+func (c *ScrapeConfig) validate() error {
+	if c.Enabled && (c.Interval < targets.MinConfinedInterval || c.Interval%time.Second != 0) {
+		return fmt.Errorf("--scrape-interval %v is less than %v, or not a whole number of seconds", c.Interval, targets.MinConfinedInterval)
+	}
+	return nil
+}
+
+// Discovery returns the settings with which a [Cluster] constructs [Connection.Discovery]. clusterCA is in PEM.
+func (c *Config) Discovery(clusterCA string) discovery.Config {
+	return discovery.Config{
+		Config:      monitor.Config{Interval: c.Scrape.Interval, Trusted: c.Alerts.Rules.TrustedNamespaces, ClusterCA: clusterCA},
+		Annotations: c.Scrape.Annotations, ControlPlane: c.Scrape.ControlPlane, Reserved: catalog.Reserved(),
+	}
+}
+
+// newSender returns the sender of targets, or nil if scraping is off.
+func (a *Aggregator) newSender(cfg *Config, kube Connection) (*delivery.Sender, error) {
+	if !cfg.Scrape.Enabled {
+		return nil, nil
+	}
+	if kube.Discovery == nil {
+		return nil, errors.New("--scrape needs --watch-pods and --expected-nodes=kubernetes")
+	}
+	return delivery.New(delivery.Config{Discovery: kube.Discovery, Agents: a.agents, Members: a.members.gossip.agents, Token: kube.ScrapeToken}, a.log), nil
+}

@@ -1,0 +1,100 @@
+package monitors
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+)
+
+const (
+	// maxAnnotation limits the value of an annotation that relabelling can read, and maxAnnotations all those of an object,
+	// in bytes. Longer ones hold whole documents, and a large cluster has 150,000 pods.
+	maxAnnotation, maxAnnotations = 512, 8 << 10
+	// maxPorts limits the ports of a container or a Service. A range of ports for media can have thousands.
+	maxPorts = 128
+)
+
+// convertPod returns nil for a pod that cannot be scraped: one without an address, or one that has finished.
+func convertPod(o *corev1.Pod) *monitor.Pod {
+	ip, err := netip.ParseAddr(o.Status.PodIP)
+	if err != nil || o.Spec.NodeName == "" || o.Status.Phase == corev1.PodSucceeded || o.Status.Phase == corev1.PodFailed {
+		return nil
+	}
+	p := &monitor.Pod{
+		Namespace: o.Namespace, Name: o.Name, UID: string(o.UID), Node: o.Spec.NodeName, IP: ip, HostNetwork: o.Spec.HostNetwork,
+		KubeletUID: cmp.Or(o.Annotations[corev1.MirrorPodAnnotationKey], string(o.UID)),
+		Phase:      string(o.Status.Phase), Leaving: o.DeletionTimestamp != nil,
+		Labels: monitor.MapOf(o.Labels), Annotations: shortAnnotations(o.Annotations),
+	}
+	p.HostIP, _ = netip.ParseAddr(o.Status.HostIP) // It is only a label.
+	p.Ready = slices.ContainsFunc(o.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	if owner := metav1.GetControllerOf(o); owner != nil {
+		p.ControllerKind, p.ControllerName = owner.Kind, owner.Name
+	}
+	for i := range o.Spec.Containers {
+		c := &o.Spec.Containers[i]
+		p.Containers = append(p.Containers, convertContainer(c, o.Status.ContainerStatuses, false))
+		p.Loopback = p.Loopback || o.Namespace == monitor.SystemNamespace && slices.ContainsFunc(slices.Concat(c.Command, c.Args), bindsLoopback)
+	}
+	for i := range o.Spec.InitContainers {
+		p.Containers = append(p.Containers, convertContainer(&o.Spec.InitContainers[i], o.Status.InitContainerStatuses, true))
+	}
+	return p
+}
+
+// bindsLoopback reports whether an argument of a component of the control plane binds its metrics to the loopback address.
+func bindsLoopback(arg string) bool {
+	urls, ofEtcd := strings.CutPrefix(arg, "--listen-metrics-urls=")
+	return arg == "--bind-address=127.0.0.1" || ofEtcd && strings.Contains(urls, "//127.0.0.1:") && !strings.Contains(urls, ",")
+}
+
+func convertContainer(o *corev1.Container, statuses []corev1.ContainerStatus, isInit bool) monitor.Container {
+	c := monitor.Container{Name: o.Name, Image: o.Image, Init: isInit}
+	if i := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == o.Name }); i >= 0 {
+		c.ID = statuses[i].ContainerID
+	}
+	for _, port := range o.Ports[:min(len(o.Ports), maxPorts)] {
+		c.Ports = append(c.Ports, monitor.Port{Name: port.Name, Number: port.ContainerPort, Protocol: string(port.Protocol)})
+	}
+	return c
+}
+
+// shortAnnotations returns the annotations within the limits. Those of prometheus.io come first.
+func shortAnnotations(all map[string]string) monitor.Map {
+	kept, size := map[string]string{}, 0
+	keys := slices.Sorted(maps.Keys(all))
+	for _, first := range []bool{true, false} {
+		for _, key := range keys {
+			bytes := len(key) + len(all[key])
+			if strings.HasPrefix(key, "prometheus.io/") == first && len(all[key]) <= maxAnnotation && size+bytes <= maxAnnotations {
+				kept[key] = all[key]
+				size += bytes
+			}
+		}
+	}
+	return monitor.MapOf(kept)
+}
+
+func convertService(o *corev1.Service) *monitor.Service {
+	s := &monitor.Service{Namespace: o.Namespace, Name: o.Name, Labels: monitor.MapOf(o.Labels), Annotations: shortAnnotations(o.Annotations)}
+	if o.Spec.Type != corev1.ServiceTypeExternalName {
+		s.Selector = o.Spec.Selector
+	}
+	for _, port := range o.Spec.Ports[:min(len(o.Spec.Ports), maxPorts)] {
+		target := monitor.Port{Name: port.TargetPort.StrVal}
+		if target.Name == "" {
+			target.Number = cmp.Or(port.TargetPort.IntVal, port.Port)
+		}
+		s.Ports = append(s.Ports, monitor.ServicePort{Port: monitor.Port{Name: port.Name, Number: port.Port, Protocol: string(port.Protocol)}, Target: target})
+	}
+	return s
+}

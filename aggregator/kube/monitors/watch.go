@@ -1,0 +1,146 @@
+// Package monitors passes the cluster's ServiceMonitors, PodMonitors, Services and Pods to a discovery, and reads the
+// Secrets that monitors refer to. The definitions of the monitors need not be installed, and may be added or removed at
+// any time.
+package monitors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+)
+
+// The numbers of objects in one list request. That of monitors is small, because one may have a megabyte.
+const servicesPage, monitorsPage = 500, 50
+
+// A Config holds the collaborators of [Watches].
+type Config struct {
+	Discovery *discovery.Discovery
+	Services  watcher.Client[*corev1.ServiceList]
+	Custom    dynamic.Interface
+	// Served, if not empty, lists the only namespaces whose pods are scraped. The monitors of the namespaces that
+	// Trusts accepts count in any case.
+	Served []string
+	Trusts func(namespace string) bool
+}
+
+// Watches feeds a discovery.
+type Watches struct {
+	cfg     Config
+	metrics *watcher.Metrics
+	log     *slog.Logger
+}
+
+// New returns watches that send no request until [Watches.Run].
+func New(cfg Config, metrics *watcher.Metrics, log *slog.Logger) *Watches {
+	return &Watches{cfg: cfg, metrics: metrics, log: log}
+}
+
+// Run watches Services and monitors until ctx ends. Another watch must feed [Watches.Pods].
+func (w *Watches) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() {
+		from := watcher.Source[*corev1.ServiceList]{Client: w.cfg.Services, PageSize: servicesPage, Check: checkList[*corev1.ServiceList]}
+		watcher.Run(ctx, w.watcher(discovery.Services, w.reporter(discovery.Services, "services")), from, serviceStore{w})
+	})
+	for resource, kind := range map[discovery.Resource]monitor.Kind{discovery.ServiceMonitors: monitor.ServiceMonitor, discovery.PodMonitors: monitor.PodMonitor} {
+		running.Go(func() { w.watchMonitors(ctx, resource, kind) })
+	}
+}
+
+func (w *Watches) watchMonitors(ctx context.Context, r discovery.Resource, kind monitor.Kind) {
+	const group = "monitoring.coreos.com"
+	report := w.reporter(r, string(r)+"."+group)
+	watch := w.watcher(r, func(failed *watcher.Failure) {
+		if failed != nil && apierrors.IsNotFound(failed.Err) { // Without the definition, there are no objects.
+			w.cfg.Discovery.ReplaceMonitors(r, nil)
+			failed = nil
+		}
+		report(failed)
+	})
+	watcher.Run(ctx, watch, watcher.Source[*unstructured.UnstructuredList]{
+		Client:   w.cfg.Custom.Resource(schema.GroupVersionResource{Group: group, Version: "v1", Resource: string(r)}),
+		PageSize: monitorsPage, Optional: true, Check: checkList[*unstructured.UnstructuredList],
+	}, monitorStore{w, r, kind})
+}
+
+func (w *Watches) watcher(r discovery.Resource, report func(*watcher.Failure)) *watcher.Watcher {
+	watch := watcher.New(string(r), func() string { return "their changes do not reach the targets" }, w.log, w.metrics)
+	watch.Notify(report)
+	return watch
+}
+
+// reporter returns the function that receives a failure of a watch, or nil if it works. grant names the resource in RBAC.
+func (w *Watches) reporter(r discovery.Resource, grant string) func(*watcher.Failure) {
+	return func(failed *watcher.Failure) {
+		var err error
+		if failed != nil {
+			err = fmt.Errorf("%s: %w.%s", failed.Verb, failed.Err, failed.Hint(grant))
+		}
+		w.cfg.Discovery.SetWatchError(r, err)
+	}
+}
+
+// checkList rejects a response that only looks like an empty list, which would end all series.
+func checkList[L interface {
+	runtime.Object
+	GetResourceVersion() string
+}](page L, _ bool, err error) error {
+	if err == nil && page.GetResourceVersion() == "" {
+		return errors.New("the list is not the API server's: it has no resource version")
+	}
+	return err
+}
+
+func (w *Watches) serves(namespace string) bool {
+	return len(w.cfg.Served) == 0 || slices.Contains(w.cfg.Served, namespace)
+}
+
+// A versioned is the item of an object. Its value is nil if the object does not count.
+type versioned[T any] struct {
+	value  *T
+	serial uint64
+}
+
+func serialOf(o metav1.Object) uint64 {
+	serial, _ := strconv.ParseUint(o.GetResourceVersion(), 10, 64) // 0 makes no list newer than another.
+	return serial
+}
+
+// apply passes an item that counts to f. The discovery has its serial only afterwards.
+func apply[T any](d *discovery.Discovery, item versioned[T], f func(*T)) {
+	if item.value != nil {
+		f(item.value)
+	}
+	d.Observe(item.serial)
+}
+
+// replace is like apply for a list.
+func replace[T any](d *discovery.Discovery, items []versioned[T], f func([]*T)) {
+	var all []*T
+	var serial uint64
+	for _, item := range items {
+		serial = max(serial, item.serial)
+		if item.value != nil {
+			all = append(all, item.value)
+		}
+	}
+	f(all)
+	d.Observe(serial)
+}

@@ -1,0 +1,58 @@
+package promql
+
+import (
+	"context"
+	"time"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// fetchScraped adds a selector's scraped series to the set.
+func (q *querier) fetchScraped(ctx context.Context, m selector.Selector, hints *storage.SelectHints, set *seriesset.Set) error {
+	if !m.Scraped || hints.End < max(0, hints.Start) {
+		return nil
+	}
+	op := eval.Operation{Kind: eval.Select, Scraped: true, Matchers: m.Matchers, Start: max(0, hints.Start), End: hints.End, Optional: q.resolver.View.Optional}
+	switch {
+	case q.measured && hints.Range == 0: // The latest sample may be older than the lookback.
+		op.Start = min(op.Start, op.End-labelled.ScrapedLifetime.Milliseconds())
+	case q.measured:
+	case hints.Range > 0:
+		op.Window = time.Duration(hints.Range) * time.Millisecond
+	default:
+		op.Lookback, op.DefaultLookback = q.session.opts.Lookback, q.session.defaultsLookback
+	}
+	all, outcome, err := q.selectSeries(ctx, op, set)
+	if err != nil {
+		return err
+	}
+	for _, s := range all {
+		if err := set.Add(seriesset.Sampled(s.Labels, s.Points)); err != nil {
+			return err
+		}
+	}
+	return q.reportMissing(&outcome.Coverage, set)
+}
+
+// addScrapedFetches reads a selector's scraped series, and adds a fetch for each of their metrics. Only the nodes know
+// the names, so all these series are in memory at once.
+func (q *querier) addScrapedFetches(ctx context.Context, m selector.Selector, hints *storage.SelectHints, fetches map[string][]fetchFunc) error {
+	if !m.Scraped {
+		return nil
+	}
+	all := q.newSet()
+	if err := q.fetchScraped(ctx, m, hints, all); err != nil {
+		return err
+	}
+	for _, s := range all.Series {
+		name := s.Labels().Get(model.NameLabel)
+		fetches[name] = append(fetches[name], func(_ context.Context, set *seriesset.Set) error { return set.Add(s) })
+	}
+	return nil
+}

@@ -1,0 +1,182 @@
+package delivery
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+const (
+	// A metric stays in the catalog for keepFor after an agent last had it. Each distinct catalog of a target is
+	// fetched again after refetchAfter, which renews its metrics.
+	keepFor, refetchAfter = 24 * time.Hour, time.Hour
+	// maxFetches limits the catalogs that are fetched after one update.
+	maxFetches = 16
+	// maxBytes limits the memory of the catalog, and maxNamespaceBytes that of each namespace. metricOverhead is the
+	// memory of a metric without its texts.
+	maxBytes, maxNamespaceBytes, metricOverhead = 32 << 20, 2 << 20, 160
+	// maxFetched limits the hashes that are remembered.
+	maxFetched = 50_000
+)
+
+// A Catalog describes the metrics that targets have had in the last day, since this aggregator's start. It supplies
+// metadata and hints. The results of queries do not depend on it. It is safe for concurrent use.
+type Catalog struct {
+	mu         sync.RWMutex
+	namespaces map[string]*namespaceCatalog
+	// names counts the namespaces that have each metric.
+	names map[string]int
+	bytes int
+	// jobs has the time at which each built-in job was last reported.
+	jobs map[string]time.Time
+	// fetched has the time at which each catalog was fetched, without its job.
+	fetched map[targets.Catalog]time.Time
+	expired time.Time
+}
+
+type namespaceCatalog struct {
+	metrics map[string]entry
+	bytes   int
+}
+
+type entry struct {
+	targets.Metric
+	seen time.Time
+}
+
+func (e *entry) bytes() int {
+	return metricOverhead + len(e.Name) + len(e.Family) + len(e.Type) + len(e.Help)
+}
+
+func newCatalog() *Catalog {
+	return &Catalog{
+		namespaces: map[string]*namespaceCatalog{}, names: map[string]int{}, jobs: map[string]time.Time{},
+		fetched: map[targets.Catalog]time.Time{}, expired: time.Now(),
+	}
+}
+
+// Has reports whether a target has had a metric.
+func (c *Catalog) Has(metric string) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.names[metric] > 0
+}
+
+// HasJob reports whether one of [targets.BuiltinJobs] has had a target that was scraped.
+func (c *Catalog) HasJob(job string) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return !c.jobs[job].IsZero()
+}
+
+// Metrics returns the metrics of the visible namespaces, by name. The namespace of targets without that label is "".
+func (c *Catalog) Metrics(visible func(namespace string) bool) map[string]targets.Metric {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	all := map[string]targets.Metric{}
+	for _, namespace := range slices.Sorted(maps.Keys(c.namespaces)) {
+		if !visible(namespace) {
+			continue
+		}
+		for name, e := range c.namespaces[namespace].metrics {
+			if all[name].Help == "" {
+				all[name] = e.Metric
+			}
+		}
+	}
+	return all
+}
+
+// add records the catalogs of an agent, and fetches those that are new.
+func (c *Catalog) add(catalogs []targets.Catalog, fetch func(hash string) ([]targets.Metric, error)) {
+	for _, wanted := range c.unknown(catalogs) {
+		metrics, err := fetch(wanted.Hash)
+		if err != nil {
+			return // The next update tries again.
+		}
+		if len(metrics) > 0 {
+			c.addMetrics(wanted, metrics)
+		}
+	}
+}
+
+// unknown records the jobs of some catalogs, and returns those to fetch.
+func (c *Catalog) unknown(catalogs []targets.Catalog) (wanted []targets.Catalog) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, one := range catalogs {
+		if slices.Contains(targets.BuiltinJobs(), one.Job) {
+			c.jobs[one.Job] = time.Now()
+		}
+		one.Job = ""
+		if _, known := c.fetched[one]; !known && one.Hash != "" && len(wanted) < maxFetches && !slices.Contains(wanted, one) {
+			wanted = append(wanted, one)
+		}
+	}
+	return wanted
+}
+
+func (c *Catalog) addMetrics(of targets.Catalog, metrics []targets.Metric) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.fetched) >= maxFetched {
+		clear(c.fetched)
+	}
+	c.fetched[of] = time.Now()
+	ns := c.namespaces[of.Namespace]
+	if ns == nil {
+		ns = &namespaceCatalog{metrics: map[string]entry{}}
+		c.namespaces[of.Namespace] = ns
+	}
+	for _, m := range metrics {
+		c.remove(ns, m.Name)
+		e := entry{m, time.Now()}
+		if ns.bytes+e.bytes() > maxNamespaceBytes || c.bytes+e.bytes() > maxBytes {
+			continue
+		}
+		ns.metrics[m.Name] = e
+		ns.bytes += e.bytes()
+		c.bytes += e.bytes()
+		c.names[m.Name]++
+	}
+}
+
+// remove removes a metric from a namespace, if it is there. The caller holds c.mu.
+func (c *Catalog) remove(ns *namespaceCatalog, name string) {
+	e, ok := ns.metrics[name]
+	if !ok {
+		return
+	}
+	delete(ns.metrics, name)
+	ns.bytes -= e.bytes()
+	c.bytes -= e.bytes()
+	c.names[name]--
+	if c.names[name] == 0 {
+		delete(c.names, name)
+	}
+}
+
+// expire forgets what is old. It does so at most once a minute.
+func (c *Catalog) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.expired) < time.Minute {
+		return
+	}
+	c.expired = time.Now()
+	maps.DeleteFunc(c.fetched, func(_ targets.Catalog, at time.Time) bool { return time.Since(at) >= refetchAfter })
+	maps.DeleteFunc(c.jobs, func(_ string, at time.Time) bool { return time.Since(at) >= keepFor })
+	for namespace, ns := range c.namespaces {
+		for name, e := range ns.metrics {
+			if time.Since(e.seen) >= keepFor {
+				c.remove(ns, name)
+			}
+		}
+		if len(ns.metrics) == 0 {
+			delete(c.namespaces, namespace)
+		}
+	}
+}

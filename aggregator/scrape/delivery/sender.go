@@ -1,0 +1,197 @@
+package delivery
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+const (
+	// checkEvery is how often the lists and the roster are compared with what agents have.
+	checkEvery = time.Second
+	// maxRequests bounds the concurrent requests to agents, and requestTimeout each update with its catalogs.
+	maxRequests, requestTimeout = 64, 5 * time.Second
+	// retryAfter is the wait after a failed update. An agent is also checked that soon after a new list, and then
+	// less and less often, so that the catalog soon has the new metrics.
+	retryAfter = 5 * time.Second
+)
+
+// Agents sends requests to the agent of a node. *agents.Client implements it.
+type Agents interface {
+	UpdateTargets(ctx context.Context, node string, u *targets.Update) (targets.Reply, error)
+	TargetStatuses(ctx context.Context, node string) ([]targets.Status, error)
+	TargetCatalog(ctx context.Context, node, hash string) ([]targets.Metric, error)
+}
+
+// A Config holds the collaborators of a [Sender].
+type Config struct {
+	Discovery *discovery.Discovery
+	Agents    Agents
+	// Members returns the live agents.
+	Members func() ([]roster.Member, <-chan struct{})
+	// Token returns the token for the targets that need one. It may be nil.
+	Token func(context.Context) (targets.Token, error)
+}
+
+// A Sender keeps the targets of all agents up to date. It is safe for concurrent use.
+type Sender struct {
+	cfg     Config
+	log     *slog.Logger
+	catalog *Catalog
+	// blocked logs why no lists are sent, and tokens why there is no token.
+	blocked, tokens *obs.TransitionLog
+	// reporting has an element for each running [Sender.Report].
+	reporting chan struct{}
+
+	mu     sync.Mutex
+	agents map[string]*agent // by node
+}
+
+// An agent is one process. Only the update that has set busy may change the fields below it.
+type agent struct {
+	roster.Member
+	busy bool
+	// revision and digest describe the last update that was delivered, and hash its list.
+	revision     discovery.Revision
+	hash, digest string
+	// due is the time of the next update if nothing changes, and wait the time from the last one.
+	due  time.Time
+	wait time.Duration
+	err  error // of the last update
+}
+
+// New returns a sender, which sends nothing until [Sender.Run].
+func New(cfg Config, log *slog.Logger) *Sender {
+	return &Sender{
+		cfg: cfg, log: log, catalog: newCatalog(), agents: map[string]*agent{}, reporting: make(chan struct{}, maxReports),
+		blocked: obs.NewTransitionLog(log, "delivery of targets"), tokens: obs.NewTransitionLog(log, "token for targets"),
+	}
+}
+
+// Catalog returns the metrics that agents have reported.
+func (s *Sender) Catalog() *Catalog { return s.catalog }
+
+// Run sends updates until ctx ends.
+func (s *Sender) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, maxRequests)
+	for began := time.Now(); sleep.For(ctx, checkEvery); {
+		err := s.cfg.Discovery.Err()
+		if time.Since(began) > targets.ConfirmEvery { // The first lists take a while.
+			s.blocked.Set(err)
+		}
+		if err != nil {
+			continue
+		}
+		s.catalog.expire()
+		for _, a := range s.dueAgents() {
+			slots <- struct{}{}
+			running.Go(func() {
+				defer func() { <-slots }()
+				s.update(ctx, a)
+			})
+		}
+	}
+}
+
+// dueAgents follows the roster, and returns the agents that may need an update. It marks them as busy.
+func (s *Sender) dueAgents() (due []*agent) {
+	members, _ := s.cfg.Members()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	live := make(map[string]bool, len(members))
+	for _, m := range members {
+		live[m.Name] = true
+		a := s.agents[m.Name]
+		if a == nil || a.Addr != m.Addr || !a.Start.Equal(m.Start) {
+			a = &agent{Member: m}
+			s.agents[m.Name] = a
+		}
+		if a.busy || !m.Capabilities.Has(roster.CanServeScraped) {
+			continue
+		}
+		if !time.Now().Before(a.due) || a.err == nil && a.revision != s.cfg.Discovery.Revision(m.Name) {
+			a.busy = true
+			due = append(due, a)
+		}
+	}
+	maps.DeleteFunc(s.agents, func(node string, _ *agent) bool { return !live[node] })
+	return due
+}
+
+// update sends an update to a busy agent, unless it has the same and is not due.
+func (s *Sender) update(ctx context.Context, a *agent) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	revision := s.cfg.Discovery.Revision(a.Name)
+	u := s.cfg.Discovery.Update(a.Name)
+	u.Hash = hashOf(u.List)
+	digest := u.Hash + hashOf(u.Credentials)
+	unchanged := digest == a.digest && time.Now().Before(a.due)
+	var err error
+	if !unchanged {
+		err = obs.Guard(s.log, func() error { return s.send(ctx, a, &u) })
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a.busy, a.revision = false, revision
+	if unchanged {
+		return
+	}
+	if u.Hash != a.hash && err == nil {
+		a.wait = 0
+	}
+	a.wait = min(max(retryAfter, 2*a.wait), targets.ConfirmEvery)
+	a.due, a.err = time.Now().Add(a.wait), err
+	if err == nil {
+		a.hash, a.digest = u.Hash, digest
+	}
+}
+
+func hashOf[T *targets.List | map[string]targets.Credentials](v T) string {
+	hash := sha256.New()
+	_ = json.NewEncoder(hash).Encode(v) // cannot fail for these types
+	return hex.EncodeToString(hash.Sum(nil)[:16])
+}
+
+var errOutdated = errors.New("the agent has newer targets from another aggregator")
+
+// send delivers an update, and adds the agent's catalogs.
+func (s *Sender) send(ctx context.Context, a *agent, whole *targets.Update) error {
+	if s.cfg.Token != nil && slices.ContainsFunc(whole.List.Targets, func(t *targets.Target) bool { return t.Token }) {
+		var err error
+		whole.Token, err = s.cfg.Token(ctx) // Without one, the agent reports the targets as not scraped.
+		s.tokens.Set(err)
+	}
+	u := *whole
+	if u.Hash == a.hash {
+		u.List = nil
+	}
+	reply, err := s.cfg.Agents.UpdateTargets(ctx, a.Name, &u)
+	if err == nil && reply.NeedsList {
+		reply, err = s.cfg.Agents.UpdateTargets(ctx, a.Name, whole)
+	}
+	if err != nil {
+		return err
+	}
+	s.catalog.add(reply.Catalogs, func(hash string) ([]targets.Metric, error) { return s.cfg.Agents.TargetCatalog(ctx, a.Name, hash) })
+	if reply.Outdated {
+		return errOutdated
+	}
+	return nil
+}

@@ -1,0 +1,311 @@
+package discovery
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
+)
+
+// A Resource is a kind of object that a [Discovery] needs.
+type Resource string
+
+// The resources, by their names in the API.
+const (
+	Pods            Resource = "pods"
+	Services        Resource = "services"
+	ServiceMonitors Resource = "servicemonitors"
+	PodMonitors     Resource = "podmonitors"
+)
+
+func resources() []Resource { return []Resource{Pods, Services, ServiceMonitors, PodMonitors} }
+
+// A Config holds the settings of a [Discovery].
+type Config struct {
+	monitor.Config
+	// Annotations and ControlPlane turn on the monitors without an object.
+	Annotations, ControlPlane bool
+	// Reserved has the sorted names of the metrics that no target may supply.
+	Reserved []string
+}
+
+// A Discovery holds the targets of all nodes. It is safe for concurrent use.
+type Discovery struct {
+	cfg     Config
+	log     *slog.Logger
+	builtin []*monitor.Monitor
+	// work wakes the evaluation, and newKeys the reading of keys.
+	work, newKeys broadcast.Signal
+
+	mu         sync.Mutex
+	namespaces map[string]*namespace
+	nodes      map[string]*node
+	// counts has the number of targets of each pool that has any.
+	counts map[*monitor.Pool]int
+	keys   map[monitor.KeyRef]*key
+	// watches has an element for each resource that has been listed or has failed.
+	watches map[Resource]watch
+	// settled is set once the first lists have been evaluated.
+	settled bool
+	serial  uint64
+	// revision counts the changes of lists. everywhere is that of the last change which may concern any node.
+	revision, everywhere uint64
+}
+
+type watch struct {
+	listed bool
+	err    error
+}
+
+// A namespace holds the objects of one namespace.
+type namespace struct {
+	name     string
+	pods     map[string]*pod
+	services map[string]*monitor.Service
+	objects  map[objectKey]*object
+
+	// monitors are those of objects, oldest first. bindings are those that may select the namespace's pods.
+	monitors []*monitor.Monitor
+	bindings []monitor.Binding
+	// overfull is set if bindings lacks some, because of [maxBindings].
+	overfull bool
+
+	// These mark the work that remains.
+	objectsChanged, bindingsChanged bool
+	changedPods                     map[string]bool
+}
+
+type objectKey struct {
+	kind monitor.Kind
+	name string
+}
+
+type object struct {
+	*monitor.Object
+	// parsed is nil until the object is parsed, and while it exceeds its namespace's limits. weight is 0 until then.
+	parsed *monitor.Monitor
+	weight int
+}
+
+type pod struct {
+	*monitor.Pod
+	results []monitor.Result
+}
+
+type node struct {
+	pods     map[*pod]bool // those with results
+	revision uint64
+}
+
+// New returns a discovery without objects. It has no targets until [Discovery.Run].
+func New(cfg Config, log *slog.Logger) *Discovery {
+	d := &Discovery{
+		cfg: cfg, log: log, namespaces: map[string]*namespace{}, nodes: map[string]*node{},
+		counts: map[*monitor.Pool]int{}, keys: map[monitor.KeyRef]*key{}, watches: map[Resource]watch{},
+	}
+	if cfg.ControlPlane {
+		d.builtin = monitor.ControlPlane(&d.cfg.Config)
+	}
+	if cfg.Annotations {
+		d.builtin = append(d.builtin, monitor.Annotations(&d.cfg.Config)...)
+	}
+	return d
+}
+
+// namespace returns a namespace, which it creates if necessary. The caller holds d.mu.
+func (d *Discovery) namespace(name string) *namespace {
+	ns := d.namespaces[name]
+	if ns == nil {
+		ns = &namespace{
+			name: name, pods: map[string]*pod{}, services: map[string]*monitor.Service{}, objects: map[objectKey]*object{},
+			bindingsChanged: true, changedPods: map[string]bool{},
+		}
+		d.namespaces[name] = ns
+	}
+	return ns
+}
+
+// change calls f with the lock held, and wakes the evaluation.
+func (d *Discovery) change(f func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f()
+	d.work.Notify()
+}
+
+// Observe records the resource version of an object or a list.
+func (d *Discovery) Observe(serial uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.serial = max(d.serial, serial)
+}
+
+// SetWatchError records that the watch of a resource fails, or that it works if err is nil.
+func (d *Discovery) SetWatchError(r Resource, err error) {
+	d.change(func() { d.watches[r] = watch{d.watches[r].listed, err} })
+}
+
+func (d *Discovery) setListed(r Resource) { d.watches[r] = watch{true, d.watches[r].err} }
+
+// Err returns the reason why the lists must not be sent to agents, or nil. An incomplete list would end series.
+func (d *Discovery) Err() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range resources() {
+		switch w := d.watches[r]; {
+		case w.err != nil && (!w.listed || r == Pods):
+			return fmt.Errorf("the watch of %s fails: %w", r, w.err)
+		case !w.listed:
+			return fmt.Errorf("the API server has not listed the %s yet", r)
+		}
+	}
+	if !d.settled {
+		return errors.New("the monitors have not been evaluated yet")
+	}
+	return nil
+}
+
+// SetPod adds or replaces a pod.
+func (d *Discovery) SetPod(p *monitor.Pod) { d.change(func() { d.setPod(p) }) }
+
+func (d *Discovery) setPod(p *monitor.Pod) {
+	ns := d.namespace(p.Namespace)
+	old := ns.pods[p.Name]
+	switch {
+	case old != nil && reflect.DeepEqual(old.Pod, p):
+		return
+	case old != nil && old.UID == p.UID && old.Node == p.Node && old.IP == p.IP:
+		old.Pod = p // It keeps its targets until it is evaluated.
+	default:
+		d.deletePod(ns, p.Name)
+		ns.pods[p.Name] = &pod{Pod: p}
+	}
+	ns.changedPods[p.Name] = true
+}
+
+// DeletePod removes a pod, if it exists.
+func (d *Discovery) DeletePod(namespace, name string) {
+	d.change(func() { d.deletePod(d.namespace(namespace), name) })
+}
+
+func (d *Discovery) deletePod(ns *namespace, name string) {
+	if p := ns.pods[name]; p != nil {
+		d.setResults(p, nil)
+		delete(ns.pods, name)
+		delete(ns.changedPods, name)
+	}
+}
+
+// ReplacePods replaces all pods.
+func (d *Discovery) ReplacePods(all []*monitor.Pod) {
+	d.change(func() {
+		listed := map[*pod]bool{}
+		for _, p := range all {
+			d.setPod(p)
+			listed[d.namespaces[p.Namespace].pods[p.Name]] = true
+		}
+		for _, ns := range d.namespaces {
+			for name, p := range ns.pods {
+				if !listed[p] {
+					d.deletePod(ns, name)
+				}
+			}
+		}
+		d.setListed(Pods)
+	})
+}
+
+// SetService adds or replaces a Service.
+func (d *Discovery) SetService(s *monitor.Service) { d.change(func() { d.setService(s) }) }
+
+func (d *Discovery) setService(s *monitor.Service) {
+	ns := d.namespace(s.Namespace)
+	if !reflect.DeepEqual(ns.services[s.Name], s) {
+		ns.services[s.Name] = s
+		d.serviceChanged(s)
+	}
+}
+
+// DeleteService removes the Service with the name of s.
+func (d *Discovery) DeleteService(s *monitor.Service) { d.change(func() { d.deleteService(s) }) }
+
+func (d *Discovery) deleteService(s *monitor.Service) {
+	delete(d.namespace(s.Namespace).services, s.Name)
+	d.serviceChanged(s)
+}
+
+func (d *Discovery) serviceChanged(s *monitor.Service) {
+	d.namespace(s.Namespace).bindingsChanged = true
+	if s.IsAPIServer() {
+		d.namespace(monitor.SystemNamespace).bindingsChanged = true
+	}
+}
+
+// ReplaceServices replaces all Services.
+func (d *Discovery) ReplaceServices(all []*monitor.Service) {
+	d.change(func() {
+		listed := map[*monitor.Service]bool{}
+		for _, s := range all {
+			d.setService(s)
+			listed[d.namespaces[s.Namespace].services[s.Name]] = true
+		}
+		for _, ns := range slices.Collect(maps.Values(d.namespaces)) {
+			for _, s := range ns.services {
+				if !listed[s] {
+					d.deleteService(s)
+				}
+			}
+		}
+		d.setListed(Services)
+	})
+}
+
+// SetMonitor adds or replaces a ServiceMonitor or a PodMonitor.
+func (d *Discovery) SetMonitor(o *monitor.Object) { d.change(func() { d.setMonitor(o) }) }
+
+func (d *Discovery) setMonitor(o *monitor.Object) {
+	ns := d.namespace(o.Namespace)
+	key := objectKey{o.Kind, o.Name}
+	if old := ns.objects[key]; old == nil || old.Spec != o.Spec {
+		ns.objects[key], ns.objectsChanged = &object{Object: o}, true
+	}
+}
+
+// DeleteMonitor removes the monitor with the kind and the name of o.
+func (d *Discovery) DeleteMonitor(o *monitor.Object) {
+	d.change(func() {
+		ns := d.namespace(o.Namespace)
+		delete(ns.objects, objectKey{o.Kind, o.Name})
+		ns.objectsChanged = true
+	})
+}
+
+// ReplaceMonitors replaces all [ServiceMonitors] or all [PodMonitors].
+func (d *Discovery) ReplaceMonitors(r Resource, all []*monitor.Object) {
+	kind := monitor.ServiceMonitor
+	if r == PodMonitors {
+		kind = monitor.PodMonitor
+	}
+	d.change(func() {
+		listed := map[*object]bool{}
+		for _, o := range all {
+			d.setMonitor(o)
+			listed[d.namespaces[o.Namespace].objects[objectKey{kind, o.Name}]] = true
+		}
+		for _, ns := range d.namespaces {
+			for key, o := range ns.objects {
+				if key.kind == kind && !listed[o] {
+					delete(ns.objects, key)
+					ns.objectsChanged = true
+				}
+			}
+		}
+		d.setListed(r)
+	})
+}

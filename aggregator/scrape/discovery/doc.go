@@ -1,0 +1,11 @@
+// Package discovery keeps the targets of each node up to date, from the cluster's monitors, Services and pods.
+//
+// The watches only store objects and mark work. One goroutine then evaluates one pod at a time, and namespaces take
+// turns. So the monitors of a tenant delay neither a watch nor, for long, the targets of other namespaces.
+//
+//	discovery.go  the objects
+//	evaluate.go   from changed objects to the targets of pods
+//	keys.go       the Secrets and ConfigMaps that monitors refer to
+//	list.go       the list of a node
+//	report.go     the state of each monitor, for users
+package discovery

@@ -1,0 +1,139 @@
+package discovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+const (
+	// maxListWeight limits the targets of a node with their pools, and maxConfinedWeight the confined ones of each
+	// namespace on it, in bytes. They bound an update, in which escapes may triple a text, and an agent's memory.
+	maxListWeight, maxConfinedWeight = targets.MaxBody / 3, 1 << 20
+	// targetOverhead is the size of a target in JSON without its URL and its labels, in bytes.
+	targetOverhead = 512
+)
+
+var (
+	errNodeFull      = fmt.Errorf("the pod's node has more than %d targets, or their settings exceed %d MiB", targets.MaxTargets, maxListWeight>>20)
+	errNamespaceFull = fmt.Errorf("the namespace has more than %d targets on the pod's node, or their settings exceed %d MiB", targets.MaxConfinedTargets, maxConfinedWeight>>20)
+)
+
+// A Revision changes whenever the list of a node or its credentials may have changed.
+type Revision struct{ node, everywhere uint64 }
+
+// Revision returns that of a node.
+func (d *Discovery) Revision(node string) Revision {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := Revision{everywhere: d.everywhere}
+	if n := d.nodes[node]; n != nil {
+		r.node = n.revision
+	}
+	return r
+}
+
+// Update returns the update of a node, without its hash and its token. Every aggregator has the same list for the same
+// objects. The caller must not modify the targets.
+func (d *Discovery) Update(node string) targets.Update {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	u := d.assemble(node, func(*pod, monitor.Result) {})
+	u.Serial = d.serial
+	if len(u.List.Targets) > 0 {
+		u.List.Reserved = d.cfg.Reserved
+	}
+	return u
+}
+
+// assemble returns the list and the credentials of a node. It calls each with every result of the node's pods. A target
+// that is not in the list is replaced by the reason. The caller holds d.mu.
+func (d *Discovery) assemble(name string, each func(*pod, monitor.Result)) targets.Update {
+	a := assembly{Discovery: d, confined: map[string]*load{}}
+	a.update = targets.Update{List: &targets.List{Pools: map[string]*targets.Pool{}}, Credentials: map[string]targets.Credentials{}}
+	for _, p := range d.podsOf(name) {
+		for _, r := range p.results {
+			if r.Target != nil {
+				r.Err = a.add(r.Pool, r.Target)
+			}
+			if r.Err != nil {
+				r.Target = nil
+			}
+			each(p, r)
+		}
+	}
+	return a.update
+}
+
+// podsOf returns the pods of a node that have results: first those of trusted namespaces, and otherwise by name.
+func (d *Discovery) podsOf(name string) (all []*pod) {
+	if n := d.nodes[name]; n != nil {
+		for p := range n.pods {
+			all = append(all, p)
+		}
+	}
+	rank := func(p *pod) int {
+		if d.cfg.Trusts(p.Namespace) {
+			return 0
+		}
+		return 1
+	}
+	slices.SortFunc(all, func(a, b *pod) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}
+
+// An assembly builds the update of one node within the limits.
+type assembly struct {
+	*Discovery
+	update   targets.Update
+	total    load
+	confined map[string]*load // by namespace
+}
+
+type load struct{ targets, weight int }
+
+// add adds a target, or returns why it cannot be scraped.
+func (a *assembly) add(p *monitor.Pool, t *targets.Target) error {
+	if a.exceedsTargetLimit(p) {
+		return fmt.Errorf("the endpoint has more targets than the targetLimit of %d", p.Monitor.TargetLimit)
+	}
+	list := a.update.List
+	weight := targetOverhead + len(t.URL) + int(t.Labels.ByteSize())
+	settings, credentials := list.Pools[p.Name], a.update.Credentials[p.Name]
+	if settings == nil {
+		var err error
+		if settings, credentials, err = p.Resolve(a.lookup); err != nil {
+			return err
+		}
+		weight += p.Weight + len(settings.TLS.CA) + len(credentials.Authorization) + len(credentials.Cert) + len(credentials.Key)
+	}
+	if err := a.charge(t, weight); err != nil {
+		return err
+	}
+	list.Targets = append(list.Targets, t)
+	list.Pools[p.Name] = settings
+	if settings.NeedsCredentials {
+		a.update.Credentials[p.Name] = credentials
+	}
+	return nil
+}
+
+func (a *assembly) charge(t *targets.Target, weight int) error {
+	if a.total.targets == targets.MaxTargets || a.total.weight+weight > maxListWeight {
+		return errNodeFull
+	}
+	if t.Confined {
+		own := cmp.Or(a.confined[t.Pod.Namespace], &load{})
+		if own.targets == targets.MaxConfinedTargets || own.weight+weight > maxConfinedWeight {
+			return errNamespaceFull
+		}
+		a.confined[t.Pod.Namespace] = &load{own.targets + 1, own.weight + weight}
+	}
+	a.total = load{a.total.targets + 1, a.total.weight + weight}
+	return nil
+}

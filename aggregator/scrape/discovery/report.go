@@ -1,0 +1,190 @@
+package discovery
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// maxReasons limits the distinct reasons that are listed for one pool.
+const maxReasons = 5
+
+// A Report describes the monitors and the targets that a caller may see.
+type Report struct {
+	// Pools is sorted by name.
+	Pools []*Pool
+	// Targets has those of each node.
+	Targets map[string][]*targets.Target
+	// Problems describe the watches that fail, and the namespaces that exceed a limit.
+	Problems []string
+}
+
+// A Pool describes an endpoint of a monitor, or a monitor that is refused as a whole.
+type Pool struct {
+	Name string `json:"scrapePool"`
+	// Kind, Namespace and Monitor identify the monitor. Only ServiceMonitors and PodMonitors have a namespace.
+	Kind      monitor.Kind `json:"kind"`
+	Namespace string       `json:"namespace,omitempty"`
+	Monitor   string       `json:"name"`
+	Targets   int          `json:"targets"`
+	// Refused is set if the specification is not supported or not allowed.
+	Refused bool `json:"refused,omitempty"`
+	// Reasons explain why the pool has no targets, or why some of the pods that it selects have none.
+	Reasons []string `json:"reasons,omitempty"`
+	// Notes describe how Rollcall departs from the specification.
+	Notes []string `json:"notes,omitempty"`
+
+	of *monitor.Monitor
+	// without has the pods without a target, by the reason.
+	without map[string]*podCount
+}
+
+type podCount struct {
+	first string
+	n     int
+}
+
+// Report describes the targets of the pods in the visible namespaces, and the monitors of those namespaces. It also
+// describes any other monitor that selects such a pod.
+func (d *Discovery) Report(visible func(namespace string) bool) Report {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := reporter{Discovery: d, visible: visible, pools: map[string]*Pool{}}
+	r.report.Targets = map[string][]*targets.Target{}
+	for _, m := range d.builtin {
+		if m.Kind == monitor.Annotation || visible(monitor.SystemNamespace) {
+			r.addMonitor(m)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.namespaces)) {
+		if visible(name) {
+			r.addNamespace(d.namespaces[name])
+		}
+	}
+	for node, n := range d.nodes {
+		if n.has(visible) {
+			d.assemble(node, r.addResult)
+		}
+	}
+	for _, resource := range resources() {
+		if err := d.watches[resource].err; err != nil {
+			r.report.Problems = append(r.report.Problems, fmt.Sprintf("changes of %s are not seen: %v", resource, err))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.pools)) {
+		r.explain(r.pools[name])
+		r.report.Pools = append(r.report.Pools, r.pools[name])
+	}
+	return r.report
+}
+
+func (n *node) has(visible func(namespace string) bool) bool {
+	for p := range n.pods {
+		if visible(p.Namespace) {
+			return true
+		}
+	}
+	return false
+}
+
+// A reporter builds a report while it holds the lock.
+type reporter struct {
+	*Discovery
+	visible func(string) bool
+	report  Report
+	pools   map[string]*Pool
+}
+
+func (r *reporter) addNamespace(ns *namespace) {
+	for _, m := range ns.monitors {
+		r.addMonitor(m)
+	}
+	if ns.overfull {
+		const problem = "the monitors of the namespace %s select more than %d pairs of an endpoint and a Service, and the last are not scraped"
+		r.report.Problems = append(r.report.Problems, fmt.Sprintf(problem, ns.name, maxBindings))
+	}
+}
+
+func (r *reporter) addMonitor(m *monitor.Monitor) {
+	if m.Err != nil {
+		name := m.PoolPrefix()
+		r.pools[name] = &Pool{Name: name, Kind: m.Kind, Namespace: m.Namespace, Monitor: m.Name, Refused: true, Reasons: []string{m.Err.Error()}}
+	}
+	for _, p := range m.Pools {
+		r.pool(p)
+	}
+}
+
+// pool returns the description of a pool, which it adds if necessary.
+func (r *reporter) pool(of *monitor.Pool) *Pool {
+	if p := r.pools[of.Name]; p != nil {
+		return p
+	}
+	m := of.Monitor
+	p := &Pool{Name: of.Name, Kind: m.Kind, Namespace: m.Namespace, Monitor: m.Name, Notes: slices.Concat(m.Notes, of.Notes), of: m, without: map[string]*podCount{}}
+	if of.Err != nil {
+		p.Refused, p.Reasons = true, []string{of.Err.Error()}
+	}
+	r.pools[of.Name] = p
+	return p
+}
+
+func (r *reporter) addResult(of *pod, result monitor.Result) {
+	if !r.visible(of.Namespace) {
+		return
+	}
+	p := r.pool(result.Pool)
+	if t := result.Target; t != nil {
+		p.Targets++
+		r.report.Targets[of.Node] = append(r.report.Targets[of.Node], t)
+		if note := result.Pool.NoteOn(t); note != "" && !slices.Contains(p.Notes, note) {
+			p.Notes = append(p.Notes, note)
+		}
+		return
+	}
+	name := of.Namespace + "/" + of.Name
+	why := result.Err.Error()
+	count := cmp.Or(p.without[why], &podCount{first: name})
+	p.without[why] = &podCount{min(count.first, name), count.n + 1}
+}
+
+// explain sets the reasons of a pool.
+func (r *reporter) explain(p *Pool) {
+	if p.Refused {
+		return
+	}
+	reasons := slices.SortedFunc(maps.Keys(p.without), func(a, b string) int {
+		return cmp.Or(p.without[b].n-p.without[a].n, cmp.Compare(a, b))
+	})
+	for _, why := range reasons[:min(len(reasons), maxReasons)] {
+		count := p.without[why]
+		pods := "pod " + count.first
+		if count.n > 1 {
+			pods += " and " + obs.Count(count.n-1, "other")
+		}
+		p.Reasons = append(p.Reasons, pods+": "+why)
+	}
+	if p.Targets+len(reasons) == 0 {
+		p.Reasons = []string{p.of.WhyNoPods(r.firstService(p.of))}
+	}
+}
+
+// firstService returns the first visible Service that a monitor selects, or nil.
+func (r *reporter) firstService(m *monitor.Monitor) (first *monitor.Service) {
+	for _, ns := range r.namespaces {
+		if !m.OfServices() || !m.Covers(ns.name) || !r.visible(ns.name) {
+			continue
+		}
+		for _, s := range ns.services {
+			if m.SelectsService(s) && (first == nil || cmp.Or(cmp.Compare(s.Namespace, first.Namespace), cmp.Compare(s.Name, first.Name)) < 0) {
+				first = s
+			}
+		}
+	}
+	return first
+}

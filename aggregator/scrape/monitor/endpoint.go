@@ -1,0 +1,131 @@
+package monitor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/units"
+	prommodel "github.com/prometheus/common/model"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// defaultTimeout is that of Prometheus.
+const defaultTimeout = 10 * time.Second
+
+// An endpoint holds the settings of a pool that determine its targets.
+type endpoint struct {
+	// port is the name of a Service's port or, for a pod, of a container's. containerPort selects the latter.
+	port          string
+	containerPort nameOrNumber
+	// label is the value of the label endpoint.
+	label string
+	// fixedPort, if not 0, is the only port, whether or not a container declares it.
+	fixedPort int32
+
+	scheme, path      string
+	params            url.Values
+	interval, timeout time.Duration
+	relabeler         targets.Relabeler
+	relabels          bool
+}
+
+// parse sets the pool from an endpoint of a monitor.
+func (p *Pool) parse(of *spec, text []byte) error {
+	e, err := decode[endpointSpec](text)
+	if err != nil {
+		return err
+	}
+	if e.FilterRunning != nil && !*e.FilterRunning {
+		return errors.New("filterRunning: false is not supported, because another pod may have the address of a finished one")
+	}
+	p.setPort(&e)
+	p.scheme = strings.ToLower(cmp.Or(e.Scheme, "http"))
+	p.path = cmp.Or(e.Path, "/metrics")
+	p.params = e.Params
+	p.settings = targets.Pool{
+		Untrusted:                !p.Monitor.trusted,
+		HonorLabels:              e.HonorLabels,
+		HonorTimestamps:          e.HonorTimestamps == nil || *e.HonorTimestamps,
+		TrackTimestampsStaleness: e.TrackTimestampsStaleness,
+		FollowRedirects:          e.FollowRedirects == nil || *e.FollowRedirects,
+	}
+	p.Weight = len(text)
+	return cmp.Or(p.setTimes(&e), p.setRules(e.Relabelings, e.MetricRelabelings), p.setLimits(of), p.setAuth(&e))
+}
+
+func (p *Pool) setPort(e *endpointSpec) {
+	switch {
+	case e.Port != "":
+		p.port, p.label = e.Port, e.Port
+	case e.PortNumber != 0:
+		p.containerPort.Number = e.PortNumber
+	default:
+		p.containerPort, p.label = e.TargetPort, e.TargetPort.String()
+	}
+}
+
+func (p *Pool) setTimes(e *endpointSpec) (err error) {
+	p.interval, err = parseDuration("interval", e.Interval, p.Monitor.cfg.Interval)
+	if err != nil {
+		return err
+	}
+	p.timeout, err = parseDuration("scrapeTimeout", e.ScrapeTimeout, min(defaultTimeout, p.interval))
+	if err != nil {
+		return err
+	}
+	shortest := targets.MinConfinedInterval
+	if p.Monitor.trusted {
+		shortest = targets.MinInterval
+	}
+	if p.interval < shortest {
+		p.Notes = append(p.Notes, fmt.Sprintf("the interval is raised from %v to %v", p.interval, shortest))
+		p.interval = shortest
+	}
+	if longest := min(p.interval, targets.MaxTimeout); p.timeout > longest {
+		p.Notes = append(p.Notes, fmt.Sprintf("the scrapeTimeout is lowered from %v to %v", p.timeout, longest))
+		p.timeout = longest
+	}
+	return nil
+}
+
+// parseDuration parses the value of a field. An empty one, or 0, gives the fallback.
+func parseDuration(field, text string, fallback time.Duration) (time.Duration, error) {
+	d, err := prommodel.ParseDuration(cmp.Or(text, "0"))
+	if err != nil {
+		return 0, fmt.Errorf("%s: %.64q is not a duration such as 30s", field, text)
+	}
+	return cmp.Or(time.Duration(d), fallback), nil
+}
+
+func (p *Pool) setRules(ofTargets, ofMetrics []targets.Rule) (err error) {
+	limited := !p.Monitor.trusted
+	p.relabeler, err = targets.NewRelabeler(ofTargets, limited)
+	if err != nil {
+		return fmt.Errorf("relabelings: %w", err)
+	}
+	p.relabels = len(ofTargets) > 0
+	compiled, err := targets.NewRelabeler(ofMetrics, limited)
+	if err != nil {
+		return fmt.Errorf("metricRelabelings: %w", err)
+	}
+	p.settings.MetricRelabelings = ofMetrics
+	p.Weight += compiled.Bytes()
+	return nil
+}
+
+func (p *Pool) setLimits(s *spec) error {
+	body, err := units.ParseBase2Bytes(cmp.Or(s.BodySizeLimit, "0"))
+	if err != nil {
+		return fmt.Errorf("bodySizeLimit: %.64q is not a size such as 10MB", s.BodySizeLimit)
+	}
+	p.settings.Limits = targets.Limits{
+		Samples: s.SampleLimit, Labels: s.LabelLimit, LabelNameBytes: s.LabelNameLengthLimit, LabelValueBytes: s.LabelValueLengthLimit,
+		BodyBytes: int64(body),
+	}
+	return nil
+}

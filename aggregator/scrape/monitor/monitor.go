@@ -1,0 +1,225 @@
+package monitor
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	k8slabels "k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/selection"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// The limits of a monitor in an untrusted namespace. maxLabels applies to its selector and to its lists of labels.
+const maxEndpoints, maxLabels = 16, 32
+
+// A Config holds the settings that apply to all monitors.
+type Config struct {
+	// Interval applies to an endpoint that sets none.
+	Interval time.Duration
+	// Trusted lists the trusted namespaces besides [SystemNamespace].
+	Trusted []string
+	// ClusterCA is the CA of the API server, in PEM. It stands in for the file of a service account.
+	ClusterCA string
+}
+
+// Trusts reports whether a namespace is trusted.
+func (c *Config) Trusts(namespace string) bool {
+	return namespace == SystemNamespace || slices.Contains(c.Trusted, namespace)
+}
+
+// A Monitor selects Services or pods, and has a pool for each of its endpoints. It is immutable.
+type Monitor struct {
+	Kind            Kind
+	Namespace, Name string
+	// Err is why the monitor is refused as a whole. It then has no pools.
+	Err   error
+	Pools []*Pool
+	// Notes describe how Rollcall departs from the specification.
+	Notes []string
+	// TargetLimit is the most targets that each pool may have, or 0.
+	TargetLimit int
+	// Weight estimates its memory, in bytes.
+	Weight int
+
+	cfg     *Config
+	trusted bool
+	// namespaces are those in which it selects. Nil means all.
+	namespaces []string
+	// ofServices is set if selects applies to Services. Otherwise it applies to pods.
+	ofServices bool
+	selects    func(labels, annotations Map) bool
+	selector   string // for messages
+
+	jobLabel                      string
+	targetLabels, podTargetLabels []string
+}
+
+// Refused returns the monitor of an object that is not even parsed.
+func Refused(o *Object, why error) *Monitor {
+	return &Monitor{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, Err: why}
+}
+
+// New returns the monitor of an object. The result has any error.
+func New(cfg *Config, o *Object) *Monitor {
+	m := &Monitor{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, cfg: cfg, trusted: cfg.Trusts(o.Namespace), Weight: len(o.Spec)}
+	if err := m.parse(o); err != nil {
+		return Refused(o, err)
+	}
+	return m
+}
+
+func (m *Monitor) parse(o *Object) error {
+	if o.Spec == "" {
+		return fmt.Errorf("its specification exceeds %d KiB", MaxSpec>>10)
+	}
+	s, err := decode[spec]([]byte(o.Spec))
+	if err != nil {
+		return err
+	}
+	m.ofServices = o.Kind == ServiceMonitor
+	endpoints := s.PodMetricsEndpoints
+	if m.ofServices {
+		endpoints = s.Endpoints
+	}
+	if err := m.check(&s, len(endpoints)); err != nil {
+		return err
+	}
+	if err := errors.Join(m.setNamespaces(&s), m.setSelector(&s.Selector)); err != nil {
+		return err
+	}
+	m.jobLabel, m.targetLabels, m.podTargetLabels, m.TargetLimit = s.JobLabel, s.TargetLabels, s.PodTargetLabels, s.TargetLimit
+	for i, text := range endpoints {
+		p := &Pool{Monitor: m, Name: fmt.Sprintf("%s/%d", m.PoolPrefix(), i)}
+		p.Err = p.parse(&s, text)
+		m.Pools = append(m.Pools, p)
+		m.Weight += p.Weight + p.relabeler.Bytes()
+	}
+	return nil
+}
+
+// PoolPrefix returns the part that the names of an object's pools share.
+func (m *Monitor) PoolPrefix() string {
+	return strings.ToLower(string(m.Kind[:1])) + string(m.Kind[1:]) + "/" + m.Namespace + "/" + m.Name
+}
+
+// check refuses the values that Rollcall does not support.
+func (m *Monitor) check(s *spec, endpoints int) error {
+	isText := func(protocol string) bool { return strings.Contains(protocol, "Text") }
+	labels := max(len(s.Selector.MatchLabels)+len(s.Selector.MatchExpressions), len(s.TargetLabels), len(s.PodTargetLabels))
+	switch {
+	case endpoints == 0:
+		return errors.New("it has no endpoints")
+	case s.AttachMetadata.Node:
+		return errors.New("attachMetadata.node is not supported; __meta_kubernetes_pod_node_name has the node's name")
+	case s.ScrapeNativeHistograms:
+		return errors.New("native histograms are not supported; remove scrapeNativeHistograms")
+	case len(s.ScrapeProtocols) > 0 && !slices.ContainsFunc(s.ScrapeProtocols, isText):
+		return errors.New("only the text formats are supported; add one to scrapeProtocols")
+	case !m.trusted && (endpoints > maxEndpoints || labels > maxLabels):
+		return fmt.Errorf("a monitor of an untrusted namespace may have %d endpoints, and %d labels in its selector or in a list", maxEndpoints, maxLabels)
+	}
+	return nil
+}
+
+func (m *Monitor) setNamespaces(s *spec) error {
+	wanted := s.NamespaceSelector
+	m.namespaces = []string{m.Namespace}
+	const confined = "the namespace %s is not trusted, so its monitors select only there; see alerts.trustedNamespaces"
+	switch {
+	case !wanted.Any && len(wanted.MatchNames) == 0:
+	case m.trusted && wanted.Any:
+		m.namespaces = nil
+	case m.trusted:
+		m.namespaces = wanted.MatchNames
+	case !wanted.Any && !slices.Contains(wanted.MatchNames, m.Namespace):
+		return fmt.Errorf(confined, m.Namespace)
+	case wanted.Any || slices.ContainsFunc(wanted.MatchNames, func(name string) bool { return name != m.Namespace }):
+		m.Notes = append(m.Notes, fmt.Sprintf(confined, m.Namespace))
+	}
+	return nil
+}
+
+func (m *Monitor) setSelector(s *selectorSpec) error {
+	selector, err := k8slabels.ValidatedSelectorFromSet(s.MatchLabels)
+	if err != nil {
+		return fmt.Errorf("selector: %.200s", err.Error())
+	}
+	operators := map[string]selection.Operator{
+		"In": selection.In, "NotIn": selection.NotIn, "Exists": selection.Exists, "DoesNotExist": selection.DoesNotExist,
+	}
+	for _, e := range s.MatchExpressions {
+		if !m.trusted && len(e.Values) > maxLabels {
+			return fmt.Errorf("selector: an expression has more than %d values", maxLabels)
+		}
+		requirement, err := k8slabels.NewRequirement(e.Key, operators[e.Operator], e.Values)
+		if err != nil {
+			return fmt.Errorf("selector: %.200s", err.Error())
+		}
+		selector = selector.Add(*requirement)
+	}
+	m.selects = func(labels, _ Map) bool { return selector.Matches(labels) }
+	m.selector = fmt.Sprintf("%.200s", selector.String())
+	return nil
+}
+
+// Covers reports whether the monitor selects in a namespace.
+func (m *Monitor) Covers(namespace string) bool {
+	return m.Err == nil && (m.namespaces == nil || slices.Contains(m.namespaces, namespace))
+}
+
+// OfServices reports whether the monitor selects Services, and only through them pods.
+func (m *Monitor) OfServices() bool { return m.ofServices }
+
+// SelectsService reports whether the monitor selects a Service.
+func (m *Monitor) SelectsService(s *Service) bool {
+	return m.ofServices && m.Covers(s.Namespace) && m.selects(s.Labels, s.Annotations) && (m.trusted || !s.IsAPIServer())
+}
+
+// Yields reports whether the monitor's targets give way to others with the same address and path.
+func (m *Monitor) Yields() bool { return m.Kind == Annotation || m.Kind == Builtin }
+
+// WhyNoPods explains why a monitor that is not refused selects no pod, given one of the Services that it selects, or nil.
+func (m *Monitor) WhyNoPods(s *Service) string {
+	where := "any namespace"
+	if m.namespaces != nil {
+		where = fmt.Sprintf("%.200s", strings.Join(m.namespaces, ", "))
+	}
+	switch {
+	case m.Kind == Builtin:
+		return "no pod in " + SystemNamespace + " has the labels " + m.selector + "; a managed control plane has no pods"
+	case m.Kind == Annotation && s == nil:
+		return "nothing has the annotation " + scrapeAnnotation + "=true"
+	case !m.ofServices:
+		return fmt.Sprintf("no pod with an address in %s matches the selector %q", where, m.selector)
+	case s == nil:
+		return fmt.Sprintf("no Service in %s matches the selector %q; it must match the labels of the Service, not those of its pods", where, m.selector)
+	case s.IsAPIServer():
+		return "the API server does not run as a pod in " + SystemNamespace + ", as in a managed cluster"
+	case len(s.Selector) == 0 && (s.Labels.Get("k8s-app") == "kubelet" || strings.HasSuffix(s.Name, "kubelet")):
+		return "skipped, because Rollcall reads the kubelets itself"
+	case len(s.Selector) == 0:
+		return fmt.Sprintf("the Service %s has no selector, and only pods can be scraped", s.Name)
+	}
+	return fmt.Sprintf("the Service %s selects no pod with an address", s.Name)
+}
+
+// A Pool is an endpoint of a monitor. It is immutable.
+type Pool struct {
+	Monitor *Monitor
+	// Name has the form of the Prometheus operator, such as serviceMonitor/shop/checkout/0.
+	Name string
+	// Err is why the endpoint is refused. It then has no targets.
+	Err error
+	// Notes describe how Rollcall departs from the endpoint's specification.
+	Notes []string
+	// Weight estimates its memory in an agent, without credentials, in bytes.
+	Weight int
+
+	settings targets.Pool
+	auth     auth
+	endpoint
+}

@@ -1,0 +1,291 @@
+package monitor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	prommodel "github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/util/strutil"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// The labels with which relabelling changes a target.
+const (
+	addressLabel, schemeLabel, pathLabel = prommodel.AddressLabel, prommodel.SchemeLabel, prommodel.MetricsPathLabel
+	intervalLabel, timeoutLabel          = prommodel.ScrapeIntervalLabel, prommodel.ScrapeTimeoutLabel
+	paramPrefix                          = prommodel.ParamLabelPrefix
+)
+
+// MaxCandidates limits the ports of a pod in an untrusted namespace that the monitors of that namespace may select.
+// Each takes a pass of relabelling.
+const MaxCandidates = 32
+
+var (
+	// ErrDropped means that a rule of the monitor has dropped a target.
+	ErrDropped = errors.New("its relabelings drop the target")
+
+	errHostNetwork = errors.New("the pod is in the host's network, so both its namespace and the monitor's must be trusted; see alerts.trustedNamespaces")
+	errCandidates  = fmt.Errorf("the monitors of its namespace select more than %d ports of the pod", MaxCandidates)
+)
+
+// A Binding is a pool, with one of the Services that it selects if its monitor selects Services.
+type Binding struct {
+	Pool    *Pool
+	Service *Service
+}
+
+// Selects reports whether the binding applies to a pod.
+func (b Binding) Selects(p *Pod) bool {
+	m := b.Pool.Monitor
+	if b.Service != nil {
+		return b.Service.Selects(p) && !p.Leaving // A Service drops a pod that is being deleted.
+	}
+	return m.Covers(p.Namespace) && m.selects(p.Labels, p.Annotations) && (m.Kind != Annotation || p.Phase != "Pending")
+}
+
+// A Result is a target of a pool, or the reason why a pod that the pool selects has none.
+type Result struct {
+	Pool   *Pool
+	Target *targets.Target
+	Err    error
+}
+
+// TargetsOf returns the results of the bindings that select a pod. Those of monitors that yield must come last.
+func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
+	untrusted := 0
+	for _, b := range bindings {
+		if !b.Selects(pod) {
+			continue
+		}
+		candidates, err := b.Pool.candidates(pod, b.Service)
+		if !b.Pool.Monitor.cfg.Trusts(pod.Namespace) {
+			untrusted += max(1, len(candidates))
+		}
+		if untrusted > MaxCandidates {
+			return append(all, Result{Pool: b.Pool, Err: errCandidates})
+		}
+		if err != nil {
+			all = append(all, Result{Pool: b.Pool, Err: err})
+		}
+		for i := range candidates {
+			r := Result{Pool: b.Pool}
+			r.Target, r.Err = b.Pool.target(&candidates[i])
+			all = appendDistinct(all, r)
+		}
+	}
+	return all
+}
+
+// appendDistinct appends a result unless an earlier one has the same target.
+func appendDistinct(all []Result, r Result) []Result {
+	for _, earlier := range all {
+		switch {
+		case r.Target == nil || earlier.Target == nil:
+		case earlier.Pool == r.Pool && earlier.Target.URL == r.Target.URL && earlier.Target.Labels == r.Target.Labels:
+			return all
+		case r.Pool.Monitor.Yields() && location(earlier.Target) == location(r.Target):
+			return append(all, Result{Pool: r.Pool, Err: fmt.Errorf("skipped, because %s scrapes the same address", earlier.Pool.Name)})
+		}
+	}
+	return append(all, r)
+}
+
+// location returns the address and the path of a target.
+func location(t *targets.Target) string {
+	_, rest, _ := strings.Cut(t.URL, "://")
+	rest, _, _ = strings.Cut(rest, "?")
+	return rest
+}
+
+// target returns the valid target of a candidate.
+func (p *Pool) target(c *candidate) (*targets.Target, error) {
+	pod, m := c.pod, p.Monitor
+	confined := !m.trusted || !m.cfg.Trusts(pod.Namespace)
+	if err := collectedOtherwise(c); err != nil {
+		return nil, err
+	}
+	if confined && pod.HostNetwork {
+		return nil, errHostNetwork
+	}
+	b := labels.NewBuilder(labels.FromMap(p.discovered(c)).WithoutEmpty())
+	keep, err := p.relabeler.Apply(b)
+	if err != nil {
+		return nil, fmt.Errorf("relabelings: %w", err)
+	}
+	if !keep {
+		return nil, ErrDropped
+	}
+	t := &targets.Target{Pool: p.Name, Pod: model.PodRef{Namespace: pod.Namespace, Name: pod.Name, UID: pod.KubeletUID}, IP: pod.IP, Confined: confined}
+	if err := p.setSchedule(t, b); err != nil {
+		return nil, err
+	}
+	u, err := p.urlOf(b)
+	if err != nil {
+		return nil, err
+	}
+	t.URL = u.String()
+	t.Token = p.auth.token && !confined && u.Scheme == "https"
+	t.Loopback = pod.Loopback && pod.HostNetwork && u.Hostname() == pod.IP.String()
+	if confined {
+		b.Set(model.NamespaceLabel, pod.Namespace)
+	}
+	t.Labels = publicLabels(b)
+	if !t.Labels.IsValid(prommodel.UTF8Validation) {
+		return nil, errors.New("the target's labels are not valid UTF-8")
+	}
+	if err := t.Validate(); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// collectedOtherwise returns an error if Rollcall has the metrics of a candidate without scraping.
+func collectedOtherwise(c *candidate) error {
+	for i := range c.pod.Containers {
+		image, _, _ := strings.Cut(c.pod.Containers[i].Image, "@")
+		program, _, _ := strings.Cut(path.Base(image), ":")
+		switch {
+		case c.container != nil && c.container != &c.pod.Containers[i]:
+		case program == "kube-state-metrics":
+			return errors.New("skipped, because Rollcall has the metrics of kube-state-metrics itself")
+		case strings.HasSuffix(program, "node-exporter"), strings.HasSuffix(program, "node_exporter"):
+			return errors.New("skipped, because Rollcall has the metrics of node_exporter itself")
+		}
+	}
+	return nil
+}
+
+// discovered returns the labels of a candidate before the pool's relabelings. Some values may be empty.
+func (p *Pool) discovered(c *candidate) map[string]string {
+	all := map[string]string{
+		addressLabel: address(c.pod.IP, c.port.Number), schemeLabel: p.scheme, pathLabel: p.path,
+		intervalLabel: prommodel.Duration(p.interval).String(), timeoutLabel: prommodel.Duration(p.timeout).String(),
+	}
+	for name, values := range p.params {
+		if len(values) > 0 {
+			all[paramPrefix+name] = values[0]
+		}
+	}
+	if p.relabels {
+		metaLabels(all).add(c)
+	}
+	m := p.Monitor
+	if c.service != nil {
+		all["service"] = c.service.Name
+	}
+	if m.Kind == Annotation {
+		all[targets.JobLabel] = m.Name
+		return all
+	}
+	all[model.NamespaceLabel], all[model.PodLabel] = c.namespace(), c.pod.Name
+	if c.container != nil {
+		all[model.ContainerLabel] = c.container.Name
+	}
+	if c.service != nil && c.service.IsAPIServer() { // Its endpoints do not refer to pods.
+		all[model.PodLabel], all[model.ContainerLabel] = "", ""
+	}
+	if c.service != nil {
+		copyLabels(all, c.service.Labels, m.targetLabels)
+	}
+	copyLabels(all, c.pod.Labels, m.podTargetLabels)
+	all[targets.JobLabel] = m.jobOf(c)
+	all["endpoint"] = cmp.Or(p.label, all["endpoint"])
+	return all
+}
+
+func address(ip netip.Addr, port int32) string {
+	switch {
+	case port != 0:
+		return net.JoinHostPort(ip.String(), fmt.Sprint(port))
+	case ip.Is6():
+		return "[" + ip.String() + "]"
+	}
+	return ip.String()
+}
+
+func copyLabels(to map[string]string, from Map, names []string) {
+	for _, name := range names {
+		if value := lookupSanitized(from, name); value != "" {
+			to[strutil.SanitizeLabelName(name)] = value
+		}
+	}
+}
+
+// lookupSanitized returns the value of a label, whose name may also have the form that it has in Prometheus.
+func lookupSanitized(in Map, name string) string {
+	value := in.Get(name)
+	if value != "" || name == "" {
+		return value
+	}
+	in.Range(func(l labels.Label) {
+		if len(l.Name) == len(name) && strutil.SanitizeLabelName(l.Name) == strutil.SanitizeLabelName(name) {
+			value = l.Value
+		}
+	})
+	return value
+}
+
+func (m *Monitor) jobOf(c *candidate) string {
+	switch {
+	case m.Kind == Builtin:
+		return m.Name
+	case c.service != nil:
+		return cmp.Or(lookupSanitized(c.service.Labels, m.jobLabel), c.service.Name)
+	}
+	return cmp.Or(lookupSanitized(c.pod.Labels, m.jobLabel), m.Namespace+"/"+m.Name)
+}
+
+// setSchedule sets the interval and the timeout from relabelled labels.
+func (p *Pool) setSchedule(t *targets.Target, b *labels.Builder) (err error) {
+	t.Interval, err = parseDuration(intervalLabel, b.Get(intervalLabel), p.interval)
+	if err != nil {
+		return err
+	}
+	t.Timeout, err = parseDuration(timeoutLabel, b.Get(timeoutLabel), p.timeout)
+	t.Interval = max(t.Interval, targets.MinInterval)
+	if t.Confined {
+		t.Interval = max(t.Interval, targets.MinConfinedInterval)
+	}
+	t.Timeout = min(t.Timeout, t.Interval, targets.MaxTimeout)
+	return err
+}
+
+// urlOf returns the URL that relabelled labels describe.
+func (p *Pool) urlOf(b *labels.Builder) (*url.URL, error) {
+	host := b.Get(addressLabel)
+	if host == "" || strings.ContainsAny(host, "/@") {
+		return nil, fmt.Errorf("the address %.100q is not a host and a port", host)
+	}
+	params := url.Values{}
+	maps.Copy(params, p.params)
+	b.Range(func(l labels.Label) {
+		if name, ok := strings.CutPrefix(l.Name, paramPrefix); ok { // It replaces the first value.
+			others := params[name][min(1, len(params[name])):]
+			params[name] = slices.Concat([]string{l.Value}, others)
+		}
+	})
+	return &url.URL{Scheme: cmp.Or(b.Get(schemeLabel), p.scheme), Host: host, Path: b.Get(pathLabel), RawQuery: params.Encode()}, nil
+}
+
+// publicLabels returns the labels that the target's series get. It modifies b.
+func publicLabels(b *labels.Builder) labels.Labels {
+	b.Set(prommodel.InstanceLabel, cmp.Or(b.Get(prommodel.InstanceLabel), b.Get(addressLabel)))
+	var public []labels.Label
+	b.Range(func(l labels.Label) {
+		if !strings.HasPrefix(l.Name, prommodel.ReservedLabelPrefix) {
+			public = append(public, l)
+		}
+	})
+	return labels.New(public...)
+}

@@ -1,0 +1,158 @@
+package simulated
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	core "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/rollcall-metrics/rollcall/agent/scraper"
+	"github.com/rollcall-metrics/rollcall/aggregator/app"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/monitors"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/memnet"
+)
+
+// trustedNamespace is trusted by the aggregators of [withScraping].
+const trustedNamespace = "monitoring"
+
+// A scraping has the monitors and the applications of a fleet. Pods reach the discoveries through the real watch.
+type scraping struct {
+	monitors    []*monitor.Object
+	discoveries []*discovery.Discovery
+	apps        sync.Map // *application by address
+}
+
+// An application is a pod that serves metrics at the port http.
+type application struct {
+	*entity
+	pod      string // with its namespace
+	listener *memnet.Listener
+	server   *http.Server
+	// metrics returns the response, given the pod's age.
+	metrics atomic.Pointer[func(age time.Duration) string]
+}
+
+// withScraping is like [withChurn] for three nodes that scrape. The namespace shop has a PodMonitor for all its pods.
+func withScraping(t *testing.T, test func(c *churn), prepare ...func(*churn)) {
+	t.Helper()
+	scrapes := func(c *churn) {
+		c.scraping = &scraping{}
+		c.flags = append(c.flags, "--scrape", "--alert-trusted-namespaces="+trustedNamespace)
+		c.monitor("shop", "web", `{"selector": {}, "podMetricsEndpoints": [{"port": "http"}]}`)
+		for _, name := range []string{"node-1", "node-2", "node-3"} {
+			n := c.join(name)
+			c.listed.Set(placement.Node{Name: name, Created: time.Now()})
+			n.start()
+		}
+	}
+	withChurn(t, 0, 1, test, append([]func(*churn){scrapes}, prepare...)...)
+}
+
+// monitor adds a PodMonitor.
+func (f *fleet) monitor(namespace, name, spec string) {
+	o := &monitor.Object{Kind: monitor.PodMonitor, Namespace: namespace, Name: name, Spec: spec}
+	f.scraping.monitors = append(f.scraping.monitors, o)
+	for _, d := range f.scraping.discoveries {
+		d.SetMonitor(o)
+	}
+}
+
+// discover returns the discovery of a new aggregator, its store of Pods, and its work.
+func (s *scraping) discover(env app.Env) (*discovery.Discovery, *monitors.PodStore, func(context.Context)) {
+	d := discovery.New(env.Config.Discovery(""), env.Log)
+	s.discoveries = append(s.discoveries, d)
+	d.ReplaceServices(nil)
+	d.ReplaceMonitors(discovery.ServiceMonitors, nil)
+	d.ReplaceMonitors(discovery.PodMonitors, s.monitors)
+	noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
+	return d, monitors.New(monitors.Config{Discovery: d}, nil, env.Log).Pods(), func(ctx context.Context) { d.Run(ctx, noKeys) }
+}
+
+// newScraper returns the scraper of an agent, or nil if the fleet does not scrape.
+func (n *node) newScraper(a *agent, env scraper.Env, reg prometheus.Registerer) *scraper.Scraper {
+	s := n.fleet.scraping
+	if s == nil {
+		return nil
+	}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		found, ok := s.apps.Load(address)
+		if !ok {
+			return nil, errors.New("connection refused")
+		}
+		return found.(*application).listener.Dial(ctx, network, address)
+	}
+	env.Address, env.Store, env.Latest = n.at.Addr(), a.holder.Series(), a.ring.Latest
+	created := scraper.New(scraper.Config{Dial: dial}, env, silent, reg)
+	a.holder.SetScraper(created)
+	return created
+}
+
+func (n *node) sourceNames() (names []labelled.Source) {
+	for _, source := range n.sources {
+		names = append(names, source.Spec().Name)
+	}
+	if n.fleet.scraping != nil {
+		names = append(names, labelled.Scrape)
+	}
+	return names
+}
+
+// requests returns a counter that grows by 2 a second, and a histogram in which each request takes between 0.1 and 1 s.
+func requests(age time.Duration) string {
+	const text = `# HELP http_requests_total Requests that were served.
+# TYPE http_requests_total counter
+http_requests_total{code="200"} %[1]v
+# TYPE http_request_duration_seconds histogram
+http_request_duration_seconds_bucket{le="0.1"} 0
+http_request_duration_seconds_bucket{le="1"} %[1]v
+http_request_duration_seconds_bucket{le="+Inf"} %[1]v
+http_request_duration_seconds_count %[1]v
+`
+	return fmt.Sprintf(text, 2*float64(age.Milliseconds())/1000)
+}
+
+// deploy starts an application that returns [requests].
+func (f *fleet) deploy(node, namespace, name string) *application {
+	address := netip.AddrPortFrom(f.newAddress().Addr(), 8080)
+	uid := name + "-" + address.Addr().String()
+	a := &application{pod: namespace + "/" + name, listener: memnet.Listen(address)}
+	a.serves(requests)
+	began := time.Now()
+	a.server = &http.Server{ErrorLog: nothing, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprint(w, (*a.metrics.Load())(time.Since(began)))
+	})}
+	go func() { _ = a.server.Serve(a.listener) }()
+	f.t.Cleanup(func() { _ = a.server.Close() })
+	f.scraping.apps.Store(address.String(), a)
+	f.set(&core.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: types.UID(uid), CreationTimestamp: metav1.Now()},
+		Spec:       core.PodSpec{NodeName: node, Containers: []core.Container{{Name: "app", Ports: []core.ContainerPort{{Name: "http", ContainerPort: 8080}}}}},
+		Status:     core.PodStatus{Phase: core.PodRunning, PodIP: address.Addr().String()},
+	})
+	a.entity = f.nodes[node].add(a.pod+"/"+uid, "app", schedule{10, 0})
+	return a
+}
+
+func (a *application) serves(metrics func(age time.Duration) string) { a.metrics.Store(&metrics) }
+
+// undeploy deletes the pod of an application.
+func (f *fleet) undeploy(a *application) {
+	_ = a.server.Close()
+	a.end()
+	f.forget(a.pod)
+}

@@ -1,0 +1,184 @@
+package simulated
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+)
+
+const (
+	requestRate   = `round(sum(rate(http_requests_total[2m])), 0.001)`
+	medianLatency = `histogram_quantile(0.5, sum by (le) (rate(http_request_duration_seconds_bucket[2m])))`
+)
+
+func TestScrapedSeriesOutliveTheirNode(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		first := c.deploy("node-1", "shop", "a")
+		c.deploy("node-2", "shop", "b")
+		c.advance(400)
+		wantPast := func() {
+			t.Helper()
+			c.wantValue(requestRate, 360, "4")
+			c.wantValue(medianLatency, 360, "0.55")
+			c.wantValue(`count(up{job="shop/web", namespace="shop", container="app", endpoint="http"} == 1)`, 360, "2")
+			c.wantValue(`count(http_request_duration_seconds_bucket{le="1.0", pod="a"})`, 360, "1")
+			c.wantValue(`count(count by (job) (up))`, 360, "2")
+		}
+		wantPast()
+
+		c.undeploy(first)
+		c.advance(410)
+		c.wantValue(`count(http_requests_total)`, 405, "1")
+		c.wantValue(`count(up{job="shop/web"})`, 405, "1")
+
+		c.advance(460)
+		c.destroy("node-2")
+		c.wait(repairWithin)
+		c.restartAggregators()
+		c.wait(repairWithin)
+		wantPast()
+		c.wantValue(`count(http_requests_total)`, 500, "")
+
+		c.update("node-1")
+		c.wait(2 * repairWithin)
+		wantPast()
+	})
+}
+
+func TestScrapedNamesAndTargets(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a")
+		broken := c.deploy("node-2", "shop", "b")
+		broken.serves(func(time.Duration) string { return "<html>" })
+		c.monitor("shop", "typo", `{"selector": {}, "podMetricsEndpoints": [{"port": "metrics"}]}`)
+		c.advance(200)
+		period := []string{"start", c.at(100), "end", c.at(190)}
+		const ok = http.StatusOK
+		c.wantResponse(ok, `"http_requests_total"`, "/api/v1/label/__name__/values", period...)
+		c.wantResponse(ok, `"http_requests_total"`, "/api/v1/label/__name__/values")
+		c.wantResponse(ok, `"code"`, "/api/v1/labels")
+		c.wantResponse(ok, `["__name__","code","container","endpoint","instance","job","namespace","pod"]`, "/api/v1/labels", append(period, "match[]", "http_requests_total")...)
+		c.wantResponse(ok, `["0.1","1.0"]`, "/api/v1/label/le/values", append(period, "match[]", `http_request_duration_seconds_bucket{le!="+Inf"}`)...)
+		c.wantResponse(ok, `:8080"]`, "/api/v1/label/instance/values", append(period, "match[]", "http_requests_total")...)
+		c.wantResponse(ok, `"code":"200"`, "/api/v1/series", append(period, "match[]", `{job="shop/web"}`)...)
+		c.wantResponse(ok, `{"http_requests_total":[{"type":"counter","help":"Requests that were served.","unit":""}]}`, "/api/v1/metadata", "metric", "http_requests_total")
+		c.wantResponse(ok, `"type":"histogram"`, "/api/v1/metadata", "metric", "http_request_duration_seconds")
+		c.wantResponse(ok, "# TYPE http_requests_total untyped\nhttp_requests_total{code=", "/federate", "match[]", `{job="shop/web"}`)
+		c.wantResponse(ok, `"podMonitor/shop/web/0"`, "/api/v1/scrape_pools")
+		for _, want := range []string{
+			`"health":"up"`, `{"metric":"http_request_duration_seconds_bucket","series":3}`,
+			`"lastError":"the target returned text/html; check the path and the port`,
+			`pod shop/a and 1 other: no container declares the port \"metrics\"; they have http (8080)`,
+		} {
+			c.wantResponse(ok, want, "/api/v1/targets", "namespace", "shop")
+		}
+	})
+}
+
+// The labels of a series stay the same if a monitor sets instance to the name of a StatefulSet's pod.
+func TestScrapedSeriesMovesBetweenNodes(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.monitor("bank", "db", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "relabelings": [{"sourceLabels": ["pod"], "targetLabel": "instance"}]}]}`)
+		db := c.deploy("node-1", "bank", "db-0")
+		db.serves(func(time.Duration) string { return "connections 10\n" })
+		c.advance(300)
+		c.undeploy(db)
+		c.deploy("node-2", "bank", "db-0").serves(func(time.Duration) string { return "connections 30\n" })
+		c.advance(600)
+		c.wantValue(`connections`, 290, "10")
+		c.wantValue(`connections`, 400, "30")
+		c.wantValue(`changes(connections[8m])`, 590, "1")
+		c.wantValue(`max_over_time(connections[8m]) - min_over_time(connections[8m])`, 590, "20")
+	})
+}
+
+func TestSlowlyScrapedSeriesLastFiveMinutes(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.monitor("bank", "slow", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "interval": "4m"}]}`)
+		c.deploy("node-1", "bank", "report")
+		c.advance(700)
+		for second := int64(330); second < 690; second += 40 {
+			c.wantValue(`count(http_requests_total)`, second, "1")
+			c.wantValue(`up{namespace="bank"}`, second, "1")
+		}
+		c.wantValue(`count_over_time(up{namespace="bank"}[4m])`, 690, "1")
+	})
+}
+
+func TestTenantCannotForgeSeries(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.monitor("evil", "all", `{"selector": {}, "namespaceSelector": {"any": true}, "podMetricsEndpoints": [{"port": "http", "honorLabels": true}]}`)
+		c.monitor(trustedNamespace, "gpu", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "honorLabels": true}]}`)
+		c.deploy("node-1", "shop", "a")
+		c.deploy("node-2", "evil", "e").serves(func(time.Duration) string {
+			return strings.Join([]string{
+				`http_requests_total{namespace="shop", pod="a"} 1e9`,
+				`up{job="kubelet", metrics_path="/metrics", node="node-1"} 0`,
+				`go_goroutines{job="kubelet"} 1`,
+				`kube_pod_status_ready{pod="forged", condition="false"} 1`,
+				`ALERTS{alertname="Forged"} 1`,
+			}, "\n")
+		})
+		c.deploy("node-3", trustedNamespace, "exporter").serves(func(time.Duration) string { return `gpu_used{namespace="shop", pod="a"} 1` })
+		c.advance(200)
+		c.wantValue(`count(http_requests_total{namespace="shop"})`, 190, "1")
+		c.wantValue(`count(http_requests_total{namespace="evil", exported_namespace="shop"})`, 190, "1")
+		c.wantValue(`count(up{job="evil/all"})`, 190, "1")
+		c.wantValue(`min(up)`, 190, "1")
+		c.wantValue(`count({namespace="evil", job=~".+", __name__=~"go_.+|kube_pod_status_ready|ALERTS", job!="kube-state-metrics"})`, 190, "")
+		c.wantValue(`gpu_used{namespace="shop"}`, 190, "1") // on a node without pods of shop
+		c.wantResponse(http.StatusOK, "refused 4 samples", "/api/v1/targets", "namespace", "evil")
+	})
+}
+
+func TestTimeWithoutScrapingIsReported(t *testing.T) {
+	t.Parallel()
+	const warning = http.StatusOK
+	t.Run("old agent", func(t *testing.T) {
+		withScraping(t, func(c *churn) {
+			c.nodes["node-1"].lacks = roster.CanServeScraped
+			c.nodes["node-1"].restart(true)
+			c.deploy("node-1", "shop", "a")
+			c.advance(300)
+			c.wantResponse(warning, "too old", "/api/v1/query", "query", "sum(http_requests_total)")
+			c.wantResponse(warning, "too old to scrape", "/api/v1/targets")
+		})
+	})
+	t.Run("no aggregator", func(t *testing.T) {
+		withScraping(t, func(c *churn) {
+			c.deploy("node-1", "shop", "a")
+			c.advance(120)
+			for _, a := range c.all {
+				a.close()
+			}
+			c.advance(200)
+			c.nodes["node-1"].restart(true)
+			c.advance(600)
+			for _, a := range c.all {
+				a.start()
+			}
+			c.advance(800)
+			c.wantResponse(warning, `"2"]`, "/api/v1/query", "query", requestRate, "time", c.at(590))
+			c.wantResponse(warning, "new pods may not have been scraped", "/api/v1/query", "query", requestRate, "time", c.at(590))
+			c.wantValue(requestRate, 790, "2")
+		})
+	})
+}
+
+func TestAlertsAboutScrapedSeries(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a").serves(func(time.Duration) string { return "not metrics" })
+		c.advance(1600)
+		c.wantResponse(http.StatusOK, `"alertname":"ScrapeTargetDown","job":"shop/web","namespace":"shop"`, "/api/v1/alerts")
+		c.wantValue(`count(ALERTS{alertname="ScrapeTargetDown", alertstate="firing"})`, 1590, "1")
+	}, func(c *churn) { c.flags = append(c.flags, "--alerts") })
+}

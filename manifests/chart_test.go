@@ -60,6 +60,16 @@ func rendered(t *testing.T, values string) objects {
 // the kustomization.
 func kustomize(t *testing.T, components string, lines ...string) string {
 	t.Helper()
+	out, err := tool(t, nil, "kustomize", "build", overlay(t, components, lines...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// overlay returns a directory with the kustomization that [kustomize] renders.
+func overlay(t *testing.T, components string, lines ...string) string {
+	t.Helper()
 	dir := t.TempDir()
 	here, err := os.Getwd()
 	if err != nil {
@@ -76,11 +86,7 @@ func kustomize(t *testing.T, components string, lines ...string) string {
 	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, err := tool(t, nil, "kustomize", "build", dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out
+	return dir
 }
 
 // switches are the values that do what a component does, by its name; "" is manifests/base.
@@ -104,6 +110,8 @@ var switches = map[string]string{
 	"remote-write":         "remoteWrite: {secret: rollcall-remote-write}",
 	"no-states":            "states: {enabled: false}",
 	"agentless":            "agentless: {enabled: true}",
+	"scrape":               "scrape: {enabled: true}",
+	"scrape-two-weeks":     "scrape: {enabled: true}\nretention: 2w",
 	"no-node-proc":         "sources: {proc: false}",
 	"node-host":            "sources: {host: true}",
 	"kubelet-metrics":      "sources: {kubeletMetrics: true}",
@@ -181,6 +189,7 @@ agent:
 persistence: {type: hostPath, hostPath: /data/rollcall}
 copies: {count: 3, holders: "pool in (system, infra),!spot", maxDisk: 1Gi}
 sources: {proc: false, host: true, kubeletMetrics: true, maxDisk: 64Mi}
+scrape: {enabled: true, interval: 1m, annotations: false, controlPlane: false, maxSeries: 70000, maxNamespaceSeries: 5000}
 agentless: {enabled: true}
 kubelet: {caConfigMap: kubelet-ca}
 aggregator:
@@ -237,6 +246,8 @@ var alone = map[string]string{
 	"openShift":              "openShift: true",
 	"alerts.enabled":         "alerts: {enabled: true}",
 	"states.enabled":         "states: {enabled: false}",
+	// TestScrapeDisk has its effect.
+	"scrape.diskPerDay": "",
 	// TestTakeOver has its effect.
 	"metricsApi.apiService.create": "",
 }
@@ -306,6 +317,11 @@ func TestSchema(t *testing.T) {
 		"persistence: {type: pvc}":                                      "value must be one of 'emptyDir', 'hostPath'",
 		"copies: {count: 6}":                                            "at '/copies/count'",
 		"copies: {maxDisk: 1GB}":                                        "does not match pattern",
+		"scrape: {interval: 30}":                                        "at '/scrape/interval'",
+		"scrape: {interval: 14s}":                                       "at '/scrape/interval'",
+		"scrape: {maxSeries: 70001}":                                    "at '/scrape/maxSeries'",
+		"scrape: {maxSeries: 0}":                                        "at '/scrape/maxSeries'",
+		"scrape: {diskPerDay: 1GB}":                                     "does not match pattern",
 		"image: {tag: 1.10}":                                            "at '/image/tag': got number, want string",
 		"agent: {extraArgs: --log-level=debug}":                         "got string, want array",
 		"kubelet: {insecureTLS: true, caConfigMap: ca}":                 "at '/kubelet': 'not' failed",

@@ -35,6 +35,8 @@ func TestNotesOnRetention(t *testing.T) {
 		{"{retention: 14d, persistence: {type: hostPath}}", "may wait up to 10 minutes", false},
 		{"retention: 14d", "DiskPressure", true},
 		{"retention: 30d", "longest tested retention is 14d", true},
+		{"scrape: {enabled: true}", "1d of history, and use up to 1.2 GiB", false},
+		{"{scrape: {enabled: true}, retention: 14d}", "14d of history, and use up to 16.0 GiB", true},
 		{"agent: {extraArgs: [--max-disk=1Gi]}", "does not account for --max-disk=1Gi", false},
 	} {
 		notes := notesFor(t, tt.values)
@@ -54,6 +56,14 @@ func TestNotesOnSmallVolume(t *testing.T) {
 		notes := notesFor(t, "retention: 14d\npersistence: "+persistence)
 		if strings.Contains(notes, "Raise persistence.sizeLimit to 1792Mi") != want {
 			t.Errorf("%s: want a warning: %t, got\n%s", persistence, want, notes)
+		}
+	}
+}
+
+func TestNotesOnScraping(t *testing.T) {
+	for values, want := range map[string]bool{"": false, switches["scrape"]: true} {
+		if notes := notesFor(t, values); strings.Contains(notes, "kubectl rollcall targets") != want {
+			t.Errorf("%q: want the command: %t, got\n%s", values, want, notes)
 		}
 	}
 }

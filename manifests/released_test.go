@@ -109,6 +109,7 @@ func testReleasedDefaults(t *testing.T, c releasedChart) {
 	for _, values := range []string{
 		"", "copies: {count: 0}", "copies: {holders: pool=system}", "states: {enabled: false}", "sources: {kubeletMetrics: true}", "metricsApi: {enabled: true}",
 		"retention: 14d", "{retention: 14d, copies: {maxDisk: 1Gi}, sources: {maxDisk: 1Gi}, persistence: {sizeLimit: 1Gi}}",
+		"scrape: {enabled: true}", "{scrape: {enabled: true}, retention: 14d, agent: {resources: {limits: {memory: 1Gi}}}}",
 	} {
 		out, err := render(t, chart, values)
 		if err != nil {

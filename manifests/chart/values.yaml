@@ -49,13 +49,14 @@ agent: &agent
   # Additional mounts of the container.
   extraVolumeMounts: []
 
-  # Requests and limits of the container.
+  # Requests and limits of the container. An empty memory request means 32Mi, and an empty limit 128Mi.
+  # With scrape.enabled, they mean 64Mi and 256Mi.
   resources:
     requests:
       cpu: 10m
-      memory: 32Mi
+      memory: ""
     limits:
-      memory: 128Mi
+      memory: ""
 
   # The priority class of the pods.
   priorityClassName: system-node-critical
@@ -129,7 +130,8 @@ copies: &copies
   # A label selector for the nodes that may keep copies, such as pool=system. The default is all
   # nodes. See docs/security.md.
   holders: ""
-  # The disk space for copies on each node, in Mi or Gi. The default is 256Mi, or more with retention.
+  # The disk space for copies on each node, in Mi or Gi. The default is 256Mi, or more with retention
+  # or scrape.enabled.
   maxDisk: ""
 
 # What agents read beside the kubelet's summary. See docs/sources.md.
@@ -142,8 +144,28 @@ sources: &sources
   # CPU throttling, disk I/O and packets from cAdvisor, and the kubelet's own metrics. Agents may
   # then get nodes/metrics.
   kubeletMetrics: false
-  # The disk space for these series on each node, in Mi or Gi. The default is 32Mi, or more with retention.
+  # The disk space for these series and the scraped ones on each node, in Mi or Gi. The default is 32Mi,
+  # or more with retention or scrape.enabled.
   maxDisk: ""
+
+# The metrics of applications and of the control plane. Each agent scrapes the pods of its node.
+scrape: &scrape
+  # Scrape the targets of ServiceMonitors and PodMonitors. Aggregators may then list and watch them,
+  # Services and Pods in all namespaces. This raises the agents' memory limit and disk budgets.
+  enabled: false
+  # The interval for targets that set none, such as 15s or 1m. It must be at least 15s.
+  interval: 30s
+  # Also scrape pods and Services with the annotation prometheus.io/scrape.
+  annotations: true
+  # Also scrape the built-in targets: the control plane and CoreDNS, where they run as pods.
+  controlPlane: true
+  # The limit of scraped series on each node, at most 70000.
+  maxSeries: 50000
+  # The limit of scraped series on each node for a namespace that is not in alerts.trustedNamespaces.
+  maxNamespaceSeries: 10000
+  # The disk space for scraped series on each node, per day of retention, in Mi or Gi. The chart adds it
+  # to the default of sources.maxDisk, and twice that to the default of copies.maxDisk.
+  diskPerDay: 256Mi
 
 # The history of pods, workloads and events, for /api/v1/workload, /api/v1/event and kube_* series.
 states: &states
@@ -314,7 +336,8 @@ alerts: &alerts
   rulesConfigMap: ""
   # Load the rules of PrometheusRule objects. Aggregators may then list and watch them in all namespaces.
   prometheusRules: false
-  # The namespaces whose PrometheusRule objects see the whole cluster. Others see only their namespace.
+  # The namespaces whose PrometheusRule objects, ServiceMonitors and PodMonitors see the whole cluster.
+  # Others see only their namespace. With scrape.enabled, this applies even if alerts are off.
   trustedNamespaces: []
   # Labels for all notifications, such as cluster: prod.
   labels: {}
@@ -358,6 +381,7 @@ defaults:
   persistence: *persistence
   copies: *copies
   sources: *sources
+  scrape: *scrape
   states: *states
   agentless: *agentless
   kubelet: *kubelet

@@ -15,15 +15,20 @@
 The disk space of an agent, as YAML: the budgets samples, series and copies, and the size limit volume.
 Up to a day, they are the flags' defaults. In a day, a node with 110 pods writes 18 MiB of samples, which
 need twice that room, 24 MiB of cAdvisor's series, and 12 MiB from /proc if it has 64 cores.
+Scraped series share the budget of series, and add to it from the first day.
 */}}
 {{- define "rollcall.disk" -}}
 {{- $days := divf (include "rollcall.retentionHours" .) 24 | ceil | int64 }}
+{{- $scraped := 0 }}
+{{- if .Values.scrape.enabled }}
+  {{- $scraped = mul $days (include "rollcall.mebibytes" (.Values.scrape.diskPerDay | default "256Mi")) }}
+{{- end }}
 {{- $days = gt $days 1 | ternary $days 0 }}
 {{- $samples := max 128 (mul 64 $days) }}
 {{- /* An agent restores its own history as one more copy, and copies are not spread evenly. */}}
 {{- $histories := add .Values.copies.count 2 }}
-{{- $copies := include "rollcall.size" (list . .Values.copies.maxDisk 256 (mul 64 $days $histories)) }}
-{{- $series := include "rollcall.size" (list . .Values.sources.maxDisk 32 (mul 48 $days)) -}}
+{{- $copies := include "rollcall.size" (list . .Values.copies.maxDisk 256 (add (max 256 (mul 64 $days $histories)) (mul 2 $scraped))) }}
+{{- $series := include "rollcall.size" (list . .Values.sources.maxDisk 32 (add (max 32 (mul 48 $days)) $scraped)) -}}
 samples: {{ $samples }}Mi
 series: {{ $series }}
 copies: {{ $copies }}

@@ -23,7 +23,7 @@ lacked are missing too, so templates must accept nil for every key.
 {{- if kindIs "invalid" .Values.copies.count }}
   {{- $_ := set .Values.copies "count" 2 }}
 {{- end }}
-{{- /* The same holds for sources, states and agentless. */}}
+{{- /* The same holds for sources, states, agentless and scrape. */}}
 {{- $_ := set .Values "sources" (.Values.sources | default dict) }}
 {{- range $key, $default := dict "proc" true "host" false "kubeletMetrics" false }}
   {{- if kindIs "invalid" (index $.Values.sources $key) }}
@@ -35,6 +35,7 @@ lacked are missing too, so templates must accept nil for every key.
   {{- $_ := set .Values.states "enabled" true }}
 {{- end }}
 {{- $_ := set .Values "agentless" (.Values.agentless | default dict) }}
+{{- $_ := set .Values "scrape" (.Values.scrape | default dict) }}
 {{- /* Each source of rules and each destination turns alerts on. */}}
 {{- $alerts := .Values.alerts | default dict }}
 {{- $_ := set $alerts "enabled" (or $alerts.enabled $alerts.secret $alerts.alertmanagers $alerts.rules $alerts.rulesConfigMap $alerts.prometheusRules | empty | not) }}

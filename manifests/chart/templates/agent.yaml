@@ -4,6 +4,7 @@
 {{- end }}
 {{- $hours := include "rollcall.retentionHours" . | int }}
 {{- $disk := include "rollcall.disk" . | fromYaml }}
+{{- $scrape := .Values.scrape }}
 # manifests/base/agent.yaml explains the fixed settings.
 apiVersion: apps/v1
 kind: DaemonSet
@@ -72,7 +73,7 @@ spec:
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         args: [prepare, --data-dir=/var/lib/rollcall]
         resources:
-          {{- toYaml .Values.agent.resources | nindent 10 }}
+          {{- include "rollcall.agentResources" (list . false) | nindent 10 }}
         securityContext:
           runAsNonRoot: false
           runAsUser: 0
@@ -109,6 +110,19 @@ spec:
         {{- end }}
         {{- if .Values.sources.kubeletMetrics }}
         - --sources=cadvisor,kubelet
+        {{- end }}
+        {{- if $scrape.enabled }}
+        - --scrape
+        {{- with $scrape.maxSeries | int }}
+        {{- if ne . 50000 }}
+        - --scrape-max-series={{ . }}
+        {{- end }}
+        {{- end }}
+        {{- with $scrape.maxNamespaceSeries | int }}
+        {{- if ne . 10000 }}
+        - --scrape-max-namespace-series={{ . }}
+        {{- end }}
+        {{- end }}
         {{- end }}
         {{- if ne $hours 24 }}
         - --metric-duration={{ $hours }}h
@@ -171,7 +185,7 @@ spec:
           containerPort: 7946
           protocol: UDP
         resources:
-          {{- toYaml .Values.agent.resources | nindent 10 }}
+          {{- include "rollcall.agentResources" (list . ($scrape.enabled | default false)) | nindent 10 }}
         startupProbe:
           httpGet:
             path: /livez

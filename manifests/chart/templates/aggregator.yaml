@@ -5,6 +5,7 @@
 {{- $_ := set $resources.limits "memory" "1Gi" }}
 {{- end }}
 {{- $kubeletCA := and .Values.agentless.enabled .Values.kubelet.caConfigMap }}
+{{- $scrape := .Values.scrape }}
 {{- $alerts := .Values.alerts }}
 {{- $alertmanagerHeaders := and $alerts.alertmanagers $alerts.alertmanagerHeadersSecret }}
 {{- $volumes := or $kubeletCA $alertmanagerHeaders $alerts.secret $alerts.rulesConfigMap $alerts.rules }}
@@ -115,6 +116,24 @@ spec:
         {{- end }}
         {{- if .Values.agentless.enabled }}
         - --agentless
+        {{- end }}
+        {{- if $scrape.enabled }}
+        - --scrape
+        {{- /* As in the component, which must also work with no-states. */}}
+        - --watch-pods
+        {{- if ne ($scrape.interval | default "30s") "30s" }}
+        - --scrape-interval={{ $scrape.interval }}
+        {{- end }}
+        {{- if eq (toString $scrape.annotations) "false" }}
+        - --scrape-annotations=false
+        {{- end }}
+        {{- if eq (toString $scrape.controlPlane) "false" }}
+        - --scrape-control-plane=false
+        {{- end }}
+        {{- /* With prometheusRules, the flag follows below. */}}
+        {{- if and $alerts.trustedNamespaces (not $alerts.prometheusRules) }}
+        - {{ join "," $alerts.trustedNamespaces | print "--alert-trusted-namespaces=" | quote }}
+        {{- end }}
         {{- end }}
         {{- if $kubeletCA }}
         - --kubelet-certificate-authority=/var/run/kubelet-ca/ca.crt

@@ -21,6 +21,12 @@ patches:
     # A hung agent moves no data, so it does not get that long.
     - {op: add, path: /spec/template/spec/containers/0/startupProbe/terminationGracePeriodSeconds, value: 30}
     - {op: add, path: /spec/template/spec/containers/0/livenessProbe/terminationGracePeriodSeconds, value: 30}
+# kustomize cannot add up budgets. After the component scrape, this patch fails and prints its path.
+- target:
+    kind: ConfigMap
+    name: rollcall-scrape
+  patch: |-
+    - {op: remove, path: /replace the components scrape and two-weeks with scrape-two-weeks}
 
 # After the component persistent, the volume "data" has no size limit, and kustomize fails if a path
 # matches nothing. So the path also matches that component's volume "no-token", which stays empty.

@@ -119,7 +119,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	a.collector = collect.New(cfg.Collect, sources, a.holder.Series(), log, a.reg)
 	if cfg.Scrape.Enabled {
 		a.scraper = scraper.New(cfg.Scrape, scraper.Env{
-			Address: a.address(), Namespaces: cfg.Namespaces, Dir: cfg.DataDir, Store: a.holder.Series(), Latest: a.ring.Latest,
+			Namespaces: cfg.Namespaces, Dir: cfg.DataDir, Store: a.holder.Series(), Latest: a.ring.Latest,
 		}, log, a.reg)
 		a.holder.SetScraper(a.scraper)
 	}
@@ -127,7 +127,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{
 			Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Version: version,
 			Relieved: a.isRelieved, Agents: a.agents, KubePrometheus: cfg.KubePrometheusLabels,
-			Sources: names, Series: a.Series().Reader(cfg.Node),
+			Sources: names, Series: a.Series().Reader(cfg.Node), ScrapedUntil: a.scraper.StoredUntil,
 		}, a.ring, log, a.reg)
 	}
 	return a, nil

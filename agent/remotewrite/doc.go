@@ -27,6 +27,7 @@
 //	batch.go    splitting slots into requests
 //	feed.go     what a sender reads
 //	source.go   the feed of a source of labelled series
+//	scraped.go  the feed of scraped series
 //	series.go   reading samples from the history, by entity
 //	entity.go   an entity's samples as series of pkg/exposition
 //	samples.go  the samples and stale markers of one series

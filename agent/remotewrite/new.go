@@ -27,6 +27,9 @@ type Agent struct {
 	// Sources are the sources that the agent collects, and Series reads their series.
 	Sources []labelled.Source
 	Series  labelled.Reader
+	// ScrapedUntil returns a time before which Series gets no further scraped samples, in Unix seconds. It is required if
+	// Sources has [labelled.Scrape].
+	ScrapedUntil func() int64
 	// Relieved reports whether another agent of this node has taken over sending. Nil means never.
 	Relieved func() bool
 	// Agents returns the number of agents that share the backfill rate, or 0 while that is
@@ -83,6 +86,9 @@ func (s *Sender) addFollowers(cfg *Config) {
 		f := newSender(cfg, s.agent, s.logger.With("source", source), sourceMarkName(source))
 		f.leader, f.store, f.metrics = s, store, s.metrics.of(source)
 		f.feed = newSourceFeed(source, s.agent, cfg.Labels.Values)
+		if source == labelled.Scrape {
+			f.feed = newScrapedFeed(s.agent, cfg.Labels.Values)
+		}
 		f.pacer.rate /= float64(len(sources))
 		f.pacer.yields = s.behind.Load
 		s.followers[source] = f

@@ -124,7 +124,9 @@ func (r *receiver) Store(req *http.Request, _ remote.WriteMessageType) (*remote.
 		for i := 0; i < len(s.LabelsRefs); i += 2 {
 			labels = append(labels, fmt.Sprintf("%s=%q", message.Symbols[s.LabelsRefs[i]], message.Symbols[s.LabelsRefs[i+1]]))
 		}
-		if !slices.IsSorted(labels) || message.Symbols[s.Metadata.HelpRef] == "" || s.Metadata.Type == 0 {
+		described := message.Symbols[s.Metadata.HelpRef] != "" && s.Metadata.Type != 0
+		scraped := slices.Contains(labels, `job="web"`) // These have no metadata.
+		if !slices.IsSorted(labels) || described == scraped {
 			return refuse(fmt.Errorf("bad series %v with %v", labels, s.Metadata))
 		}
 		series := strings.Join(labels, ",")

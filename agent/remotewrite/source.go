@@ -2,7 +2,6 @@ package remotewrite
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
@@ -59,11 +57,8 @@ func (f *sourceFeed) slotSeconds() int64 { return f.interval }
 // lag returns by how many seconds a sample may precede the interval in which it was read. cAdvisor
 // sets its own timestamps, and a measurement that is new follows the previous reading.
 func (f *sourceFeed) lag() int64 {
-	switch f.source {
-	case labelled.Cadvisor:
+	if f.source == labelled.Cadvisor {
 		return f.interval
-	case labelled.Scrape: // A scrape may be slow, and a target may set timestamps.
-		return block.MaxSkew
 	}
 	return 0
 }
@@ -89,73 +84,37 @@ func (f *sourceFeed) newest(ctx context.Context) (slot int64, ok bool, err error
 
 func (f *sourceFeed) first(ctx context.Context, from, to int64) (int64, error) {
 	c, err := f.collection(ctx, period.Period{From: from, To: to + 1 + f.lag()})
-	if f.source == labelled.Scrape { // Time that is incomplete still has samples.
-		c.Stored = c.Enabled
-	}
 	if len(c.Stored) == 0 {
 		return to + 1, err
 	}
 	return c.Stored.Bounds().From - f.lag(), err
 }
 
-func (f *sourceFeed) groups(ctx context.Context, from, to int64) ([]model.PodRef, error) {
-	if f.source != labelled.Scrape {
-		return slices.Clone(f.metrics), nil
-	}
-	names := map[model.PodRef]bool{}
-	listing := labelled.Listing{
-		// A metric that has only stale markers in the period had values shortly before.
-		Start: from*1000 - labelled.ScrapedLifetime.Milliseconds(), End: to*1000 + 999,
-		Skip: func(source labelled.Source, series []labels.Label) bool {
-			i := slices.IndexFunc(series, func(l labels.Label) bool { return l.Name == nameLabel })
-			return source != f.source || i < 0 || names[model.PodRef{Name: series[i].Value}]
-		},
-		Found: func(series labels.Labels) error {
-			names[model.PodRef{Name: strings.Clone(series.Get(nameLabel))}] = true
-			return nil
-		},
-	}
-	err := listing.Run(ctx, f.reader)
-	return slices.SortedFunc(maps.Keys(names), model.PodRef.Compare), err
+func (f *sourceFeed) groups(context.Context, int64, int64) ([]model.PodRef, error) {
+	return slices.Clone(f.metrics), nil
 }
 
 func (f *sourceFeed) add(ctx context.Context, r *request, metric model.PodRef, from, to int64) error {
-	var meta metadata // The store has none of scraped metrics.
-	if f.source != labelled.Scrape {
-		described := labelled.FamilyOf(metric.Name)
-		meta = metadata{help: described.Help, kind: metricType(described.Type)}
-	}
+	described := labelled.FamilyOf(metric.Name)
+	meta := metadata{help: described.Help, kind: metricType(described.Type)}
 	name := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, metric.Name)}
 	for s, err := range f.reader.Select(ctx, from*1000, to*1000+999, name) {
 		if err != nil {
 			return err
 		}
-		if s.Source != f.source {
+		if s.Source != f.source { // A target may have the same metric.
 			continue
 		}
 		f.samples = f.samples[:0]
 		for _, p := range s.Points {
 			f.samples = appendSample(f.samples, p.T, p.V)
 		}
-		f.labels = f.appendLabels(f.labels[:0], s.Labels)
+		f.labels = f.target.AppendStoredLabels(f.labels[:0], s.Labels)
 		f.labels = withExternal(append(f.labels, exposition.Label{Name: nameLabel, Value: metric.Name}), f.external)
 		r.add(meta, f.labels, f.samples)
 		r.samples += len(s.Points)
 	}
 	return nil
-}
-
-// appendLabels appends the labels of a series, without its name. Those of a scraped one are sent unchanged.
-func (f *sourceFeed) appendLabels(all []exposition.Label, series labels.Labels) []exposition.Label {
-	if f.source != labelled.Scrape {
-		return f.target.AppendStoredLabels(all, series)
-	}
-	series.Range(func(l labels.Label) {
-		if l.Name != nameLabel {
-			all = append(all, exposition.Label{Name: l.Name, Value: l.Value})
-		}
-	})
-	return all
 }
 
 func metricType(t labelled.Type) uint64 {

@@ -254,3 +254,35 @@ func TestUnsentSourcesAreLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestScrapedSeriesAreSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, store := newCollectingNode(t, 0), newReceiver()
+		cfg := testConfig
+		cfg.Sources = "" // The default includes them.
+		s := New(cfg, Agent{
+			Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir(), Sources: []labelled.Source{labelled.Scrape}, Series: n.series,
+			ScrapedUntil: func() int64 { return time.Now().Unix() - 1 },
+		}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+		s.store.transport, s.followers[labelled.Scrape].store.transport = store, store
+		defer runSender(t, s)()
+
+		want := points{}
+		for i := range 40 {
+			at := time.Now().Unix()
+			var samples []labelled.Sample
+			if i < 20 {
+				samples = append(samples, labelled.Sample{Labels: labels.FromStrings("__name__", "go_goroutines", "instance", "10.0.0.1:80", "job", "web"), T: at * 1000, V: float64(i)})
+				want.set(goroutines, at*1000, float64(i))
+			} else if i == 20 {
+				want.set(goroutines, at*1000, math.Float64frombits(staleMarker))
+			}
+			n.series.Append(labelledtest.Batch(labelled.Scrape, at, labelled.ScrapeSlot, samples...))
+			n.live(labelled.ScrapeSlot)
+		}
+		maps.Copy(want, n.want)
+		store.check(t, want)
+	})
+}
+
+const goroutines = `__name__="go_goroutines",cluster="test",instance="10.0.0.1:80",job="web"`

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
 const (
@@ -19,6 +22,13 @@ const (
 	churnWindow, churnFactor = 15 * time.Minute, 4
 	// A namespace may take parseShare of a core to parse and relabel, and parseBurst at once.
 	parseShare, parseBurst = 0.1, 2 * time.Second
+	// maxLabelBytes keeps all series within one block of the store.
+	maxLabelBytes = 22 << 20
+	// confinedTenths is the part of the node's budget up to which confined targets may grow. The rest is for trusted ones.
+	confinedTenths = 9
+	// maxSpareLines limits the cached lines that the budget of no series includes, in bytes. Further lines are relabelled at
+	// each scrape.
+	maxSpareLines = 12 << 20
 )
 
 // A usage measures some series.
@@ -30,7 +40,7 @@ type usage struct {
 }
 
 func usageLimit(series int) usage {
-	return usage{series, series * labelBytesPerSeries, max(series*textPerSeries, minText)}
+	return usage{series, min(series*labelBytesPerSeries, maxLabelBytes), max(series*textPerSeries, minText)}
 }
 
 func (u usage) plus(o usage) usage {
@@ -38,6 +48,10 @@ func (u usage) plus(o usage) usage {
 }
 
 func (u usage) times(n int) usage { return usage{u.series * n, u.labelBytes * n, u.text * n} }
+
+func (u usage) tenths(n int) usage {
+	return usage{u.series * n / 10, u.labelBytes * n / 10, u.text * n / 10}
+}
 
 // excess names the part of a limit that u exceeds, or returns "".
 func (u usage) excess(limit usage) string {
@@ -60,6 +74,8 @@ func (e limitError) Error() string { return string(e) }
 // A budget holds the usage of the node and of its confined namespaces. It is safe for concurrent use.
 type budget struct {
 	nodeLimit, namespaceLimit usage
+	// spareLines counts towards [maxSpareLines].
+	spareLines atomic.Int64
 
 	mu         sync.Mutex
 	node       usage
@@ -116,7 +132,9 @@ func (a *account) grow(more usage) error {
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	nodeLimit := b.nodeLimit
 	if n := a.namespace; n != nil {
+		nodeLimit = nodeLimit.tenths(confinedTenths)
 		const remedy = "drop metrics with metricRelabelings, or raise --scrape-max-namespace-series"
 		n.renewWindow()
 		if limit := n.used.plus(more).excess(b.namespaceLimit); limit != "" {
@@ -126,7 +144,7 @@ func (a *account) grow(more usage) error {
 			return limitError(fmt.Sprintf("the targets of the namespace %s on this node have replaced more than %s in %v; %s", n.name, limit, churnWindow, remedy))
 		}
 	}
-	if limit := b.node.plus(more).excess(b.nodeLimit); limit != "" {
+	if limit := b.node.plus(more).excess(nodeLimit); limit != "" {
 		return limitError(fmt.Sprintf("the targets on this node exceed %s; drop metrics with metricRelabelings, or raise --scrape-max-series", limit))
 	}
 	a.change(more)
@@ -169,15 +187,28 @@ func (a *account) close() {
 	}
 }
 
-// pace accounts for some time of parsing, and waits while the namespace is above its share.
-func (a *account) pace(ctx context.Context, spent time.Duration) error {
+// spend accounts for some time of parsing, and returns how long the namespace must then wait to stay within its share.
+func (a *account) spend(spent time.Duration) (wait time.Duration) {
 	if a.namespace == nil {
-		return nil
+		return 0
 	}
-	err := a.namespace.parsing.WaitN(ctx, int(min(spent, parseBurst).Microseconds()))
-	if err != nil && ctx.Err() == nil {
+	for first := true; first || spent > 0; first = false { // A reservation cannot exceed the burst.
+		part := min(spent, parseBurst)
+		wait = a.namespace.parsing.ReserveN(time.Now(), int(part.Microseconds())).Delay()
+		spent -= part
+	}
+	return wait
+}
+
+// pace is like spend, and waits. It fails at once if the wait would outlast ctx.
+func (a *account) pace(ctx context.Context, spent time.Duration) error {
+	wait := a.spend(spent)
+	if deadline, ok := ctx.Deadline(); ok && wait > 0 && wait > time.Until(deadline) {
 		return fmt.Errorf("the targets of the namespace %s on this node take more than %.0f %% of a core to parse; return fewer lines, or use fewer metricRelabelings",
 			a.namespace.name, parseShare*100)
 	}
-	return err
+	if wait > 0 {
+		sleep.For(ctx, wait)
+	}
+	return ctx.Err()
 }

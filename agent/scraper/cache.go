@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	// maxSpareLines limits the cached lines of a target that the budget of no series includes, in bytes, and
-	// maxConfinedSpareLines those of a confined one. Further lines are relabelled at each scrape.
-	maxSpareLines, maxConfinedSpareLines = 8 << 20, 128 << 10
+	// maxConfinedSpareLines is the share of a confined target in [maxSpareLines], in bytes.
+	maxConfinedSpareLines = 64 << 10
 	// lineOverhead is the memory of a cached line without its text, in bytes.
 	lineOverhead = 64
 	// maxLargest is the length of [targets.Status.Largest].
@@ -112,17 +111,20 @@ func (c *cache) addLine(text []byte, l *line) {
 	if s := l.series; s != nil && !s.hasLine && len(text) <= int(s.labels.ByteSize()) {
 		s.hasLine = true
 	} else {
-		limit := maxSpareLines
-		if c.account.namespace != nil {
-			limit = maxConfinedSpareLines
-		}
-		if c.spareBytes+len(text)+lineOverhead > limit {
+		size := len(text) + lineOverhead
+		confinedIsFull := c.account.namespace != nil && c.spareBytes+size > maxConfinedSpareLines
+		if confinedIsFull || c.account.budget.spareLines.Load()+int64(size) > maxSpareLines {
 			return
 		}
 		l.spare = true
-		c.spareBytes += len(text) + lineOverhead
+		c.addSpare(size)
 	}
 	c.lines[string(text)] = l
+}
+
+func (c *cache) addSpare(bytes int) {
+	c.spareBytes += bytes
+	c.account.budget.spareLines.Add(int64(bytes))
 }
 
 // forgetLines makes the next scrape relabel all lines.
@@ -164,6 +166,7 @@ func (c *cache) abort(samples []labelled.Sample, t int64) []labelled.Sample {
 // release empties the cache after [cache.abort].
 func (c *cache) release() {
 	c.account.shrinkTo(usage{}, true)
+	c.addSpare(-c.spareBytes)
 	*c = *newCache(c.account)
 }
 
@@ -182,7 +185,7 @@ func staleMarker(series labels.Labels, t int64) labelled.Sample {
 
 // removeSeries removes some series, and lowers the account to the others. See [account.shrinkTo] for stored.
 func (c *cache) removeSeries(remove func(*series) bool, stored bool) {
-	rest := usage{}
+	rest, before := usage{}, len(c.series)
 	c.text = block.Text{}
 	for key, s := range c.series {
 		if remove(s) {
@@ -194,6 +197,9 @@ func (c *cache) removeSeries(remove func(*series) bool, stored bool) {
 		rest = rest.plus(usage{series: 1, labelBytes: int(s.labels.ByteSize())})
 	}
 	maps.DeleteFunc(c.metrics, func(_ string, m *metric) bool { return m.series == 0 })
+	if len(c.series) < before/2 { // A map keeps the memory of deleted elements.
+		c.series, c.metrics = maps.Collect(maps.All(c.series)), maps.Collect(maps.All(c.metrics))
+	}
 	rest.text = c.text.Bytes
 	for _, m := range c.metrics {
 		rest.text += m.textBytes()
@@ -202,16 +208,20 @@ func (c *cache) removeSeries(remove func(*series) bool, stored bool) {
 }
 
 func (c *cache) removeLines(remove func(*line) bool) {
+	before := len(c.lines)
 	for text, l := range c.lines {
 		if !remove(l) {
 			continue
 		}
 		delete(c.lines, text)
 		if l.spare {
-			c.spareBytes -= len(text) + lineOverhead
+			c.addSpare(-len(text) - lineOverhead)
 		} else {
 			l.series.hasLine = false
 		}
+	}
+	if len(c.lines) < before/2 {
+		c.lines = maps.Collect(maps.All(c.lines))
 	}
 }
 

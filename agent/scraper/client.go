@@ -1,7 +1,6 @@
 package scraper
 
 import (
-	"compress/gzip"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -22,7 +21,7 @@ const (
 	// histograms need.
 	accept = "text/plain;version=1.0.0;escaping=allow-utf-8;q=0.6,text/plain;version=0.0.4;q=0.5," +
 		"application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.4,*/*;q=0.1"
-	// maxBody limits a response after decompression, and maxConfinedBody that of a confined target, in bytes. The API
+	// maxBody limits a response, and maxConfinedBody that of a confined target, in bytes. The API
 	// server of a large cluster returns tens of megabytes.
 	maxBody, maxConfinedBody = 128 << 20, 16 << 20
 	// maxHeader limits the header of a response, in bytes.
@@ -42,12 +41,6 @@ func newClient(s *settings, dial dialFunc) (*http.Client, error) {
 	transport := &http.Transport{
 		DialContext: dial, TLSClientConfig: config, MaxResponseHeaderBytes: maxHeader,
 		DisableCompression: true, // The response does not leave the node.
-	}
-	if s.target.Loopback {
-		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-			_, port, _ := net.SplitHostPort(address) // The transport always adds a port.
-			return dial(ctx, network, net.JoinHostPort("127.0.0.1", port))
-		}
 	}
 	follow := s.pool.FollowRedirects
 	return &http.Client{Transport: transport, CheckRedirect: func(next *http.Request, via []*http.Request) error {
@@ -112,15 +105,10 @@ func fetch(ctx context.Context, client *http.Client, s *settings, authorization 
 	if mediaType == "text/html" || mediaType == "application/json" {
 		read = blameType(read, mediaType)
 	}
-	body := limited(resp.Body, s)
-	if resp.Header.Get("Content-Encoding") == "gzip" {
-		unzipped, err := gzip.NewReader(body)
-		if err != nil {
-			return fmt.Errorf("decompress the response: %w", err)
-		}
-		body = limited(unzipped, s)
+	if encoding := resp.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
+		return fmt.Errorf("the response has the encoding %.32q, which was not requested", encoding)
 	}
-	return read(body, mediaType == "application/openmetrics-text")
+	return read(limited(resp.Body, s), mediaType == "application/openmetrics-text")
 }
 
 // blameType adds a hint to the errors of read. Some servers return metrics with any type, so it is no error by itself.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -53,8 +52,6 @@ func (c *Config) Validate() error {
 
 // An Env describes the agent, and holds the scraper's collaborators.
 type Env struct {
-	// Address is the agent's. It equals that of a pod only if both are in the host's network.
-	Address netip.Addr
 	// Namespaces, if not empty, are the only ones whose pods are scraped.
 	Namespaces []string
 	// Dir is the agent's data directory. FS is its file system; nil means that of the machine.

@@ -13,9 +13,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// maxLabels limits the labels of a series. Queries between members allow twice as many.
-const maxLabels = 128
-
 // A labeler gives the series of one target their final labels.
 type labeler struct {
 	target    *targets.Target
@@ -37,6 +34,9 @@ const (
 
 // label returns the labels of a series that the target has exposed. An error fails the scrape. It overwrites b.
 func (l *labeler) label(b *labels.Builder, exposed labels.Labels) (labels.Labels, verdict, error) {
+	if exposed.Len() > targets.MaxLabels { // The time of relabelling grows with their square.
+		return exposed, dropped, fmt.Errorf("the series has more than %d labels", targets.MaxLabels)
+	}
 	if name, twice := exposed.HasDuplicateLabelNames(); twice {
 		return exposed, dropped, fmt.Errorf("the label %.64q occurs twice", name)
 	}
@@ -49,7 +49,7 @@ func (l *labeler) label(b *labels.Builder, exposed labels.Labels) (labels.Labels
 	if l.target.Confined {
 		forceNamespace(b, l.target.Pod.Namespace)
 	}
-	series := b.Labels()
+	series := b.Labels().Copy() // The builder's result also has the memory of the labels that were dropped.
 	if l.isReserved(series) {
 		return series, refused, nil
 	}
@@ -93,7 +93,7 @@ func forceNamespace(b *labels.Builder, namespace string) {
 }
 
 func (l *labeler) isReserved(series labels.Labels) bool {
-	name := series.Get(model.NameLabel)
+	name := prommodel.EscapeName(series.Get(model.NameLabel), prommodel.UnderscoreEscaping) // as in federation
 	_, listed := slices.BinarySearch(l.reserved, name)
 	confined := l.target.Confined
 	mimics := targets.IsReservedPrefix(name) || targets.IsScrapeMetric(name)
@@ -110,8 +110,8 @@ func (l *labeler) check(series labels.Labels) error {
 		return errors.New("the labels are not valid UTF-8")
 	case series.ByteSize() > block.MaxLabelBytes:
 		return fmt.Errorf("the labels exceed %d bytes", block.MaxLabelBytes)
-	case series.Len() > maxLabels:
-		return fmt.Errorf("the series has more than %d labels", maxLabels)
+	case series.Len() > targets.MaxLabels:
+		return fmt.Errorf("the series has more than %d labels", targets.MaxLabels)
 	case limits.Labels > 0 && series.Len() > limits.Labels:
 		return fmt.Errorf("the series has more labels than the labelLimit of %d", limits.Labels)
 	}

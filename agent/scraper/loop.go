@@ -28,9 +28,8 @@ import (
 const (
 	// onTime is how late a scrape may begin and still have the time of its schedule. Equal distances compress best.
 	onTime = 50 * time.Millisecond
-	// podGrace is how long a pod may be absent from the kubelet's summary, in seconds. The summary lacks pods for a
-	// moment after the kubelet's start.
-	podGrace = 30
+	// recentSummary is how long before the agent's start a summary may have been taken to confirm a pod, in seconds.
+	recentSummary = 30
 	// maxError limits the reason why a target is down, in characters.
 	maxError = 400
 )
@@ -55,6 +54,9 @@ type loop struct {
 	settings atomic.Pointer[settings]
 	status   atomic.Pointer[targets.Status]
 	catalog  atomic.Pointer[catalog] // nil until the first scrape
+	// running is the time of the current scrape, in Unix seconds, or 0. timed is set if the target has set timestamps.
+	running atomic.Int64
+	timed   atomic.Bool
 	stop    context.CancelCauseFunc
 	done    chan struct{}
 
@@ -65,8 +67,10 @@ type loop struct {
 	// reports has the labels of [targets.ScrapeMetrics], once the store has these series.
 	reports []labels.Labels
 	last    time.Time // of the last scrape
-	// podSeen is the slot of the last summary in which a scrape found the pod, in Unix seconds, or 0.
-	podSeen int64
+	// podSeen is set once the kubelet's summary has had the pod. podMissed is the slot of the first summary since then in
+	// which a scrape did not find it, in Unix seconds, or 0.
+	podSeen   bool
+	podMissed int64
 }
 
 // A catalog describes the metrics of a target.
@@ -127,11 +131,13 @@ func (l *loop) scrape(ctx context.Context, at time.Time) {
 	if s.skipped != nil {
 		l.end()
 	}
-	if err := cmp.Or(s.skipped, err, l.awaitSummary()); err != nil {
+	if err := cmp.Or(s.skipped, err, l.scraper.awaitSummary()); err != nil {
 		l.status.Store(&targets.Status{ID: l.id, Health: targets.HealthUnknown, Error: err.Error()})
 		return
 	}
 	began := time.Now()
+	l.running.Store(at.Unix())
+	defer l.running.Store(0)
 	l.cache.scrape++
 	r := &reading{cache: l.cache, labeler: &s.labeler, at: at, oldest: began.UnixMilli(), newest: began.UnixMilli()}
 	err = obs.Guard(l.scraper.log, func() error { return l.read(ctx, s, authorization, r) })
@@ -139,34 +145,25 @@ func (l *loop) scrape(ctx context.Context, at time.Time) {
 		return
 	}
 	l.last = at
+	if r.timed {
+		l.timed.Store(true)
+	}
 	l.store(s, r, time.Since(began), err)
 }
 
-// awaitSummary returns an error while nothing shows that the pod still exists. That is so for a list from the disk,
-// until the kubelet or an aggregator has responded.
-func (l *loop) awaitSummary() error {
-	slot, _, ok := l.scraper.env.Latest()
-	_, fromDisk := l.scraper.current()
-	if fromDisk && (!ok || slot < l.scraper.started.Unix()-podGrace) {
-		return errors.New("neither the kubelet nor an aggregator has confirmed the pod since the agent's start")
-	}
-	return nil
-}
-
-// podIsGone reports whether the pod has left the kubelet's summary. Some runtimes never report a pod there, so one that
-// has not been in it counts as present while aggregators confirm the list.
+// podIsGone reports whether the pod has left the kubelet's summary. While aggregators confirm the list, that takes two
+// summaries, because the first after the kubelet's start may lack pods. Some runtimes never report a pod there.
 func (l *loop) podIsGone(pod model.PodRef) bool {
 	slot, summary, ok := l.scraper.env.Latest()
 	switch {
 	case !ok:
 		return false
 	case slices.ContainsFunc(summary.Groups, func(g model.PodSamples) bool { return g.Pod.UID == pod.UID }):
-		l.podSeen = slot
+		l.podSeen, l.podMissed = true, 0
 		return false
-	case l.podSeen == 0:
-		return !l.scraper.isConfirmed()
 	}
-	return slot-l.podSeen > podGrace
+	l.podMissed = cmp.Or(l.podMissed, slot)
+	return !l.scraper.isConfirmed() || l.podSeen && slot > l.podMissed
 }
 
 // read requests the target, and passes the response to r.
@@ -179,14 +176,18 @@ func (l *loop) read(ctx context.Context, s *settings, authorization string, r *r
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.target.Timeout)
 	defer cancel()
+	if err := l.cache.account.pace(ctx, 0); err != nil {
+		return err
+	}
 	r.ctx, r.builder = ctx, labels.NewBuilder(labels.EmptyLabels())
 	err := fetch(ctx, l.client, s, authorization, func(body io.Reader, openMetrics bool) error {
 		return l.scraper.readers.parse(body, openMetrics, r)
 	})
-	switch {
-	case err == nil:
+	if err == nil {
 		return r.checkTimestamps()
-	case ctx.Err() != nil:
+	}
+	l.client.CloseIdleConnections() // It also ends a connection that is still being set up.
+	if ctx.Err() != nil {
 		return fmt.Errorf("no complete response within the scrapeTimeout of %v", s.target.Timeout)
 	}
 	return err
@@ -215,7 +216,7 @@ func (l *loop) store(s *settings, r *reading, took time.Duration, failure error)
 	t := r.at.UnixMilli()
 	// The reports come first, so that the target cannot replace them.
 	samples := l.appendReports(make([]labelled.Sample, 0, len(l.cache.series)+len(l.reports)), s, r, took, failure == nil)
-	before := len(l.cache.series)
+	before := len(l.cache.series) - r.added
 	if failure == nil {
 		samples = l.cache.commit(samples, t, s.pool.TrackTimestampsStaleness)
 		status.Series, status.Largest, status.Notes = len(l.cache.series), l.cache.largest(), r.notes()
@@ -234,7 +235,7 @@ func (l *loop) store(s *settings, r *reading, took time.Duration, failure error)
 	l.scraper.env.Store.AddScraped(time.Now(), samples)
 	l.status.Store(status)
 	l.scraper.metrics.observe(status)
-	if l.catalog.Load() == nil || failure == nil && (r.added > 0 || len(l.cache.series) != before) {
+	if l.catalog.Load() == nil || failure == nil && r.added > 0 || len(l.cache.series) != before {
 		l.catalog.Store(newCatalog(s.target, l.cache.catalog()))
 	}
 }

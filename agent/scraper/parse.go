@@ -3,6 +3,7 @@ package scraper
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -77,10 +78,8 @@ func (rs *readers) parse(body io.Reader, openMetrics bool, to receiver) error {
 			return err
 		}
 		to.pieceBegins()
-		if err := r.parsePiece(continued, to); err != nil {
-			return err
-		}
-		if err := to.pieceDone(); err != nil || last {
+		err = r.parsePiece(continued, to)
+		if err := cmp.Or(err, to.pieceDone()); err != nil || last {
 			return err
 		}
 	}
@@ -132,6 +131,9 @@ func (r *reader) appendLine() error {
 			_, err = r.in.ReadSlice('\n')
 		}
 		line = []byte{'\n'}
+	}
+	if bytes.HasPrefix(bytes.TrimLeft(line, " \t"), []byte{0}) { // The parser would skip the rest of the piece.
+		return errors.New("the response is not in Prometheus' text format: a line begins with a zero byte")
 	}
 	r.piece = append(r.piece, line...)
 	if len(line) > 0 && line[len(line)-1] != '\n' {

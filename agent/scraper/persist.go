@@ -58,7 +58,8 @@ func (s *Scraper) load(path string) (hash string, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.update.List == nil {
-		s.update, s.updated, s.fromDisk = u, time.Now(), true
+		// Its age is unknown, so an aggregator must soon confirm it.
+		s.update, s.updated, s.fromDisk = u, time.Now().Add(firstListWait-outdatedAfter), true
 		s.changed.Notify()
 	}
 	return u.Hash, nil

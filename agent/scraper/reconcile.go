@@ -73,7 +73,7 @@ func (of *settings) match(t *targets.Target, u *targets.Update) bool {
 func (s *Scraper) settingsOf(t *targets.Target, u *targets.Update, compiled map[string]targets.Relabeler) *settings {
 	pool := u.List.Pools[t.Pool]
 	of := &settings{labeler: labeler{target: t, pool: pool, reserved: u.List.Reserved}, credentials: u.Credentials[t.Pool]}
-	of.skipped = cmp.Or(t.Validate(), s.unreachable(t))
+	of.skipped = cmp.Or(t.Validate(), s.unserved(t))
 	if of.skipped != nil {
 		return of
 	}
@@ -89,13 +89,10 @@ func (s *Scraper) settingsOf(t *targets.Target, u *targets.Update, compiled map[
 	return of
 }
 
-// unreachable returns the reason why this agent does not scrape a valid target, or nil.
-func (s *Scraper) unreachable(t *targets.Target) error {
-	switch {
-	case len(s.env.Namespaces) > 0 && !slices.Contains(s.env.Namespaces, t.Pod.Namespace):
+// unserved returns an error if a target's pod is outside the agent's namespaces.
+func (s *Scraper) unserved(t *targets.Target) error {
+	if len(s.env.Namespaces) > 0 && !slices.Contains(s.env.Namespaces, t.Pod.Namespace) {
 		return errors.New("the pod's namespace is not among the agent's --namespaces")
-	case t.Loopback && t.IP != s.env.Address:
-		return errors.New("the pod listens only at the node's loopback address; turn on the component host-network, or bind the pod to another address")
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
@@ -30,6 +31,7 @@ const (
 var (
 	errNoList        = errors.New("no aggregator has sent the node's targets; check that aggregators run with --scrape")
 	errOutdated      = errors.New("no aggregator has confirmed the node's targets, so new pods may not have been scraped")
+	errNoSummary     = errors.New("neither the kubelet nor an aggregator has confirmed the stored targets since the agent's start")
 	errNoCredentials = errors.New("the agent lacks the credentials of a target, which only aggregators can supply")
 )
 
@@ -48,6 +50,8 @@ type Scraper struct {
 	// update is the last one that was applied, with its list, and updated is its time. The list is nil until then.
 	update  targets.Update
 	updated time.Time
+	// tokenExpires is the end of the lifetime of the update's token.
+	tokenExpires time.Time
 	// fromDisk is set until an update replaces or confirms the stored list.
 	fromDisk bool
 	loops    map[string]*loop // by ID; only Run changes it
@@ -78,7 +82,7 @@ func (s *Scraper) Apply(u targets.Update) targets.Reply {
 	same := s.update.List != nil && u.Hash == s.update.Hash
 	switch {
 	case same:
-		u.List = s.update.List
+		u.List, u.Serial = s.update.List, max(u.Serial, s.update.Serial)
 	case u.Serial < s.update.Serial && time.Since(s.updated) < confirmedFor:
 		return targets.Reply{Outdated: true, Catalogs: s.catalogs()}
 	case u.List == nil:
@@ -87,7 +91,8 @@ func (s *Scraper) Apply(u targets.Update) targets.Reply {
 	if u.Token.Value == "" { // The aggregator could not get one.
 		u.Token = s.token()
 	}
-	s.update, s.updated, s.fromDisk = u, time.Now(), false
+	s.update, s.updated, s.fromDisk = u, time.Now().Add(-u.Age), false
+	s.tokenExpires = time.Now().Add(u.Token.Lifetime)
 	s.changed.Notify()
 	return targets.Reply{Catalogs: s.catalogs()}
 }
@@ -95,7 +100,7 @@ func (s *Scraper) Apply(u targets.Update) targets.Reply {
 // token returns the token with its remaining lifetime, or none if it has expired. The caller holds s.mu.
 func (s *Scraper) token() targets.Token {
 	t := s.update.Token
-	t.Lifetime -= time.Since(s.updated)
+	t.Lifetime = time.Until(s.tokenExpires)
 	if t.Value == "" || t.Lifetime <= 0 {
 		return targets.Token{}
 	}
@@ -166,7 +171,7 @@ func (s *Scraper) current() (_ targets.Update, fromDisk bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	u := s.update
-	u.Token = s.token()
+	u.Token, u.Age = s.token(), time.Since(s.updated)
 	return u, s.fromDisk
 }
 
@@ -175,6 +180,30 @@ func (s *Scraper) isConfirmed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.fromDisk && time.Since(s.updated) < confirmedFor
+}
+
+// awaitSummary returns an error while nothing shows that the pods of a list from the disk still exist.
+func (s *Scraper) awaitSummary() error {
+	slot, _, ok := s.env.Latest()
+	if _, fromDisk := s.current(); fromDisk && (!ok || slot < s.started.Unix()-recentSummary) {
+		return errNoSummary
+	}
+	return nil
+}
+
+// StoredUntil returns a time before which the store gets no further samples, in Unix seconds.
+func (s *Scraper) StoredUntil() int64 {
+	now := time.Now().Unix()
+	until := now - 1 // A scrape may begin a moment after its time.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.loops {
+		if l.timed.Load() {
+			return now - block.MaxSkew - 1
+		}
+		until = min(until, cmp.Or(l.running.Load(), until))
+	}
+	return until
 }
 
 // record stores that the node was scraped from one time to another, in Unix seconds. It returns the start of
@@ -193,6 +222,9 @@ func (s *Scraper) record(from, to int64) int64 {
 
 // incomplete returns the reason why some of the node's targets may not be scraped, or nil.
 func (s *Scraper) incomplete() error {
+	if err := s.awaitSummary(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {

@@ -16,7 +16,7 @@ func (s *Store) AddScraped(at time.Time, samples []labelled.Sample) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, begun := s.runs[labelled.Scrape]
-	if s.stopped || !begun {
+	if s.stopped || !begun || len(samples) == 0 {
 		return
 	}
 	now := at.Unix()

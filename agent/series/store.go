@@ -274,7 +274,7 @@ func (s *Store) put(b closedBlock) error {
 func (s *Store) appendEntry() error {
 	s.mu.Lock()
 	o := s.open
-	if o == nil || !o.unsaved {
+	if !o.unsaved {
 		s.mu.Unlock()
 		return nil
 	}

@@ -117,6 +117,8 @@ type holder struct {
 	at     time.Time
 	outage outage
 	needs  *needs
+	// scraped is set if the rule may read scraped series, whose labels node and instance can have any meaning.
+	scraped bool
 	// pods maps pods to their nodes, and to "" if they are known to have none or not to exist.
 	pods map[podName]string
 	// unlocated is set if the query for pods has failed, so that any pod may be on a missing node.
@@ -124,8 +126,11 @@ type holder struct {
 }
 
 // subjectOf returns the node that an alert names, or else its pod, or neither.
-func subjectOf(l labels.Labels) (node string, pod podName) {
+func (h *holder) subjectOf(l labels.Labels) (node string, pod podName) {
 	node = cmp.Or(l.Get(nodeLabel), l.Get(instanceLabel))
+	if h.scraped && (l.Has(podLabel) || !h.nodes[node] && !h.gaps[node]) {
+		node = ""
+	}
 	if node != "" || !l.Has(podLabel) {
 		return node, podName{}
 	}
@@ -134,7 +139,7 @@ func subjectOf(l labels.Labels) (node string, pod podName) {
 
 // nodeOf returns the node whose data decides an alert. It returns false if that may be any node.
 func (h *holder) nodeOf(e *entry) (string, bool) {
-	node, pod := subjectOf(e.Labels)
+	node, pod := h.subjectOf(e.Labels)
 	if node != "" {
 		return node, true
 	}
@@ -190,7 +195,7 @@ func (h *holder) locate(ctx context.Context, evaluator Evaluator, r *tracker, fo
 	}
 	wanted, patterns := map[podName]bool{}, map[string]bool{}
 	want := func(e *entry) {
-		if _, pod := subjectOf(e.Labels); pod.namespace != "" {
+		if _, pod := h.subjectOf(e.Labels); pod.namespace != "" {
 			wanted[pod], patterns[regexp.QuoteMeta(pod.name)] = true, true
 		}
 	}

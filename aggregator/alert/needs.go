@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -36,6 +37,8 @@ type needs struct {
 	shortfall bool
 	// up is set if the rule reads the metric up.
 	up bool
+	// scraped is set if a selector can match scraped series, and does not name a recording rule.
+	scraped bool
 	// unreachable is nil until [needs.lacks] has checked the selectors, which it does once.
 	unreachable *reach.Report
 	err         error
@@ -96,6 +99,8 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 			}
 		case *parser.VectorSelector:
 			n.up = n.up || node.Name == "up"
+			isRule := len(n.exprs) > 1 && strings.Contains(node.Name, ":") && !slices.Contains(n.unknown, node.Name)
+			n.scraped = n.scraped || !isRule && catalog.MayBeScraped(node.LabelMatchers)
 		}
 		return nil
 	})

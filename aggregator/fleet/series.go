@@ -70,6 +70,8 @@ type seriesOperation struct {
 	// leftOut describes what the caller may not see.
 	leftOut []string
 	outcome eval.Outcome
+	// origins are those that nodes have reported; see [eval.Report.Origins].
+	origins map[uint64]bool
 }
 
 // A seriesReply is the reply of a node to its tasks.
@@ -186,8 +188,21 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 		}
 		o.outcome.Disabled[from.node] = disabled
 	}
-	if slices.Contains(reply.Skipped, slices.IndexFunc(reply.tasks, func(t task) bool { return t.operation == operation })) {
+	sentAs := slices.IndexFunc(reply.tasks, func(t task) bool { return t.operation == operation })
+	if slices.Contains(reply.Skipped, sentAs) {
 		o.outcome.Skipped = append(o.outcome.Skipped, from.node)
+	}
+	o.addOrigins(reply.Origins[sentAs])
+}
+
+// addOrigins adds the distinct origins of one node.
+func (o *seriesOperation) addOrigins(hashes []uint64) {
+	if o.origins == nil && len(hashes) > 0 {
+		o.origins = map[uint64]bool{}
+	}
+	for _, hash := range hashes {
+		o.outcome.Moved = o.outcome.Moved || o.origins[hash]
+		o.origins[hash] = true
 	}
 }
 

@@ -59,7 +59,7 @@ func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	e := &Evaluator{
 		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(),
 		parser: expression.NewParser(), cache: cache.New(cfg.Memory.CacheBytes()),
-		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil, Scraped: cfg.Scraped},
+		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil, Scrapes: cfg.Scraped != nil},
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{
 		Logger: log, Parser: e.parser, MaxSamples: cfg.MaxSamples, Timeout: e.maxTimeout(), LookbackDelta: e.defaultLookback(),

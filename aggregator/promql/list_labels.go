@@ -74,11 +74,15 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []selector.S
 		all = []selector.Selector{{}}
 	}
 	values := map[string]bool{}
+	var scraped []selector.Selector
 	for i, m := range all {
 		// Series without the label have no value, and need not be listed.
 		ms := append(slices.Clone(m.Matchers), labels.MustNewMatcher(labels.MatchNotEqual, name, ""))
 		if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return !slices.Contains(entityLabels, m.Name) }) {
-			ms = append(ms, ofEveryEntity)
+			if s.evaluator.resolver.Scrapes { // Any scraped metric may have further values.
+				scraped = append(scraped, selector.Selector{Matchers: ms, Scraped: true})
+			}
+			ms = append(slices.Clip(ms), ofEveryEntity)
 		}
 		all[i] = s.evaluator.resolver.Resolve(ctx, ms)
 		if !slices.ContainsFunc(ms, func(m *labels.Matcher) bool { return m.Name != model.NameLabel }) {
@@ -92,14 +96,19 @@ func (s *Session) LabelValues(ctx context.Context, name string, all []selector.S
 	}
 	l := s.listing(p, groupingBy(name))
 	l.options.Label = name
-	err := l.list(ctx, all, func(series labels.Labels) error {
+	add := func(series labels.Labels) error {
 		value := series.Get(name)
 		if values[value] {
 			return nil
 		}
 		values[value] = true
 		return l.set.Reserve(nameBytes + 4*int64(len(value))) // with its JSON in a growing buffer
-	})
+	}
+	err := l.list(ctx, all, add)
+	if err == nil && len(scraped) > 0 {
+		l.querier = l.in(selector.View{Optional: true})
+		err = l.list(ctx, scraped, add)
+	}
 	return sortedKeys(values), l.set.Annotations, err
 }
 

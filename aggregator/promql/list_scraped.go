@@ -17,7 +17,7 @@ func (l *listing) listScraped(ctx context.Context, m selector.Selector, each fun
 	if !m.Scraped {
 		return nil
 	}
-	op := eval.Operation{Kind: eval.Names, Scraped: true, Matchers: m.Matchers, Start: l.period.Start, End: l.period.End, Optional: l.resolver.View.Optional}
+	op := eval.Operation{Kind: eval.Names, Scraped: true, Matchers: m.Matchers, Start: l.period.Start, End: l.period.End, Optional: l.scrapedIsOptional(m)}
 	switch {
 	case l.by.all:
 		op.Kind = eval.List

@@ -3,6 +3,7 @@ package promql
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/promql"
@@ -14,7 +15,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -83,16 +83,19 @@ func CheckRange(start, end time.Time, step time.Duration) error {
 
 // evaluate parses, plans and runs a query. A step of 0 makes it an instant query.
 func (s *Session) evaluate(ctx context.Context, text string, start, end time.Time, step time.Duration) (*Result, error) {
-	result, err := s.evaluateOnce(ctx, text, start, end, step)
-	view := s.evaluator.resolver.View
-	if !errors.Is(err, eval.ErrMoved) || view.Moved {
-		return result, err
+	for {
+		result, err := s.evaluateOnce(ctx, text, start, end, step)
+		view := s.evaluator.resolver.View
+		moved, ok := errors.AsType[*movedError](err)
+		if !ok || slices.Contains(view.Moved, moved.metric) {
+			return result, err
+		}
+		view.Moved = append(slices.Clip(view.Moved), moved.metric)
+		s = s.querier().in(view).session
 	}
-	view.Moved = true
-	return s.querier().in(view).session.evaluateOnce(ctx, text, start, end, step)
 }
 
-// evaluateOnce is like evaluate, but may fail with [eval.ErrMoved].
+// evaluateOnce is like evaluate, but may fail with a [movedError].
 func (s *Session) evaluateOnce(ctx context.Context, text string, start, end time.Time, step time.Duration) (*Result, error) {
 	e := s.evaluator
 	expr, err := s.parse(ctx, text)
@@ -143,7 +146,7 @@ func (s *Session) evaluateOnce(ctx context.Context, text string, start, end time
 		result.Err = s.checkCoverage(covered, &result.Warnings)
 	}
 	if result.Err != nil {
-		q.query.Close()
+		q.release()
 		return nil, result.Err
 	}
 	if matrix, ok := result.Value.(promql.Matrix); ok && step > 0 && q.isEstimate(rewritten) {

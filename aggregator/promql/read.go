@@ -125,9 +125,7 @@ func (q *querier) using(r selector.Resolver) *querier {
 // an approximation, or if the selector also matches other metrics.
 func (q *querier) reading(m selector.Selector) *querier {
 	otherRules := slices.ContainsFunc(m.Rules, func(r *catalog.Rule) bool { return len(m.Collected) > 0 || r.Name != m.Rules[0].Name })
-	othersMatch := len(m.Approximated)+len(m.Samples)+len(m.Hardware)+len(m.States) > 0 || otherRules
-	mixed := len(m.Collected)+len(m.Rules) > 0 && othersMatch || m.Scraped && m.CountKnown() > 0
-	if !mixed {
+	if len(m.Collected)+len(m.Rules) == 0 || len(m.Approximated)+len(m.Samples)+len(m.Hardware)+len(m.States) == 0 && !otherRules {
 		return q
 	}
 	v := q.resolver.View

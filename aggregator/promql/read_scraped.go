@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
 // fetchScraped adds a selector's scraped series to the set.
@@ -18,7 +19,7 @@ func (q *querier) fetchScraped(ctx context.Context, m selector.Selector, hints *
 	if !m.Scraped || hints.End < max(0, hints.Start) {
 		return nil
 	}
-	op := eval.Operation{Kind: eval.Select, Scraped: true, Matchers: m.Matchers, Start: max(0, hints.Start), End: hints.End, Optional: q.resolver.View.Optional}
+	op := eval.Operation{Kind: eval.Select, Scraped: true, Matchers: m.Matchers, Start: max(0, hints.Start), End: hints.End, Optional: q.scrapedIsOptional(m)}
 	switch {
 	case q.measured && hints.Range == 0: // The latest sample may be older than the lookback.
 		op.Start = min(op.Start, op.End-labelled.ScrapedLifetime.Milliseconds())
@@ -33,11 +34,28 @@ func (q *querier) fetchScraped(ctx context.Context, m selector.Selector, hints *
 		return err
 	}
 	for _, s := range all {
-		if err := set.Add(seriesset.Sampled(s.Labels, s.Points)); err != nil {
+		points := s.Points
+		if op.DefaultLookback {
+			points = eval.HoldScraped(nil, points, op.Lookback)
+			if err := set.Reserve(int64(cap(points)) * seriesset.PointBytes); err != nil {
+				return err
+			}
+		}
+		points = aggregate.Between(points, op.Start, op.End)
+		if len(points) == 0 {
+			continue
+		}
+		if err := set.Add(seriesset.Sampled(s.Labels, points)); err != nil {
 			return err
 		}
 	}
 	return q.reportMissing(&outcome.Coverage, set)
+}
+
+// scrapedIsOptional reports whether time without scraping is no gap in a selector's result, because that also matches
+// other metrics.
+func (q *querier) scrapedIsOptional(m selector.Selector) bool {
+	return q.resolver.View.Optional || m.CountKnown() > 0
 }
 
 // addScrapedFetches reads a selector's scraped series, and adds a fetch for each of their metrics. Only the nodes know

@@ -42,6 +42,11 @@ type part struct {
 	memory  *seriesset.Set // accounts for the groups
 }
 
+// A movedError means that several nodes may have parts of the same series of a scraped metric.
+type movedError struct{ metric string }
+
+func (e *movedError) Error() string { return "a series of " + e.metric + " has moved between nodes" }
+
 // runPushdowns sets the results of some pushdowns. The nodes compute the steps that are not cached.
 func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {
 	var uncached []*pushdown
@@ -150,6 +155,9 @@ func (q *querier) runBatch(ctx context.Context, batch []*part) error {
 		return err
 	}
 	for i, p := range batch {
+		if outcomes[i].Moved {
+			return &movedError{p.op.Matchers.Required(model.NameLabel)}
+		}
 		p.groups = mergers[i].Groups()
 		p.outcome = outcomes[i]
 	}

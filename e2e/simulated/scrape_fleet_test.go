@@ -96,7 +96,7 @@ func (n *node) newScraper(a *agent, env scraper.Env, reg prometheus.Registerer) 
 		}
 		return found.(*application).listener.Dial(ctx, network, address)
 	}
-	env.Address, env.Store, env.Latest = n.at.Addr(), a.holder.Series(), a.ring.Latest
+	env.Store, env.Latest = a.holder.Series(), a.ring.Latest
 	created := scraper.New(scraper.Config{Dial: dial}, env, silent, reg)
 	a.holder.SetScraper(created)
 	return created

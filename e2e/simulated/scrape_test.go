@@ -2,6 +2,8 @@ package simulated
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -55,6 +57,9 @@ func TestScrapedNamesAndTargets(t *testing.T) {
 		c.deploy("node-1", "shop", "a")
 		broken := c.deploy("node-2", "shop", "b")
 		broken.serves(func(time.Duration) string { return "<html>" })
+		c.deploy("node-3", "shop", "c").serves(func(time.Duration) string {
+			return `{"queue.length", "a.b"="1", node="rabbit-0"} 1` + "\n" + `{"queue.length", "a.b"="1", a_b="2"} 1`
+		})
 		c.monitor("shop", "typo", `{"selector": {}, "podMetricsEndpoints": [{"port": "metrics"}]}`)
 		c.advance(200)
 		period := []string{"start", c.at(100), "end", c.at(190)}
@@ -65,6 +70,9 @@ func TestScrapedNamesAndTargets(t *testing.T) {
 		c.wantResponse(ok, `["__name__","code","container","endpoint","instance","job","namespace","pod"]`, "/api/v1/labels", append(period, "match[]", "http_requests_total")...)
 		c.wantResponse(ok, `["0.1","1.0"]`, "/api/v1/label/le/values", append(period, "match[]", `http_request_duration_seconds_bucket{le!="+Inf"}`)...)
 		c.wantResponse(ok, `:8080"]`, "/api/v1/label/instance/values", append(period, "match[]", "http_requests_total")...)
+		c.wantResponse(ok, `"rabbit-0"`, "/api/v1/label/node/values", period...)
+		c.wantResponse(ok, "queue_length{a_b=", "/federate", "match[]", `{job="shop/web"}`)
+		c.wantResponse(ok, "# 1 series are left out", "/federate", "match[]", `{job="shop/web"}`)
 		c.wantResponse(ok, `"code":"200"`, "/api/v1/series", append(period, "match[]", `{job="shop/web"}`)...)
 		c.wantResponse(ok, `{"http_requests_total":[{"type":"counter","help":"Requests that were served.","unit":""}]}`, "/api/v1/metadata", "metric", "http_requests_total")
 		c.wantResponse(ok, `"type":"histogram"`, "/api/v1/metadata", "metric", "http_request_duration_seconds")
@@ -73,7 +81,7 @@ func TestScrapedNamesAndTargets(t *testing.T) {
 		for _, want := range []string{
 			`"health":"up"`, `{"metric":"http_request_duration_seconds_bucket","series":3}`,
 			`"lastError":"the target returned text/html; check the path and the port`,
-			`pod shop/a and 1 other: no container declares the port \"metrics\"; they have http (8080)`,
+			`pod shop/a and 2 others: no container declares the port \"metrics\"; they have http (8080)`,
 		} {
 			c.wantResponse(ok, want, "/api/v1/targets", "namespace", "shop")
 		}
@@ -93,7 +101,9 @@ func TestScrapedSeriesMovesBetweenNodes(t *testing.T) {
 		c.advance(600)
 		c.wantValue(`connections`, 290, "10")
 		c.wantValue(`connections`, 400, "30")
-		c.wantValue(`changes(connections[8m])`, 590, "1")
+		c.wantValue(`changes(connections[8m]) > 0`, 590, "1")
+		c.wantValue(`sum(max_over_time(connections[8m]))`, 590, "30")
+		c.wantValue(`min_over_time(connections[8m]) > 20`, 590, "")
 		c.wantValue(`max_over_time(connections[8m]) - min_over_time(connections[8m])`, 590, "20")
 	})
 }
@@ -181,4 +191,22 @@ func TestAlertsAboutScrapedSeries(t *testing.T) {
 		c.wantResponse(http.StatusOK, `"alertname":"ScrapeTargetDown","job":"shop/web","namespace":"shop"`, "/api/v1/alerts")
 		c.wantValue(`count(ALERTS{alertname="ScrapeTargetDown", alertstate="firing"})`, 1590, "1")
 	}, func(c *churn) { c.flags = append(c.flags, "--alerts") })
+}
+
+func TestAlertAboutAScrapedSeriesHoldsWhileItsNodeIsMissing(t *testing.T) {
+	t.Parallel()
+	rules := filepath.Join(t.TempDir(), "rules.yaml")
+	const text = `groups: [{name: app, interval: 30s, rules: [{alert: Busy, expr: "http_requests_total > 0"}, {alert: NoAPIServer, expr: 'absent(up{job="apiserver"})'}]}]`
+	if err := os.WriteFile(rules, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a")
+		c.advance(300)
+		c.wantValue(`count(ALERTS{alertstate="firing"})`, 290, "1")
+		c.wantResponse(http.StatusOK, "no pod of this job is scraped", "/api/v1/rules")
+		c.powerOff("node-1")
+		c.advance(900)
+		c.wantResponse(http.StatusOK, "data of its node is missing", "/api/v1/alerts")
+	}, func(c *churn) { c.flags = append(c.flags, "--alert-rules="+rules, "--alert-builtin=false") })
 }

@@ -22,6 +22,8 @@ const (
 	MaxTimeout = time.Minute
 	// MaxLabelBytes limits the labels of a target, and MaxURL its URL, in bytes.
 	MaxLabelBytes, MaxURL = 2 << 10, 4 << 10
+	// MaxLabels limits the labels of a target or a series. Queries between members allow twice as many.
+	MaxLabels = 128
 )
 
 // A List has the targets of one node. It holds no secrets.
@@ -101,9 +103,6 @@ type Target struct {
 	Confined bool         `json:"confined,omitempty"`
 	// Token makes the agent send [Update.Token].
 	Token bool `json:"token,omitempty"`
-	// Loopback is set if the pod is in the host's network, and listens only at the loopback address. An agent
-	// in that network connects there instead of to the URL's host. Any other skips the target.
-	Loopback bool `json:"loopback,omitempty"`
 }
 
 // ID identifies a target while its settings change.
@@ -121,8 +120,8 @@ func (t *Target) Validate() error {
 		return fmt.Errorf("%.200q is not a valid URL", t.URL)
 	case u.Scheme != "http" && u.Scheme != "https":
 		return fmt.Errorf("the scheme %.32q is neither http nor https", u.Scheme)
-	case t.Labels.ByteSize() > MaxLabelBytes:
-		return fmt.Errorf("the target's labels exceed %d bytes", MaxLabelBytes)
+	case t.Labels.ByteSize() > MaxLabelBytes || t.Labels.Len() > MaxLabels:
+		return fmt.Errorf("the target has more than %d labels, or they exceed %d bytes", MaxLabels, MaxLabelBytes)
 	case t.Interval < MinInterval || t.Timeout <= 0 || t.Timeout > min(t.Interval, MaxTimeout):
 		return fmt.Errorf("the interval %v or the timeout %v is out of range", t.Interval, t.Timeout)
 	case t.Token && u.Scheme != "https":
@@ -142,8 +141,8 @@ func (t *Target) validateConfined(u *url.URL) error {
 		return fmt.Errorf("%v is not the address of a pod", t.IP)
 	case host != t.IP:
 		return fmt.Errorf("the address %.100q is not that of the pod; only the monitors and pods of trusted namespaces may change it", u.Host)
-	case t.Token || t.Loopback:
-		return errors.New("only the monitors and pods of trusted namespaces may use a token or the loopback address")
+	case t.Token:
+		return errors.New("only the monitors and pods of trusted namespaces may use a token")
 	case t.Pod.Namespace == "" || t.Labels.Get(model.NamespaceLabel) != t.Pod.Namespace:
 		return errors.New("the label namespace is not that of the pod")
 	case t.Interval < MinConfinedInterval:

@@ -33,6 +33,8 @@ type Update struct {
 	List *List  `json:"list,omitempty"`
 	// Serial is the highest resource version that the aggregator has seen. An agent prefers the list with the higher one.
 	Serial uint64 `json:"serial,omitempty"`
+	// Age is the time since an aggregator sent the update, if an agent passes it on.
+	Age time.Duration `json:"age,omitempty"`
 	// Credentials has an element for each pool that needs one. Agents keep them, and the token, only in memory.
 	Credentials map[string]Credentials `json:"credentials,omitempty"`
 	Token       Token                  `json:"token,omitzero"`

@@ -26,12 +26,12 @@ const (
 	maxWork = 1 << 18
 )
 
-// maxGrowth limits how many bytes any list of rules may add to a set of labels. Each rule could double them.
-const maxGrowth = 32 << 10
+// Any list of rules may add maxGrowth bytes and maxNewLabels labels to a set. Each rule could multiply them.
+const maxGrowth, maxNewLabels = 32 << 10, 256
 
 var (
 	errWork   = errors.New("the relabelling takes too much work; use fewer or shorter patterns")
-	errGrowth = fmt.Errorf("the relabelling adds more than %d KiB of labels", maxGrowth>>10)
+	errGrowth = fmt.Errorf("the relabelling may add more than %d labels or %d KiB", maxNewLabels, maxGrowth>>10)
 )
 
 // A Rule is a relabelling rule, in the JSON of the Prometheus operator.
@@ -53,7 +53,11 @@ type Relabeler struct {
 
 type compiledRule struct {
 	*relabel.Config
-	size int // of the pattern
+	// size is that of the pattern, and prefix the text with which each match begins.
+	size   int
+	prefix string
+	// copies is how often the rule may copy its input.
+	copies int
 }
 
 // NewRelabeler compiles rules. If limited is set, the limits of an untrusted namespace apply.
@@ -82,9 +86,20 @@ func NewRelabeler(rules []Rule, limited bool) (Relabeler, error) {
 		if err != nil {
 			return Relabeler{}, fmt.Errorf("rule %d: %.200s", i+1, err.Error())
 		}
-		r.rules = append(r.rules, compiledRule{config, size})
+		copies := strings.Count(config.Replacement, "$") + strings.Count(config.TargetLabel, "$")
+		r.rules = append(r.rules, compiledRule{config, size, literalPrefix(parsed), copies})
 	}
 	return r, nil
+}
+
+func literalPrefix(re *syntax.Regexp) string {
+	for (re.Op == syntax.OpConcat || re.Op == syntax.OpCapture) && len(re.Sub) > 0 {
+		re = re.Sub[0]
+	}
+	if re.Op != syntax.OpLiteral || re.Flags&syntax.FoldCase != 0 {
+		return ""
+	}
+	return string(re.Rune)
 }
 
 func (r *Rule) isSmall() bool {
@@ -144,29 +159,38 @@ func (r Relabeler) Apply(b *labels.Builder) (keep bool, _ error) {
 	if len(r.rules) == 0 {
 		return true, nil
 	}
-	limit := sizeOf(b) + maxGrowth
+	count, bytes := measure(b)
 	work := 0
 	for _, rule := range r.rules {
-		if r.limited {
-			work += rule.size * rule.inputBytes(b)
-			if work > maxWork {
-				return false, errWork
-			}
-		}
-		if !relabel.ProcessBuilder(b, rule.Config) {
+		input := rule.inputBytes(b)
+		work += rule.size * input
+		adds := rule.Action != relabel.Keep && rule.Action != relabel.Drop && rule.Action != relabel.LabelKeep && rule.Action != relabel.LabelDrop
+		switch {
+		case r.limited && work > maxWork:
+			return false, errWork
+		case adds && rule.copies*input > maxGrowth:
+			return false, errGrowth
+		case !relabel.ProcessBuilder(b, rule.Config):
 			return false, nil
+		case !adds:
+			continue
 		}
-		if rule.Action != relabel.Keep && rule.Action != relabel.Drop && sizeOf(b) > limit {
+		if newCount, newBytes := measure(b); newCount > count+maxNewLabels || newBytes > bytes+maxGrowth {
 			return false, errGrowth
 		}
 	}
 	return true, nil
 }
 
-// inputBytes returns the length of the text to which the rule applies its pattern.
+// inputBytes returns the length of the text to which the rule applies its pattern. Of the names of labels, only those
+// with its prefix count.
 func (r compiledRule) inputBytes(b *labels.Builder) (n int) {
 	if r.Action == relabel.LabelMap || r.Action == relabel.LabelDrop || r.Action == relabel.LabelKeep {
-		b.Range(func(l labels.Label) { n += len(l.Name) })
+		b.Range(func(l labels.Label) {
+			if strings.HasPrefix(l.Name, r.prefix) {
+				n += len(l.Name)
+			}
+		})
 		return n
 	}
 	for _, name := range r.SourceLabels {
@@ -175,7 +199,10 @@ func (r compiledRule) inputBytes(b *labels.Builder) (n int) {
 	return n
 }
 
-func sizeOf(b *labels.Builder) (bytes int) {
-	b.Range(func(l labels.Label) { bytes += len(l.Name) + len(l.Value) })
-	return bytes
+func measure(b *labels.Builder) (count, bytes int) {
+	b.Range(func(l labels.Label) {
+		count++
+		bytes += len(l.Name) + len(l.Value)
+	})
+	return count, bytes
 }

@@ -21,8 +21,14 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 		return err
 	}
 	metadata, out, current := s.Metadata(), &writer{w: c.w}, ""
+	omitted := 0
 	c.w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	err = s.Latest(ctx, selectors, func(name string, l labels.Labels, p aggregate.Point) {
+		l, ok := legacyLabels(l)
+		if !ok {
+			omitted++
+			return
+		}
 		d, described := metadata[name]
 		name = legacyName(name)
 		switch family := cmp.Or(d.Family, name); {
@@ -45,6 +51,9 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 	if text := s.Warning(); text != "" {
 		out.text("# " + text + "\n")
 	}
+	if omitted > 0 {
+		out.text("# " + strconv.Itoa(omitted) + " series are left out, because two of their label names differ only in characters that this format lacks\n")
+	}
 	for _, text := range c.leftOut() {
 		out.text("# " + text + "\n")
 	}
@@ -56,6 +65,20 @@ func (c *call) federate(ctx context.Context, s *promql.Session) error {
 // series have any.
 func legacyName(name string) string { return model.EscapeName(name, model.UnderscoreEscaping) }
 
+// legacyLabels is like [legacyName] for the names of labels. It returns false if two become the same.
+func legacyLabels(series labels.Labels) (labels.Labels, bool) {
+	valid := true
+	series.Range(func(l labels.Label) { valid = valid && model.LegacyValidation.IsValidLabelName(l.Name) })
+	if valid {
+		return series, true
+	}
+	var b labels.ScratchBuilder
+	series.Range(func(l labels.Label) { b.Add(strings.ReplaceAll(legacyName(l.Name), ":", "_"), l.Value) })
+	b.Sort()
+	_, collides := b.Labels().HasDuplicateLabelNames()
+	return b.Labels(), !collides
+}
+
 var escapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // sample writes a line of the text format.
@@ -64,7 +87,7 @@ func (w *writer) sample(name string, l labels.Labels, p aggregate.Point) {
 	separator := byte('{')
 	l.Range(func(l labels.Label) {
 		if l.Name != "__name__" {
-			w.buf = append(append(append(w.buf, separator), strings.ReplaceAll(legacyName(l.Name), ":", "_")...), `="`...)
+			w.buf = append(append(append(w.buf, separator), l.Name...), `="`...)
 			w.buf = append(append(w.buf, escapes.Replace(l.Value)...), '"')
 			separator = ','
 		}

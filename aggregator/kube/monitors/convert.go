@@ -31,7 +31,7 @@ func convertPod(o *corev1.Pod) *monitor.Pod {
 		Namespace: o.Namespace, Name: o.Name, UID: string(o.UID), Node: o.Spec.NodeName, IP: ip, HostNetwork: o.Spec.HostNetwork,
 		KubeletUID: cmp.Or(o.Annotations[corev1.MirrorPodAnnotationKey], string(o.UID)),
 		Phase:      string(o.Status.Phase), Leaving: o.DeletionTimestamp != nil,
-		Labels: monitor.MapOf(o.Labels), Annotations: shortAnnotations(o.Annotations),
+		Labels: fewLabels(o.Labels), Annotations: shortAnnotations(o.Annotations), Oversized: len(o.Labels) > monitor.MaxObjectLabels,
 	}
 	p.HostIP, _ = netip.ParseAddr(o.Status.HostIP) // It is only a label.
 	p.Ready = slices.ContainsFunc(o.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -68,6 +68,18 @@ func convertContainer(o *corev1.Container, statuses []corev1.ContainerStatus, is
 	return c
 }
 
+// fewLabels returns the first [monitor.MaxObjectLabels] labels.
+func fewLabels(all map[string]string) monitor.Map {
+	if len(all) <= monitor.MaxObjectLabels {
+		return monitor.MapOf(all)
+	}
+	kept := map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(all))[:monitor.MaxObjectLabels] {
+		kept[key] = all[key]
+	}
+	return monitor.MapOf(kept)
+}
+
 // shortAnnotations returns the annotations within the limits. Those of prometheus.io come first.
 func shortAnnotations(all map[string]string) monitor.Map {
 	kept, size := map[string]string{}, 0
@@ -75,7 +87,8 @@ func shortAnnotations(all map[string]string) monitor.Map {
 	for _, first := range []bool{true, false} {
 		for _, key := range keys {
 			bytes := len(key) + len(all[key])
-			if strings.HasPrefix(key, "prometheus.io/") == first && len(all[key]) <= maxAnnotation && size+bytes <= maxAnnotations {
+			fits := len(all[key]) <= maxAnnotation && size+bytes <= maxAnnotations && len(kept) < monitor.MaxObjectLabels
+			if fits && strings.HasPrefix(key, "prometheus.io/") == first {
 				kept[key] = all[key]
 				size += bytes
 			}
@@ -85,8 +98,9 @@ func shortAnnotations(all map[string]string) monitor.Map {
 }
 
 func convertService(o *corev1.Service) *monitor.Service {
-	s := &monitor.Service{Namespace: o.Namespace, Name: o.Name, Labels: monitor.MapOf(o.Labels), Annotations: shortAnnotations(o.Annotations)}
-	if o.Spec.Type != corev1.ServiceTypeExternalName {
+	s := &monitor.Service{Namespace: o.Namespace, Name: o.Name, Labels: fewLabels(o.Labels), Annotations: shortAnnotations(o.Annotations)}
+	s.Oversized = len(o.Labels) > monitor.MaxObjectLabels
+	if o.Spec.Type != corev1.ServiceTypeExternalName && len(o.Spec.Selector) <= monitor.MaxObjectLabels {
 		s.Selector = o.Spec.Selector
 	}
 	for _, port := range o.Spec.Ports[:min(len(o.Spec.Ports), maxPorts)] {

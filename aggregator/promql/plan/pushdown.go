@@ -56,7 +56,8 @@ func (p *planner) selectionFor(m selector.Selector) (op eval.Operation, ok bool)
 	op.Kind = eval.Aggregate
 	if m.Scraped {
 		op.Scraped, op.Matchers, op.Optional = true, m.Matchers, p.Resolver.View.Optional
-		return op, m.Count() == 1 && m.Matchers.Required(model.NameLabel) != ""
+		name := m.Matchers.Required(model.NameLabel)
+		return op, m.Count() == 1 && name != "" && !slices.Contains(p.Resolver.View.Moved, name)
 	}
 	if m.Count() == 1 && len(m.Collected) == 1 {
 		op.Matchers = catalog.WithNames(m.Matchers, m.Collected...)

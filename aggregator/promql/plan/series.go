@@ -47,7 +47,7 @@ func (p *planner) planEach(e parser.Expr, at seriesset.Steps) *Plan {
 		return nil // It omits no series, so the engine may as well compare.
 	}
 	found := p.planOf(&parser.AggregateExpr{Op: parser.MAX, Without: true, Expr: e}, at)
-	if found == nil || found.Pushdown != nil && found.Pushdown.Op.Scraped && p.Resolver.View.Moved {
+	if found == nil {
 		return nil
 	}
 	if each := found.Pushdown; each != nil {

@@ -3,7 +3,6 @@ package selector
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
@@ -24,8 +23,8 @@ type Resolver struct {
 	Kinds interface{ Unrecorded(state.Kind) error }
 	// HasJournal is set if the metrics of package journal exist.
 	HasJournal bool
-	// Scraped is nil if scraping is off. Scraped.Has reports whether a target has recently had a metric.
-	Scraped interface{ Has(metric string) bool }
+	// Scrapes is set if targets are scraped.
+	Scrapes bool
 	// Recordings are the users' rules that selectors can match. It may be nil.
 	Recordings *recording.Set
 	View       View
@@ -42,8 +41,8 @@ type View struct {
 	Approximations bool
 	// Raw keeps nodes from aggregating collected series.
 	Raw bool
-	// Moved keeps nodes from computing single scraped series, because several nodes have parts of one.
-	Moved bool
+	// Moved lists the scraped metrics that nodes must not aggregate, because several have parts of the same series.
+	Moved []string
 	// Optional omits a source that was off without a warning.
 	Optional bool
 	// Nodes, if not nil, is added to every selector.
@@ -99,16 +98,9 @@ func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
 		m.Collected = append(catalog.MatchingCollected(ctx, ms), m.Approximated...)
 		slices.Sort(m.Collected)
 		m.Collected = slices.Compact(m.Collected)
-		m.Scraped = r.Scraped != nil && catalog.MayBeScraped(ms) && !r.isOnlyRecorded(m)
+		m.Scraped = r.Scrapes && catalog.MayBeScraped(ms) && !m.namesRule()
 	}
 	return m
-}
-
-// isOnlyRecorded reports whether a selector names a recording rule, and no metric of a target. By convention, only rules
-// have a colon in their names.
-func (r Resolver) isOnlyRecorded(m Selector) bool {
-	name := m.Matchers.Required(model.NameLabel)
-	return len(m.Recorded) > 0 && strings.Contains(name, ":") && !r.Scraped.Has(name)
 }
 
 // StoredInput is like [syntax.RequiredInput], but follows users' rules to a selector of other metrics.
@@ -131,7 +123,7 @@ func (r Resolver) StoredInput(expr parser.Expr) *parser.VectorSelector {
 // Available returns the selector without the metrics of kinds that are not watched, if it also matches
 // other metrics. A selector of such metrics alone is unchanged, so that its result has a warning.
 func (r Resolver) Available(m Selector) Selector {
-	if rest := r.watched(m); rest.Count() > 0 {
+	if rest := r.watched(m); rest.CountKnown() > 0 {
 		return rest
 	}
 	return m
@@ -156,7 +148,7 @@ func (r Resolver) IsInferred(f *kubemetrics.Family) bool {
 
 // WhyUnwatched returns why none of a selector's metrics is available, or "" if one is.
 func (r Resolver) WhyUnwatched(m Selector) string {
-	if r.watched(m).Count() > 0 {
+	if r.watched(m).CountKnown() > 0 || m.Scraped && m.CountKnown() == 0 {
 		return ""
 	}
 	kind := state.KindPod // Rules need only pods.

@@ -3,6 +3,7 @@ package selector
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -55,6 +56,13 @@ func (m *Selector) removeApproximations() (names []string) {
 	m.Rules = slices.DeleteFunc(m.Rules, func(r *catalog.Rule) bool { return approximates(r.Name) })
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// namesRule reports whether the selector names a recording rule of the whole cluster. By convention, only those have a
+// colon in their names, so such a selector skips the scraped series. A tenant's rule hides none.
+func (m *Selector) namesRule() bool {
+	isTrusted := func(r *recording.Entry) bool { return r.Namespace == "" }
+	return strings.Contains(m.Matchers.Required(model.NameLabel), ":") && slices.ContainsFunc(m.Recorded, isTrusted)
 }
 
 // Count returns the number of selections, families and rules that match. All scraped metrics count as one.

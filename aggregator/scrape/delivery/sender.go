@@ -24,8 +24,8 @@ const (
 	checkEvery = time.Second
 	// maxRequests bounds the concurrent requests to agents, and requestTimeout each update with its catalogs.
 	maxRequests, requestTimeout = 64, 5 * time.Second
-	// retryAfter is the wait after a failed update. An agent is also checked that soon after a new list, and then
-	// less and less often, so that the catalog soon has the new metrics.
+	// retryAfter is the wait after the first failed update, and after a new list, whose metrics the catalog needs. It then
+	// doubles, up to [targets.ConfirmEvery].
 	retryAfter = 5 * time.Second
 )
 
@@ -153,7 +153,7 @@ func (s *Sender) update(ctx context.Context, a *agent) {
 	if unchanged {
 		return
 	}
-	if u.Hash != a.hash && err == nil {
+	if err == nil && u.Hash != a.hash || err != nil && a.err == nil {
 		a.wait = 0
 	}
 	a.wait = min(max(retryAfter, 2*a.wait), targets.ConfirmEvery)

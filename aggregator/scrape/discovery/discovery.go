@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
@@ -51,7 +52,10 @@ type Discovery struct {
 	keys   map[monitor.KeyRef]*key
 	// watches has an element for each resource that has been listed or has failed.
 	watches map[Resource]watch
-	// settled is set once the first lists have been evaluated.
+	// initial has the pods of the first lists that remain to be evaluated. It is nil until these are complete, at listedAt.
+	initial  map[*pod]bool
+	listedAt time.Time
+	// settled is set once they have been evaluated, and their keys have been read.
 	settled bool
 	serial  uint64
 	// revision counts the changes of lists. everywhere is that of the last change which may concern any node.
@@ -88,7 +92,8 @@ type objectKey struct {
 
 type object struct {
 	*monitor.Object
-	// parsed is nil until the object is parsed, and while it exceeds its namespace's limits. weight is 0 until then.
+	// parsed is nil until the object is parsed, and while it exceeds its namespace's limits. weight is 0 until then. Only
+	// the evaluation uses them.
 	parsed *monitor.Monitor
 	weight int
 }
@@ -153,13 +158,14 @@ func (d *Discovery) SetWatchError(r Resource, err error) {
 
 func (d *Discovery) setListed(r Resource) { d.watches[r] = watch{true, d.watches[r].err} }
 
-// Err returns the reason why the lists must not be sent to agents, or nil. An incomplete list would end series.
+// Err returns the reason why the lists must not be sent to agents, or nil. An incomplete or outdated list would end
+// series that another aggregator has begun.
 func (d *Discovery) Err() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, r := range resources() {
 		switch w := d.watches[r]; {
-		case w.err != nil && (!w.listed || r == Pods):
+		case w.err != nil:
 			return fmt.Errorf("the watch of %s fails: %w", r, w.err)
 		case !w.listed:
 			return fmt.Errorf("the API server has not listed the %s yet", r)
@@ -199,6 +205,7 @@ func (d *Discovery) deletePod(ns *namespace, name string) {
 		d.setResults(p, nil)
 		delete(ns.pods, name)
 		delete(ns.changedPods, name)
+		delete(d.initial, p)
 	}
 }
 
@@ -272,9 +279,21 @@ func (d *Discovery) SetMonitor(o *monitor.Object) { d.change(func() { d.setMonit
 func (d *Discovery) setMonitor(o *monitor.Object) {
 	ns := d.namespace(o.Namespace)
 	key := objectKey{o.Kind, o.Name}
-	if old := ns.objects[key]; old == nil || old.Spec != o.Spec {
-		ns.objects[key], ns.objectsChanged = &object{Object: o}, true
+	if old := ns.objects[key]; old != nil && old.Spec == o.Spec {
+		return
 	}
+	delete(ns.objects, key)
+	if !d.cfg.Trusts(o.Namespace) && ns.specBytes()+len(o.Spec) > maxSpecBytes {
+		o = &monitor.Object{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, Created: o.Created}
+	}
+	ns.objects[key], ns.objectsChanged = &object{Object: o}, true
+}
+
+func (ns *namespace) specBytes() (n int) {
+	for _, o := range ns.objects {
+		n += len(o.Spec)
+	}
+	return n
 }
 
 // DeleteMonitor removes the monitor with the kind and the name of o.

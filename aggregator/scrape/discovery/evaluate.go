@@ -18,6 +18,10 @@ import (
 const (
 	// The limits of an untrusted namespace: its monitors, their [monitor.Monitor.Weight], and the pairs of an endpoint and a Service.
 	maxMonitors, maxWeight, maxBindings = 100, 4 << 20, 2000
+	// maxSpecBytes limits the specifications that are kept of an untrusted namespace, including the refused ones.
+	maxSpecBytes = 2 * maxWeight
+	// awaitKeys is how long the first lists wait for the keys that they refer to.
+	awaitKeys = time.Minute
 	// turn is how long the pods of one namespace are evaluated before those of the next.
 	turn = 20 * time.Millisecond
 	// collectFor is how long changes are collected after a round. Each round passes over all namespaces.
@@ -46,15 +50,46 @@ func (d *Discovery) Run(ctx context.Context, keys KeyReader) {
 
 // round gives each namespace with changes a turn. It reports whether work remains.
 func (d *Discovery) round() (more bool) {
+	d.mu.Lock()
+	listed := d.isListed()
+	d.mu.Unlock()
 	// Monitors come first, because the bindings of any namespace may need them.
 	for _, ns := range d.changed(func(ns *namespace) bool { return ns.objectsChanged }) {
-		d.guard(ns, func() { d.parseMonitors(ns) })
+		d.guard(ns.name, func() { d.parseMonitors(ns) })
 	}
-	for _, ns := range d.changed((*namespace).hasWork) {
-		d.guard(ns, func() { d.bind(ns) })
-		for began := time.Now(); time.Since(began) < turn && d.evaluatePod(ns); {
+	changed := d.changed((*namespace).hasWork)
+	for _, ns := range changed {
+		d.guard(ns.name, func() { d.bind(ns) })
+	}
+	if listed {
+		d.markInitial()
+	}
+	for _, ns := range changed {
+		began := time.Now()
+		for time.Since(began) < turn && d.evaluatePod(ns) {
+			continue
 		}
 	}
+	return d.endRound()
+}
+
+// markInitial records the pods that the first lists need, once.
+func (d *Discovery) markInitial() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.initial != nil {
+		return
+	}
+	d.initial, d.listedAt = map[*pod]bool{}, time.Now()
+	for _, ns := range d.namespaces {
+		for name := range ns.changedPods {
+			d.initial[ns.pods[name]] = true
+		}
+	}
+}
+
+// endRound forgets empty namespaces, and reports whether work remains.
+func (d *Discovery) endRound() (more bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.namespaces, func(_ string, ns *namespace) bool {
@@ -63,7 +98,9 @@ func (d *Discovery) round() (more bool) {
 	for _, ns := range d.namespaces {
 		more = more || ns.hasWork() || ns.objectsChanged
 	}
-	d.settled = d.settled || !more && d.isListed() && !d.awaitsKeys()
+	if !d.settled && d.initial != nil && len(d.initial) == 0 {
+		d.settled = !d.awaitsKeys() || time.Since(d.listedAt) >= awaitKeys
+	}
 	return more
 }
 
@@ -85,31 +122,29 @@ func (d *Discovery) changed(is func(*namespace) bool) (all []*namespace) {
 	return all
 }
 
-// guard calls f with the lock held. A panic fails only that step of the namespace.
-func (d *Discovery) guard(ns *namespace, f func()) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+// guard calls f. A panic fails only that step of the namespace.
+func (d *Discovery) guard(namespace string, f func()) {
 	_ = obs.Guard(d.log, func() error { // Guard logs the panic.
 		f()
 		return nil
-	}, slog.String("namespace", ns.name))
+	}, slog.String("namespace", namespace))
 }
 
-// parseMonitors sets the monitors of a namespace. Beyond its limits, the newest are refused. The caller holds d.mu.
+// parseMonitors sets the monitors of a namespace. Beyond its limits, the newest are refused. It compiles their patterns
+// without the lock, which the watch of Pods needs.
 func (d *Discovery) parseMonitors(ns *namespace) {
-	ns.objectsChanged, ns.bindingsChanged = false, true
-	trusted := d.cfg.Trusts(ns.name)
-	if trusted {
-		for _, other := range d.namespaces {
-			other.bindingsChanged = true
-		}
-	}
-	oldestFirst := slices.SortedFunc(maps.Values(ns.objects), func(a, b *object) int {
+	d.mu.Lock()
+	ns.objectsChanged = false
+	objects := slices.Collect(maps.Values(ns.objects))
+	d.mu.Unlock()
+
+	slices.SortFunc(objects, func(a, b *object) int {
 		return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Kind, b.Kind))
 	})
-	ns.monitors = nil
+	trusted := d.cfg.Trusts(ns.name)
+	var monitors []*monitor.Monitor
 	weight := 0
-	for i, o := range oldestFirst {
+	for i, o := range objects {
 		fits := func() bool { return trusted || i < maxMonitors && weight+o.weight <= maxWeight }
 		if o.parsed == nil && fits() {
 			o.parsed = monitor.New(&d.cfg.Config, o.Object)
@@ -117,11 +152,18 @@ func (d *Discovery) parseMonitors(ns *namespace) {
 		}
 		if !fits() {
 			o.parsed = nil
-			ns.monitors = append(ns.monitors, monitor.Refused(o.Object, errTooManyMonitors))
+			monitors = append(monitors, monitor.Refused(o.Object, errTooManyMonitors))
 			continue
 		}
 		weight += o.weight
-		ns.monitors = append(ns.monitors, o.parsed)
+		monitors = append(monitors, o.parsed)
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	ns.monitors, ns.bindingsChanged = monitors, true
+	for _, other := range d.namespaces {
+		other.bindingsChanged = other.bindingsChanged || trusted
 	}
 }
 
@@ -150,9 +192,10 @@ func (d *Discovery) servicesOf(ns *namespace) []*monitor.Service {
 	return all
 }
 
-// bind sets the bindings of a namespace if they may have changed, and marks the pods that this concerns. The caller
-// holds d.mu.
+// bind sets the bindings of a namespace if they may have changed, and marks the pods that this concerns.
 func (d *Discovery) bind(ns *namespace) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if !ns.bindingsChanged {
 		return
 	}
@@ -216,13 +259,11 @@ func (d *Discovery) evaluatePod(ns *namespace) bool {
 	d.mu.Unlock()
 
 	var results []monitor.Result
-	_ = obs.Guard(d.log, func() error { // Guard logs the panic.
-		results = monitor.TargetsOf(object, bindings)
-		return nil
-	}, slog.String("namespace", object.Namespace), slog.String("name", object.Name))
+	d.guard(ns.name, func() { results = monitor.TargetsOf(object, bindings) })
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	delete(d.initial, p)
 	if ns.pods[object.Name] == p {
 		d.setResults(p, results)
 	}

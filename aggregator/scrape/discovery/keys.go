@@ -36,7 +36,7 @@ type KeyReader func(context.Context, monitor.KeyRef) (string, error)
 type key struct {
 	value string
 	err   error
-	read  time.Time // zero until the first attempt
+	read  time.Time // zero until the API server has responded
 }
 
 // wantKeys adds the keys of a pool that has targets. The caller holds d.mu.
@@ -137,14 +137,30 @@ func (d *Discovery) setKey(ref monitor.KeyRef, value string, err error) {
 		if k == nil {
 			return
 		}
-		k.read = time.Now()
-		if errors.Is(err, ErrTemporary) && k.err == nil {
+		switch {
+		case !errors.Is(err, ErrTemporary):
+			k.read = time.Now()
+		case k.err == nil: // It stays due.
 			return
 		}
 		if value != k.value || (err == nil) != (k.err == nil) {
-			d.revision++
-			d.everywhere = d.revision
+			d.reviseUsersOf(ref.Namespace)
 		}
 		k.value, k.err = value, err
 	})
+}
+
+// reviseUsersOf changes the revision of each node on which a monitor of a namespace may have targets. The caller holds d.mu.
+func (d *Discovery) reviseUsersOf(namespace string) {
+	d.revision++
+	ns := d.namespaces[namespace]
+	if ns == nil || d.cfg.Trusts(namespace) {
+		d.everywhere = d.revision
+		return
+	}
+	for _, p := range ns.pods {
+		if n := d.nodes[p.Node]; n != nil {
+			n.revision = d.revision
+		}
+	}
 }

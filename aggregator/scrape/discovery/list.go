@@ -55,9 +55,10 @@ func (d *Discovery) assemble(name string, each func(*pod, monitor.Result)) targe
 	a := assembly{Discovery: d, confined: map[string]*load{}}
 	a.update = targets.Update{List: &targets.List{Pools: map[string]*targets.Pool{}}, Credentials: map[string]targets.Credentials{}}
 	for _, p := range d.podsOf(name) {
-		for _, r := range p.results {
+		scrapedBy := map[string]string{} // the first pool of each location
+		for _, r := range p.results {    // Those that yield come last.
 			if r.Target != nil {
-				r.Err = a.add(r.Pool, r.Target)
+				r.Err = a.addOnce(r.Pool, r.Target, scrapedBy)
 			}
 			if r.Err != nil {
 				r.Target = nil
@@ -96,6 +97,19 @@ type assembly struct {
 }
 
 type load struct{ targets, weight int }
+
+// addOnce is like add, but skips a target of a monitor that yields if its location is in scrapedBy. It adds to that map.
+func (a *assembly) addOnce(p *monitor.Pool, t *targets.Target, scrapedBy map[string]string) error {
+	location := monitor.Location(t)
+	if first, ok := scrapedBy[location]; ok && p.Monitor.Yields() {
+		return fmt.Errorf("skipped, because %s scrapes the same address", first)
+	}
+	if err := a.add(p, t); err != nil {
+		return err
+	}
+	scrapedBy[location] = cmp.Or(scrapedBy[location], p.Name)
+	return nil
+}
 
 // add adds a target, or returns why it cannot be scraped.
 func (a *assembly) add(p *monitor.Pool, t *targets.Target) error {

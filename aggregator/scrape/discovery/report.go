@@ -50,7 +50,7 @@ type podCount struct {
 }
 
 // Report describes the targets of the pods in the visible namespaces, and the monitors of those namespaces. It also
-// describes any other monitor that selects such a pod.
+// describes any other monitor that selects such a pod. visible must accept "" only if it accepts all.
 func (d *Discovery) Report(visible func(namespace string) bool) Report {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -169,7 +169,11 @@ func (r *reporter) explain(p *Pool) {
 		}
 		p.Reasons = append(p.Reasons, pods+": "+why)
 	}
-	if p.Targets+len(reasons) == 0 {
+	switch {
+	case p.Targets+len(reasons) > 0:
+	case p.Kind != monitor.Annotation && !p.of.CoversOnly(r.visible):
+		p.Notes = append(p.Notes, "it also selects in namespaces that are not shown")
+	default:
 		p.Reasons = []string{p.of.WhyNoPods(r.firstService(p.of))}
 	}
 }

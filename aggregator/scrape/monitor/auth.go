@@ -118,6 +118,9 @@ func (p *Pool) Resolve(lookup func(KeyRef) (string, error)) (*targets.Pool, targ
 		if err != nil {
 			return nil, targets.Credentials{}, err
 		}
+		if value == "" && ref != p.auth.password {
+			return nil, targets.Credentials{}, fmt.Errorf("the key %.100s of %.253s is empty", ref.Key, ref.Name)
+		}
 		values[ref] = value
 	}
 	a := &p.auth

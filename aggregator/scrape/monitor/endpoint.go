@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,8 +15,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-// defaultTimeout is that of Prometheus.
-const defaultTimeout = 10 * time.Second
+const (
+	// defaultTimeout is that of Prometheus.
+	defaultTimeout = 10 * time.Second
+	// maxCompilation limits [expression.Size.Compilation] for a monitor of an untrusted namespace. That takes about 0.1 s.
+	maxCompilation = 8 << 20
+)
 
 // An endpoint holds the settings of a pool that determine its targets.
 type endpoint struct {
@@ -42,6 +47,9 @@ func (p *Pool) parse(of *spec, text []byte) error {
 	}
 	if e.FilterRunning != nil && !*e.FilterRunning {
 		return errors.New("filterRunning: false is not supported, because another pod may have the address of a finished one")
+	}
+	if e.ProxyFromEnvironment {
+		return errors.New("proxies are not supported; remove proxyFromEnvironment")
 	}
 	p.setPort(&e)
 	p.scheme = strings.ToLower(cmp.Or(e.Scheme, "http"))
@@ -104,6 +112,14 @@ func parseDuration(field, text string, fallback time.Duration) (time.Duration, e
 
 func (p *Pool) setRules(ofTargets, ofMetrics []targets.Rule) (err error) {
 	limited := !p.Monitor.trusted
+	for _, rule := range slices.Concat(ofTargets, ofMetrics) {
+		if err := p.Monitor.patterns.AddPattern(rule.Regex); err != nil && limited {
+			return fmt.Errorf("the monitor's rules have %w", err)
+		}
+	}
+	if limited && p.Monitor.patterns.Compilation > maxCompilation {
+		return errors.New("the patterns of the monitor's rules take too long to compile; use fewer or shorter ones")
+	}
 	p.relabeler, err = targets.NewRelabeler(ofTargets, limited)
 	if err != nil {
 		return fmt.Errorf("relabelings: %w", err)

@@ -10,6 +10,7 @@ import (
 	k8slabels "k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/selection"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -54,6 +55,9 @@ type Monitor struct {
 	selects    func(labels, annotations Map) bool
 	selector   string // for messages
 
+	// patterns adds up the patterns of all rules while the monitor is parsed.
+	patterns expression.Size
+
 	jobLabel                      string
 	targetLabels, podTargetLabels []string
 }
@@ -74,7 +78,7 @@ func New(cfg *Config, o *Object) *Monitor {
 
 func (m *Monitor) parse(o *Object) error {
 	if o.Spec == "" {
-		return fmt.Errorf("its specification exceeds %d KiB", MaxSpec>>10)
+		return fmt.Errorf("its specification exceeds %d KiB, or those of its namespace are too large", MaxSpec>>10)
 	}
 	s, err := decode[spec]([]byte(o.Spec))
 	if err != nil {
@@ -115,8 +119,8 @@ func (m *Monitor) check(s *spec, endpoints int) error {
 		return errors.New("it has no endpoints")
 	case s.AttachMetadata.Node:
 		return errors.New("attachMetadata.node is not supported; __meta_kubernetes_pod_node_name has the node's name")
-	case s.ScrapeNativeHistograms:
-		return errors.New("native histograms are not supported; remove scrapeNativeHistograms")
+	case s.ScrapeNativeHistograms || s.ConvertToNHCB:
+		return errors.New("native histograms are not supported; remove scrapeNativeHistograms and convertClassicHistogramsToNHCB")
 	case len(s.ScrapeProtocols) > 0 && !slices.ContainsFunc(s.ScrapeProtocols, isText):
 		return errors.New("only the text formats are supported; add one to scrapeProtocols")
 	case !m.trusted && (endpoints > maxEndpoints || labels > maxLabels):
@@ -171,12 +175,23 @@ func (m *Monitor) Covers(namespace string) bool {
 	return m.Err == nil && (m.namespaces == nil || slices.Contains(m.namespaces, namespace))
 }
 
+// CoversOnly reports whether all namespaces in which the monitor selects are among some.
+func (m *Monitor) CoversOnly(among func(namespace string) bool) bool {
+	if m.namespaces == nil {
+		return among("") // Only a caller who sees everything sees this.
+	}
+	return !slices.ContainsFunc(m.namespaces, func(namespace string) bool { return !among(namespace) })
+}
+
 // OfServices reports whether the monitor selects Services, and only through them pods.
 func (m *Monitor) OfServices() bool { return m.ofServices }
 
 // SelectsService reports whether the monitor selects a Service.
 func (m *Monitor) SelectsService(s *Service) bool {
-	return m.ofServices && m.Covers(s.Namespace) && m.selects(s.Labels, s.Annotations) && (m.trusted || !s.IsAPIServer())
+	if s.IsAPIServer() && (!m.trusted || m.Kind == Annotation) { // A tenant of its namespace may annotate it.
+		return false
+	}
+	return m.ofServices && m.Covers(s.Namespace) && m.selects(s.Labels, s.Annotations)
 }
 
 // Yields reports whether the monitor's targets give way to others with the same address and path.

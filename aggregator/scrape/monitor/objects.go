@@ -7,6 +7,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 )
 
+// MaxObjectLabels limits the labels, and the annotations, of a pod or a Service. The time of relabelling grows with their square.
+const MaxObjectLabels = 128
+
 // A Pod is a pod that has a node and an address, and has not finished. It is immutable.
 type Pod struct {
 	Namespace, Name, UID string
@@ -22,6 +25,8 @@ type Pod struct {
 	// ControllerKind and ControllerName name its direct owner.
 	ControllerKind, ControllerName string
 	Labels, Annotations            Map
+	// Oversized is set if Labels has only [MaxObjectLabels] of them.
+	Oversized bool
 	// Containers includes the init containers.
 	Containers []Container
 }
@@ -44,6 +49,8 @@ type Port struct {
 type Service struct {
 	Namespace, Name     string
 	Labels, Annotations Map
+	// Oversized is set if Labels has only [MaxObjectLabels] of them.
+	Oversized bool
 	// Selector is empty if the Service's endpoints are set by hand.
 	Selector map[string]string
 	Ports    []ServicePort
@@ -80,7 +87,7 @@ type Object struct {
 	Kind            Kind
 	Namespace, Name string
 	Created         time.Time
-	// Spec is in JSON. It is empty if it exceeds [MaxSpec].
+	// Spec is in JSON. It is empty if it is too large to keep.
 	Spec string
 }
 

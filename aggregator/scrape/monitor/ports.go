@@ -51,9 +51,9 @@ func (p *Pool) candidates(pod *Pod, service *Service) ([]candidate, error) {
 func (p *Pool) rejects(c candidate) bool {
 	switch {
 	case p.port != "" && c.service != nil:
-		return c.servicePort == nil || c.servicePort.Name != p.port
+		return c.servicePort == nil || !p.namesPort(c.servicePort.Name)
 	case p.port != "":
-		return c.port.Name != p.port
+		return !p.namesPort(c.port.Name)
 	case p.containerPort.Name != "":
 		return c.port.Name != p.containerPort.Name
 	case p.containerPort.Number != 0:
@@ -61,6 +61,9 @@ func (p *Pool) rejects(c candidate) bool {
 	}
 	return false
 }
+
+// namesPort reports whether the field port has a name. The operator reads it as a pattern, so it may list several.
+func (p *Pool) namesPort(name string) bool { return slices.Contains(strings.Split(p.port, "|"), name) }
 
 // declaredPorts returns each port that a container declares. Without a Service, it also returns each container that
 // declares none.
@@ -138,7 +141,7 @@ func (p *Pool) noSuchPort(pod *Pod, service *Service) error {
 	if p.port != "" && service != nil {
 		var ports []Port
 		for _, port := range service.Ports {
-			if port.Name == p.port {
+			if p.namesPort(port.Name) {
 				return fmt.Errorf("the port %q of the Service %s leads to %q, but no container declares that name", p.port, service.Name, port.Target.Name)
 			}
 			ports = append(ports, port.Port)

@@ -40,6 +40,7 @@ type spec struct {
 	} `json:"attachMetadata"`
 	ScrapeProtocols        []string `json:"scrapeProtocols"`
 	ScrapeNativeHistograms bool     `json:"scrapeNativeHistograms"`
+	ConvertToNHCB          bool     `json:"convertClassicHistogramsToNHCB"`
 
 	// No value of these changes the series that Rollcall stores.
 	FallbackScrapeProtocol  string `json:"fallbackScrapeProtocol"`
@@ -75,6 +76,7 @@ type endpointSpec struct {
 	TrackTimestampsStaleness bool           `json:"trackTimestampsStaleness"`
 	FollowRedirects          *bool          `json:"followRedirects"`
 	FilterRunning            *bool          `json:"filterRunning"`
+	ProxyFromEnvironment     bool           `json:"proxyFromEnvironment"`
 	Relabelings              []targets.Rule `json:"relabelings"`
 	MetricRelabelings        []targets.Rule `json:"metricRelabelings"`
 

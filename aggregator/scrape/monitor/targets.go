@@ -36,6 +36,9 @@ var (
 	ErrDropped = errors.New("its relabelings drop the target")
 
 	errHostNetwork = errors.New("the pod is in the host's network, so both its namespace and the monitor's must be trusted; see alerts.trustedNamespaces")
+	errLoopback    = errors.New("it listens only at the loopback address; bind it to the node's address")
+	errCredentials = errors.New("a monitor of any namespace sends no credentials to an untrusted one; list the namespace in matchNames")
+	errOversized   = fmt.Errorf("the pod or its Service has more than %d labels", MaxObjectLabels)
 	errCandidates  = fmt.Errorf("the monitors of its namespace select more than %d ports of the pod", MaxCandidates)
 )
 
@@ -61,7 +64,7 @@ type Result struct {
 	Err    error
 }
 
-// TargetsOf returns the results of the bindings that select a pod. Those of monitors that yield must come last.
+// TargetsOf returns the results of the bindings that select a pod.
 func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 	untrusted := 0
 	for _, b := range bindings {
@@ -81,28 +84,22 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 		for i := range candidates {
 			r := Result{Pool: b.Pool}
 			r.Target, r.Err = b.Pool.target(&candidates[i])
-			all = appendDistinct(all, r)
+			if !slices.ContainsFunc(all, r.repeats) {
+				all = append(all, r)
+			}
 		}
 	}
 	return all
 }
 
-// appendDistinct appends a result unless an earlier one has the same target.
-func appendDistinct(all []Result, r Result) []Result {
-	for _, earlier := range all {
-		switch {
-		case r.Target == nil || earlier.Target == nil:
-		case earlier.Pool == r.Pool && earlier.Target.URL == r.Target.URL && earlier.Target.Labels == r.Target.Labels:
-			return all
-		case r.Pool.Monitor.Yields() && location(earlier.Target) == location(r.Target):
-			return append(all, Result{Pool: r.Pool, Err: fmt.Errorf("skipped, because %s scrapes the same address", earlier.Pool.Name)})
-		}
-	}
-	return append(all, r)
+// repeats reports whether a result has the same target as another.
+func (r Result) repeats(other Result) bool {
+	a, b := r.Target, other.Target
+	return r.Pool == other.Pool && a != nil && b != nil && a.URL == b.URL && a.Labels == b.Labels
 }
 
-// location returns the address and the path of a target.
-func location(t *targets.Target) string {
+// Location returns the address and the path of a target.
+func Location(t *targets.Target) string {
 	_, rest, _ := strings.Cut(t.URL, "://")
 	rest, _, _ = strings.Cut(rest, "?")
 	return rest
@@ -112,11 +109,17 @@ func location(t *targets.Target) string {
 func (p *Pool) target(c *candidate) (*targets.Target, error) {
 	pod, m := c.pod, p.Monitor
 	confined := !m.trusted || !m.cfg.Trusts(pod.Namespace)
-	if err := collectedOtherwise(c); err != nil {
+	if err := collectedOtherwise(c, p.path); err != nil {
 		return nil, err
 	}
 	if confined && pod.HostNetwork {
 		return nil, errHostNetwork
+	}
+	if confined && p.settings.NeedsCredentials && m.namespaces == nil {
+		return nil, errCredentials
+	}
+	if pod.Oversized || c.service != nil && c.service.Oversized {
+		return nil, errOversized
 	}
 	b := labels.NewBuilder(labels.FromMap(p.discovered(c)).WithoutEmpty())
 	keep, err := p.relabeler.Apply(b)
@@ -136,7 +139,9 @@ func (p *Pool) target(c *candidate) (*targets.Target, error) {
 	}
 	t.URL = u.String()
 	t.Token = p.auth.token && !confined && u.Scheme == "https"
-	t.Loopback = pod.Loopback && pod.HostNetwork && u.Hostname() == pod.IP.String()
+	if pod.Loopback && u.Hostname() == pod.IP.String() {
+		return nil, errLoopback
+	}
 	if confined {
 		b.Set(model.NamespaceLabel, pod.Namespace)
 	}
@@ -151,7 +156,7 @@ func (p *Pool) target(c *candidate) (*targets.Target, error) {
 }
 
 // collectedOtherwise returns an error if Rollcall has the metrics of a candidate without scraping.
-func collectedOtherwise(c *candidate) error {
+func collectedOtherwise(c *candidate, metricsPath string) error {
 	for i := range c.pod.Containers {
 		image, _, _ := strings.Cut(c.pod.Containers[i].Image, "@")
 		program, _, _ := strings.Cut(path.Base(image), ":")
@@ -161,6 +166,8 @@ func collectedOtherwise(c *candidate) error {
 			return errors.New("skipped, because Rollcall has the metrics of kube-state-metrics itself")
 		case strings.HasSuffix(program, "node-exporter"), strings.HasSuffix(program, "node_exporter"):
 			return errors.New("skipped, because Rollcall has the metrics of node_exporter itself")
+		case program == "rollcall-agent" && strings.HasPrefix(metricsPath, "/metrics/"):
+			return errors.New("skipped, because Rollcall has the agent's samples itself")
 		}
 	}
 	return nil
@@ -179,6 +186,7 @@ func (p *Pool) discovered(c *candidate) map[string]string {
 	}
 	if p.relabels {
 		metaLabels(all).add(c)
+		all["__tmp_prometheus_job_name"] = p.Name
 	}
 	m := p.Monitor
 	if c.service != nil {

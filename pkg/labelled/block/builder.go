@@ -21,7 +21,7 @@ const (
 	// MaxLabelBytes limits the names and values of a series' labels.
 	MaxLabelBytes = 4 << 10
 	// A block is full with maxChunkBytes of points, which is half the limit of a file, or with maxEnded series
-	// that have ended, if those are half of its series. The collector's budget limits the other series.
+	// that have ended. The collector's budget limits the other series.
 	maxChunkBytes, maxEnded = 8 << 20, 5000
 
 	metricLabel = "__name__"

@@ -37,5 +37,6 @@
 // already ended. That includes the block's first reading, if the series appears later. A series that is
 // missing from the whole block has ended at [Record.EndOf]. The reader of several blocks adds that marker.
 //
-// Neither applies to the source scrape. Its series have only the markers that the agent has written.
+// Neither applies to the source scrape. Its series have only the markers that the agent has written. The index calls
+// that source "scraped", so that agents of 52dc209 skip its sections.
 package block

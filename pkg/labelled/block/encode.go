@@ -69,7 +69,7 @@ func encodeBlock(records []Record, all []Series) ([]byte, error) {
 		}
 		before := len(sections)
 		sections = e.appendPart(sections, section)
-		entries = e.appendSymbols(entries, first.Metric, string(first.Source))
+		entries = e.appendSymbols(entries, first.Metric, sectionOf(first.Source))
 		entries = binary.AppendUvarint(entries, uint64(len(sections)-before))
 	}
 	index := slices.Concat(binary.AppendUvarint(nil, uint64(len(e.symbols))), e.strings, entries)

@@ -15,6 +15,11 @@ const (
 	maxScrapedSeries                 = 80_000
 	// symbolBytes is the usual size of the references to a label's name and value.
 	symbolBytes = 4
+	// minSpacing is the shortest time from a point to the next value, in milliseconds.
+	minSpacing = 1000
+	// scrapedSection stands for [labelled.Scrape] in the index. Agents of 52dc209 skip a section whose source has no
+	// record. They would otherwise return a pod's go_goroutines as the kubelet's.
+	scrapedSection = "scraped"
 )
 
 // Text measures the distinct names and values of labels, which a block stores once. The zero value is empty.
@@ -65,20 +70,35 @@ func (b *Builder) AddScraped(samples []labelled.Sample, last period.Period, sinc
 			b.labelBytes += int(sample.Labels.ByteSize())
 			b.chunkBytes += symbolBytes * sample.Labels.Len()
 		}
+		// Several targets may have the same series. Their points must not overfill its chunk.
 		point := aggregate.Point{T: sample.T, V: sample.V}
-		if point.IsStale() {
-			b.ended++
+		if (point.IsStale() || sample.T-minSpacing >= s.last) && s.chunk.NumSamples() < maxPoints {
+			b.add(s, point)
 		}
-		b.add(s, point)
 	}
 	return nil
 }
 
 // isFull reports whether a new block must begin.
 func (b *Builder) isFull() bool {
-	if b.chunkBytes >= maxChunkBytes || b.ended >= max(maxEnded, len(b.all)/2) {
+	if b.chunkBytes >= maxChunkBytes || b.ended >= maxEnded {
 		return true
 	}
 	hasScraped := b.labelBytes > 0
 	return hasScraped && (b.text.Bytes >= maxScrapedText || b.labelBytes >= maxScrapedLabels || len(b.all) >= maxScrapedSeries)
+}
+
+// sectionOf returns the name of a source in the index, and sourceOf is its inverse.
+func sectionOf(source labelled.Source) string {
+	if source == labelled.Scrape {
+		return scrapedSection
+	}
+	return string(source)
+}
+
+func sourceOf(section string) labelled.Source {
+	if section == scrapedSection {
+		return labelled.Scrape
+	}
+	return labelled.Source(section)
 }

@@ -34,7 +34,7 @@ func (b *Block) Select(f *Filter, yield func(Series)) error {
 	r := run{block: b, symbols: d.symbols}
 	for len(d.rest) > 0 {
 		metric := d.symbol()
-		source := labelled.Source(d.symbol())
+		source := sourceOf(d.symbol())
 		end := at + int64(d.number(int(b.size)))
 		if metric != r.metric || source != r.source {
 			if err := r.selectSeries(f, yield); err != nil {

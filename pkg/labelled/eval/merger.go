@@ -51,7 +51,7 @@ func (m *Merger) Operation() Operation { return m.operation }
 func (m *Merger) Charge(reserve func(bytes int64) error) { m.reserve = reserve }
 
 // Err returns the error that concerns the whole query and not one node, if there was one. It is an
-// [aggregate.TooMuchError], [ErrMoved], or an error of the function passed to [Merger.Charge].
+// [aggregate.TooMuchError], or an error of the function passed to [Merger.Charge].
 func (m *Merger) Err() error { return m.err }
 
 // Add validates and adds all records of one node. It does not retain their bytes. The operation must be
@@ -93,7 +93,7 @@ func (m *Merger) addPart(record []byte) error {
 		return err
 	}
 	if g := m.groups[string(encoded)]; g != nil {
-		m.addTo(g)
+		g.add(m.operation.Operator, m.part)
 		return nil
 	}
 
@@ -105,7 +105,7 @@ func (m *Merger) addPart(record []byte) error {
 	}
 	m.key = appendLabels(m.key[:0], l)
 	if g := m.groups[string(m.key)]; g != nil {
-		m.addTo(g)
+		g.add(m.operation.Operator, m.part)
 		return nil
 	}
 	key := string(m.key)
@@ -117,14 +117,6 @@ func (m *Merger) addPart(record []byte) error {
 		return m.reserveBytes() // The group may be dropped before it counts.
 	}
 	return m.checkLimits()
-}
-
-// addTo adds the current part to its group.
-func (m *Merger) addTo(g *Group) {
-	if m.operation.Scraped && m.operation.Operator == "" && overlap(g.Values, m.part.Values) {
-		m.err = cmp.Or(m.err, ErrMoved)
-	}
-	g.add(m.operation.Operator, m.part)
 }
 
 // sizeOf returns the memory of the group with a key.

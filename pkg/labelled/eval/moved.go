@@ -2,31 +2,43 @@ package eval
 
 import (
 	"cmp"
-	"errors"
+	"maps"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
 // A scraped series moves with its pod if its labels stay the same, as when a monitor sets instance to the name of
 // a StatefulSet's pod. Several nodes then have parts of it.
 
-// ErrMoved means that two nodes have computed a value of one series for the same step. The caller must compute
-// it from the points.
-var ErrMoved = errors.New("a series has moved between nodes")
-
-// overlap reports whether two parts have a value at the same step.
-func overlap(a, b []float64) bool {
-	for step := range a {
-		if !IsAbsent(a[step]) && !IsAbsent(b[step]) {
-			return true
-		}
-	}
-	return false
+// needsWholeSeries reports whether an aggregate is wrong if two nodes each compute a part of a series. A sum of rates is
+// not: a pod's counters begin anew when it moves.
+func (o *Operation) needsWholeSeries() bool {
+	sumsRates := o.Operator == aggregate.Sum && (o.Function == "rate" || o.Function == "increase") && o.Compare.Op == ""
+	return o.Scraped && o.Kind == Aggregate && !sumsRates
 }
+
+// An originSet holds the distinct origins of some series. An origin is a hash of the labels that identify a target. If
+// two nodes have the same one, they may have parts of the same series.
+type originSet struct {
+	hashes map[uint64]bool
+	buffer []byte
+}
+
+func (s *originSet) add(series labels.Labels) {
+	var hash uint64
+	hash, s.buffer = series.HashForLabels(s.buffer, "instance", "job", model.NamespaceLabel, model.PodLabel) // They are sorted.
+	if s.hashes == nil {
+		s.hashes = map[uint64]bool{}
+	}
+	s.hashes[hash] = true
+}
+
+func (s *originSet) sorted() []uint64 { return slices.Sorted(maps.Keys(s.hashes)) }
 
 // joinMoved joins the parts of each series in a list that is sorted by labels. It reuses the slice.
 func joinMoved(all []labelled.Series) []labelled.Series {
@@ -60,18 +72,20 @@ func joinPoints(parts []labelled.Series) []aggregate.Point {
 	}
 	slices.SortStableFunc(all, func(a, b partPoint) int { return cmp.Compare(a.T, b.T) })
 	var points []aggregate.Point
-	current := 0 // the part with the latest value
+	// These are the times of the latest value of each part, and of any.
+	latestOf, latest := make([]int64, len(parts)), int64(0)
 	for _, p := range all {
+		if !p.IsStale() {
+			latestOf[p.part], latest = p.T, p.T
+		}
 		last := len(points) - 1
 		switch {
-		case last < 0 || p.T > points[last].T && (!p.IsStale() || p.part == current):
+		case p.IsStale() && latestOf[p.part] < latest:
+		case last < 0 || p.T > points[last].T:
 			points = append(points, p.Point)
-		case points[last].IsStale() && !p.IsStale():
+		case points[last].IsStale():
 			points[last] = p.Point
-		default:
-			continue
 		}
-		current = p.part
 	}
 	return points
 }

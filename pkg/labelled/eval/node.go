@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -40,6 +41,8 @@ type Node struct {
 	storedReach time.Duration
 	// collections are those of the request that is running.
 	collections []labelled.Collection
+	// origins are those of the operation that is running.
+	origins originSet
 }
 
 // Run runs a valid request, and calls yield with each record and the index of its operation. The bytes
@@ -57,10 +60,12 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 		case o.OnlyEnabled && len(report.Disabled(o)) > 0:
 			report.Skipped = append(report.Skipped, i)
 		case o.Kind == Aggregate:
+			n.origins = originSet{}
 			err = n.Aggregate(ctx, o, r.Ended, func(part *Group) error {
 				record = appendGroup(record[:0], o, part)
 				return yield(i, record)
 			})
+			report.setOrigins(i, n.origins.sorted())
 		case o.Kind == Names || o.Kind == LabelNames:
 			err = n.names(ctx, o, func(names labels.Labels) error {
 				record = appendSeries(record[:0], &labelled.Series{Labels: names})
@@ -158,6 +163,9 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 		if !o.Scope.has(s.Labels.Get(model.NamespaceLabel)) || o.Scraped != (s.Source == labelled.Scrape) {
 			continue
 		}
+		if o.needsWholeSeries() && labelled.HasValue(s.Points) {
+			n.origins.add(s.Labels)
+		}
 		if ended != 0 {
 			s.Points = aggregate.EndAt(s.Points, n.endOf(&s, ended)*1000)
 		}
@@ -195,7 +203,11 @@ func (n *Node) selectSeries(ctx context.Context, o *Operation, ended int64, yiel
 	var buffer []aggregate.Point
 	start, end := o.bounds()
 	return n.read(ctx, o, ended, func(s *labelled.Series) error {
-		s.Points = aggregate.Between(pointsFor(&buffer, o, s), start, end)
+		if o.Scraped { // The aggregator holds the points, once it has those of all nodes.
+			s.Points = withPrevious(s.Points, start)
+		} else {
+			s.Points = aggregate.Between(pointsFor(&buffer, o, s), start, end)
+		}
 		if len(s.Points) == 0 {
 			return nil
 		}
@@ -207,4 +219,13 @@ func (n *Node) selectSeries(ctx context.Context, o *Operation, ended int64, yiel
 		}
 		return yield(s)
 	})
+}
+
+// withPrevious returns the points from a time on, and the last one before it unless that ends the series.
+func withPrevious(points []aggregate.Point, start int64) []aggregate.Point {
+	first := sort.Search(len(points), func(i int) bool { return points[i].T >= start })
+	if first > 0 && !points[first-1].IsStale() {
+		first--
+	}
+	return points[first:]
 }

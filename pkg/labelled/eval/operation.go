@@ -60,7 +60,7 @@ type Operation struct {
 	Lookback time.Duration `json:"lookback,omitempty"`
 	// DefaultLookback is set unless the caller chose the lookback. Each point of the summary then lasts for
 	// the [summary.Lookback] of the interval with which it was stored, and a scraped one for
-	// [labelled.ScrapedLifetime].
+	// [labelled.ScrapedLifetime]. A [Select] of scraped series then only adds the last point before Start.
 	DefaultLookback bool `json:"defaultLookback,omitempty"`
 	// InputReach is set by [Operation.Input] to the [Reach] that its bounds allow for. A node whose stored
 	// points reach further extends the bounds. Its records then also have the Intervals of the series, which

@@ -26,7 +26,7 @@ func held(buffer *[]aggregate.Point, o *Operation, s *labelled.Series) []aggrega
 	case o.Lookback < time.Second:
 		return s.Points
 	case o.Scraped && o.DefaultLookback:
-		*buffer = aggregate.Hold((*buffer)[:0], s.Points, o.Lookback, func(int64) time.Duration { return labelled.ScrapedLifetime })
+		*buffer = HoldScraped((*buffer)[:0], s.Points, o.Lookback)
 	case o.Scraped:
 		return s.Points
 	case o.Summary && o.DefaultLookback && summary.NeedsHold(s.Intervals, o.Lookback):
@@ -39,6 +39,11 @@ func held(buffer *[]aggregate.Point, o *Operation, s *labelled.Series) []aggrega
 		return s.Points
 	}
 	return *buffer
+}
+
+// HoldScraped appends the points with which a plain selector finds each scraped one for [labelled.ScrapedLifetime].
+func HoldScraped(dst, points []aggregate.Point, lookback time.Duration) []aggregate.Point {
+	return aggregate.Hold(dst, points, lookback, func(int64) time.Duration { return labelled.ScrapedLifetime })
 }
 
 // filled returns the points for a range selector. The kubelet's endpoints are read at most once a minute. If

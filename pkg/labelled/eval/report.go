@@ -37,6 +37,9 @@ type Report struct {
 	Enabled map[labelled.Source]period.Set `json:"-"`
 	// Watched is the time that the change log covers, if the request has a join.
 	Watched period.Set `json:"watched,omitempty"`
+	// Origins has, by the index of an operation, a hash for each target whose series it has aggregated. It is set only if
+	// the result is wrong when another node has the same series.
+	Origins map[int][]uint64 `json:"origins,omitempty"`
 	// Skipped has the indexes of the operations that did not run, because of [Operation.OnlyEnabled].
 	Skipped []int `json:"skipped,omitempty"`
 }
@@ -49,6 +52,8 @@ type Outcome struct {
 	Disabled map[string]map[labelled.Source]period.Set
 	// Skipped lists the nodes that returned nothing because of [Operation.OnlyEnabled], sorted by name.
 	Skipped []string
+	// Moved is set if two nodes have reported the same origin. The caller must then compute the result from the points.
+	Moved bool
 }
 
 // ParseReport decodes and validates a report from the network.
@@ -72,6 +77,16 @@ func ParseReport(b []byte) (r Report, _ error) {
 		return Report{}, errors.New("its report has too many sources, or an interval out of range")
 	}
 	return r, nil
+}
+
+func (r *Report) setOrigins(operation int, hashes []uint64) {
+	if len(hashes) == 0 {
+		return
+	}
+	if r.Origins == nil {
+		r.Origins = map[int][]uint64{}
+	}
+	r.Origins[operation] = hashes
 }
 
 func (r *Report) collection(source labelled.Source) labelled.Collection {

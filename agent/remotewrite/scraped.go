@@ -1,0 +1,100 @@
+package remotewrite
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/exposition"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+)
+
+// scrapedShards is the number of groups of scraped series. At the default limit of a node, each has about one request.
+const scrapedShards = 64
+
+// A scrapedFeed is the [feed] of scraped series. They may have thousands of names, or all the same one, so its groups
+// are shards by a hash of the labels. Each has its number in PodRef.Name.
+type scrapedFeed struct {
+	*sourceFeed
+	storedUntil func() int64
+
+	// shards holds the series of the period loaded, from one pass over the store, until the last shard is added.
+	shards [][]scrapedSeries
+	loaded period.Period
+}
+
+type scrapedSeries struct {
+	labels  labels.Labels
+	samples []byte
+	count   int
+}
+
+func newScrapedFeed(a Agent, external map[string]string) *scrapedFeed {
+	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external), storedUntil: a.ScrapedUntil}
+	for i := range scrapedShards {
+		f.metrics = append(f.metrics, model.PodRef{Name: fmt.Sprintf("%02d", i)})
+	}
+	return f
+}
+
+func (f *scrapedFeed) newest(ctx context.Context) (slot int64, ok bool, err error) {
+	until := f.storedUntil()
+	slot, ok, err = f.sourceFeed.newest(ctx)
+	return min(slot, until-1), ok, err
+}
+
+// first differs from that of other sources, because time that is incomplete still has samples.
+func (f *scrapedFeed) first(ctx context.Context, from, to int64) (int64, error) {
+	c, err := f.collection(ctx, period.Period{From: from, To: to + 1 + block.MaxSkew})
+	if len(c.Enabled) == 0 {
+		return to + 1, err
+	}
+	return max(from, c.Enabled.Bounds().From-block.MaxSkew), err
+}
+
+func (f *scrapedFeed) add(ctx context.Context, r *request, group model.PodRef, from, to int64) error {
+	if err := f.load(ctx, period.Period{From: from, To: to + 1}); err != nil {
+		return err
+	}
+	shard := slices.Index(f.metrics, group)
+	for _, s := range f.shards[shard] {
+		f.labels = f.labels[:0]
+		s.labels.Range(func(l labels.Label) { f.labels = append(f.labels, exposition.Label{Name: l.Name, Value: l.Value}) })
+		f.labels = withExternal(f.labels, f.external)
+		r.add(metadata{}, f.labels, s.samples) // The store has no types or help texts.
+		r.samples += s.count
+	}
+	if shard == scrapedShards-1 {
+		f.shards = nil
+	}
+	return nil
+}
+
+// load reads the series of a period, unless the feed has them.
+func (f *scrapedFeed) load(ctx context.Context, p period.Period) error {
+	if f.shards != nil && f.loaded == p {
+		return nil
+	}
+	shards := make([][]scrapedSeries, scrapedShards)
+	for s, err := range f.reader.Select(ctx, p.From*1000, p.To*1000-1, nil) {
+		if err != nil {
+			return err
+		}
+		if s.Source != labelled.Scrape {
+			continue
+		}
+		one := scrapedSeries{labels: s.Labels, count: len(s.Points)}
+		for _, point := range s.Points {
+			one.samples = appendSample(one.samples, point.T, point.V)
+		}
+		shard := labels.StableHash(s.Labels) % scrapedShards
+		shards[shard] = append(shards[shard], one)
+	}
+	f.shards, f.loaded = shards, p
+	return nil
+}

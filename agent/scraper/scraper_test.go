@@ -1,0 +1,98 @@
+package scraper
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+func TestScrapedTimeIsRecorded(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		wantLast := func(want error) {
+			t.Helper()
+			if got := n.lastBatch(); !errors.Is(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		}
+		n.wait()
+		wantLast(errNoList)
+		n.scrape()
+		wantLast(nil)
+		time.Sleep(outdatedAfter)
+		wantLast(errOutdated)
+		n.scrape()
+		wantLast(nil)
+
+		n.stop()
+		var recorded period.Set
+		for _, b := range n.batches {
+			if len(recorded.Within(b.Period)) > 0 {
+				t.Errorf("%v was recorded twice", b.Period)
+			}
+			recorded = recorded.Union(period.Set{b.Period})
+		}
+		if len(recorded) != 1 || recorded[0].To != time.Now().Unix() {
+			t.Errorf("recorded %v, want one period until now", recorded)
+		}
+	})
+}
+
+func TestRestartWithoutAggregators(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		n.add("shop", "web", "a 1\n")
+		gone := n.add("shop", "gone", "a 1\n")
+		private := n.add("shop", "private", "a 1\n")
+		private.pool.NeedsCredentials = true
+		n.credentials = map[string]targets.Credentials{"private": {Authorization: "Bearer password"}}
+		n.token = targets.Token{Value: "password", Lifetime: time.Hour}
+		n.scrape()
+		n.stop()
+
+		f, err := n.disk.Open(listFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		if stored, err := io.ReadAll(f); err != nil || strings.Contains(string(stored), "password") {
+			t.Errorf("the disk has %s, %v", stored, err)
+		}
+
+		n.setRunning("gone", false)
+		n.start()
+		n.want(n.wait(), map[string]string{`a{job="web"}`: "1", `a{job="gone"}`: "", `up{job="private"}`: ""})
+		n.wantStatus(gone, targets.HealthDown, "another pod may have its address")
+		n.wantStatus(private, targets.HealthUnknown, "lacks the credentials")
+		if got := n.lastBatch(); !errors.Is(got, errOutdated) {
+			t.Errorf("got %v", got)
+		}
+		n.want(n.scrape(), map[string]string{`a{job="private"}`: "1"})
+	})
+}
+
+func TestOlderListIsIgnored(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		update := func(hash string, serial uint64, list *targets.List) targets.Reply {
+			return n.Apply(targets.Update{Hash: hash, Serial: serial, List: list})
+		}
+		if !update("new", 10, nil).NeedsList {
+			t.Error("the agent does not request an unknown list")
+		}
+		update("new", 10, &targets.List{})
+		if r := update("old", 9, &targets.List{}); !r.Outdated || n.Update().Hash != "new" {
+			t.Errorf("an older list gives %+v", r)
+		}
+		update("new", 8, nil) // A confirmation does not lower the serial.
+		if r := update("old", 9, &targets.List{}); !r.Outdated {
+			t.Errorf("after a confirmation, an older list gives %+v", r)
+		}
+		time.Sleep(confirmedFor) // The resource versions fall when etcd is restored.
+		if r := update("old", 9, &targets.List{}); r.Outdated || n.Update().Hash != "old" {
+			t.Errorf("after a while, an older list gives %+v", r)
+		}
+	})
+}

@@ -1,0 +1,37 @@
+package eval
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
+)
+
+func TestJoinPoints(t *testing.T) {
+	// A negative time is that of a stale marker.
+	part := func(times ...int64) (s labelled.Series) {
+		for _, at := range times {
+			p := aggregate.Point{T: at, V: 1}
+			if at < 0 {
+				p = aggregate.Stale(-at)
+			}
+			s.Points = append(s.Points, p)
+		}
+		return s
+	}
+	for name, c := range map[string]struct{ a, b, want labelled.Series }{
+		"with a gap":            {part(1, -2), part(3), part(1, -2, 3)},
+		"late marker":           {part(1, -4), part(3, 5), part(1, 3, 5)},
+		"marker with the value": {part(1, -3), part(3), part(1, 3)},
+		"same time":             {part(1, 2), part(2, -3), part(1, 2, -3)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, parts := range [][]labelled.Series{{c.a, c.b}, {c.b, c.a}} {
+				if got := joinPoints(parts); fmt.Sprint(got) != fmt.Sprint(c.want.Points) {
+					t.Errorf("got %v, want %v", got, c.want.Points)
+				}
+			}
+		})
+	}
+}

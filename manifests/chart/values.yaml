@@ -149,6 +149,7 @@ sources: &sources
   maxDisk: ""
 
 # The metrics of applications and of the control plane. Each agent scrapes the pods of its node.
+# See docs/applications.md.
 scrape: &scrape
   # Scrape the targets of ServiceMonitors and PodMonitors. Aggregators may then list and watch them,
   # Services and Pods in all namespaces. This raises the agents' memory limit and disk budgets.

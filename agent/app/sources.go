@@ -6,6 +6,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/agent/collect/node"
 	"github.com/rollcall-metrics/rollcall/agent/collect/scrape"
+	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
@@ -43,6 +44,9 @@ func sourceNames(sources []collect.Source, scrapes bool) []labelled.Source {
 
 // Collector returns the agent's collector. A test fleet uses it to generate history before Run.
 func (a *Agent) Collector() *collect.Collector { return a.collector }
+
+// Scraper returns the agent's scraper, or nil if scraping is off. A test fleet gives it targets before Run.
+func (a *Agent) Scraper() *scraper.Scraper { return a.scraper }
 
 // Series returns the store of the agent's labelled series.
 func (a *Agent) Series() *series.Store { return a.holder.Series() }

@@ -41,5 +41,10 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 		allocatable := objects{c.fleet}.allocatable()
 		conn.Allocatable = func(string) model.Resources { return allocatable }
 	}
+	if env.Config.Scrape.Enabled {
+		found, watch := c.fleet.discover(env)
+		conn.Discovery = found
+		work = append(work, watch)
+	}
 	return conn, nil
 }

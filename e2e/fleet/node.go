@@ -13,9 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/rollcall-metrics/rollcall/agent/app"
 	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	seriesstore "github.com/rollcall-metrics/rollcall/agent/series"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/network"
@@ -41,6 +44,10 @@ type node struct {
 	facts   placement.Node
 	// role is the node in the story, or nil if the kubelet replays the recording.
 	role *story.Node
+	// applications serves the metrics of the role's pods, and scrapes writes their past. Each is nil without a role,
+	// and scrapes also for a node that was added.
+	applications *applications
+	scrapes      *pastScrapes
 	// replayFrom is the first slot that the agent replays at its first start, or 0.
 	replayFrom int64
 	// joined is the slot in which the node was added, and removed the time at which it left the
@@ -98,6 +105,8 @@ func (f *Fleet) newNode(i int) (*node, error) {
 	}
 	if n.role != nil {
 		n.cfg.ExtraSources = storySources(n.role)
+		n.applications = newApplications(n)
+		n.cfg.Scrape = scraper.Config{Enabled: true, Dial: n.applications.dial}
 	}
 	n.begin = func(ctx context.Context) (func(context.Context) error, error) { return n.newAgent(ctx, f) }
 	return n, nil
@@ -105,7 +114,7 @@ func (f *Fleet) newNode(i int) (*node, error) {
 
 func at(addr netip.Addr, port uint16) string { return netip.AddrPortFrom(addr, port).String() }
 
-// serveKubelet serves the stand-in over TLS until ctx ends.
+// serveKubelet serves the stand-in over TLS, and the metrics of a story's pods, until ctx ends.
 func (n *node) serveKubelet(ctx context.Context, f *Fleet) error {
 	files, err := f.authority.IssueServer(n.name, n.addr.AsSlice())
 	if err != nil {
@@ -119,16 +128,20 @@ func (n *node) serveKubelet(ctx context.Context, f *Fleet) error {
 	if err != nil {
 		return err
 	}
+	servers := []obs.Server{{
+		Name: "kubelet", Listener: n.host.Wrap(l), Handler: n.kubelet,
+		TLS: &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12},
+	}}
+	if n.applications != nil {
+		servers = append(servers, obs.Server{Name: "applications", Listener: n.applications.listener, Handler: n.applications})
+	}
 	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan error, 1)
-	go func() {
-		done <- obs.Serve(ctx, n.log, obs.Server{
-			Name: "kubelet", Listener: n.host.Wrap(l), Handler: n.kubelet,
-			TLS: &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12},
-		})
-	}()
+	var serving errgroup.Group
+	for _, s := range servers {
+		serving.Go(func() error { return obs.Serve(ctx, n.log, s) })
+	}
 	context.AfterFunc(ctx, n.kubelet.Close)
-	n.stopKubelet = sync.OnceValue(func() error { cancel(); return <-done })
+	n.stopKubelet = sync.OnceValue(func() error { cancel(); return serving.Wait() })
 	return nil
 }
 
@@ -155,6 +168,7 @@ func (n *node) backfill(ctx context.Context, a *app.Agent, f *Fleet) error {
 		}
 		if n.role != nil {
 			a.Collector().Collect(ctx, time.Unix(slot, 0))
+			n.scrapes.writeUntil(slot+1, a.Series())
 		}
 		f.replayed.Add(1)
 	}
@@ -170,6 +184,12 @@ func (n *node) newAgent(ctx context.Context, f *Fleet) (run func(context.Context
 	if n.is(stateNew) && n.replayFrom != 0 {
 		if err := n.backfill(ctx, a, f); err != nil {
 			return nil, errors.Join(err, a.Close())
+		}
+		if n.role != nil {
+			return func(ctx context.Context) error {
+				n.scrapes.handOver(ctx, a)
+				return a.Run(ctx)
+			}, nil
 		}
 	}
 	return a.Run, nil

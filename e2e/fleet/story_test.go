@@ -68,7 +68,7 @@ func TestStory(t *testing.T) {
 	if want := []string{
 		"firing ContainerCrashLooping " + incidents["crash_loop"].Pod, "firing VolumeAlmostFull " + incidents["volume_full"].Claim,
 		"firing ContainerCPUThrottled " + incidents["throttled"].Pod, "firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
-		"firing DeploymentReplicasMissing mailer", "firing PodsUnschedulable ", "firing Watchdog ",
+		"firing DeploymentReplicasMissing mailer", "firing PodsUnschedulable ", "firing ScrapeTargetDown ", "firing Watchdog ",
 	}; !slices.Equal(firing, want) {
 		t.Errorf("the alerts are %q, want %q", firing, want)
 	}
@@ -102,6 +102,8 @@ func TestStory(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", query, got, want)
 		}
 	}
+
+	checkScrapes(r, incidents)
 
 	r.remove(r.nodes[2])
 	r.order("/nodes")

@@ -62,6 +62,11 @@ func (p *pod) podRef() model.PodRef {
 	return model.PodRef{Namespace: p.Namespace, Name: p.Name, UID: p.UID}
 }
 
+func (p *pod) ip() string {
+	h := hash(p.UID)
+	return fmt.Sprintf("10.244.%d.%d", h%250, h>>8%250+2)
+}
+
 // stop ends the containers without an error, and deletes the pod at a later time.
 func (p *pod) stop(at, deleted int64) {
 	p.stopped, p.deleted = at, deleted
@@ -122,8 +127,7 @@ func (p *pod) object(t int64) *state.Object {
 		o.Pod.Spec = new(*o.Pod.Spec)
 		o.Pod.Spec.Claims = []state.Claim{{Volume: "data", Name: p.volume.claim}}
 	}
-	h := hash(p.UID)
-	o.Pod.Node, o.Pod.Started, o.Pod.IP = p.node.Name, p.created, fmt.Sprintf("10.244.%d.%d", h%250, h>>8%250+2)
+	o.Pod.Node, o.Pod.Started, o.Pod.IP = p.node.Name, p.created, p.ip()
 	ready := state.Condition{Type: "Ready", Status: "False"}
 	var is bool
 	if is, ready.Since = p.readiness(t); is {

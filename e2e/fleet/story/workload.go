@@ -24,6 +24,7 @@ type revision struct {
 	templates []template
 	spec      *state.PodSpec
 	labels    state.Labels
+	service   service // zero unless its pods serve metrics
 }
 
 // A template describes a container. Templates are sorted by name, like the samples of a pod.
@@ -80,6 +81,9 @@ func (w *workload) revise(at int64, templates ...template) *revision {
 	w.revisions = append(w.revisions, r)
 	return r
 }
+
+// serve lets the pods of the newest revision serve metrics about their requests.
+func (w *workload) serve(s service) { w.revisions[len(w.revisions)-1].service = s }
 
 // owners returns the owners of the revision's pods.
 func (r *revision) owners(w *workload) []state.Owner {

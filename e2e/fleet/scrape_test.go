@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
+)
+
+// checkScrapes checks the story's targets, and the series of its applications.
+func checkScrapes(r *running, incidents map[string]story.Incident) {
+	t := r.t
+	query := func(prefix, query string, at int64, want string) {
+		t.Helper()
+		got := body(t, fmt.Sprintf("%s%s/api/v1/query?time=%d&query=%s", r.url(), prefix, at, url.QueryEscape(query)))
+		if !strings.Contains(got, `,"`+want+`"]`) {
+			t.Errorf("%s at %d: got %s, want %s", query, at, got, want)
+		}
+	}
+	const (
+		failing = `round(100 * sum(rate(http_requests_total{job="checkout", code="500"}[30m])) / sum(rate(http_requests_total{job="checkout"}[30m])))`
+		slow    = `histogram_quantile(0.9, sum by (le) (rate(http_request_duration_seconds_bucket{job="checkout"}[30m]))) > bool 0.25`
+	)
+	rollout, died := incidents["rollout"].At, incidents["node_died"]
+	for _, c := range []struct {
+		query string
+		at    int64
+		want  string
+	}{
+		{failing, rollout, "0"},
+		{failing + " >= bool 3", rollout + 3600, "1"},
+		{slow, rollout, "0"},
+		{slow, rollout + 3600, "1"},
+		{`count(up{job="checkout"})`, rollout + 180, "3"}, // The series of the old pods have ended.
+		{`count(http_requests_total{job="catalog", code="200"})`, died.At, "2"},
+		{`min(count_over_time(up{job="catalog"}[30m]))`, died.At, "120"},
+		{`count_over_time(up{job="mailer"}[1d])`, r.story.Now - storySlot, "5760"},
+		{`max_over_time(up{job="mailer"}[1h])`, r.story.Now - storySlot, "0"},
+	} {
+		query("/strict", c.query, c.at, c.want)
+	}
+
+	var targets string
+	r.eventually("all targets have been scraped", func() bool {
+		targets = body(t, r.url()+"/api/v1/targets")
+		return !strings.Contains(targets, `"health":"unknown"`)
+	})
+	for _, want := range []string{"connect: connection refused", `no Service in data matches the selector \"app=postgres-exporter\"`} {
+		if !strings.Contains(targets, want) {
+			t.Errorf("the targets lack %s: %s", want, targets)
+		}
+	}
+
+	// The scraper continues the series of the past.
+	now := time.Now().Unix() + 1
+	query("", `count(count_over_time(http_requests_total{job="checkout"}[10m]))`, now, "6")
+	query("", `count(count_over_time(http_request_duration_seconds_bucket{job="checkout"}[10m]))`, now, "24")
+	query("", `sum(resets(http_requests_total[10m]))`, now, "0")
+	query("", `min(count_over_time(http_requests_total[10m])) >= bool 39`, now, "1")
+}

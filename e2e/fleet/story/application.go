@@ -1,0 +1,110 @@
+package story
+
+import (
+	"math"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// The metrics of an [Application].
+const (
+	RequestsMetric = "http_requests_total"
+	DurationMetric = "http_request_duration_seconds"
+)
+
+// A service describes the HTTP requests that each pod of a revision serves.
+type service struct {
+	// perSecond is the usual rate of requests, and failing the share of them that fail.
+	perSecond, failing float64
+	// median is that of the durations of the successful requests, in seconds. Their distribution is log-normal.
+	median float64
+}
+
+// A bucket is one of the histogram of durations. label is its bound as Prometheus stores it.
+type bucket struct {
+	bound float64 // seconds
+	label string
+}
+
+func buckets() []bucket {
+	return []bucket{{0.025, "0.025"}, {0.05, "0.05"}, {0.1, "0.1"}, {0.25, "0.25"}, {0.5, "0.5"}, {1, "1.0"}, {2.5, "2.5"}}
+}
+
+// shareWithin returns the share of the successful requests that take at most some seconds.
+func (s service) shareWithin(seconds float64) float64 {
+	const sigma = 0.6 // The 99th percentile is four times the median.
+	return math.Erfc(-math.Log(seconds/s.median)/sigma/math.Sqrt2) / 2
+}
+
+// An Application is a pod that serves metrics. It is immutable.
+type Application struct {
+	model.PodRef
+	// Workload is also the value of the pod's label app.
+	Workload, Container, IP string
+	// From and To are the period in which the pod is an endpoint of its Service.
+	From, To int64
+
+	container *container
+	// succeeded has the successful requests of each bucket alone. A load's cores are requests per second here.
+	succeeded []load
+	failed    load
+}
+
+// Applications returns the pods with metrics that the node ever has.
+func (n *Node) Applications() (all []*Application) {
+	for _, p := range n.pods {
+		if p.revision.service.perSecond > 0 {
+			all = append(all, p.application())
+		}
+	}
+	return all
+}
+
+func (p *pod) application() *Application {
+	c, s := p.containers[0], p.revision.service
+	a := &Application{
+		PodRef: p.podRef(), Workload: p.workload.Name, Container: c.name, IP: p.ip(),
+		From: c.runs[0].start, To: min(p.stopped, p.evicted, p.deleted), container: c,
+	}
+	requests := func(share float64, name string) load {
+		return load{cores: share * s.perSecond, daily: c.load.daily, peak: c.load.peak, seed: hash(p.UID, name)}
+	}
+	a.failed = requests(s.failing, "failed")
+	below := 0.0
+	for _, b := range buckets() {
+		within := s.shareWithin(b.bound)
+		a.succeeded = append(a.succeeded, requests((1-s.failing)*(within-below), b.label))
+		below = within
+	}
+	return a
+}
+
+// Listens reports whether the application accepts connections at t. A run that soon fails never does.
+func (a *Application) Listens(t int64) bool {
+	i := a.container.runAt(t)
+	return i >= 0 && t < a.container.runs[i].end && a.container.runs[i].becomesReady()
+}
+
+// Metrics reports the application's series at a time at which it listens. They are always the same, in the same order.
+func (a *Application) Metrics(t int64, add AddFunc) {
+	start := a.container.runs[a.container.runAt(t)].start
+	// Each series is a sum of these counts, so that none ever falls.
+	count := func(l *load) float64 { return math.Floor(l.cpuSeconds(t) - l.cpuSeconds(start)) }
+	failed := count(&a.failed)
+	var total, seconds, below float64
+	for i, b := range buckets() {
+		n := count(&a.succeeded[i])
+		if i == len(a.succeeded)-1 { // A request fails by a timeout.
+			n += failed
+		}
+		total += n
+		seconds += n * (below + b.bound) / 2
+		below = b.bound
+		add(DurationMetric+"_bucket", total, "le", b.label)
+	}
+	add(DurationMetric+"_bucket", total, "le", "+Inf")
+	add(DurationMetric+"_sum", seconds)
+	add(DurationMetric+"_count", total)
+	add(RequestsMetric, total-failed, "code", "200")
+	add(RequestsMetric, failed, "code", "500")
+}

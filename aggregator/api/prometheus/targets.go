@@ -39,13 +39,15 @@ type targetsData struct {
 }
 
 // targets serves /api/v1/targets. The parameter namespace limits it to the scraped targets of that namespace's pods.
+// kubelets=false omits the kubelets, and so their query and its warnings.
 func (c *call) targets(ctx context.Context, s *promql.Session) error {
 	data := targetsData{Active: []target{}, DroppedCounts: counts{scrapePool: 0}, Dropped: []target{}}
 	pool := c.r.FormValue("scrapePool")
 	wantsActive := slices.Contains([]string{"", "any", "active"}, strings.ToLower(c.r.FormValue("state")))
 	var warnings []string
 	var err error
-	if wantsActive && (pool == "" || pool == scrapePool) && c.r.FormValue("namespace") == "" {
+	wantsKubelets := c.r.FormValue("namespace") == "" && c.r.FormValue("kubelets") != "false"
+	if wantsActive && wantsKubelets && (pool == "" || pool == scrapePool) {
 		if warnings, err = c.addKubelets(ctx, s, &data); err != nil {
 			return err
 		}

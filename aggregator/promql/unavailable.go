@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
@@ -75,9 +76,14 @@ func (e *Evaluator) Scrapable(exprs, unknown []string) (missing, awaited []strin
 	if e.cfg.Scraped == nil || len(unknown) == 0 {
 		return unknown, nil
 	}
+	return Scrapable(exprs, unknown, e.cfg.Scraped.Has)
+}
+
+// Scrapable is like [Evaluator.Scrapable] with scraping on. reported returns whether a target has had a metric recently.
+func Scrapable(exprs, unknown []string, reported func(metric string) bool) (missing, awaited []string) {
 	scrapable := map[string]bool{}
 	for _, text := range exprs {
-		expr, err := e.parser.ParseExpr(text)
+		expr, err := expression.Parse(text)
 		if err != nil {
 			continue
 		}
@@ -92,7 +98,7 @@ func (e *Evaluator) Scrapable(exprs, unknown []string) (missing, awaited []strin
 		switch {
 		case !scrapable[name]:
 			missing = append(missing, name)
-		case isPattern || e.cfg.Scraped.Has(name) || targets.IsScrapeMetric(name):
+		case isPattern || reported(name) || targets.IsScrapeMetric(name):
 		case strings.Contains(name, ":") || targets.IsReservedPrefix(name): // It is that of a recording rule, or of an exporter that is skipped.
 			missing = append(missing, name)
 		default:

@@ -36,7 +36,7 @@ const objectsPerRule = 5
 // newCheck returns the command that checks and replays rules. all points to the flag --all-namespaces.
 func newCheck(o *options, all *bool) *cobra.Command {
 	var p period
-	var offline bool
+	var offline, scrapes bool
 	c := &cobra.Command{Use: "check FILE...", Short: "Check rules, and show when they would have fired", Long: aboutCheck, Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, paths []string) error {
 			if err := p.parse(o.now()); err != nil {
@@ -53,7 +53,7 @@ func newCheck(o *options, all *bool) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			r := &checkReport{Rules: []checkedRule{}, files: found.withRules, read: len(found.rules), wide: o.output == "wide", now: o.now()}
+			r := &checkReport{Rules: []checkedRule{}, files: found.withRules, read: len(found.rules), wide: o.output == "wide", scrapes: scrapes, now: o.now()}
 			if offline {
 				err = r.inspect(c.Context(), found.rules)
 			} else {
@@ -75,6 +75,7 @@ func newCheck(o *options, all *bool) *cobra.Command {
 		}}
 	p.addFlags(c, 24*time.Hour)
 	c.Flags().BoolVar(&offline, "offline", false, "only check the files and their selectors, without a cluster")
+	c.Flags().BoolVar(&scrapes, "scrape", false, "with --offline, assume that Rollcall scrapes applications, which may have any metric")
 	return c
 }
 
@@ -90,7 +91,9 @@ type checkReport struct {
 	failed  int
 	leftOut []string
 	wide    bool
-	now     time.Time
+	// scrapes is the flag --scrape. needsScraping is set if that would have supplied a missing metric.
+	scrapes, needsScraping bool
+	now                    time.Time
 }
 
 type checkedRule struct {
@@ -115,11 +118,16 @@ func (r *checkReport) inspect(ctx context.Context, all []candidate) error {
 		if err != nil {
 			return fmt.Errorf("%s: %s: %w", c.path, c.Name(), err)
 		}
+		unscrapable := withoutScrapable(needed, missing)
+		if r.scrapes {
+			missing = unscrapable
+		}
+		r.needsScraping = r.needsScraping || len(missing) > len(unscrapable)
 		if len(missing) > 0 {
 			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Missing: missing, Error: "Rollcall does not have " + strings.Join(missing, ", ")}))
 			continue
 		}
-		report := unreachable(ctx, needed, c.namespace)
+		report := unreachable(ctx, needed, reach.Scope{Namespace: c.namespace, Scrapes: r.scrapes})
 		if report.Decisive {
 			names, message := reach.Describe(report.Lacks)
 			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Missing: names, Error: message}))
@@ -216,6 +224,9 @@ func (r *checkReport) remarks() []string {
 	lines := []string{fmt.Sprintf("Found %s in %s.", obs.Count(r.read, "valid rule"), obs.Count(r.files, "file"))}
 	if len(r.Rules) == 0 && !r.End.IsZero() {
 		lines = append(lines, "Only alerting rules are replayed, and there are none.")
+	}
+	if r.needsScraping {
+		lines = append(lines, "If Rollcall scrapes the metrics of your applications, add --scrape.")
 	}
 	var notes []string
 	for _, one := range r.Rules {

@@ -28,6 +28,7 @@ Prometheus. After "kubectl rollcall", type:
   alerts                              the firing and pending alerts
   alerts check rules.yaml             how often these rules would have fired
   silence set --help                  hold back the messages of an alert
+  targets                             what is scraped, and why a target is down
   top nodes                           usage now, and in the last hour
   top pods -A --sort change-memory    which pod caused a spike
   events --at 03:12                   what happened at that time
@@ -131,7 +132,7 @@ func newRoot(o *options, version string) *cobra.Command {
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newAlerts(o), newSilence(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
+	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newAlerts(o), newSilence(o), newTargets(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
 	// cobra does not wrap the help of flags.
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", pipeWidth)))
 	return root

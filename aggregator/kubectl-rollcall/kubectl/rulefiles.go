@@ -15,6 +15,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -173,13 +174,24 @@ func missingMetrics(rules []rule.Rule) (missing []string, err error) {
 	return slices.Compact(missing), nil
 }
 
+// withoutScrapable returns those of the [missingMetrics] of some rules that no target is likely to have.
+func withoutScrapable(rules []rule.Rule, missing []string) []string {
+	var exprs []string
+	for _, r := range rules {
+		exprs = append(exprs, r.Expr)
+	}
+	missing, _ = promql.Scrapable(exprs, missing, func(string) bool { return false })
+	return missing
+}
+
 // unreachable returns what the first of some rules can never see. The others are its recording rules.
-func unreachable(ctx context.Context, rules []rule.Rule, namespace string) reach.Report {
+func unreachable(ctx context.Context, rules []rule.Rule, scope reach.Scope) reach.Report {
 	var records []recording.Rule
 	for _, r := range rules[1:] {
-		records = append(records, recording.Rule{Name: r.Record, Expr: r.Expr, Labels: r.Labels, Namespace: namespace})
+		records = append(records, recording.Rule{Name: r.Record, Expr: r.Expr, Labels: r.Labels, Namespace: scope.Namespace})
 	}
-	return reach.Check(ctx, rules[0].Expr, reach.Scope{Namespace: namespace, Recordings: recording.NewSet(records)})
+	scope.Recordings = recording.NewSet(records)
+	return reach.Check(ctx, rules[0].Expr, scope)
 }
 
 // ruleFile returns a rule file in which a group has other rules.

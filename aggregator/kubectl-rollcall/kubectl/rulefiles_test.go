@@ -68,3 +68,23 @@ func TestCheckNamesArgumentWithoutRules(t *testing.T) {
 		t.Errorf("the output for the directory names service.yaml:\n%s", out)
 	}
 }
+
+func TestCheckOfflineWithScraping(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const rules = `groups: [{name: g, rules: [
+		{alert: Errors, expr: 'rate(http_requests_total{code="500"}[5m]) > 1'},
+		{alert: Down, expr: 'up{job="cart", service="cart"} == 0'},
+		{alert: Unrecorded, expr: 'job:errors:rate5m > 1'}]}]`
+	err := os.WriteFile("rules.yaml", []byte(rules), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := call(t.Context(), false, "alerts", "check", "--offline", "rules.yaml")
+	if !strings.Contains(out, "http_requests_total") || !strings.Contains(out, "add --scrape") {
+		t.Errorf("want the missing metric and a hint:\n%s", out)
+	}
+	out = call(t.Context(), false, "alerts", "check", "--offline", "--scrape", "rules.yaml")
+	if strings.Count(out, "Not evaluated") != 1 || !strings.Contains(out, "job:errors:rate5m") || strings.Contains(out, "add --scrape") {
+		t.Errorf("want only the rule that lacks a recording rule:\n%s", out)
+	}
+}

@@ -51,7 +51,7 @@ func (t through) send(r *http.Request, below, query string) (*http.Response, err
 }
 
 // route matches the routes about nodes and pods. Its groups are the route and the first name.
-var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|top|retention|alerts|rules|silences)(?:/([^/]+).*)?$`)
+var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|top|retention|alerts|rules|silences|targets)(?:/([^/]+).*)?$`)
 
 // listOf returns the list of metrics.k8s.io that covers a query, or "" if there is none.
 func listOf(u *url.URL) string {
@@ -63,7 +63,7 @@ func listOf(u *url.URL) string {
 	if kind == "top" {
 		kind, namespace = strings.TrimSuffix(m[2], "s"), u.Query().Get("namespace")
 	}
-	if kind == "alerts" || kind == "rules" || kind == "silences" {
+	if kind == "alerts" || kind == "rules" || kind == "silences" || kind == "targets" {
 		kind, namespace = "problem", u.Query().Get("namespace")
 	}
 	switch {

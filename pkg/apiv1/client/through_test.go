@@ -33,6 +33,7 @@ func TestThrough(t *testing.T) {
 		"problems of the cluster":   {"/api/v1/problem", 200, true, "/"},
 		"alerts of the cluster":     {"/api/v1/alerts", 200, true, "/"},
 		"a replay in a namespace":   {"/api/v1/rules/replay?namespace=shop", 200, true, shop},
+		"targets of a namespace":    {"/api/v1/targets?namespace=shop", 200, true, shop},
 		"the page":                  {"/", 200, true, "/"},
 		"a released aggregator":     {"/api/v1/pod/shop", 200, false, shop + " /"},
 		"the API server forbids it": {"/api/v1/pod", 403, false, "/pods /"},

@@ -55,6 +55,8 @@ type Config struct {
 	// States reports whether the server has workloads and events, which need an
 	// API server.
 	States bool
+	// Targets reports whether the server scrapes the targets of monitors.
+	Targets bool
 }
 
 // A Page is the web UI of one server.
@@ -98,8 +100,8 @@ func (p *Page) read() map[string]*file {
 	// Without the preload list, a browser would discover the modules one by
 	// one.
 	head := fmt.Sprintf("<meta name=\"resolution\" content=\"%d\">\n<meta name=\"node\" content=\"%s\">\n<meta name=\"debug\" content=\"%t\">\n"+
-		"<meta name=\"states\" content=\"%t\">\n%s",
-		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, modules)
+		"<meta name=\"states\" content=\"%t\">\n<meta name=\"targets\" content=\"%t\">\n%s",
+		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, p.cfg.Targets, modules)
 	files["index.html"] = newFile("index.html", bytes.Replace(files["index.html"].plain, []byte("</head>"), []byte(head+"</head>"), 1))
 	return files
 }

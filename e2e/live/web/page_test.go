@@ -42,6 +42,7 @@ func TestPage(t *testing.T) {
 		{"zoom", testZoom},
 		{"path prefix", testPrefix},
 		{"markup", testMarkup},
+		{"scraping is off", testScrapingOff},
 		{"debug pages", testDebugPages},
 		{"agent", testAgent},
 		{"tenant", testTenant},

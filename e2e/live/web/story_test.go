@@ -31,6 +31,7 @@ func TestStory(t *testing.T) {
 		{"which alerts are silenced", testSilences},
 		{"why is it slow", testThrottled},
 		{"did the rollout make it worse", testRollout},
+		{"why is a target down", testTargets},
 		{"find a gone pod", testGonePod},
 		{"query", testQuery},
 		{"time field", testTimeField},

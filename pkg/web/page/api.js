@@ -12,6 +12,8 @@ const server = node ? 'agent' : 'aggregator';
 export const debug = meta('debug') === 'true';
 // states reports whether the server has workloads and events.
 export const states = meta('states') !== 'false';
+// scrapes reports whether the server scrapes the targets of monitors.
+export const scrapes = meta('targets') === 'true';
 
 export class APIError extends Error {
   constructor(message, status, coverage) {

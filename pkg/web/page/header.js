@@ -1,5 +1,5 @@
 // The header: breadcrumbs, the links to the main views, and the time range.
-import { debug, node, now, states } from './api.js';
+import { debug, node, now, scrapes, states } from './api.js';
 import { h } from './dom.js';
 import { offeredRanges } from './retention.js';
 import { here, write } from './state.js';
@@ -15,6 +15,7 @@ const views = [
   { name: node ? 'Node' : 'Cluster', kinds: [], served: true },
   { name: 'Workloads', kinds: ['workloads', 'workload'], served: states },
   { name: 'Events', kinds: ['events'], served: states },
+  { name: 'Targets', kinds: ['targets'], served: scrapes },
   { name: 'Query', kinds: ['query'], served: !node },
   { name: 'Debug', kinds: ['debug'], served: debug, id: 'debug' },
 ].filter(view => view.served);
@@ -42,7 +43,7 @@ export function showHeader() {
   const current = views.find(({ kinds }) => kinds.includes(kind)) ?? views[0];
   $('views').replaceChildren(...views.map(view =>
     h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time }), 'aria-current': view === current ? 'true' : null }, view.name)));
-  $('ranges').hidden = $('when').hidden = kind === 'debug' || kind === 'alerts';
+  $('ranges').hidden = $('when').hidden = ['debug', 'alerts', 'targets'].includes(kind);
   $('ranges').replaceChildren(...offeredRanges().map(({ range, seconds }, i) =>
     h('a', { href: write({ ...state, time: { range, seconds } }), 'aria-current': time.range === range ? 'true' : null, title: `Key ${i + 1}` }, range)));
   const ahead = `UTC${utcOffset(time.end ?? now()).replace('+00:00', '')}`;

@@ -18,6 +18,7 @@ import { NamespaceView } from './views/namespace.js';
 import { NodeView } from './views/node.js';
 import { PodView } from './views/pod.js';
 import { QueryView } from './views/query.js';
+import { TargetsView } from './views/targets.js';
 import { WorkloadView } from './views/workload.js';
 import { WorkloadsView } from './views/workloads.js';
 import { setZone, zone } from './zone.js';
@@ -88,6 +89,7 @@ function makeView() {
   if (kind === 'workload' && names.length === 3) return new WorkloadView(page, ...names);
   if (kind === 'workloads' && names.length <= 1) return new WorkloadsView(page, ...names);
   if (kind === 'alerts' && names.length <= 1 && !node) return new AlertsView(page, ...names);
+  if (kind === 'targets' && !names.length && !node) return new TargetsView(page);
   if (kind === 'query' && !node) return new QueryView(page);
   return node ? new NodeView(page, node) : new FleetView(page);
 }
@@ -153,7 +155,8 @@ async function keepUpToDate(mine, view, trouble) {
       const failures = await Promise.all(mine.longFailures);
       if (failures.includes(true)) pause = (daysOf(mine.state.time) - 1) * resolution;
     }
-    if ((mine.state.time.start || view.still) && trouble.hidden && [...parts.values()].every(({ complete }) => complete)) return;
+    const isStatic = !view.live && (mine.state.time.start || view.still);
+    if (isStatic && trouble.hidden && [...parts.values()].every(({ complete }) => complete)) return;
     await new Promise(resolve => setTimeout(resolve, 1000 * (pause + Math.max(1, untilNextSlot()))));
     if (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
   }

@@ -22,7 +22,7 @@ const examples = [
   ['The five pods with the most memory, in bytes', 'topk(5, sum by (node, namespace, pod) (container_memory_working_set_bytes{container!=""}))'],
   ['Restarts within an hour', 'sum by (namespace, pod) (increase(kube_pod_container_status_restarts_total[1h])) > 0'],
   ['The used share of each volume', 'kubelet_volume_stats_used_bytes / kubelet_volume_stats_capacity_bytes'],
-  ['Nodes that report samples', 'sum(up)'],
+  ['Nodes that report samples', 'count(max by (node) (up{job="kubelet"}) == 1)'],
 ];
 
 // submitted is set while the view is rendered again for a new query, so that

@@ -1,0 +1,65 @@
+package web
+
+import (
+	"fmt"
+	"time"
+)
+
+func testTargets(b *tab, s *story) {
+	down, rollout := s.incident("crash_loop"), s.incident("rollout")
+	// The first scrapes take up to a slot.
+	const scraped = "5 of 6 targets up, 2 monitors with a problem"
+	u := visit(b, s.page)
+	u.follow("#views a", "Targets")
+	await(b, text("#coverage"), scraped)
+	b.shows("#targets li", "shop/mailer", down.Pod, "connection refused")
+	b.shows("#targets li.warning", "data/postgres", "No Service in data matches")
+	b.shows("#largest tbody tr", "http_request_duration_seconds_bucket", "shop/checkout", "24")
+	u.click("#targets summary", "3 targets")
+	u.find("#targets .target", rollout.Pod)
+	b.pictures("targets")
+	u.follow("#targets .target a", down.Pod)
+	b.shows("main h1", down.Pod)
+
+	// This is the link of the alert ScrapeTargetDown.
+	now := time.Now().Unix()
+	u = visit(b, fmt.Sprintf("%s/#/targets?start=%d&end=%d", s.page, now-3600, now))
+	u.enter("#filter-targets", rollout.Pod)
+	await(b, `document.querySelectorAll("#targets li").length`, 1)
+	b.shows("#targets li", "shop/checkout", "1 of 1 up")
+	if got := b.options().Get("filter"); got != rollout.Pod {
+		b.t.Errorf("the link has the filter %q, want %q", got, rollout.Pod)
+	}
+	u.follow("#largest a", "http_requests_total")
+	b.shows(".result", "6 series")
+
+	u = visit(b, s.page+"/#/targets")
+	u.follow("#targets .target a", "History")
+	b.shows(".result", "1 series", down.Pod)
+
+	b.open(s.tenants)
+	await(b, heading, "Sign in")
+	eval[any](b, `document.querySelector("main input").value = "data"; `+submitted)
+	await(b, heading, "Namespaces")
+	visit(b, s.tenants+"/#/targets")
+	await(b, `document.querySelectorAll("#targets li, .notes li").length`, 1) // only its own monitor, and no warning
+	eval[any](b, `sessionStorage.clear()`)
+
+	// Aggregators learn the names of metrics some time after the first scrape.
+	visit(b, s.page+"/#/query")
+	await(b, `(fetch("api/v1/metadata?metric=http_requests_total").then(r => r.text()).then(t => { window.known = t.includes("counter"); }), window.known === true)`, true)
+	b.write("http_requests_t")
+	u.find("#completions [role=option]", "Requests that were served")
+
+	visit(b, s.replacing("connection refused", markup, "postgres", markup, "http_requests_total", markup, "/metrics", markup)+"/#/targets")
+	b.shows("#targets li", markup)
+	b.shows("#largest", markup)
+	await(b, `document.images.length`, 0)
+	b.open("about:blank")
+}
+
+func testScrapingOff(b *tab, f *fleet) {
+	visit(b, f.page+"/#/targets")
+	b.shows("main", "scrape.enabled")
+	await(b, text("#views")+`.includes("Targets")`, false)
+}

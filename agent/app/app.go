@@ -127,7 +127,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		a.remote = remotewrite.New(cfg.RemoteWrite, remotewrite.Agent{
 			Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Version: version,
 			Relieved: a.isRelieved, Agents: a.agents, KubePrometheus: cfg.KubePrometheusLabels,
-			Sources: names, Series: a.Series().Reader(cfg.Node), ScrapedUntil: a.scraper.StoredUntil,
+			Sources: names, Series: a.Series().Reader(cfg.Node),
 		}, a.ring, log, a.reg)
 	}
 	return a, nil

@@ -27,9 +27,6 @@ type Agent struct {
 	// Sources are the sources that the agent collects, and Series reads their series.
 	Sources []labelled.Source
 	Series  labelled.Reader
-	// ScrapedUntil returns a time before which Series gets no further scraped samples, in Unix seconds. It is required if
-	// Sources has [labelled.Scrape].
-	ScrapedUntil func() int64
 	// Relieved reports whether another agent of this node has taken over sending. Nil means never.
 	Relieved func() bool
 	// Agents returns the number of agents that share the backfill rate, or 0 while that is

@@ -9,7 +9,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
@@ -21,11 +20,12 @@ const scrapedShards = 64
 // are shards by a hash of the labels. Each has its number in PodRef.Name.
 type scrapedFeed struct {
 	*sourceFeed
-	storedUntil func() int64
 
 	// shards holds the series of the period loaded, from one pass over the store, until the last shard is added.
 	shards [][]scrapedSeries
 	loaded period.Period
+	// partial is set if a read error has ended that pass.
+	partial bool
 }
 
 type scrapedSeries struct {
@@ -35,31 +35,27 @@ type scrapedSeries struct {
 }
 
 func newScrapedFeed(a Agent, external map[string]string) *scrapedFeed {
-	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external), storedUntil: a.ScrapedUntil}
+	f := &scrapedFeed{sourceFeed: newSourceFeed(labelled.Scrape, a, external)}
 	for i := range scrapedShards {
 		f.metrics = append(f.metrics, model.PodRef{Name: fmt.Sprintf("%02d", i)})
 	}
 	return f
 }
 
-func (f *scrapedFeed) newest(ctx context.Context) (slot int64, ok bool, err error) {
-	until := f.storedUntil()
-	slot, ok, err = f.sourceFeed.newest(ctx)
-	return min(slot, until-1), ok, err
-}
-
 // first differs from that of other sources, because time that is incomplete still has samples.
 func (f *scrapedFeed) first(ctx context.Context, from, to int64) (int64, error) {
-	c, err := f.collection(ctx, period.Period{From: from, To: to + 1 + block.MaxSkew})
+	c, err := f.collection(ctx, period.Period{From: from, To: to + 1 + f.lag()})
 	if len(c.Enabled) == 0 {
 		return to + 1, err
 	}
-	return max(from, c.Enabled.Bounds().From-block.MaxSkew), err
+	return max(from, c.Enabled.Bounds().From-f.lag()), err
 }
 
 func (f *scrapedFeed) add(ctx context.Context, r *request, group model.PodRef, from, to int64) error {
-	if err := f.load(ctx, period.Period{From: from, To: to + 1}); err != nil {
-		return err
+	var err error
+	if wanted := (period.Period{From: from, To: to + 1}); f.shards == nil || f.loaded != wanted || f.partial {
+		f.shards, err = f.load(ctx, wanted)
+		f.loaded, f.partial = wanted, err != nil
 	}
 	shard := slices.Index(f.metrics, group)
 	for _, s := range f.shards[shard] {
@@ -72,18 +68,15 @@ func (f *scrapedFeed) add(ctx context.Context, r *request, group model.PodRef, f
 	if shard == scrapedShards-1 {
 		f.shards = nil
 	}
-	return nil
+	return err
 }
 
-// load reads the series of a period, unless the feed has them.
-func (f *scrapedFeed) load(ctx context.Context, p period.Period) error {
-	if f.shards != nil && f.loaded == p {
-		return nil
-	}
+// load returns the shards of a period. After an error, they have the series up to it.
+func (f *scrapedFeed) load(ctx context.Context, p period.Period) ([][]scrapedSeries, error) {
 	shards := make([][]scrapedSeries, scrapedShards)
 	for s, err := range f.reader.Select(ctx, p.From*1000, p.To*1000-1, nil) {
 		if err != nil {
-			return err
+			return shards, err
 		}
 		if s.Source != labelled.Scrape {
 			continue
@@ -95,6 +88,5 @@ func (f *scrapedFeed) load(ctx context.Context, p period.Period) error {
 		shard := labels.StableHash(s.Labels) % scrapedShards
 		shards[shard] = append(shards[shard], one)
 	}
-	f.shards, f.loaded = shards, p
-	return nil
+	return shards, nil
 }

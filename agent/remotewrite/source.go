@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/exposition"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
@@ -55,12 +56,17 @@ func newSourceFeed(source labelled.Source, a Agent, external map[string]string) 
 func (f *sourceFeed) slotSeconds() int64 { return f.interval }
 
 // lag returns by how many seconds a sample may precede the interval in which it was read. cAdvisor
-// sets its own timestamps, and a measurement that is new follows the previous reading.
+// sets its own timestamps, and a measurement that is new follows the previous reading. Any scraped target may
+// begin to set timestamps.
 func (f *sourceFeed) lag() int64 {
-	if f.source == labelled.Cadvisor {
+	switch f.source {
+	case labelled.Cadvisor:
 		return f.interval
+	case labelled.Scrape:
+		return block.MaxSkew
+	default:
+		return 0
 	}
-	return 0
 }
 
 // collection returns the source's collection in a period. It is zero if the source was off.

@@ -262,7 +262,6 @@ func TestScrapedSeriesAreSent(t *testing.T) {
 		cfg.Sources = "" // The default includes them.
 		s := New(cfg, Agent{
 			Node: "node-1", Resolution: slotSeconds * time.Second, Dir: t.TempDir(), Sources: []labelled.Source{labelled.Scrape}, Series: n.series,
-			ScrapedUntil: func() int64 { return time.Now().Unix() - 1 },
 		}, n.ring, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 		s.store.transport, s.followers[labelled.Scrape].store.transport = store, store
 		defer runSender(t, s)()
@@ -274,7 +273,16 @@ func TestScrapedSeriesAreSent(t *testing.T) {
 			if i < 20 {
 				samples = append(samples, labelled.Sample{Labels: labels.FromStrings("__name__", "go_goroutines", "instance", "10.0.0.1:80", "job", "web"), T: at * 1000, V: float64(i)})
 				want.set(goroutines, at*1000, float64(i))
-			} else if i == 20 {
+			}
+			if i == 10 { // A target begins to set timestamps.
+				late := (at - 100) * 1000
+				samples = append(samples, labelled.Sample{Labels: labels.FromStrings("__name__", "late", "job", "web"), T: late, V: 1})
+				want.set(`__name__="late",cluster="test",job="web"`, late, 1)
+			}
+			if i == 11 {
+				want.set(`__name__="late",cluster="test",job="web"`, at*1000, math.Float64frombits(staleMarker))
+			}
+			if i == 20 {
 				want.set(goroutines, at*1000, math.Float64frombits(staleMarker))
 			}
 			n.series.Append(labelledtest.Batch(labelled.Scrape, at, labelled.ScrapeSlot, samples...))

@@ -54,11 +54,8 @@ type loop struct {
 	settings atomic.Pointer[settings]
 	status   atomic.Pointer[targets.Status]
 	catalog  atomic.Pointer[catalog] // nil until the first scrape
-	// running is the time of the current scrape, in Unix seconds, or 0. timed is set if the target has set timestamps.
-	running atomic.Int64
-	timed   atomic.Bool
-	stop    context.CancelCauseFunc
-	done    chan struct{}
+	stop     context.CancelCauseFunc
+	done     chan struct{}
 
 	// Only the loop's goroutine uses these.
 	cache   *cache
@@ -136,8 +133,6 @@ func (l *loop) scrape(ctx context.Context, at time.Time) {
 		return
 	}
 	began := time.Now()
-	l.running.Store(at.Unix())
-	defer l.running.Store(0)
 	l.cache.scrape++
 	r := &reading{cache: l.cache, labeler: &s.labeler, at: at, oldest: began.UnixMilli(), newest: began.UnixMilli()}
 	err = obs.Guard(l.scraper.log, func() error { return l.read(ctx, s, authorization, r) })
@@ -145,9 +140,6 @@ func (l *loop) scrape(ctx context.Context, at time.Time) {
 		return
 	}
 	l.last = at
-	if r.timed {
-		l.timed.Store(true)
-	}
 	l.store(s, r, time.Since(began), err)
 }
 

@@ -41,7 +41,6 @@ type reading struct {
 	refusedNames      []string
 	// oldest and newest are the extremes of the samples' times, in Unix milliseconds.
 	oldest, newest int64
-	timed          bool // the target has set a timestamp
 }
 
 func (r *reading) pieceBegins() { r.paced = time.Now() }
@@ -82,7 +81,6 @@ func (r *reading) sample(p textparse.Parser, of *family) error {
 	s.seen, s.t, s.v = r.cache.scrape, r.at.UnixMilli(), v
 	s.timed = timestamp != nil && pool.HonorTimestamps
 	if s.timed {
-		r.timed = true
 		s.t = *timestamp
 		r.oldest, r.newest = min(r.oldest, s.t), max(r.newest, s.t)
 	}

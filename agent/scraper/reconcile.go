@@ -21,6 +21,7 @@ func (s *Scraper) reconcile(ctx context.Context) {
 	for _, t := range u.List.Targets {
 		wanted[t.ID()] = t
 	}
+	compiled := s.unchangedRules(u.List)
 	for id, l := range s.loops {
 		// Its budget depends on whether a target is confined.
 		if t := wanted[id]; t == nil || t.Confined != l.settings.Load().target.Confined {
@@ -31,7 +32,6 @@ func (s *Scraper) reconcile(ctx context.Context) {
 			s.mu.Unlock()
 		}
 	}
-	compiled := map[string]targets.Relabeler{} // by pool
 	for id, t := range wanted {
 		l := s.loops[id]
 		switch {
@@ -41,6 +41,18 @@ func (s *Scraper) reconcile(ctx context.Context) {
 			l.settings.Store(s.settingsOf(t, &u, compiled))
 		}
 	}
+}
+
+// unchangedRules returns the compiled rules of the running pools that are the same in a list, by pool.
+func (s *Scraper) unchangedRules(in *targets.List) map[string]targets.Relabeler {
+	compiled := map[string]targets.Relabeler{}
+	for _, l := range s.loops {
+		of := l.settings.Load()
+		if of.skipped == nil && reflect.DeepEqual(of.pool, in.Pools[of.target.Pool]) {
+			compiled[of.target.Pool] = of.relabeler
+		}
+	}
+	return compiled
 }
 
 // start starts the loop of a target.

@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
@@ -189,21 +188,6 @@ func (s *Scraper) awaitSummary() error {
 		return errNoSummary
 	}
 	return nil
-}
-
-// StoredUntil returns a time before which the store gets no further samples, in Unix seconds.
-func (s *Scraper) StoredUntil() int64 {
-	now := time.Now().Unix()
-	until := now - 1 // A scrape may begin a moment after its time.
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, l := range s.loops {
-		if l.timed.Load() {
-			return now - block.MaxSkew - 1
-		}
-		until = min(until, cmp.Or(l.running.Load(), until))
-	}
-	return until
 }
 
 // record stores that the node was scraped from one time to another, in Unix seconds. It returns the start of

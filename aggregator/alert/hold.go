@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 const (
@@ -128,7 +129,8 @@ type holder struct {
 // subjectOf returns the node that an alert names, or else its pod, or neither.
 func (h *holder) subjectOf(l labels.Labels) (node string, pod podName) {
 	node = cmp.Or(l.Get(nodeLabel), l.Get(instanceLabel))
-	if h.scraped && (l.Has(podLabel) || !h.nodes[node] && !h.gaps[node]) {
+	scraped := h.scraped && !slices.Contains(targets.OwnJobs(), l.Get(targets.JobLabel))
+	if scraped && (l.Has(podLabel) || !h.nodes[node] && !h.gaps[node]) {
 		node = ""
 	}
 	if node != "" || !l.Has(podLabel) {

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -112,6 +114,15 @@ func TestShortfallOfRecordedTotal(t *testing.T) {
 	for expr, want := range map[string]bool{"pods:count < 3": true, "pods:count > 3": false, "kube_pod_created < 3": false} {
 		if n := needsOf(rule.Rule{Alert: "A", Expr: expr}, "", records); n.err != nil || n.shortfall != want {
 			t.Errorf("%s: shortfall = %v, %v; want %v", expr, n.shortfall, n.err, want)
+		}
+	}
+}
+
+func TestSubjectOfARuleThatMayReadScrapedSeries(t *testing.T) {
+	h := holder{scraped: true}
+	for job, want := range map[string]string{"kubelet": "node-2", "rabbitmq": ""} {
+		if got, _ := h.subjectOf(labels.FromStrings("job", job, "node", "node-2")); got != want {
+			t.Errorf("job %s: got the node %q, want %q", job, got, want)
 		}
 	}
 }

@@ -195,8 +195,15 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	o.addOrigins(reply.Origins[sentAs])
 }
 
-// addOrigins adds the distinct origins of one node.
+// maxOrigins limits the origins of an operation to about 40 MiB. 150,000 pods that are replaced ten times a day stay below it.
+const maxOrigins = 2 << 20
+
+// addOrigins adds the distinct origins of one node. If they are too many to compare, any series may have moved.
 func (o *seriesOperation) addOrigins(hashes []uint64) {
+	if len(hashes) >= eval.MaxOrigins || len(o.origins)+len(hashes) > maxOrigins {
+		o.outcome.Moved = true
+		return
+	}
 	if o.origins == nil && len(hashes) > 0 {
 		o.origins = map[uint64]bool{}
 	}

@@ -88,7 +88,7 @@ func (s *Session) evaluate(ctx context.Context, text string, start, end time.Tim
 		view := s.evaluator.resolver.View
 		moved, ok := errors.AsType[*movedError](err)
 		if !ok || slices.Contains(view.Moved, moved.metric) {
-			return result, err
+			return result, explainMoved(err, view.Moved)
 		}
 		view.Moved = append(slices.Clip(view.Moved), moved.metric)
 		s = s.querier().in(view).session

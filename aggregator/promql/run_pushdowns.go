@@ -2,6 +2,7 @@ package promql
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -46,6 +47,14 @@ type part struct {
 type movedError struct{ metric string }
 
 func (e *movedError) Error() string { return "a series of " + e.metric + " has moved between nodes" }
+
+// explainMoved adds a cause to the error of a query that had to read the samples of moved metrics. It returns nil for nil.
+func explainMoved(err error, moved []string) error {
+	if err == nil || len(moved) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w; nodes could not aggregate %s, because several may have series with the same instance, job, namespace and pod", err, moved[0])
+}
 
 // runPushdowns sets the results of some pushdowns. The nodes compute the steps that are not cached.
 func (q *querier) runPushdowns(ctx context.Context, all []*pushdown) error {

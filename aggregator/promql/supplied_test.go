@@ -21,7 +21,7 @@ var notSupplied = map[string][]string{
 	"kube-state-metrics 2 has renamed them to `kube_horizontalpodautoscaler_*`": {"kube_hpa_*"},
 	"agents do not keep them from cAdvisor":                                     {"container_cpu_load_average_10s", "container_last_seen", "container_memory_failcnt"},
 	"current kubelets no longer have them":                                      {"kubelet_node_config_error", "storage_operation_errors_total"},
-	"they are about other programs, such as Prometheus itself":                  {"keda_*", "nginx_*", "prometheus_*"},
+	"they are about other programs, which need [scraping](applications.md)":     {"keda_*", "nginx_*", "prometheus_*"},
 }
 
 // All metrics that well-known dashboards and clients ask for are supplied, or known not to

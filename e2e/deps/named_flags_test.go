@@ -19,6 +19,7 @@ var othersFlags = map[string][]string{
 	"kubectl": {
 		"as", "as-group", "certificate-authority", "clusterrole", "serviceaccount", "dry-run", "field-selector", "from-file", "from-literal", "group", "ignore-not-found", "patch-file", "previous", "raw", "replicas", "server",
 		"show-labels", "show-managed-fields", "show-swap", "subresource", "timeout", "tls-server-name", "type",
+		"resource", "resource-name", "role", "verb",
 	},
 	"MariaDB and MySQL": {
 		"auth-root-authentication-method", "bind-address", "datadir", "default-time-zone", "initialize-insecure",

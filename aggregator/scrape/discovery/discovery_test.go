@@ -308,6 +308,17 @@ func TestLimitsOfATenant(t *testing.T) {
 	})
 }
 
+func TestSlowPatternsCountTowardsTheLimit(t *testing.T) {
+	withDiscovery(t, func(f *fixture) {
+		rules := strings.Repeat(`{"action": "drop", "regex": "[^/]"},`, 16)
+		for i := range 20 {
+			f.SetMonitor(newMonitor("shop", fmt.Sprintf("m%02d", i), "web", "", `"metricRelabelings": [`+strings.TrimSuffix(rules, ",")+`],`))
+		}
+		f.wantReason("serviceMonitor/shop/m00/0", "no Service")
+		f.wantReason("serviceMonitor/shop/m19", "with their compiled patterns")
+	})
+}
+
 func TestReportOfATenant(t *testing.T) {
 	withDiscovery(t, func(f *fixture) {
 		for _, namespace := range []string{"bank", "shop"} {

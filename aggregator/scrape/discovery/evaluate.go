@@ -143,15 +143,15 @@ func (d *Discovery) parseMonitors(ns *namespace) {
 	})
 	trusted := d.cfg.Trusts(ns.name)
 	var monitors []*monitor.Monitor
-	weight := 0
+	weight, full := 0, false
 	for i, o := range objects {
-		fits := func() bool { return trusted || i < maxMonitors && weight+o.weight <= maxWeight }
+		fits := func() bool { return trusted || !full && i < maxMonitors && weight+o.weight <= maxWeight }
 		if o.parsed == nil && fits() {
 			o.parsed = monitor.New(&d.cfg.Config, o.Object)
 			o.weight = o.parsed.Weight
 		}
 		if !fits() {
-			o.parsed = nil
+			o.parsed, full = nil, true // Parsing the rest would take time, too.
 			monitors = append(monitors, monitor.Refused(o.Object, errTooManyMonitors))
 			continue
 		}

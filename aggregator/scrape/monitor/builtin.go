@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -86,6 +87,11 @@ func components() []component {
 		},
 		{job: targets.CoreDNS, label: "k8s-app", value: "kube-dns", port: 9153, portName: "metrics", metrics: `coredns_.+`},
 	}
+}
+
+// isComponentPort reports whether a component serves its metrics at a port by default.
+func isComponentPort(port int32) bool {
+	return slices.ContainsFunc(components(), func(c component) bool { return c.port == port })
 }
 
 // ControlPlane returns the built-in monitors of the control plane and of CoreDNS.

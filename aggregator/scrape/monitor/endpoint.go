@@ -20,6 +20,8 @@ const (
 	defaultTimeout = 10 * time.Second
 	// maxCompilation limits [expression.Size.Compilation] for a monitor of an untrusted namespace. That takes about 0.1 s.
 	maxCompilation = 8 << 20
+	// compilationPerByte converts it to [Monitor.Weight], so that the monitors of a namespace take less than a second.
+	compilationPerByte = 16
 )
 
 // An endpoint holds the settings of a pool that determine its targets.

@@ -43,7 +43,7 @@ type Monitor struct {
 	Notes []string
 	// TargetLimit is the most targets that each pool may have, or 0.
 	TargetLimit int
-	// Weight estimates its memory, in bytes.
+	// Weight estimates its memory in bytes, and includes a charge for compiling its patterns.
 	Weight int
 
 	cfg     *Config
@@ -102,6 +102,7 @@ func (m *Monitor) parse(o *Object) error {
 		m.Pools = append(m.Pools, p)
 		m.Weight += p.Weight + p.relabeler.Bytes()
 	}
+	m.Weight += int(min(m.patterns.Compilation, maxCompilation)) / compilationPerByte
 	return nil
 }
 

@@ -263,6 +263,11 @@ func TestControlPlane(t *testing.T) {
 	scheduler.Loopback = true
 	wantPart(t, describe(scheduler, nil, ControlPlane(testConfig)...), "listens only at the loopback address")
 
+	etcd := static("etcd", Port{"client", 2379, "TCP"})
+	etcd.Loopback = true
+	ofClients := parse(t, PodMonitor, SystemNamespace, `{podMetricsEndpoints: [{port: client}]}`)
+	wantPart(t, describe(etcd, nil, ofClients), "http://10.0.0.1:2379/metrics")
+
 	imitation := static("kube-apiserver")
 	imitation.Namespace = "shop"
 	wantPart(t, describe(imitation, nil, ControlPlane(testConfig)...), "")

@@ -139,7 +139,7 @@ func (p *Pool) target(c *candidate) (*targets.Target, error) {
 	}
 	t.URL = u.String()
 	t.Token = p.auth.token && !confined && u.Scheme == "https"
-	if pod.Loopback && u.Hostname() == pod.IP.String() {
+	if pod.Loopback && u.Host == address(pod.IP, c.port.Number) && (m.Kind == Builtin || isComponentPort(c.port.Number)) {
 		return nil, errLoopback
 	}
 	if confined {

@@ -22,14 +22,22 @@ func (o *Operation) needsWholeSeries() bool {
 	return o.Scraped && o.Kind == Aggregate && !sumsRates
 }
 
+// MaxOrigins limits the origins that a node reports for an operation, so that its report fits in a frame. A node that
+// reaches the limit may have others.
+const MaxOrigins = 8192
+
 // An originSet holds the distinct origins of some series. An origin is a hash of the labels that identify a target. If
 // two nodes have the same one, they may have parts of the same series.
 type originSet struct {
+	// hashes has at most [MaxOrigins] elements.
 	hashes map[uint64]bool
 	buffer []byte
 }
 
 func (s *originSet) add(series labels.Labels) {
+	if len(s.hashes) == MaxOrigins {
+		return
+	}
 	var hash uint64
 	hash, s.buffer = series.HashForLabels(s.buffer, "instance", "job", model.NamespaceLabel, model.PodLabel) // They are sorted.
 	if s.hashes == nil {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
@@ -33,5 +35,15 @@ func TestJoinPoints(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestOriginsAreLimited(t *testing.T) {
+	var origins originSet
+	for i := range 2 * MaxOrigins {
+		origins.add(labels.FromStrings("pod", fmt.Sprint(i)))
+	}
+	if got := len(origins.sorted()); got != MaxOrigins {
+		t.Errorf("got %d origins, want %d", got, MaxOrigins)
 	}
 }

@@ -52,7 +52,7 @@ type Outcome struct {
 	Disabled map[string]map[labelled.Source]period.Set
 	// Skipped lists the nodes that returned nothing because of [Operation.OnlyEnabled], sorted by name.
 	Skipped []string
-	// Moved is set if two nodes have reported the same origin. The caller must then compute the result from the points.
+	// Moved is set if two nodes may have the same origin. The caller must then compute the result from the points.
 	Moved bool
 }
 

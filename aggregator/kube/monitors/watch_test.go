@@ -1,0 +1,86 @@
+package monitors
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/client-go/dynamic"
+	typed "k8s.io/client-go/kubernetes/typed/core/v1"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+)
+
+func annotatedService(namespace string) *corev1.Service {
+	return &corev1.Service{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web", Annotations: map[string]string{"prometheus.io/scrape": "true"}},
+		Spec: corev1.ServiceSpec{
+			Selector: map[string]string{"app": "web"},
+			Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080), Protocol: corev1.ProtocolTCP}},
+		},
+	}
+}
+
+// The API server of this test lacks the definitions of the monitors.
+func TestAnnotationsWorkWithoutDefinitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api, log := watchertest.New(t), slog.New(slog.DiscardHandler)
+		api.Set(annotatedService("shop"), annotatedService("unserved"))
+		cfg := discovery.Config{Config: monitor.Config{Interval: time.Minute}, Annotations: true}
+		d, client := discovery.New(cfg, log), api.Config()
+		w := New(Config{
+			Discovery: d, Services: typed.NewForConfigOrDie(client).Services(""), Custom: dynamic.NewForConfigOrDie(client),
+			Served: []string{"shop"}, Trusts: cfg.Trusts,
+		}, watcher.NewMetrics(prometheus.NewRegistry()), log)
+		noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
+		var running sync.WaitGroup
+		running.Go(func() { w.Run(t.Context()) })
+		running.Go(func() { d.Run(t.Context(), noKeys) })
+		t.Cleanup(running.Wait)
+
+		item := func(p *corev1.Pod) PodItem {
+			converted, _ := w.Pods().Convert(p)
+			return converted
+		}
+		want := func(urls string) {
+			t.Helper()
+			time.Sleep(time.Minute)
+			var got []string
+			for _, target := range d.Update("node-1").List.Targets {
+				got = append(got, target.URL)
+			}
+			if err := d.Err(); err != nil || strings.Join(got, " ") != urls {
+				t.Errorf("got %v and %v, want %q", got, err, urls)
+			}
+		}
+		w.Pods().Replace([]PodItem{item(runningPod("shop")), item(runningPod("unserved"))})
+		want("http://10.0.0.1:8080/metrics")
+
+		api.SetDown(true)
+		time.Sleep(time.Minute)
+		if got := fmt.Sprint(d.Err()); !strings.Contains(got, "the watch of services fails") {
+			t.Errorf("without the API server: got %s", got)
+		}
+		api.SetDown(false)
+		time.Sleep(time.Minute)
+		want("http://10.0.0.1:8080/metrics")
+
+		finished := runningPod("shop")
+		finished.Status.Phase = corev1.PodSucceeded
+		w.Pods().Set(item(finished))
+		want("")
+	})
+}

@@ -30,6 +30,7 @@ data:
     .:5353 {
       errors
       ready :8181
+      prometheus :9153
       kubernetes {{.Domain}} in-addr.arpa ip6.arpa {
         pods verified
         ttl 5
@@ -63,6 +64,7 @@ spec:
         ports:
         - {name: dns, containerPort: 5353, protocol: UDP}
         - {name: dns-tcp, containerPort: 5353, protocol: TCP}
+        - {name: metrics, containerPort: 9153, protocol: TCP}
         readinessProbe:
           httpGet: {path: /ready, port: 8181}
           periodSeconds: 1

@@ -141,7 +141,7 @@ test-release: release ## build a release and test it, as root
 	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(TEST) -count=1 -run '^TestRelease$$' ./manifests
 
 # Each of these tests starts its own cluster. The longest come first, so that all lanes end together.
-CLUSTER_TESTS := TestRollcall TestMetricsAPI TestAlerts TestPastStays TestHelm TestSources TestStates TestChart \
+CLUSTER_TESTS := TestRollcall TestMetricsAPI TestAlerts TestPastStays TestHelm TestSources TestScrape TestStates TestChart \
 	TestLongRetention TestSilences TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
 test-cluster: ## run all other tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
 	@$(MAKE) --no-print-directory --keep-going -j $(CLUSTERS) $(CLUSTER_TESTS) test-cluster-others

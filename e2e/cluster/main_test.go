@@ -50,7 +50,7 @@ func images() (all build.Choice) {
 	measures := selected("TestWholeStack") && os.Getenv(stackVariable) != ""
 	all.MetricsServer = measures || anySelected("TestMetricsAPI", "TestWithoutAgents")
 	all.Clients = measures || anySelected("TestAlerts", "TestSilences", "TestChart", "TestHelm", "TestThroughAPIServer", "TestWithoutAgents")
-	upgrades := anySelected("TestHelm", "TestLongRetention", "TestPastStays", "TestRollcall")
+	upgrades := anySelected("TestHelm", "TestLongRetention", "TestPastStays", "TestRollcall", "TestScrape")
 	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSilences", "TestSmoke", "TestSources", "TestStates", "TestThroughAPIServer") {
 		all.Tags = append(all.Tags, oldTag)
 	}

@@ -105,15 +105,20 @@ func (w *witness) events() {
 	}
 }
 
-// tenants checks that a tenant gets the events of its namespace, and their messages only with the
-// right to read events.
-func (w *witness) tenants() {
+// tenantClient returns a client for the port 8443 of an aggregator.
+func (e *env) tenantClient() *http.Client {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(w.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.ca\.crt}`)))
-	client := &http.Client{Timeout: time.Minute, Transport: &http.Transport{
+	roots.AppendCertsFromPEM([]byte(e.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.ca\.crt}`)))
+	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{
 		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: serviceOfRollcall + "." + rollcall + ".svc"},
 		DisableKeepAlives: true,
 	}}
+}
+
+// tenants checks that a tenant gets the events of its namespace, and their messages only with the
+// right to read events.
+func (w *witness) tenants() {
+	client := w.tenantClient()
 	address := "https://" + w.ip + ":8443/api/v1/event"
 	for account, mayRead := range map[string]bool{"viewer": true, "reader": false} {
 		token := strings.TrimSpace(w.kubectl(nil, "create", "token", "--namespace=shop", account))

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"net/url"
+	"slices"
+	"time"
+)
+
+// maxMissed is how many scrapes of a target the update of an agent may cost.
+const maxMissed = 2
+
+// compareSeries compares the names and labels of all scraped series at a time. It queries one metric at a time,
+// because the API server's 20,000 series together exceed --node-budget.
+func (s *scraping) compareSeries(at time.Time) {
+	listed := s.metricNames(s.url, at)
+	names := slices.Concat(listed, s.metricNames(s.prometheus, at))
+	slices.Sort(names)
+	names = slices.Compact(names)
+	compared := 0
+	for _, name := range names {
+		query := fmt.Sprintf("{__name__=%q,%s}", name, scrapedJobs)
+		ours, warnings := s.evaluate(s.url, query, at, at, monitorInterval)
+		theirs, _ := s.evaluate(s.prometheus, query, at.Add(-skew), at.Add(skew), monitorInterval)
+		compared += len(ours)
+		if len(ours) > 0 && !slices.Contains(listed, name) {
+			s.Errorf("%s is not among the values of __name__", name)
+		}
+		missing, surplus := differingSeries(ours, theirs)
+		if len(missing)+len(surplus)+len(warnings) > 0 {
+			s.Errorf("%s: %d series are missing: %.500s\n%d are not in Prometheus: %.500s\nwarnings %q",
+				name, len(missing), fmt.Sprint(missing), len(surplus), fmt.Sprint(surplus), warnings)
+		}
+	}
+	s.Logf("compared %d series of %d metrics", compared, len(names))
+}
+
+// differingSeries returns the series that only Prometheus has, at all steps within the skew, and those that only Rollcall has.
+func differingSeries(ours, theirs curves) (missing, surplus []string) {
+	const steps = int(2*skew/monitorInterval) + 1
+	for key, values := range theirs {
+		if ours[key] == nil && len(values) == steps {
+			missing = append(missing, key)
+		}
+	}
+	for key := range ours {
+		if theirs[key] == nil {
+			surplus = append(surplus, key)
+		}
+	}
+	return missing, surplus
+}
+
+// metricNames returns the names of the scraped metrics in the window before a time, as Grafana's metric browser does.
+func (s *scraping) metricNames(server string, at time.Time) []string {
+	s.Helper()
+	var r struct{ Data, Warnings []string }
+	address := fmt.Sprintf("%s/api/v1/label/__name__/values?start=%d&end=%d&match[]=%s",
+		server, at.Add(-rateWindow).Unix(), at.Unix(), url.QueryEscape("{"+scrapedJobs+"}"))
+	err := getJSON(s.Context(), plainClient(), address, "", &r)
+	if err != nil || len(r.Data) == 0 || len(r.Warnings) > 0 {
+		s.Errorf("%s: %d names, warnings %q, %v", address, len(r.Data), r.Warnings, err)
+	}
+	return r.Data
+}
+
+// samples returns Rollcall's raw samples of a selector in a period.
+func (s *scraping) samples(selector string, start, end time.Time) (curves, []string) {
+	s.Helper()
+	r, err := queryAt(s.Context(), s.url, fmt.Sprintf("%s[%.0fs]", selector, end.Sub(start).Seconds()), end)
+	if err != nil || len(r.Data.Result) == 0 {
+		s.Errorf("%s: %d series, %v", selector, len(r.Data.Result), err)
+	}
+	return curvesOf(r), r.Warnings
+}
+
+// afterOutage returns the leeway for a period in which agents were down. It counts the scrapes that the windows lack.
+func (s *scraping) afterOutage(start, end time.Time) leeway {
+	all, _ := s.samples("up{"+scrapedJobs+"}", start.Add(-rateWindow-monitorInterval), end)
+	missed := 0
+	for _, values := range all {
+		times := slices.Sorted(maps.Keys(values))
+		scheduled := 1 + int(math.Round((times[len(times)-1]-times[0])/monitorInterval.Seconds()))
+		missed = max(missed, scheduled-len(times))
+	}
+	s.Logf("a target lacks at most %d scrapes", missed)
+	if missed > maxMissed {
+		s.Errorf("want at most %d: %v", maxMissed, all)
+	}
+	return leeway{skew: skew, missed: missed, mayWarn: true}
+}
+
+// A recording has the samples of a period in the past.
+type recording struct {
+	start, end time.Time
+	samples    curves
+}
+
+const recordedSeries = `{__name__=~"up|shop_.+|coredns_dns_.+|apiserver_request_total",` + scrapedJobs + "}"
+
+func (s *scraping) recordSamples(start, end time.Time) recording {
+	samples, _ := s.samples(recordedSeries, start, end)
+	return recording{start, end, samples}
+}
+
+// check checks that Rollcall still returns exactly the recorded samples.
+func (r recording) check(s *scraping) {
+	now, warnings := s.samples(recordedSeries, r.start, r.end)
+	s.Logf("%d series; warnings %q", len(now), warnings)
+	for key, want := range r.samples {
+		if !maps.Equal(now[key], want) {
+			s.Fatalf("%s has %v, and had %v", key, now[key], want)
+		}
+	}
+	if len(now) != len(r.samples) {
+		s.Errorf("there were %d series", len(r.samples))
+	}
+}

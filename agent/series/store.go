@@ -109,7 +109,7 @@ func (s *Store) Append(batch labelled.Batch) {
 	}
 	s.runs[batch.Source], s.now = run{r.since, p}, p.From
 
-	if s.open != nil && !(s.open.spans(p.From) && s.open.Accepts(&batch)) {
+	if s.open != nil && (!s.open.spans(p.From) || !s.open.Accepts(&batch)) {
 		s.closeBlock()
 	}
 	o := s.openAt(p.From)

@@ -105,7 +105,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	timetext.DurationVar(fs, &c.Timeout, "request-timeout", 5*time.Second, "timeout of a request that sets none; at least 2m applies to a query of more than 26 hours of history")
 	timetext.DurationVar(fs, &c.Fanout.NodeTimeout, "node-timeout", 1500*time.Millisecond, "how long the request to one node may make no progress")
 	fs.IntVar(&c.Fanout.InFlight, "in-flight", 256, "maximum number of nodes that one query contacts at a time")
-	fs.Int64Var(&c.Agents.NodeBudget, "node-budget", agents.DefaultNodeBudget, "maximum size of one node's response, in bytes; for a query of more than 26 hours of history, per day")
+	fs.Int64Var(&c.Agents.NodeBudget, "node-budget", agents.DefaultNodeBudget, "maximum size of one node's response, in bytes; for a query of more than 26 hours of history, per day; eight times as much for scraped series")
 	fs.Int64Var(&c.Fanout.QueryBudget, "query-budget", fanout.DefaultQueryBudget, "maximum total size of the responses to one query, and maximum memory of one PromQL query, in bytes")
 	fs.Int64Var(&c.Fanout.ProcessBudget, "process-budget", 0, "maximum total size of the responses to all concurrent queries, in bytes; 0 means 512 MiB or a quarter of the memory limit (GOMEMLIMIT, or the container's), whichever is less")
 	fs.IntVar(&c.StateBudget, "state-budget", 0, "maximum memory for the history of workloads and other objects without a node, in bytes; 0 means 64 MiB for each day of the agents' retention, up to 512 MiB or a fifth of GOMEMLIMIT, and at least 64 MiB")

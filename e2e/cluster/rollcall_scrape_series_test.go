@@ -12,29 +12,25 @@ import (
 // maxMissed is how many scrapes of a target the update of an agent may cost.
 const maxMissed = 2
 
-// compareSeries compares the names and labels of all scraped series at a time. It queries one metric at a time,
-// because the API server's 20,000 series together exceed --node-budget.
+// compareSeries compares the names and labels of all scraped series at a time.
 func (s *scraping) compareSeries(at time.Time) {
-	listed := s.metricNames(s.url, at)
-	names := slices.Concat(listed, s.metricNames(s.prometheus, at))
-	slices.Sort(names)
-	names = slices.Compact(names)
-	compared := 0
-	for _, name := range names {
-		query := fmt.Sprintf("{__name__=%q,%s}", name, scrapedJobs)
-		ours, warnings := s.evaluate(s.url, query, at, at, monitorInterval)
-		theirs, _ := s.evaluate(s.prometheus, query, at.Add(-skew), at.Add(skew), monitorInterval)
-		compared += len(ours)
-		if len(ours) > 0 && !slices.Contains(listed, name) {
-			s.Errorf("%s is not among the values of __name__", name)
-		}
-		missing, surplus := differingSeries(ours, theirs)
-		if len(missing)+len(surplus)+len(warnings) > 0 {
-			s.Errorf("%s: %d series are missing: %.500s\n%d are not in Prometheus: %.500s\nwarnings %q",
-				name, len(missing), fmt.Sprint(missing), len(surplus), fmt.Sprint(surplus), warnings)
-		}
+	const all = "{" + scrapedJobs + "}"
+	ours, warnings := s.evaluate(s.url, all, at, at, monitorInterval)
+	theirs, _ := s.evaluate(s.prometheus, all, at.Add(-skew), at.Add(skew), monitorInterval)
+	missing, surplus := differingSeries(ours, theirs)
+	if len(missing)+len(surplus)+len(warnings) > 0 {
+		s.Errorf("%d series are missing: %.500s\n%d are not in Prometheus: %.500s\nwarnings %q",
+			len(missing), fmt.Sprint(missing), len(surplus), fmt.Sprint(surplus), warnings)
 	}
-	s.Logf("compared %d series of %d metrics", compared, len(names))
+	unlisted, _ := s.evaluate(s.url, "count by (__name__) ("+all+")", at, at, monitorInterval)
+	metrics := len(unlisted)
+	for _, name := range s.metricNames(s.url, at) {
+		delete(unlisted, fmt.Sprint(map[string]string{"__name__": name}))
+	}
+	if metrics == 0 || len(unlisted) > 0 {
+		s.Errorf("of %d metrics, these are not among the values of __name__: %v", metrics, unlisted)
+	}
+	s.Logf("compared %d series of %d metrics", len(ours), metrics)
 }
 
 // differingSeries returns the series that only Prometheus has, at all steps within the skew, and those that only Rollcall has.

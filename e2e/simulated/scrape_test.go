@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -85,6 +86,21 @@ func TestScrapedNamesAndTargets(t *testing.T) {
 		} {
 			c.wantResponse(ok, want, "/api/v1/targets", "namespace", "shop")
 		}
+	})
+}
+
+// An API server has about this many series.
+func TestAllSeriesOfALargeTargetCanBeSelected(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		var text strings.Builder
+		for i := range 20_000 {
+			fmt.Fprintf(&text, "m%d{i=\"%d\", path=%q} 1\n", i%2, i, strings.Repeat("x", 200))
+		}
+		c.monitor(trustedNamespace, "large", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "interval": "1m"}]}`)
+		c.deploy("node-1", trustedNamespace, "large").serves(func(time.Duration) string { return text.String() })
+		c.advance(120)
+		c.wantValue(`max(count by (__name__) ({job="monitoring/large"}))`, 110, "10000")
 	})
 }
 

@@ -11,6 +11,6 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: A target has been down for 15 minutes.
-      description: The scrapes of {{ $value }} of the targets of the job {{ $labels.job }} in {{ $labels.namespace }} fail. Alerts about their metrics cannot start.
+      description: The job {{ $labels.job }} in {{ $labels.namespace }} has {{ $value }} of its targets down. Alerts about their metrics cannot start.
       action: Read the errors with kubectl rollcall targets.
       link: /targets

@@ -48,7 +48,7 @@ func (c *Client) Series(ctx context.Context, node string, r *eval.Request, tail 
 	var err error
 	local := !c.canRun(node, r)
 	if !local {
-		limit := c.budgetFor(r.Period(c.resolution))
+		limit := c.seriesBudget(r)
 		result, err = c.sendSeries(ctx, node, *r, tail, request{limit: limit, reserve: reserve, memory: buffer})
 		local = r.ReadsSummary() && Outcome(err) == coverage.VersionSkew // The agent may not know the metric's name.
 	}

@@ -108,7 +108,7 @@ func (c *Client) fetchSources(ctx context.Context, r *eval.Request, reserve func
 	if len(pieces) == 0 {
 		pieces = []Piece{{local.Name, elapsed}}
 	}
-	limit := inputBudgets * c.budgetFor(input.Period(c.resolution))
+	limit := inputBudgets * c.seriesBudget(&input)
 	memory := new(eval.Memory)
 	local.Sources = memory
 	local.Copy = pieces[len(pieces)-1].Agent != local.Name

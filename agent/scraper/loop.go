@@ -34,10 +34,7 @@ const (
 	maxError = 400
 )
 
-var (
-	errRemoved = errors.New("the target is no longer in the list")
-	errPodGone = errors.New("the kubelet reports no running container of the pod, so another pod may have its address")
-)
+var errPodGone = errors.New("the kubelet reports no running container of the pod, so another pod may have its address")
 
 // settings are all that a scrape depends on. They are immutable.
 type settings struct {
@@ -54,8 +51,10 @@ type loop struct {
 	settings atomic.Pointer[settings]
 	status   atomic.Pointer[targets.Status]
 	catalog  atomic.Pointer[catalog] // nil until the first scrape
-	stop     context.CancelCauseFunc
-	done     chan struct{}
+	// orphans has the stale markers of a removed target with the same labels; see [Scraper.endSeries].
+	orphans atomic.Pointer[[]labelled.Sample]
+	stop    context.CancelFunc
+	done    chan struct{}
 
 	// Only the loop's goroutine uses these.
 	cache   *cache
@@ -76,10 +75,9 @@ type catalog struct {
 	metrics []targets.Metric
 }
 
-// run scrapes until ctx is done. If the cause is [errRemoved], it ends the target's series.
+// run scrapes until ctx is done.
 func (l *loop) run(ctx context.Context) {
 	defer close(l.done)
-	defer l.cache.account.close()
 	for {
 		due := l.nextScrape(time.Now())
 		if !sleep.For(ctx, time.Until(due)) {
@@ -94,9 +92,6 @@ func (l *loop) run(ctx context.Context) {
 	if l.client != nil {
 		l.client.CloseIdleConnections()
 	}
-	if errors.Is(context.Cause(ctx), errRemoved) {
-		l.end()
-	}
 }
 
 // nextScrape returns the first time of the schedule after now. Every agent of the node has the same schedule.
@@ -108,17 +103,34 @@ func (l *loop) nextScrape(now time.Time) time.Time {
 	return time.UnixMilli((now.UnixMilli()-offset)/interval*interval + interval + offset)
 }
 
-// end ends all series of the target, and returns its share of the budget.
-func (l *loop) end() {
-	now := time.Now()
-	t := max(now.UnixMilli(), l.last.UnixMilli()+1)
+// end returns the stale markers of all the target's series, and frees its share of the budget.
+func (l *loop) end() []labelled.Sample {
+	t := max(time.Now().UnixMilli(), l.last.UnixMilli()+1)
 	markers := l.cache.abort(nil, t)
 	for _, report := range l.reports {
 		markers = append(markers, staleMarker(report, t))
 	}
 	l.reports = nil
 	l.cache.release()
-	l.scraper.env.Store.AddScraped(now, markers)
+	return l.appendOrphans(markers, t)
+}
+
+// appendOrphans appends a stale marker, at the time t or later, for each orphan that some samples lack.
+func (l *loop) appendOrphans(samples []labelled.Sample, t int64) []labelled.Sample {
+	orphans := l.orphans.Swap(nil)
+	if orphans == nil {
+		return samples
+	}
+	present := make(map[labels.Labels]bool, len(samples))
+	for _, s := range samples {
+		present[s.Labels] = true
+	}
+	for _, marker := range *orphans {
+		if !present[marker.Labels] {
+			samples = append(samples, staleMarker(marker.Labels, max(t, marker.T)))
+		}
+	}
+	return samples
 }
 
 // scrape scrapes the target once, and stores the result with the time at.
@@ -126,7 +138,7 @@ func (l *loop) scrape(ctx context.Context, at time.Time) {
 	s := l.settings.Load()
 	authorization, err := l.scraper.authorization(s)
 	if s.skipped != nil {
-		l.end()
+		l.scraper.env.Store.AddScraped(time.Now(), l.end())
 	}
 	if err := cmp.Or(s.skipped, err, l.scraper.awaitSummary()); err != nil {
 		l.status.Store(&targets.Status{ID: l.id, Health: targets.HealthUnknown, Error: err.Error()})
@@ -224,7 +236,7 @@ func (l *loop) store(s *settings, r *reading, took time.Duration, failure error)
 			l.cache.release()
 		}
 	}
-	l.scraper.env.Store.AddScraped(time.Now(), samples)
+	l.scraper.env.Store.AddScraped(time.Now(), l.appendOrphans(samples, t))
 	l.status.Store(status)
 	l.scraper.metrics.observe(status)
 	if l.catalog.Load() == nil || failure == nil && r.added > 0 || len(l.cache.series) != before {

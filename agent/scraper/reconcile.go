@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -22,11 +24,14 @@ func (s *Scraper) reconcile(ctx context.Context) {
 		wanted[t.ID()] = t
 	}
 	compiled := s.unchangedRules(u.List)
+	ended := map[*targets.Target][]labelled.Sample{}
 	for id, l := range s.loops {
 		// Its budget depends on whether a target is confined.
 		if t := wanted[id]; t == nil || t.Confined != l.settings.Load().target.Confined {
-			l.stop(errRemoved)
+			l.stop()
 			<-l.done // A new target may have the same series.
+			ended[l.settings.Load().target] = l.end()
+			l.cache.account.close()
 			s.mu.Lock()
 			delete(s.loops, id)
 			s.mu.Unlock()
@@ -41,6 +46,21 @@ func (s *Scraper) reconcile(ctx context.Context) {
 			l.settings.Store(s.settingsOf(t, &u, compiled))
 		}
 	}
+	for t, markers := range ended {
+		s.endSeries(t, markers)
+	}
+}
+
+// endSeries stores the stale markers of a removed target. If another target has the same labels, as after a monitor's
+// endpoints were reordered, its next scrape decides which series end.
+func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample) {
+	for _, l := range s.loops {
+		t := l.settings.Load().target
+		if t.Labels == removed.Labels && t.Interval <= labelled.ScrapedLifetime && l.orphans.CompareAndSwap(nil, &markers) {
+			return
+		}
+	}
+	s.env.Store.AddScraped(time.Now(), markers)
 }
 
 // unchangedRules returns the compiled rules of the running pools that are the same in a list, by pool.
@@ -68,7 +88,7 @@ func (s *Scraper) start(ctx context.Context, id string, of *settings) {
 		status.Error = of.skipped.Error()
 	}
 	l.status.Store(status)
-	ctx, l.stop = context.WithCancelCause(ctx)
+	ctx, l.stop = context.WithCancel(ctx)
 	s.mu.Lock()
 	s.loops[id] = l
 	s.mu.Unlock()

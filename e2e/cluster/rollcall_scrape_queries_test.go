@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"time"
 )
@@ -104,7 +105,7 @@ func curvesOf(r promResult) curves {
 	return all
 }
 
-// evaluate returns the result of a range query, and its warnings.
+// evaluate returns the result of a range query, and its warnings about the time since scraping began.
 func (s *scraping) evaluate(server, query string, start, end time.Time, step time.Duration) (curves, []string) {
 	s.Helper()
 	var r promResult
@@ -112,7 +113,20 @@ func (s *scraping) evaluate(server, query string, start, end time.Time, step tim
 	if err := getJSON(s.Context(), plainClient(), address, "", &r); err != nil {
 		s.Error(err)
 	}
-	return curvesOf(r), r.Warnings
+	return curvesOf(r), slices.DeleteFunc(r.Warnings, s.isAboutTheStart)
+}
+
+var endOfGap = regexp.MustCompile(`lacks series of source scrape .* between \S+ and (\S+): `)
+
+// isAboutTheStart reports whether a warning is about the time in which the first agents had no targets. That time is within
+// the lookback of the first five minutes.
+func (s *scraping) isAboutTheStart(warning string) bool {
+	found := endOfGap.FindStringSubmatch(warning)
+	if found == nil {
+		return false
+	}
+	end, err := time.Parse(time.RFC3339, found[1])
+	return err == nil && end.Before(s.began.Add(monitorInterval))
 }
 
 // compareQueries compares all panels at each step of a period.

@@ -74,7 +74,7 @@ func (s *scraping) samples(selector string, start, end time.Time) (curves, []str
 
 // afterOutage returns the leeway for a period in which agents were down. It counts the scrapes that the windows lack.
 func (s *scraping) afterOutage(start, end time.Time) leeway {
-	all, _ := s.samples("up{"+scrapedJobs+"}", start.Add(-rateWindow-monitorInterval), end)
+	all, warnings := s.samples("up{"+scrapedJobs+"}", start.Add(-rateWindow-monitorInterval), end)
 	missed := 0
 	for _, values := range all {
 		times := slices.Sorted(maps.Keys(values))
@@ -82,8 +82,8 @@ func (s *scraping) afterOutage(start, end time.Time) leeway {
 		missed = max(missed, scheduled-len(times))
 	}
 	s.Logf("a target lacks at most %d scrapes", missed)
-	if missed > maxMissed {
-		s.Errorf("want at most %d: %v", maxMissed, all)
+	if missed > maxMissed || missed > 0 && len(warnings) == 0 {
+		s.Errorf("want at most %d, with a warning; got %q and %v", maxMissed, warnings, all)
 	}
 	return leeway{skew: skew, missed: missed, mayWarn: true}
 }
@@ -92,19 +92,22 @@ func (s *scraping) afterOutage(start, end time.Time) leeway {
 type recording struct {
 	start, end time.Time
 	samples    curves
+	warned     bool
 }
 
 const recordedSeries = `{__name__=~"up|shop_.+|coredns_dns_.+|apiserver_request_total",` + scrapedJobs + "}"
 
 func (s *scraping) recordSamples(start, end time.Time) recording {
-	samples, _ := s.samples(recordedSeries, start, end)
-	return recording{start, end, samples}
+	samples, warnings := s.samples(recordedSeries, start, end)
+	return recording{start, end, samples, len(warnings) > 0}
 }
 
 // check checks that Rollcall still returns exactly the recorded samples.
 func (r recording) check(s *scraping) {
 	now, warnings := s.samples(recordedSeries, r.start, r.end)
-	s.Logf("%d series; warnings %q", len(now), warnings)
+	if warned := len(warnings) > 0; warned != r.warned {
+		s.Errorf("got the warnings %q, want any: %v", warnings, r.warned)
+	}
 	for key, want := range r.samples {
 		if !maps.Equal(now[key], want) {
 			s.Fatalf("%s has %v, and had %v", key, now[key], want)

@@ -43,7 +43,8 @@ func TestScrape(t *testing.T) {
 	s.grantSecret()
 	s.awaitTargets(s.prometheus, monitoredPools())
 	s.awaitTargets(s.url, monitoredPools())
-	steady := time.Now().Add(rateWindow + queryStep).Truncate(queryStep)
+	s.began = time.Now()
+	steady := s.began.Add(rateWindow + queryStep).Truncate(queryStep)
 	s.step("wrong port", (*scraping).checkWrongPort)
 	s.step("token", (*scraping).checkToken)
 	s.step("targets", (*scraping).compareTargets)
@@ -90,6 +91,8 @@ func TestScrape(t *testing.T) {
 // A scraping is an install of Rollcall beside a Prometheus with the same targets.
 type scraping struct {
 	*fleet
+	// began is a time by which all targets had been scraped.
+	began time.Time
 	// ip and url are those of the aggregator on the node that stays.
 	ip, url    string
 	prometheus string

@@ -138,6 +138,38 @@ func TestSlowlyScrapedSeriesLastFiveMinutes(t *testing.T) {
 	})
 }
 
+func TestMissedScrapeIsReportedWhileItMatters(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a")
+		c.advance(400)
+		c.terminate("node-1")
+		c.advance(430)
+		c.nodes["node-1"].restart(true)
+		c.advance(800)
+		for _, query := range []string{"sum(http_requests_total)", "http_requests_total"} {
+			c.wantResponse(http.StatusServiceUnavailable, "node-1", strictInstantPath, "query", query, "time", c.at(690))
+			c.wantResponse(http.StatusOK, "success", strictInstantPath, "query", query, "time", c.at(790))
+		}
+	})
+}
+
+func TestSeriesContinueWhenATargetIsReplaced(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		web := c.deploy("node-1", "shop", "a")
+		web.serves(func(time.Duration) string { return "lasting 1\nending 1\n" })
+		c.advance(300)
+		web.serves(func(time.Duration) string { return "lasting 1\n" })
+		c.monitor("shop", "web", `{"selector": {}, "podMetricsEndpoints": [{"port": "other"}, {"port": "http"}]}`)
+		c.advance(400)
+		for second := int64(298); second < 340; second += 2 {
+			c.wantValue(`lasting * on (pod) up{namespace="shop"}`, second, "1")
+		}
+		c.wantValue(`ending`, 340, "")
+	})
+}
+
 func TestTenantCannotForgeSeries(t *testing.T) {
 	t.Parallel()
 	withScraping(t, func(c *churn) {

@@ -27,6 +27,7 @@ func annotated(cfg *Config, job, object string) *Monitor {
 		{Action: "labelmap", Regex: annotation + "param_(.+)", Replacement: new(paramPrefix + "$1")},
 		{Action: "labelmap", Regex: metaPrefix + object + "_label_(.+)"},
 		{SourceLabels: []string{metaPrefix + "namespace"}, TargetLabel: model.NamespaceLabel},
+		{SourceLabels: []string{metaPrefix + "service_name"}, Regex: "(.+)", TargetLabel: "service"},
 		{SourceLabels: []string{metaPrefix + "pod_name"}, TargetLabel: model.PodLabel},
 		{SourceLabels: []string{metaPrefix + "pod_node_name"}, TargetLabel: model.NodeLabel},
 	}

@@ -164,6 +164,9 @@ func (o *Operation) bounds() (start, end int64) {
 // Period returns the time of the points that the operation uses.
 func (o *Operation) Period() period.Period {
 	start, end := o.bounds()
+	if o.Scraped && o.DefaultLookback && o.Lookback > 0 {
+		start -= max(0, labelled.ScrapedLifetime-o.Lookback).Milliseconds()
+	}
 	return period.Period{From: start / 1000, To: end/1000 + 1}
 }
 

@@ -36,6 +36,8 @@ type targetsData struct {
 	Dropped       []target `json:"droppedTargets"`
 	// Monitors, which Prometheus lacks, is nil if scraping is off.
 	Monitors []*discovery.Pool `json:"monitors,omitzero"`
+	// LeftOut describes the monitors and targets that the caller may not see.
+	LeftOut []string `json:"leftOut,omitempty"`
 }
 
 // targets serves /api/v1/targets. The parameter namespace limits it to the scraped targets of that namespace's pods.

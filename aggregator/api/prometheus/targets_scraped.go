@@ -33,6 +33,7 @@ type scraped struct {
 	LastScrapeDuration float64 `json:"lastScrapeDuration"`
 
 	// Prometheus lacks these.
+	Confined       bool            `json:"confined,omitempty"`
 	Series         int             `json:"series"`
 	LargestMetrics []targets.Count `json:"largestMetrics,omitempty"`
 	Notes          []string        `json:"notes,omitempty"`
@@ -41,8 +42,8 @@ type scraped struct {
 // scrapeReport describes the monitors and the targets that the caller may see. The parameter namespace selects one.
 func (c *call) scrapeReport(ctx context.Context, s *promql.Session, of delivery.Selection) (delivery.Report, error) {
 	namespace := c.r.FormValue("namespace")
-	pods, err := s.Scope(ctx).Objects(ctx, query.Subject{Pods: true, Namespace: namespace})
-	if err != nil {
+	pods, err := s.Scope(ctx).Samples(ctx, query.Subject{Pods: true, Namespace: namespace})
+	if err := cmp.Or(err, pods.Refusal); err != nil {
 		return delivery.Report{}, err
 	}
 	of.Visible = func(name string) bool { return (namespace == "" || name == namespace) && pods.Has(name) }
@@ -55,6 +56,7 @@ func (c *call) addScraped(ctx context.Context, s *promql.Session, of delivery.Se
 	if err != nil {
 		return nil, err
 	}
+	data.LeftOut = c.leftOut() // The next call would add that the nodes are left out.
 	nodes, err := s.Scope(ctx).Objects(ctx, query.Subject{})
 	if err != nil {
 		return nil, err
@@ -91,7 +93,7 @@ func describeTarget(t *delivery.Target) target {
 		Health: status.Health, LastScrape: status.Scraped,
 		scraped: &scraped{
 			ScrapeURL: t.URL, GlobalURL: t.URL, ScrapeTimeout: timeout, LastError: status.Error, LastScrapeDuration: status.Duration.Seconds(),
-			Series: status.Series, LargestMetrics: status.Largest, Notes: status.Notes,
+			Confined: t.Confined, Series: status.Series, LargestMetrics: status.Largest, Notes: status.Notes,
 		},
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
-	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -39,7 +38,7 @@ func newTargets(o *options) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				r.wide, r.now = o.output == "wide", o.now()
+				r.wide, r.tabular, r.now = o.output == "wide", o.tabular(), o.now()
 				if r.Enabled && len(args) > 0 {
 					err = r.keep(args[0])
 				}
@@ -89,18 +88,21 @@ type targetReport struct {
 	Enabled  bool          `json:"enabled"`
 	Monitors []*scrapePool `json:"monitors"`
 	Warnings []string      `json:"warnings,omitempty"`
+	// LeftOut describes what the caller may not see.
+	LeftOut []string `json:"leftOut,omitempty"`
 
 	namespace string
 	// detailed is set if the report is about one monitor or pod.
 	detailed bool
-	wide     bool
-	now      time.Time
+	// tabular is set if the output omits some targets for brevity.
+	tabular, wide bool
+	now           time.Time
 }
 
 // A scrapePool is an endpoint of a monitor, with its targets.
 type scrapePool struct {
 	discovery.Pool
-	// These count the listed targets by their health, and their series.
+	// These count the targets by their health, and their series. Those that the response omits are unknown.
 	Up      int `json:"up"`
 	Down    int `json:"down"`
 	Unknown int `json:"unknown"`
@@ -133,6 +135,7 @@ type scrapeTarget struct {
 func readTargets(ctx context.Context, c *client.Client, namespace string) (*targetReport, error) {
 	type response struct {
 		Monitors      []*scrapePool
+		LeftOut       []string
 		ActiveTargets []struct {
 			scrapeTarget
 			ScrapePool       string
@@ -143,11 +146,12 @@ func readTargets(ctx context.Context, c *client.Client, namespace string) (*targ
 	if err != nil {
 		return nil, err
 	}
-	r := &targetReport{Enabled: data.Monitors != nil, Monitors: append([]*scrapePool{}, data.Monitors...), Warnings: warnings, namespace: namespace}
+	r := &targetReport{Enabled: data.Monitors != nil, Monitors: append([]*scrapePool{}, data.Monitors...), namespace: namespace}
+	r.Warnings, r.LeftOut = warnings, data.LeftOut
 	byName, endpoints := map[string]*scrapePool{}, map[[2]string]int{}
 	for _, p := range r.Monitors {
 		byName[p.Name] = p
-		p.Listed = []scrapeTarget{}
+		p.Listed, p.Unknown = []scrapeTarget{}, p.Targets
 		p.label = p.reference()
 		endpoints[[2]string{p.Namespace, p.label}]++
 	}
@@ -165,6 +169,7 @@ func readTargets(ctx context.Context, c *client.Client, namespace string) (*targ
 		t.Pod = t.DiscoveredLabels["__meta_kubernetes_pod_name"]
 		t.Node = t.DiscoveredLabels["__meta_kubernetes_pod_node_name"]
 		p.Listed = append(p.Listed, t.scrapeTarget)
+		p.Unknown--
 	}
 	return r, nil
 }
@@ -186,11 +191,12 @@ func (r *targetReport) keep(name string) error {
 	pod := strings.TrimPrefix(name, "pod/")
 	for _, p := range r.Monitors {
 		p.Listed = slices.DeleteFunc(p.Listed, func(t scrapeTarget) bool { return t.Pod != pod })
-		p.Reasons = nil // They are about other pods.
+		p.Reasons, p.Unknown = nil, 0 // They are about other pods.
 	}
 	r.Monitors = slices.DeleteFunc(r.Monitors, func(p *scrapePool) bool { return len(p.Listed) == 0 })
 	if len(r.Monitors) == 0 {
-		return fmt.Errorf("%q is neither a monitor nor a pod with a target in %s; kubectl rollcall targets lists the monitors, and why they skip pods", name, scope(r.namespace))
+		hints := slices.Concat(r.Warnings, []string{"kubectl rollcall targets lists the monitors, and why they skip pods"})
+		return fmt.Errorf("%q is neither a monitor nor a pod with a target in %s; %s", name, scope(r.namespace), printable(strings.Join(hints, "; ")))
 	}
 	return nil
 }
@@ -217,14 +223,13 @@ func (r *targetReport) count() {
 
 // rank is lower for a worse state.
 func (p *scrapePool) rank() int {
-	hasObject := p.Kind == monitor.ServiceMonitor || p.Kind == monitor.PodMonitor
 	switch {
 	case p.Down > 0 || p.Refused:
 		return 0
-	case p.Unknown > 0 || p.Targets == 0 && hasObject:
+	case p.Unknown > 0 || p.Lacking:
 		return 1
 	case p.Targets > 0:
 		return 2
 	}
-	return 3 // Many clusters have no pods for a built-in monitor.
+	return 3
 }

@@ -163,11 +163,14 @@ func (r *targetReport) remarks() (lines []string) {
 		_, n := r.shown(p)
 		omitted += n
 	}
-	if omitted > 0 {
+	if omitted > 0 && r.tabular {
 		lines = append(lines, fmt.Sprintf("Not listed: %s with a note. Name a monitor to see all its targets.", obs.Count(omitted, "further target")))
 	}
 	for _, warning := range r.Warnings {
 		lines = append(lines, "Warning: "+sentence(warning))
+	}
+	for _, text := range r.LeftOut {
+		lines = append(lines, sentence(text))
 	}
 	return lines
 }

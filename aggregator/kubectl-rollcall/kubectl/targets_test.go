@@ -34,18 +34,18 @@ func scrapingAggregator(t *testing.T) string {
 	}
 	const monitors = `
 		{"scrapePool":"builtin/coredns","kind":"Builtin","name":"coredns","reasons":["no pod has the labels"]},
-		{"scrapePool":"podMonitor/shop/mail/0","kind":"PodMonitor","namespace":"shop","name":"mail","targets":6},
+		{"scrapePool":"podMonitor/shop/mail/0","kind":"PodMonitor","namespace":"shop","name":"mail","targets":8},
 		{"scrapePool":"podMonitor/shop/proxy","kind":"PodMonitor","namespace":"shop","name":"proxy","refused":true,"reasons":["proxyUrl is not supported"]},
 		{"scrapePool":"serviceMonitor/shop/cart/0","kind":"ServiceMonitor","namespace":"shop","name":"cart","targets":2,
 			"reasons":["pod shop/cart-2: its relabelings drop the target"],"notes":["the interval is raised to 15s"]},
 		{"scrapePool":"serviceMonitor/shop/cart/1","kind":"ServiceMonitor","namespace":"shop","name":"cart","targets":1},
-		{"scrapePool":"serviceMonitor/shop/db/0","kind":"ServiceMonitor","namespace":"shop","name":"db","reasons":["no Service matches"]}`
+		{"scrapePool":"serviceMonitor/shop/db/0","kind":"ServiceMonitor","namespace":"shop","name":"db","lacking":true,"reasons":["no Service matches"]}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.FormValue("namespace") {
 		case "off":
 			fmt.Fprintf(w, `{"data":{"activeTargets":[%s]}}`, kubelet)
 		case "empty":
-			fmt.Fprint(w, `{"data":{"activeTargets":[],"monitors":[]},"warnings":["changes of services are not seen"]}`)
+			fmt.Fprint(w, `{"data":{"activeTargets":[],"monitors":[],"leftOut":["2 of 3 namespaces are left out"]},"warnings":["changes of services are not seen"]}`)
 		default:
 			fmt.Fprintf(w, `{"data":{"activeTargets":[%s],"monitors":[%s]}}`, strings.Join(all, ","), monitors)
 		}

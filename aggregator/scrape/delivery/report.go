@@ -75,7 +75,7 @@ func (s *Sender) Report(ctx context.Context, of Selection) (Report, error) {
 	}
 	if total := len(r.Targets); total > MaxReported {
 		r.Targets = r.Targets[:MaxReported]
-		r.Warnings = append(r.Warnings, fmt.Sprintf("only %d of %d targets are listed; select a namespace or a scrapePool", MaxReported, total))
+		r.Warnings = append(r.Warnings, fmt.Sprintf("only %d of %d targets are listed; select a namespace, as with kubectl rollcall targets -n", MaxReported, total))
 	}
 	s.setStatuses(ctx, r.Targets)
 	return r, nil

@@ -308,6 +308,36 @@ func TestLimitsOfATenant(t *testing.T) {
 	})
 }
 
+func TestLackingTargets(t *testing.T) {
+	withDiscovery(t, func(f *fixture) {
+		want := func(when string, lacking bool) {
+			t.Helper()
+			time.Sleep(time.Second)
+			for _, p := range f.Report(everything).Pools {
+				if p.Lacking != (lacking && p.Namespace == "shop") {
+					t.Errorf("%s: got %+v", when, p)
+				}
+			}
+		}
+		const dropsB = `"relabelings": [{"action": "drop", "sourceLabels": ["pod"], "regex": "b"}],`
+		f.SetMonitor(newMonitor("shop", "m", "web", "", dropsB))
+		want("no Service", true)
+		f.SetService(newService("shop", "web", "web"))
+		exporter := newPod("shop", "exporter", "web", "node-1")
+		exporter.Containers[0].Image = "node-exporter:1"
+		f.SetPod(exporter)
+		want("only a skipped pod", false)
+		f.SetPod(newPod("shop", "b", "web", "node-1"))
+		want("all others dropped", true)
+		f.SetPod(newPod("shop", "a", "web", "node-1"))
+		want("some dropped", false)
+		onHost := newPod("shop", "c", "web", "node-1")
+		onHost.HostNetwork = true
+		f.SetPod(onHost)
+		want("one refused", true)
+	})
+}
+
 func TestSlowPatternsCountTowardsTheLimit(t *testing.T) {
 	withDiscovery(t, func(f *fixture) {
 		rules := strings.Repeat(`{"action": "drop", "regex": "[^/]"},`, 16)

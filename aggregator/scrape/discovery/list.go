@@ -102,7 +102,7 @@ type load struct{ targets, weight int }
 func (a *assembly) addOnce(p *monitor.Pool, t *targets.Target, scrapedBy map[string]string) error {
 	location := monitor.Location(t)
 	if first, ok := scrapedBy[location]; ok && p.Monitor.Yields() {
-		return fmt.Errorf("skipped, because %s scrapes the same address", first)
+		return fmt.Errorf("%w, because %s scrapes the same address", monitor.ErrSkipped, first)
 	}
 	if err := a.add(p, t); err != nil {
 		return err

@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +35,8 @@ type Pool struct {
 	Targets   int          `json:"targets"`
 	// Refused is set if the specification is not supported or not allowed.
 	Refused bool `json:"refused,omitempty"`
+	// Lacking is set if the pool lacks targets that it is probably meant to have.
+	Lacking bool `json:"lacking,omitempty"`
 	// Reasons explain why the pool has no targets, or why some of the pods that it selects have none.
 	Reasons []string `json:"reasons,omitempty"`
 	// Notes describe how Rollcall departs from the specification.
@@ -42,6 +45,8 @@ type Pool struct {
 	of *monitor.Monitor
 	// without has the pods without a target, by the reason.
 	without map[string]*podCount
+	// excludes is set if its ports or rules exclude a pod. That is a mistake only if they exclude all.
+	excludes bool
 }
 
 type podCount struct {
@@ -147,6 +152,13 @@ func (r *reporter) addResult(of *pod, result monitor.Result) {
 		}
 		return
 	}
+	switch {
+	case p.Kind == monitor.Builtin, errors.Is(result.Err, monitor.ErrSkipped): // kubeadm's defaults exclude some components.
+	case result.Excluded():
+		p.excludes = true
+	default:
+		p.Lacking = true
+	}
 	name := of.Namespace + "/" + of.Name
 	why := result.Err.Error()
 	count := cmp.Or(p.without[why], &podCount{first: name})
@@ -169,12 +181,19 @@ func (r *reporter) explain(p *Pool) {
 		}
 		p.Reasons = append(p.Reasons, pods+": "+why)
 	}
+	if len(reasons) > maxReasons {
+		p.Reasons = append(p.Reasons, "some pods have other reasons")
+	}
 	switch {
 	case p.Targets+len(reasons) > 0:
+		p.Lacking = p.Lacking || p.excludes && p.Targets == 0
 	case p.Kind != monitor.Annotation && !p.of.CoversOnly(r.visible):
 		p.Notes = append(p.Notes, "it also selects in namespaces that are not shown")
 	default:
-		p.Reasons = []string{p.of.WhyNoPods(r.firstService(p.of))}
+		why := p.of.WhyNoPods(r.firstService(p.of))
+		p.Reasons = []string{why.Error()}
+		hasObject := p.Namespace != ""
+		p.Lacking = hasObject && !errors.Is(why, monitor.ErrSkipped)
 	}
 }
 

@@ -199,28 +199,28 @@ func (m *Monitor) SelectsService(s *Service) bool {
 func (m *Monitor) Yields() bool { return m.Kind == Annotation || m.Kind == Builtin }
 
 // WhyNoPods explains why a monitor that is not refused selects no pod, given one of the Services that it selects, or nil.
-func (m *Monitor) WhyNoPods(s *Service) string {
+func (m *Monitor) WhyNoPods(s *Service) error {
 	where := "any namespace"
 	if m.namespaces != nil {
 		where = fmt.Sprintf("%.200s", strings.Join(m.namespaces, ", "))
 	}
 	switch {
 	case m.Kind == Builtin:
-		return "no pod in " + SystemNamespace + " has the labels " + m.selector + "; a managed control plane has no pods"
+		return fmt.Errorf("no pod in %s has the labels %s; a managed control plane has no pods", SystemNamespace, m.selector)
 	case m.Kind == Annotation && s == nil:
-		return "nothing has the annotation " + scrapeAnnotation + "=true"
+		return errors.New("nothing has the annotation " + scrapeAnnotation + "=true")
 	case !m.ofServices:
-		return fmt.Sprintf("no pod with an address in %s matches the selector %q", where, m.selector)
+		return fmt.Errorf("no pod with an address in %s matches the selector %q", where, m.selector)
 	case s == nil:
-		return fmt.Sprintf("no Service in %s matches the selector %q; it must match the labels of the Service, not those of its pods", where, m.selector)
+		return fmt.Errorf("no Service in %s matches the selector %q; it must match the labels of the Service, not those of its pods", where, m.selector)
 	case s.IsAPIServer():
-		return "the API server does not run as a pod in " + SystemNamespace + ", as in a managed cluster"
+		return errors.New("the API server does not run as a pod in " + SystemNamespace + ", as in a managed cluster")
 	case len(s.Selector) == 0 && (s.Labels.Get("k8s-app") == "kubelet" || strings.HasSuffix(s.Name, "kubelet")):
-		return "skipped, because Rollcall reads the kubelets itself"
+		return fmt.Errorf("%w, because Rollcall reads the kubelets itself", ErrSkipped)
 	case len(s.Selector) == 0:
-		return fmt.Sprintf("the Service %s has no selector, and only pods can be scraped", s.Name)
+		return fmt.Errorf("the Service %s has no selector, and only pods can be scraped", s.Name)
 	}
-	return fmt.Sprintf("the Service %s selects no pod with an address", s.Name)
+	return fmt.Errorf("the Service %s selects no pod with an address", s.Name)
 }
 
 // A Pool is an endpoint of a monitor. It is immutable.

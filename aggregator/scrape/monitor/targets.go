@@ -32,6 +32,8 @@ const (
 const MaxCandidates = 32
 
 var (
+	// ErrSkipped means that Rollcall has the metrics of a target in another way.
+	ErrSkipped = errors.New("skipped")
 	// ErrDropped means that a rule of the monitor has dropped a target.
 	ErrDropped = errors.New("its relabelings drop the target")
 
@@ -62,7 +64,12 @@ type Result struct {
 	Pool   *Pool
 	Target *targets.Target
 	Err    error
+	// NoPort is set if the pod lacks the pool's port.
+	NoPort bool
 }
+
+// Excluded reports whether the monitor itself may be meant to leave the pod without a target.
+func (r Result) Excluded() bool { return r.NoPort || errors.Is(r.Err, ErrDropped) }
 
 // TargetsOf returns the results of the bindings that select a pod.
 func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
@@ -79,7 +86,7 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 			return append(all, Result{Pool: b.Pool, Err: errCandidates})
 		}
 		if err != nil {
-			all = append(all, Result{Pool: b.Pool, Err: err})
+			all = append(all, Result{Pool: b.Pool, Err: err, NoPort: true})
 		}
 		for i := range candidates {
 			r := Result{Pool: b.Pool}
@@ -89,7 +96,12 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 			}
 		}
 	}
-	return all
+	// A monitor often selects a second Service of the pod, which lacks the port.
+	scraped := map[*Pool]bool{}
+	for _, r := range all {
+		scraped[r.Pool] = scraped[r.Pool] || r.Target != nil
+	}
+	return slices.DeleteFunc(all, func(r Result) bool { return r.NoPort && scraped[r.Pool] })
 }
 
 // repeats reports whether a result has the same target as another.
@@ -163,11 +175,11 @@ func collectedOtherwise(c *candidate, metricsPath string) error {
 		switch {
 		case c.container != nil && c.container != &c.pod.Containers[i]:
 		case program == "kube-state-metrics":
-			return errors.New("skipped, because Rollcall has the metrics of kube-state-metrics itself")
+			return fmt.Errorf("%w, because Rollcall has the metrics of kube-state-metrics itself", ErrSkipped)
 		case strings.HasSuffix(program, "node-exporter"), strings.HasSuffix(program, "node_exporter"):
-			return errors.New("skipped, because Rollcall has the metrics of node_exporter itself")
+			return fmt.Errorf("%w, because Rollcall has the metrics of node_exporter itself", ErrSkipped)
 		case program == "rollcall-agent" && strings.HasPrefix(metricsPath, "/metrics/"):
-			return errors.New("skipped, because Rollcall has the agent's samples itself")
+			return fmt.Errorf("%w, because Rollcall has the agent's samples itself", ErrSkipped)
 		}
 	}
 	return nil

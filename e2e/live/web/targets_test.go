@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 )
 
@@ -42,7 +43,10 @@ func testTargets(b *tab, s *story) {
 	eval[any](b, `document.querySelector("main input").value = "data"; `+submitted)
 	await(b, heading, "Namespaces")
 	visit(b, s.tenants+"/#/targets")
-	await(b, `document.querySelectorAll("#targets li, .notes li").length`, 1) // only its own monitor, and no warning
+	await(b, `document.querySelectorAll("#targets li, .notes li.bad").length`, 1) // only its own monitor, and no warning
+	b.shows(".notes li.soft", "namespace")
+	eval[any](b, `void fetch("api/v1/targets?namespace=shop", {headers: {Authorization: "Bearer data"}}).then(r => { window.refusal = r.status; })`)
+	await(b, `window.refusal ?? 0`, http.StatusForbidden)
 	eval[any](b, `sessionStorage.clear()`)
 
 	// Aggregators learn the names of metrics some time after the first scrape.

@@ -21,6 +21,7 @@ const inView = 3;
  * @property {string} lastError
  * @property {string} [lastScrape]
  * @property {number} lastScrapeDuration In seconds.
+ * @property {boolean} [confined] All its series have its namespace.
  * @property {number} series
  * @property {{metric: string, series: number}[]} [largestMetrics]
  * @property {string[]} [notes]
@@ -34,6 +35,8 @@ const inView = 3;
  * @property {string} name
  * @property {number} targets
  * @property {boolean} [refused]
+ * @property {boolean} [lacking] It lacks targets that it is probably meant to have.
+ * @property {number} unlisted The number of its targets that the response omits.
  * @property {string[]} [reasons] Why it has no targets, or why some pods have none.
  * @property {string[]} [notes]
  * @property {string} title Its name on the page.
@@ -67,7 +70,7 @@ function monitorsOf({ monitors, activeTargets }) {
     const endpoint = hasSeveral ? `, endpoint ${monitor.scrapePool.split('/').at(-1)}` : '';
     // The order of the words is down, unknown, up.
     const listed = (byPool.get(monitor.scrapePool) ?? []).toSorted((a, b) => a.health.localeCompare(b.health));
-    return { ...monitor, title: fullName(monitor) + endpoint, listed };
+    return { ...monitor, title: fullName(monitor) + endpoint, listed, unlisted: monitor.targets - listed.length };
   });
 }
 
@@ -75,12 +78,10 @@ function monitorsOf({ monitors, activeTargets }) {
  * @param {Monitor} monitor
  * @returns {'critical' | 'warning' | 'good' | 'quiet'} its class
  */
-function levelOf({ refused, listed, targets, namespace, reasons = [] }) {
+function levelOf({ refused, lacking, listed, unlisted, targets }) {
   if (refused || countOf(listed, 'down')) return 'critical';
-  if (listed.some(({ lastError }) => lastError)) return 'warning';
-  if (targets) return 'good';
-  // Many clusters have no pods for a built-in monitor, and Rollcall replaces some exporters.
-  return namespace && !reasons.every(reason => reason.includes('skipped, because')) ? 'warning' : 'quiet';
+  if (lacking || unlisted || listed.some(({ lastError }) => lastError)) return 'warning';
+  return targets ? 'good' : 'quiet';
 }
 
 /**
@@ -177,8 +178,11 @@ export class TargetsView {
     }
     this.monitors = monitorsOf(data);
     this.tools.hidden = false;
-    this.warnings.hidden = !warnings.length;
-    this.warnings.replaceChildren(...warnings.map(text => h('li', { class: 'bad' }, sentence(text))));
+    const { leftOut = [] } = data;
+    this.warnings.hidden = !warnings.length && !leftOut.length;
+    this.warnings.replaceChildren(
+      ...warnings.map(text => h('li', { class: 'bad' }, sentence(text))),
+      ...leftOut.map(text => h('li', { class: 'soft' }, sentence(text))));
     this.showStatus(warnings.length > 0);
     this.draw();
   }
@@ -240,11 +244,12 @@ export class TargetsView {
    * @returns {HTMLElement}
    */
   monitor(monitor) {
-    const { title, kind, listed, refused, reasons = [], notes = [] } = monitor;
+    const { title, kind, listed, unlisted, refused, reasons = [], notes = [] } = monitor;
     const failing = listed.filter(target => target.lastError || target.notes).slice(0, inView);
     const others = listed.filter(target => !failing.includes(target));
     let state = refused ? 'refused' : 'no targets';
     if (listed.length) state = `${countOf(listed, 'up')} of ${listed.length} up, ${count(seriesOf(listed), 'series', 'series')}`;
+    if (unlisted) state = (listed.length ? `${state}, ` : '') + `${count(unlisted, 'target')} not listed`;
     return h('li', { class: levelOf(monitor) },
       h('span', { class: 'type' }, title, h('span', { class: 'message' }, kind === 'Builtin' ? 'Built in' : kind)),
       h('div', {},
@@ -300,8 +305,9 @@ export class TargetsView {
    * @returns {HTMLElement}
    */
   metricLink({ metric, monitor }) {
-    // A target may set the namespace of its series, but rarely their job.
-    return h('a', { href: this.queryURL(selector(metric, monitor.listed, ['job'])) }, metric);
+    // A trusted target may set the namespace of its series, but rarely their job.
+    const isConfined = monitor.listed.every(target => target.confined);
+    return h('a', { href: this.queryURL(selector(metric, monitor.listed, isConfined ? ['namespace', 'job'] : ['job'])) }, metric);
   }
 
   /**

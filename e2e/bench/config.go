@@ -24,6 +24,9 @@ type config struct {
 	dashboardNodes int
 	clusterCopies  int
 
+	scrapingDuration time.Duration
+	scrapingPods     int
+
 	stackDuration             time.Duration
 	stackRules, stackBaseline string
 }
@@ -37,6 +40,8 @@ func (c *config) AddFlags(fs *pflag.FlagSet) {
 	timetext.DurationVar(fs, &c.history, "agentless-history", direct.DefaultRetention, "how long the aggregator collects the history of nodes without agents before it is measured")
 	fs.IntVar(&c.clusterCopies, "copies", manifestCopies, "copies of each node's history in the sizing and the comparisons, at most 2; use 0 for a release without copies")
 	fs.IntVar(&c.dashboardNodes, "dashboard-nodes", 100, "nodes in the cluster for dashboards; copying their history to the peers takes most of the time")
+	timetext.DurationVar(fs, &c.scrapingDuration, "scraping-duration", 15*time.Minute, "how long the part scraping measures, in whole minutes; the default is one block")
+	fs.IntVar(&c.scrapingPods, "scraping-pods", 5, "scraped pods on each node in the part scraping-dashboard")
 	timetext.DurationVar(fs, &c.stackDuration, "stack-duration", 15*time.Minute, "how long the part stack measures beside each kind of peers; the default is one block")
 	fs.StringVar(&c.stackRules, "stack-rules", "", "directory with the PrometheusRule objects for the part stack, such as kube-prometheus' manifests; by default, the peers evaluate Rollcall's rules")
 	fs.StringVar(&c.stackBaseline, "stack-baseline", "", "checkout of another version of Rollcall, which the part stack installs and measures too")
@@ -58,6 +63,12 @@ func (c *config) Validate() error {
 	}
 	if c.clusterCopies < 0 || c.clusterCopies > manifestCopies {
 		errs = append(errs, fmt.Errorf("--copies %d is not between 0 and %d", c.clusterCopies, manifestCopies))
+	}
+	if c.scrapingDuration < replaceEvery || c.scrapingDuration%replaceEvery != 0 {
+		errs = append(errs, fmt.Errorf("--scraping-duration %v is not a positive number of whole minutes", c.scrapingDuration))
+	}
+	if c.scrapingPods < 1 {
+		errs = append(errs, fmt.Errorf("--scraping-pods %d is less than 1", c.scrapingPods))
 	}
 	if c.stackDuration < time.Minute {
 		errs = append(errs, fmt.Errorf("--stack-duration %v is shorter than a minute", c.stackDuration))

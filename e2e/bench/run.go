@@ -50,6 +50,9 @@ var parts = []part{
 	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {
 		return b.measureDashboards(ctx, size{nodes: b.dashboardNodes, pods: 30, realAgents: 1})
 	}},
+	{"scraping", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScraping(ctx) }},
+	{"scraping-disk", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScrapingDisk(ctx) }},
+	{"scraping-dashboard", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScrapingDashboard(ctx) }},
 	{"stack", []peer{prometheusServer, stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureStack(ctx) }},
 }
 

@@ -62,12 +62,15 @@ func New(cfg Config) *Server {
 	trusted.set(1, func(int) object { return trust(cfg.ClientCA, cfg.FrontProxyCA) })
 	agent := newResource(func() runtime.Object { return &appsv1.DaemonSetList{} }, func() object { return &appsv1.DaemonSet{} })
 	agent.set(1, func(int) object { return daemonSet(cfg.Namespace, cfg.Agentless) })
+	services := newResource(func() runtime.Object { return &corev1.ServiceList{} }, func() object { return &corev1.Service{} })
+	services.set(0, nil)
 
 	s.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"major":"1","minor":"36","gitVersion":"v1.36.3"}`)
 	})
 	s.mux.Handle("GET /api/v1/nodes", s.nodes)
 	s.mux.Handle("GET /api/v1/pods", s.pods)
+	s.mux.Handle("GET /api/v1/services", services)
 	s.mux.Handle("GET /api/v1/namespaces/"+trustNamespace+"/configmaps", trusted)
 	s.mux.HandleFunc("GET /api/v1/namespaces/"+trustNamespace+"/configmaps/"+trustName, func(w http.ResponseWriter, r *http.Request) {
 		reply(w, r, http.StatusOK, trust(cfg.ClientCA, cfg.FrontProxyCA))

@@ -38,7 +38,7 @@ func Measure(work func() error, containers ...*Container) (map[*Container]Usage,
 	defer done()
 	var watchers errgroup.Group
 	for i, c := range containers {
-		before, err := c.cpu()
+		before, err := c.CPU()
 		if err != nil {
 			done()
 			return nil, errors.Join(err, watchers.Wait())
@@ -46,7 +46,7 @@ func Measure(work func() error, containers ...*Container) (map[*Container]Usage,
 		began := time.Now()
 		watchers.Go(func() error {
 			peak, peakErr := c.peak(ctx)
-			after, err := c.cpu()
+			after, err := c.CPU()
 			usages[i] = Usage{CPU: after - before, Elapsed: time.Since(began), Peak: peak}
 			return errors.Join(peakErr, err)
 		})
@@ -91,9 +91,9 @@ func (c *Container) peak(ctx context.Context) (int64, error) {
 	}
 }
 
-// cpu returns the CPU time of the program so far. It reads the process's CPU clock, because
+// CPU returns the CPU time of the program so far. It reads the process's CPU clock, because
 // /proc counts ticks of 10 ms, and an idle agent uses only a few of them per minute.
-func (c *Container) cpu() (time.Duration, error) {
+func (c *Container) CPU() (time.Duration, error) {
 	if err := c.Err(); err != nil {
 		return 0, err
 	}

@@ -93,7 +93,7 @@ type namespaceBudget struct {
 	parsing *rate.Limiter
 }
 
-// An account is the share of one target. Only that target's goroutine uses it.
+// An account is the share of one target. It is not safe for concurrent use.
 type account struct {
 	budget    *budget
 	namespace *namespaceBudget // nil unless the target is confined

@@ -56,7 +56,7 @@ type loop struct {
 	stop    context.CancelFunc
 	done    chan struct{}
 
-	// Only the loop's goroutine uses these.
+	// Only the loop's goroutine uses these, until done is closed.
 	cache   *cache
 	current *settings // those of the client and of the cached lines
 	client  *http.Client

@@ -54,13 +54,17 @@ func (s *Scraper) reconcile(ctx context.Context) {
 // endSeries stores the stale markers of a removed target. If another target has the same labels, as after a monitor's
 // endpoints were reordered, its next scrape decides which series end.
 func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample) {
+	var heir *loop
 	for _, l := range s.loops {
 		t := l.settings.Load().target
-		if t.Labels == removed.Labels && t.Interval <= labelled.ScrapedLifetime && l.orphans.CompareAndSwap(nil, &markers) {
-			return
+		// Two paths of one port have the same labels.
+		if t.Labels == removed.Labels && t.Interval <= labelled.ScrapedLifetime && (heir == nil || t.URL == removed.URL) {
+			heir = l
 		}
 	}
-	s.env.Store.AddScraped(time.Now(), markers)
+	if heir == nil || !heir.orphans.CompareAndSwap(nil, &markers) {
+		s.env.Store.AddScraped(time.Now(), markers)
+	}
 }
 
 // unchangedRules returns the compiled rules of the running pools that are the same in a list, by pool.

@@ -144,11 +144,11 @@ func TestMissedScrapeIsReportedWhileItMatters(t *testing.T) {
 		c.deploy("node-1", "shop", "a")
 		c.advance(400)
 		c.terminate("node-1")
-		c.advance(430)
+		c.advance(403) // No slot is missed.
 		c.nodes["node-1"].restart(true)
 		c.advance(800)
 		for _, query := range []string{"sum(http_requests_total)", "http_requests_total"} {
-			c.wantResponse(http.StatusServiceUnavailable, "node-1", strictInstantPath, "query", query, "time", c.at(690))
+			c.wantResponse(http.StatusServiceUnavailable, "node-1", strictInstantPath, "query", query, "time", c.at(680))
 			c.wantResponse(http.StatusOK, "success", strictInstantPath, "query", query, "time", c.at(790))
 		}
 	})
@@ -167,6 +167,24 @@ func TestSeriesContinueWhenATargetIsReplaced(t *testing.T) {
 			c.wantValue(`lasting * on (pod) up{namespace="shop"}`, second, "1")
 		}
 		c.wantValue(`ending`, 340, "")
+	})
+}
+
+func TestSeriesContinueWhenEndpointsAreSwapped(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		scrape := func(first, second string) {
+			const endpoint = `{"port": "http", "path": "/%[1]s", "metricRelabelings": [{"action": "keep", "sourceLabels": ["__name__"], "regex": "%[1]s"}]}`
+			c.monitor("shop", "web", `{"podMetricsEndpoints": [`+fmt.Sprintf(endpoint, first)+","+fmt.Sprintf(endpoint, second)+"]}")
+		}
+		scrape("a", "b")
+		c.deploy("node-1", "shop", "web").serves(func(time.Duration) string { return "a 1\nb 2\n" })
+		c.advance(300)
+		scrape("b", "a")
+		c.advance(400)
+		for second := int64(298); second < 370; second += 2 {
+			c.wantValue(`a + b`, second, "3")
+		}
 	})
 }
 

@@ -195,7 +195,7 @@ func (r *targetReport) keep(name string) error {
 	}
 	r.Monitors = slices.DeleteFunc(r.Monitors, func(p *scrapePool) bool { return len(p.Listed) == 0 })
 	if len(r.Monitors) == 0 {
-		hints := slices.Concat(r.Warnings, []string{"kubectl rollcall targets lists the monitors, and why they skip pods"})
+		hints := slices.Concat(r.Warnings, r.LeftOut, []string{"kubectl rollcall targets lists the monitors, and why they skip pods"})
 		return fmt.Errorf("%q is neither a monitor nor a pod with a target in %s; %s", name, scope(r.namespace), printable(strings.Join(hints, "; ")))
 	}
 	return nil

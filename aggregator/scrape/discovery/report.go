@@ -186,7 +186,7 @@ func (r *reporter) explain(p *Pool) {
 	}
 	switch {
 	case p.Targets+len(reasons) > 0:
-		p.Lacking = p.Lacking || p.excludes && p.Targets == 0
+		p.Lacking = p.Lacking || p.excludes && p.Targets == 0 && p.of.CoversOnly(r.visible)
 	case p.Kind != monitor.Annotation && !p.of.CoversOnly(r.visible):
 		p.Notes = append(p.Notes, "it also selects in namespaces that are not shown")
 	default:

@@ -64,7 +64,7 @@ type Result struct {
 	Pool   *Pool
 	Target *targets.Target
 	Err    error
-	// NoPort is set if the pod lacks the pool's port.
+	// NoPort is set if the pod lacks the port that a monitor names. An annotation is meant for its own pod.
 	NoPort bool
 }
 
@@ -86,7 +86,7 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 			return append(all, Result{Pool: b.Pool, Err: errCandidates})
 		}
 		if err != nil {
-			all = append(all, Result{Pool: b.Pool, Err: err, NoPort: true})
+			all = append(all, Result{Pool: b.Pool, Err: err, NoPort: b.Pool.Monitor.Kind != Annotation})
 		}
 		for i := range candidates {
 			r := Result{Pool: b.Pool}

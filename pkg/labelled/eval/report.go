@@ -176,6 +176,10 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		}
 		c := r.collection(source)
 		disabled, uncopied := r.holes(&c, p)
+		// Even a short pause between the collections of two agents may lose a scrape or a stale marker.
+		if source == labelled.Scrape && len(c.Enabled) > 0 {
+			add(period.Of(c.Enabled.Bounds()).Subtract(c.Enabled).Subtract(disabled), "the agent was restarting, or its last series were not copied", "")
+		}
 		if len(disabled) > 0 {
 			lost := r.lost(source, &c).Intersect(disabled)
 			add(lost.Intersect(r.Sampled), cmp.Or(whyOff, WhyLost), "")

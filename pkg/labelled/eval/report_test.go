@@ -59,3 +59,17 @@ func TestReport(t *testing.T) {
 		})
 	}
 }
+
+func TestShortPauseOfScrapingIsReported(t *testing.T) {
+	whole := period.Period{From: 0, To: 800}
+	both := period.Of(period.Period{From: 0, To: 400}, period.Period{From: 404, To: 800})
+	for source, want := range map[labelled.Source]int{labelled.Scrape: 1, labelled.Proc: 0} {
+		r := Report{Period: whole, Sampled: period.Of(whole), Resolution: 15 * time.Second}
+		r.Collections = []labelled.Collection{{Source: source, Interval: 15 * time.Second, Enabled: both, Stored: both}}
+		o := Operation{Kind: Select, Start: 300_000, End: 500_000, Sources: []labelled.Source{source}}
+		got := r.Uncollected(&o, "node-1", period.Of(whole), "")
+		if len(got) != want || want > 0 && (got[0].From != 400 || got[0].To != 404) {
+			t.Errorf("%s: got %+v, want %d periods", source, got, want)
+		}
+	}
+}

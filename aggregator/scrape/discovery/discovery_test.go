@@ -194,6 +194,8 @@ func TestChangesEqualAList(t *testing.T) {
 				}
 			}
 			f.list(nil, nil, nil)
+			f.mu.Lock()
+			defer f.mu.Unlock()
 			if len(f.namespaces)+len(f.nodes)+len(f.counts) > 0 {
 				f.t.Errorf("seed %d: %d namespaces, %d nodes and %d pools remain", seed, len(f.namespaces), len(f.nodes), len(f.counts))
 			}

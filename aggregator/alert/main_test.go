@@ -51,7 +51,9 @@ func (f evaluatorFunc) Batch(_ context.Context, queries []promql.Query) (results
 
 func (evaluatorFunc) Unavailable(context.Context, string) []promql.Lack { return nil }
 
-func (evaluatorFunc) Scrapable(_, unknown []string) (missing, awaited []string) { return unknown, nil }
+func (evaluatorFunc) Scrapable(_ string, _, unknown []string) (missing, awaited []string) {
+	return unknown, nil
+}
 
 func (evaluatorFunc) Unreachable(context.Context, string, reach.Scope) reach.Report {
 	return reach.Report{}

@@ -20,7 +20,7 @@ import (
 type Catalogue interface {
 	Unavailable(ctx context.Context, text string) []promql.Lack
 	Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report
-	Scrapable(exprs, unknown []string) (missing, awaited []string)
+	Scrapable(namespace string, exprs, unknown []string) (missing, awaited []string)
 }
 
 // needs describes what a rule reads, including what it reads through recording rules.
@@ -109,7 +109,7 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 // lacks returns what the rule needs and cannot get at present.
 func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope) (all []promql.Lack) {
 	var missing []string
-	missing, n.awaited = c.Scrapable(n.exprs, n.unknown)
+	missing, n.awaited = c.Scrapable(scope.Namespace, n.exprs, n.unknown)
 	for _, name := range missing {
 		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
 	}

@@ -54,8 +54,9 @@ type Config struct {
 
 // Scraped describes what targets have recently had. *delivery.Catalog implements it.
 type Scraped interface {
-	// Has reports whether any has had a metric, and HasJob whether any has had one of [targets.BuiltinJobs].
-	Has(metric string) bool
+	// Has reports whether a target has had a metric that may belong to a namespace, or to any if that is empty.
+	Has(namespace, metric string) bool
+	// HasJob reports whether a target has had one of [targets.BuiltinJobs].
 	HasJob(job string) bool
 	// Metrics returns the metrics of some namespaces by name. The caller owns the map.
 	Metrics(visible func(namespace string) bool) map[string]targets.Metric

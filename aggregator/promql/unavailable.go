@@ -71,12 +71,12 @@ func (e *Evaluator) lacksBuiltinJob(ms model.Matchers) bool {
 }
 
 // Scrapable divides the result of [recording.Set.Inputs] for some expressions. missing are the metrics that no target is
-// likely to have. awaited are the others that none has had recently. It sends no request.
-func (e *Evaluator) Scrapable(exprs, unknown []string) (missing, awaited []string) {
+// likely to have. awaited are the others that none has had recently for a namespace, which is empty for all. It sends no request.
+func (e *Evaluator) Scrapable(namespace string, exprs, unknown []string) (missing, awaited []string) {
 	if e.cfg.Scraped == nil || len(unknown) == 0 {
 		return unknown, nil
 	}
-	return Scrapable(exprs, unknown, e.cfg.Scraped.Has)
+	return Scrapable(exprs, unknown, func(metric string) bool { return e.cfg.Scraped.Has(namespace, metric) })
 }
 
 // Scrapable is like [Evaluator.Scrapable] with scraping on. reported returns whether a target has had a metric recently.

@@ -44,7 +44,8 @@ type namespaceCatalog struct {
 
 type entry struct {
 	targets.Metric
-	seen time.Time
+	seen    time.Time
+	trusted bool
 }
 
 func (e *entry) bytes() int {
@@ -58,11 +59,20 @@ func newCatalog() *Catalog {
 	}
 }
 
-// Has reports whether a target has had a metric.
-func (c *Catalog) Has(metric string) bool {
+// Has reports whether a target has had a metric. Unless namespace is empty, only the targets that may have series of that
+// namespace count: its own, and the trusted ones.
+func (c *Catalog) Has(namespace, metric string) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.names[metric] > 0
+	if namespace == "" || c.names[metric] == 0 {
+		return c.names[metric] > 0
+	}
+	for name, ns := range c.namespaces {
+		if e, ok := ns.metrics[metric]; ok && (name == namespace || e.trusted) {
+			return true
+		}
+	}
+	return false
 }
 
 // HasJob reports whether one of [targets.BuiltinJobs] has had a target that was scraped.
@@ -132,8 +142,8 @@ func (c *Catalog) addMetrics(of targets.Catalog, metrics []targets.Metric) {
 		c.namespaces[of.Namespace] = ns
 	}
 	for _, m := range metrics {
+		e := entry{m, time.Now(), of.Trusted || ns.metrics[m.Name].trusted}
 		c.remove(ns, m.Name)
-		e := entry{m, time.Now()}
 		if ns.bytes+e.bytes() > maxNamespaceBytes || c.bytes+e.bytes() > maxBytes {
 			continue
 		}

@@ -27,13 +27,13 @@ func TestCatalogKeepsOnlyRecentMetrics(t *testing.T) {
 			if !addCatalog(c, "shop", lasting) || addCatalog(c, "shop", lasting) {
 				t.Fatal("want one fetch each hour")
 			}
-			if !c.Has("ended") {
+			if !c.Has("", "ended") {
 				t.Fatal("a metric is forgotten early")
 			}
 			time.Sleep(refetchAfter)
 			c.expire()
 		}
-		if c.Has("ended") || !c.Has("lasting") {
+		if c.Has("", "ended") || !c.Has("", "lasting") {
 			t.Errorf("got %v", c.names)
 		}
 	})
@@ -53,5 +53,17 @@ func TestCatalogSeparatesNamespaces(t *testing.T) {
 	}
 	if c.bytes > maxNamespaceBytes+1000 {
 		t.Errorf("the catalog has %d bytes", c.bytes)
+	}
+}
+
+func TestCatalogHidesTheMetricsOfOtherTenants(t *testing.T) {
+	c := newCatalog()
+	addCatalog(c, "shop", targets.Metric{Name: "orders"})
+	addCatalog(c, "vault", targets.Metric{Name: "secrets"})
+	c.addMetrics(targets.Catalog{Namespace: "ingress", Trusted: true}, []targets.Metric{{Name: "requests"}})
+	for metric, want := range map[string]bool{"orders": true, "requests": true, "secrets": false, "unknown": false} {
+		if got := c.Has("shop", metric); got != want {
+			t.Errorf("shop has %s: %t, want %t", metric, got, want)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
+	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -35,6 +36,7 @@ func (inv *Inventory) publish() {
 // public returns the agent as a view shows it.
 func (a *agent) public(nodes *register.View) *Agent {
 	p := &Agent{Name: a.name, Alive: a.alive, Stale: true, Stopping: a.alive && a.member.Stopping}
+	p.ServesScraped = a.member.Capabilities.Has(roster.CanServeScraped)
 	if a.err != nil {
 		p.Err = a.err.Error()
 	}

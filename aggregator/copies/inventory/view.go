@@ -19,6 +19,8 @@ type Agent struct {
 	// Alive is set while the agent is in the roster. An agent that is not is listed as long as its
 	// node is expected, because it may return with its disk.
 	Alive bool
+	// ServesScraped is set if it can read scraped series. An agent of 52dc209 only stores those of its copies.
+	ServesScraped bool
 	// At is when the request for the report was sent. It is zero if the agent has never reported.
 	At time.Time
 	// Stale is set if the report is not from the running process, or if the last poll failed. The

@@ -201,7 +201,7 @@ func (n *Node) copies() []*inventory.Copy {
 }
 
 // usable returns the copies on other agents that may be queried. The order depends on the node, which
-// spreads the requests over the holders.
+// spreads the requests over the holders. For series, those that can read all sources come first.
 func (n *Node) usable() []*inventory.Copy {
 	all := slices.DeleteFunc(slices.Clone(n.copies()), func(c *inventory.Copy) bool {
 		return c.Holder == n.name || !n.alive(c.Holder) || n.holders[c.Holder].failed
@@ -210,7 +210,15 @@ func (n *Node) usable() []*inventory.Copy {
 		return all
 	}
 	at := crc32.ChecksumIEEE([]byte(n.name)) % uint32(len(all))
-	return slices.Concat(all[at:], all[:at])
+	var able, others []*inventory.Copy
+	for _, c := range slices.Concat(all[at:], all[:at]) {
+		if n.view.Agent(c.Holder).ServesScraped && slices.Contains(n.kinds, copies.Series) {
+			able = append(able, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return append(able, others...)
 }
 
 func (n *Node) alive(agent string) bool {

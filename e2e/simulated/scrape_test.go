@@ -89,6 +89,17 @@ func TestScrapedNamesAndTargets(t *testing.T) {
 	})
 }
 
+func TestMonitorOfAllNamespacesIsExplainedWhenOnlySomeAreServed(t *testing.T) {
+	t.Parallel()
+	serveSome := func(c *churn) { c.flags = append(c.flags, "--namespaces=shop,"+trustedNamespace) }
+	withScraping(t, func(c *churn) {
+		c.monitor(trustedNamespace, "typo", `{"namespaceSelector": {"any": true}, "podMetricsEndpoints": [{"port": "metrics"}]}`)
+		c.deploy("node-1", "shop", "a")
+		c.advance(150)
+		c.wantResponse(http.StatusOK, `"lacking":true`, "/api/v1/targets")
+	}, serveSome)
+}
+
 // An API server has about this many series.
 func TestAllSeriesOfALargeTargetCanBeSelected(t *testing.T) {
 	t.Parallel()

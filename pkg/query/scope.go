@@ -117,6 +117,9 @@ func (g Grant) Has(namespace string) bool {
 	return g.allowed && g.visible.Has(namespace) && g.scope.serves(namespace)
 }
 
+// SeesAll reports whether the caller may see all namespaces that are served.
+func (g Grant) SeesAll() bool { return g.allowed && g.visible.All }
+
 // Namespaces returns the sorted namespaces whose pods the query may read. If it may read the
 // pods of every namespace, all is true and names is nil.
 func (g Grant) Namespaces() (names []string, all bool) {

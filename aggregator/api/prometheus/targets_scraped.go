@@ -46,7 +46,12 @@ func (c *call) scrapeReport(ctx context.Context, s *promql.Session, of delivery.
 	if err := cmp.Or(err, pods.Refusal); err != nil {
 		return delivery.Report{}, err
 	}
-	of.Visible = func(name string) bool { return (namespace == "" || name == namespace) && pods.Has(name) }
+	of.Visible = func(name string) bool {
+		if name == "" { // It stands for all namespaces that are served.
+			return namespace == "" && pods.SeesAll()
+		}
+		return (namespace == "" || name == namespace) && pods.Has(name)
+	}
 	return c.handler.scraping.Report(ctx, of)
 }
 

@@ -14,9 +14,9 @@ import (
 type Scraper interface {
 	// Handler serves aggregators.
 	Handler() http.Handler
-	// Update returns the update for the node's next agent, which passes it to Apply.
-	Update() targets.Update
-	Apply(targets.Update) targets.Reply
+	// Handover returns the state for the node's next agent, which passes it to Inherit.
+	Handover() targets.Handover
+	Inherit(targets.Handover)
 }
 
 // SetScraper makes the holder serve the routes of a scraper, and take over its targets. It must be called before
@@ -24,27 +24,27 @@ type Scraper interface {
 func (h *Holder) SetScraper(s Scraper) { h.scraper = s }
 
 func (h *Holder) serveTargets(w http.ResponseWriter) {
-	var u targets.Update
+	var state targets.Handover
 	if h.scraper != nil {
-		u = h.scraper.Update()
+		state = h.scraper.Handover()
 	}
-	writeJSON(w, u)
+	writeJSON(w, state)
 }
 
-// inheritTargets takes over the predecessor's targets, so that scraping has no gap. After a failure, an aggregator
-// sends them once this agent has joined.
+// inheritTargets takes over the predecessor's targets and their open series, so that scraping has no gap. After a failure,
+// an aggregator sends the targets once this agent has joined.
 func (h *Holder) inheritTargets(ctx context.Context, predecessor remote) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+predecessor.address+targets.UpdatePath, nil)
 	if err != nil || h.scraper == nil {
 		return
 	}
-	var u targets.Update
+	var state targets.Handover
 	err = h.exchange(req, predecessor, func(resp *http.Response, _ *connection) error {
-		return json.NewDecoder(io.LimitReader(resp.Body, targets.MaxBody)).Decode(&u)
+		return json.NewDecoder(io.LimitReader(resp.Body, targets.MaxHandover)).Decode(&state)
 	})
-	if err := cmp.Or(err, u.List.Validate()); err != nil {
+	if err := cmp.Or(err, state.List.Validate()); err != nil {
 		h.log.Info("targets not taken over from the previous agent", "err", err)
 		return
 	}
-	h.scraper.Apply(u)
+	h.scraper.Inherit(state)
 }

@@ -12,13 +12,10 @@ import (
 // A fakeScraper only keeps its update.
 type fakeScraper struct{ update targets.Update }
 
-func (*fakeScraper) Handler() http.Handler    { return http.NotFoundHandler() }
-func (s *fakeScraper) Update() targets.Update { return s.update }
+func (*fakeScraper) Handler() http.Handler        { return http.NotFoundHandler() }
+func (s *fakeScraper) Handover() targets.Handover { return targets.Handover{Update: s.update} }
 
-func (s *fakeScraper) Apply(u targets.Update) targets.Reply {
-	s.update = u
-	return targets.Reply{}
-}
+func (s *fakeScraper) Inherit(h targets.Handover) { s.update = h.Update }
 
 func TestTargetsGoOnlyToTheNextAgent(t *testing.T) {
 	simulate(t, func(t *testing.T, f *fleet) {

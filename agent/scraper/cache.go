@@ -163,6 +163,17 @@ func (c *cache) abort(samples []labelled.Sample, t int64) []labelled.Sample {
 	return samples
 }
 
+// open returns the series that need a stale marker when they end.
+func (c *cache) open() []labels.Labels {
+	all := make([]labels.Labels, 0, len(c.series)+len(targets.ScrapeMetrics()))
+	for _, s := range c.series {
+		if s.open {
+			all = append(all, s.labels)
+		}
+	}
+	return all
+}
+
 // release empties the cache after [cache.abort].
 func (c *cache) release() {
 	c.account.shrinkTo(usage{}, true)

@@ -49,15 +49,6 @@ func writeJSON[T any](w http.ResponseWriter, v T) {
 	_ = json.NewEncoder(w).Encode(v) // fails only if the client disconnected
 }
 
-// Update returns the update with which the node's next agent continues. Its list is nil unless it is current.
-func (s *Scraper) Update() targets.Update {
-	u, fromDisk := s.current()
-	if fromDisk {
-		return targets.Update{}
-	}
-	return u
-}
-
 // Statuses returns the status of each target, sorted by ID.
 func (s *Scraper) Statuses() []targets.Status {
 	s.mu.Lock()

@@ -19,9 +19,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -51,10 +51,11 @@ type loop struct {
 	settings atomic.Pointer[settings]
 	status   atomic.Pointer[targets.Status]
 	catalog  atomic.Pointer[catalog] // nil until the first scrape
-	// orphans has the stale markers of a removed target with the same labels; see [Scraper.endSeries].
-	orphans atomic.Pointer[[]labelled.Sample]
-	stop    context.CancelFunc
-	done    chan struct{}
+	open     openSeries
+	// reschedule gets a value when the interval has changed.
+	reschedule chan struct{}
+	stop       context.CancelFunc
+	done       chan struct{}
 
 	// Only the loop's goroutine uses these, until done is closed.
 	cache   *cache
@@ -75,23 +76,45 @@ type catalog struct {
 	metrics []targets.Metric
 }
 
+// change replaces the settings.
+func (l *loop) change(to *settings) {
+	if l.settings.Swap(to).target.Interval == to.target.Interval {
+		return
+	}
+	select {
+	case l.reschedule <- struct{}{}:
+	default:
+	}
+}
+
 // run scrapes until ctx is done.
 func (l *loop) run(ctx context.Context) {
 	defer close(l.done)
-	for {
+	for ctx.Err() == nil {
 		due := l.nextScrape(time.Now())
-		if !sleep.For(ctx, time.Until(due)) {
-			break
+		select {
+		case <-ctx.Done():
+		case <-l.reschedule:
+		case <-time.After(time.Until(due)):
+			at := time.Now()
+			if at.Sub(due).Abs() <= onTime {
+				at = due
+			}
+			if !l.waitsForClock(at) {
+				l.scrape(ctx, at)
+			}
 		}
-		at := time.Now()
-		if at.Sub(due).Abs() <= onTime {
-			at = due
-		}
-		l.scrape(ctx, at)
 	}
 	if l.client != nil {
 		l.client.CloseIdleConnections()
 	}
+}
+
+// waitsForClock reports whether the clock has gone back a little since the last scrape. The store would drop the samples
+// and the stale markers of a scrape at this time. Queries report a larger step as a wrong clock.
+func (l *loop) waitsForClock(at time.Time) bool {
+	behind := l.last.UnixMilli() - at.UnixMilli()
+	return behind >= 0 && behind < block.MaxSkew*1000
 }
 
 // nextScrape returns the first time of the schedule after now. Every agent of the node has the same schedule.
@@ -112,25 +135,7 @@ func (l *loop) end() []labelled.Sample {
 	}
 	l.reports = nil
 	l.cache.release()
-	return l.appendOrphans(markers, t)
-}
-
-// appendOrphans appends a stale marker, at the time t or later, for each orphan that some samples lack.
-func (l *loop) appendOrphans(samples []labelled.Sample, t int64) []labelled.Sample {
-	orphans := l.orphans.Swap(nil)
-	if orphans == nil {
-		return samples
-	}
-	present := make(map[labels.Labels]bool, len(samples))
-	for _, s := range samples {
-		present[s.Labels] = true
-	}
-	for _, marker := range *orphans {
-		if !present[marker.Labels] {
-			samples = append(samples, staleMarker(marker.Labels, max(t, marker.T)))
-		}
-	}
-	return samples
+	return l.open.replace(nil, markers, t)
 }
 
 // scrape scrapes the target once, and stores the result with the time at.
@@ -236,7 +241,8 @@ func (l *loop) store(s *settings, r *reading, took time.Duration, failure error)
 			l.cache.release()
 		}
 	}
-	l.scraper.env.Store.AddScraped(time.Now(), l.appendOrphans(samples, t))
+	samples = l.open.replace(append(l.cache.open(), l.reports...), samples, t)
+	l.scraper.env.Store.AddScraped(time.Now(), samples)
 	l.status.Store(status)
 	l.scraper.metrics.observe(status)
 	if l.catalog.Load() == nil || failure == nil && r.added > 0 || len(l.cache.series) != before {
@@ -269,6 +275,7 @@ func (l *loop) appendReports(samples []labelled.Sample, s *settings, r *reading,
 func newCatalog(t *targets.Target, metrics []targets.Metric) *catalog {
 	c := &catalog{metrics: metrics}
 	c.Namespace, c.Job = t.Labels.Get(model.NamespaceLabel), t.Labels.Get(targets.JobLabel)
+	c.Trusted = !t.Confined
 	if len(metrics) > 0 {
 		hash := sha256.New()
 		_ = json.NewEncoder(hash).Encode(metrics) // cannot fail for strings

@@ -174,3 +174,28 @@ func TestHarmfulTargetsFailAlone(t *testing.T) {
 		})
 	}
 }
+
+func TestShorterIntervalAppliesAtOnce(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		web := n.add("shop", "web", "a 1\n")
+		web.Interval = 24 * time.Hour
+		n.want(n.scrape(), map[string]string{`a{job="web"}`: ""})
+		web.Interval = interval
+		n.want(n.scrape(), map[string]string{`a{job="web"}`: "1"})
+	})
+}
+
+func TestMarkersFollowTheLastSampleAfterTheClockWentBack(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		web := n.add("shop", "web", "a 1\n")
+		n.scrape()
+		last := time.Now().Add(44 * time.Second)
+		n.loops[web.ID()].last = last // The clock of a test cannot go back.
+		web.returns("b 1\n")
+		n.want(n.scrape(), map[string]string{`a{job="web"}`: "", `up{job="web"}`: ""})
+		n.want(n.scrape(), map[string]string{`a{job="web"}`: "stale", `b{job="web"}`: "1"})
+		if first := n.samples[0].T; first <= last.UnixMilli() {
+			t.Errorf("a sample is %d ms before the last scrape", last.UnixMilli()-first)
+		}
+	})
+}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -37,34 +36,20 @@ func (s *Scraper) reconcile(ctx context.Context) {
 			s.mu.Unlock()
 		}
 	}
+	var started []*loop
 	for id, t := range wanted {
 		l := s.loops[id]
 		switch {
 		case l == nil:
-			s.start(ctx, id, s.settingsOf(t, &u, compiled))
+			started = append(started, s.start(ctx, id, s.settingsOf(t, &u, compiled)))
 		case !l.settings.Load().match(t, &u):
-			l.settings.Store(s.settingsOf(t, &u, compiled))
+			l.change(s.settingsOf(t, &u, compiled))
 		}
 	}
 	for t, markers := range ended {
-		s.endSeries(t, markers)
+		s.endSeries(t, markers, started)
 	}
-}
-
-// endSeries stores the stale markers of a removed target. If another target has the same labels, as after a monitor's
-// endpoints were reordered, its next scrape decides which series end.
-func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample) {
-	var heir *loop
-	for _, l := range s.loops {
-		t := l.settings.Load().target
-		// Two paths of one port have the same labels.
-		if t.Labels == removed.Labels && t.Interval <= labelled.ScrapedLifetime && (heir == nil || t.URL == removed.URL) {
-			heir = l
-		}
-	}
-	if heir == nil || !heir.orphans.CompareAndSwap(nil, &markers) {
-		s.env.Store.AddScraped(time.Now(), markers)
-	}
+	s.adoptInherited()
 }
 
 // unchangedRules returns the compiled rules of the running pools that are the same in a list, by pool.
@@ -80,12 +65,12 @@ func (s *Scraper) unchangedRules(in *targets.List) map[string]targets.Relabeler 
 }
 
 // start starts the loop of a target.
-func (s *Scraper) start(ctx context.Context, id string, of *settings) {
+func (s *Scraper) start(ctx context.Context, id string, of *settings) *loop {
 	var confinedTo string
 	if of.target.Confined {
 		confinedTo = of.target.Pod.Namespace
 	}
-	l := &loop{scraper: s, id: id, done: make(chan struct{}), cache: newCache(s.budget.open(confinedTo))}
+	l := &loop{scraper: s, id: id, reschedule: make(chan struct{}, 1), done: make(chan struct{}), cache: newCache(s.budget.open(confinedTo))}
 	l.settings.Store(of)
 	status := &targets.Status{ID: id, Health: targets.HealthUnknown}
 	if of.skipped != nil {
@@ -97,6 +82,7 @@ func (s *Scraper) start(ctx context.Context, id string, of *settings) {
 	s.loops[id] = l
 	s.mu.Unlock()
 	go l.run(ctx)
+	return l
 }
 
 // match reports whether the settings are those of a target in an update.

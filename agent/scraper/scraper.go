@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -54,6 +55,8 @@ type Scraper struct {
 	// fromDisk is set until an update replaces or confirms the stored list.
 	fromDisk bool
 	loops    map[string]*loop // by ID; only Run changes it
+	// inherited is [targets.Handover.Open], until the loops have it.
+	inherited map[string][]labels.Labels
 }
 
 // New returns a scraper without targets. It does not access the disk.

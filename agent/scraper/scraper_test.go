@@ -83,7 +83,7 @@ func TestOlderListIsIgnored(t *testing.T) {
 			t.Error("the agent does not request an unknown list")
 		}
 		update("new", 10, &targets.List{})
-		if r := update("old", 9, &targets.List{}); !r.Outdated || n.Update().Hash != "new" {
+		if r := update("old", 9, &targets.List{}); !r.Outdated || n.Handover().Hash != "new" {
 			t.Errorf("an older list gives %+v", r)
 		}
 		update("new", 8, nil) // A confirmation does not lower the serial.
@@ -91,7 +91,7 @@ func TestOlderListIsIgnored(t *testing.T) {
 			t.Errorf("after a confirmation, an older list gives %+v", r)
 		}
 		time.Sleep(confirmedFor) // The resource versions fall when etcd is restored.
-		if r := update("old", 9, &targets.List{}); r.Outdated || n.Update().Hash != "old" {
+		if r := update("old", 9, &targets.List{}); r.Outdated || n.Handover().Hash != "old" {
 			t.Errorf("after a while, an older list gives %+v", r)
 		}
 	})

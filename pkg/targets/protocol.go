@@ -3,6 +3,8 @@ package targets
 import (
 	"errors"
 	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
 )
 
 // ErrOff means that an agent does not scrape.
@@ -15,13 +17,15 @@ const (
 	// CatalogPath returns the list of [Metric] whose [Catalog.Hash] is in the parameter [HashParam].
 	CatalogPath = "/peer/v1/targets/catalog"
 	HashParam   = "hash"
-	// UpdatePath returns the current [Update], with its list. Only the node's next agent may request it.
+	// UpdatePath returns a [Handover]. Only the node's next agent may request it.
 	UpdatePath = "/peer/v1/targets/update"
 )
 
 const (
 	// MaxBody limits a request or a response, in bytes.
 	MaxBody = 16 << 20
+	// MaxHandover limits a [Handover], in bytes. The labels of a node have at most 22 MiB before they are encoded.
+	MaxHandover = 64 << 20
 	// ConfirmEvery is the longest time between two updates from an aggregator.
 	ConfirmEvery = time.Minute
 )
@@ -38,6 +42,13 @@ type Update struct {
 	// Credentials has an element for each pool that needs one. Agents keep them, and the token, only in memory.
 	Credentials map[string]Credentials `json:"credentials,omitempty"`
 	Token       Token                  `json:"token,omitzero"`
+}
+
+// A Handover is the state that an agent passes to the node's next one.
+type Handover struct {
+	Update
+	// Open has the series that have no stale marker yet, by the ID of their target.
+	Open map[string][]labels.Labels `json:"open,omitempty"`
 }
 
 // Credentials authenticate the agent to the targets of a pool.
@@ -71,6 +82,8 @@ type Catalog struct {
 	// Namespace and Job are the values of the target's labels.
 	Namespace string `json:"namespace,omitempty"`
 	Job       string `json:"job,omitempty"`
+	// Trusted is set if the target may have series of other namespaces.
+	Trusted bool `json:"trusted,omitempty"`
 	// Hash is empty if the target has no metrics.
 	Hash string `json:"hash,omitempty"`
 }

@@ -135,7 +135,7 @@ func (l *loop) end() []labelled.Sample {
 	}
 	l.reports = nil
 	l.cache.release()
-	return l.open.replace(nil, markers, t)
+	return append(markers, l.open.replace(nil)...)
 }
 
 // scrape scrapes the target once, and stores the result with the time at.
@@ -143,7 +143,7 @@ func (l *loop) scrape(ctx context.Context, at time.Time) {
 	s := l.settings.Load()
 	authorization, err := l.scraper.authorization(s)
 	if s.skipped != nil {
-		l.scraper.env.Store.AddScraped(time.Now(), l.end())
+		l.scraper.storeMarkers(l.scraper.abandoned(s.target.Labels, l.end()), time.Now())
 	}
 	if err := cmp.Or(s.skipped, err, l.scraper.awaitSummary()); err != nil {
 		l.status.Store(&targets.Status{ID: l.id, Health: targets.HealthUnknown, Error: err.Error()})
@@ -241,8 +241,9 @@ func (l *loop) store(s *settings, r *reading, took time.Duration, failure error)
 			l.cache.release()
 		}
 	}
-	samples = l.open.replace(append(l.cache.open(), l.reports...), samples, t)
 	l.scraper.env.Store.AddScraped(time.Now(), samples)
+	orphans := l.open.replace(append(l.cache.open(), l.reports...))
+	l.scraper.storeMarkers(l.scraper.abandoned(s.target.Labels, orphans), time.UnixMilli(t))
 	l.status.Store(status)
 	l.scraper.metrics.observe(status)
 	if l.catalog.Load() == nil || failure == nil && r.added > 0 || len(l.cache.series) != before {

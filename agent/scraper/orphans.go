@@ -19,7 +19,7 @@ type openSeries struct {
 	mu sync.Mutex
 	// own are those of the last scrape. The slice is never modified.
 	own []labels.Labels
-	// orphans has a stale marker for each orphan.
+	// orphans has a stale marker for each orphan, with the time at which it became one.
 	orphans []labelled.Sample
 }
 
@@ -39,51 +39,31 @@ func (o *openSeries) adopt(markers []labelled.Sample) {
 	o.orphans = append(o.orphans, markers...)
 }
 
-// replace records the series that are open after a scrape. It appends to the scrape's samples a stale marker, at the
-// time t or later, for each orphan that they lack.
-func (o *openSeries) replace(own []labels.Labels, samples []labelled.Sample, t int64) []labelled.Sample {
+// expire forgets the orphans that have left the results of queries anyway. No budget includes orphans, so this limits them.
+func (o *openSeries) expire(now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	oldest := now.Add(-labelled.ScrapedLifetime).UnixMilli()
+	o.orphans = slices.DeleteFunc(o.orphans, func(marker labelled.Sample) bool { return marker.T < oldest })
+	if len(o.orphans) == 0 {
+		o.orphans = nil
+	}
+}
+
+// replace records the series that are open after a scrape, and returns the markers of the orphans that are not among them.
+func (o *openSeries) replace(own []labels.Labels) []labelled.Sample {
 	o.mu.Lock()
 	orphans := o.orphans
 	o.own, o.orphans = own, nil
 	o.mu.Unlock()
-	if len(orphans) == 0 {
-		return samples
-	}
-	present := make(map[labels.Labels]bool, len(samples))
-	for _, s := range samples {
-		present[s.Labels] = true
-	}
-	for _, marker := range orphans {
-		if !present[marker.Labels] {
-			samples = append(samples, staleMarker(marker.Labels, max(t, marker.T)))
-		}
-	}
-	return samples
-}
-
-// endSeries stores the stale markers of a removed target, except for the series that another target has or may take over.
-// Two paths of one port have the same labels, and reordering a monitor's endpoints replaces their targets.
-func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample, started []*loop) {
-	var heir *loop
-	for _, l := range s.loops {
-		t := l.settings.Load().target
-		if t.Labels != removed.Labels {
-			continue
-		}
-		markers = withoutSeries(markers, l.open.all())
-		if t.URL == removed.URL || heir == nil && slices.Contains(started, l) {
-			heir = l
-		}
-	}
-	if heir != nil && heir.settings.Load().target.Interval <= labelled.ScrapedLifetime {
-		heir.open.adopt(markers)
-		return
-	}
-	s.env.Store.AddScraped(time.Now(), markers)
+	return withoutSeries(orphans, own)
 }
 
 // withoutSeries removes the samples of some series.
 func withoutSeries(samples []labelled.Sample, series []labels.Labels) []labelled.Sample {
+	if len(samples) == 0 {
+		return nil
+	}
 	remove := make(map[labels.Labels]bool, len(series))
 	for _, l := range series {
 		remove[l] = true
@@ -91,45 +71,53 @@ func withoutSeries(samples []labelled.Sample, series []labels.Labels) []labelled
 	return slices.DeleteFunc(samples, func(s labelled.Sample) bool { return remove[s.Labels] })
 }
 
-// Handover returns the state with which the node's next agent continues. Its list is nil unless it is current.
-func (s *Scraper) Handover() targets.Handover {
-	h := targets.Handover{Open: map[string][]labels.Labels{}}
-	if u, fromDisk := s.current(); !fromDisk {
-		h.Update = u
-	}
+// siblings returns the loops whose targets have some labels. Two paths of one port have the same labels, and so may have
+// the same series.
+func (s *Scraper) siblings(of labels.Labels) (all []*loop) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for id, l := range s.loops {
-		h.Open[id] = l.open.all()
-	}
-	return h
-}
-
-// Inherit continues the work of the node's previous agent.
-func (s *Scraper) Inherit(h targets.Handover) {
-	s.Apply(h.Update)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.inherited = h.Open
-	s.changed.Notify()
-}
-
-// adoptInherited passes the open series of the previous agent to the loops of their targets, and ends the others.
-func (s *Scraper) adoptInherited() {
-	s.mu.Lock()
-	inherited := s.inherited
-	s.inherited = nil
-	s.mu.Unlock()
-	now := time.Now().UnixMilli()
-	for id, series := range inherited {
-		markers := make([]labelled.Sample, len(series))
-		for i, l := range series {
-			markers[i] = staleMarker(l, now)
-		}
-		if l := s.loops[id]; l != nil {
-			l.open.adopt(markers)
-		} else {
-			s.env.Store.AddScraped(time.Now(), markers)
+	for _, l := range s.loops {
+		if l.settings.Load().target.Labels == of {
+			all = append(all, l)
 		}
 	}
+	return all
+}
+
+// abandoned removes the markers of the series that a target with some labels still has.
+func (s *Scraper) abandoned(of labels.Labels, markers []labelled.Sample) []labelled.Sample {
+	if len(markers) == 0 {
+		return nil
+	}
+	for _, l := range s.siblings(of) {
+		markers = withoutSeries(markers, l.open.all())
+	}
+	return markers
+}
+
+// storeMarkers stores stale markers at the time t, or at their own if that is later.
+func (s *Scraper) storeMarkers(markers []labelled.Sample, t time.Time) {
+	for i := range markers {
+		markers[i].T = max(markers[i].T, t.UnixMilli())
+	}
+	if len(markers) > 0 {
+		s.env.Store.AddScraped(time.Now(), markers)
+	}
+}
+
+// endSeries stores the stale markers of a removed target, except for the series that another target has or may take over.
+// Reordering a monitor's endpoints replaces their targets.
+func (s *Scraper) endSeries(removed *targets.Target, markers []labelled.Sample, started []*loop) {
+	markers = s.abandoned(removed.Labels, markers)
+	var heir *loop
+	for _, l := range s.siblings(removed.Labels) {
+		if l.settings.Load().target.URL == removed.URL || heir == nil && slices.Contains(started, l) {
+			heir = l
+		}
+	}
+	if heir != nil && heir.settings.Load().target.Interval <= labelled.ScrapedLifetime {
+		heir.open.adopt(markers)
+		return
+	}
+	s.storeMarkers(markers, time.Now())
 }

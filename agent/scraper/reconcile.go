@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -49,7 +50,10 @@ func (s *Scraper) reconcile(ctx context.Context) {
 	for t, markers := range ended {
 		s.endSeries(t, markers, started)
 	}
-	s.adoptInherited()
+	s.adoptInherited(started)
+	for _, l := range s.loops {
+		l.open.expire(time.Now())
+	}
 }
 
 // unchangedRules returns the compiled rules of the running pools that are the same in a list, by pool.

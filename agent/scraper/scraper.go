@@ -11,7 +11,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -56,7 +55,7 @@ type Scraper struct {
 	fromDisk bool
 	loops    map[string]*loop // by ID; only Run changes it
 	// inherited is [targets.Handover.Open], until the loops have it.
-	inherited map[string][]labels.Labels
+	inherited []targets.OpenSeries
 }
 
 // New returns a scraper without targets. It does not access the disk.

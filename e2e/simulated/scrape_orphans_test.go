@@ -67,6 +67,10 @@ func TestSeriesEndDuringAHandOver(t *testing.T) {
 		c.advance(260)
 		c.wantValue(`sum(state)`, 150, "9")
 		c.wantValue(`sum(state)`, 200, "3")
+		for second := int64(160); second <= 200; second++ {
+			c.wantValue(`count(up{pod=~"web-[0-5]"})`, second, "6")
+			c.wantValue(`sum(state{pod=~"web-[0-2]"})`, second, "3")
+		}
 		c.wantValue(`count(up{job="shop/web"})`, 200, "6")
 	})
 }

@@ -24,8 +24,10 @@ const (
 const (
 	// MaxBody limits a request or a response, in bytes.
 	MaxBody = 16 << 20
-	// MaxHandover limits a [Handover], in bytes. The labels of a node have at most 22 MiB before they are encoded.
-	MaxHandover = 64 << 20
+	// MaxOpenSeries limits [Handover.Open], in bytes. The labels of a node have at most 22 MiB before they are encoded.
+	MaxOpenSeries = 32 << 20
+	// MaxHandover limits a [Handover], in bytes.
+	MaxHandover = MaxBody + MaxOpenSeries
 	// ConfirmEvery is the longest time between two updates from an aggregator.
 	ConfirmEvery = time.Minute
 )
@@ -47,8 +49,16 @@ type Update struct {
 // A Handover is the state that an agent passes to the node's next one.
 type Handover struct {
 	Update
-	// Open has the series that have no stale marker yet, by the ID of their target.
-	Open map[string][]labels.Labels `json:"open,omitempty"`
+	Open []OpenSeries `json:"open,omitempty"`
+}
+
+// OpenSeries lists the series of a target that have no stale marker yet.
+type OpenSeries struct {
+	// ID, URL and Labels are the target's.
+	ID     string          `json:"id"`
+	URL    string          `json:"url"`
+	Labels labels.Labels   `json:"labels"`
+	Series []labels.Labels `json:"series"`
 }
 
 // Credentials authenticate the agent to the targets of a pool.

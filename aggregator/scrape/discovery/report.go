@@ -55,7 +55,7 @@ type podCount struct {
 }
 
 // Report describes the targets of the pods in the visible namespaces, and the monitors of those namespaces. It also
-// describes any other monitor that selects such a pod. visible must accept "" only if it accepts all.
+// describes any other monitor that selects such a pod. visible must accept "" only if it accepts all served namespaces.
 func (d *Discovery) Report(visible func(namespace string) bool) Report {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -64,7 +64,7 @@ type Result struct {
 	Pool   *Pool
 	Target *targets.Target
 	Err    error
-	// NoPort is set if the pod lacks the port that a monitor names. An annotation is meant for its own pod.
+	// NoPort is set if the pod lacks the port that a monitor names. It is never set for an annotation.
 	NoPort bool
 }
 

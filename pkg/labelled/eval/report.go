@@ -178,7 +178,7 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		disabled, uncopied := r.holes(&c, p)
 		// Even a short pause between the collections of two agents may lose a scrape or a stale marker.
 		if source == labelled.Scrape && len(c.Enabled) > 0 {
-			add(period.Of(c.Enabled.Bounds()).Subtract(c.Enabled).Subtract(disabled), "the agent was restarting, or its last series were not copied", "")
+			add(period.Of(c.Enabled.Bounds()).Subtract(c.Enabled).Subtract(disabled), "the agent was not scraping, or its last series were not copied", "")
 		}
 		if len(disabled) > 0 {
 			lost := r.lost(source, &c).Intersect(disabled)

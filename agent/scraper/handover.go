@@ -2,6 +2,7 @@ package scraper
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
@@ -14,15 +15,29 @@ func (s *Scraper) Handover() targets.Handover {
 	if u, fromDisk := s.current(); !fromDisk {
 		h.Update = u
 	}
-	room := targets.MaxOpenSeries
-	for _, open := range s.openSeries() {
-		// Escapes can make labels six times as long.
-		if encoded, err := json.Marshal(open); err == nil && len(encoded) < room {
-			room -= len(encoded) + len(",")
-			h.Open = append(h.Open, open)
-		}
+	open := s.openSeries()
+	h.Open = smallestWithin(open, targets.MaxOpenSeries)
+	if leftOut := len(open) - len(h.Open); leftOut > 0 {
+		s.log.Warn("the open series of some targets are too large for the hand-over", "targets", leftOut)
 	}
 	return h
+}
+
+// smallestWithin returns as many elements as fit in a number of bytes as JSON, whose escapes can make labels six times as long.
+func smallestWithin(all []targets.OpenSeries, limit int) []targets.OpenSeries {
+	sizes := make(map[string]int, len(all))
+	for _, open := range all {
+		encoded, _ := json.Marshal(open) // cannot fail for strings
+		sizes[open.ID] = len(encoded) + len(",")
+	}
+	slices.SortFunc(all, func(a, b targets.OpenSeries) int { return sizes[a.ID] - sizes[b.ID] })
+	for i, open := range all {
+		limit -= sizes[open.ID]
+		if limit < 0 {
+			return all[:i]
+		}
+	}
+	return all
 }
 
 func (s *Scraper) openSeries() (all []targets.OpenSeries) {
@@ -54,6 +69,7 @@ func (s *Scraper) adoptInherited(started []*loop) {
 	s.inherited = nil
 	s.mu.Unlock()
 	now := time.Now().UnixMilli()
+	ended := map[*targets.Target][]labelled.Sample{}
 	for _, open := range inherited {
 		markers := make([]labelled.Sample, len(open.Series))
 		for i, l := range open.Series {
@@ -62,7 +78,10 @@ func (s *Scraper) adoptInherited(started []*loop) {
 		if l := s.loops[open.ID]; l != nil {
 			l.open.adopt(markers)
 		} else {
-			s.endSeries(&targets.Target{URL: open.URL, Labels: open.Labels}, markers, started)
+			ended[&targets.Target{URL: open.URL, Labels: open.Labels}] = markers
 		}
+	}
+	for t, markers := range ended {
+		s.endSeries(t, markers, started)
 	}
 }

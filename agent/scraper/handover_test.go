@@ -1,6 +1,7 @@
 package scraper
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -35,5 +36,13 @@ func TestOrphansExpire(t *testing.T) {
 	o.expire(now)
 	if got := o.all(); len(got) != 1 || got[0] != recent {
 		t.Errorf("got %v, want %v", got, recent)
+	}
+}
+
+func TestLargeTargetDoesNotDisplaceOthersFromAHandOver(t *testing.T) {
+	escaped := targets.OpenSeries{ID: "escaped", Series: []labels.Labels{labels.FromStrings("a", strings.Repeat("<", 200))}}
+	plain := targets.OpenSeries{ID: "plain", Series: []labels.Labels{labels.FromStrings("a", strings.Repeat("x", 400))}}
+	if got := smallestWithin([]targets.OpenSeries{escaped, plain}, 1500); len(got) != 1 || got[0].ID != plain.ID {
+		t.Errorf("got %v, want only the plain one", got)
 	}
 }

@@ -241,8 +241,11 @@ func (l *loop) store(s *settings, r *reading, took time.Duration, failure error)
 			l.cache.release()
 		}
 	}
-	l.scraper.env.Store.AddScraped(time.Now(), samples)
 	orphans := l.open.replace(append(l.cache.open(), l.reports...))
+	if failure == nil { // A series with its own timestamps continues, although it is not open.
+		orphans = slices.DeleteFunc(orphans, func(marker labelled.Sample) bool { return l.cache.series[marker.Labels] != nil })
+	}
+	l.scraper.env.Store.AddScraped(time.Now(), samples)
 	l.scraper.storeMarkers(l.scraper.abandoned(s.target.Labels, orphans), time.UnixMilli(t))
 	l.status.Store(status)
 	l.scraper.metrics.observe(status)

@@ -39,7 +39,7 @@ func (o *openSeries) adopt(markers []labelled.Sample) {
 	o.orphans = append(o.orphans, markers...)
 }
 
-// expire forgets the orphans that have left the results of queries anyway. No budget includes orphans, so this limits them.
+// expire removes the orphans that are older than [labelled.ScrapedLifetime]. No budget includes orphans.
 func (o *openSeries) expire(now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -71,7 +71,7 @@ func withoutSeries(samples []labelled.Sample, series []labels.Labels) []labelled
 	return slices.DeleteFunc(samples, func(s labelled.Sample) bool { return remove[s.Labels] })
 }
 
-// siblings returns the loops whose targets have some labels. Two paths of one port have the same labels, and so may have
+// siblings returns the loops whose targets have the given labels. Two paths of one port have the same labels, and so may have
 // the same series.
 func (s *Scraper) siblings(of labels.Labels) (all []*loop) {
 	s.mu.Lock()
@@ -84,7 +84,7 @@ func (s *Scraper) siblings(of labels.Labels) (all []*loop) {
 	return all
 }
 
-// abandoned removes the markers of the series that a target with some labels still has.
+// abandoned returns the markers of the series that no target with the given labels has.
 func (s *Scraper) abandoned(of labels.Labels, markers []labelled.Sample) []labelled.Sample {
 	if len(markers) == 0 {
 		return nil

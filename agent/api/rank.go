@@ -43,7 +43,11 @@ func (l Rankings) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*to
 	began, r := time.Now(), &reading{ctx: ctx, ring: l.Ring, left: q.Timeout}
 	source := state.Source{Node: l.Node, Resolution: l.Resolution, Chunks: r.chunks}
 	var unreadable error
-	ranking, err := top.Rank(q.Request, func(o *top.Operation, _ []string, add func(string, []byte) error) error {
+	ranking, err := top.Rank(q.Request, func(o *top.Operation, nodes []string, add func(string, []byte) error) error {
+		// A piece for exact peaks must not time out, because the whole result would then be truncated.
+		if nodes != nil && q.Of == top.Namespaces && r.left < q.Timeout/2 {
+			return top.ErrNoTime
+		}
 		run := states.Query{Filter: state.Filter{Period: q.Period, Namespace: q.Namespace, Where: g.Narrow(nil)}, Top: o}
 		unreadable = cmp.Or(unreadable, run.Run(&source, func(record []byte) error { return add(l.Node, record) }))
 		return nil

@@ -26,6 +26,11 @@ func (r *Request) settle(s *summary) {
 		r.summarizeBuckets(&s.tracks[cpu])
 		r.summarizeBuckets(&s.tracks[memory])
 	}
+	if s.slots != nil {
+		s.slots.refine(cpu, &s.tracks[cpu])
+		s.slots.refine(memory, &s.tracks[memory])
+		s.slots = nil
+	}
 	s.score = r.score(s)
 }
 

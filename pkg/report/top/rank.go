@@ -39,8 +39,12 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 		return nil, err
 	}
 	r.Weighted = true
-	m := merger{Request: &r, reserve: reserve, open: map[key]*summary{}}
+	m := merger{Request: &r, reserve: reserve, open: map[key]*summary{}, senders: map[string]bool{}}
 	if err := run(&Operation{Request: r, Curves: r.Limit == 0}, nil, m.add); err != nil {
+		return nil, err
+	}
+	exact, err := m.findPeaks(run)
+	if err != nil {
 		return nil, err
 	}
 	for k, s := range m.open {
@@ -51,7 +55,9 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 	}
 	ranking := &Ranking{Result: Result{Total: m.total}, request: &r}
 	ranking.best, _ = r.best(m.ranked)
-	if r.Of.grouped() {
+	if exact {
+		ranking.PeakStep = r.slotStep()
+	} else if r.Of.grouped() {
 		ranking.PeakStep = r.buckets().width
 	}
 	if r.Step == 0 {
@@ -78,6 +84,9 @@ type merger struct {
 	ranked []*summary
 	total  int
 	sum    summary
+	// senders has the nodes that have samples of groups, unless it is nil. slotValues counts their values in single slots.
+	senders    map[string]bool
+	slotValues int64
 }
 
 func (m *merger) add(node string, record []byte) error {
@@ -92,6 +101,9 @@ func (m *merger) add(node string, record []byte) error {
 	}
 	if !m.Of.grouped() {
 		s.nodes = []string{node}
+	} else if seconds := s.sampled().Seconds(); seconds > 0 && m.senders != nil {
+		m.senders[node] = true
+		m.slotValues += int64(len(s.tracks)) * seconds / minBucket
 	}
 	if !m.Of.spansNodes(s.key, node) {
 		return m.complete(s, 0)

@@ -25,7 +25,7 @@ func request(of Level, seconds int64, limit int) Request {
 // source returns a node with pods in ten namespaces. value returns the millicores and MiB of a pod, where
 // pod 0 is the node itself, and 0 is no sample.
 func source(t testing.TB, seconds int64, pods int, value func(pod int, slot int64) uint64) *state.Source {
-	chunks := map[bool][][]byte{}
+	chunks := map[bool][][]byte{} // one for each block and pod
 	for block := int64(t0); block < t0+seconds; block += model.BlockSeconds {
 		for pod := range pods + 1 {
 			h := chunk.Header{Block: block, Resolution: 15 * time.Second}
@@ -48,7 +48,13 @@ func source(t testing.TB, seconds int64, pods int, value func(pod int, slot int6
 	}
 	return &state.Source{Node: "node", Chunks: func(q model.Query) iter.Seq2[[]byte, error] {
 		return func(yield func([]byte, error) bool) {
-			_ = slices.ContainsFunc(chunks[q.Pods], func(b []byte) bool { return !yield(b, nil) })
+			perBlock := map[bool]int{false: 1, true: pods}[q.Pods]
+			for i, b := range chunks[q.Pods] {
+				block := t0 + int64(i/perBlock)*model.BlockSeconds
+				if block <= q.To && block+model.BlockSeconds > q.From && !yield(b, nil) {
+					return
+				}
+			}
 		}
 	}}
 }
@@ -63,7 +69,10 @@ func records(t testing.TB, o *Operation, s *state.Source) (all [][]byte) {
 // rank ranks many nodes that send the same records. It also returns the highest memory that was taken.
 func rank(t testing.TB, r Request, sent [][]byte, nodes int) (_ *Ranking, peak int64) {
 	var used int64
-	ranking, err := Rank(r, func(_ *Operation, _ []string, add func(string, []byte) error) error {
+	ranking, err := Rank(r, func(_ *Operation, only []string, add func(string, []byte) error) error {
+		if only != nil && r.Of.grouped() {
+			return ErrNoTime
+		}
 		for i := range nodes {
 			node := fmt.Sprint("node-", i)
 			for _, b := range sent {
@@ -109,7 +118,7 @@ func TestAbsence(t *testing.T) {
 	}
 }
 
-// Over two hours, the peak of a group is that of means of two slots.
+// Without time for further runs, the peak of a group over two hours is that of means of two slots.
 func TestPeakAndPercentile(t *testing.T) {
 	s := source(t, 7200, 1, func(_ int, slot int64) uint64 { return 1 + uint64(slot%100) })
 	for of, want := range map[Level][3]float64{Pods: {100, 94, 0}, Namespaces: {99.5, 93.5, 30}} {

@@ -58,6 +58,8 @@ type summary struct {
 	tracks [2]track
 	// use has the distributions of the slots. It is nil for a group, and after [Request.settle].
 	use *usage.Use
+	// slots has the statistics of a group in single slots, if they were fetched. It is nil after [Request.settle].
+	slots *slotStats
 
 	// nodes lists the nodes of the parts. The first has the newest sample. It is empty for a group.
 	nodes []string
@@ -205,7 +207,7 @@ func (s *summary) merge(o *summary, maxima bool) {
 }
 
 // summaryBytes is the memory of a summary with its entry in a map, without what it refers to.
-const summaryBytes = 496
+const summaryBytes = 504
 
 // size returns the approximate memory of s, in bytes.
 func (s *summary) size() int64 {

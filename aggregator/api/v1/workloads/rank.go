@@ -60,6 +60,8 @@ func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top
 
 // runner returns a runner for the fleet that keeps the coverage of its runs in covered.
 func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.Time, covered *coverage.Coverage) top.Runner {
+	began := time.Now()
+	var first time.Duration // how long the first run took
 	return func(o *top.Operation, nodes []string, add func(string, []byte) error) (err error) {
 		f := state.Filter{Period: q.Period, Kinds: []state.Kind{state.KindPod}, Namespace: q.Namespace}
 		if q.Of == top.Nodes {
@@ -73,7 +75,12 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 		}
 		if nodes == nil { // A quarter of the time is left for a second run.
 			*covered, err = s.Fleet.States(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)*3/4, add)
+			first = time.Since(began)
 			return err
+		}
+		// A piece must not time out, because its nodes would then count as missing.
+		if (q.Of == top.Namespaces || q.Of == top.Workloads) && time.Until(deadline) < max(2*first, q.Timeout/4) {
+			return top.ErrNoTime
 		}
 		f.Where = f.Where.And(model.NodeLabel, nodes)
 		second, err := s.Fleet.States(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline), add)

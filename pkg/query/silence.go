@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -60,6 +61,11 @@ func (s *Silence) Record(c *coverage.Coverage, node string, q *Request) {
 			why += ", and in other periods"
 		}
 		c.Gaps = append(c.Gaps, coverage.Missing{Node: node, Outcome: coverage.NoSamples, Err: why})
+		periods := make([]period.Period, len(gaps))
+		for i, g := range gaps {
+			periods[i] = period.Period{From: g.From, To: g.To + 1}
+		}
+		c.AddGapPeriods(periods...)
 	}
 	if s.Why == "" {
 		return
@@ -75,6 +81,7 @@ func (s *Silence) Record(c *coverage.Coverage, node string, q *Request) {
 	case q.AnyDelay && m.Age >= s.Resolution, m.Age > model.StaleSlots*s.Resolution:
 		m.Outcome = coverage.Stale
 		c.Behind = append(c.Behind, m)
+		c.AddGapPeriods(period.Period{From: s.Newest + int64(s.Resolution/time.Second), To: q.To + 1})
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // An Outcome classifies how a request to one node ended.
@@ -105,6 +107,8 @@ type Coverage struct {
 	// range, because their kubelet or agent was down. They do not count as
 	// missing either.
 	Gaps []Missing
+	// GapPeriods is the time in which any node of Behind or Gaps lacks samples.
+	GapPeriods period.Set
 	// Lost lists the periods of the queried range that were sampled but are no
 	// longer stored anywhere, or were not kept because of [NoAgent]. They make the coverage incomplete.
 	Lost []Absence
@@ -218,6 +222,7 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		BehindNotListed      int             `json:"behindNotListed,omitempty"`
 		Gaps                 []missingJSON   `json:"gaps,omitempty"`
 		GapsNotListed        int             `json:"gapsNotListed,omitempty"`
+		GapPeriods           period.Set      `json:"gapPeriods,omitempty"`
 		Unsupported          []Unsupported   `json:"unsupported,omitempty"`
 		UnsupportedNotListed int             `json:"unsupportedNotListed,omitempty"`
 		LeftOut              []string        `json:"leftOut,omitempty"`
@@ -231,7 +236,7 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		Uncollected          []Absence       `json:"uncollected,omitempty"`
 		UncollectedNotListed int             `json:"uncollectedNotListed,omitempty"`
 	}{
-		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps),
+		c.Expected, c.Asked, c.Answered, c.Complete(), missing, nil, behind, len(more), gaps, len(moreGaps), c.GapPeriods,
 		c.Unsupported[:min(len(c.Unsupported), MaxListed)], max(0, len(c.Unsupported)-MaxListed), c.LeftOut,
 		c.FromCopies, lost[:lostListed], len(lost) - lostListed, c.LostNodes(), c.KnownSince,
 		unwatched[:unwatchedListed], len(unwatched) - unwatchedListed,
@@ -250,6 +255,17 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 		panic(err) // strings and numbers always encode
 	}
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
+}
+
+// AddGapPeriods adds to [Coverage.GapPeriods]. Beyond [MaxListed] periods, it joins those that are closest.
+func (c *Coverage) AddGapPeriods(more ...period.Period) {
+	all := c.GapPeriods.Union(period.Of(more...))
+	if excess := len(all) - MaxListed; excess > 0 {
+		between := period.Set{all.Bounds()}.Subtract(all)
+		slices.SortFunc(between, func(a, b period.Period) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
+		all = all.Union(period.Of(between[:excess]...))
+	}
+	c.GapPeriods = all
 }
 
 // missingJSON is a Missing in the HTTP API.

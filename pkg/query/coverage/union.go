@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // A Union combines the coverages of several queries whose results make up one result. The zero
@@ -19,6 +21,7 @@ type Union struct {
 	nodes                 map[string]bool
 	expected              int // the largest count, for coverages without Nodes
 	missing, behind, gaps map[string]Missing
+	gapPeriods            period.Set
 	lost                  []Absence
 	unwatched             []Absence
 	uncollected           []Absence
@@ -44,6 +47,9 @@ func (u *Union) Add(c *Coverage) {
 	for _, l := range c.Lost {
 		u.nodes[l.Node] = true
 		u.lost = append(u.lost, l)
+	}
+	if len(c.GapPeriods) > 0 {
+		u.gapPeriods = u.gapPeriods.Union(c.GapPeriods)
 	}
 	u.unwatched = append(u.unwatched, c.Unwatched...)
 	u.uncollected = append(u.uncollected, c.Uncollected...)
@@ -81,6 +87,9 @@ func (u *Union) Coverage() Coverage {
 	c := Coverage{Expected: max(u.expected, len(u.nodes)), Missing: list(u.missing), Behind: list(u.behind), Gaps: list(u.gaps)}
 	c.Answered = c.Expected - len(c.Missing)
 	c.Nodes = slices.Collect(maps.Keys(u.nodes))
+	if len(u.gapPeriods) > 0 {
+		c.AddGapPeriods(u.gapPeriods...)
+	}
 	c.Lost = Merge(u.lost)
 	c.FromCopies = u.fromCopies
 	c.KnownSince = u.knownSince

@@ -24,11 +24,16 @@ type WorkloadRequest struct {
 	Workload state.Owner
 	From, To int64
 	Timeout  time.Duration
+	// LowerLimits allows recommendations that lower or add a memory limit.
+	LowerLimits bool
 }
 
 // A WorkloadResult holds the sorted workloads and their coverage.
 type WorkloadResult struct {
 	Workloads []Workload
+	// Sum covers all workloads, and Namespaces those of each namespace, sorted by name.
+	Sum        Sum
+	Namespaces []NamespaceSum
 	// Guessed and Unassigned count the pods that have samples but no recorded state: those that were
 	// assigned to a workload by their names, and those that could not be.
 	Guessed, Unassigned int
@@ -37,6 +42,25 @@ type WorkloadResult struct {
 	// ThrottlingUnknown explains why the recommendations may not reflect throttling. It is empty if they do.
 	ThrottlingUnknown string
 	Coverage          coverage.Coverage
+}
+
+// Requested holds what the pods that have a node request together, and the part of that above their 95th percentile.
+type Requested struct {
+	Requests Amounts `json:"requests"`
+	Unused   Amounts `json:"unused"`
+}
+
+// A Sum covers all workloads of a result.
+type Sum struct {
+	Requested
+	// Allocatable is that of the current nodes. It is set only for the whole cluster, if the caller may see nodes.
+	Allocatable Amounts `json:"allocatable,omitzero"`
+}
+
+// A NamespaceSum covers the workloads of a namespace.
+type NamespaceSum struct {
+	Name string `json:"name"`
+	Requested
 }
 
 // A Workload is the top-level owner of a set of pods, such as a Deployment.
@@ -50,6 +74,16 @@ type Workload struct {
 	// Revisions lists the newest revisions, oldest first. NotListed counts the others.
 	Revisions []Revision `json:"revisions,omitempty"`
 	NotListed int        `json:"revisionsNotListed,omitempty"`
+	// Verdict is a sentence that compares the current revision with the previous one, if there is one.
+	Verdict string `json:"verdict,omitempty"`
+	// FitsNoNode is set if the requests of a pod, or those that it needs, exceed each current node.
+	FitsNoNode bool `json:"fitsNoNode,omitempty"`
+	// Notes are sentences about that and about the recommendation.
+	Notes []string `json:"notes,omitempty"`
+	// Patch is the recommendation of a single workload as a strategic merge patch in YAML. A kind that accepts no such
+	// patch has PodSpec instead, which is a part of the pod's specification.
+	Patch   string `json:"patch,omitempty"`
+	PodSpec string `json:"podSpec,omitempty"`
 }
 
 // WorkloadPods summarizes the pods of a workload or a revision. Images, requests and limits are those
@@ -72,6 +106,8 @@ type Revision struct {
 	Name string `json:"name"`
 	// Current is set for the revision of the workload's newest pod.
 	Current bool `json:"current,omitempty"`
+	// Previous names the revision with which its containers are compared.
+	Previous string `json:"previous,omitempty"`
 	// First and Last bound the time in which it had pods in the period, in Unix seconds.
 	First int64 `json:"first,omitempty"`
 	Last  int64 `json:"last,omitempty"`
@@ -97,6 +133,29 @@ type WorkloadContainer struct {
 	OOMKills int `json:"oomKills,omitempty"`
 	// Recommended is zero in a revision, and if there is too little data.
 	Recommended Recommendation `json:"recommended,omitzero"`
+
+	// The next four fields are zero in a revision. Unused is the request above P95, in all pods that have a node.
+	Unused Amounts `json:"unused,omitzero"`
+	// OverProvisioned is set if a request is far above the recommendation.
+	OverProvisioned bool `json:"overProvisioned,omitempty"`
+	// ShortOfCPU and ShortOfMemory are set if P95 exceeds the request. The latter is also set if Max is near the limit.
+	ShortOfCPU    bool `json:"shortOfCpu,omitempty"`
+	ShortOfMemory bool `json:"shortOfMemory,omitempty"`
+	// Change is set only in a revision.
+	Change Changes `json:"change,omitzero"`
+}
+
+// Changes holds the differences between the statistics of a container and those in [Revision.Previous].
+type Changes struct {
+	Mean Difference `json:"mean,omitzero"`
+	P95  Difference `json:"p95,omitzero"`
+	Max  Difference `json:"max,omitzero"`
+}
+
+// A Difference is in millicores and bytes. One that is too small to matter is 0.
+type Difference struct {
+	CPU    int64 `json:"cpu,omitempty"`
+	Memory int64 `json:"memory,omitempty"`
 }
 
 // A Recommendation holds the requests and limits that suit a container's usage.

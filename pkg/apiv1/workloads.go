@@ -27,7 +27,7 @@ const (
 )
 
 // workloadParameters lists the valid parameters of the workload routes.
-var workloadParameters = []string{"window", "start", "end", "sort", "limit", "q", "partial", "timeout", "format"}
+var workloadParameters = []string{"window", "start", "end", "sort", "limit", "q", "partial", "timeout", "format", "lowerLimits"}
 
 // workloads serves the requests and usage of containers, grouped by workload.
 func (h *handler) workloads(c *gin.Context) {
@@ -37,6 +37,7 @@ func (h *handler) workloads(c *gin.Context) {
 	}
 	values, err := parseQuery(c)
 	var p params
+	lowerLimits := values.Get("lowerLimits") == "true"
 	if err == nil {
 		p, err = parseWorkloads(values, h.cfg)
 	}
@@ -44,7 +45,7 @@ func (h *handler) workloads(c *gin.Context) {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	q := WorkloadRequest{c.Param("namespace"), state.Owner{Kind: state.Kind(c.Param("kind")), Name: c.Param("name")}, p.from, p.to, p.timeout}
+	q := WorkloadRequest{c.Param("namespace"), state.Owner{Kind: state.Kind(c.Param("kind")), Name: c.Param("name")}, p.from, p.to, p.timeout, lowerLimits}
 	a, err := h.cfg.Workloads.Select(c.Request.Context(), q)
 	if err != nil {
 		writeError(c.Writer, err, nil)
@@ -69,13 +70,15 @@ func (h *handler) workloads(c *gin.Context) {
 		return
 	}
 	writeJSON(h, c, struct {
-		Workloads  []Workload `json:"workloads"`
-		Total      int        `json:"total"`
-		Guessed    int        `json:"podsGuessed,omitempty"`
-		Unassigned int        `json:"podsUnassigned,omitempty"`
-		Rule       string     `json:"recommendationRule,omitempty"`
-		Throttling string     `json:"throttlingUnknown,omitempty"`
-	}{a.Workloads, total, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown}, &a.Coverage)
+		Workloads  []Workload     `json:"workloads"`
+		Total      int            `json:"total"`
+		Sum        Sum            `json:"sum"`
+		Namespaces []NamespaceSum `json:"namespaces,omitempty"`
+		Guessed    int            `json:"podsGuessed,omitempty"`
+		Unassigned int            `json:"podsUnassigned,omitempty"`
+		Rule       string         `json:"recommendationRule,omitempty"`
+		Throttling string         `json:"throttlingUnknown,omitempty"`
+	}{a.Workloads, total, a.Sum, a.Namespaces, a.Guessed, a.Unassigned, a.Rule, a.ThrottlingUnknown}, &a.Coverage)
 }
 
 func parseWorkloads(v url.Values, cfg Config) (params, error) {
@@ -87,7 +90,13 @@ func parseWorkloads(v url.Values, cfg Config) (params, error) {
 	if format := v.Get("format"); v.Has("format") && format != "json" && format != "csv" {
 		return params{}, query.Errorf(query.Invalid, "parameter %q: %q is neither json nor csv", "format", format)
 	}
+	for _, value := range v["lowerLimits"] {
+		if _, err := parseBool(value); err != nil {
+			return params{}, query.Errorf(query.Invalid, "parameter %q: %v", "lowerLimits", err)
+		}
+	}
 	v.Del("format")
+	v.Del("lowerLimits")
 	if !v.Has("window") && (!v.Has("start") || !v.Has("end")) {
 		v.Set("window", strconv.FormatInt(cfg.retention().WorkloadSeconds, 10))
 	}

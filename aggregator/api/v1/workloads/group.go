@@ -26,6 +26,8 @@ type group struct {
 	// revisions has the pods that were assigned by their names under "".
 	revisions map[string]*workload.Record
 	running   []running
+	// scheduled counts the same pods by their requests.
+	scheduled []scheduledPods
 	// throttled has the highest share of throttled periods in a pod, if it exceeds cappedShare.
 	throttled map[containerKey]float64
 }
@@ -36,8 +38,8 @@ type running struct {
 	pods int
 }
 
-// result converts the workload to its API type, without its revisions.
-func (g *group) result(q *model.Query, missing map[string]bool) apiv1.Workload {
+// result converts the workload to its API type, without its revisions. It also returns the total of its pods.
+func (g *group) result(q *model.Query, missing map[string]bool, lowerLimits bool, nodes *nodeSizes) (apiv1.Workload, apiv1.Requested) {
 	var all workload.Record
 	for _, r := range g.revisions {
 		all.Merge(r)
@@ -49,9 +51,14 @@ func (g *group) result(q *model.Query, missing map[string]bool) apiv1.Workload {
 		}
 	}
 	for i := range w.Containers {
-		w.Containers[i].Recommended = g.recommend(all.Spec, w.Containers[i].Name)
+		w.Containers[i].Recommended = g.recommend(all.Spec, w.Containers[i].Name, lowerLimits)
 	}
-	return w
+	nodes.confine(&w, all.Spec)
+	w.Notes = append(w.Notes, caveats(&w, all.Spec)...)
+	for i := range w.Containers {
+		judge(&w.Containers[i], g.scheduled)
+	}
+	return w, totalOf(&w, g.scheduled)
 }
 
 // history returns the newest revisions, oldest first, and the number of the others.

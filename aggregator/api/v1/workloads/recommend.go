@@ -12,7 +12,8 @@ import (
 
 // Rule states how recommendations are computed. docs/api.md quotes it.
 const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request. " +
-	"A CPU limit is never added or lowered. If a pod was throttled in more than 5 % of its periods, the CPU request is not lowered, " +
+	"A CPU limit is never added or lowered, and a memory limit only on request. A raise that fits no current node is omitted. " +
+	"If a pod was throttled in more than 5 % of its periods, the CPU request is not lowered, " +
 	"and the CPU limit is at least 25 % above that pod's. After an OOM kill, the memory request is at least the limit then in force, and the memory limit " +
 	"is at least 50 % more. Only the revisions with the container's current image count. They must have 20 samples, which span an hour " +
 	"or include a completed pod. With less data, only an OOM kill at the current limit or above gives a recommendation, for memory."
@@ -36,7 +37,7 @@ const (
 // recommend applies [Rule] to a container. current is the specification of the workload's newest pod.
 // Another image may have other needs, whereas a revision that changes only resources or configuration
 // must not discard the evidence.
-func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Recommendation) {
+func (g *group) recommend(current *workload.Spec, container string, lowerLimits bool) (r apiv1.Recommendation) {
 	spec := current.Container(container)
 	if spec.Name == "" {
 		return r
@@ -79,6 +80,10 @@ func (g *group) recommend(current *workload.Spec, container string) (r apiv1.Rec
 			r.Requests.Memory = max(r.Requests.Memory, plus(memory.Quantile(quantile), requestMargin, mebibyte))
 		}
 		r.Limits.Memory = max(r.Requests.Memory, plus(memory.Highest, limitMargin, mebibyte), plus(used.KilledAt, killMargin, mebibyte))
+		// A lower limit frees nothing for the scheduler, and a peak that the period lacks would be a kill.
+		if own := amounts(spec.Limits).Memory; !lowerLimits && (own == 0 || own > r.Limits.Memory) {
+			r.Limits.Memory = own
+		}
 	}
 	if r.Requests != (apiv1.Amounts{}) {
 		r.Samples, r.Seconds = max(cpu.Len(), memory.Len()), span

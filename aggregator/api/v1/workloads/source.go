@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
+	"github.com/rollcall-metrics/rollcall/aggregator/hardware"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -36,6 +37,8 @@ type Source struct {
 	Memory *budget.Memory
 	// Throttling, if not nil, keeps recommendations from trusting usage that a limit has capped.
 	Throttling Throttling
+	// Nodes, if not nil, keeps recommendations within the sizes of nodes.
+	Nodes hardware.Source
 }
 
 // check returns an error if the caller may not read a namespace, or if Pods are not watched.

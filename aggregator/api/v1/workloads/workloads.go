@@ -2,6 +2,7 @@ package workloads
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -29,6 +30,10 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	if err := s.check(ctx, q.Namespace); err != nil {
 		return nil, err
 	}
+	nodes, err := s.nodeSizes(ctx)
+	if err != nil {
+		return nil, err
+	}
 	f := filter(q.Namespace, q.From, q.To)
 	op := &workload.Usage{Period: f.Period}
 	// Unscheduled pods count only at the end of the period.
@@ -36,7 +41,7 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 	pending := filter(q.Namespace, end, end)
 	pending.Where = model.Select(model.Equal(model.NodeLabel, ""))
 	var result *apiv1.WorkloadResult
-	err := s.run(ctx, scheduled(f), q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (bool, error) {
+	err = s.run(ctx, scheduled(f), q.Timeout, func(ctx context.Context, f state.Filter, timeout time.Duration, account *budget.Account) (bool, error) {
 		m := merger{only: q.Workload, groups: map[name]*group{}, unseen: map[workload.Key]*workload.Record{}, limited: map[problems.Name][]revisionOf{}}
 		add := func(node string, b []byte) error {
 			r, err := workload.ReadRecord(b)
@@ -56,11 +61,14 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 		}
 		covered.Unwatched = coverage.Merge(append(covered.Unwatched, waiting.Unwatched...))
 		lacks := m.readThrottling(ctx, s.Throttling, q.Namespace, op.Period, timeout-time.Since(began))
-		if result, err = m.result(new(op.Samples(&f)), covered); err == nil {
+		if result, err = m.result(new(op.Samples(&f)), covered, q.LowerLimits, &nodes); err == nil {
 			result.ThrottlingUnknown = lacks
 		}
 		return m.seenLater, err
 	})
+	if err == nil && q.Namespace == "" && nodes.visible {
+		result.Sum.Allocatable = nodes.total
+	}
 	return result, err
 }
 
@@ -102,7 +110,7 @@ func (m *merger) add(node string, r *workload.Record) (grown int) {
 		return grown
 	}
 	if r.Pods > 0 && node != "" {
-		g.running, grown = append(g.running, running{node, r.Pods}), grown+podBytes
+		g.running, grown = append(g.running, running{node, r.Pods}), grown+podBytes+g.schedule(r)
 	}
 	grown += m.noteLimited(g, r)
 	return grown + mergeInto(g.revisions, r.Revision, r)
@@ -157,28 +165,39 @@ func (m *merger) guess() (guessed, unassigned int) {
 	return guessed, unassigned
 }
 
-func (m *merger) result(q *model.Query, covered coverage.Coverage) (*apiv1.WorkloadResult, error) {
+func (m *merger) result(q *model.Query, covered coverage.Coverage, lowerLimits bool, nodes *nodeSizes) (*apiv1.WorkloadResult, error) {
 	result := &apiv1.WorkloadResult{Workloads: []apiv1.Workload{}, Rule: Rule, Coverage: covered}
 	result.Guessed, result.Unassigned = m.guess()
 	missing := make(map[string]bool, len(covered.Missing))
 	for _, node := range covered.Missing {
 		missing[node.Node] = true
 	}
-	containers := 0
+	containers, totals := 0, map[string]apiv1.Requested{}
 	for _, g := range m.groups {
 		if !m.wants(g.Owner) {
 			continue
 		}
-		w := g.result(q, missing)
+		w, total := g.result(q, missing, lowerLimits, nodes)
+		totals[w.Namespace] = addRequested(totals[w.Namespace], total)
 		containers += len(w.Containers)
 		if containers > maxContainers {
 			return nil, query.Errorf(query.Invalid, "the workloads have more than %d containers: query one namespace at a time, /api/v1/workload/NAMESPACE, or a shorter period", maxContainers)
 		}
 		if m.only != (state.Owner{}) {
 			w.Revisions, w.NotListed = g.history(q)
+			compareRevisions(&w)
+			addPatch(&w)
 		}
 		result.Workloads = append(result.Workloads, w)
 	}
 	slices.SortFunc(result.Workloads, apiv1.Workload.Compare)
+	for _, name := range slices.Sorted(maps.Keys(totals)) {
+		result.Namespaces = append(result.Namespaces, apiv1.NamespaceSum{Name: name, Requested: totals[name]})
+		result.Sum.Requested = addRequested(result.Sum.Requested, totals[name])
+	}
 	return result, nil
+}
+
+func addRequested(a, b apiv1.Requested) apiv1.Requested {
+	return apiv1.Requested{Requests: sum(a.Requests, b.Requests), Unused: sum(a.Unused, b.Unused)}
 }

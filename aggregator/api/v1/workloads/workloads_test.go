@@ -198,7 +198,9 @@ func TestRecommendations(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := new(fleet)
 			c.build(t, f)
-			r := selectWorkloads(t, f, twoHours).Workloads[0].Containers[0].Recommended
+			q := twoHours
+			q.LowerLimits = true
+			r := selectWorkloads(t, f, q).Workloads[0].Containers[0].Recommended
 			if got := [4]uint64{r.Requests.CPU, r.Limits.CPU, r.Requests.Memory / mebibyte, r.Limits.Memory / mebibyte}; got != c.want {
 				t.Errorf("got %v, want %v", got, c.want)
 			}

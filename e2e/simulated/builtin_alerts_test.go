@@ -2,8 +2,10 @@ package simulated
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher/watchertest"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
@@ -51,13 +54,13 @@ func TestBuiltinAlertsAndProblems(t *testing.T) {
 type namesByObject map[state.Ref][]string
 
 // expectationsOf reads the annotations that testdata/troubles.yaml describes.
-func expectationsOf(t *testing.T, objects []watchertest.Object) (alerts, types namesByObject) {
-	alerts, types = namesByObject{}, namesByObject{}
+func expectationsOf(t *testing.T, objects []watchertest.Object) (names, types namesByObject) {
+	names, types = namesByObject{}, namesByObject{}
 	for _, o := range objects {
 		ref := state.Ref{Kind: state.Kind(o.GetObjectKind().GroupVersionKind().Kind), Namespace: o.GetNamespace(), Name: o.GetName()}
 		annotations := o.GetAnnotations()
-		alerts[ref] = strings.Fields(annotations["alerts"])
-		for _, name := range alerts[ref] {
+		names[ref] = strings.Fields(annotations["alerts"])
+		for _, name := range names[ref] {
 			if same := string(problemOfAlert[name]); same != "" && !slices.Contains(types[ref], same) {
 				types[ref] = append(types[ref], same)
 			}
@@ -69,7 +72,7 @@ func expectationsOf(t *testing.T, objects []watchertest.Object) (alerts, types n
 			}
 		}
 	}
-	return alerts, types
+	return names, types
 }
 
 // matchingAlerts returns the built-in alerts whose conditions hold.
@@ -87,6 +90,9 @@ func (c *churn) matchingAlerts() namesByObject {
 					ref.Kind, ref.Name = state.KindPod, ref.Namespace
 				}
 				found[ref] = append(found[ref], r.Alert)
+				if chart := chartQuery(r, l); r.Alert != rule.Watchdog && len(c.subjects(chart)) == 0 {
+					c.t.Errorf("the chart of %s for %v is empty: %s", r.Alert, l, chart)
+				}
 			}
 			for _, selector := range selectorsOf(c.t, r.Expr) {
 				if len(c.subjects(selector)) == 0 {
@@ -96,6 +102,16 @@ func (c *churn) matchingAlerts() namesByObject {
 		}
 	}
 	return found
+}
+
+// chartQuery returns the query of the chart that the link of an alert opens.
+func chartQuery(r rule.Rule, alert labels.Labels) string {
+	var matchers []string
+	for _, m := range regexp.MustCompile(`\$labels\.(\w+)`).FindAllStringSubmatch(r.Annotations["link"], -1) {
+		matchers = append(matchers, fmt.Sprintf("%s=%q", m[1], alert.Get(m[1])))
+	}
+	chart := alerts.ChartOf(string(rule.FromBuiltin), r.Alert, r.Expr)
+	return strings.ReplaceAll(chart.Query, alerts.ObjectPlaceholder, strings.Join(matchers, ", "))
 }
 
 // comparableProblems returns the current problems of the types in problemOfAlert.

@@ -29,7 +29,7 @@ func parseBuiltin(file []byte) []Group {
 	for i := range groups {
 		groups[i].Source = FromBuiltin
 		for _, r := range groups[i].Rules {
-			r.Annotations["link"] = `{{ with $externalURL }}{{ reReplaceAll "/+$" "" . }}/#` + r.Annotations["link"] + lastHour + `{{ end }}`
+			r.Annotations["link"] = `{{ with $externalURL }}{{ reReplaceAll "/+$" "" . }}/#` + r.Annotations["link"] + lastHour + "&alert=" + r.Alert + `{{ end }}`
 		}
 	}
 	return groups

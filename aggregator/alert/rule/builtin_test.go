@@ -210,8 +210,8 @@ func TestBuiltinLink(t *testing.T) {
 	link, pod := rule.Builtin()[0].Rules[0].Annotations["link"], labels.FromStrings("namespace", "shop", "pod", "web")
 	for externalURL, want := range map[string]string{
 		"":                           "",
-		"https://example.org/usage":  "https://example.org/usage/#/pod/shop/web?start=56400&end=60000",
-		"https://example.org/usage/": "https://example.org/usage/#/pod/shop/web?start=56400&end=60000",
+		"https://example.org/usage":  "https://example.org/usage/#/pod/shop/web?start=56400&end=60000&alert=ContainerCrashLooping",
+		"https://example.org/usage/": "https://example.org/usage/#/pod/shop/web?start=56400&end=60000&alert=ContainerCrashLooping",
 	} {
 		if got := expand(t, link, externalURL, pod, 1); got != want {
 			t.Errorf("with %q, the link is %q, want %q", externalURL, got, want)

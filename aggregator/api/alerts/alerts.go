@@ -79,6 +79,7 @@ func (s *Source) Alerts(ctx context.Context, namespace string, limit int) (List,
 const (
 	critical = iota
 	other
+	informative
 	// harmless is the rank of an alert that only proves that alerting works.
 	harmless
 )
@@ -87,6 +88,8 @@ func rank(l labels.Labels) int {
 	switch alert.LevelOf(l.Get("severity")) {
 	case alert.LevelCritical:
 		return critical
+	case alert.LevelInfo:
+		return informative
 	case alert.LevelNone:
 		return harmless
 	}
@@ -109,6 +112,9 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 	var firing []problems.Firing
 	counts := &problems.Alerting{LoadErrors: len(s.loadErrors(visible))}
 	for _, a := range s.Manager.Alerts(visible) {
+		if rank(a.Labels) == harmless {
+			continue
+		}
 		if a.State == alert.Pending {
 			counts.Pending++
 			continue
@@ -117,12 +123,10 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 		if s.Index.Find(a.Labels, a.Annotations) != nil {
 			counts.Silenced++
 		}
-		if rank(a.Labels) != harmless {
-			firing = append(firing, problems.Firing{
-				Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
-				Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
-			})
-		}
+		firing = append(firing, problems.Firing{
+			Name: a.Name(), Critical: rank(a.Labels) == critical, Object: silence.Subject(a.Labels), Container: a.Labels.Get("container"),
+			Limit: problems.Limit(a.Labels.Get("limit")), Since: a.Since().Unix(), Text: Text(a.Annotations),
+		})
 	}
 	for _, g := range s.Manager.Groups(visible) {
 		for _, r := range g.Rules {

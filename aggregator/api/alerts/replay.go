@@ -36,6 +36,8 @@ type ReplayLimit struct{ running atomic.Int32 }
 type ReplayRequest struct {
 	// Rules is the content of a rule file or a PrometheusRule manifest.
 	Rules string
+	// Builtin replays the built-in rules instead.
+	Builtin bool
 	// Namespace, if not empty, runs the rules as those of a PrometheusRule in that namespace.
 	Namespace  string
 	Start, End time.Time
@@ -113,6 +115,10 @@ func (q *ReplayRequest) parse(ctx context.Context) ([]rule.Group, error) {
 	switch {
 	case !q.Start.Before(q.End) || q.End.Sub(q.Start) > maxReplayPeriod:
 		return nil, promql.Invalidf("the start of a replay must be before its end, by at most %.0f days", maxReplayPeriod.Hours()/24)
+	case q.Builtin && q.Rules != "":
+		return nil, promql.Invalidf(`invalid parameter "builtin": it excludes "rules"`)
+	case q.Builtin:
+		return rule.Builtin(), nil
 	case len(q.Rules) > maxRulesText:
 		return nil, promql.Invalidf(`invalid parameter "rules": it is longer than %d KiB; replay fewer rules at a time`, maxRulesText>>10)
 	}

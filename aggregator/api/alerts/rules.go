@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -29,6 +30,8 @@ type Rules struct {
 	// Enabled reports whether alerts are on.
 	Enabled    bool        `json:"enabled,omitempty"`
 	LoadErrors []LoadError `json:"loadErrors,omitempty"`
+	// BuiltinCharts has the charts of the built-in rules among [Filter.Names], even if these are off.
+	BuiltinCharts map[string]Chart `json:"builtinCharts,omitempty"`
 	// Warnings belong to the response. There is one if the rules lack their alerts.
 	Warnings []string `json:"-"`
 }
@@ -79,6 +82,9 @@ type AlertingRule struct {
 	KeepFiringFor float64       `json:"keepFiringFor"`
 	Annotations   labels.Labels `json:"annotations"`
 	Alerts        []Alert       `json:"alerts"`
+
+	// Chart is set only on request.
+	Chart *Chart `json:"chart,omitempty"`
 }
 
 // A Filter selects rules. The zero Filter selects all.
@@ -91,6 +97,8 @@ type Filter struct {
 	// Selectors select the rules whose own labels match one of them.
 	Selectors     []selector.Selector
 	ExcludeAlerts bool
+	// Charts requests [AlertingRule.Chart].
+	Charts bool
 	// GroupLimit, unless it is 0, is the size of a page. Token is [Rules.NextToken] of the previous one.
 	GroupLimit int
 	Token      string
@@ -99,6 +107,10 @@ type Filter struct {
 // Rules returns the rules that the caller may see. It omits groups without a selected rule.
 func (s *Source) Rules(ctx context.Context, f Filter) (Rules, error) {
 	list := Rules{Groups: []Group{}, Enabled: s.Config.Enabled()}
+	if f.Charts {
+		list.BuiltinCharts = maps.Clone(builtinCharts())
+		maps.DeleteFunc(list.BuiltinCharts, func(name string, _ Chart) bool { return !slices.Contains(f.Names, name) })
+	}
 	if !list.Enabled {
 		return list, nil
 	}
@@ -161,6 +173,9 @@ func (f *Filter) group(g alert.GroupStatus) Group {
 		r := newRule(status)
 		matches := len(f.Selectors) == 0 || slices.ContainsFunc(f.Selectors, func(s selector.Selector) bool { return s.Matches(r.Labels) })
 		if matches && among(f.Names, r.Name) && (f.Type == "" || f.Type == r.Type) {
+			if f.Charts && r.AlertingRule != nil {
+				r.Chart = new(ChartOf(g.Origin, r.Name, r.Query))
+			}
 			group.Rules = append(group.Rules, r)
 		}
 	}

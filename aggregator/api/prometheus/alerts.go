@@ -66,6 +66,7 @@ func (c *call) parseFilter() (f alerts.Filter, err error) {
 	form := c.r.Form
 	f = alerts.Filter{
 		Namespace: form.Get("namespace"), Names: form["rule_name[]"], Groups: form["rule_group[]"], Files: form["file[]"], Token: form.Get("group_next_token"),
+		Charts: form.Get("charts") == "true",
 	}
 	switch kind := form.Get("type"); strings.ToLower(kind) {
 	case "":
@@ -99,6 +100,8 @@ func (c *call) replay(ctx context.Context, _ *promql.Session) error {
 	if err := cmp.Or(endErr, startErr); err != nil {
 		return err
 	}
-	result, err := c.handler.alerts.Replay(ctx, alerts.ReplayRequest{Rules: c.r.FormValue("rules"), Namespace: c.r.FormValue("namespace"), Start: start, End: end})
+	result, err := c.handler.alerts.Replay(ctx, alerts.ReplayRequest{
+		Rules: c.r.FormValue("rules"), Builtin: c.r.FormValue("builtin") == "true", Namespace: c.r.FormValue("namespace"), Start: start, End: end,
+	})
 	return reply(c, result, err)
 }

@@ -214,7 +214,7 @@ metadata:
     alerts: ContainerCrashLooping ContainerOOMKilled
     problems: crash_loop
     because: the list has one entry for one cause
-spec: {nodeName: sick, containers: [{name: app}]}
+spec: {nodeName: sick, containers: [{name: app, resources: {limits: {memory: 64Mi}}}]}
 status:
   phase: Running
   containerStatuses:
@@ -232,7 +232,7 @@ metadata:
     alerts: ContainerCrashLooping ContainerOOMKilled
     problems: crash_loop
     because: the list has one entry for one cause
-spec: {nodeName: sick, initContainers: [{name: first}], containers: [{name: app}]}
+spec: {nodeName: sick, initContainers: [{name: first, resources: {limits: {memory: 64Mi}}}], containers: [{name: app}]}
 status:
   phase: Pending
   initContainerStatuses:
@@ -245,7 +245,7 @@ status:
 apiVersion: v1
 kind: Pod
 metadata: {namespace: shop, name: killed, annotations: {alerts: ContainerOOMKilled}}
-spec: {nodeName: sick, containers: [{name: app}]}
+spec: {nodeName: sick, containers: [{name: app, resources: {limits: {memory: 64Mi}}}]}
 status:
   phase: Failed
   containerStatuses:
@@ -270,7 +270,7 @@ status:
 apiVersion: v1
 kind: Pod
 metadata: {namespace: shop, name: init-killed-at-once, annotations: {alerts: ContainerOOMKilled}}
-spec: {nodeName: sick, restartPolicy: Never, initContainers: [{name: first}], containers: [{name: app}]}
+spec: {nodeName: sick, restartPolicy: Never, initContainers: [{name: first, resources: {limits: {memory: 64Mi}}}], containers: [{name: app}]}
 status:
   phase: Failed
   initContainerStatuses:

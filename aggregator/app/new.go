@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/namespaces"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/throttling"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/timeline"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/trends"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/triage"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/workloads"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/forecast"
@@ -173,11 +174,15 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	v1 := func(policy query.Policy) http.Handler {
 		source := a.fleet.Scoped(policy)
 		throttled := throttling.Reader{Fleet: source}
-		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled}
+		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled, Nodes: kube.Objects}
+		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source)}
 		return apiv1.New(apiv1.Config{
-			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects,
-			Problems: &triage.Source{Fleet: source, Throttling: throttled, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, Shortages: limits.Shortages, Log: log},
-			Sums:     &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source}, Retention: inv.Retention,
+			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects, Trends: growing,
+			Problems: &triage.Source{
+				Fleet: source, Throttling: throttled, Leaks: growing, Alerts: alertsFor(policy), Resolution: cfg.Resolution, Timeout: cfg.Timeout,
+				Allocatable: kube.Allocatable, Shortages: limits.Shortages, Log: log,
+			},
+			Sums: &namespaces.Source{Fleet: source, Memory: fan.Memory()}, Events: timeline.Source{Fleet: source}, Retention: inv.Retention,
 		}, source)
 	}
 	callers.Handle("/api/v1/", v1(callersOnly))

@@ -61,7 +61,8 @@ components:
         type: boolean
     limit:
       description: Return at most this many items, up to 1000. With `sort` or `q`,
-        and for events and problems, the default is 100. `total` counts all items.
+        and for events, problems and volumes, the default is 100. `total` counts all
+        items.
       example: 10
       in: query
       name: limit
@@ -69,6 +70,15 @@ components:
         maximum: 1000
         minimum: 1
         type: integer
+    lowerLimits:
+      description: Also recommend lower memory limits, and limits for containers that
+        have none.
+      example: true
+      in: query
+      name: lowerLimits
+      schema:
+        default: false
+        type: boolean
     metrics:
       description: The [columns](columns.md), separated by commas. Counters cannot
         be summed.
@@ -78,8 +88,15 @@ components:
       schema:
         default: cpu,memory
         type: string
+    name:
+      description: Return only the events of the objects with this name, of any kind.
+      example: data-0
+      in: query
+      name: name
+      schema:
+        type: string
     node:
-      description: Query only this node.
+      description: Query only this node. For problems, it excludes a namespace.
       example: node-1
       in: query
       name: node
@@ -95,10 +112,17 @@ components:
         default: allow
         type: string
     pod:
-      description: Return only the events of this pod. It needs a namespace.
+      description: Return only the events or problems of this pod. It needs a namespace.
       example: cart
       in: query
       name: pod
+      schema:
+        type: string
+    pods:
+      description: Return the containers or the claims of these pods, at most 100.
+      example: shop/cart-0,data/db-0
+      in: query
+      name: pods
       schema:
         type: string
     q:
@@ -148,8 +172,8 @@ components:
         type: boolean
     timeout:
       description: The time limit of the request, at most 2m. An aggregator's default
-        is `--request-timeout`, but at least 30s for workloads and `top`, and at least
-        2m for more than 26 hours.
+        is `--request-timeout`, but at least 30s for workloads, `top`, growth and
+        volumes, and at least 2m for more than 26 hours.
       example: 10s
       in: query
       name: timeout
@@ -238,8 +262,8 @@ components:
       schema:
         type: string
     workload:
-      description: Return only the pods or events of the workload with this kind and
-        name. Agents refuse it.
+      description: Return only the pods, events or problems of the workload with this
+        kind and name. Agents refuse it.
       example: Deployment/cart
       in: query
       name: workload
@@ -352,6 +376,20 @@ components:
         fromCopies:
           format: int64
           type: integer
+        gapPeriods:
+          items:
+            properties:
+              from:
+                format: int64
+                type: integer
+              to:
+                format: int64
+                type: integer
+            required:
+            - from
+            - to
+            type: object
+          type: array
         gaps:
           items:
             $ref: '#/components/schemas/Missing'
@@ -533,6 +571,42 @@ components:
           type: integer
       required:
       - events
+      - coverage
+      type: object
+    Growths:
+      properties:
+        containers:
+          items:
+            properties:
+              fullAt:
+                format: int64
+                type: integer
+              limit:
+                format: int64
+                type: integer
+              name:
+                type: string
+              namespace:
+                type: string
+              perHour:
+                type: number
+              pod:
+                type: string
+              since:
+                format: int64
+                type: integer
+            required:
+            - namespace
+            - pod
+            - name
+            - perHour
+            - since
+            type: object
+          type: array
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+      required:
+      - containers
       - coverage
       type: object
     Lost:
@@ -1037,6 +1111,8 @@ components:
           type: object
         coverage:
           $ref: '#/components/schemas/Coverage'
+        noPods:
+          type: boolean
         problems:
           items:
             properties:
@@ -1051,6 +1127,9 @@ components:
                 type: integer
               detail:
                 type: string
+              fullAt:
+                format: int64
+                type: integer
               kind:
                 type: string
               message:
@@ -1283,11 +1362,109 @@ components:
       - total
       - coverage
       type: object
+    Volume:
+      properties:
+        available:
+          format: int64
+          type: integer
+        capacity:
+          format: int64
+          type: integer
+        growth:
+          properties:
+            fullAt:
+              format: int64
+              type: integer
+            perHour:
+              type: number
+            since:
+              format: int64
+              type: integer
+          required:
+          - perHour
+          - since
+          type: object
+        inodeGrowth:
+          properties:
+            fullAt:
+              format: int64
+              type: integer
+            perHour:
+              type: number
+            since:
+              format: int64
+              type: integer
+          required:
+          - perHour
+          - since
+          type: object
+        inodesUsed:
+          type: number
+        name:
+          type: string
+        namespace:
+          type: string
+        node:
+          type: string
+        used:
+          type: number
+      required:
+      - name
+      - capacity
+      - available
+      - used
+      type: object
+    Volumes:
+      properties:
+        coverage:
+          $ref: '#/components/schemas/Coverage'
+        total:
+          format: int64
+          type: integer
+        volumes:
+          items:
+            $ref: '#/components/schemas/Volume'
+          type: array
+      required:
+      - volumes
+      - total
+      - coverage
+      type: object
     Workload:
       properties:
         containers:
           items:
             properties:
+              change:
+                properties:
+                  max:
+                    properties:
+                      cpu:
+                        format: int64
+                        type: integer
+                      memory:
+                        format: int64
+                        type: integer
+                    type: object
+                  mean:
+                    properties:
+                      cpu:
+                        format: int64
+                        type: integer
+                      memory:
+                        format: int64
+                        type: integer
+                    type: object
+                  p95:
+                    properties:
+                      cpu:
+                        format: int64
+                        type: integer
+                      memory:
+                        format: int64
+                        type: integer
+                    type: object
+                type: object
               covered:
                 type: number
               image:
@@ -1324,6 +1501,8 @@ components:
               oomKills:
                 format: int64
                 type: integer
+              overProvisioned:
+                type: boolean
               p95:
                 properties:
                   cpu:
@@ -1385,11 +1564,26 @@ components:
                 type: integer
               role:
                 type: string
+              shortOfCpu:
+                type: boolean
+              shortOfMemory:
+                type: boolean
+              unused:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
             required:
             - name
             - covered
             type: object
           type: array
+        fitsNoNode:
+          type: boolean
         kind:
           type: string
         limits:
@@ -1404,6 +1598,14 @@ components:
         name:
           type: string
         namespace:
+          type: string
+        notes:
+          items:
+            type: string
+          type: array
+        patch:
+          type: string
+        podSpec:
           type: string
         pods:
           format: int64
@@ -1432,6 +1634,36 @@ components:
               containers:
                 items:
                   properties:
+                    change:
+                      properties:
+                        max:
+                          properties:
+                            cpu:
+                              format: int64
+                              type: integer
+                            memory:
+                              format: int64
+                              type: integer
+                          type: object
+                        mean:
+                          properties:
+                            cpu:
+                              format: int64
+                              type: integer
+                            memory:
+                              format: int64
+                              type: integer
+                          type: object
+                        p95:
+                          properties:
+                            cpu:
+                              format: int64
+                              type: integer
+                            memory:
+                              format: int64
+                              type: integer
+                          type: object
+                      type: object
                     covered:
                       type: number
                     image:
@@ -1468,6 +1700,8 @@ components:
                     oomKills:
                       format: int64
                       type: integer
+                    overProvisioned:
+                      type: boolean
                     p95:
                       properties:
                         cpu:
@@ -1529,6 +1763,19 @@ components:
                       type: integer
                     role:
                       type: string
+                    shortOfCpu:
+                      type: boolean
+                    shortOfMemory:
+                      type: boolean
+                    unused:
+                      properties:
+                        cpu:
+                          format: int64
+                          type: integer
+                        memory:
+                          format: int64
+                          type: integer
+                      type: object
                   required:
                   - name
                   - covered
@@ -1562,6 +1809,8 @@ components:
               podsGuessed:
                 format: int64
                 type: integer
+              previous:
+                type: string
               requests:
                 properties:
                   cpu:
@@ -1580,6 +1829,8 @@ components:
         revisionsNotListed:
           format: int64
           type: integer
+        verdict:
+          type: string
       required:
       - namespace
       - kind
@@ -1591,6 +1842,35 @@ components:
       properties:
         coverage:
           $ref: '#/components/schemas/Coverage'
+        namespaces:
+          items:
+            properties:
+              name:
+                type: string
+              requests:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+              unused:
+                properties:
+                  cpu:
+                    format: int64
+                    type: integer
+                  memory:
+                    format: int64
+                    type: integer
+                type: object
+            required:
+            - name
+            - requests
+            - unused
+            type: object
+          type: array
         podsGuessed:
           format: int64
           type: integer
@@ -1599,6 +1879,39 @@ components:
           type: integer
         recommendationRule:
           type: string
+        sum:
+          properties:
+            allocatable:
+              properties:
+                cpu:
+                  format: int64
+                  type: integer
+                memory:
+                  format: int64
+                  type: integer
+              type: object
+            requests:
+              properties:
+                cpu:
+                  format: int64
+                  type: integer
+                memory:
+                  format: int64
+                  type: integer
+              type: object
+            unused:
+              properties:
+                cpu:
+                  format: int64
+                  type: integer
+                memory:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+          - requests
+          - unused
+          type: object
         throttlingUnknown:
           type: string
         total:
@@ -1631,6 +1944,7 @@ paths:
       - $ref: '#/components/parameters/start'
       - $ref: '#/components/parameters/end'
       - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/name'
       - $ref: '#/components/parameters/type'
       - $ref: '#/components/parameters/limit'
       - $ref: '#/components/parameters/partial'
@@ -1659,6 +1973,7 @@ paths:
       - $ref: '#/components/parameters/end'
       - $ref: '#/components/parameters/node'
       - $ref: '#/components/parameters/pod'
+      - $ref: '#/components/parameters/name'
       - $ref: '#/components/parameters/type'
       - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/limit'
@@ -1674,6 +1989,24 @@ paths:
         default:
           $ref: '#/components/responses/Error'
       summary: What happened in a namespace
+  /api/v1/growth:
+    get:
+      operationId: growths
+      parameters:
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/pods'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Growths'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The containers of some pods whose memory grows steadily
   /api/v1/namespace:
     get:
       operationId: namespaces
@@ -1965,6 +2298,7 @@ paths:
     get:
       operationId: problems
       parameters:
+      - $ref: '#/components/parameters/node'
       - $ref: '#/components/parameters/limit'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
@@ -1987,6 +2321,8 @@ paths:
         required: true
         schema:
           type: string
+      - $ref: '#/components/parameters/pod'
+      - $ref: '#/components/parameters/workload'
       - $ref: '#/components/parameters/limit'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
@@ -2056,6 +2392,51 @@ paths:
           $ref: '#/components/responses/Error'
       summary: Statistics of `nodes`, `namespaces`, `workloads`, `pods` or `containers`
         over a period
+  /api/v1/volume:
+    get:
+      operationId: volumes
+      parameters:
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/pods'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Volumes'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The claims and the nodes' file systems, the fullest first
+  /api/v1/volume/{namespace}:
+    get:
+      operationId: volumes-by-namespace
+      parameters:
+      - in: path
+        name: namespace
+        required: true
+        schema:
+          type: string
+      - $ref: '#/components/parameters/end'
+      - $ref: '#/components/parameters/node'
+      - $ref: '#/components/parameters/pods'
+      - $ref: '#/components/parameters/limit'
+      - $ref: '#/components/parameters/partial'
+      - $ref: '#/components/parameters/timeout'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Volumes'
+          description: The result. `coverage` lists the nodes that it lacks.
+        default:
+          $ref: '#/components/responses/Error'
+      summary: The claims of a namespace
   /api/v1/workload:
     get:
       operationId: workloads
@@ -2068,6 +2449,7 @@ paths:
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/lowerLimits'
       - $ref: '#/components/parameters/format'
       responses:
         "200":
@@ -2099,6 +2481,7 @@ paths:
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/lowerLimits'
       - $ref: '#/components/parameters/format'
       responses:
         "200":
@@ -2140,6 +2523,7 @@ paths:
       - $ref: '#/components/parameters/q'
       - $ref: '#/components/parameters/partial'
       - $ref: '#/components/parameters/timeout'
+      - $ref: '#/components/parameters/lowerLimits'
       - $ref: '#/components/parameters/format'
       responses:
         "200":

@@ -24,16 +24,18 @@ type Events interface {
 	Select(ctx context.Context, q EventRequest) (events.List, coverage.Coverage, error)
 }
 
-// An EventRequest selects events. Namespace, Pod and Node are optional, and a pod or a workload
+// An EventRequest selects events. Namespace, Pod, Node and Name are optional, and a pod or a workload
 // needs its namespace.
 type EventRequest struct {
 	events.Request
 	Namespace, Pod, Node string
-	Timeout              time.Duration
+	// Name is that of an object of any kind.
+	Name    string
+	Timeout time.Duration
 }
 
 // eventParameters lists the valid parameters of the event routes.
-var eventParameters = []string{"window", "start", "end", "workload", "pod", "node", "type", "limit", "partial", "timeout"}
+var eventParameters = []string{"window", "start", "end", "workload", "pod", "name", "node", "type", "limit", "partial", "timeout"}
 
 // events serves the events of the cluster or of a namespace.
 func (h *handler) events(c *gin.Context) {
@@ -81,7 +83,11 @@ func parseEvents(namespace string, v url.Values, cfg Config) (q EventRequest, p 
 			return q, p, query.Errorf(query.Invalid, "parameter %q: %q is not one of %s", "type", name, events.Types)
 		}
 	}
-	q.Pod = v.Get("pod")
+	if v.Has("pod") && v.Has("name") {
+		return q, p, query.Errorf(query.Invalid, "parameter %q cannot be combined with %q", "name", "pod")
+	}
+	q.Pod, q.Name = v.Get("pod"), v.Get("name")
+	v.Del("name")
 	v.Del("type")
 	v.Del("pod")
 	if !v.Has("window") && (!v.Has("start") || !v.Has("end")) {

@@ -34,6 +34,8 @@ type Config struct {
 	Events Events
 	// Problems, if not nil, serves the problem routes. Agents leave it nil.
 	Problems Problems
+	// Trends, if not nil, serves the growth and volume routes. Agents leave it nil.
+	Trends Trends
 	// Rankings, if not nil, serves the top route.
 	Rankings Rankings
 	// Sums, if not nil, serves the history of namespaces. Otherwise the handler
@@ -80,6 +82,7 @@ func (h *handler) routes() map[string]gin.HandlerFunc {
 	return map[string]gin.HandlerFunc{
 		"/api/v1/event":                           h.events,
 		"/api/v1/event/:namespace":                h.events,
+		"/api/v1/growth":                          h.growth,
 		"/api/v1/node":                            h.nodes,
 		"/api/v1/node/:node":                      h.nodes,
 		"/api/v1/namespace":                       h.namespaces,
@@ -92,6 +95,8 @@ func (h *handler) routes() map[string]gin.HandlerFunc {
 		"/api/v1/problem":                         h.problems,
 		"/api/v1/problem/:namespace":              h.problems,
 		"/api/v1/retention":                       h.retention,
+		"/api/v1/volume":                          h.volumes,
+		"/api/v1/volume/:namespace":               h.volumes,
 		"/api/v1/workload":                        h.workloads,
 		"/api/v1/workload/:namespace":             h.workloads,
 		"/api/v1/workload/:namespace/:kind/:name": h.workloads,

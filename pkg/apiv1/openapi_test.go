@@ -37,7 +37,7 @@ func parameters() []parameter {
 		{"window", all, typed("string"), "1h", "The length of the period, before now or `end`, or after `start`. The default is " +
 			strings.TrimSuffix(defaultWindow.String(), "0s") + ", or 1h for events and `top`. For workloads it is the retention in whole days, but at least 24h and at most 14d."},
 		{"start", all, typed("string"), "1795230000", "The start of the period, inclusive: Unix seconds, RFC 3339 or [another form](../api.md#times-and-durations)."},
-		{"end", all, typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in the same forms. The default is now."},
+		{"end", all + " growth volume", typed("string"), "2026-11-21T03:14:45Z", "The end of the period, inclusive, in the same forms. The default is now."},
 		{"step", series + " top", typed("string"), "5m", "Return one point per step, with the timestamp of its start, instead of one per slot. " +
 			"A step is a multiple of the resolution. A period has at most " + strconv.Itoa(maxSteps) + " steps, or " + strconv.Itoa(top.MaxSteps) + " for `top`."},
 		{"agg", series, oneOf("mean", "max", "min", "last"), "max", "How the slots of a step are combined. For counters, `mean` returns the last value."},
@@ -45,25 +45,28 @@ func parameters() []parameter {
 		{"latest", series, flag, true, "Return only the newest point. It excludes `window`, `start`, `end`, `step` and `agg`."},
 		{"metrics", series, text("cpu,memory"), "cpu,rss", "The [columns](columns.md), separated by commas. Counters cannot be summed."},
 		{"sum", "pod", flag, true, "Return the sum of each pod's containers as its `metrics`, instead of the containers."},
-		{"node", "pod event top", typed("string"), "node-1", "Query only this node."},
+		{"node", "pod event top problem volume", typed("string"), "node-1", "Query only this node. For problems, it excludes a namespace."},
 		{"unsampled", "pod", flag, true, "For one pod, also list the pod or its containers if they have a state but no samples."},
 		{"labelSelector", "pod top", typed("string"), "app=cart,tier!=test", "Return only the pods whose labels matched this [selector](../api.md#select-pods) in the period. Agents refuse it."},
-		{"pod", "event", typed("string"), "cart", "Return only the events of this pod. It needs a namespace."},
+		{"pod", "event problem", typed("string"), "cart", "Return only the events or problems of this pod. It needs a namespace."},
+		{"pods", "growth volume", typed("string"), "shop/cart-0,data/db-0", "Return the containers or the claims of these pods, at most " + strconv.Itoa(MaxTrendPods) + "."},
+		{"name", "event", typed("string"), "data-0", "Return only the events of the objects with this name, of any kind."},
 		{"type", "event", typed("string"), "oom_kill,rollout", "Return only the events of these [types](../states.md#events), separated by commas."},
-		{"workload", "pod event top", typed("string"), "Deployment/cart", "Return only the pods or events of the workload with this kind and name. Agents refuse it."},
+		{"workload", "pod event top problem", typed("string"), "Deployment/cart", "Return only the pods, events or problems of the workload with this kind and name. Agents refuse it."},
 		{"sort", "node pod workload", object{"type": "string", "enum": []string{"cpu", "memory"}}, "cpu", "Sort by the newest value, the highest first. Workloads are sorted by their containers' highest `p95`."},
-		{"limit", "node pod workload event problem", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
-			". With `sort` or `q`, and for events and problems, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
+		{"limit", "node pod workload event problem volume", object{"type": "integer", "minimum": 1, "maximum": maxLimit}, 10, "Return at most this many items, up to " + strconv.Itoa(maxLimit) +
+			". With `sort` or `q`, and for events, problems and volumes, the default is " + strconv.Itoa(defaultLimit) + ". `total` counts all items."},
 		{"q", series + " workload top", typed("string"), "cart", "Return only the items with this text in their name or, for pods and workloads, in `namespace/name`."},
-		{"partial", all + " problem", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
-		{"timeout", all + " problem", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
-			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads and `top`, and at least 2m for more than 26 hours."},
+		{"partial", all + " problem growth volume", text("allow"), "min:0.5", "With `deny`, fail with 503 unless every node responded. With `min:0.99`, fail unless that share did."},
+		{"timeout", all + " problem growth volume", typed("string"), "10s", "The time limit of the request, at most " + strings.TrimSuffix(maxTimeout.String(), "0s") +
+			". An aggregator's default is `--request-timeout`, but at least " + workloadTimeout.String() + " for workloads, `top`, growth and volumes, and at least 2m for more than 26 hours."},
 		{"namespace", "top", typed("string"), "shop", "Count only the pods of this namespace. Like `labelSelector` and `workload`, it is not for nodes."},
 		{"sort", "top", oneOf("cpu", "memory", "name"), "memory", "Sort by this metric, the highest first, or by name."},
 		{"by", "top", oneOf("last", "mean", "peak", "change"), "peak", "The [statistic](../api.md#rankings) to sort by."},
 		{"limit", "top", object{"type": "integer", "minimum": 0, "maximum": maxLimit, "default": defaultLimit}, 0, "Return at most this many items, up to " +
 			strconv.Itoa(maxLimit) + ", or all for 0. `total` counts all items."},
 		{"agg", "top", oneOf("mean", "max"), "max", "Whether an item's points are its share of the sum's mean, or its maxima."},
+		{"lowerLimits", "workload", flag, true, "Also recommend lower memory limits, and limits for containers that have none."},
 		{"format", "workload", oneOf("json", "csv"), "csv", "The format of the response. `Accept: text/csv` also selects CSV."},
 	}
 }
@@ -77,7 +80,10 @@ func (p parameter) id() string {
 }
 
 func (p parameter) appliesTo(route string) bool {
-	if route == "/api/v1/event" && (p.name == "pod" || p.name == "workload") {
+	if (route == "/api/v1/event" || route == "/api/v1/problem") && (p.name == "pod" || p.name == "workload") {
+		return false
+	}
+	if route == "/api/v1/problem/:namespace" && p.name == "node" {
 		return false
 	}
 	return strings.Contains(" "+p.on+" ", " "+kindOf(route)+" ") && (p.name != "sum" || !strings.HasSuffix(route, ":container"))
@@ -89,6 +95,7 @@ func kindOf(route string) string { return strings.Split(route, "/")[3] }
 var summaries = map[string]string{
 	"/api/v1/event":                           "What happened in the cluster, newest first",
 	"/api/v1/event/:namespace":                "What happened in a namespace",
+	"/api/v1/growth":                          "The containers of some pods whose memory grows steadily",
 	"/api/v1/node":                            "All nodes",
 	"/api/v1/node/:node":                      "One node",
 	"/api/v1/namespace":                       "The number of pods and their total usage, for each namespace",
@@ -101,6 +108,8 @@ var summaries = map[string]string{
 	"/api/v1/problem/:namespace":              "What is wrong in a namespace now",
 	"/api/v1/retention":                       "How far the history reaches",
 	"/api/v1/top/:level":                      "Statistics of `nodes`, `namespaces`, `workloads`, `pods` or `containers` over a period",
+	"/api/v1/volume":                          "The claims and the nodes' file systems, the fullest first",
+	"/api/v1/volume/:namespace":               "The claims of a namespace",
 	"/api/v1/workload":                        "The requests, limits and usage of all workloads",
 	"/api/v1/workload/:namespace":             "The requests, limits and usage of a namespace's workloads",
 	"/api/v1/workload/:namespace/:kind/:name": "One workload, with its revisions",
@@ -198,6 +207,9 @@ func schemas(t *testing.T) object {
 	pods, workloads := list("pods", "Pod"), list("workloads", "Workload")
 	pods["properties"].(object)["stateError"] = described(text, "Why the state of a single pod is missing or may be outdated.")
 	maps.Copy(workloads["properties"].(object), object{"podsGuessed": number, "podsUnassigned": number, "recommendationRule": text, "throttlingUnknown": text})
+	maps.Copy(workloads["properties"].(object), object{"sum": schemaOf(reflect.TypeFor[Sum]()), "namespaces": schemaOf(reflect.TypeFor[[]NamespaceSum]())})
+	growing := schemaOf(reflect.TypeFor[GrowthList]())["properties"].(object)
+	growing["coverage"] = ref("Coverage")
 	ranking := schemaOf(reflect.TypeFor[top.Result]())["properties"].(object)
 	ranking["coverage"] = ref("Coverage")
 	wrong := schemaOf(reflect.TypeFor[problems.List]())["properties"].(object)
@@ -207,6 +219,9 @@ func schemas(t *testing.T) object {
 	uncollected := record(object{"source": text, "node": text, "from": number, "to": number, "why": text, "error": text}, "source", "from", "to", "why")
 	return object{
 		"Problems": record(wrong, "problems", "total", "counts", "coverage"),
+		"Growths":  record(growing, "containers", "coverage"),
+		"Volumes":  record(object{"volumes": array(ref("Volume")), "total": number, "coverage": ref("Coverage")}, "volumes", "total", "coverage"),
+		"Volume":   schemaOf(reflect.TypeFor[Volume]()),
 		"Tops":     record(ranking, "items", "total", "coverage"),
 		"Nodes":    list("nodes", "Node"), "Pods": pods, "Namespaces": list("namespaces", "Namespace"), "Workloads": workloads,
 		"Node":       record(object{"name": text, "allocatable": schemaOf(reflect.TypeFor[Amounts]()), "metrics": points}, "name", "metrics"),
@@ -221,6 +236,7 @@ func schemas(t *testing.T) object {
 			"expected": number, "asked": number, "answered": number, "complete": typed("boolean"),
 			"missing": missing, "notListed": object{"type": "object", "additionalProperties": number},
 			"behind": missing, "behindNotListed": number, "gaps": missing, "gapsNotListed": number,
+			"gapPeriods":  array(record(object{"from": number, "to": number}, "from", "to")),
 			"unsupported": schemaOf(reflect.TypeFor[[]coverage.Unsupported]()), "unsupportedNotListed": number, "leftOut": array(text),
 			"fromCopies": number, "lost": array(ref("Lost")), "lostNotListed": number, "lostNodes": number, "knownSince": number,
 			"unwatched": array(unwatched), "unwatchedNotListed": number,

@@ -24,10 +24,11 @@ type ProblemRequest struct {
 	Namespace string
 	Limit     int
 	Timeout   time.Duration
+	problems.Selection
 }
 
 // problemParameters lists the valid parameters of the problem routes.
-var problemParameters = []string{"limit", "partial", "timeout"}
+var problemParameters = []string{"node", "pod", "workload", "limit", "partial", "timeout"}
 
 // problems serves the problems of the cluster or of a namespace.
 func (h *handler) problems(c *gin.Context) {
@@ -35,27 +36,39 @@ func (h *handler) problems(c *gin.Context) {
 		writeError(c.Writer, query.Errorf(query.NotFound, "agents do not serve problems; query an aggregator"), nil)
 		return
 	}
-	p, err := parseProblems(c, h.cfg)
+	q, p, err := parseProblems(c, h.cfg)
 	if err != nil {
 		writeError(c.Writer, err, nil)
 		return
 	}
-	q := ProblemRequest{Namespace: c.Param("namespace"), Limit: cmp.Or(p.choice.limit, defaultLimit), Timeout: p.timeout}
 	list, covered, err := h.cfg.Problems.Select(c.Request.Context(), q)
 	if p.accept(c, &covered, err) {
 		writeJSON(h, c, list, &covered)
 	}
 }
 
-func parseProblems(c *gin.Context, cfg Config) (params, error) {
-	values, err := parseQuery(c)
+func parseProblems(c *gin.Context, cfg Config) (q ProblemRequest, p params, err error) {
+	v, err := parseQuery(c)
 	if err != nil {
-		return params{}, err
+		return q, p, err
 	}
-	for name := range values {
-		if !slices.Contains(problemParameters, name) {
-			return params{}, query.Errorf(query.Invalid, "parameter %q is not for problems, which are those of the present; known are %s", name, strings.Join(problemParameters, ", "))
+	q.Namespace = c.Param("namespace")
+	for name, values := range v {
+		switch {
+		case !slices.Contains(problemParameters, name):
+			return q, p, query.Errorf(query.Invalid, "parameter %q is not for problems, which are those of the present; known are %s", name, strings.Join(problemParameters, ", "))
+		case name == "pod" && (len(values) > 1 || values[0] == ""):
+			return q, p, query.Errorf(query.Invalid, "parameter %q: it must be one name", name)
+		case (name == "pod" || name == "workload") && q.Namespace == "":
+			return q, p, query.Errorf(query.Invalid, "parameter %q needs a namespace: /api/v1/problem/NAMESPACE", name)
+		case name == "node" && q.Namespace != "":
+			return q, p, query.Errorf(query.Invalid, "parameter %q is for the cluster: /api/v1/problem", name)
 		}
 	}
-	return parseParams(values, cfg, time.Now(), false)
+	q.Pod = v.Get("pod")
+	v.Del("pod")
+	p, err = parseParams(v, cfg, time.Now(), true)
+	q.Node, q.Workload = p.node, p.selector.Workload
+	q.Limit, q.Timeout = cmp.Or(p.choice.limit, defaultLimit), p.timeout
+	return q, p, err
 }

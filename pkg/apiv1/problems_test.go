@@ -29,9 +29,11 @@ func TestProblems(t *testing.T) {
 		status     int
 		want       ProblemRequest
 	}{
-		{"problem", `"counts":{"node_missing":1}`, http.StatusOK, ProblemRequest{"", defaultLimit, time.Second}},
-		{"problem/shop/?limit=3&timeout=2s", `"total":1`, http.StatusOK, ProblemRequest{"shop", 3, 2 * time.Second}},
-		{"problem/?partial=deny", `"node-2"`, http.StatusServiceUnavailable, ProblemRequest{"", defaultLimit, time.Second}},
+		{"problem", `"counts":{"node_missing":1}`, http.StatusOK, ProblemRequest{Limit: defaultLimit, Timeout: time.Second}},
+		{"problem/shop/?limit=3&timeout=2s", `"total":1`, http.StatusOK, ProblemRequest{Namespace: "shop", Limit: 3, Timeout: 2 * time.Second}},
+		{"problem/shop?pod=cart&limit=3", `"total":1`, http.StatusOK, ProblemRequest{"shop", 3, time.Second, problems.Selection{Pod: "cart"}}},
+		{"problem?pod=cart", "needs a namespace", http.StatusBadRequest, ProblemRequest{}},
+		{"problem/?partial=deny", `"node-2"`, http.StatusServiceUnavailable, ProblemRequest{Limit: defaultLimit, Timeout: time.Second}},
 		{"problem?window=1h", "those of the present", http.StatusBadRequest, ProblemRequest{}},
 	}
 	for _, tt := range tests {

@@ -70,6 +70,7 @@ func request(source *fake, route, parameters string) *httptest.ResponseRecorder 
 	w := httptest.NewRecorder()
 	New(Config{
 		Resolution: 15 * time.Second, Timeout: 5 * time.Second, Workloads: new(someWorkloads), Events: someEvents{}, Rankings: someRankings{}, Problems: new(someProblems),
+		Trends:      someTrends{},
 		Allocatable: func(string) model.Resources { return model.Resources{CPU: 4e9, Memory: 1 << 30} },
 		States:      &someStates{pod: crashing(), err: errors.New("1 node did not respond"), selected: []string{"cart"}},
 	}, source).ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?"+parameters, nil))
@@ -85,7 +86,7 @@ func TestParametersMatchOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parsed := slices.Concat(workloadParameters, topParameters, eventParameters)
+	parsed := slices.Concat(workloadParameters, topParameters, eventParameters, problemParameters, volumeParameters)
 	for _, m := range regexp.MustCompile(`case "(.*)":`).FindAllStringSubmatch(string(source), -1) {
 		parsed = append(parsed, strings.Split(m[1], `", "`)...)
 	}
@@ -139,7 +140,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 				source = nodeFleet(t)
 			}
 			period := span
-			if kind == "problem" || kind == "retention" {
+			if slices.Contains([]string{"problem", "retention", "growth", "volume"}, kind) {
 				period = ""
 			}
 			w, name := request(source, route, period+more), strings.ToUpper(kind[:1])+kind[1:]+"s"

@@ -6,6 +6,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
@@ -22,8 +23,14 @@ type Response struct {
 	RecommendationRule string
 	// ThrottlingUnknown explains why they may not reflect throttling.
 	ThrottlingUnknown string
-	// WorkloadSeconds is the default window for workloads, from the route retention.
-	WorkloadSeconds int64
+	// Sum covers all workloads. It is nil if the aggregator is too old to compute it.
+	Sum *apiv1.Sum
+	// WorkloadSeconds and Oldest are those of [apiv1.Retention].
+	WorkloadSeconds, Oldest int64
+
+	Volumes []apiv1.Volume
+	// Containers has those whose memory grows.
+	Containers []growth.Container
 
 	// Items, PeakStep and StatesError are those of [top.Result].
 	Items       []top.Item
@@ -33,13 +40,14 @@ type Response struct {
 	// Events is sorted by time, newest first.
 	Events []events.Event
 
-	// Problems, Counts, Unchecked and Alerting are those of [problems.List].
+	// Problems, Counts, Unchecked, NoPods and Alerting are those of [problems.List].
 	Problems  []problems.Problem
 	Counts    map[problems.Type]int
 	Unchecked []problems.Unchecked
+	NoPods    bool
 	Alerting  *problems.Alerting
 
-	// Total counts the items, events or problems before the limit was applied.
+	// Total counts the items, events, volumes or problems before the limit was applied.
 	Total    int
 	Coverage Coverage
 }
@@ -83,6 +91,12 @@ type Workload struct {
 	// Revisions lists the newest revisions of a single workload, oldest first. RevisionsNotListed counts the others.
 	Revisions          []Revision `json:"revisions,omitempty"`
 	RevisionsNotListed int        `json:"revisionsNotListed,omitempty"`
+	// The other fields are those of [apiv1.Workload].
+	Verdict    string   `json:"verdict,omitempty"`
+	FitsNoNode bool     `json:"fitsNoNode,omitempty"`
+	Notes      []string `json:"notes,omitempty"`
+	Patch      string   `json:"patch,omitempty"`
+	PodSpec    string   `json:"podSpec,omitempty"`
 }
 
 // A Revision summarizes the pods that were created from one template. Its fields are those of [apiv1.Revision].
@@ -114,6 +128,8 @@ type WorkloadContainer struct {
 	OOMKills int `json:"oomKills,omitempty"`
 	// Recommended is zero if there is too little data.
 	Recommended Recommendation `json:"recommended,omitzero"`
+	// Unused is the request above P95, in all pods that have a node.
+	Unused apiv1.Amounts `json:"unused,omitzero"`
 }
 
 // A Recommendation holds the requests and limits that suit a container's usage.

@@ -51,7 +51,7 @@ func (t through) send(r *http.Request, below, query string) (*http.Response, err
 }
 
 // route matches the routes about nodes and pods. Its groups are the route and the first name.
-var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|top|retention|alerts|rules|silences|targets)(?:/([^/]+).*)?$`)
+var route = regexp.MustCompile(`^/api/v1/(node|pod|namespace|workload|event|problem|volume|growth|top|retention|alerts|rules|silences|targets)(?:/([^/]+).*)?$`)
 
 // listOf returns the list of metrics.k8s.io that covers a query, or "" if there is none.
 func listOf(u *url.URL) string {
@@ -63,6 +63,9 @@ func listOf(u *url.URL) string {
 	if kind == "top" {
 		kind, namespace = strings.TrimSuffix(m[2], "s"), u.Query().Get("namespace")
 	}
+	if kind == "growth" {
+		namespace = commonNamespace(u.Query().Get("pods"))
+	}
 	if kind == "alerts" || kind == "rules" || kind == "silences" || kind == "targets" {
 		kind, namespace = "problem", u.Query().Get("namespace")
 	}
@@ -73,8 +76,17 @@ func listOf(u *url.URL) string {
 		return ""
 	case namespace != "":
 		return "/namespaces/" + namespace + "/pods"
-	case kind == "event" || kind == "problem":
+	case kind == "event" || kind == "problem" || kind == "volume":
 		return "" // they concern both nodes and pods
 	}
 	return "/pods"
+}
+
+// commonNamespace returns the namespace of pods such as shop/cart-0,shop/cart-1, or "" if they have several.
+func commonNamespace(pods string) string {
+	namespace, _, _ := strings.Cut(pods, "/")
+	if strings.Count(pods, ",") != strings.Count(pods, ","+namespace+"/") {
+		return ""
+	}
+	return namespace
 }

@@ -29,6 +29,8 @@ func TestThrough(t *testing.T) {
 		"a ranking of nodes":        {"/api/v1/top/nodes", 200, true, "/nodes"},
 		"a ranking in a namespace":  {"/api/v1/top/pods?namespace=shop", 200, true, shop},
 		"a ranking of all pods":     {"/api/v1/top/workloads", 200, true, "/pods"},
+		"growth in a namespace":     {"/api/v1/growth?pods=shop/a,shop/b", 200, true, shop},
+		"growth in several":         {"/api/v1/growth?pods=shop/a,data/b", 200, true, "/pods"},
 		"events of a namespace":     {"/api/v1/event/shop", 200, true, shop},
 		"problems of the cluster":   {"/api/v1/problem", 200, true, "/"},
 		"alerts of the cluster":     {"/api/v1/alerts", 200, true, "/"},

@@ -22,7 +22,7 @@ type Firing struct {
 	Text  string
 }
 
-// Alerting counts the alerts and rules that a caller may see.
+// Alerting counts the alerts and rules that a caller may see. It omits alerts with the severity none.
 type Alerting struct {
 	Firing  int `json:"firing"`
 	Pending int `json:"pending"`
@@ -52,7 +52,7 @@ var totals = map[Type]string{Pending: "PodsUnschedulable", NodeMissing: "Rollcal
 
 // withAlerts adds the firing alerts to grouped problems. An alert that reports the same as an entry
 // marks that entry. The others get one entry for each name and namespace.
-func withAlerts(f *Facts, listed []Problem) []Problem {
+func withAlerts(f *Facts, listed []Problem, selects func(Problem) bool) []Problem {
 	type owner struct {
 		namespace string
 		state.Owner
@@ -79,6 +79,9 @@ func withAlerts(f *Facts, listed []Problem) []Problem {
 	added := map[Name]int{}
 	for _, a := range f.Alerts {
 		p := f.problemOf(a)
+		if !selects(p) {
+			continue
+		}
 		candidates := entries[ownerOf(p)]
 		at, found := added[Name{p.Namespace, a.Name}]
 		switch i := slices.IndexFunc(candidates, func(i int) bool { return reports(a, listed[i]) }); {

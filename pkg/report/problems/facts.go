@@ -6,6 +6,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
+	"github.com/rollcall-metrics/rollcall/pkg/report/growth"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
@@ -24,7 +25,8 @@ const (
 // Facts are the input of the checks. Any of them may be absent.
 type Facts struct {
 	// Now is in Unix seconds.
-	Now int64
+	Now       int64
+	Selection Selection
 	// Pods, Nodes and Claims are the current objects. Claims that are not in Volumes may be omitted.
 	Pods   map[Name]*state.Object
 	Nodes  map[string]*state.Object
@@ -39,6 +41,7 @@ type Facts struct {
 	Volumes []Volume
 	// Throttling covers the last [ThrottlingWindow]. Counts that are not high may be omitted.
 	Throttling []Throttling
+	Growing    []growth.Container
 	Shortages  []Shortage
 	Alerts     []Firing
 }
@@ -47,7 +50,7 @@ type Facts struct {
 type Name struct{ Namespace, Name string }
 
 // checks lists the functions that find problems. Each returns one problem per object or container.
-var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, oomKills, fullVolumes, nearLimits, throttled, hotNodes}
+var checks = []func(*Facts) []Problem{nodesNotReady, nodesMissing, failingPods, oomKills, fullVolumes, nearLimits, leaks, throttled, hotNodes}
 
 // Find runs all checks, and returns the worst problems up to a limit. The pods of a workload that have
 // the same problem share an entry.
@@ -56,9 +59,12 @@ func Find(f *Facts, limit int) List {
 	for _, check := range checks {
 		all = append(all, check(f)...)
 	}
+	selects := f.selects()
+	isOther := func(p Problem) bool { return !selects(p) }
+	all = slices.DeleteFunc(all, isOther)
 	slices.SortFunc(all, compare)
-	all = append(group(withoutEchoes(all)), shortages(f)...)
-	all = withAlerts(f, all)
+	all = append(group(withoutEchoes(all)), slices.DeleteFunc(shortages(f), isOther)...)
+	all = withAlerts(f, all, selects)
 	list := List{Problems: all[:min(len(all), limit)], Total: len(all), Counts: map[Type]int{}}
 	for _, p := range all {
 		list.Counts[p.Type]++

@@ -28,6 +28,8 @@ const (
 	VolumeFull Type = "volume_full"
 	// NearMemoryLimit means that a container or a pod uses nearly all the memory that it may.
 	NearMemoryLimit Type = "near_memory_limit"
+	// MemoryLeak means that the memory of a container grows steadily, and will soon reach its limit.
+	MemoryLeak Type = "memory_leak"
 	// Throttled means that a container often waits because it has reached its CPU limit.
 	Throttled Type = "throttled"
 	// NodeHot means that a node uses nearly all of its allocatable CPU or memory.
@@ -39,7 +41,7 @@ const (
 )
 
 // Types lists all types, the worst first.
-var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, Throttled, NodeHot, Retention, Alert}
+var Types = []Type{NodeNotReady, NodeMissing, CrashLoop, OOMKill, CannotStart, Pending, VolumeFull, NearMemoryLimit, MemoryLeak, Throttled, NodeHot, Retention, Alert}
 
 // A Severity ranks a problem.
 type Severity string
@@ -64,6 +66,8 @@ type Problem struct {
 	Workload  state.Owner `json:"workload,omitzero"`
 	// Since is the start of the problem or the time of the OOM kill, in Unix seconds, or 0 if it is unknown.
 	Since int64 `json:"since,omitempty"`
+	// FullAt is when a leak reaches the memory limit, in Unix seconds.
+	FullAt int64 `json:"fullAt,omitempty"`
 	// Count is the number of objects that have the problem.
 	Count int `json:"count"`
 	// Reason is Kubernetes' word for the cause, such as OOMKilled or Unschedulable. For [Retention], it is the [Limit].
@@ -94,6 +98,8 @@ type List struct {
 	Total     int          `json:"total"`
 	Counts    map[Type]int `json:"counts"`
 	Unchecked []Unchecked  `json:"unchecked,omitempty"`
+	// NoPods is set if the request names a namespace that has no pod. It may not exist.
+	NoPods bool `json:"noPods,omitempty"`
 	// Alerting is nil if alerts are off or unchecked.
 	Alerting *Alerting `json:"alerting,omitempty"`
 }

@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -75,7 +74,7 @@ func (f *Facts) writers() map[Name]string {
 			continue
 		}
 		for _, c := range o.Pod.Spec.Claims {
-			claim, writer := Name{pod.Namespace, cmp.Or(c.Name, pod.Name+"-"+c.Volume)}, pod.Name
+			claim, writer := claimOf(pod, c), pod.Name
 			if c.ReadOnly {
 				writer = ""
 			}

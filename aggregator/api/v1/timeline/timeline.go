@@ -49,7 +49,7 @@ func (s Source) Select(ctx context.Context, q apiv1.EventRequest) (list events.L
 
 // queryOf returns a query that reads only the kinds from which the requested events can come.
 func queryOf(q apiv1.EventRequest) states.Query {
-	f := state.Filter{Period: q.Period, Namespace: q.Namespace, Name: q.Pod}
+	f := state.Filter{Period: q.Period, Namespace: q.Namespace, Name: cmp.Or(q.Pod, q.Name)}
 	f.From-- // A change in unwatched time is dated at the first watched second, so the coverage must show such a gap.
 	f.To += events.Delay
 	read := func(kind state.Kind, types ...events.Type) {

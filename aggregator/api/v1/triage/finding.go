@@ -46,6 +46,7 @@ func (r *run) findShared(ctx context.Context) (finding, error) {
 // key identifies the input of the checks in the current slot. It is a hash, because alerts can be many.
 func (r *run) key() string {
 	key := fmt.Appendln(nil, model.NewestVisibleSlot(time.Now(), r.Resolution), r.request.Namespace, r.request.Limit)
+	key = fmt.Appendf(key, "%q\n", r.request.Selection)
 	key = fmt.Appendln(key, r.pods.Key(), r.pods.NamesNodes(), r.nodes.Empty())
 	key = fmt.Appendf(key, "%t %#v", r.alertsUnchecked, r.facts.Alerts)
 	return fmt.Sprintf("%x", sha256.Sum256(key))
@@ -53,7 +54,7 @@ func (r *run) key() string {
 
 // find reads all facts but the alerts, and runs the checks.
 func (r *run) find(ctx context.Context) (finding, error) {
-	for _, read := range []func(context.Context) error{r.readStates, r.readNodes, r.readPods, r.readAgents, r.readClaims} {
+	for _, read := range []func(context.Context) error{r.readStates, r.readNodes, r.readPods, r.readAgents, r.readClaims, r.readLeaks} {
 		if err := read(ctx); err != nil {
 			return finding{}, err
 		}
@@ -65,5 +66,6 @@ func (r *run) find(ctx context.Context) (finding, error) {
 	list := problems.Find(&r.facts, r.request.Limit)
 	list.Problems = slices.Clone(list.Problems) // frees those beyond the limit
 	list.Unchecked = r.unchecked
+	list.NoPods = r.request.Namespace != "" && len(r.facts.Pods) == 0 && len(r.covered.Unwatched) == 0
 	return finding{list, r.covered}, nil
 }

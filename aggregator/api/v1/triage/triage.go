@@ -1,7 +1,7 @@
 // Package triage serves /api/v1/problem. It gathers the facts that package problems checks.
 //
-// The current states and the newest samples are in memory. Only volumes, throttling and past OOM kills need
-// requests to agents, and their results are cached for a minute. The checks visit all pods, so the requests
+// The current states and the newest samples are in memory. Only volumes, throttling, leaks and past OOM kills need
+// requests to agents, and their results are cached. The checks visit all pods, so the requests
 // of one slot share their result.
 package triage
 
@@ -26,7 +26,7 @@ import (
 // The checks by the facts that they need.
 var (
 	ofNodes     = []problems.Type{problems.NodeNotReady, problems.NodeMissing, problems.NodeHot, problems.Retention}
-	ofPodStates = []problems.Type{problems.CrashLoop, problems.OOMKill, problems.CannotStart, problems.Pending, problems.NearMemoryLimit}
+	ofPodStates = []problems.Type{problems.CrashLoop, problems.OOMKill, problems.CannotStart, problems.Pending, problems.NearMemoryLimit, problems.MemoryLeak}
 )
 
 // A Fleet queries samples and states. *fleet.Scoped implements it.
@@ -52,7 +52,8 @@ type Alerts interface {
 type Source struct {
 	Fleet      Fleet
 	Throttling Throttling
-	// Alerts may be nil.
+	// Leaks and Alerts may be nil.
+	Leaks  Leaks
 	Alerts Alerts
 	// Resolution is the sampling interval.
 	Resolution time.Duration
@@ -66,6 +67,7 @@ type Source struct {
 	Log *slog.Logger
 
 	fetches  cache[fetched]
+	leaks    cache[foundLeaks]
 	findings cache[finding]
 }
 
@@ -90,7 +92,7 @@ type run struct {
 // Select implements [apiv1.Problems].
 func (s *Source) Select(ctx context.Context, q apiv1.ProblemRequest) (problems.List, coverage.Coverage, error) {
 	now := time.Now()
-	r := run{Source: s, request: q, deadline: now.Add(q.Timeout), facts: problems.Facts{Now: now.Unix()}}
+	r := run{Source: s, request: q, deadline: now.Add(q.Timeout), facts: problems.Facts{Now: now.Unix(), Selection: q.Selection}}
 	if err := r.authorize(ctx); err != nil {
 		return problems.List{}, coverage.Coverage{}, err
 	}
@@ -122,6 +124,12 @@ func (r *run) authorize(ctx context.Context) (err error) {
 	}
 	if r.pods.Empty() {
 		r.skip("you may not see the pods of any namespace", append(slices.Clone(ofPodStates), problems.VolumeFull, problems.Throttled)...)
+	}
+	if r.request.Node != "" {
+		named, err := scope.Samples(ctx, query.Subject{Node: r.request.Node})
+		if err = cmp.Or(err, named.Refusal); err != nil {
+			return err
+		}
 	}
 	r.nodes, err = scope.Samples(ctx, query.Subject{})
 	if r.nodes.Empty() {

@@ -1,0 +1,188 @@
+// Package growth finds steady growth in the usage of memory or of a volume, and estimates when it reaches a limit.
+//
+// A least-squares line also has a slope for a single jump, a warm-up or the teeth of a garbage collector. This
+// package therefore splits a window into parts, and first requires that their minima rise evenly.
+package growth
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+const (
+	hour = 3600
+	// History is the longest time that counts, in seconds. It includes the previous peak of a daily cycle.
+	History = 24 * hour
+	// Step is the interval between the points of a series, in seconds.
+	Step = 120
+	// shortestWindow is the least time that can show growth, in seconds.
+	shortestWindow = hour / 2
+	// parts is the number of parts of a window.
+	parts = 6
+	// unevenness limits the ratio between the rise from one part to the next and the mean rise, in both directions.
+	unevenness = 2.5
+	// slowdown is the lowest ratio of a rate to the one before it. Usage that warms up slows down more.
+	slowdown = 0.8
+	// margin is the least ratio of a rise to the largest fall. Usage that has fallen before may do so again.
+	margin = 2
+	// briefPeak is the number of points within which a peak does not count as a fall.
+	briefPeak = 5
+	// reach limits how far an urgent estimate lies ahead, as a multiple of the time in which the growth was seen.
+	reach = 3
+	// horizon is the most seconds for which it may lie ahead in any case.
+	horizon = 12 * hour
+	// warmUpTime is the start of a series that its second window omits, in seconds.
+	warmUpTime = hour / 2
+)
+
+// A Point is the lowest usage in the [Step] that ends at a time, in Unix seconds.
+type Point struct {
+	Time  int64
+	Value float64
+}
+
+// A Growth is a steady rise that lasts until the end of a series.
+type Growth struct {
+	// PerHour is in the unit of the series.
+	PerHour float64 `json:"perHour"`
+	// Since is the start of the time in which the rise was seen, in Unix seconds. It may have begun earlier.
+	Since int64 `json:"since"`
+	// FullAt is when the usage reaches its limit at this rate, in Unix seconds. It is 0 without a limit.
+	FullAt int64 `json:"fullAt,omitempty"`
+}
+
+// A Container is a container whose memory grows. Amounts are in bytes.
+type Container struct {
+	Namespace string `json:"namespace"`
+	Pod       string `json:"pod"`
+	Name      string `json:"name"`
+	// Limit is 0 if the container has none.
+	Limit uint64 `json:"limit,omitempty"`
+	Growth
+}
+
+// Urgent reports whether the rise has lasted an hour, and reaches the limit soon enough to trust the estimate.
+func (g Growth) Urgent(now int64) bool {
+	seen := now - g.Since
+	return g.FullAt != 0 && seen >= hour && g.FullAt-now <= min(reach*seen, horizon)
+}
+
+// Find returns the growth of a series whose points are sorted by time, or nil. A rise below least does not count.
+// limit is 0 if there is none.
+func Find(points []Point, least, limit float64) *Growth {
+	least = max(least, margin*largestFall(points))
+	for _, window := range windows(points) {
+		perSecond := steadyRate(points[window:], least)
+		if perSecond == 0 || !isNew(points[:window], points[window:], perSecond, least) {
+			continue
+		}
+		g := &Growth{PerHour: math.Round(perSecond * hour), Since: points[window].Time}
+		if last := points[len(points)-1]; limit > 0 {
+			g.FullAt = last.Time + int64(max(0, limit-last.Value)/perSecond)
+		}
+		return g
+	}
+	return nil
+}
+
+// windows returns the index of the first point of each window, longest first. The first is the whole series, and the
+// second omits a warm-up. Each other one follows a time of its own length.
+func windows(points []Point) (starts []int) {
+	if len(points) == 0 {
+		return nil
+	}
+	end := points[len(points)-1].Time
+	length := end - points[0].Time
+	if length >= shortestWindow {
+		starts = append(starts, 0)
+	}
+	if length >= warmUpTime+3*hour {
+		starts = append(starts, indexAt(points, points[0].Time+warmUpTime))
+	}
+	for _, seconds := range []int64{11 * hour, 6 * hour, 3 * hour, 3 * hour / 2} {
+		if 2*seconds <= length {
+			starts = append(starts, indexAt(points, end-seconds))
+		}
+	}
+	return starts
+}
+
+// indexAt returns the index of the first point that is not before a time.
+func indexAt(points []Point, t int64) int {
+	i, _ := slices.BinarySearchFunc(points, t, func(p Point, t int64) int { return cmp.Compare(p.Time, t) })
+	return i
+}
+
+func byValue(a, b Point) int { return cmp.Compare(a.Value, b.Value) }
+
+// largestFall returns the largest difference between a value and a later one, apart from brief peaks.
+func largestFall(points []Point) (fall float64) {
+	var highest float64
+	for i := range len(points) - briefPeak + 1 {
+		lowest := slices.MinFunc(points[i:i+briefPeak], byValue).Value
+		highest = max(highest, lowest)
+		fall = max(fall, highest-lowest)
+	}
+	return fall
+}
+
+// steadyRate returns the rise per second in a window, or 0 unless it is steady and amounts to least.
+func steadyRate(window []Point, least float64) float64 {
+	first, length := window[0].Time, window[len(window)-1].Time-window[0].Time
+	if length < shortestWindow {
+		return 0
+	}
+	var minima [parts]float64
+	var starts [parts]int64
+	for i := range int64(parts) {
+		part := window[indexAt(window, first+i*(length+1)/parts):indexAt(window, first+(i+1)*(length+1)/parts)]
+		if len(part) == 0 {
+			return 0
+		}
+		minima[i], starts[i] = slices.MinFunc(part, byValue).Value, part[0].Time
+	}
+	rate := func(from, to int) float64 { return (minima[to] - minima[from]) / float64(starts[to]-starts[from]) }
+	mean, half := rate(0, parts-1), indexAt(window, starts[parts/2])
+	if mean <= 0 || minima[parts-1]-minima[0] < least || slope(window[half:]) < slowdown*slope(window[:half]) {
+		return 0
+	}
+	for i := range parts - 1 {
+		if r := rate(i, i+1); r < mean/unevenness || r > mean*unevenness {
+			return 0
+		}
+	}
+	// The minimum of a rising part is at its start, so the last part may have levelled off.
+	tail := window[max(indexAt(window, starts[parts-1]), len(window)-max(2, len(window)/parts/4)):]
+	if slices.MinFunc(tail, byValue).Value-minima[parts-1] < mean/unevenness*float64(tail[0].Time-starts[parts-1]) {
+		return 0
+	}
+	return max(0, slope(window))
+}
+
+// slope returns the rise per second of the least-squares line through at least two points.
+func slope(points []Point) float64 {
+	var sumTime, sumValue, sumProduct, sumSquare float64
+	for _, p := range points {
+		t := float64(p.Time - points[0].Time)
+		sumTime += t
+		sumValue += p.Value
+		sumProduct += t * p.Value
+		sumSquare += t * t
+	}
+	n := float64(len(points))
+	return (n*sumProduct - sumTime*sumValue) / (n*sumSquare - sumTime*sumTime)
+}
+
+// isNew reports whether the rise in a window neither repeats an earlier one, nor ends a faster one.
+func isNew(before, window []Point, perSecond, least float64) bool {
+	if len(before) == 0 || before[len(before)-1].Time < before[0].Time+warmUpTime {
+		return true
+	}
+	first, last := window[0], window[len(window)-1]
+	if last.Value < slices.MaxFunc(before, byValue).Value+least {
+		return false
+	}
+	earlier := before[indexAt(before, 2*first.Time-last.Time):]
+	return len(earlier) < 2 || perSecond >= slowdown*slope(earlier)
+}

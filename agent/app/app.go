@@ -278,7 +278,7 @@ func (a *Agent) localHandler(debug http.Handler) http.Handler {
 	policy := query.Policy{Anonymous: true, Namespaces: a.cfg.Namespaces}
 	v1 := apiv1.New(apiv1.Config{
 		Resolution: a.cfg.Resolution, Timeout: localTimeout,
-		Retention: func() (time.Duration, int64) { return a.cfg.Duration, 0 },
+		Retention: func() (time.Duration, int64) { return a.cfg.Duration, a.holder.Oldest() },
 		Rankings:  api.Rankings{Node: a.cfg.Node, Ring: a.holder.History(), Policy: policy, Resolution: a.cfg.Resolution, Silence: a.sampler.Silence},
 	}, policy.Source(api.Local(a.cfg.Node, a.cfg.Resolution, a.holder.History(), a.sampler.Silence)))
 	web.New(web.Config{Resolution: a.cfg.Resolution, Node: a.cfg.Node, Debug: true}).AddTo(mux, v1)

@@ -139,6 +139,12 @@ func (h *Holder) History() peer.Ring {
 	return peer.Restored{Ring: own, Sampled: h.cfg.Ring}
 }
 
+// Oldest returns the start of [Holder.History] in Unix seconds, or 0 if it is empty.
+func (h *Holder) Oldest() int64 {
+	own, _ := h.store.History(h.cfg.Node)
+	return own.Periods().Bounds().From
+}
+
 // Changes returns the change logs of the agent's own node and of its copies.
 func (h *Holder) Changes() *changelog.Store { return h.changes }
 

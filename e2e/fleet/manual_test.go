@@ -128,7 +128,7 @@ func (e example) run(ctx context.Context, prelude, home string) error {
 }
 
 // measured matches what differs between runs: amounts, durations, times and graphs.
-var measured = regexp.MustCompile(`\b\d[\d.hm]*(m|h|Mi|Gi| GiB| ?ms| ?s| ?min| times)\b|\d+ ?%|[▁-█][▁-█ ]*|` +
+var measured = regexp.MustCompile(`in about [^.]+|\b\d[\d.hm]*(m|h|Mi|Gi| MiB| GiB| ?ms| ?s| ?min| times)\b|\d+ ?%|[▁-█][▁-█ ]*|` +
 	`[\d-]+T[\d:]+Z|\b\d{10}\b|\d{4}-\d\d-\d\d|(\b[A-Z][a-z]{2} +\d+ )?\b\d\d:\d\d(:\d\d)?`)
 
 // knownSince matches a field that only the first minutes of a fleet have.
@@ -138,9 +138,27 @@ var knownSince = regexp.MustCompile(`,\s*"knownSince": ?\d+`)
 // tables are ordered by usage.
 func stableLines(output string) []string {
 	var lines []string
-	for line := range strings.Lines(measured.ReplaceAllString(knownSince.ReplaceAllString(output, ""), " # ")) {
+	for line := range strings.Lines(measured.ReplaceAllString(knownSince.ReplaceAllString(unwrap(output), ""), " # ")) {
 		lines = append(lines, strings.Join(strings.Fields(line), " "))
 	}
 	slices.Sort(lines)
 	return lines
+}
+
+// unwrap joins the lines of each paragraph, because its line breaks depend on measured values. The rows of tables have
+// gaps of two spaces.
+func unwrap(output string) string {
+	var b strings.Builder
+	wasProse := false
+	for line := range strings.Lines(output) {
+		line = strings.TrimSpace(line)
+		isProse := line != "" && !strings.Contains(line, "  ")
+		if isProse && wasProse {
+			b.WriteString(" " + line)
+		} else {
+			b.WriteString("\n" + line)
+		}
+		wasProse = isProse
+	}
+	return b.String()
 }

@@ -24,6 +24,9 @@ var (
 	died, deleted = time.Date(2026, 11, 21, 3, 12, 0, 0, time.UTC).Unix(), time.Date(2026, 11, 21, 3, 20, 0, 0, time.UTC).Unix()
 )
 
+// oldest is when the history begins.
+var oldest = now.Add(-30 * time.Hour).Unix()
+
 const cart, importer = "cart-5dc9c6f44c-k2f79", "importer-f9274z2fwt-btppv"
 
 // used returns the statistics of a metric that is at its usual value, apart from one peak.
@@ -108,12 +111,13 @@ func recorded(r *http.Request) []events.Event {
 	owner := state.Owner{Kind: "Deployment", Name: "cart"}
 	return slices.DeleteFunc([]events.Event{
 		{Time: now.Unix() - 1200, Type: events.OOMKill, Kind: "Pod", Namespace: "shop", Name: cart, Container: "app", Node: "node-1", Workload: owner, Reason: "OOMKilled", Detail: "memory limit 512Mi"},
+		{Time: now.Unix() - 1500, Type: events.Warning, Kind: "PersistentVolumeClaim", Namespace: "data", Name: "data-0", Reason: "ProvisioningFailed"},
 		{Time: deleted, Type: events.Eviction, Kind: "Pod", Namespace: "batch", Name: importer, Node: "node-4", Reason: "DeletionByTaintManager"},
 		{Time: died + 45, Type: events.NodeLost, Kind: "Node", Name: "node-4", Node: "node-4", Reason: "NodeStatusUnknown"},
 		{Time: died, Type: events.Warning, Kind: "Node", Name: "node-4", Node: "node-4", Reason: "SystemOOM", Message: "System OOM encountered, victim process: importer, pid: 48213", Count: 3},
 		{Time: now.Unix() - 12*3600, Type: events.Rollout, Kind: "Deployment", Namespace: "shop", Name: "cart", Workload: owner, Detail: "revision 2, image cart:v2"},
 	}, func(e events.Event) bool {
-		return e.Time < from || e.Time > to || cmp.Or(r.PathValue("namespace"), e.Namespace) != e.Namespace || !has(r, "node", e.Node) || !has(r, "pod", e.Name) ||
+		return e.Time < from || e.Time > to || cmp.Or(r.PathValue("namespace"), e.Namespace) != e.Namespace || !has(r, "node", e.Node) || !has(r, "pod", e.Name) || !has(r, "name", e.Name) ||
 			!has(r, "type", string(e.Type)) || !has(r, "workload", string(e.Workload.Kind)+"/"+e.Workload.Name)
 	})
 }
@@ -146,7 +150,7 @@ func aggregator(t *testing.T) string {
 		switch {
 		case r.FormValue("node") == "node-4":
 			return copied
-		case r.FormValue("node") != "" || strings.Contains(r.FormValue("q"), "/") || r.FormValue("pod") != "":
+		case r.FormValue("node") != "" || strings.Contains(r.FormValue("q"), "/") || r.FormValue("pod") != "" || r.FormValue("namespace") == "nope":
 			return complete
 		}
 		return partial
@@ -156,6 +160,9 @@ func aggregator(t *testing.T) string {
 		return fmt.Sprintf(`"items":%s,%s`, list, coverageOf(r))
 	}, "top/{level}")
 	serve(func(r *http.Request) string {
+		if from, _ := bounds(r); from < oldest {
+			return fmt.Sprintf(`"events":[],"coverage":{"complete":true,"knownSince":%d}`, oldest)
+		}
 		list, _ := json.Marshal(recorded(r))
 		return fmt.Sprintf(`"events":%s,"total":%d,%s`, list, len(recorded(r)), coverageOf(r))
 	}, "event", "event/{namespace}")
@@ -175,19 +182,34 @@ func aggregator(t *testing.T) string {
 		return fmt.Sprintf(`"pods":[{"namespace":"batch","name":%q,"node":"node-4","phase":"Running","ended":%d,"endReason":"DeletionByTaintManager",
 			"containers":[{"name":"app","state":"running"}]}],%s`, importer, deleted, copied)
 	}, "pod/batch/"+importer)
-	const workload = `{"namespace":"shop","kind":"Deployment","name":"cart","pods":3,"containers":[
-		{"name":"app","requests":{"cpu":100,"memory":268435456},"limits":{"memory":536870912},"p95":{"cpu":11,"memory":134217728},"max":{"cpu":250,"memory":150000000},
+	const workload = `{"namespace":"shop","kind":"Deployment","name":"cart","pods":3,"notes":["Container app was killed for lack of memory."],"containers":[
+		{"name":"app","unused":{"cpu":267,"memory":402653184},"requests":{"cpu":100,"memory":268435456},"limits":{"memory":536870912},"p95":{"cpu":11,"memory":134217728},"max":{"cpu":250,"memory":150000000},
 		"covered":1,"oomKills":2,"recommended":{"requests":{"cpu":13,"memory":536870912},"limits":{"memory":805306368},"throttled":0.8}},
 		{"name":"proxy","role":"sidecar","p95":{"cpu":8},"covered":1,"recommended":{"requests":{"cpu":10}}}]`
-	fixed(`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","pods":9,"containers":[{"name":"log","p95":{"cpu":1},"max":{"cpu":2},"covered":0.5}]},`+
+	const sum = `"sum":{"requests":{"cpu":300,"memory":805306368},"unused":{"cpu":267,"memory":402653184}},`
+	fixed(sum+`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","pods":9,"containers":[{"name":"log","p95":{"cpu":1},"max":{"cpu":2},"covered":0.5}]},`+
 		workload+`}],`+partial, "workload", "workload/shop")
-	fixed(fmt.Sprintf(`"workloads":[%s,"revisions":[
+	fixed(sum+fmt.Sprintf(`"workloads":[%s,"verdict":"A pod uses more.","patch":"spec:\n  template: {}\n","revisions":[
 		{"name":"qgwjms4hr9","first":%d,"containers":[{"name":"app","image":"example.com:5000/cart:v1","mean":{"cpu":5,"memory":90000000},"p95":{"cpu":6},"max":{"cpu":9,"memory":99000000}}]},
 		{"name":"5dc9c6f44c","current":true,"first":%d,"pods":3,"containers":[{"name":"app","image":"cart:v2","mean":{"cpu":10,"memory":120000000},"p95":{"cpu":11},
 		"max":{"cpu":250,"memory":150000000},"restarts":2,"oomKills":2}]}]}],"recommendationRule":"The rule.","throttlingUnknown":"the source cadvisor is off on 1 node",%s`,
 		workload, now.Unix()-24*3600, now.Unix()-12*3600, complete), "workload/shop/Deployment/cart")
-	fixed(`"workloads":[{"namespace":"shop","kind":"CronJob","name":"report","containers":[{"name":"app","recommended":{"limits":{"memory":1073741824}}}]}],`+complete, "workload/shop/CronJob/report")
-	fixed(`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","containers":[{"name":"log"}]}],`+complete, "workload/shop/DaemonSet/log")
+	fixed(sum+`"workloads":[{"namespace":"shop","kind":"Job","name":"report","podSpec":"containers: []\n"}],`+complete, "workload/shop/Job/report")
+	fixed(sum+`"workloads":[{"namespace":"shop","kind":"DaemonSet","name":"log","containers":[{"name":"log"}]}],`+complete, "workload/shop/DaemonSet/log")
+	fixed(`"workloads":[{"namespace":"shop","kind":"CronJob","name":"old","containers":[{"name":"app","recommended":{"requests":{"cpu":10}}}]}],`+complete, "workload/shop/CronJob/old")
+	fixed(fmt.Sprintf(`"oldest":%d`, oldest), "retention")
+	fixed(fmt.Sprintf(`"volumes":[
+		{"namespace":"data","name":"data-postgres-0","capacity":107374182400,"available":4294967296,"used":0.96,"growth":{"perHour":1073741824,"since":1,"fullAt":%d}},
+		{"node":"node-1","name":"/","capacity":107374182400,"available":64424509440,"used":0.4,"inodesUsed":0.9,"inodeGrowth":{"perHour":900,"since":1,"fullAt":%d}}],"total":3,%s`,
+		now.Unix()+4*3600, now.Unix()+90*3600, complete), "volume")
+	fixed(`"volumes":[],`+complete, "volume/nope")
+	serve(func(r *http.Request) string {
+		if r.FormValue("pods") != "shop/"+cart {
+			return `"containers":[]`
+		}
+		return fmt.Sprintf(`"containers":[{"name":"app","limit":536870912,"perHour":122683392,"since":1,"fullAt":%d}]`, now.Unix()+9500)
+	}, "growth")
+	fixed(`"problems":[],"noPods":true,`+complete, "problem/nope")
 	fixed(fmt.Sprintf(`"problems":[
 		{"type":"crash_loop","severity":"critical","kind":"Pod","namespace":"shop","name":%q,"node":"node-1","workload":{"kind":"Deployment","name":"cart"},"since":%d,"count":2,
 		"detail":"The container app has restarted 8 times, most recently after an OOM kill."},

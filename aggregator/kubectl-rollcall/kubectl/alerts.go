@@ -35,7 +35,11 @@ func newAlerts(o *options) *cobra.Command {
 					return nil, err
 				}
 				list, _, err := client.Prometheus[alerts.List](ctx, c, "alerts", url.Values{"namespace": {namespace()}, "limit": {fmt.Sprint(limit)}})
-				return &alertReport{List: list, rules: rules, namespace: namespace(), now: o.now()}, err
+				r := &alertReport{List: list, rules: rules, namespace: namespace(), now: o.now()}
+				if err == nil && list.Enabled && list.Total == 0 {
+					return checkNamespace(ctx, c, namespace(), r), nil
+				}
+				return r, err
 			})
 		}}
 	c.Flags().UintVar(&limit, "limit", 500, "the most alerts to list, or 0 for all")
@@ -58,8 +62,8 @@ type alertReport struct {
 
 func (r *alertReport) tables() []table {
 	t := table{columns: []column{
-		{title: "STATE"}, {title: "SEVERITY", rank: 2}, {title: "ALERT"}, {title: "NAMESPACE", rank: when(r.namespace == "", 1), name: true},
-		{title: "OBJECT", name: true}, {title: "SINCE", rank: 3}, {title: "LABELS", rank: onlyWide}, {title: "DETAIL", text: true},
+		{title: "STATE"}, {title: "SEVERITY", rank: withHeader}, {title: "ALERT"}, {title: "NAMESPACE", rank: when(r.namespace == "", 1)},
+		{title: "OBJECT"}, {title: "SINCE", rank: 3}, {title: "LABELS", rank: onlyWide}, {title: "DETAIL", text: true},
 	}}
 	for _, a := range r.Alerts {
 		text := alerts.Text(a.Annotations) + " " + a.Annotations.Get("action")
@@ -174,7 +178,7 @@ func ruleState(r alerts.Rule) string {
 
 func (r *ruleReport) tables() []table {
 	t := table{columns: []column{
-		{title: "RULE"}, {title: "STATE"}, {title: "FOR", rank: 2}, {title: "SOURCE", name: true}, {title: "GROUP", rank: onlyWide},
+		{title: "RULE"}, {title: "STATE"}, {title: "FOR", rank: 2}, {title: "SOURCE"}, {title: "GROUP", rank: onlyWide},
 		{title: "QUERY", rank: onlyWide}, {title: "NOTE", text: true},
 	}}
 	for _, g := range r.Groups {

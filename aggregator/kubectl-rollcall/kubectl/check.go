@@ -182,7 +182,7 @@ func (r *checkReport) tables() []table {
 		rules.title = fmt.Sprintf("Replayed from %s to %s.", r.Start.Format(time.DateTime), r.End.Format(time.DateTime))
 	}
 	objects := table{columns: []column{
-		{title: "RULE", name: true}, {title: "NAMESPACE", rank: 1, name: true}, {title: "OBJECT", name: true}, {title: "FIRED"}, {title: "TIME"},
+		{title: "RULE"}, {title: "NAMESPACE", rank: 1}, {title: "OBJECT"}, {title: "FIRED"}, {title: "TIME"},
 		{title: "LAST START", rank: 2}, {title: "LAST END", rank: 3}, {title: "LABELS", rank: onlyWide},
 	}}
 	for _, one := range r.Rules {

@@ -103,7 +103,7 @@ func (d *collected) read(ctx context.Context, c *client.Client, at time.Time, la
 // collectedTable returns the activities, without the columns that none of them has.
 func (d *collected) collectedTable(title, since string) table {
 	t := table{columns: []column{
-		{title: title, name: true}, {title: "CPU THROTTLED, " + since, rank: never}, {title: "DISK READ, " + since, rank: never}, {title: "WRITTEN", rank: never}, {title: "BUSY", rank: never},
+		{title: title}, {title: "CPU THROTTLED, " + since, rank: never}, {title: "DISK READ, " + since, rank: never}, {title: "WRITTEN", rank: never}, {title: "BUSY", rank: never},
 	}}
 	share := func(v float64) string { return fmt.Sprintf("%.0f%%", 100*v) }
 	size := func(v float64) string { return obs.Bytes(int64(v)) }

@@ -36,6 +36,7 @@ Prometheus. After "kubectl rollcall", type:
   pod cart-7d9f -n shop               a pod's restarts, and why it ended
   top pods -A --since 1d --search db  find a pod, also one that is gone
   workload deployment/cart -n shop    its revisions, and recommended resources
+  volumes                             how full volumes are, and when they fill
   missing                             the nodes that do not respond
   page                                all of this in a browser
   try                                 the page, without installing Rollcall
@@ -132,7 +133,7 @@ func newRoot(o *options, version string) *cobra.Command {
 	o.connection.addFlags(fs)
 	complete(root, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	complete(root, "namespace", o.completeNamespaces)
-	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newEvents(o), newProblems(o), newAlerts(o), newSilence(o), newTargets(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
+	root.AddCommand(newTop(o), newNode(o), newPod(o), newWorkloads(o), newVolumes(o), newEvents(o), newProblems(o), newAlerts(o), newSilence(o), newTargets(o), newMissing(o), newWhy(o), newPage(o), newTry(o))
 	// cobra does not wrap the help of flags.
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", pipeWidth)))
 	return root
@@ -171,7 +172,7 @@ const watchEvery = 15 * time.Second
 
 // show connects and prints the report that build returns. With --watch, it repeats until ctx
 // ends.
-func (o *options) show(ctx context.Context, build func(context.Context, *client.Client) (report, error)) error {
+func (o *options) show(ctx context.Context, build builder) error {
 	c, stop, err := o.connection.open(ctx)
 	if err != nil {
 		return err
@@ -216,9 +217,12 @@ func (o *options) show(ctx context.Context, build func(context.Context, *client.
 	}
 }
 
+var errOutdated = errors.New("the aggregator is too old for this command; update the aggregators, or use the plugin of their version")
+
 // outdated reports whether an error is that of an aggregator that lacks a route or a parameter.
 func outdated(e *client.Error) bool {
-	return strings.HasPrefix(e.Message, "no such path") || strings.HasPrefix(e.Message, "unknown parameter")
+	return strings.HasPrefix(e.Message, "no such path") || strings.HasPrefix(e.Message, "unknown parameter") ||
+		strings.HasPrefix(e.Message, `parameter "lowerLimits" is not for`) || strings.HasPrefix(e.Message, `parameter "name" is not for`)
 }
 
 // notFound reports whether an error means that the requested object does not exist.
@@ -238,7 +242,7 @@ func explain(err error) error {
 		return err
 	}
 	if outdated(apiErr) {
-		return errors.New("the aggregator is too old for this command; update the aggregators, or use the plugin of their version")
+		return errOutdated
 	}
 	switch apiErr.Code {
 	case "":

@@ -2,6 +2,7 @@ package kubectl
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net"
@@ -102,7 +103,7 @@ func TestForward(t *testing.T) {
 	file := kubeconfig(t, server.URL)
 	for line, want := range map[string]string{
 		"top pods":   cart, // of the context's namespace
-		"why node-1": "node-1 is healthy.\n(0)",
+		"why node-1": "The agent of node-1 is healthy. For the node itself, see: kubectl rollcall problems\n(0)",
 		"why node-3": "Its agent cannot be queried for details.",
 	} {
 		if got := call(t.Context(), false, append(strings.Fields(line), "--kubeconfig", file)...); !strings.Contains(got, want) {
@@ -223,4 +224,28 @@ func relay(t *testing.T, s httpstream.Stream, address string) {
 	})
 	_, _ = io.Copy(conn, s)
 	_ = conn.(*net.TCPConn).CloseWrite()
+}
+
+func TestOIDCKubeconfig(t *testing.T) {
+	// The token expires in 2100.
+	token := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"exp":4102444800}`)) + ".x"
+	var sent atomic.Bool
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		sent.Store(r.Header.Get("Authorization") == "Bearer "+token)
+		w.Header().Set("Connection", "close")
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "config")
+	text := fmt.Sprintf(`clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
+users: [{name: u, user: {auth-provider: {name: oidc, config: {idp-issuer-url: %[1]q, client-id: kubernetes, id-token: %q}}}}]
+contexts: [{name: c, context: {cluster: c, user: u}}]
+current-context: c
+`, server.URL, token)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := call(t.Context(), false, "alerts", "--kubeconfig", file); !sent.Load() {
+		t.Errorf("the token was not sent: %s", got)
+	}
 }

@@ -46,7 +46,8 @@ func merge(a, b client.Coverage) client.Coverage {
 	a.FromCopies, a.KnownSince = max(a.FromCopies, b.FromCopies), max(a.KnownSince, b.KnownSince)
 	a.Unwatched = covered.Merge(slices.Concat(a.Unwatched, b.Unwatched))
 	a.UnwatchedNotListed = max(a.UnwatchedNotListed, b.UnwatchedNotListed)
-	a.Answered, a.Complete = a.Expected-absent(a), absent(a)+a.LostNodes+len(a.Unwatched) == 0
+	a.Uncollected = covered.Merge(slices.Concat(a.Uncollected, b.Uncollected))
+	a.Answered, a.Complete = a.Expected-absent(a), absent(a)+a.LostNodes+len(a.Unwatched)+len(a.Uncollected) == 0
 	if len(a.Unsupported) == 0 {
 		a.Unsupported = b.Unsupported
 	}
@@ -115,7 +116,7 @@ func (c coverage) checkAbsent(kind, name string) error {
 	if c.mayHide() {
 		return nil
 	}
-	return fmt.Errorf("there is no %s %s in that period; omit the name to list all", kind, name)
+	return absentError(fmt.Sprintf("there is no %s %s in that period; omit the name to list all", kind, name))
 }
 
 // empty returns the remark about a selection without data.
@@ -147,6 +148,10 @@ func (c coverage) remarks(zone *time.Location) (lines []string) {
 	all := c.all()
 	lines = append(lines, lostRemarks(all, zone)...)
 	lines = append(lines, unwatchedRemarks(all, zone)...)
+	if len(all.Uncollected) > 0 {
+		lacks := covered.Coverage{Uncollected: all.Uncollected}
+		lines = append(lines, "A source is missing: "+sentence(lacks.UncollectedText()))
+	}
 	if n := len(all.Behind) + all.BehindNotListed; n > 0 {
 		lines = append(lines, fmt.Sprintf("The kubelets of %d of %d nodes returned no samples at the end of the period%s.", n, all.Expected, listNodes(all.Behind, n)))
 	}
@@ -203,12 +208,13 @@ type verdict struct {
 
 	Unwatched          []covered.Absence `json:"unwatched,omitempty"`
 	UnwatchedNotListed int               `json:"unwatchedNotListed,omitempty"`
+	Uncollected        []covered.Absence `json:"uncollected,omitempty"`
 }
 
 func (c coverage) verdict() verdict {
 	all := c.all()
 	return verdict{
 		all.Complete, union(all.Missing, nil), all.NotListed, all.Behind, all.BehindNotListed, all.Gaps, all.GapsNotListed,
-		all.FromCopies, all.Lost, all.LostNotListed, all.LostNodes, all.KnownSince, all.Unwatched, all.UnwatchedNotListed,
+		all.FromCopies, all.Lost, all.LostNotListed, all.LostNodes, all.KnownSince, all.Unwatched, all.UnwatchedNotListed, all.Uncollected,
 	}
 }

@@ -38,22 +38,8 @@ func newEvents(o *options) *cobra.Command {
 			if err := p.parse(o.now()); err != nil {
 				return err
 			}
-			namespace, filter, err := o.eventFilter(object, all)
-			if err != nil {
-				return err
-			}
-			filter = append(filter, "type", strings.ToLower(strings.Join(types, ",")), "limit", strconv.Itoa(maxEvents))
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				r := &eventReport{now: o.now(), namespaces: namespace == ""}
-				r.period = p.extended(aftermath, r.now)
-				resp, err := c.Get(ctx, below("event", namespace), r.period.query(filter...))
-				if err != nil {
-					return nil, err
-				}
-				r.set(resp)
-				r.coverage = coverage{history: resp.Coverage}
-				r.verdict = r.coverage.verdict()
-				return r, nil
+				return o.listEvents(ctx, c, p.extended(aftermath, o.now()), object, all, types)
 			})
 		}}
 	p.addFlags(c, time.Hour)
@@ -62,7 +48,8 @@ func newEvents(o *options) *cobra.Command {
 		names = append(names, string(t))
 	}
 	fs := c.Flags()
-	fs.StringVar(&object, "for", "", "list only the events of one pod, node or workload, such as pod/cart-0 or deployment/cart")
+	fs.StringVar(&object, "for", "", "list only the events of one object, such as pod/cart-0, pvc/data-0 or deployment/cart")
+	complete(c, "for", o.completeObjects)
 	fs.StringSliceVar(&types, "types", nil, "list only these types: "+strings.Join(names, ", "))
 	complete(c, "types", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
 	fs.BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster, as without -n")
@@ -74,29 +61,89 @@ func below(route, namespace string) string {
 	return strings.TrimSuffix(route+"/"+url.PathEscape(namespace), "/")
 }
 
-// eventFilter returns the namespace and the parameters for the value of --for.
-func (o *options) eventFilter(object string, all bool) (namespace string, pairs []string, err error) {
-	if !all {
-		namespace = o.connection.overrides.Context.Namespace
+func (o *options) listEvents(ctx context.Context, c *client.Client, p period, object string, all bool, types []string) (report, error) {
+	f, err := o.parseEventFilter(ctx, c, p, object, all)
+	if err != nil {
+		return nil, err
 	}
-	if object == "" {
-		return namespace, nil, nil
+	resp, err := c.Get(ctx, below("event", f.namespace), p.query(f.parameter, f.value, "type", strings.ToLower(strings.Join(types, ",")), "limit", strconv.Itoa(maxEvents)))
+	if err != nil {
+		return nil, err
 	}
-	owner, err := parseObject(object)
+	r := &eventReport{period: p, now: o.now(), namespaces: f.namespace == "", coverage: coverage{history: resp.Coverage}}
+	r.verdict = r.coverage.verdict()
+	r.set(resp)
+	var namesake string
+	if f.kind != "" {
+		r.Events = slices.DeleteFunc(r.Events, func(e events.Event) bool {
+			isOther := !strings.EqualFold(string(e.Kind), string(f.kind))
+			if isOther {
+				namesake = reference(e.Kind, e.Name)
+			}
+			return isOther
+		})
+	}
 	switch {
-	case err != nil:
-		return "", nil, err
-	case owner.Kind == state.KindNode:
-		return namespace, []string{"node", owner.Name}, nil
-	case all:
-		return "", nil, fmt.Errorf("--for %s needs its namespace: use -n instead of -A", object)
-	case owner.Kind == state.KindPod:
-		pairs = []string{"pod", owner.Name}
-	default:
-		pairs = []string{"workload", string(owner.Kind) + "/" + owner.Name}
+	case f.kind == state.KindJob || f.kind == state.KindReplicaSet:
+		return remarked{r, "The events of its pods are not listed. Name its top-level owner or a pod, and set the namespace with -n."}, nil
+	case len(r.Events) > 0:
+		return r, nil
+	case namesake != "":
+		return remarked{r, "An object of another kind has events. See --for " + namesake}, nil
+	case object != "" && f.namespace != o.selectedNamespace(all):
+		return remarked{r, "Only the namespace " + f.namespace + " was searched. Select another with -n."}, nil
 	}
-	namespace, err = o.connection.namespace()
-	return namespace, pairs, err
+	return checkNamespace(ctx, c, f.namespace, r), nil
+}
+
+// An eventFilter selects the events of an object. The zero value selects all.
+type eventFilter struct {
+	namespace, parameter, value string
+	// kind is set if the parameter also selects objects of other kinds.
+	kind state.Kind
+}
+
+// parseEventFilter parses the value of --for.
+func (o *options) parseEventFilter(ctx context.Context, c *client.Client, p period, text string, all bool) (f eventFilter, err error) {
+	f.namespace = o.selectedNamespace(all)
+	if text == "" {
+		return f, nil
+	}
+	object, err := parseObject(text)
+	if err != nil {
+		return f, err
+	}
+	byName := eventFilter{namespace: f.namespace, parameter: "name", value: object.Name, kind: object.Kind}
+	switch object.Kind {
+	case state.KindNode:
+		return eventFilter{namespace: f.namespace, parameter: "node", value: object.Name}, nil
+	case state.KindNamespace:
+		return eventFilter{namespace: object.Name}, nil
+	case state.KindClaim, state.KindAutoscaler:
+		return byName, nil
+	}
+	namespace, err := o.connection.namespace()
+	if err != nil {
+		return f, err
+	}
+	// A Job or a custom resource is a workload only if it owns pods and has no owner itself.
+	isWorkload := slices.Contains([]state.Kind{"Deployment", "StatefulSet", "DaemonSet", "CronJob"}, object.Kind)
+	if !isWorkload && !all && object.Kind != state.KindPod {
+		kinds, err := workloadKinds(ctx, c, namespace, object.Name, p)
+		if err != nil && f.namespace != "" { // The context's namespace may be one that the user may not see.
+			return f, err
+		}
+		isWorkload = slices.ContainsFunc(kinds, func(kind state.Kind) bool { return strings.EqualFold(string(kind), string(object.Kind)) })
+	}
+	switch {
+	case !isWorkload && object.Kind != state.KindPod:
+		return byName, nil
+	case all:
+		return f, fmt.Errorf("--for %s needs its namespace: use -n instead of -A", text)
+	case isWorkload:
+		return eventFilter{namespace: namespace, parameter: "workload", value: string(object.Kind) + "/" + object.Name}, nil
+	}
+	return eventFilter{namespace: namespace, parameter: "pod", value: object.Name}, nil
 }
 
 // happened holds the events of a report.
@@ -153,8 +200,8 @@ func (r *eventReport) tables() []table {
 
 func eventTable(list []events.Event, now time.Time, namespaces, objects bool) table {
 	t := table{columns: []column{
-		{title: "TIME"}, {title: "TYPE"}, {title: "NAMESPACE", rank: when(namespaces, 0), name: true},
-		{title: "OBJECT", rank: when(objects, 0), name: true}, {title: "NODE", rank: onlyWide}, {title: "DETAIL", text: true},
+		{title: "TIME"}, {title: "TYPE"}, {title: "NAMESPACE", rank: when(namespaces, 0)},
+		{title: "OBJECT", rank: when(objects, 0)}, {title: "NODE", rank: onlyWide}, {title: "DETAIL", text: true},
 	}}
 	for _, e := range list {
 		t.rows = append(t.rows, []string{clock(e.Time, now), string(e.Type), cmp.Or(e.Namespace, "-"), reference(e.Kind, e.Name), cmp.Or(e.Node, "-"), detail(e)})
@@ -175,10 +222,14 @@ func detail(e events.Event) string {
 }
 
 func (r *eventReport) remarks() (lines []string) {
+	early := r.period.startsBefore(r.KnownSince, r.now)
+	if early {
+		lines = append(lines, historyBegins(r.KnownSince, r.now))
+	}
 	switch {
 	case r.EventsNotListed > 0:
 		lines = append(lines, fmt.Sprintf("Only the newest %d of %d events are listed. Narrow the list with -n, --for, --types or --at.", len(r.Events), len(r.Events)+r.EventsNotListed))
-	case len(r.Events) == 0 && r.coverage.mayHide():
+	case len(r.Events) == 0 && (early || r.coverage.mayHide()):
 		lines = append(lines, "No events are known "+r.period.text(r.now)+".")
 	case len(r.Events) == 0:
 		lines = append(lines, "No events were recorded "+r.period.text(r.now)+".")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // newMissing returns the command that lists the nodes that do not respond.
@@ -52,7 +53,7 @@ func (m *missing) tables() []table {
 	for _, n := range m.Unsupported {
 		rows = append(rows, []string{n.Node, "unsupported", "-", n.Reason})
 	}
-	return []table{{columns: []column{{title: "NODE", name: true}, {title: "OUTCOME"}, {title: "LAST VALUES"}, {title: "REASON", text: true}}, rows: rows}}
+	return []table{{columns: []column{{title: "NODE"}, {title: "OUTCOME"}, {title: "LAST VALUES"}, {title: "REASON", text: true}}, rows: rows}}
 }
 
 func (m *missing) records() [][]string {
@@ -65,10 +66,12 @@ func (m *missing) records() [][]string {
 
 // newWhy returns the command that diagnoses a node.
 func newWhy(o *options) *cobra.Command {
-	return &cobra.Command{Use: "why NODE", Short: "Show a node's problems and how to fix them", Args: one("node"), ValidArgsFunction: o.completeNodes,
-		Long: "Show a node's problems and how to fix them, based on its response to a query and on its agent's debug pages.",
+	return &cobra.Command{Use: "why NODE", Short: "Show why a node's agent fails, and how to fix it", Args: one("node"), ValidArgsFunction: o.completeNodes,
+		Long: "Show why a node's agent fails, and how to fix it, based on its response to a\nquery and on its debug pages.",
 		RunE: func(c *cobra.Command, args []string) error {
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) { return diagnose(ctx, c, args[0]) })
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
+				return diagnose(ctx, c, withoutKind(state.KindNode, args[0]))
+			})
 		}}
 }
 
@@ -110,7 +113,7 @@ func diagnose(ctx context.Context, c *client.Client, node string) (report, error
 func (d *diagnosis) remarks() []string {
 	var lines []string
 	if len(d.Problems) == 0 {
-		lines = append(lines, d.Node+" is healthy.")
+		lines = append(lines, "The agent of "+d.Node+" is healthy. For the node itself, see: kubectl rollcall problems")
 	}
 	if d.omitted != "" {
 		lines = append(lines, d.omitted)

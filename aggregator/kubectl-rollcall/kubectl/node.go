@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // busiest is the number of pods that the node command lists.
@@ -23,7 +25,7 @@ func one(kind string) cobra.PositionalArgs {
 		if len(args) != 1 {
 			return fmt.Errorf("name one %s, not %d; kubectl rollcall top %[1]ss lists them", kind, len(args))
 		}
-		if args[0] == "" {
+		if args[0] == "" || strings.HasSuffix(args[0], "/") {
 			return fmt.Errorf("the name of the %s is empty", kind)
 		}
 		return nil
@@ -42,8 +44,8 @@ func newNode(o *options) *cobra.Command {
 			if err := cmp.Or(oneOf("sort", sort, sorts), p.parse(o.now())); err != nil {
 				return err
 			}
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				return o.describeNode(ctx, c, args[0], p, parseOrder(sort), all)
+			return o.showPeriod(c.Context(), &p, func(ctx context.Context, c *client.Client) (report, error) {
+				return o.describeNode(ctx, c, withoutKind(state.KindNode, args[0]), p, parseOrder(sort), all)
 			})
 		}}
 	p.addFlags(c, time.Hour)

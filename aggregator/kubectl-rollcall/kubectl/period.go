@@ -56,6 +56,13 @@ func (p period) until(now time.Time) time.Time {
 	return p.end.In(now.Location())
 }
 
+// startsBefore reports whether a notable part of the period lies before a time in Unix seconds. A period as long as the
+// retention starts a little before the oldest sample.
+func (p period) startsBefore(t int64, now time.Time) bool {
+	start := p.until(now).Add(-p.since)
+	return time.Unix(t, 0).Sub(start) > max(time.Minute, p.since/100)
+}
+
 // text describes the period, for messages.
 func (p period) text(now time.Time) string {
 	end := p.until(now)

@@ -26,12 +26,15 @@ func newPod(o *options) *cobra.Command {
 			if err := p.parse(o.now()); err != nil {
 				return err
 			}
-			namespace, err := o.connection.namespace()
+			namespace, name, err := parsePod(args[0])
+			if err == nil && namespace == "" {
+				namespace, err = o.connection.namespace()
+			}
 			if err != nil {
 				return err
 			}
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
-				return o.describePod(ctx, c, namespace, args[0], p)
+			return o.showPeriod(c.Context(), &p, func(ctx context.Context, c *client.Client) (report, error) {
+				return o.describePod(ctx, c, namespace, name, p)
 			})
 		}}
 	p.addFlags(c, time.Hour)
@@ -45,6 +48,7 @@ type podReport struct {
 	State *podState `json:"state,omitempty"`
 	happened
 	collected
+	growing
 
 	name string
 	// moved is set if the period ends with the pod.
@@ -113,8 +117,9 @@ func (o *options) describePod(ctx context.Context, c *client.Client, namespace, 
 		}
 	}
 	r.readContainers(ctx, c, namespace, name, p)
+	growth := r.readGrowth(ctx, c, r.name, p)
 	events := o.readEvents(ctx, c, &r.happened, "event/"+url.PathEscape(namespace), p, "pod", name)
-	list.cover(list.coverage.merge(coverage{history: found.Coverage}).merge(events))
+	list.cover(list.coverage.merge(coverage{history: found.Coverage}).merge(events).merge(growth))
 	return r, nil
 }
 
@@ -148,7 +153,7 @@ func (r *podReport) title() (text string) {
 func (r *podReport) tables() []table {
 	usage := r.table()
 	states := table{columns: []column{
-		{title: "NAME", name: true}, {title: "STATE"}, {title: "RESTARTS"}, {title: "OOM KILLS, " + r.Since},
+		{title: "NAME"}, {title: "STATE"}, {title: "RESTARTS"}, {title: "OOM KILLS, " + r.Since},
 		{title: "MEMORY LIMIT", rank: 2}, {title: "LAST TERMINATION", rank: 1}, {title: "IMAGE", rank: 3},
 	}}
 	if r.State != nil {
@@ -177,9 +182,9 @@ func (r *podReport) tables() []table {
 			states.rows = append(states.rows, []string{c.Name, status, strconv.Itoa(c.Restarts), strconv.Itoa(kills), limit, last, c.Image})
 		}
 	}
-	return []table{{title: r.title()}, usage, r.collectedTable("NAME", r.Since), states, eventTable(r.Events, r.now, false, false)}
+	return []table{{title: r.title()}, usage, r.collectedTable("NAME", r.Since), states, {title: r.growthText(r.period, r.now)}, eventTable(r.Events, r.now, false, false)}
 }
 
 func (r *podReport) remarks() []string {
-	return slices.Concat(r.collectedNotes(), r.notes(), r.usages.remarks())
+	return slices.Concat(r.collectedNotes(), r.growthNotes(), r.notes(), r.usages.remarks())
 }

@@ -21,7 +21,7 @@ func newProblems(o *options) *cobra.Command {
 	var all bool
 	c := &cobra.Command{Use: "problems", Aliases: []string{"problem"}, Short: "List what is wrong now, worst first", Args: cobra.NoArgs,
 		Long: "List what is wrong now, worst first: lost and hot nodes, crash loops, OOM kills,\n" +
-			"pending pods, full volumes, and containers that are throttled or near their\nmemory limit. Firing alerts are included. Without -n, it covers the cluster.",
+			"pending pods, full volumes, and containers that leak, are throttled or are near\ntheir memory limit. Firing alerts are included. Without -n, it covers the\ncluster.",
 		RunE: func(c *cobra.Command, _ []string) error {
 			namespace := o.selectedNamespace(all)
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
@@ -31,7 +31,7 @@ func newProblems(o *options) *cobra.Command {
 				}
 				covered := coverage{current: resp.Coverage}
 				return &problemReport{
-					Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked, Alerting: resp.Alerting,
+					Problems: append([]problems.Problem{}, resp.Problems...), Total: resp.Total, Unchecked: resp.Unchecked, NoPods: resp.NoPods, Alerting: resp.Alerting,
 					verdict: covered.verdict(), coverage: covered, namespace: namespace, now: o.now(),
 				}, nil
 			})
@@ -45,6 +45,7 @@ type problemReport struct {
 	Problems  []problems.Problem   `json:"problems"`
 	Total     int                  `json:"total"`
 	Unchecked []problems.Unchecked `json:"unchecked,omitempty"`
+	NoPods    bool                 `json:"noPods,omitempty"`
 	Alerting  *problems.Alerting   `json:"alerting,omitempty"`
 	verdict
 
@@ -55,11 +56,14 @@ type problemReport struct {
 
 func (r *problemReport) tables() []table {
 	t := table{columns: []column{
-		{title: "SEVERITY", rank: 2}, {title: "TYPE"}, {title: "NAMESPACE", rank: when(r.namespace == "", 0), name: true},
-		{title: "OBJECT", name: true}, {title: "SINCE", rank: 1}, {title: "NODE", rank: onlyWide}, {title: "DETAIL", text: true},
+		{title: "SEVERITY", rank: withHeader}, {title: "TYPE"}, {title: "NAMESPACE", rank: when(r.namespace == "", 0)},
+		{title: "OBJECT"}, {title: "SINCE", rank: 1}, {title: "NODE", rank: onlyWide}, {title: "DETAIL", text: true},
 	}}
 	for _, p := range r.Problems {
 		text := strings.TrimSpace(p.Detail + " " + p.Message)
+		if p.FullAt != 0 {
+			text += " That is at about " + estimate(p.FullAt, r.now) + "."
+		}
 		if p.Count > 1 && (p.Workload.Name == "" || p.Type == problems.Alert) {
 			text += fmt.Sprintf(" (one of %d)", p.Count)
 		} else if p.Count > 1 {
@@ -79,6 +83,8 @@ func (r *problemReport) remarks() (lines []string) {
 	switch {
 	case r.Total > len(r.Problems):
 		lines = append(lines, fmt.Sprintf("Only the worst %d of %d problems are listed.", len(r.Problems), r.Total))
+	case r.NoPods:
+		lines = append(lines, noPods(r.namespace))
 	case r.Total == 0 && (len(r.Unchecked) > 0 || r.coverage.mayHide()):
 		lines = append(lines, "No problems were found, but the check is incomplete.")
 	case r.Total == 0:

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/spreadsheet"
 )
 
@@ -25,6 +27,17 @@ type report interface {
 	// remarks returns notes for standard error, such as which data is missing.
 	remarks() []string
 }
+
+// A remarked is a report with a remark before its own.
+type remarked struct {
+	report
+	first string
+}
+
+func (r remarked) remarks() []string { return append([]string{r.first}, r.report.remarks()...) }
+
+// A builder queries the data of a report.
+type builder func(context.Context, *client.Client) (report, error)
 
 // tabular reports whether the output is for people.
 func (o *options) tabular() bool { return o.output == "" || o.output == "wide" }
@@ -42,6 +55,9 @@ func (o *options) print(r report) error {
 var unescaped = regexp.MustCompile(`[\x7f-\x{9f}]`)
 
 func (o *options) write(r report) (err error) {
+	if outer, ok := r.(remarked); ok {
+		r = outer.report
+	}
 	var text []byte
 	switch o.output {
 	case "json", "yaml":
@@ -81,7 +97,6 @@ func (o *options) tableLines(r report) (lines []string) {
 	l := layout{width: pipeWidth, wide: o.output == "wide", bare: o.noHeaders}
 	if o.terminal != nil {
 		l.width, _ = o.terminal()
-		l.cut = true
 	}
 	for _, t := range r.tables() {
 		header, rows := l.lines(t)

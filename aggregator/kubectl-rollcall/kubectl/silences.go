@@ -59,7 +59,7 @@ type silenceReport struct {
 
 func (r *silenceReport) tables() []table {
 	t := table{columns: []column{
-		{title: "ID"}, {title: "ALERT"}, {title: "NAMESPACE", rank: when(r.namespace == "", 1), name: true}, {title: "OBJECT", name: true},
+		{title: "ID"}, {title: "ALERT"}, {title: "NAMESPACE", rank: when(r.namespace == "", 1)}, {title: "OBJECT"},
 		{title: "ANNOTATED", rank: onlyWide}, {title: "UNTIL"}, {title: "REASON", text: true},
 	}}
 	for _, s := range r.Silences.Silences {

@@ -113,7 +113,7 @@ func (o *options) silenceableObject(text string) (state.Ref, error) {
 	if err != nil {
 		return state.Ref{}, err
 	}
-	short := map[state.Kind]state.Kind{"ns": state.KindNamespace, "pv": state.KindVolume, "quota": state.KindQuota, "pdb": state.KindBudget}
+	short := map[state.Kind]state.Kind{"pv": state.KindVolume, "quota": state.KindQuota, "pdb": state.KindBudget}
 	for kind, r := range silenceable {
 		isKind := strings.EqualFold(string(named.Kind), string(kind)) || string(named.Kind) == r.Resource || short[named.Kind] == kind
 		if !isKind {
@@ -125,7 +125,7 @@ func (o *options) silenceableObject(text string) (state.Ref, error) {
 		}
 		return object, err
 	}
-	return state.Ref{}, fmt.Errorf("a %s cannot have a silence; name a pod, workload, claim, node or namespace", named.Kind)
+	return state.Ref{}, fmt.Errorf("a %s cannot have a silence; name a pod, workload, claim, node or namespace as KIND/NAME, and set its namespace with -n", named.Kind)
 }
 
 func (o *options) setSilence(ctx context.Context, s *silence.Silence) error {

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -12,8 +13,6 @@ const (
 	pipeWidth = 80
 	// gap separates columns.
 	gap = "  "
-	// minName is the width below which a name is not cut. It keeps a pod's random suffix and some of its workload.
-	minName = 16
 	// minText is the narrowest column in which sentences are readable.
 	minText = 30
 	// indent starts the lines of a sentence below its row.
@@ -34,16 +33,16 @@ type column struct {
 	// rank is 0 for a column that is always shown. The others are added while there is room, the lowest
 	// rank first. Columns of one rank are shown together or not at all.
 	rank int
-	// name is set if a terminal may show the cells without their middle.
-	name bool
 	// text is set for a last column of sentences, which are wrapped.
 	text bool
 }
 
 // Ranks that do not depend on the room.
 const (
-	never    = -1
-	onlyWide = 100
+	never = -1
+	// withHeader is for a column that is always shown, except to the scripts that use --no-headers.
+	withHeader = -2
+	onlyWide   = 100
 )
 
 // when returns rank if a column applies.
@@ -63,11 +62,10 @@ type layout struct {
 	// bare omits titles and headers, and prints one line for each row. Without a header, columns must not
 	// depend on the room.
 	bare bool
-	// cut is set if names may be shortened.
-	cut bool
 }
 
-// lines returns the header and the rows of a table, with aligned columns.
+// lines returns the header and the rows of a table, with aligned columns. It never shortens a cell, so that
+// each name can be copied into a command.
 func (l layout) lines(t table) (header string, rows []string) {
 	if len(t.rows) == 0 {
 		return "", nil
@@ -88,17 +86,13 @@ func (l layout) lines(t table) (header string, rows []string) {
 		widths[last] = 0
 	}
 	shown := l.choose(t.columns, widths)
-	if l.cut && !l.wide && !l.bare {
-		l.shorten(t.columns, shown, widths)
-	}
 	format := func(row []string) string {
 		var b strings.Builder
 		for _, i := range shown {
 			if wrapped && i == last {
 				break
 			}
-			cell := elide(printable(row[i]), widths[i])
-			b.WriteString(cell + strings.Repeat(" ", widths[i]-length(cell)) + gap)
+			fmt.Fprintf(&b, "%-*s%s", widths[i], printable(row[i]), gap)
 		}
 		return b.String()
 	}
@@ -142,28 +136,13 @@ func (l layout) choose(columns []column, widths []int) (shown []int) {
 				with = append(with, i)
 			}
 		}
-		if rank != never && (rank == 0 || l.wide || !l.bare && rank != onlyWide && span(with, widths) <= l.width) {
+		fits := rank == withHeader || rank != onlyWide && span(with, widths) <= l.width
+		if rank != never && (rank == 0 || l.wide || !l.bare && fits) {
 			shown = with
 		}
 	}
 	slices.Sort(shown)
 	return shown
-}
-
-// shorten narrows the widest columns of names until the table fits.
-func (l layout) shorten(columns []column, shown, widths []int) {
-	for span(shown, widths) > l.width {
-		widest := -1
-		for _, i := range shown {
-			if columns[i].name && widths[i] > minName && (widest < 0 || widths[i] > widths[widest]) {
-				widest = i
-			}
-		}
-		if widest < 0 {
-			return
-		}
-		widths[widest]--
-	}
 }
 
 // span returns the width of some columns with their gaps.
@@ -178,15 +157,6 @@ func span(shown, widths []int) int {
 }
 
 func length(s string) int { return utf8.RuneCountInString(s) }
-
-// elide removes the middle of a name that is longer than width. Names differ most at their ends.
-func elide(name string, width int) string {
-	if length(name) <= width {
-		return name
-	}
-	runes, head := []rune(name), width/2
-	return string(runes[:head]) + "…" + string(runes[len(runes)-(width-head-1):])
-}
 
 // wrap breaks text into printable lines of at most width characters. It does not break a word, which may be a name.
 func wrap(text string, width int) (lines []string) {

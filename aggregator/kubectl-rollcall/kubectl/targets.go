@@ -188,9 +188,9 @@ func (r *targetReport) keep(name string) error {
 		r.Monitors = named
 		return nil
 	}
-	pod := strings.TrimPrefix(name, "pod/")
+	namespace, pod, _ := parsePod(name) // no target has an invalid name
 	for _, p := range r.Monitors {
-		p.Listed = slices.DeleteFunc(p.Listed, func(t scrapeTarget) bool { return t.Pod != pod })
+		p.Listed = slices.DeleteFunc(p.Listed, func(t scrapeTarget) bool { return t.Pod != pod || namespace != "" && t.Namespace != namespace })
 		p.Reasons, p.Unknown = nil, 0 // They are about other pods.
 	}
 	r.Monitors = slices.DeleteFunc(r.Monitors, func(p *scrapePool) bool { return len(p.Listed) == 0 })

@@ -39,7 +39,7 @@ func sentences(texts ...string) string {
 func (r *targetReport) monitorTable() table {
 	hasUnknown := slices.ContainsFunc(r.Monitors, func(p *scrapePool) bool { return p.Unknown > 0 })
 	t := table{columns: []column{
-		{title: "NAMESPACE", name: true}, {title: "MONITOR", name: true}, {title: "UP"}, {title: "DOWN"},
+		{title: "NAMESPACE"}, {title: "MONITOR"}, {title: "UP"}, {title: "DOWN"},
 		{title: "UNKNOWN", rank: onlyWide}, {title: "SERIES"}, {title: "NOTE", text: true},
 	}}
 	if hasUnknown {
@@ -96,7 +96,7 @@ func (r *targetReport) targetTable() table {
 		detail = 2
 	}
 	t := table{columns: []column{
-		{title: "NAMESPACE", rank: when(r.namespace == "", 1), name: true}, {title: "POD", name: true}, {title: "MONITOR", rank: 4, name: true},
+		{title: "NAMESPACE", rank: when(r.namespace == "", 1)}, {title: "POD"}, {title: "MONITOR", rank: 4},
 		{title: "STATE"}, {title: "SERIES", rank: detail}, {title: "SCRAPED", rank: detail}, {title: "TOOK", rank: detail},
 		{title: "INTERVAL", rank: onlyWide}, {title: "NODE", rank: onlyWide}, {title: "URL", rank: onlyWide}, {title: "LABELS", rank: onlyWide},
 		{title: "NOTE", text: true},
@@ -143,7 +143,7 @@ func (r *targetReport) metricTable() table {
 		largest = largest[:min(len(largest), largestMetrics)]
 	}
 	t := table{columns: []column{
-		{title: "METRIC", name: true}, {title: "SERIES"}, {title: "NAMESPACE", rank: 2, name: true}, {title: "MONITOR", name: true},
+		{title: "METRIC"}, {title: "SERIES"}, {title: "NAMESPACE", rank: 2}, {title: "MONITOR"},
 	}}
 	for _, k := range largest {
 		t.rows = append(t.rows, []string{k.metric, strconv.Itoa(series[k]), cmp.Or(k.pool.Namespace, "-"), k.pool.label})

@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // sorts are the values of --sort. Without a metric, max, mean and change are those of CPU.
@@ -70,7 +71,10 @@ func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
 			if r.limit > 0 && (len(names) > 0 || of == top.Nodes && r.selector != "") {
 				return errors.New("--limit cannot be combined with names, or with a selector of nodes")
 			}
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) { return r.run(ctx, c, of, names) })
+			if err := r.parseNames(of, names); err != nil {
+				return err
+			}
+			return o.showPeriod(c.Context(), &r.period, func(ctx context.Context, c *client.Client) (report, error) { return r.run(ctx, c, of, names) })
 		}}
 	r.addFlags(c, time.Hour)
 	addSort(c, &r.sort, sorts, sortUsage)
@@ -94,9 +98,37 @@ func newTopOf(o *options, of top.Level, aliases ...string) *cobra.Command {
 	case top.Pods:
 		fs.StringVar(&r.workload, "workload", "", "list only the pods of this workload, such as deployment/cart")
 		fs.BoolVar(&r.containers, "containers", false, "list each container")
+		complete(c, "workload", o.completeWorkloads)
 		c.ValidArgsFunction = o.completePods
+	case top.Workloads:
+		c.ValidArgsFunction = o.completeWorkloads
 	}
 	return c
+}
+
+// parseNames removes the kinds from the names of nodes, namespaces and pods. A pod's namespace selects that one, or all if there are several.
+func (r *ranking) parseNames(of top.Level, names []string) error {
+	r.node = withoutKind(state.KindNode, r.node)
+	for i, text := range names {
+		switch of {
+		case top.Nodes:
+			names[i] = withoutKind(state.KindNode, text)
+		case top.Namespaces:
+			names[i] = withoutKind(state.KindNamespace, text)
+		case top.Pods:
+			namespace, _, err := parsePod(text)
+			if err != nil {
+				return err
+			}
+			names[i] = withoutKind(state.KindPod, text)
+			if selected := &r.connection.overrides.Context.Namespace; *selected == "" {
+				*selected = namespace
+			} else if namespace != "" && namespace != *selected {
+				r.allNamespaces = true
+			}
+		}
+	}
+	return nil
 }
 
 // filter returns the parameters that select the items, and a description of them.

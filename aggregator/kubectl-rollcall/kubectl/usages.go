@@ -42,12 +42,16 @@ type usages struct {
 // cover sets the report's coverage.
 func (u *usages) cover(c coverage) { u.coverage, u.verdict = c, c.verdict() }
 
-// named reports whether name is that of the entity or of its pod. A workload's name may have its kind.
+// named reports whether name is that of the entity or of its pod. A workload's name may have its kind, and a pod's its namespace.
 func (e entity) named(name string) bool {
-	if kind, rest, ok := strings.Cut(name, "/"); ok {
-		return rest == e.Name && strings.EqualFold(string(parseKind(kind)), string(e.Kind))
+	prefix, rest, found := strings.Cut(name, "/")
+	switch {
+	case !found:
+		return name == cmp.Or(e.Pod, e.Name)
+	case e.Kind == "":
+		return prefix == e.Namespace && rest == cmp.Or(e.Pod, e.Name)
 	}
-	return name == cmp.Or(e.Pod, e.Name)
+	return rest == e.Name && strings.EqualFold(string(parseKind(prefix)), string(e.Kind))
 }
 
 // keep removes the items that are not named, unless names is empty. It fails if one of the names
@@ -135,9 +139,9 @@ func (u *usages) table() table {
 	}
 	t := table{columns: slices.Concat(
 		[]column{
-			{title: "NAMESPACE", rank: when(u.namespaces, 0), name: true},
-			{title: "POD", rank: when(some(func(e entity) bool { return e.Pod != "" }), 0), name: true},
-			{title: "NAME", name: true},
+			{title: "NAMESPACE", rank: when(u.namespaces, 0)},
+			{title: "POD", rank: when(some(func(e entity) bool { return e.Pod != "" }), 0)},
+			{title: "NAME"},
 			{title: "PODS", rank: when(u.of == top.Namespaces || u.of == top.Workloads, rankPods)},
 		},
 		u.columns(top.CPU), u.columns(top.Memory),
@@ -197,7 +201,7 @@ func (u *usages) cells(v usage, format func(*int64) string) []string {
 func (u *usages) records() [][]string {
 	rows := [][]string{{
 		"namespace", "name", "cpu", "cpuMean", "cpuP95", "cpuHighest", "memory", "memoryMean", "memoryP95", "memoryHighest",
-		"cpuChange", "cpuHighestAt", "cpuPercent", "memoryChange", "memoryHighestAt", "memoryPercent", "kind", "pod", "node", "lastSeen",
+		"cpuChange", "cpuHighestAt", "cpuPercent", "memoryChange", "memoryHighestAt", "memoryPercent", "kind", "pod", "node", "lastSeen", "restarts", "oomKills",
 	}}
 	for _, e := range u.Items {
 		row := []string{e.Namespace, e.Name}
@@ -207,7 +211,15 @@ func (u *usages) records() [][]string {
 		for _, v := range []usage{e.CPU, e.Memory} {
 			row = append(row, plain(v.Change), unix(v.HighestAt), plain(v.Percent))
 		}
-		rows = append(rows, append(row, string(e.Kind), e.Pod, e.Node, unix(e.LastSeen)))
+		rows = append(rows, append(row, string(e.Kind), e.Pod, e.Node, unix(e.LastSeen), u.incidents(e.Restarts), u.incidents(e.OOMKills)))
 	}
 	return rows
+}
+
+// incidents formats a number of restarts or kills for CSV. It returns "" if none are known, but there may be some.
+func (u *usages) incidents(n int) string {
+	if n == 0 && (u.StatesError != "" || u.of == top.Nodes) {
+		return ""
+	}
+	return strconv.Itoa(n)
 }

@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -27,15 +29,16 @@ const minWorkloadPeriod = 24 * time.Hour
 func newWorkloads(o *options) *cobra.Command {
 	var p period
 	var sort string
-	var all bool
+	var all, lowerLimits bool
 	c := &cobra.Command{Use: "workloads [KIND/NAME]", Aliases: []string{"workload", "resources"}, Short: "Compare requests with usage, or the revisions of a workload", Args: cobra.MaximumNArgs(1),
 		Long: "Compare the requests and limits of the containers of Deployments, StatefulSets\n" +
 			"and so on with their usage. For 95 % of the samples, a pod used at most P95.\n" +
-			"With -o wide, RECOMMENDED is a request and a limit. If the retention is longer\n" +
+			"NEW CPU and NEW MEM are the recommended requests. If the retention is longer\n" +
 			"than a day, --since defaults to the retention, up to 14d.\n\n" +
 			"With a name, show a workload's revisions and its recommendation. -o patch then\n" +
 			"prints the recommendation for kubectl patch.",
-		Example: "  kubectl rollcall workloads -A --sort memory -o csv\n  kubectl rollcall workload deployment/cart -n shop",
+		ValidArgsFunction: o.completeWorkloads,
+		Example:           "  kubectl rollcall workloads -A --sort memory -o csv\n  kubectl rollcall workload deployment/cart -n shop",
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if err := cmp.Or(oneOf("sort", sort, workloadSorts), p.parse(o.now())); err != nil {
 				return err
@@ -50,7 +53,7 @@ func newWorkloads(o *options) *cobra.Command {
 				return err
 			}
 			explicit := c.Flags().Changed("since")
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (_ report, err error) {
+			return o.showPeriod(c.Context(), &p, func(ctx context.Context, c *client.Client) (_ report, err error) {
 				var remark string
 				if !explicit {
 					p.since, remark, err = workloadPeriod(ctx, c)
@@ -64,13 +67,17 @@ func newWorkloads(o *options) *cobra.Command {
 						return nil, err
 					}
 				}
-				resp, err := c.Get(ctx, path, p.query())
+				q := p.query()
+				if lowerLimits {
+					q.Set("lowerLimits", "true")
+				}
+				resp, err := c.Get(ctx, path, q)
 				if err != nil {
 					return nil, err
 				}
 				covered := coverage{history: resp.Coverage}
 				r := &workloads{Since: obs.Duration(p.since), Items: resp.Workloads, verdict: covered.verdict(), coverage: covered, namespace: namespace, period: p, now: o.now()}
-				r.ThrottlingUnknown, r.periodRemark = resp.ThrottlingUnknown, remark
+				r.Sum, r.ThrottlingUnknown, r.periodRemark = resp.Sum, resp.ThrottlingUnknown, remark
 				if len(args) > 0 {
 					return &revisions{r, resp.RecommendationRule}, nil
 				}
@@ -81,6 +88,7 @@ func newWorkloads(o *options) *cobra.Command {
 	p.addFlags(c, minWorkloadPeriod)
 	addSort(c, &sort, workloadSorts, "sort by cpu or memory (requested but unused) or name")
 	c.Flags().BoolVarP(&all, "all-namespaces", "A", false, "list the workloads of all namespaces")
+	c.Flags().BoolVar(&lowerLimits, "lower-limits", false, "also recommend lower memory limits, and limits for containers without one")
 	return c
 }
 
@@ -104,6 +112,8 @@ type workloads struct {
 	Since string `json:"since"`
 	// Items have CPU in millicores and memory in bytes.
 	Items []client.Workload `json:"items"`
+	// Sum is nil if the aggregator is too old to compute it.
+	Sum *apiv1.Sum `json:"sum,omitempty"`
 	// ThrottlingUnknown explains why the recommendations may not reflect throttling.
 	ThrottlingUnknown string `json:"throttlingUnknown,omitempty"`
 	verdict
@@ -119,14 +129,13 @@ type workloads struct {
 
 // order sorts the items by the unused requests of all their pods, largest first.
 func (r *workloads) order(by string) {
-	unused := func(w client.Workload) (sum int64) {
+	unused := func(w client.Workload) (sum uint64) {
 		for _, c := range w.Containers {
-			request, used := c.Requests.CPU, c.P95.CPU
-			if by == "memory" {
-				request, used = c.Requests.Memory, c.P95.Memory
-			}
-			if request != nil && used != nil && by != "name" && c.Role != "init" {
-				sum += max(0, *request-*used) * int64(w.Pods)
+			switch by {
+			case "cpu":
+				sum += c.Unused.CPU
+			case "memory":
+				sum += c.Unused.Memory
 			}
 		}
 		return sum
@@ -135,6 +144,28 @@ func (r *workloads) order(by string) {
 }
 
 func (r *workloads) remarks() (lines []string) {
+	if r.Sum == nil && len(r.Items) > 1 {
+		lines = append(lines, "The aggregator is too old to report unused requests, so the list is sorted by name.")
+	}
+	var urgent, others []string
+	for _, w := range r.Items {
+		note := fmt.Sprintf("%s in %s: %s", reference(state.Kind(w.Kind), w.Name), w.Namespace, strings.Join(w.Notes, " "))
+		if w.FitsNoNode {
+			urgent = append(urgent, note)
+		} else if len(w.Notes) > 0 {
+			others = append(others, note)
+		}
+	}
+	notes := append(urgent, others...)
+	lines = append(lines, notes[:min(len(notes), namedInRemark)]...)
+	if more := len(notes) - namedInRemark; more > 0 {
+		lines = append(lines, "The notes on "+obs.Count(more, "other workload")+" are not listed; -o json has them all.")
+	}
+	return append(lines, r.caveats()...)
+}
+
+// caveats returns the remarks that concern no single workload.
+func (r *workloads) caveats() (lines []string) {
 	if len(r.Items) == 0 {
 		lines = append(lines, r.coverage.empty(scope(r.namespace), r.period.text(r.now)))
 	}
@@ -142,19 +173,6 @@ func (r *workloads) remarks() (lines []string) {
 		lines = append(lines, r.periodRemark)
 	}
 	lines = append(lines, r.basis()...)
-	var throttled []string
-	for _, w := range r.Items {
-		for _, c := range w.Containers {
-			if share := c.Recommended.Throttled; share > 0 {
-				throttled = append(throttled, fmt.Sprintf("The container %s of %s was throttled in %.0f%% of its CPU periods, so its CPU request is not lowered.",
-					c.Name, reference(state.Kind(w.Kind), w.Name), 100*share))
-			}
-		}
-	}
-	lines = append(lines, throttled[:min(len(throttled), namedInRemark)]...)
-	if more := len(throttled) - namedInRemark; more > 0 {
-		lines = append(lines, "The same holds for "+obs.Count(more, "other container")+"; -o json has them all.")
-	}
 	if r.ThrottlingUnknown != "" {
 		lines = append(lines, "Throttling may hide a higher need for CPU: "+r.ThrottlingUnknown+".")
 	}
@@ -182,29 +200,41 @@ func (r *workloads) basis() []string {
 }
 
 func (r *workloads) tables() []table {
-	container := 2
+	container := 4
 	if slices.ContainsFunc(r.Items, func(w client.Workload) bool { return len(w.Containers) > 1 }) {
 		container = 0
 	}
 	t := table{columns: []column{
-		{title: "NAMESPACE", rank: when(r.namespace == "", 0), name: true}, {title: "WORKLOAD", name: true}, {title: "CONTAINER", rank: container, name: true}, {title: "PODS", rank: 3},
-		{title: "CPU REQ"}, {title: "P95"}, {title: "HIGHEST", rank: 4}, {title: "LIMIT", rank: 5},
-		{title: "MEM REQ"}, {title: "P95"}, {title: "HIGHEST", rank: 1}, {title: "LIMIT", rank: 1},
-		{title: "SAMPLES OF " + r.Since, rank: onlyWide}, {title: "OOM KILLS", rank: 6}, {title: "RECOMMENDED CPU", rank: 7}, {title: "RECOMMENDED MEMORY", rank: 7},
+		{title: "NAMESPACE", rank: when(r.namespace == "", 0)}, {title: "WORKLOAD"}, {title: "CONTAINER", rank: container}, {title: "PODS", rank: 5},
+		{title: "CPU REQ"}, {title: "P95"}, {title: "CPU MAX", rank: 6}, {title: "CPU LIMIT", rank: 7}, {title: "NEW CPU", rank: 1},
+		{title: "MEM REQ"}, {title: "P95"}, {title: "MEM MAX", rank: 3}, {title: "MEM LIMIT", rank: 3}, {title: "NEW MEM", rank: 1},
+		{title: "SAMPLES OF " + r.Since, rank: onlyWide}, {title: "OOM KILLS", rank: 8}, {title: "NEW CPU LIMIT", rank: 9}, {title: "NEW MEM LIMIT", rank: 9},
 	}}
 	for _, w := range r.Items {
 		for _, c := range w.Containers {
 			requests, limits := c.Recommended.Requests, c.Recommended.Limits
 			t.rows = append(t.rows, []string{
 				w.Namespace, reference(state.Kind(w.Kind), w.Name), c.Name, strconv.Itoa(w.Pods),
-				millicores(c.Requests.CPU), millicores(c.P95.CPU), millicores(c.Max.CPU), millicores(c.Limits.CPU),
-				mebibytes(c.Requests.Memory), mebibytes(c.P95.Memory), mebibytes(c.Max.Memory), mebibytes(c.Limits.Memory),
-				fmt.Sprintf("%.0f%%", 100*c.Covered), strconv.Itoa(c.OOMKills),
-				millicores(requests.CPU) + " / " + millicores(limits.CPU), mebibytes(requests.Memory) + " / " + mebibytes(limits.Memory),
+				millicores(c.Requests.CPU), millicores(c.P95.CPU), millicores(c.Max.CPU), millicores(c.Limits.CPU), millicores(requests.CPU),
+				mebibytes(c.Requests.Memory), mebibytes(c.P95.Memory), mebibytes(c.Max.Memory), mebibytes(c.Limits.Memory), mebibytes(requests.Memory),
+				fmt.Sprintf("%.0f%%", 100*c.Covered), strconv.Itoa(c.OOMKills), millicores(limits.CPU), mebibytes(limits.Memory),
 			})
 		}
 	}
-	return []table{t}
+	return []table{t, {title: r.total()}}
+}
+
+// total states what all the workloads request and leave unused.
+func (r *workloads) total() string {
+	if r.Sum == nil || r.Sum.Requests == (apiv1.Amounts{}) {
+		return ""
+	}
+	amounts := func(a apiv1.Amounts) string { return fmt.Sprintf("%dm and %s", a.CPU, obs.Bytes(int64(a.Memory))) }
+	text := "The pods request " + amounts(r.Sum.Requests) + ". Of that, " + amounts(r.Sum.Unused) + " are above P95."
+	if r.Sum.Allocatable != (apiv1.Amounts{}) {
+		text += " The nodes offer " + amounts(r.Sum.Allocatable) + "."
+	}
+	return text
 }
 
 func (r *workloads) records() [][]string {

@@ -1,0 +1,76 @@
+package kubectl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+)
+
+// This file explains why a complete result may have nothing: its period or its namespace is wrong.
+
+// showPeriod is like [options.show]. If the period starts before the history, it reports where that begins.
+// build may change the period.
+func (o *options) showPeriod(ctx context.Context, p *period, build builder) error {
+	return o.show(ctx, func(ctx context.Context, c *client.Client) (report, error) {
+		r, err := build(ctx, c)
+		if err != nil && !notFound(err) && !isAbsent(err) {
+			return nil, err
+		}
+		oldest, now := readOldest(ctx, c, r), o.now()
+		switch {
+		case !p.startsBefore(oldest, now):
+			return r, err
+		case err != nil:
+			return nil, fmt.Errorf("%w (the history begins at %s)", err, moment(oldest, now.Location()))
+		}
+		return remarked{r, historyBegins(oldest, now)}, nil
+	})
+}
+
+// readOldest returns the beginning of the history in Unix seconds, or 0 if it is unknown. r may be nil.
+func readOldest(ctx context.Context, c *client.Client, r report) int64 {
+	if retention, err := c.Get(ctx, "retention", nil); err == nil {
+		return retention.Oldest
+	}
+	// An earlier release lacks that route, and a tenant may be refused.
+	if covered, ok := r.(interface{ knownSince() int64 }); ok {
+		return covered.knownSince()
+	}
+	return 0
+}
+
+func (v verdict) knownSince() int64 { return v.KnownSince }
+
+func historyBegins(at int64, now time.Time) string {
+	return fmt.Sprintf("The history begins at %s. Nothing is known about the time before.", moment(at, now.Location()))
+}
+
+// noPods is the remark about a namespace whose name may be mistyped.
+func noPods(namespace string) string {
+	return "The namespace " + namespace + " has no pods. Check its name."
+}
+
+// checkNamespace adds a remark to an empty report if its namespace has no pods. namespace is empty for all.
+func checkNamespace(ctx context.Context, c *client.Client, namespace string, r report) report {
+	if namespace == "" {
+		return r
+	}
+	resp, err := c.Get(ctx, "top/pods", period{since: time.Minute}.query("namespace", namespace, "limit", "1"))
+	if err != nil || len(resp.Items) > 0 || (coverage{history: resp.Coverage}).mayHide() {
+		return r
+	}
+	return remarked{r, noPods(namespace)}
+}
+
+// An absentError reports that an object has no data in a period.
+type absentError string
+
+func (e absentError) Error() string { return string(e) }
+
+func isAbsent(err error) bool {
+	_, ok := errors.AsType[absentError](err)
+	return ok
+}

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 //go:embed page
@@ -100,8 +101,8 @@ func (p *Page) read() map[string]*file {
 	// Without the preload list, a browser would discover the modules one by
 	// one.
 	head := fmt.Sprintf("<meta name=\"resolution\" content=\"%d\">\n<meta name=\"node\" content=\"%s\">\n<meta name=\"debug\" content=\"%t\">\n"+
-		"<meta name=\"states\" content=\"%t\">\n<meta name=\"targets\" content=\"%t\">\n%s",
-		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, p.cfg.Targets, modules)
+		"<meta name=\"states\" content=\"%t\">\n<meta name=\"targets\" content=\"%t\">\n<meta name=\"full\" content=\"%g\">\n%s",
+		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, p.cfg.Targets, problems.Full, modules)
 	files["index.html"] = newFile("index.html", bytes.Replace(files["index.html"].plain, []byte("</head>"), []byte(head+"</head>"), 1))
 	return files
 }

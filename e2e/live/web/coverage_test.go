@@ -32,10 +32,12 @@ func loseNode(r *http.Response) error {
 		})
 		body["items"], body["total"] = kept, body["total"].(float64)-float64(len(items)-len(kept))
 	}
-	expected := body["coverage"].(map[string]any)["expected"].(float64)
-	body["coverage"] = map[string]any{
-		"expected": expected, "answered": expected - 1, "complete": false,
-		"missing": []any{map[string]any{"node": "node-1", "outcome": "timeout", "error": "no response in time"}},
+	if covered, ok := body["coverage"].(map[string]any); ok {
+		expected := covered["expected"].(float64)
+		body["coverage"] = map[string]any{
+			"expected": expected, "answered": expected - 1, "complete": false,
+			"missing": []any{map[string]any{"node": "node-1", "outcome": "timeout", "error": "no response in time"}},
+		}
 	}
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -54,8 +56,7 @@ func testCoverage(b *tab, f *fleet) {
 	const never = " "
 	failing.Store(never)
 	proxy := f.proxy(func(r *http.Response) error {
-		hasCoverage := strings.Contains(r.Request.URL.Path, "/api/v1/") && !slices.Contains([]string{"/api/v1/query_range", "/api/v1/retention"}, r.Request.URL.Path)
-		if hasCoverage && strings.Contains(r.Request.URL.String(), failing.Load().(string)) {
+		if strings.Contains(r.Request.URL.Path, "/api/v1/") && strings.Contains(r.Request.URL.String(), failing.Load().(string)) {
 			return loseNode(r)
 		}
 		return nil

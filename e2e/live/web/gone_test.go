@@ -62,7 +62,7 @@ func TestLostHistory(t *testing.T) {
 	b, f := openTab(t, notFound), startFleet(t, "--copies=0")
 	f.do(http.MethodDelete, f.admin+"/nodes/node-2", nil)
 
-	b.reopenUntil(f.page+"/#/", "1 of 3 nodes with lost history")
+	b.reopenUntil(f.page+"/#/", "Some history of 1 node is lost")
 	await(b, status, "incomplete")
 	await(b, `document.body.innerText.includes("node-2 gone")`, true)
 	eval[any](b, `document.querySelector("#coverage summary").click()`)

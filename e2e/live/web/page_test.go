@@ -335,7 +335,7 @@ func testAgent(b *tab, f *fleet) {
 	address, _, to := past()
 	b.open(f.agent + "/#/" + address)
 	await(b, title, "node-1")
-	await(b, coverage+`.split(",")[0]`, "The node answered")
+	await(b, coverage+`.split(",")[0]`, "The data is complete")
 	pods, memory := b.rows(), map[string]uint64{}
 	for _, e := range f.truth("node-1", to, to)[0].Entities {
 		if e.Container != "" {
@@ -358,7 +358,7 @@ func testPictures(b *tab, f *fleet) {
 		"debug-snapshot": f.debug + "/#/debug/snapshot", "debug-ring": f.agent + "/#/debug/ring", "debug-summary": f.agent + "/#/debug/summary",
 	} {
 		b.complete(address)
-		await(b, `[...document.querySelectorAll(".chart:not([hidden]) .legend")].every(legend => legend.innerText)`, true)
+		await(b, `[...document.querySelectorAll(".legend")].every(legend => legend.innerText || !legend.checkVisibility())`, true)
 		b.pictures(name)
 	}
 }
@@ -372,7 +372,7 @@ func testMissing(b *tab, f *fleet) {
 	await(b, coverage+`.includes("1 node from copies")`, true)
 
 	b.open(f.page + "/#/")
-	await(b, coverage+`.split(",")[0]`, "1 of 3 nodes missing")
+	await(b, coverage+`.split(",")[0]`, "The data of 1 node is missing")
 	eval[any](b, `document.querySelector("#coverage summary").click()`)
 	await(b, coverage+`.includes("Each node keeps its own history")`, true)
 	// The node's old values are shown for three slots, which takes about as long as one await may.

@@ -32,8 +32,7 @@ func TestLongRetention(t *testing.T) {
 	b.drawn()
 	await(b, `document.getElementById("progress").hidden`, true)
 	b.shows("#ranges [aria-current]", "14d")
-	await(b, `document.getElementById("begins").hidden`, false)
-	b.shows("#begins", "The history begins")
+	b.shows("#coverage", "the history begins at")
 	b.shows("#nodes", "The means, peaks and trends are from")
 	b.pictures("long-cluster")
 

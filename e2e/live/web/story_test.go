@@ -16,7 +16,7 @@ func TestStory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a browser and a fleet in real time")
 	}
-	b, f := openTab(t, notFound, "status of 400"), runFleet(t, "--story")
+	b, f := openTab(t, notFound, "status of 400", "ERR_CONNECTION"), runFleet(t, "--story")
 	var response struct{ Incidents []incident }
 	f.do(http.MethodGet, f.admin+"/story", &response)
 	for _, part := range []struct {
@@ -29,16 +29,24 @@ func TestStory(t *testing.T) {
 		{"what is wrong now", testProblems},
 		{"which alerts are firing", testAlerts},
 		{"which alerts are silenced", testSilences},
+		{"links of alerts", testAlertLinks},
+		{"how full is the volume", testVolume},
+		{"when is the next kill", testLeak},
+		{"what is wasted", testWaste},
 		{"why is it slow", testThrottled},
 		{"did the rollout make it worse", testRollout},
 		{"why is a target down", testTargets},
 		{"find a gone pod", testGonePod},
 		{"query", testQuery},
+		{"units and instant queries", testQueryKinds},
+		{"filter", testFilter},
+		{"nothing to find", testAbsence},
 		{"time field", testTimeField},
 		{"order and zone in links", testSharedLink},
 		{"markup in messages", testMessages},
 		{"tenant", testStoryTenant},
 		{"pictures", testStoryPictures},
+		{"lost aggregator", testLostAggregator}, // last, because it stays away
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			mine := *f

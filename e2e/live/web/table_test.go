@@ -26,7 +26,7 @@ func (b *tab) rows(of ...string) map[string]row {
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		rows := eval[map[string]row](b, `(() => {
 			for (let more; more = document.querySelector("main .table .more");) more.click();
-			return Object.fromEntries([...document.querySelectorAll("main table")].flatMap(table => {
+			return Object.fromEntries([...document.querySelectorAll("main table:not(#volumes *)")].flatMap(table => {
 				const keys = [...table.querySelectorAll("[data-column]")].map(button => button.dataset.column);
 				return [...keys.length ? table.tBodies[0].rows : []].map(row => [
 					(row.querySelector("a") ?? row.cells[0].firstChild).textContent || row.cells[0].textContent,

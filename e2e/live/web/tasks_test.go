@@ -97,7 +97,7 @@ func testDeadNode(b *tab, s *story) {
 func testProblems(b *tab, s *story) {
 	u := visit(b, s.page)
 	await(b, `document.querySelector("main h1").nextElementSibling.id`, "problems")
-	await(b, text("#problems h2"), "8 problems now")
+	await(b, text("#problems h2"), "9 problems now")
 	for name, kind := range map[string]string{"crash_loop": "crash_loop", "leak": "oom_kill", "pending": "pending", "near_limit": "near_memory_limit"} {
 		i := s.incident(name)
 		b.shows("#problems li[data-type="+kind+"]", i.Namespace+"/"+i.Pod)
@@ -120,6 +120,19 @@ func testAlerts(b *tab, s *story) {
 	u.click("#alerts li summary", "")
 	await(b, `document.querySelectorAll("#alerts dl a").length`, 1) // the annotation link
 	b.shows("#alerts dl", "severity", "critical")
+	u.find("#alerts .legend", s.incident("crash_loop").Container)
+	b.shows("#alerts .command", "silence set pod/"+s.incident("crash_loop").Pod+" -n shop --alert=ContainerCrashLooping")
+	b.pictures("alerts")
+
+	// The demo's aggregator has just started, so it has no record of the night.
+	died := s.incident("node_died")
+	u = visit(b, s.page+"/#/node/"+died.Node+died.around())
+	b.shows("#alert-history", "The record of past alerts is incomplete")
+	u.click("#alert-history button", "Replay")
+	u.find("#alert-history li", "NodeNotReady")
+	b.pictures("alert-history")
+	u.follow("#alert-history a", "NodeNotReady")
+	b.shows("#evidence .legend", "unknown")
 }
 
 func testThrottled(b *tab, s *story) {
@@ -166,7 +179,7 @@ func testRollout(b *tab, s *story) {
 	u.click("#recommendation button", "Copy YAML")
 	await(b, `typeof copied`, "string")
 	yaml := eval[string](b, `copied`)
-	match := regexp.MustCompile(`^spec:\n  template:\n    spec:\n      containers:\n      - name: "` + rollout.Container + `"\n        resources:\n          requests:\n            cpu: (\d+)m\n`).FindStringSubmatch(yaml)
+	match := regexp.MustCompile(`^spec:\n  template:\n    spec:\n      containers:\n      - name: ` + rollout.Container + `\n        resources:\n          requests:\n            cpu: (\d+)m\n`).FindStringSubmatch(yaml)
 	if match == nil {
 		b.t.Fatalf("copied:\n%s", yaml)
 	}
@@ -195,6 +208,9 @@ func testRollout(b *tab, s *story) {
 	from, to := b.period()
 	for i, isCurrent := range []bool{false, true} {
 		used := cpu(from, to, isCurrent)
+		for j := range used { // The API rounds each sample to millicores.
+			used[j] = (used[j] + 5e5) / 1e6 * 1e6
+		}
 		b.cpu("the mean CPU of a revision", revisions(b, "CPU mean")[i], mean(used))
 		b.cpu("the highest CPU of a revision", revisions(b, "CPU max")[i], slices.Max(used))
 	}
@@ -241,9 +257,7 @@ func testQuery(b *tab, s *story) {
 	}
 	for _, row := range rows {
 		for column, want := range map[string]uint64{"last": used[len(used)-1], "lowest": slices.Min(used), "peak": slices.Max(used)} {
-			if got := strings.ReplaceAll(row[column], ",", ""); got != strconv.FormatUint(want, 10) {
-				b.t.Errorf("%s is %s, want %d", column, got, want)
-			}
+			b.memory(column, row[column], want)
 		}
 	}
 

@@ -66,10 +66,10 @@ func testWorkloads(b *tab, f *fleet) {
 	}
 
 	b.open(f.page + "/#/workloads" + address)
-	await(b, `document.querySelector(".table h2")?.innerText ?? ""`, fmt.Sprintf("%d containers", containers))
+	await(b, `document.querySelector("#containers h2")?.innerText ?? ""`, fmt.Sprintf("%d containers", containers))
 	if rows := eval[int](b, `(() => {
 		for (let more; more = document.querySelector("main .more");) more.click();
-		return document.querySelectorAll("main tbody tr").length;
+		return document.querySelectorAll("#containers tbody tr").length;
 	})()`); rows != containers {
 		b.t.Errorf("%d rows, want %d", rows, containers)
 	}

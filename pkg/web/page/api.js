@@ -7,24 +7,47 @@ const meta = name => document.querySelector(`meta[name=${name}]`)?.content;
 
 // node is the server's node if the server is an agent, and otherwise empty.
 export const node = meta('node');
-const server = node ? 'agent' : 'aggregator';
+export const server = node ? 'agent' : 'aggregator';
 // debug reports whether the server has debug pages, too.
 export const debug = meta('debug') === 'true';
 // states reports whether the server has workloads and events.
 export const states = meta('states') !== 'false';
 // scrapes reports whether the server scrapes the targets of monitors.
 export const scrapes = meta('targets') === 'true';
+// full is the used share at which a resource counts as hot.
+export const full = Number(meta('full'));
 
 export class APIError extends Error {
+  /**
+   * @param {string} message
+   * @param {number} status
+   * @param {Coverage} [coverage]
+   */
   constructor(message, status, coverage) {
     super(message);
     this.status = status;
     this.coverage = coverage;
   }
+
+  // isTransient reports whether the same query may succeed later.
+  get isTransient() { return this.status === 429 || (this.status >= 500 && this.status !== 501); }
 }
 
 // A TokenError means that the server requires a valid bearer token.
 export class TokenError extends APIError {}
+
+// A ConnectionError means that the server did not respond.
+export class ConnectionError extends APIError {}
+
+/**
+ * @param {unknown} error
+ * @returns {APIError} the error, if it concerns only its own query
+ * @throws the error, if it concerns the whole view
+ */
+export function ownFailure(error) {
+  if (!(error instanceof APIError) || error instanceof TokenError || error instanceof ConnectionError) throw error;
+  return error;
+}
 
 // The page uses the server's clock, because the browser's may be wrong. ahead
 // is the server's offset in milliseconds.
@@ -53,7 +76,7 @@ async function request(url, signal, timeout = shortTimeout) {
     text = await response.text();
   } catch (error) {
     if (error.name === 'AbortError') throw error;
-    throw new APIError(`The ${server} does not respond. If you use kubectl port-forward, start it again.`, response?.status ?? 0);
+    throw new ConnectionError(`The ${server} does not respond. If you use kubectl port-forward, start it again.`, response?.status ?? 0);
   }
   const date = Date.parse(response.headers.get('Date'));
   // The header has whole seconds.
@@ -63,7 +86,7 @@ async function request(url, signal, timeout = shortTimeout) {
   try {
     body = JSON.parse(text);
   } catch { // a proxy may have returned its own page
-    throw new APIError(/^\s*(<|$)/.test(text) ? `The response is not from the ${server}. Its status is ${response.status}.` : text.trim().slice(0, 500), response.status);
+    throw new ([502, 504].includes(response.status) ? ConnectionError : APIError)(/^\s*(<|$)/.test(text) ? `The response is not from the ${server}. Its status is ${response.status}.` : text.trim().slice(0, 500), response.status);
   }
   const message = body.error?.message ?? body.error ?? body.message; // the Prometheus API has a string
   // A single sign-on proxy returns no message, and redirects to the login only
@@ -75,9 +98,12 @@ async function request(url, signal, timeout = shortTimeout) {
 
 // get queries /api/v1 and returns the parsed response. It throws an APIError.
 export const get = (path, parameters, signal) =>
-  request(`api/v1/${path}?${new URLSearchParams(parameters)}`, signal, mayBeLong(parameters) ? longTimeout : shortTimeout);
+  request(`api/v1/${path}?${new URLSearchParams(parameters)}`, signal, mayBeLong(parameters) || /^(growth|volume|rules\/replay)/.test(path) ? longTimeout : shortTimeout);
 
-// period returns the parameters that select a time range.
+/**
+ * @param {Time} time
+ * @returns {Record<string, number>} the parameters that select it
+ */
 export const period = ({ start, end, seconds }) => start ? { start, end } : { window: seconds };
 
 // getDebug returns the JSON of a debug page. It throws an APIError.

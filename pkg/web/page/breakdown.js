@@ -1,16 +1,19 @@
 // Usage split into its parts: stacked charts of CPU and memory, and a ranked
 // table.
+import { period } from './api.js';
 import { Chart } from './chart.js';
 import { counted, merge, without } from './coverage.js';
 import { h } from './dom.js';
+import { MemoryGrowth, growsBy, maxPods } from './growth.js';
 import { newestSlot, resolution, stepFor } from './history.js';
-import { Pace, curve, ending, metrics, order, period, statColumns, toRow } from './ranking.js';
+import { Pace, curve, ending, metrics, order, statColumns, toRow } from './ranking.js';
 import { here, write } from './state.js';
 import { Table } from './table.js';
 import { count, duration, moment } from './units.js';
 
 const colors = ['band1', 'band2', 'band3', 'band4', 'band5', 'band6']; // in the style sheet
 const maxRows = 100;
+const typingPause = 400; // milliseconds before the nodes are queried for a filter
 
 // points is the number of steps that a chart has at most.
 export const points = 150;
@@ -33,7 +36,9 @@ export class Breakdown {
     this.of = choices.includes(options.of) ? options.of : choices[0];
     this.parts = Object.entries(metrics).map(([metric, { title, unit }]) =>
       ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }), colors: new Map() }));
-    this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: time.start ? 'memoryChange' : 'memoryPeak', some, ordered: () => this.reorder() });
+    this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: 'memoryPeak', some, text: row => [row.namespace, row.name].filter(Boolean).join('/'),
+      ordered: () => this.reload(0), filtered: () => this.reload(typingPause) });
+    this.growth = this.of === 'pods' ? new MemoryGrowth(page) : undefined;
     this.choices = choices.map(kind => h('a', { 'data-of': kind, 'aria-current': kind === this.of ? 'true' : null }, kind));
     this.charts = h('div', { class: 'breakdown' },
       h('div', { class: 'tools' }, choices.length > 1 && h('nav', { class: 'choice', 'aria-label': 'Split by' }, h('span', {}, 'Split by'), this.choices),
@@ -69,16 +74,24 @@ export class Breakdown {
     if (this.pace.due) await this.load();
   }
 
-  // reorder fetches the ranking again, unless the table has all parts.
-  reorder() {
+  // reload fetches the ranking again after some milliseconds, unless the table has all parts.
+  reload(delay) {
     if (!this.ranked) return;
     this.showTable();
-    if (this.rows.length === this.ranked.total) return;
-    this.pace.next = 0;
-    this.load().catch(() => {}); // the next refresh shows a failure
+    clearTimeout(this.timer);
+    const load = () => this.rows.length === this.ranked.total ? this.updateGrowth(true) : this.load(true);
+    this.timer = setTimeout(() => load().catch(() => { this.pace.next = 0; }), delay); // the next refresh shows a failure
   }
 
-  async load() {
+  // updateGrowth checks the first pods of the table.
+  async updateGrowth(forced) {
+    if (!this.growth) return;
+    await this.growth.update(this.list.sorted(this.list.matching()).filter(row => !row.gone), this.report, forced);
+    this.showTable();
+  }
+
+  // forced is set if the user has changed the table.
+  async load(forced = false) {
     const { page } = this, { time } = page.state, wanted = order(this.list.sort), mine = this.loading = {};
     const get = parameters => page.get(`top/${this.of}`, { ...this.filter, step: stepFor(time.seconds, points), ...parameters });
     const ranked = await get({ ...period(time), ...wanted, limit: maxRows });
@@ -86,14 +99,17 @@ export class Breakdown {
     const by = time.start ? 'change' : 'peak';
     const lacking = ranked.items.length < ranked.total ? Object.keys(metrics).filter(sort => sort !== wanted.sort || by !== wanted.by) : [];
     const more = new Map(await Promise.all(lacking.map(async sort => [sort, await get({ ...period(time), sort, by, limit: colors.length })])));
-    if (mine !== this.loading) return; // the user has changed the order
-    Object.assign(this, { ranked, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, ...more.values()].map(({ coverage }) => coverage)) });
+    const q = ranked.items.length < ranked.total && this.list.filter;
+    const found = q ? await get({ ...period(time), ...wanted, q, limit: maxRows }) : ranked;
+    if (mine !== this.loading) return; // the user has changed the table
+    Object.assign(this, { ranked, found, rows: ranked.items.map(toRow), asOf: newestSlot(), coverage: merge([ranked, found, ...more.values()].map(({ coverage }) => coverage)) });
     for (const part of this.parts) part.response = more.get(part.metric) ?? ranked;
     for (const part of this.parts) this.choose(part);
     this.pace.after(this.coverage);
     this.report(`usage of ${this.of}`, this.coverage);
     this.showCharts();
     this.showTable();
+    await this.updateGrowth(forced);
   }
 
   // choose selects the parts of a chart, alternately by peak and by change, so
@@ -104,13 +120,14 @@ export class Breakdown {
     const [largest, changed] = ['Peak', 'Change'].map(name => rows.toSorted((a, b) => b[metric + name] - a[metric + name]));
     const chosen = [...new Set(largest.flatMap((row, i) => [row, changed[i]]))].slice(0, colors.length);
     part.rows = changed.filter(row => chosen.includes(row));
-    // A part keeps its colour across refreshes and, if possible, in both charts.
+    // A part keeps its colour across refreshes and, if possible, in both charts and in all time ranges.
     const assigned = new Map();
     const assign = wish => chosen.forEach(({ key }) => {
       const color = wish(key);
       if (color && !assigned.has(key) && ![...assigned.values()].includes(color)) assigned.set(key, color);
     });
     for (const { colors: known } of [part, ...this.parts]) assign(key => known.get(key));
+    assign(key => colors[[...key].reduce((sum, letter) => sum + letter.codePointAt(0), 0) % colors.length]);
     assign(() => colors.find(color => ![...assigned.values()].includes(color)));
     part.colors = assigned;
   }
@@ -139,7 +156,8 @@ export class Breakdown {
   }
 
   showTable() {
-    const { page, rows, coverage, list, ranked: { total, peakStep, statesError } } = this, { time } = page.state, { noun } = kinds[this.of];
+    const { page, found, coverage, list, ranked: { total, peakStep, statesError } } = this, { time } = page.state, { noun } = kinds[this.of];
+    const rows = found.items.map(toRow).map(row => ({ ...row, growth: this.growth?.of(row).slice(0, 1).map(growsBy)[0] }));
     const name = row => [h('a', { href: this.link(row) }, row.name),
       row.namespace && !this.filter.namespace && h('small', {}, h('a', { href: page.link('ns', row.namespace) }, row.namespace)),
       row.kind && h('small', {}, row.kind),
@@ -148,10 +166,11 @@ export class Breakdown {
       tag(row.restarts > (row.oomKills ?? 0) && count(row.restarts, 'restart'), 'warm'),
       tag(ending(this.of === 'nodes' ? { ...row, node: row.name } : row, coverage))];
     const note = [
-      rows.length < total && `The table has the first ${rows.length} by ${order(list.sort).sort === 'name' ? 'name' : 'the sorted column'}.`,
+      rows.length < found.total && `The table has the first ${rows.length} by ${order(list.sort).sort === 'name' ? 'name' : 'the sorted column'}.`,
       time.start && `The change is the peak minus the lowest value. A ${noun} that started or ended counts from 0.`,
       peakStep > resolution && `Peaks are those of means over ${duration(peakStep)}.`,
       !time.start && this.pace.slots > 1 && `The values are from ${moment(this.asOf)}.`,
+      this.growth && !this.growth.off && rows.length > maxPods && `Only the first ${maxPods} are checked for growing memory.`,
       statesError && `Workloads and restarts may be absent: ${statesError}`,
     ].filter(Boolean).join(' ');
     list.show(rows, { title: counted(total, noun, coverage), note: rows.length ? note : '', columns: [

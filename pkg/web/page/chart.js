@@ -13,6 +13,11 @@ const maxTipRows = 12;
 // All charts of a page share one cursor. Dragging over a chart zooms in, and
 // adds zoomOptions to the URL.
 export class Chart {
+  /**
+   * @param {Page} page
+   * @param {string} title
+   * @param {Unit} unit
+   */
   constructor(page, title, unit, zoomOptions = {}) {
     Object.assign(this, { page, title, unit, zoomOptions });
     page.canvases.add(this);
@@ -36,6 +41,10 @@ export class Chart {
   //   - marks are events of {time, type, text, href}.
   //   - note(i) is added to the legend and the tooltip.
   //   - emptyText replaces the explanation of a chart without values.
+  /**
+   * @param {{title?: string, history: object, lines?: object[], bands?: object[], levels?: object[], marks?: object[],
+   *   certain?: (i: number) => boolean, note?: (i: number) => Child, emptyText?: string}} content
+   */
   show({ title = this.title, history, lines = [], bands = [], levels = [], marks = [], certain = () => true, note, emptyText }) {
     bands = bands.map((band, i) => ({ color: `band${i + 1}`, ...band }));
     Object.assign(this, { title, history, lines, bands, levels, marks, certain, note, emptyText, stressed: undefined });

@@ -1,10 +1,11 @@
 // Charts of throttling and disk I/O. Their sources are optional, so a line of
 // text replaces a chart without data, and nothing here fails a view.
-import { APIError, TokenError, node as agent, now } from './api.js';
+import { node as agent, now, ownFailure } from './api.js';
 import { Chart } from './chart.js';
 import { h, replace } from './dom.js';
 import { highest, newest, readSteps, stepsOf } from './history.js';
-import { bytesPerSecond, percent } from './units.js';
+import { equals, oneOf, plainWarning } from './promql.js';
+import { bytesPerSecond, percent, wholePercent } from './units.js';
 
 const points = 150; // of each series
 const colors = 6; // line1 to line6 in the style sheet
@@ -22,14 +23,11 @@ const physical = 'device!~"(/dev/)?(dm-|md|loop).*"';
 // at all, only the reason after it matters.
 const whereAndWhen = /^the result lacks series of source \w+ on .+? between \S+ and \S+: /;
 
-const equals = (label, value) => `${label}=${JSON.stringify(value)}`;
-const oneOf = (label, values) => `${label}=~${JSON.stringify(values.map(value => value.replace(/[^\w-]/g, '\\$&')).join('|'))}`;
-
 // A panel describes a chart. queries(rate) returns [label, PromQL] pairs, where
 // label(labels) names a series, and rate(metric, matchers) is its rate. absent
 // explains a complete result without series.
 const throttling = (by, label) => ({
-  title: 'CPU throttling: periods at the limit', unit: percent, subject: 'CPU throttling', absent: 'it needs a CPU limit',
+  title: 'CPU throttling: periods at the limit', unit: wholePercent, subject: 'CPU throttling', absent: 'it needs a CPU limit',
   queries: rate => [[label, `sum by (${by}) (${rate('container_cpu_cfs_throttled_periods_total')}) / sum by (${by}) (${rate('container_cpu_cfs_periods_total')})`]],
 });
 
@@ -102,10 +100,10 @@ class Collected {
     const { first: start, last, step } = steps, end = Math.max(start, Math.min(last, Math.floor((now() - interval) / step) * step));
     const lines = [], warnings = [];
     const rate = (metric, ...more) => `rate(${metric}{${[...this.matchers, ...more].join(', ')}}[${Math.max(step, 4 * interval)}s])`;
-    const failed = error => error instanceof APIError && !(error instanceof TokenError) ? { warnings: [error.message] } : Promise.reject(error);
+    const failed = error => ({ warnings: [ownFailure(error).message] });
     const responses = await Promise.all(queries(rate).map(async ([label, query]) => ({ label, ...await this.page.get('query_range', { query, start, end, step }).catch(failed) })));
     for (const response of responses) {
-      warnings.push(...(response.warnings ?? []).map(text => text.replace(/^PromQL warning: /, '')));
+      warnings.push(...(response.warnings ?? []).map(plainWarning));
       lines.push(...(response.data?.result ?? []).map(({ metric, values }) => ({ label: response.label(metric), values: readSteps(values, steps) })));
     }
     const known = lines.filter(({ values }) => !Number.isNaN(newest(values)));

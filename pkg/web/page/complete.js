@@ -1,6 +1,7 @@
 // Completion of PromQL: metrics, functions, label names and label values.
 import { APIError, now } from './api.js';
 import { Listbox, pause } from './listbox.js';
+import { literal } from './promql.js';
 
 const shown = 12; // suggestions in the list
 const fetched = 1000; // values of one label
@@ -41,8 +42,6 @@ export function contextAt(text) {
   if (groupings.includes(before)) return '(,'.includes(previous) ? { kind: 'label', typed, grouping: true } : undefined;
   return !typed || isName(typed) ? { kind: 'name', typed } : undefined;
 }
-
-const literal = text => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&');
 
 // A Completer suggests completions in a list while the user types in a field.
 // The arrow keys select one, and Enter or Tab inserts it.

@@ -1,45 +1,86 @@
-// DOM helpers. Names and errors are untrusted, so they are inserted as text,
-// never as markup.
+// @ts-check
+// DOM helpers. Names and errors are untrusted, so they are inserted as text, never as markup.
 
-// h creates an element. Attributes whose names start with "on" become event
-// listeners. Attributes and children that are undefined, null or false are
-// skipped.
-export function h(tag, attributes, ...children) {
+/** @typedef {string | number | boolean | null | undefined | ((event: Event) => void)} Attribute */
+
+/**
+ * @param {Child} child
+ * @returns {(Node | string)[]} the nodes and texts of a child, without those that are undefined, null or false
+ */
+function flatten(child) {
+  if (Array.isArray(child)) return child.flatMap(flatten);
+  if (child === undefined || child === null || child === false) return [];
+  return [typeof child === 'number' ? String(child) : child];
+}
+
+/**
+ * Creates an element. Attributes that are functions become event listeners. Attributes and children that are undefined,
+ * null or false are skipped.
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Record<string, Attribute>} [attributes]
+ * @param {...Child} children
+ * @returns {HTMLElementTagNameMap[Tag]}
+ */
+export function h(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes ?? {})) {
+  for (const [name, value] of Object.entries(attributes)) {
     if (value === undefined || value === null || value === false) continue;
-    if (name.startsWith('on')) element.addEventListener(name.slice(2), value);
-    else element.setAttribute(name, value === true ? '' : value);
+    if (typeof value === 'function') element.addEventListener(name.slice('on'.length), value);
+    else element.setAttribute(name, value === true ? '' : String(value));
   }
-  element.append(...children.flat(Infinity).filter(child => child !== undefined && child !== null && child !== false));
+  element.append(...flatten(children));
   return element;
 }
 
-// color resolves a CSS custom property for the current theme, which a canvas
-// cannot do.
+/**
+ * @param {string} name a CSS custom property
+ * @returns {string} its colour in the current theme, which a canvas cannot resolve
+ */
 export function color(name) {
-  const probe = document.getElementById('theme');
+  const probe = /** @type {HTMLElement} */ (document.getElementById('theme'));
   probe.style.outlineColor = `var(--${name})`;
   const value = getComputedStyle(probe).outlineColor;
   probe.style.outlineColor = '';
   return value;
 }
 
-// context returns a canvas's context, cleared, in CSS pixels.
+/**
+ * @param {HTMLCanvasElement} canvas
+ * @param {number} width
+ * @param {number} height
+ * @returns {CanvasRenderingContext2D} the canvas's context, cleared, in CSS pixels
+ */
 export function context(canvas, width, height) {
   const ratio = devicePixelRatio;
   canvas.width = Math.round(width * ratio);
   canvas.height = Math.round(height * ratio);
-  const c = canvas.getContext('2d');
+  const c = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
   c.scale(ratio, ratio);
   return c;
 }
 
-// replace replaces an element's children. It keeps the keyboard focus on the
-// child with the same data-key, or else on the link with the same text.
+/**
+ * Replaces an element's children. The keyboard focus moves to the new control with the same data-key, address or text.
+ * If a button is gone, as after "Show more", it moves to the control in its place.
+ * @param {HTMLElement} element
+ * @param {...Child} children
+ */
 export function replace(element, ...children) {
-  const identity = child => child.dataset.key ?? child.textContent;
-  const focused = element.contains(document.activeElement) ? identity(document.activeElement) : null;
-  element.replaceChildren(...h('div', {}, children).childNodes);
-  if (focused) [...element.querySelectorAll('a, button, summary')].find(child => identity(child) === focused)?.focus({ preventScroll: true });
+  /** @param {Element} child */
+  const identity = child => child.getAttribute('data-key') ?? `${child.getAttribute('href')} ${child.textContent}`;
+  const controls = () => /** @type {HTMLElement[]} */ ([...element.querySelectorAll('a, button, summary, input')]);
+  const active = document.activeElement;
+  const place = active instanceof HTMLElement && element.contains(active) ? controls().indexOf(active) : -1;
+  element.replaceChildren(...flatten(children));
+  if (!active || place < 0) return;
+  const same = controls().find(control => identity(control) === identity(active));
+  const successor = active instanceof HTMLButtonElement ? controls()[place] : undefined;
+  (same ?? successor)?.focus({ preventScroll: true });
 }
+
+/**
+ * @param {string} text
+ * @returns {string} the text with a capital letter and a full stop
+ */
+export const sentence = text => text.charAt(0).toUpperCase() + text.slice(1).replace(/\.?$/, '.');

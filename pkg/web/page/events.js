@@ -125,9 +125,13 @@ const reasons = new Map(Object.entries({
 export const facts = ({ type, reason, detail }) =>
   [type === 'warning' ? '' : reasons.get(reason) ?? reason, detail].filter(Boolean).join(', ');
 
+/** @param {ObjectRef} object */
 export const fullName = ({ namespace, name }) => namespace ? `${namespace}/${name}` : name;
 
-// workloadPath returns the path of the view of an object's workload.
+/**
+ * @param {{namespace?: string, workload?: ObjectRef}} object
+ * @returns {string[]} the path of the view of its workload
+ */
 export const workloadPath = ({ namespace, workload }) => ['workload', namespace, workload.kind, workload.name];
 
 // pathOf returns the path of the view that is closest to the object of an event

@@ -1,7 +1,7 @@
 // The header: breadcrumbs, the links to the main views, and the time range.
 import { debug, node, now, scrapes, states } from './api.js';
 import { h } from './dom.js';
-import { offeredRanges } from './retention.js';
+import { adviceRange, offeredRanges } from './retention.js';
 import { here, write } from './state.js';
 import { TimeError, parseTime, writeTime } from './timetext.js';
 import { utcOffset, zone } from './zone.js';
@@ -10,10 +10,11 @@ const $ = id => document.getElementById(id);
 const field = $('when').querySelector('input');
 
 // views are the main views that this server can serve. kinds are the first
-// segments of their paths.
+// segments of their paths. time() replaces the current time range in a view's link.
 const views = [
   { name: node ? 'Node' : 'Cluster', kinds: [], served: true },
-  { name: 'Workloads', kinds: ['workloads', 'workload'], served: states },
+  { name: 'Alerts', kinds: ['alerts'], served: !node },
+  { name: 'Workloads', kinds: ['workloads', 'workload'], served: states, time: adviceRange },
   { name: 'Events', kinds: ['events'], served: states },
   { name: 'Targets', kinds: ['targets'], served: scrapes },
   { name: 'Query', kinds: ['query'], served: !node },
@@ -42,8 +43,8 @@ export function showHeader() {
   document.title = last ? `${last} – Rollcall` : 'Rollcall';
   const current = views.find(({ kinds }) => kinds.includes(kind)) ?? views[0];
   $('views').replaceChildren(...views.map(view =>
-    h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time }), 'aria-current': view === current ? 'true' : null }, view.name)));
-  $('ranges').hidden = $('when').hidden = ['debug', 'alerts', 'targets'].includes(kind);
+    h('a', { id: view.id, href: write({ path: view.kinds.slice(0, 1), time: view.time?.() ?? time }), 'aria-current': view === current ? 'true' : null }, view.name)));
+  $('ranges').hidden = $('when').hidden = ['debug', 'targets'].includes(kind);
   $('ranges').replaceChildren(...offeredRanges().map(({ range, seconds }, i) =>
     h('a', { href: write({ ...state, time: { range, seconds } }), 'aria-current': time.range === range ? 'true' : null, title: `Key ${i + 1}` }, range)));
   const ahead = `UTC${utcOffset(time.end ?? now()).replace('+00:00', '')}`;

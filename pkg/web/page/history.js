@@ -31,6 +31,7 @@ export const stepFor = (seconds, points) => steps.find(step => step % resolution
 // stepsOf returns the times at which a PromQL query is evaluated for a time
 // range. Those of a live range are multiples of the step, so that the aggregator
 // can use its cache.
+/** @param {Time} time */
 export function stepsOf({ end, seconds }, points) {
   const step = Math.max(stepFor(seconds, points), Math.floor(seconds / points / 7200) * 7200), size = Math.floor(seconds / step) + 1;
   const last = end ?? Math.floor(newestSlot() / step) * step;

@@ -1,15 +1,16 @@
 // The frame around all views: routing, keyboard shortcuts and refreshing.
-import { APIError, TokenError, debug, get, getDebug, mayBeLong, node, now } from './api.js';
-import { showCoverage, showVerdict } from './coverage.js';
+import { APIError, ConnectionError, TokenError, debug, get, getDebug, mayBeLong, node, now, ownFailure } from './api.js';
 import { h } from './dom.js';
+import { Evidence } from './evidence.js';
 import { focusTime, showHeader, showTimeError, trail } from './header.js';
 import { newestSlot, resolution, untilNextSlot } from './history.js';
 import { Progress } from './progress.js';
-import { lateStart, loadRetention, offeredRanges } from './retention.js';
+import { isRetentionUnknown, loadRetention, offeredRanges } from './retention.js';
 import { addSearch } from './search.js';
 import { around, between, day, daysOf, here, write } from './state.js';
+import { failedPart, showCoverage, showOffline, showText, showVerdict } from './status.js';
 import { askForToken } from './token.js';
-import { duration, moment } from './units.js';
+import { duration } from './units.js';
 import { AlertsView } from './views/alerts.js';
 import { DebugView } from './views/debug.js';
 import { EventsView } from './views/events.js';
@@ -45,11 +46,19 @@ class Page {
     this.progress = new Progress();
     /** @type {Promise<boolean>[]} for each query of several days in this update, whether the server returned an error */
     this.longFailures = [];
+    this.offline = false; // whether the last query to end had no response
+    this.hasFailed = false; // whether a query of this update has failed, which a view may have handled
+    this.answeredAt = undefined; // the time of the last result, and the slot that was newest then
+    this.slot = newestSlot();
   }
 
   // get queries /api/v1. The refreshes of a short range show no progress.
   get(path, parameters) {
     const query = get(path, parameters, this.end.signal);
+    query.then(() => Object.assign(this, { offline: false, answeredAt: now(), slot: newestSlot() }), error => {
+      this.offline = error instanceof ConnectionError;
+      this.hasFailed ||= error.isTransient && !error.coverage;
+    });
     if (this.state.time.seconds > day && mayBeLong(parameters)) this.longFailures.push(query.then(() => false, error => Boolean(error.status)));
     return this.drawn && this.state.time.seconds <= day ? query : this.progress.track(query);
   }
@@ -57,13 +66,12 @@ class Page {
   getDebug(path) { return getDebug(path, this.end.signal); }
 
   // showProblems shows the number of a debug page's problems in the status line.
-  showProblems(problems) { showVerdict($('coverage'), problems); }
+  showProblems(problems) { showVerdict(problems); }
 
   // showStatus shows a text in the status line, for a view without coverage.
-  // verdict is complete, incomplete or empty.
-  showStatus(text, verdict = '') {
-    $('coverage').className = verdict;
-    $('coverage').replaceChildren(h('p', {}, h('b', {}, text)));
+  showStatus(text, verdict) {
+    this.status = [text, verdict];
+    if (!this.end.signal.aborted) showText(text, verdict);
   }
 
   // again renders the view from scratch.
@@ -102,41 +110,47 @@ function show() {
   showHeader();
   if (!known) showTimeError(`The link's time zone “${page.state.tz}” is unknown. Times are in ${zone()}.`);
   const trouble = h('p', { role: 'alert', class: 'trouble', hidden: true });
-  const begins = h('p', { id: 'begins', class: 'soft', hidden: true });
-  $('main').replaceChildren(trouble, begins, view.element, page.progress.element);
+  const { path, options: { alert } } = page.state;
+  const evidence = alert && !node && path[0] !== 'alerts' ? new Evidence(page, alert) : undefined;
+  if (evidence) view.element.querySelector('h1').after(evidence.element);
+  $('main').replaceChildren(trouble, view.element, page.progress.element);
   page.showStatus('Loading…');
-  const applied = applyRetention(page.state.time, begins);
-  firstRetention ??= Promise.race([applied, new Promise(resolve => setTimeout(resolve, 1000))]);
-  keepUpToDate(page, view, trouble);
-}
-
-// applyRetention shows where the history begins. If the retention has changed, it
-// renders the view again, because buttons and links depend on it.
-async function applyRetention(time, begins) {
-  if (await loadRetention()) return show();
-  const oldest = lateStart(time);
-  if (!oldest || $('ranges').hidden) return;
-  begins.textContent = `The history begins at ${moment(oldest)}.`;
-  begins.hidden = false;
+  // Buttons and links depend on the retention.
+  const retention = loadRetention().then(changed => changed && show());
+  firstRetention ??= Promise.race([retention, new Promise(resolve => setTimeout(resolve, 1000))]);
+  keepUpToDate(page, view, evidence, trouble, retention);
 }
 
 // keepUpToDate refreshes a view every slot while the tab is visible. Static data
 // is refreshed only while it is incomplete. The view must call report(part,
 // coverage) for each kind of data that it shows.
-async function keepUpToDate(mine, view, trouble) {
+async function keepUpToDate(mine, view, evidence, trouble, retention) {
   const parts = new Map(), failed = 'the failed query';
-  const showParts = () => showCoverage($('coverage'), parts, mine.state.time.end ?? newestSlot(), name => mine.link('node', name));
+  const showParts = () => {
+    if (mine.end.signal.aborted) return;
+    if (mine.offline) showOffline(mine.answeredAt);
+    else if (parts.size) showCoverage(mine, parts, mine.state.time.end ?? mine.slot);
+  };
   const report = (part, coverage) => {
     parts.set(part, coverage);
-    if (!mine.end.signal.aborted) showParts();
+    showParts();
   };
+  retention.then(showParts); // The line says where the history begins.
   await firstRetention;
   while (!mine.end.signal.aborted) {
     let pause = 0; // in seconds
     mine.longFailures = [];
     try {
-      await view.update(report);
-      if (parts.delete(failed)) showParts();
+      if (mine.offline) { // A view may have nothing to query, so this finds out whether the server is back.
+        await mine.get('retention', {}).catch(ownFailure);
+        if (!parts.size) mine.showStatus(...mine.status);
+      }
+      if (isRetentionUnknown && await loadRetention()) return show();
+      mine.hasFailed = isRetentionUnknown;
+      await Promise.all([view.update(report), evidence?.update()]);
+      parts.delete(failed);
+      if (mine.hasFailed && parts.size) parts.set(failed, failedPart);
+      showParts();
       mine.drawn ??= performance.mark('drawn'); // for tests and measurements
       trouble.hidden = true;
     } catch (error) {
@@ -149,14 +163,15 @@ async function keepUpToDate(mine, view, trouble) {
       if (!(error instanceof APIError)) console.error(error);
       trouble.textContent = error.message;
       trouble.hidden = false;
-      if (error.coverage) report(failed, error.coverage);
-      else if (!$('coverage').className) $('coverage').replaceChildren(); // remove the placeholder
+      if (error.coverage || parts.size) report(failed, error.coverage ?? failedPart);
+      else if (mine.offline) showParts();
+      else mine.showStatus('A query failed', 'incomplete');
       // A long query is expensive, so it is repeated neither while it runs nor soon after it has failed.
       const failures = await Promise.all(mine.longFailures);
       if (failures.includes(true)) pause = (daysOf(mine.state.time) - 1) * resolution;
     }
     const isStatic = !view.live && (mine.state.time.start || view.still);
-    if (isStatic && trouble.hidden && [...parts.values()].every(({ complete }) => complete)) return;
+    if (isStatic && trouble.hidden && !mine.offline && [...parts.values()].every(({ complete }) => complete)) return;
     await new Promise(resolve => setTimeout(resolve, 1000 * (pause + Math.max(1, untilNextSlot()))));
     if (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, { once: true }));
   }

@@ -1,11 +1,12 @@
 // All nodes, as a heat map and a table.
+import { full, period } from './api.js';
 import { isNode, noNode, outcome, whyOld } from './coverage.js';
 import { h } from './dom.js';
 import { History, highest, newest, newestSlot, pressures, resolution, stepFor } from './history.js';
 import { NodeMap } from './nodemap.js';
-import { Pace, metrics, period, statColumns, toRow } from './ranking.js';
+import { Pace, metrics, statColumns, toRow } from './ranking.js';
 import { here, keepOption } from './state.js';
-import { Table, full } from './table.js';
+import { Table } from './table.js';
 import { bytes, cores, count, moment, percent, withUnit } from './units.js';
 
 // maxPoints limits the points that the browser holds for all nodes together.
@@ -127,7 +128,8 @@ export class NodeList {
       const row = { ...blank, ...past.get(name), ...nodes.get(name), ...this.pressures.get(name), name };
       // A node that is not named may be one of the missing ones.
       row.left = !current.has(name) && !currentCoverage.notListed;
-      if (share(row, 'cpu') >= full || share(row, 'memory') >= full) row.state ??= 'hot';
+      row.hot = share(row, 'cpu') >= full || share(row, 'memory') >= full;
+      if (row.hot) row.state ??= 'hot';
       return row;
     });
     // The map has only the nodes that the cluster had at that time. The table has all.
@@ -139,7 +141,7 @@ export class NodeList {
   }
 
   showVerdict(rows, coverage) {
-    const hot = rows.filter(row => row.state === 'hot'), some = hot.slice(0, 5);
+    const hot = rows.filter(row => row.hot), some = hot.slice(0, 5);
     const limit = withUnit(percent, full);
     if (!rows.some(row => row.allocatable)) {
       this.verdict.replaceChildren('Hot nodes are not marked, because this aggregator has no data on allocatable resources.');

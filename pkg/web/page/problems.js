@@ -1,87 +1,221 @@
+// @ts-check
 // A list of what is wrong now.
-import { APIError, TokenError, node as agent, now } from './api.js';
+import { node as agent, now, ownFailure } from './api.js';
 import { noProblems } from './coverage.js';
-import { h, replace } from './dom.js';
+import { h, replace, sentence } from './dom.js';
 import { fullName, pathOf, workloadPath } from './events.js';
+import { estimate } from './growth.js';
+import { write } from './state.js';
+import { failedPart } from './status.js';
 import { count, moment } from './units.js';
 
+/** @type {Record<string, string>} */
 const labels = {
-  crash_loop: 'Crash loop', oom_kill: 'OOM kill', cannot_start: 'Cannot start', pending: 'Pending', near_memory_limit: 'Near memory limit',
-  throttled: 'CPU throttled', volume_full: 'Volume full', node_hot: 'Hot node', node_missing: 'Node missing', node_not_ready: 'Node not ready', alert: 'Alert',
+  crash_loop: 'Crash loop',
+  oom_kill: 'OOM kill',
+  cannot_start: 'Cannot start',
+  pending: 'Pending',
+  near_memory_limit: 'Near memory limit',
+  memory_leak: 'Memory leak',
+  throttled: 'CPU throttled',
+  volume_full: 'Volume full',
+  node_hot: 'Hot node',
+  node_missing: 'Node missing',
+  node_not_ready: 'Node not ready',
   retention: 'Retention',
+  alert: 'Alert',
 };
+
+/** @param {string} type */
 const label = type => labels[type] ?? type;
 
-// alertsPath returns the path of the alerts of a namespace or the cluster.
-export const alertsPath = namespace => namespace ? ['alerts', namespace] : ['alerts'];
+/** Paces the refreshes of a large cluster. */
+const nodesPerSecond = 100;
 
-// objectLink returns a link to the object of a problem or an alert, or '' if it
-// has none. within is the namespace that the view shows.
+/** A time range that ended within this many seconds has all current problems, as that of a copied link does. */
+const recent = 3600;
+
+/** @param {string} [namespace] */
+export const alertsPath = namespace => (namespace ? ['alerts', namespace] : ['alerts']);
+
+/**
+ * @param {Page} page
+ * @param {ObjectRef} object that of a problem or an alert
+ * @param {string} [within] the namespace that the view shows
+ * @returns {Child} a link to the view that is closest to the object, or '' if there is no object
+ */
 export function objectLink(page, object, within) {
-  const path = pathOf(object), name = !object.name ? object.namespace : within ? object.name : fullName(object);
+  const path = pathOf(object);
+  let name = object.namespace;
+  if (object.name) name = within ? object.name : fullName(object);
   return name ? h('a', { href: path && page.link(...path) }, name) : '';
 }
 
-// nodesPerSecond paces the refreshes of a large cluster.
-const nodesPerSecond = 100;
-
-// Problems lists the current problems of a namespace or the cluster, worst
-// first. It is hidden on an agent, and for a time range in the past.
+/** Problems lists the current problems of the cluster or of an object, worst first. It is hidden on an agent. */
 export class Problems {
-  some = 8;
+  some = 10;
+  off = Boolean(agent);
+  /** The earliest time of the next query, and the time of the last response, in Unix seconds. */
+  due = 0;
+  asOf = 0;
+  /** Why the last query failed. */
+  failure = '';
+  /** @type {Schemas['Problems'] | undefined} */
+  response;
+  element = h('section', { id: 'problems', 'aria-label': 'Current problems', hidden: true });
 
-  constructor(page, namespace) {
-    Object.assign(this, { page, namespace, off: Boolean(agent || page.state.time.start) });
-    this.element = h('section', { id: 'problems', 'aria-label': 'Current problems', hidden: true });
+  /**
+   * @param {Page} page
+   * @param {{namespace?: string, node?: string, pod?: string, workload?: string}} [selection] workload is Kind/name.
+   */
+  constructor(page, { namespace, ...object } = {}) {
+    this.page = page;
+    this.namespace = namespace;
+    this.object = object;
   }
 
-  // update does not throw if the query fails, so that the rest of a view still
-  // appears.
+  /**
+   * The coverage of the present says nothing about a fixed time range, so it is reported only for a live one.
+   * @param {Reporter} report
+   */
   async update(report) {
     if (this.off || now() < this.due) return;
+    const isLive = !this.page.state.time.end;
+    const path = this.namespace ? `problem/${encodeURIComponent(this.namespace)}` : 'problem';
     try {
-      this.response = await this.page.get(this.namespace ? `problem/${encodeURIComponent(this.namespace)}` : 'problem', {});
+      /** @type {Schemas['Problems']} */
+      const response = await this.page.get(path, this.object);
+      this.response = response;
+      this.failure = '';
+      this.asOf = now();
+      this.due = now() + response.coverage.expected / nodesPerSecond;
+      if (isLive) report('problems', response.coverage);
     } catch (error) {
-      if (!(error instanceof APIError) || error instanceof TokenError) throw error;
-      this.element.hidden = this.off = error.status === 404;
-      this.element.replaceChildren(h('p', { class: 'bad' }, `The query for problems failed: ${error.message}`));
-      return;
+      this.failure = error instanceof Error ? error.message : String(error);
+      const { status } = ownFailure(error);
+      this.off = !this.response && [403, 404].includes(status);
+      if (isLive && !this.off) report('problems', failedPart);
+    } finally {
+      this.draw();
     }
-    this.due = now() + this.response.coverage.expected / nodesPerSecond;
-    report('problems', this.response.coverage);
-    this.draw();
   }
 
   draw() {
-    const { problems, total, unchecked = [], alerting, coverage } = this.response, shown = problems.slice(0, this.some);
-    const more = problems.length - shown.length, unlisted = total - problems.length;
-    this.element.hidden = false;
-    replace(this.element,
-      total ? [h('h2', {}, `${count(total, 'problem')} now`), h('ol', {}, shown.map(problem => this.row(problem)))]
-        : h('p', { class: 'soft' }, noProblems(coverage, unchecked.length > 0)),
-      more ? h('button', { type: 'button', class: 'more', onclick: () => { this.some = Infinity; this.draw(); } }, `Show ${more} more`) : '',
-      !more && unlisted ? h('p', { class: 'soft' }, `Not shown: ${count(unlisted, 'lesser problem')}.`) : '',
-      alerting ? this.alerts(alerting) : '',
-      unchecked.map(({ types, why }) => h('p', { class: 'soft' }, `Not checked: ${types.map(label).join(', ')}. ${why[0].toUpperCase()}${why.slice(1).replace(/\.?$/, '.')}`)));
+    const { response, failure } = this;
+    const { end = Infinity } = this.page.state.time;
+    const isPast = end < now() - recent;
+    const listed = response?.problems.filter(({ since = Infinity }) => !isPast || since <= end) ?? [];
+    // Without a problem, the list is worth a line only for the present of a namespace or the cluster.
+    const isOptional = (isPast && !response?.noPods) || Object.keys(this.object).length > 0;
+    this.element.hidden = this.off || (isOptional && !listed.length && !failure);
+    replace(
+      this.element,
+      response && (isPast && !response.noPods ? this.lasting(listed) : this.current(response)),
+      failure && h('p', { class: 'bad' }, `The query for problems failed: ${failure}`),
+    );
   }
 
+  /** @param {Problem[]} problems those that began before the end of a past time range */
+  lasting(problems) {
+    const title = `${count(problems.length, 'problem')} of that time ${problems.length > 1 ? 'last' : 'lasts'} until now`;
+    return problems.length > 0 && [h('h2', {}, title), this.list(problems)];
+  }
+
+  /**
+   * @param {Schemas['Problems']} response
+   * @returns {Child}
+   */
+  current({ problems, total, unchecked = [], alerting, noPods, coverage }) {
+    const when = this.failure || this.page.state.time.end ? `at ${moment(this.asOf, true)}` : 'now';
+    const unlisted = total - problems.length;
+    let content;
+    if (total) content = [h('h2', {}, `${count(total, 'problem')} ${when}`), this.list(problems)];
+    else if (noPods) content = noPodsIn(this.namespace);
+    else content = h('p', { class: 'soft' }, noProblems(coverage, unchecked.length > 0, when));
+    return [
+      content,
+      unlisted > 0 && problems.length <= this.some && soft(`Not shown: ${count(unlisted, 'lesser problem')}.`),
+      alerting && !Object.keys(this.object).length && this.alerts(alerting),
+      unchecked.map(({ types, why }) => soft(`Not checked: ${types.map(label).join(', ')}. ${sentence(why)}`)),
+    ];
+  }
+
+  /** @param {Problem[]} problems */
+  list(problems) {
+    const more = problems.length - this.some;
+    const onclick = () => {
+      this.some = Infinity;
+      this.draw();
+    };
+    return [
+      h(
+        'ol',
+        {},
+        problems.slice(0, this.some).map(problem => this.row(problem)),
+      ),
+      more > 0 && h('button', { type: 'button', class: 'more', onclick }, `Show ${more} more`),
+    ];
+  }
+
+  /** @param {NonNullable<Schemas['Problems']['alerting']>} alerting */
   alerts({ firing, silenced, pending, notEvaluated, loadErrors }) {
-    const ofThese = silenced ? ` (${silenced} silenced)` : '';
-    return h('p', { class: 'soft' }, h('a', { href: this.page.link(...alertsPath(this.namespace)), 'data-key': 'alerts' }, 'Alerts'), `: ${firing} firing${ofThese}, ${pending} pending.`,
-      notEvaluated ? ` ${count(notEvaluated, 'rule')} cannot be evaluated.` : '', loadErrors ? ` ${count(loadErrors, 'source')} of rules failed to load.` : '');
+    return soft([
+      h('a', { href: this.page.link(...alertsPath(this.namespace)), 'data-key': 'alerts' }, 'Alerts'),
+      `: ${firing} firing${silenced ? ` (${silenced} silenced)` : ''}, ${pending} pending.`,
+      notEvaluated ? ` ${count(notEvaluated, 'rule')} cannot be evaluated.` : '',
+      loadErrors ? ` ${count(loadErrors, 'source')} of rules failed to load.` : '',
+    ]);
   }
 
+  /** @param {Problem} problem */
   row(problem) {
-    const { page } = this, { type, severity, count: pods = 1, workload, since, detail, message, alerts = [] } = problem;
-    const link = objectLink(page, problem, this.namespace), others = pods > 1 && type !== 'alert';
-    return h('li', { 'data-type': type, class: severity },
+    const { type, severity, since, detail, message, fullAt, alerts = [] } = problem;
+    const subject = [objectLink(this.page, problem, this.namespace), this.others(problem)].filter(Boolean);
+    const text = h(
+      'div',
+      {},
+      subject.length > 0 && [subject, ': '],
+      detail,
+      fullAt ? ` That is at about ${estimate(fullAt)}.` : '',
+      alerts.map(name => [' ', this.firing(name, problem.namespace)]),
+      message && h('span', { class: 'message' }, message),
+    );
+    return h(
+      'li',
+      { 'data-type': type, class: severity },
       h('span', { class: 'type' }, label(type), h('span', { class: 'unseen' }, `, ${severity}`)),
-      h('div', {}, link,
-        others && workload ? [` and ${count(pods - 1, 'other pod')} of `, h('a', { href: page.link(...workloadPath(problem)) }, workload.name)] : '',
-        others && !workload ? ` and ${count(pods - 1, 'other node')}` : '',
-        pods > 1 && !others ? `${link && ' and '}${pods - 1} more` : '', link || pods > 1 ? ': ' : '', detail,
-        alerts.map(name => [' ', h('a', { class: 'firing', href: page.link(...alertsPath(this.namespace)) }, h('span', { class: 'unseen' }, 'Firing alert '), name)]),
-        message ? h('span', { class: 'message' }, message) : ''),
-      since ? h('span', { class: 'since' }, `${type === 'oom_kill' ? 'last at' : 'since'} ${moment(since)}`) : '');
+      text,
+      since ? h('span', { class: 'since' }, `${type === 'oom_kill' ? 'last at' : 'since'} ${moment(since)}`) : '',
+    );
+  }
+
+  /**
+   * @param {Problem} problem
+   * @returns {Child} a phrase on the other objects that have it
+   */
+  others(problem) {
+    const { type, workload, name, namespace } = problem;
+    const more = problem.count - 1;
+    if (more < 1) return '';
+    if (type === 'alert') return `${name || namespace ? ' and ' : ''}${more} more`;
+    if (!workload) return ` and ${count(more, 'other node')}`;
+    const link = h('a', { href: this.page.link(...workloadPath(problem)) }, workload.name);
+    return [` and ${count(more, 'other pod')} of `, link];
+  }
+
+  /**
+   * @param {string} alert
+   * @param {string} [namespace]
+   */
+  firing(alert, namespace) {
+    const href = write({ path: alertsPath(namespace), time: this.page.state.time, options: { alert } });
+    return h('a', { class: 'firing', href }, h('span', { class: 'unseen' }, 'Firing alert '), alert);
   }
 }
+
+/** @param {Child} content */
+const soft = content => h('p', { class: 'soft' }, content);
+
+/** @param {string} [namespace] */
+export const noPodsIn = namespace =>
+  h('p', { class: 'warm' }, `The namespace ${namespace} has no pods. Check its name.`);

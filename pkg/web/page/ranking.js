@@ -2,34 +2,31 @@
 // table.
 import { allAnswered } from './coverage.js';
 import { h } from './dom.js';
-import { Retry, newestSlot, resolution } from './history.js';
+import { Retry, highest, newest, newestSlot, resolution } from './history.js';
 import { daysOf } from './state.js';
 import { spark } from './spark.js';
-import { trend, usage } from './table.js';
-import { brief, bytes, cores, duration, moment } from './units.js';
+import { usage } from './table.js';
+import { brief, bytes, cores, duration, moment, withUnit } from './units.js';
 
-// least is the smallest change that a trend shows.
 export const metrics = {
-  cpu: { title: 'CPU', unit: cores, least: 50 },
-  memory: { title: 'Memory', unit: bytes, least: 8 << 20 },
+  cpu: { title: 'CPU', unit: cores },
+  memory: { title: 'Memory', unit: bytes },
 };
-
-// period returns the parameters that select a time range.
-export const period = ({ start, end, seconds }) => start ? { start, end } : { window: seconds };
 
 // A Pace schedules a query of a whole period. Its cost grows with the period and
 // the cluster, so it is repeated every slot only up to an hour of 200 nodes, and
 // at least every 120 slots for each of its days. A past period is not repeated.
-// An incomplete response is retried in either case.
+// An incomplete response is retried in either case. least is the fewest slots
+// between two complete responses.
 export class Pace {
   next = 0;
 
-  constructor(time) { Object.assign(this, { time, retry: new Retry(time) }); }
+  constructor(time, least = 1) { Object.assign(this, { time, least, retry: new Retry(time) }); }
 
   get due() { return newestSlot() >= this.next; }
 
   after(coverage) {
-    this.slots = Math.min(120 * daysOf(this.time), Math.ceil(this.time.seconds / 3600 * Math.max(1, coverage.expected / 200)));
+    this.slots = Math.min(120 * daysOf(this.time), Math.ceil(Math.max(this.least, this.time.seconds / 3600 * Math.max(1, coverage.expected / 200))));
     this.retry.after(coverage);
     this.next = Math.min(this.retry.at, this.time.start ? Infinity : newestSlot() + this.slots * resolution);
   }
@@ -60,20 +57,24 @@ export function order(column) {
 // used share of a capacity.
 export function statColumns(time, rows, sorted, share = () => NaN) {
   const { by } = order(sorted), second = by === 'peak' ? 'last' : by;
-  return Object.entries(metrics).flatMap(([metric, { title, unit, least }]) => {
+  return Object.entries(metrics).flatMap(([metric, { title, unit }]) => {
     const column = (name, cell = row => brief(unit, row[metric + name])) =>
       ({ key: metric + name, title: `${title} ${name.toLowerCase()}`, number: true, value: row => row[metric + name], cell });
     const past = row => row[`${metric}Past`];
+    const growth = row => metric === 'memory' && row.growth && h('small', { class: 'below warm growth' }, row.growth);
     const columns = {
       last: usage({ key: metric, title, unit, rows, share: row => share(row, metric) }),
       mean: column('Mean'),
       peak: column('Peak', row => h('span', { title: row[`${metric}PeakAt`] && `at ${moment(row[`${metric}PeakAt`], true)}` }, brief(unit, row[`${metric}Peak`]))),
-      change: time.start ? column('Change', row => [brief(unit, row[`${metric}Change`]), spark(past(row), `${title} over time`)])
-        : trend({ key: `${metric}Change`, title: `over ${duration(time.seconds)}`, unit, least, values: past }),
+      change: time.start ? column('Change', row => [brief(unit, row[`${metric}Change`]), spark(past(row), `${title} over time`), growth(row)])
+        : { ...column('Change', row => [trend(past(row), unit), growth(row)]), title: `over ${duration(time.seconds)}`, class: 'trend' },
     };
     return Object.entries(columns).map(([name, one]) => ({ ...one, class: one.class ?? (name === 'peak' || name === second ? 'stat' : 'stat minor') }));
   });
 }
+
+// trend returns a sparkline, unless no value is known.
+const trend = (values, unit) => Number.isNaN(newest(values)) ? '' : spark(values, `over time, at most ${withUnit(unit, highest(values))}`);
 
 // ending describes an item without samples at the end of the period. It may
 // still exist if its node did not respond, or if it waits for another restart.

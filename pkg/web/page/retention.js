@@ -1,5 +1,5 @@
 // How far the server's history reaches, and the time ranges that follow from it.
-import { APIError, get, now } from './api.js';
+import { APIError, ConnectionError, get, now } from './api.js';
 import { h } from './dom.js';
 import { day, daysOf, ranges, write } from './state.js';
 
@@ -11,6 +11,9 @@ import { day, daysOf, ranges, write } from './state.js';
  */
 let retention = { seconds: day, workloadSeconds: day };
 
+/** Whether the last query for the retention has failed, and should be repeated. */
+export let isRetentionUnknown = false;
+
 /**
  * Fetches the retention.
  * @returns {Promise<boolean>} whether its number of days has changed
@@ -19,8 +22,10 @@ export async function loadRetention() {
   const before = daysOf(retention);
   try {
     retention = await get('retention', {});
+    isRetentionUnknown = false;
   } catch (error) {
     if (!(error instanceof APIError)) throw error; // The view's own queries show an APIError.
+    isRetentionUnknown = error.isTransient || error instanceof ConnectionError;
   }
   return daysOf(retention) !== before;
 }
@@ -55,17 +60,18 @@ export function offeredRanges() {
 export const theLast = ({ range }) => `the last ${parseInt(range, 10)} ${range.endsWith('d') ? 'days' : 'hours'}`;
 
 /**
- * @param {{path: string[], options?: Record<string, string>}} view
+ * @param {{path: string[], options?: Record<string, string | undefined>}} view
  * @returns {HTMLElement} a link to the view with the range for recommendations
  */
 export const adviceLink = view => h('a', { href: write({ ...view, time: adviceRange() }) }, `Show ${theLast(adviceRange())}`);
 
 /**
  * @param {{start?: number, seconds: number}} time
- * @returns {number | undefined} the start of the history, if a range of several days begins over an hour earlier
+ * @returns {number | undefined} the start of the history, if a notable part of the range precedes it
  */
 export function lateStart({ start, seconds }) {
   const { oldest = 0 } = retention;
   const first = start ?? now() - seconds;
-  return seconds > day && first < oldest - 3600 ? oldest : undefined;
+  // A range as long as the retention starts a little before the oldest sample.
+  return first < oldest - Math.max(60, seconds / 100) ? oldest : undefined;
 }

@@ -52,8 +52,10 @@ function readTime(range, start, end, at) {
   return seconds >= shortest && seconds <= longest ? { range, seconds } : { range: defaultRange, seconds: ranges[defaultRange] };
 }
 
-// write returns the URL fragment of a state. By default, it names the page's
-// time zone unless that is the browser's.
+/**
+ * @param {{path: string[], time: Time, options?: Record<string, string | boolean | undefined>, tz?: string | null}} state
+ * @returns {string} its URL fragment. By default, it names the page's time zone unless that is the browser's.
+ */
 export function write({ path, time, options = {}, tz = zone() === localZone ? null : zone() }) {
   const query = new URLSearchParams(Object.entries(options).filter(([, value]) => value !== undefined));
   if (time.start) {

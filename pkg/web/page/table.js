@@ -1,108 +1,226 @@
-// Sortable tables that show more rows on request.
-import { h } from './dom.js';
-import { highest, mean, newest } from './history.js';
-import { spark } from './spark.js';
+// @ts-check
+// Tables that can be sorted and filtered, and that show more rows on request.
+import { full } from './api.js';
+import { h, replace } from './dom.js';
+import { highest } from './history.js';
 import { here, keepOption } from './state.js';
 import { brief, percent, withUnit } from './units.js';
 
-// A Table keeps its sort order and length when its rows are replaced. A column
-// is {title, value(row) to sort by, cell(row) to show, number, class}.
-// ordered() is called when the user changes the sort order. The URL keeps the
-// order in the option named option, as in sort=-cpu for descending. Each table
-// of a view needs its own option, or null for none.
+/**
+ * @template Row
+ * @typedef {object} Column
+ * @property {string} key
+ * @property {string} title
+ * @property {(row: Row) => number | string | undefined} value What the rows are sorted by.
+ * @property {(row: Row) => Child} cell
+ * @property {boolean} [number]
+ * @property {string} [class]
+ */
+
+/** A table with more rows than this has a filter. */
+const few = 5;
+
+/** The number of rows that a click adds. */
+const batch = 100;
+
+/**
+ * A Table keeps its order, filter and length when its rows are replaced.
+ * @template Row
+ */
 export class Table {
-  constructor({ title, columns, sort, descending = true, option = 'sort', some = 10, ordered = () => {} }) {
-    Object.assign(this, { title, columns, sort, descending, option, some, ordered, rows: [] });
-    const kept = option && here().options[option];
-    if (kept) Object.assign(this, { sort: kept.replace(/^-/, ''), descending: kept.startsWith('-') });
-    this.element = h('section', { class: 'table' });
+  /** @type {Row[]} */
+  rows = [];
+  /** @type {Child} */
+  note = '';
+  heading = h('h2', { hidden: true });
+  body = h('div');
+
+  /**
+   * @param {object} config
+   * @param {string} config.title
+   * @param {Column<Row>[]} [config.columns]
+   * @param {string} [config.sort] The key of a column.
+   * @param {boolean} [config.descending]
+   * @param {string | null} [config.option] The option of the URL that keeps the order, as in sort=-cpu. Each table of a
+   *   view needs its own, or null for none.
+   * @param {number} [config.some] The number of rows at first.
+   * @param {((row: Row) => string) | null} [config.text] What the filter searches, or null for no filter. The default is
+   *   the value of the first column.
+   * @param {() => void} [config.ordered] Is called when the user changes the order.
+   * @param {() => void} [config.filtered] Is called when the user changes the filter.
+   */
+  constructor({ title, columns = [], sort, descending = true, option = 'sort', some = 10, text, ordered, filtered }) {
+    /** @type {Record<string, string | undefined>} */
+    const options = here().options;
+    const kept = option && options[option];
+    this.title = title;
+    this.columns = columns;
+    this.sort = kept ? kept.replace(/^-/, '') : sort;
+    this.descending = kept ? kept.startsWith('-') : descending;
+    this.option = option;
+    this.some = some;
+    this.text = text;
+    this.ordered = ordered;
+
+    const filterOption = option === 'sort' ? 'filter' : option && `filter-${option}`;
+    this.field = h('input', {
+      type: 'search',
+      placeholder: 'Filter',
+      'aria-label': `Filter the ${title.toLowerCase()}`,
+      value: text !== null && filterOption && options[filterOption],
+      autocomplete: 'off',
+      autocapitalize: 'none',
+      spellcheck: 'false',
+      hidden: true,
+      oninput: () => {
+        if (filterOption) keepOption(filterOption, this.field.value || undefined);
+        this.draw();
+        filtered?.();
+      },
+    });
+    this.element = h('section', { class: 'table' }, h('div', { class: 'head' }, this.heading, this.field), this.body);
   }
 
+  get filter() {
+    return this.field.value.trim().toLowerCase();
+  }
+
+  /**
+   * @param {Row[]} rows
+   * @param {{title?: string, columns?: Column<Row>[], note?: Child}} [changes]
+   */
   show(rows, { title = this.title, columns = this.columns, note } = {}) {
-    Object.assign(this, { rows, title, columns, note });
+    this.rows = rows;
+    this.title = title;
+    this.columns = columns;
+    this.note = note;
     this.draw();
   }
 
   draw() {
-    const shown = this.sorted().slice(0, this.some), more = this.rows.length - shown.length;
-    // Keep the keyboard focus across redraws.
-    const focused = this.element.contains(document.activeElement) ? document.activeElement : null;
-    const again = focused?.id ? `#${focused.id}` : focused?.dataset.column ? `[data-column="${focused.dataset.column}"]`
-      : focused?.getAttribute('href') ? `[href="${CSS.escape(focused.getAttribute('href'))}"]` : null;
-    this.element.replaceChildren(h('h2', {}, this.title),
-      this.rows.length ? h('table', {},
-        h('thead', {}, h('tr', {}, this.columns.map(column => this.head(column)))),
-        h('tbody', {}, shown.map(row => h('tr', { class: row.class }, this.columns.map((column, i) =>
-          h(i ? 'td' : 'th', { scope: i ? null : 'row', class: classes(column), 'data-title': i ? column.title : null }, column.cell(row))))))) : '',
-      this.note ? h('p', { class: 'soft' }, this.note) : '',
-      more > 0 ? h('button', { type: 'button', class: 'more', onclick: () => { this.some += 100; this.draw(); } },
-        more > 100 ? `Show 100 more of ${more.toLocaleString('en')}` : `Show ${more} more`) : '');
-    if (again) this.element.querySelector(again)?.focus({ preventScroll: true });
+    const rows = this.sorted(this.matching());
+    const shown = rows.slice(0, this.some);
+    this.heading.textContent = this.title;
+    this.heading.hidden = !this.title;
+    if (this.text !== null && (this.rows.length > few || this.filter)) this.field.hidden = false;
+    const head = h(
+      'thead',
+      {},
+      h(
+        'tr',
+        {},
+        this.columns.map(column => this.head(column)),
+      ),
+    );
+    replace(
+      this.body,
+      shown.length > 0 &&
+        h(
+          'table',
+          {},
+          head,
+          h(
+            'tbody',
+            {},
+            shown.map(row => this.row(row)),
+          ),
+        ),
+      this.filter && h('p', { class: 'soft' }, `Rows that match the filter: ${rows.length.toLocaleString('en')}.`),
+      this.note && h('p', { class: 'soft' }, this.note),
+      rows.length > shown.length && this.more(rows.length - shown.length),
+    );
   }
 
+  /** @param {Row} row */
+  row(row) {
+    const cells = this.columns.map((column, i) => {
+      const attributes = i ? { 'data-title': column.title } : { scope: 'row' };
+      return h(i ? 'td' : 'th', { ...attributes, class: classesOf(column) }, column.cell(row));
+    });
+    return h('tr', {}, cells);
+  }
+
+  /** @param {number} hidden */
+  more(hidden) {
+    const onclick = () => {
+      this.some += batch;
+      this.draw();
+    };
+    const text = hidden > batch ? `Show ${batch} more of ${hidden.toLocaleString('en')}` : `Show ${hidden} more`;
+    return h('button', { type: 'button', class: 'more', 'data-key': 'more', onclick }, text);
+  }
+
+  /** @param {Column<Row>} column */
   head(column) {
-    const sorted = column.key === this.sort;
-    const sort = () => {
-      this.descending = sorted ? !this.descending : Boolean(column.number);
+    const isSorted = column.key === this.sort;
+    const onclick = () => {
+      this.descending = isSorted ? !this.descending : Boolean(column.number);
       this.sort = column.key;
       if (this.option) keepOption(this.option, (this.descending ? '-' : '') + this.sort);
       this.draw();
-      this.ordered();
+      this.ordered?.();
     };
-    return h('th', { scope: 'col', class: classes(column), 'aria-sort': sorted ? (this.descending ? 'descending' : 'ascending') : null },
-      h('button', { type: 'button', 'data-column': column.key, onclick: sort }, column.title));
+    const direction = this.descending ? 'descending' : 'ascending';
+    const button = h(
+      'button',
+      { type: 'button', 'data-column': column.key, 'data-key': column.key, onclick },
+      column.title,
+    );
+    return h('th', { scope: 'col', class: classesOf(column), 'aria-sort': isSorted && direction }, button);
   }
 
-  // sorted returns the sorted rows, with unknown values last. Without a sort
-  // column, it returns them unchanged.
-  sorted() {
-    if (!this.sort) return this.rows;
+  matching() {
+    const { filter, rows } = this;
+    const text = this.text ?? (row => String(this.columns[0].value(row)));
+    return filter ? rows.filter(row => text(row).toLowerCase().includes(filter)) : rows;
+  }
+
+  /**
+   * @param {Row[]} rows
+   * @returns {Row[]} in order, with unknown values last. Without a sort column, they are unchanged.
+   */
+  sorted(rows) {
+    if (!this.sort || !rows.length) return rows;
     const { value } = this.columns.find(column => column.key === this.sort) ?? this.columns[0];
     const sign = this.descending ? -1 : 1;
-    const unknown = v => v === undefined || Number.isNaN(v);
-    return this.rows.toSorted((a, b) => {
-      const x = value(a), y = value(b);
-      if (unknown(x) || unknown(y)) return unknown(x) - unknown(y);
-      return x < y ? -sign : x > y ? sign : 0;
+    return rows.toSorted((a, b) => {
+      const x = value(a) ?? NaN;
+      const y = value(b) ?? NaN;
+      if (Number.isNaN(x) || Number.isNaN(y)) return Number(Number.isNaN(x)) - Number(Number.isNaN(y));
+      return sign * (Number(x > y) - Number(x < y));
     });
   }
 }
 
-const classes = column => [column.number && 'number', column.class].filter(Boolean).join(' ') || null;
+/** @param {{number?: boolean, class?: string}} column */
+const classesOf = column => [column.number && 'number', column.class].filter(Boolean).join(' ') || null;
 
-// usage returns a numeric column with a bar. The bar shows share(row), the used
-// share of the capacity, if that is known. Otherwise it is relative to the
-// highest value.
-export function usage({ key, title, unit, rows, share = () => NaN }) {
-  const top = highest(rows.map(row => row[key]));
-  const cell = row => {
-    const value = row[key], used = share(row), hot = used >= full;
-    const bar = h('i', { class: hot ? 'bar hot' : 'bar' });
-    const length = Number.isNaN(used) ? value / top : Math.min(1, used);
-    bar.style.width = value > 0 ? `${Math.max(1, length * 100)}%` : 0;
-    return [Number.isNaN(used) ? '' : h('small', { class: hot ? 'warm' : null }, withUnit(percent, used)), ` ${brief(unit, value)}`, bar];
-  };
-  const value = row => Number.isNaN(share(row)) ? row[key] / (top || 1) : share(row);
-  return { key, title, number: true, value, cell };
+/**
+ * @param {number} length from 0 to 1
+ * @param {boolean} isHot
+ */
+export function bar(length, isHot) {
+  const element = h('i', { class: isHot ? 'bar hot' : 'bar' });
+  element.style.width = length > 0 ? `${Math.max(1, Math.min(1, length) * 100)}%` : '0';
+  return element;
 }
 
-// full is the used share at which a resource counts as hot.
-export const full = 0.9;
-
-// trend returns a column with a sparkline and the change between the means of
-// its first and last sixth. It omits changes of less than a tenth or less than
-// least.
-export function trend({ key, title, unit, least, values }) {
-  const change = row => {
-    const known = values(row)?.filter(value => !Number.isNaN(value)) ?? [];
-    const part = Math.ceil(known.length / 6), first = mean(known.slice(0, part)), by = mean(known.slice(-part)) - first;
-    return Math.abs(by) >= Math.max(least, first / 10) ? by : 0;
-  };
+/**
+ * Returns a column with a bar. The bar shows the used share of a capacity, or else the share of the highest value.
+ * @template {Record<Metric, number>} Row
+ * @param {{key: Metric, title: string, unit: Unit, rows: Row[], share: (row: Row) => number}} config share returns NaN
+ *   if the capacity is unknown.
+ * @returns {Column<Row>}
+ */
+export function usage({ key, title, unit, rows, share }) {
+  const top = highest(rows.map(row => row[key])) || 1;
+  /** @param {Row} row */
+  const value = row => (Number.isNaN(share(row)) ? row[key] / top : share(row));
+  /** @param {Row} row */
   const cell = row => {
-    const series = values(row), by = change(row);
-    if (!series || Number.isNaN(newest(series))) return '';
-    return [spark(series, `over time, at most ${withUnit(unit, highest(series))}`),
-      h('span', { class: by > 0 ? 'change up' : 'change' }, by ? `${by > 0 ? '▲' : '▼'} ${brief(unit, Math.abs(by))}` : '')];
+    const used = share(row);
+    const percentage = !Number.isNaN(used) && h('small', { class: used >= full && 'warm' }, withUnit(percent, used));
+    return [percentage, ` ${brief(unit, row[key])}`, bar(value(row), used >= full)];
   };
-  return { key, title, number: true, class: 'trend', value: change, cell };
+  return { key, title, number: true, value, cell };
 }

@@ -1,10 +1,11 @@
 // A list of what happened in the page's time range.
-import { APIError, TokenError, now, states } from './api.js';
+import { now, ownFailure, states } from './api.js';
 import { noEvents } from './coverage.js';
 import { h, replace } from './dom.js';
 import { EventFeed, byNode, facts, foldKey, fullName, pathOf, predicate, rankOf, typeOf, workloadPath } from './events.js';
 import { glyph } from './marks.js';
 import { write } from './state.js';
+import { failedPart } from './status.js';
 import { clock, count, day, sameDay, stamp } from './units.js';
 
 // batch is the number of rows that "Show more" adds, and of the repetitions that
@@ -18,6 +19,10 @@ export class Timeline {
   marks = [];
   opened = new Set();
 
+  /**
+   * @param {Page} page
+   * @param {{namespace?: string, node?: string, pod?: string, workload?: ObjectRef | string, types?: string[], some?: number}} [selection]
+   */
   constructor(page, { namespace, node, pod, workload, types, some = 8 } = {}) {
     Object.assign(this, { page, namespace, some, filtered: Boolean(types) });
     if (workload?.kind) workload = `${workload.kind}/${workload.name}`;
@@ -37,13 +42,12 @@ export class Timeline {
       this.error = '';
       report('events', this.feed.coverage);
     } catch (error) {
-      if (!(error instanceof APIError) || error instanceof TokenError) throw error;
-      if ([403, 404, 501].includes(error.status) && !this.feed.coverage) {
+      if ([403, 404, 501].includes(ownFailure(error).status) && !this.feed.coverage) {
         this.unavailable = error.message;
         return;
       }
       this.error = error.message;
-      report('events', error.coverage ?? { ...this.feed.coverage ?? { missing: [] }, complete: false });
+      report('events', error.coverage ?? failedPart);
     }
     this.marks = this.feed.events.filter(({ type }) => type !== 'warning').map(event =>
       ({ time: event.time, type: event.type, text: `${fullName(event)} ${predicate(event)}`, href: this.link(event) })).reverse();

@@ -28,6 +28,20 @@ export const bytesPerSecond = top => {
 // percent takes a share of 1.
 export const percent = top => ({ name: '%', size: 0.01, write: value => Number.isFinite(value) ? (value * 100).toFixed(top < 0.1 ? 1 : 0) : '–' });
 
+// wholePercent is percent on an axis that reaches 100 %.
+export const wholePercent = top => percent(top);
+
+// wholeCores takes cores.
+export const wholeCores = top => top && top < 1 ? scale('millicores', 0.001, top) : scale('cores', 1, top);
+
+const spans = [['days', 86400, 2], ['h', 3600, 2], ['min', 60, 2], ['s', 1, 1], ['ms', 0.001, 0]];
+
+// seconds takes durations.
+export function seconds(top) {
+  const [name, size] = spans.find(([, size, least]) => top >= least * size) ?? spans.at(-1);
+  return scale(name, size, top);
+}
+
 const magnitudes = ['', 'thousands', 'millions', 'billions', 'trillions'];
 
 // plain takes numbers without a unit.
@@ -39,6 +53,7 @@ export function plain(top) {
 // least is the minimum range of an axis, so that tiny values do not look large.
 cores.least = 10;
 percent.least = 0.01;
+wholePercent.least = 1;
 
 // withUnit formats a single value with its unit.
 export const withUnit = (unit, value) => {
@@ -73,6 +88,6 @@ export const day = time => wall(time).toLocaleDateString('en', { day: 'numeric',
 export const sameDay = (a, b) => stamp(a).slice(0, 10) === stamp(b).slice(0, 10);
 
 // moment formats a time, with the date unless it is today.
-export const moment = (time, seconds) => (sameDay(time, Date.now() / 1000) ? '' : day(time) + ', ') + clock(time, seconds);
+export const moment = (time, seconds = false) => (sameDay(time, Date.now() / 1000) ? '' : day(time) + ', ') + clock(time, seconds);
 
 export const count = (number, one, many = one + 's') => `${number.toLocaleString('en')} ${number === 1 ? one : many}`;

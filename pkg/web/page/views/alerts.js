@@ -1,22 +1,18 @@
-// The alerts and rules of a namespace or the cluster.
-import { h, replace } from '../dom.js';
-import { alertsPath, objectLink } from '../problems.js';
+// @ts-check
+// The alerts of a namespace or the cluster, with their charts, history, silences and rules.
+import { AlertHistory } from '../alerthistory.js';
+import { APIError } from '../api.js';
+import { kubectl } from '../commands.js';
+import { h, replace, sentence } from '../dom.js';
+import { AlertChart } from '../evidence.js';
+import { alertsPath, noPodsIn, objectLink } from '../problems.js';
 import { write } from '../state.js';
 import { count, duration, moment } from '../units.js';
 
-const fetched = 500; // alerts
-
-const sentence = text => text[0].toUpperCase() + text.slice(1).replace(/\.?$/, '.');
-
-// pairs lists labels or annotations. Their authors are not trusted, so only a
-// value that is an http or https URL becomes a link.
-const pairs = all => Object.entries(all ?? {}).map(([name, value]) =>
-  [h('dt', {}, name), h('dd', {}, /^https?:\/\/\S+$/i.test(value) ? h('a', { href: value, rel: 'noopener noreferrer' }, value) : value)]);
-
 /**
  * @typedef {object} Silence
- * @property {string} [id]
- * @property {{kind: string, namespace?: string, name: string}} [object] The annotated object.
+ * @property {string} id
+ * @property {ObjectRef} object The annotated object.
  * @property {string} [scope] "namespace" or "cluster", if it covers more than the object.
  * @property {string} [alert]
  * @property {string} [until] Absent if the silence is permanent.
@@ -25,116 +21,345 @@ const pairs = all => Object.entries(all ?? {}).map(([name, value]) =>
  */
 
 /**
- * @param {Silence} silence
- * @returns {string} Its end, such as "until 18:00".
+ * @typedef {object} Alert
+ * @property {Labels} labels
+ * @property {Labels} annotations
+ * @property {'firing' | 'pending'} state
+ * @property {string} activeAt
+ * @property {string} value
+ * @property {ObjectRef} [object]
+ * @property {string} [level] The rank of its severity.
+ * @property {string} [held] Why it keeps its state without data.
+ * @property {Pick<Silence, 'until' | 'reason'>} [silence]
  */
-const lasting = ({ until }) => until ? `until ${moment(Date.parse(until) / 1000)}` : 'permanently';
+
+/** @typedef {Rule & {file: string, key: string}} ListedRule */
+
+/** The most alerts that are listed. */
+const fetched = 500;
+
+/** The number of alerts whose charts the option alert opens. */
+const opened = 3;
+
+/** @param {Pick<Silence, 'until'>} silence */
+const lasting = ({ until }) => (until ? `until ${moment(Date.parse(until) / 1000)}` : 'permanently');
+
+/** @param {Alert} alert */
+const keyOf = ({ labels }) => JSON.stringify(labels);
+
+/** @param {Child} content */
+const message = content => content && h('span', { class: 'message' }, content);
+
+/**
+ * Lists labels or annotations. Their authors are not trusted, so only an http or https URL becomes a link.
+ * @param {Labels} all
+ */
+const pairs = all =>
+  Object.entries(all).map(([name, value]) => {
+    const isURL = /^https?:\/\/\S+$/i.test(value);
+    return [h('dt', {}, name), h('dd', {}, isURL ? h('a', { href: value, rel: 'noopener noreferrer' }, value) : value)];
+  });
+
+/**
+ * @param {string} title
+ * @param {HTMLElement[]} rows
+ */
+const section = (title, rows) =>
+  rows.length > 0 && [h('h2', {}, title, h('small', {}, rows.length)), h('ol', {}, rows)];
+
+/**
+ * @param {Alert} alert
+ * @returns {Child} the command that silences it
+ */
+function silenceCommand({ labels, object: { kind, namespace, name } = {} }) {
+  let target = ['--all-namespaces'];
+  if (kind) target = [`${kind.toLowerCase()}/${name}`, ...(namespace ? ['-n', namespace] : [])];
+  else if (namespace) target = [`namespace/${namespace}`];
+  const flags = [`--alert=${labels.alertname}`, '--for=2h', '--reason', 'under investigation'];
+  return [message('To silence it:'), kubectl('rollcall', 'silence', 'set', ...target, ...flags)];
+}
 
 export class AlertsView {
-  open = new Set(); // the keys of the expanded details
+  // The lists show the present, so they are refreshed even if the time range is fixed.
+  live = true;
+  isFirst = true;
+  /** @type {Set<string>} the keys of the expanded details */
+  open = new Set();
+  /** @type {Map<string, AlertChart>} the charts of the expanded alerts, by their keys */
+  charts = new Map();
+  /** @type {ListedRule[]} */
+  rules = [];
+  lists = h('div');
+  footer = h('div');
 
+  /**
+   * @param {Page} page
+   * @param {string} [namespace]
+   */
   constructor(page, namespace) {
-    Object.assign(this, { page, namespace, lists: h('div', { id: 'alerts' }) });
-    this.element = h('div', {}, h('h1', {}, 'Alerts', h('small', {}, namespace ? `namespace ${namespace}, now` : 'now')), this.lists);
+    this.page = page;
+    this.namespace = namespace;
+    /** @type {Labels} */
+    this.where = namespace ? { namespace } : {};
+    this.history = new AlertHistory(page, this.where, { always: true });
+    const all = h('a', { href: page.link(...alertsPath()) }, 'all namespaces');
+    const title = h('h1', {}, 'Alerts', namespace && h('small', {}, `namespace ${namespace}; `, all));
+    this.element = h('div', {}, title, h('div', { id: 'alerts' }, this.lists, this.history.element, this.footer));
   }
 
   async update() {
-    const { page } = this, where = this.namespace ? { namespace: this.namespace } : {};
-    const [{ data: { alerts, total = 0, enabled }, warnings = [] }, { data: { groups, loadErrors = [] } }, { silences, alertmanager }] =
-      await Promise.all([page.get('alerts', { ...where, limit: fetched }), page.get('rules', { ...where, exclude_alerts: true }), this.silences(where)]);
-    if (!enabled) {
-      page.showStatus('Alerts are off');
-      replace(this.lists, h('p', {}, 'The aggregator\'s flag ', h('code', {}, '--alerts'), ' turns alerts on, as does the chart\'s value ', h('code', {}, 'alerts.enabled'), '.'));
-      return;
-    }
-    const rules = groups.flatMap(({ name, file, rules }) => rules.map((rule, i) => ({ ...rule, file, key: JSON.stringify([file, name, i]) })));
-    const broken = rules.filter(rule => rule.health === 'err'), waiting = rules.filter(rule => rule.health === 'unknown');
-    const partial = rules.filter(rule => rule.health === 'ok' && rule.warning);
-    // A rule that lacks a metric is no fault, because some sources are off by default.
-    const faulty = broken.some(rule => !rule.missing) || partial.length + loadErrors.length > 0;
-    page.showStatus([
-      `${rules.length - broken.length - waiting.length} of ${count(rules.length, 'rule')} evaluated`,
-      partial.length && `${partial.length} with incomplete data`, loadErrors.length && `${count(loadErrors.length, 'source')} failed to load`,
-    ].filter(Boolean).join(', '), faulty ? 'incomplete' : broken.length + waiting.length ? '' : 'complete');
-
-    const section = (title, rows) => rows.length ? [h('h2', {}, title, h('small', {}, rows.length)), h('ol', {}, rows)] : '';
-    const stateOf = ({ state, silence }) => silence && state === 'firing' ? 'silenced' : state;
-    const inState = state => alerts.filter(alert => stateOf(alert) === state).map(alert => this.alert(alert));
-    replace(this.lists,
-      total ? '' : h('p', { class: 'soft' }, 'No alert is firing or pending.'),
-      section('Firing', inState('firing')), section('Pending', inState('pending')), section('Firing, but silenced', inState('silenced')),
-      total > alerts.length ? h('p', { class: 'soft' }, `Not shown: ${count(total - alerts.length, 'further alert')}.`) : '',
-      section('Silences', silences.map(silence => this.silence(silence))),
-      silences.length && alertmanager ? h('p', { class: 'soft' }, 'Alertmanager still gets silenced alerts. It has its own silences.') : '',
-      section('Failed to load', loadErrors.map(({ file, error, stale }) => h('li', { class: 'critical' }, h('span', { class: 'type' }, file),
-        h('div', {}, sentence(error), stale ? ' The earlier rules are still in use.' : '')))),
-      section('Cannot be evaluated', broken.map(rule => this.rule(rule))),
-      section('Evaluated with incomplete data', partial.map(rule => this.rule(rule))),
-      this.details('rules', `All ${count(rules.length, 'rule')}`, () => h('ol', {}, rules.map(rule => this.rule(rule, 'all')))),
-      warnings.map(warning => h('p', { class: 'soft' }, sentence(warning))),
-      this.namespace ? h('p', {}, h('a', { href: page.link(...alertsPath()) }, 'All namespaces')) : '');
+    await Promise.all([this.updateLists(), this.history.update()]);
+    await Promise.all([...this.charts.values()].map(chart => chart.update()));
   }
 
-  /**
-   * @param {{namespace?: string}} where
-   * @returns {Promise<{silences: Silence[], alertmanager?: boolean}>}
-   */
-  async silences(where) {
+  async updateLists() {
+    const { page, where } = this;
+    /** @type {Promise<Prometheus<{alerts: Alert[], total?: number, enabled?: boolean}>>} */
+    const ofAlerts = page.get('alerts', { ...where, limit: fetched });
+    /** @type {Promise<Prometheus<Rules>>} */
+    const ofRules = page.get('rules', { ...where, exclude_alerts: true, charts: true });
+    const [{ data, warnings = [] }, { data: rules }, silences] = await Promise.all([
+      ofAlerts,
+      ofRules,
+      this.silences(),
+    ]);
+    if (!data.enabled) {
+      page.showStatus('Alerts are off');
+      const flag = h('code', {}, '--alerts');
+      const value = h('code', {}, 'alerts.enabled');
+      replace(
+        this.lists,
+        h('p', {}, "The aggregator's flag ", flag, " turns alerts on, as does the chart's value ", value, '.'),
+      );
+      return;
+    }
+    this.rules = rules.groups.flatMap(({ name, file, rules: own }) =>
+      own.map((rule, i) => ({ ...rule, file, key: JSON.stringify([file, name, i]) })),
+    );
+    this.showStatus(rules.loadErrors?.length ?? 0);
+    this.showAlerts(data.alerts, data.total ?? 0, silences);
+    this.showRules(rules.loadErrors ?? [], warnings);
+    if (this.namespace && !data.total) await this.checkNamespace(this.namespace);
+  }
+
+  /** @param {string} namespace */
+  async checkNamespace(namespace) {
+    /** @type {Schemas['Problems']} */
+    const { noPods } = await this.page.get(`problem/${encodeURIComponent(namespace)}`, { limit: 1 });
+    if (noPods) this.lists.append(noPodsIn(namespace));
+  }
+
+  /** @returns {Promise<{silences: Silence[], alertmanager?: boolean}>} */
+  async silences() {
     try {
-      return (await this.page.get('silences', where)).data;
+      /** @type {Prometheus<{silences: Silence[], alertmanager?: boolean}>} */
+      const { data } = await this.page.get('silences', this.where);
+      return data;
     } catch (error) {
-      if (error.status === 404) return { silences: [] }; // During an update, an older aggregator may respond.
+      // During an update, an older aggregator may respond.
+      if (error instanceof APIError && error.status === 404) return { silences: [] };
       throw error;
     }
   }
 
-  // details returns a disclosure that stays open across refreshes. Its content
-  // is created when it opens.
-  details(key, summary, content) {
-    const open = this.open.has(key);
-    return h('details', { open, ontoggle: ({ currentTarget: box }) => {
-      this.open[box.open ? 'add' : 'delete'](key);
-      if (box.open && box.children.length === 1) box.append(content());
-    } }, h('summary', { 'data-key': key }, summary), open && content());
-  }
-
-  alert({ labels, annotations, object = {}, activeAt, value, level = labels.severity, held, silence }) {
-    const { alertname, severity } = labels, link = objectLink(this.page, object, this.namespace);
-    const text = annotations.description ?? annotations.message ?? annotations.summary;
-    return h('li', { class: silence || level === 'none' ? 'quiet' : level === 'critical' ? level : 'warning' },
-      h('span', { class: 'type' }, alertname, severity ? h('span', { class: 'unseen' }, `, ${severity}`) : ''),
-      h('div', {}, link, link && text ? ': ' : '', text,
-        annotations.action ? h('span', { class: 'message' }, annotations.action) : '',
-        silence ? h('span', { class: 'message' }, `Silenced ${lasting(silence)}${silence.reason ? `: ${silence.reason}` : '.'}`) : '',
-        held ? h('span', { class: 'message' }, `The alert keeps its state: ${held}`) : '',
-        this.details(JSON.stringify(labels), 'Labels and annotations', () => h('dl', { class: 'facts' }, pairs(labels), pairs(annotations), pairs({ value: String(Number(value.replace('Inf', 'Infinity'))) })))),
-      h('span', { class: 'since' }, `since ${moment(Date.parse(activeAt) / 1000)}`));
+  /** @param {number} loadErrors */
+  showStatus(loadErrors) {
+    const { rules } = this;
+    const evaluated = rules.filter(rule => rule.health === 'ok');
+    const partial = evaluated.filter(rule => rule.warning).length;
+    // A rule that lacks a metric is no fault, because some sources are off by default.
+    const isFaulty = rules.some(rule => rule.health === 'err' && !rule.missing) || partial + loadErrors > 0;
+    const parts = [
+      `${evaluated.length} of ${count(rules.length, 'rule')} evaluated`,
+      partial && `${partial} with incomplete data`,
+      loadErrors && `${count(loadErrors, 'source')} failed to load`,
+    ];
+    const verdict = evaluated.length === rules.length ? 'complete' : '';
+    this.page.showStatus(parts.filter(Boolean).join(', '), isFaulty ? 'incomplete' : verdict);
   }
 
   /**
-   * @param {Silence} silence
-   * @returns {HTMLElement}
+   * @param {Alert[]} alerts
+   * @param {number} total
+   * @param {{silences: Silence[], alertmanager?: boolean}} silences
    */
-  silence(silence) {
-    const { id, object, scope, alert, reason, error } = silence;
-    let covered = objectLink(this.page, object, this.namespace);
-    if (scope === 'cluster') covered = 'The whole cluster';
-    else if (scope === 'namespace' || object.kind === 'Namespace') covered = `Namespace ${object.namespace ?? object.name}`;
-    return h('li', { class: error ? 'warning' : 'quiet' },
-      h('span', { class: 'type' }, error ? 'Invalid' : alert ?? 'All alerts'),
-      h('div', {}, covered, ': ', error ? sentence(error) : reason,
-        h('span', { class: 'message' }, 'To end it: ', h('code', {}, `kubectl rollcall silence end ${id}${object.namespace ? ` -n ${object.namespace}` : ''}`))),
-      error ? '' : h('span', { class: 'since' }, lasting(silence)));
+  showAlerts(alerts, total, { silences, alertmanager }) {
+    const wanted = alerts.filter(({ labels }) => this.isFirst && labels.alertname === this.page.state.options.alert);
+    for (const alert of wanted.slice(0, opened)) this.open.add(keyOf(alert));
+    this.isFirst = false;
+    const current = new Set(alerts.map(keyOf));
+    for (const key of this.charts.keys()) if (!current.has(key)) this.charts.delete(key);
+
+    const byState = Map.groupBy(alerts, ({ state, silence }) => (silence && state === 'firing' ? 'silenced' : state));
+    /** @param {'firing' | 'pending' | 'silenced'} state */
+    const rows = state => (byState.get(state) ?? []).map(alert => this.alert(alert));
+    replace(
+      this.lists,
+      !total && h('p', { class: 'soft' }, 'No alert is firing or pending.'),
+      section('Firing now', rows('firing')),
+      section('Pending', rows('pending')),
+      section('Firing, but silenced', rows('silenced')),
+      total > alerts.length &&
+        h('p', { class: 'soft' }, `Not shown: ${count(total - alerts.length, 'further alert')}.`),
+      section(
+        'Silences',
+        silences.map(silence => this.silence(silence)),
+      ),
+      silences.length > 0 && alertmanager && h('p', { class: 'soft' }, 'Alertmanager still gets silenced alerts.'),
+    );
+    if (wanted.length) this.lists.querySelector('details[open]')?.closest('li')?.scrollIntoView({ block: 'nearest' });
   }
 
-  rule({ key, name, file, query, state, health, missing, lastError, warning, duration: wait }, list = '') {
-    const note = lastError ?? warning, fails = health === 'err';
-    const status = missing ? 'lacks a metric' : fails ? 'failing' : health === 'unknown' ? 'not evaluated yet' : state ?? 'recording';
-    return h('li', { class: fails && !missing ? 'critical' : note || state === 'firing' ? 'warning' : 'quiet' },
+  /**
+   * @param {NonNullable<Rules['loadErrors']>} loadErrors
+   * @param {string[]} warnings
+   */
+  showRules(loadErrors, warnings) {
+    const { rules } = this;
+    const failed = loadErrors.map(({ file, error, stale }) => {
+      const text = h('div', {}, sentence(error), stale && ' The earlier rules are still in use.');
+      return h('li', { class: 'critical' }, h('span', { class: 'type' }, file), text);
+    });
+    const broken = rules.filter(rule => rule.health === 'err');
+    const partial = rules.filter(rule => rule.health === 'ok' && rule.warning);
+    replace(
+      this.footer,
+      section('Failed to load', failed),
+      section(
+        'Cannot be evaluated',
+        broken.map(rule => this.rule(rule, 'broken')),
+      ),
+      section(
+        'Evaluated with incomplete data',
+        partial.map(rule => this.rule(rule, 'partial')),
+      ),
+      this.details('rules', `All ${count(rules.length, 'rule')}`, () =>
+        h(
+          'ol',
+          {},
+          rules.map(rule => this.rule(rule, 'all')),
+        ),
+      ),
+      warnings.map(warning => h('p', { class: 'soft' }, sentence(warning))),
+    );
+  }
+
+  /**
+   * @param {string} key
+   * @param {string} summary
+   * @param {() => HTMLElement} content is called when the disclosure opens
+   * @returns {HTMLElement} a disclosure that stays open across refreshes
+   */
+  details(key, summary, content) {
+    const open = this.open.has(key);
+    const ontoggle = () => {
+      if (box.open === this.open.has(key)) return;
+      if (box.open) this.open.add(key);
+      else this.open.delete(key);
+      this.charts.delete(key);
+      box.replaceChildren(title, ...(box.open ? [content()] : []));
+      title.focus({ preventScroll: true });
+      this.charts
+        .get(key)
+        ?.update()
+        .catch(() => {}); // The next refresh shows a failure.
+    };
+    const title = h('summary', { 'data-key': key }, summary);
+    const box = h('details', { open, ontoggle }, title, open && content());
+    return box;
+  }
+
+  /** @param {Alert} alert */
+  alert(alert) {
+    const { labels, annotations, object = {}, activeAt, level = labels.severity, held, silence } = alert;
+    const link = objectLink(this.page, object, this.namespace);
+    const text = annotations.description ?? annotations.message ?? annotations.summary;
+    let tone = level === 'critical' ? 'critical' : 'warning';
+    if (silence || level === 'none' || level === 'info') tone = 'quiet';
+    const body = h(
+      'div',
+      {},
+      link,
+      link && text && ': ',
+      text,
+      message(annotations.action),
+      silence && message(`Silenced ${lasting(silence)}${silence.reason ? `: ${silence.reason}` : '.'}`),
+      message(held && `The alert keeps its state: ${held}`),
+      this.details(keyOf(alert), 'Chart, labels and silencing', () => this.alertDetails(alert)),
+    );
+    return h(
+      'li',
+      { class: tone },
+      h('span', { class: 'type' }, labels.alertname, message(labels.severity)),
+      body,
+      h('span', { class: 'since' }, `since ${moment(Date.parse(activeAt) / 1000)}`),
+    );
+  }
+
+  /** @param {Alert} alert */
+  alertDetails(alert) {
+    const { labels, annotations, object = {}, silence } = alert;
+    const key = keyOf(alert);
+    const chart = this.ruleOf(labels)?.chart;
+    if (chart && !this.charts.has(key)) this.charts.set(key, new AlertChart(this.page, chart, object, labels));
+    const value = String(Number(alert.value.replace('Inf', 'Infinity')));
+    return h(
+      'div',
+      {},
+      this.charts.get(key)?.element,
+      !silence && silenceCommand(alert),
+      h('dl', { class: 'facts' }, pairs(labels), pairs(annotations), pairs({ value })),
+    );
+  }
+
+  /**
+   * Several rules may have one name, and differ in their labels.
+   * @param {Labels} labels those of an alert
+   */
+  ruleOf(labels) {
+    const named = this.rules.filter(rule => rule.name === labels.alertname && rule.state && rule.state !== 'inactive');
+    /** @param {Rule} rule */
+    const hasLabels = rule => Object.entries(rule.labels ?? {}).every(([name, value]) => labels[name] === value);
+    return named.find(hasLabels) ?? named[0];
+  }
+
+  /** @param {Silence} silence */
+  silence(silence) {
+    const { id, object, scope, alert = 'All alerts', reason, error } = silence;
+    let covered = objectLink(this.page, object, this.namespace);
+    if (scope === 'cluster') covered = 'The whole cluster';
+    else if (scope === 'namespace' || object.kind === 'Namespace')
+      covered = `Namespace ${object.namespace ?? object.name}`;
+    const end = kubectl('rollcall', 'silence', 'end', id, ...(object.namespace ? ['-n', object.namespace] : []));
+    return h(
+      'li',
+      { class: error ? 'warning' : 'quiet' },
+      h('span', { class: 'type' }, error ? 'Invalid' : alert),
+      h('div', {}, covered, ': ', error ? sentence(error) : reason, end),
+      !error && h('span', { class: 'since' }, lasting(silence)),
+    );
+  }
+
+  /**
+   * @param {ListedRule} rule
+   * @param {string} list distinguishes the lists in which it appears
+   */
+  rule({ key, name, file, query, state = 'recording', health, missing, lastError, warning, duration: wait }, list) {
+    const note = lastError ?? warning;
+    let tone = note || state === 'firing' ? 'warning' : 'quiet';
+    if (health === 'err' && !missing) tone = 'critical';
+    const status = missing ? 'lacks a metric' : { err: 'failing', unknown: 'not evaluated yet', ok: state }[health];
+    const origin = file === 'builtin' ? 'Built-in rule' : `Rule from ${file}`;
+    const href = write({ path: ['query'], time: this.page.state.time, options: { q: query } });
+    const details = this.details(list + key, wait ? `${origin}, fires after ${duration(wait)}` : origin, () =>
+      h('p', {}, h('code', {}, query), ' ', h('a', { href }, 'Run')),
+    );
+    return h(
+      'li',
+      { class: tone },
       h('span', { class: 'type' }, name),
-      h('div', {}, note ? sentence(note) : '',
-        this.details(list + key, `${file === 'builtin' ? 'Built-in rule' : `Rule from ${file}`}${wait ? `, fires after ${duration(wait)}` : ''}`, () =>
-          h('p', {}, h('code', {}, query), ' ', h('a', { href: write({ path: ['query'], time: this.page.state.time, options: { q: query } }) }, 'Run')))),
-      h('span', { class: 'since' }, status));
+      h('div', {}, note && sentence(note), details),
+      h('span', { class: 'since' }, status),
+    );
   }
 }

@@ -1,21 +1,48 @@
-// One namespace: its problems, its usage by pod or workload, and its events.
+// @ts-check
+// One namespace: its problems, its usage by pod or workload, its volumes and its events.
+import { AlertHistory } from '../alerthistory.js';
 import { Breakdown } from '../breakdown.js';
 import { h } from '../dom.js';
 import { Problems } from '../problems.js';
 import { Timeline } from '../timeline.js';
+import { Volumes } from '../volumes.js';
 import { workloadsLink } from './workloads.js';
 
 export class NamespaceView {
-  constructor(page, name) {
-    this.problems = new Problems(page, name);
-    this.breakdown = new Breakdown(page, { of: ['pods', 'workloads'], filter: { namespace: name } });
-    this.timeline = new Timeline(page, { namespace: name });
-    this.element = h('div', {}, h('h1', {}, name, h('small', {}, 'namespace; ', h('a', { href: workloadsLink(page, name) }, 'requests and usage by workload'))),
-      this.problems.element, this.breakdown.charts, this.breakdown.table, this.timeline.element);
+  /**
+   * @param {Page} page
+   * @param {string} namespace
+   */
+  constructor(page, namespace) {
+    this.problems = new Problems(page, { namespace });
+    this.alerts = new AlertHistory(page, { namespace });
+    this.breakdown = new Breakdown(page, { of: ['pods', 'workloads'], filter: { namespace } });
+    this.volumes = new Volumes(page, { namespace });
+    this.timeline = new Timeline(page, { namespace });
+    const link = h('a', { href: workloadsLink(namespace) }, 'requests and usage by workload');
+    this.element = h(
+      'div',
+      {},
+      h('h1', {}, namespace, h('small', {}, 'namespace; ', link)),
+      this.problems.element,
+      this.alerts.element,
+      this.breakdown.charts,
+      this.breakdown.table,
+      this.volumes.element,
+      this.timeline.element,
+    );
   }
 
+  /** @param {Reporter} report */
   async update(report) {
-    const { problems, breakdown, timeline } = this;
-    await Promise.all([problems.update(report), breakdown.update(report), timeline.update(report).then(() => breakdown.mark(timeline.marks))]);
+    const { problems, alerts, breakdown, volumes, timeline } = this;
+    const marked = timeline.update(report).then(() => breakdown.mark(timeline.marks));
+    await Promise.all([
+      problems.update(report),
+      alerts.update(),
+      breakdown.update(report),
+      volumes.update(report),
+      marked,
+    ]);
   }
 }

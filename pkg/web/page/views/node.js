@@ -1,19 +1,22 @@
-// One node: its usage by pod, its events and, if it is gone, how it ended.
-import { APIError, TokenError, debug, node as own } from '../api.js';
+// One node: its problems, its usage by pod, its volumes, its events and, if it is gone, how it ended.
+import { AlertHistory } from '../alerthistory.js';
+import { debug, node as own, ownFailure } from '../api.js';
 import { Breakdown, points } from '../breakdown.js';
 import { Chart } from '../chart.js';
 import { ofNode } from '../collected.js';
 import { allAnswered, merge } from '../coverage.js';
 import { h } from '../dom.js';
 import { History, newest, pressures } from '../history.js';
+import { Problems } from '../problems.js';
 import { wholeRange } from '../retention.js';
 import { day, here } from '../state.js';
 import { Timeline } from '../timeline.js';
 import { bytesPerSecond, moment, percent } from '../units.js';
+import { Volumes } from '../volumes.js';
 import { problemList } from './debug.js';
 
 // optional turns the failure of a query that only adds detail into {}.
-const optional = query => query.catch(error => error instanceof APIError && !(error instanceof TokenError) ? {} : Promise.reject(error));
+const optional = query => query.catch(error => ownFailure(error) && {});
 
 export class NodeView {
   constructor(page, name) {
@@ -24,17 +27,21 @@ export class NodeView {
     this.pressure = new Chart(page, 'Pressure: time in which work waited', percent);
     this.network = new Chart(page, 'Network', bytesPerSecond);
     this.disks = ofNode(page, name);
-    this.problems = h('div');
+    this.problems = new Problems(page, { node: name });
+    this.alerts = new AlertHistory(page, { node: name }, { about: 'the node itself' });
+    this.volumes = new Volumes(page, { node: name });
+    this.agentProblems = h('div');
     this.kind = h('span', {}, 'node', debug ? [', ', h('a', { href: page.link('debug', ...this.pages) }, 'its debug pages')] : '');
     this.goneMark = h('span', { hidden: true }, 'node, gone from the cluster');
     this.fate = h('p', { class: 'fate', hidden: true });
-    this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.fate, this.problems, this.breakdown.charts, this.breakdown.table,
-      this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element), this.disks.element);
+    this.element = h('div', {}, h('h1', {}, name, h('small', {}, this.kind, this.goneMark)), this.fate, this.agentProblems, this.problems.element, this.alerts.element,
+      this.breakdown.charts, this.breakdown.table, this.volumes.element, this.timeline.element, h('div', { class: 'pair' }, this.pressure.element, this.network.element), this.disks.element);
   }
 
   async update(report) {
     const { breakdown, timeline } = this;
-    await Promise.all([this.updateHistory(report).then(() => this.updateStatus(report)), breakdown.update(report), timeline.update(report), this.disks.update()]);
+    await Promise.all([this.updateHistory(report).then(() => this.updateStatus(report)), breakdown.update(report), timeline.update(report), this.disks.update(),
+      this.problems.update(report), this.alerts.update(), this.volumes.update(report)]);
     breakdown.mark(timeline.marks);
     this.disks.mark(timeline.marks);
     this.showRates();
@@ -71,7 +78,7 @@ export class NodeView {
   // errors, because the coverage already shows an unreachable node.
   async updateProblems() {
     const { problems } = await this.page.getDebug([...this.pages, ''].map(encodeURIComponent).join('/')).catch(() => ({}));
-    this.problems.replaceChildren(problemList(problems ?? []));
+    this.agentProblems.replaceChildren(problemList(problems ?? []));
   }
 
   // showFate describes the end of a node that is gone or missing, and links to
@@ -100,6 +107,7 @@ export class NodeView {
   showRates() {
     const { history, name, timeline: { marks } } = this;
     this.pressure.show({ history, marks, lines: Object.entries(pressures).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.rate(name, metric).map(rate => rate / 1e6) })) });
+    this.pressure.element.hidden = this.pressure.empty && history.coverage.complete; // not all kernels report it
     this.network.show({ history, marks, lines: [['networkRx', 'received'], ['networkTx', 'sent']].map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: history.networkRate(name, metric) })) });
   }
 }

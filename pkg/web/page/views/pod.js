@@ -1,14 +1,19 @@
 // One pod: its state, its containers over time, and what happened to them.
+import { AlertHistory } from '../alerthistory.js';
 import { states } from '../api.js';
 import { Chart } from '../chart.js';
 import { ofPod } from '../collected.js';
-import { h } from '../dom.js';
+import { podCommands } from '../commands.js';
+import { h, replace } from '../dom.js';
+import { MemoryGrowth, growsBy } from '../growth.js';
 import { History, newest, pressures, quantile, resolution } from '../history.js';
+import { Problems } from '../problems.js';
 import { theLast, wholeRange } from '../retention.js';
 import { write } from '../state.js';
 import { Table } from '../table.js';
 import { Timeline } from '../timeline.js';
 import { brief, bytes, bytesPerSecond, cores, count, duration, moment, percent } from '../units.js';
+import { Volumes } from '../volumes.js';
 
 const colors = 6; // line1 to line6 in the style sheet
 
@@ -48,6 +53,13 @@ export class PodView {
     this.pressure = new Chart(page, 'Pressure: time in which work waited', percent);
     this.network = new Chart(page, 'Network', bytesPerSecond);
     this.collected = ofPod(page, namespace, name);
+    this.problems = new Problems(page, { namespace, pod: name });
+    this.alerts = new AlertHistory(page, { namespace }, { about: 'this pod or its volumes',
+      belongs: labels => labels.pod === name || this.volumes.volumes.some(volume => volume.name === labels.persistentvolumeclaim) });
+    this.volumes = new Volumes(page, { namespace });
+    this.growth = new MemoryGrowth(page);
+    this.growing = h('div', { id: 'growth' });
+    this.commands = h('div', { class: 'commands' });
     this.table = new Table({ title: `Containers over ${duration(time.seconds)}`, sort: 'memory', some: 20 });
     this.table.element.classList.add('cards');
     this.terminations = new Table({ title: 'Terminations', sort: 'finished', option: 'terminations', some: 5 });
@@ -56,8 +68,10 @@ export class PodView {
     this.charts = [h('div', { class: 'pair' }, this.cpu.element, this.memory.element), h('div', { class: 'pair' }, this.pressure.element, this.network.element),
       this.collected.element];
     this.labels = h('p', { class: 'labels' });
-    this.content = h('div', { class: 'pod' }, this.charts[0], this.collected.element, this.table.element, this.timeline.element, this.terminations.element, this.charts[1], this.labels);
-    this.element = h('div', {}, h('h1', {}, name, h('small', {}, 'pod in ', h('a', { href: page.link('ns', namespace) }, namespace), this.where)), this.verdict, this.content);
+    this.content = h('div', { class: 'pod' }, this.growing, this.charts[0], this.commands, this.collected.element, this.table.element, this.volumes.element,
+      this.timeline.element, this.terminations.element, this.charts[1], this.labels);
+    this.element = h('div', {}, h('h1', {}, name, h('small', {}, 'pod in ', h('a', { href: page.link('ns', namespace) }, namespace), this.where)), this.verdict,
+      this.problems.element, this.alerts.element, this.content);
   }
 
   async update(report) {
@@ -77,7 +91,10 @@ export class PodView {
       report('pressure and network', pod.coverage);
       this.showPod();
     }
-    await Promise.all([this.timeline.update(report), this.collected.update()]);
+    const self = { namespace: this.namespace, name: this.name };
+    await Promise.all([this.timeline.update(report), this.collected.update(), this.problems.update(report),
+      this.volumes.update(report, [self]).then(() => this.alerts.update()), this.growth.update([self], report)]);
+    replace(this.growing, this.growth.of(self).map(container => h('p', { class: 'warm' }, `The memory of container ${container.name} ${growsBy(container)}.`)));
     this.collected.mark(this.timeline.marks);
     this.showCharts();
   }
@@ -117,6 +134,7 @@ export class PodView {
     this.labels.replaceChildren(...Object.entries(labels).map(([name, value]) => h('code', {}, `${name}=${value}`)));
     const last = Math.max(-1, ...this.rows.map(row => row.lastSample));
     this.verdict.replaceChildren(h('span', {}, this.summary(last < 0 ? undefined : history.first + last * history.step).filter(Boolean).map(part => [part, ' '])));
+    replace(this.commands, podCommands(this.state));
     this.content.hidden = false;
     for (const charts of this.charts) charts.hidden = last < 0 && history.coverage.complete;
     this.showCharts();
@@ -153,9 +171,9 @@ export class PodView {
     // Without recorded events, the samples still show restarts.
     const marks = timeline.marks.length ? timeline.marks : rows.flatMap(row => row.restarted.map(time => ({ time, type: 'restart', text: `${row.name} restarted` })));
     for (const [chart, metric] of [[this.cpu, 'cpu'], [this.memory, 'memory']]) {
-      // With several containers, lines for requests and limits would hide the
-      // usage.
-      const levels = rows.length > 1 ? [] : ['requests', 'limits'].flatMap(kind => rows[0]?.[kind]?.[metric] ? [{ label: kind.slice(0, -1), value: rows[0][kind][metric] }] : []);
+      // With several containers, lines for their requests too would hide the usage.
+      const level = (row, kind) => ({ label: rows.length > 1 ? `${row.name} limit` : kind.slice(0, -1), value: row[kind]?.[metric], color: rows.length > 1 ? row.color : undefined });
+      const levels = rows.flatMap(row => (rows.length > 1 ? ['limits'] : ['requests', 'limits']).map(kind => level(row, kind))).filter(({ value }) => value);
       chart.show({ history, marks, levels, lines: rows.map(row => ({ label: row.name, color: row.color, values: row[metric] })) });
     }
   }
@@ -201,6 +219,7 @@ export class PodView {
     const { pod: history, name } = this;
     const lines = (metrics, rate) => Object.entries(metrics).map(([metric, label], i) => ({ label, color: `line${i + 1}`, values: rate(metric) }));
     this.pressure.show({ history, lines: lines(pressures, metric => history.rate(name, metric).map(rate => rate / 1e6)) });
+    this.pressure.element.hidden = this.pressure.empty && history.coverage.complete; // not all kernels report it
     this.network.show({ history, lines: lines({ networkRx: 'received', networkTx: 'sent' }, metric => history.networkRate(name, metric)) });
   }
 }

@@ -2,21 +2,9 @@
 import { h, replace } from '../dom.js';
 import { brief, bytes, clock, cores, count, day, duration, moment, sameDay } from '../units.js';
 
-// metrics has the title and the unit of each resource, and the least difference
-// that is not noise, in millicores or bytes.
-export const metrics = { cpu: { title: 'CPU', unit: cores, least: 5 }, memory: { title: 'Memory', unit: bytes, least: 4 << 20 } };
+// metrics has the title and the unit of each resource.
+export const metrics = { cpu: { title: 'CPU', unit: cores }, memory: { title: 'Memory', unit: bytes } };
 
-// notable is the share by which usage must differ to count as changed.
-const notable = 0.1;
-
-// change returns the relative change of a metric, 0 if it is noise, or NaN if it
-// is unknown. It is infinite if the earlier value is 0.
-function change(metric, before, after) {
-  const by = after - before;
-  return Math.abs(by) < Math.max(metrics[metric].least, notable * before) ? 0 : by / before;
-}
-
-const share = by => Number.isFinite(by) ? `${Math.round(Math.abs(by) * 100).toLocaleString('en')} % ` : '';
 const containerOf = (revision, name) => revision?.containers.find(container => container.name === name);
 
 export class Revisions {
@@ -32,24 +20,9 @@ export class Revisions {
     this.draw();
   }
 
-  // verdict compares the mean usage of the current revision with the previous
-  // one's, in a sentence for each container that has changed.
-  verdict() {
-    const [before, after] = this.named.slice(-2);
-    if (!after) return before ? 'Only one revision ran in this time range.' : '';
-    const compared = after.containers.map(({ name, mean }) => ({ name,
-      changes: Object.keys(metrics).map(metric => [metric, change(metric, containerOf(before, name)?.mean?.[metric], mean?.[metric])]).filter(([, by]) => !Number.isNaN(by)),
-    })).filter(({ changes }) => changes.length);
-    if (!compared.length) return 'The last two revisions have no samples to compare.';
-    const changed = compared.filter(({ changes }) => changes.some(([, by]) => by));
-    const words = ([metric, by]) => h('span', { class: by > 0 ? 'warm' : null }, `${by ? share(by) + (by > 0 ? 'more' : 'less') : 'about the same'} ${metric === 'cpu' ? 'CPU' : metric}`);
-    const clause = ({ name, changes }) => [after.containers.length > 1 ? `container ${name}` : 'a pod', ' uses ', changes.map((one, i) => [i ? ' and ' : '', words(one)])];
-    return ['Compared with the previous revision, ', (changed.length ? changed : compared).map((one, i) => [i ? '; ' : '', clause(one)]), ' on average.'];
-  }
-
   draw() {
     const shown = this.all.slice(-this.some), more = this.all.length - shown.length;
-    const previous = revision => this.named[this.named.indexOf(revision) - 1];
+    const previous = revision => this.named.find(({ name }) => name === revision.previous);
     const line = (title, cell) => h('tr', {}, h('th', { scope: 'row' }, title), shown.map(revision => h('td', {}, cell(revision))));
     const names = [...new Set(shown.toReversed().flatMap(({ containers }) => containers.map(({ name }) => name)))];
     const group = name => {
@@ -58,7 +31,7 @@ export class Revisions {
         row('Image', (now, before) => now.image ? image(now.image, before?.image) : '–'),
         Object.entries(metrics).map(([metric, { title }]) => [
           row(`${title} request / limit`, (now, before) => now.image ? [resources(now, metric), differs(resources(now, metric), before && resources(before, metric))] : '–'),
-          ['mean', 'p95', 'max'].map(stat => row(`${title} ${stat}`, (now, before) => usage(metric, now[stat]?.[metric], before?.[stat]?.[metric])))]),
+          ['mean', 'p95', 'max'].map(stat => row(`${title} ${stat}`, now => usage(metric, now[stat]?.[metric], now.change?.[stat]?.[metric])))]),
         row('Restarts', now => incidents(now, now.restarts)), row('OOM kills', now => incidents(now, now.oomKills)));
     };
     replace(this.element, h('h2', {}, 'Revisions'),
@@ -93,7 +66,8 @@ const seen = ({ first, last }) => !first ? '–'
 // A container without an image has no recorded state, so its counts are unknown.
 const incidents = ({ image }, number) => number ? h('span', { class: 'warm' }, number.toLocaleString('en')) : image ? '0' : '–';
 
-function usage(metric, value, before) {
-  const by = change(metric, before, value);
-  return [brief(metrics[metric].unit, value), by ? [' ', h('span', { class: by > 0 ? 'change up' : 'change' }, `${by > 0 ? '▲' : '▼'} ${share(by)}`.trim())] : ''];
+// usage shows a value with its difference from the previous revision, if that is notable.
+function usage(metric, value, by) {
+  const before = value - by, share = before ? ` ${Math.round(Math.abs(by) / before * 100).toLocaleString('en')} %` : '';
+  return [brief(metrics[metric].unit, value), by ? [' ', h('span', { class: by > 0 ? 'change up' : 'change' }, `${by > 0 ? '▲' : '▼'}${share}`)] : ''];
 }

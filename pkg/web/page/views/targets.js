@@ -1,5 +1,5 @@
 // The monitors and their targets, with the problems first.
-import { h, replace } from '../dom.js';
+import { h, replace, sentence } from '../dom.js';
 import { keepOption, write } from '../state.js';
 import { Table } from '../table.js';
 import { count, moment } from '../units.js';
@@ -44,9 +44,6 @@ const inView = 3;
  */
 
 /** @typedef {{metric: string, series: number, monitor: Monitor}} Metric */
-
-/** @type {(text: string) => string} */
-const sentence = text => text.charAt(0).toUpperCase() + text.slice(1).replace(/\.?$/, '.');
 
 /** @type {(target: Target) => {namespace: string, name: string}} */
 const podOf = ({ discoveredLabels: labels }) => ({ namespace: labels.__meta_kubernetes_namespace, name: labels.__meta_kubernetes_pod_name });
@@ -157,7 +154,7 @@ export class TargetsView {
     this.warnings = h('ul', { class: 'notes', 'aria-label': 'Warnings', hidden: true });
     this.lists = h('div', { id: 'targets' });
     this.metrics = new Table({
-      title: 'Metrics with the most series', sort: 'series',
+      title: 'Metrics with the most series', sort: 'series', text: null,
       columns: [
         { key: 'metric', title: 'Metric', value: row => row.metric, cell: row => this.metricLink(row) },
         { key: 'monitor', title: 'Monitor', value: row => row.monitor.title, cell: row => row.monitor.title },

@@ -1,46 +1,64 @@
-// One workload: its usage by pod, its revisions, recommended resources, and its
-// events.
+// One workload: its problems, its usage by pod, its revisions, recommended
+// resources, its volumes and its events.
+import { AlertHistory } from '../alerthistory.js';
 import { Breakdown } from '../breakdown.js';
 import { ofPods } from '../collected.js';
 import { h, replace } from '../dom.js';
+import { Problems } from '../problems.js';
+import { objectOf } from '../promql.js';
 import { adviceLink, adviceRange } from '../retention.js';
+import { ScrapedLinks } from '../scraped.js';
 import { Timeline } from '../timeline.js';
 import { count } from '../units.js';
+import { Volumes } from '../volumes.js';
 import { recommendation } from './recommendation.js';
 import { Revisions } from './revisions.js';
-import { WorkloadQuery, overProvisioned } from './workloads.js';
+import { WorkloadQuery } from './workloads.js';
 
 // maxPods limits the pods whose names a query's URL has to hold.
 const maxPods = 40;
 
 export class WorkloadView {
   constructor(page, namespace, kind, name) {
-    Object.assign(this, { page, namespace });
+    Object.assign(this, { page, namespace, kind, name });
     this.query = new WorkloadQuery(page, namespace, kind, name);
     this.breakdown = new Breakdown(page, { of: 'pods', filter: { namespace, workload: `${kind}/${name}` } });
     this.timeline = new Timeline(page, { namespace, workload: { kind, name } });
     this.collected = ofPods(page);
+    this.problems = new Problems(page, { namespace, workload: `${kind}/${name}` });
+    this.alerts = new AlertHistory(page, { namespace }, { belongs: labels => this.has(objectOf(labels)), about: 'this workload, or the pods and volumes below,' });
+    this.volumes = new Volumes(page, { namespace });
+    this.scraped = new ScrapedLinks(page, namespace, name);
     this.revisions = new Revisions();
     this.verdict = h('p', { id: 'verdict' });
     this.advice = h('section', { id: 'recommendation' });
-    this.body = h('div', {}, this.breakdown.charts, this.collected.element, h('div', { class: 'pair review' }, this.revisions.element, this.advice), this.breakdown.table);
+    this.body = h('div', {}, this.breakdown.charts, this.volumes.element, this.scraped.element, this.collected.element, h('div', { class: 'pair review' }, this.revisions.element, this.advice),
+      this.breakdown.table);
     this.element = h('div', {}, h('h1', {}, name, h('small', {}, `${kind} in `, h('a', { href: page.link('ns', namespace) }, namespace))),
-      this.verdict, this.body, this.timeline.element);
+      this.verdict, this.problems.element, this.alerts.element, this.body, this.timeline.element);
   }
 
   async update(report) {
-    const results = await Promise.allSettled([this.updateWorkload(report), this.updatePods(report), this.timeline.update(report)]);
+    const results = await Promise.allSettled([this.updateWorkload(report), this.updatePods(report), this.timeline.update(report), this.problems.update(report)]);
+    await this.alerts.update(); // It needs the pods and the volumes.
     this.breakdown.mark(this.timeline.marks);
     this.collected.mark(this.timeline.marks);
     const failed = results.find(({ status }) => status === 'rejected');
     if (failed && !(this.body.hidden && failed.reason.status === 404)) throw failed.reason;
   }
 
+  // has reports whether an object is the workload, or one of its pods or claims.
+  has({ kind, name }) {
+    const listed = { Pod: this.breakdown.rows, PersistentVolumeClaim: this.volumes.volumes }[kind];
+    return listed ? listed.some(object => object.name === name) : kind === this.kind && name === this.name;
+  }
+
   async updatePods(report) {
     await this.breakdown.update(report);
     const { rows = [], ranked } = this.breakdown, pods = [...new Set(rows.slice(0, maxPods).map(({ name }) => name))];
     if (!pods.length) return;
-    await this.collected.selectPods(this.namespace, pods, ranked.total > maxPods && `These charts have the first ${maxPods} of the ${count(ranked.total, 'pod')} in the table.`).update();
+    const caveat = ranked.total > maxPods && `These charts have the first ${maxPods} of the ${count(ranked.total, 'pod')} in the table.`;
+    await Promise.all([this.collected.selectPods(this.namespace, pods, caveat).update(), this.scraped.update(pods), this.volumes.update(report, rows)]);
   }
 
   async updateWorkload(report) {
@@ -58,9 +76,14 @@ export class WorkloadView {
     replace(this.verdict, age, `${count(pods, 'pod')} ${time.start ? 'at the end of this time range' : when}${podsEnded ? `, and ${podsEnded.toLocaleString('en')} that ended` : ''}. `,
       podsMissing ? h('span', { class: 'bad' }, `The usage of ${count(podsMissing, 'pod')} on missing nodes is unknown. `) : '',
       kills ? h('span', { class: 'warm' }, `${count(kills, 'OOM kill')} in this time range. `) : '',
-      containers.some(container => overProvisioned(workload, container)) ? 'It is over-provisioned: it requests far more than it uses. ' : '',
-      this.revisions.verdict(), this.revisions.named.length < 2 ? longer() : '');
+      containers.some(container => container.overProvisioned) ? 'It is over-provisioned: it requests far more than it uses. ' : '',
+      workload.verdict ?? [this.revisions.named.length === 1 && 'Only one revision ran in this time range.', longer()]);
+    const reload = () => {
+      this.query.fetchedAt = 0;
+      getSelection().removeAllRanges();
+      this.updateWorkload(report).catch(this.page.again);
+    };
     // Rendering it again would clear the user's selection of the YAML.
-    if (!this.advice.contains(getSelection().anchorNode) || getSelection().isCollapsed) replace(this.advice, recommendation(workload, response, longer()));
+    if (!this.advice.contains(getSelection().anchorNode) || getSelection().isCollapsed) replace(this.advice, recommendation(reload, workload, response, longer()));
   }
 }

@@ -1,41 +1,65 @@
-// Workloads: the requests and usage of their containers.
+// @ts-check
+// Workloads: the requests and usage of their containers, and the sums of each namespace.
 import { download, now, period } from '../api.js';
-import { h } from '../dom.js';
-import { Retry, highest } from '../history.js';
+import { h, replace } from '../dom.js';
+import { highest, Retry } from '../history.js';
 import { adviceLink, adviceRange } from '../retention.js';
-import { day, here, write } from '../state.js';
-import { Table } from '../table.js';
-import { brief, bytes, cores, count, duration, moment } from '../units.js';
+import { here, write } from '../state.js';
+import { bar, Table } from '../table.js';
+import { brief, bytes, cores, count, duration, moment, percent, withUnit } from '../units.js';
 
-// most is the share of a range with samples at which the range counts as
-// covered.
+/**
+ * @typedef {{workload: Workload, container: WorkloadContainer}} Row
+ * @typedef {NonNullable<Schemas['Workloads']['namespaces']>[number]} NamespaceSum
+ */
+
+/**
+ * @template T
+ * @typedef {import('../table.js').Column<T>} Column
+ */
+
+/** The share of a range with samples at which the range counts as covered. */
 const most = 0.95;
 
-// near is the share of a limit at which usage counts as close to it.
-const near = 0.9;
+/** @type {{metric: Metric, title: string, unit: Unit}[]} */
+const resources = [
+  { metric: 'cpu', title: 'CPU', unit: cores },
+  { metric: 'memory', title: 'Memory', unit: bytes },
+];
 
-// A container is over-provisioned if it requests this many times the
-// recommendation, and its pods together would free at least worth, in millicores
-// or bytes.
-const excess = 2, worth = { cpu: 500, memory: 2 ** 30 };
+/**
+ * @param {...string} namespace one, or none for all
+ * @returns {string} the URL of this view, with the range for recommendations
+ */
+export const workloadsLink = (...namespace) => write({ path: ['workloads', ...namespace], time: adviceRange() });
 
-// workloadsLink returns the URL of this view for one or all namespaces. It
-// selects the range for recommendations.
-export const workloadsLink = ({ state: { time } }, ...namespace) => write({ path: ['workloads', ...namespace], time: time.start ? time : adviceRange() });
-
-// A WorkloadQuery queries the workloads below a path, such as a namespace.
+/** A WorkloadQuery queries the workloads below a path, such as a namespace. */
 export class WorkloadQuery {
+  fetchedAt = 0;
+
+  /**
+   * @param {Page} page
+   * @param {...string} names
+   */
   constructor(page, ...names) {
-    Object.assign(this, { page, path: ['workload', ...names].map(encodeURIComponent).join('/'), when: period(page.state.time) });
+    this.page = page;
+    this.path = ['workload', ...names].map(encodeURIComponent).join('/');
     this.retry = new Retry(page.state.time);
   }
 
-  // next returns a new response, or null if none is due. Nodes read the whole
-  // range for this query, so one is due only after 1 % of the range has passed.
+  get parameters() {
+    return { ...period(this.page.state.time), ...(here().options.limits === 'lower' && { lowerLimits: true }) };
+  }
+
+  /**
+   * Nodes read the whole range for this query, so it is due only after 1 % of the range has passed.
+   * @returns {Promise<Schemas['Workloads'] | null>} a new response, or null if none is due
+   */
   async next() {
     const { start, seconds } = this.page.state.time;
     if (this.fetchedAt > (start ? 0 : now() - seconds / 100) && !this.retry.due) return null;
-    const response = await this.page.get(this.path, this.when);
+    /** @type {Schemas['Workloads']} */
+    const response = await this.page.get(this.path, this.parameters);
     this.fetchedAt = now();
     this.retry.after(response.coverage);
     return response;
@@ -49,106 +73,268 @@ export class WorkloadQuery {
 }
 
 export class WorkloadsView {
+  /** The highest share of the time range that any container has samples for. */
+  covered = 0;
+  sum = h('div', { id: 'sum', class: 'pair' });
+  verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
+  rule = h('small');
+  /** @type {Table<NamespaceSum>} */
+  namespaces = new Table({ title: 'Namespaces', sort: 'cpuunused', option: 'namespaces', some: 5 });
+  /** @type {Table<Row>} */
+  table = new Table({
+    title: 'Containers',
+    sort: 'cpuunused',
+    some: 30,
+    text: ({ workload, container }) => `${workload.namespace}/${workload.name} ${container.name}`,
+  });
+
+  /**
+   * @param {Page} page
+   * @param {string} [namespace]
+   */
   constructor(page, namespace) {
-    Object.assign(this, { page, namespace });
+    this.page = page;
+    this.namespace = namespace;
     this.query = namespace ? new WorkloadQuery(page, namespace) : new WorkloadQuery(page);
-    this.table = new Table({ title: 'Containers', sort: 'cpuunused', some: 30 });
-    this.verdict = h('p', { id: 'verdict' }, 'Querying all nodes for container usage. This can take several seconds.');
-    this.rule = h('p');
-    this.element = h('div', { class: 'workloads' }, h('h1', {}, 'Workloads', namespace ? h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace)) : ''),
-      this.verdict, this.table.element, this.rule);
+    this.namespaces.element.id = 'namespaces';
+    this.table.element.id = 'containers';
+    const where = namespace && h('small', {}, 'in ', h('a', { href: page.link('ns', namespace) }, namespace));
+    const tables = [this.namespaces.element, this.table.element];
+    this.element = h(
+      'div',
+      { class: 'workloads' },
+      h('h1', {}, 'Workloads', where),
+      this.verdict,
+      this.sum,
+      tables,
+      h('p', {}, this.rule),
+    );
   }
 
+  /** @param {Reporter} report */
   async update(report) {
     const response = await this.query.next();
     if (!response) return;
-    const { workloads, coverage, recommendationRule, throttlingUnknown } = response, { path, when } = this.query, { time } = this.page.state;
+    const { workloads, sum, namespaces = [], coverage, recommendationRule, throttlingUnknown } = response;
     report('history', coverage);
-    const rows = workloads.flatMap(({ containers, ...workload }) => containers.map(container => row(workload, container, containers.length > 1)));
-    const more = rows.filter(({ cpu, memory }) => cpu.state || memory.state).length;
-    const spare = rows.filter(({ spare }) => spare).length;
-    this.covered = highest(rows.map(({ covered }) => covered));
-    const atMost = time.seconds > day ? 'at most ' : ''; // The share is rounded up, which adds hours to a long range.
-    const tooShort = time.seconds <= 3600 ? 'Most recommendations need a longer time range. ' : 'A short time range may miss a peak. ';
-    this.verdict.replaceChildren(
-      '“11m of 100m”: each pod requests 100m, and used at most 11m in 95 % of the time. ',
-      this.covered < most ? `The samples cover ${atMost}${duration(this.covered * time.seconds)}. ` : '',
-      basis(workloads),
-      this.query.age,
-      more ? h('span', { class: 'warm' }, `${count(more, 'container')} used more than requested, or ${near * 100} % of the memory limit. `) : '',
-      spare ? `${count(spare, 'container is', 'containers are')} over-provisioned. ` : '',
-      h('a', { href: `api/v1/${path}?${new URLSearchParams({ ...when, format: 'csv' })}`, download: 'workloads.csv', onclick: download }, 'Download as CSV'),
-      time.seconds < adviceRange().seconds ? h('span', { class: 'below' }, tooShort, adviceLink(here()), '.') : '');
-    this.rule.replaceChildren(h('small', {}, recommendationRule ?? '',
-      ` Over-provisioned means that a request is at least ${excess} times the recommended one, which would free ${brief(cores, worth.cpu)} or ${brief(bytes, worth.memory)} in all pods together.`,
-      throttlingUnknown ? ` Throttling may hide a higher need for CPU: ${throttlingUnknown}.` : ''));
-    this.table.show(rows, { title: count(rows.length, 'container'), columns: [
-      { key: 'name', title: 'Workload', value: ({ name, container }) => `${name}/${container}`, cell: row => this.name(row) },
-      { key: 'pods', title: 'Pods', number: true, class: 'minor', value: ({ pods }) => pods, cell: ({ pods, podsMissing }) => [podsMissing ? h('small', { class: 'bad' }, `${podsMissing} missing `) : '', pods.toLocaleString('en')] },
-      ...columns('cpu', 'CPU', cores), ...columns('memory', 'Memory', bytes),
-    ] });
+    const rows = workloads.flatMap(workload => workload.containers.map(container => ({ workload, container })));
+    this.covered = highest(rows.map(({ container }) => container.covered));
+    replace(this.verdict, this.summary(workloads, rows));
+    replace(this.sum, sum && rows.length > 0 && resources.map(resource => total(sum, resource)));
+    replace(
+      this.rule,
+      recommendationRule,
+      throttlingUnknown && ` Throttling may hide a higher need for CPU: ${throttlingUnknown}.`,
+    );
+    this.namespaces.element.hidden = namespaces.length < 2;
+    this.namespaces.show(namespaces, {
+      title: count(namespaces.length, 'namespace'),
+      columns: this.namespaceColumns(),
+    });
+    this.table.show(rows, {
+      title: count(rows.length, 'container'),
+      note: rows.length > 0 && '“11m of 100m”: each pod requests 100m, and used at most 11m in 95 % of the time.',
+      columns: [...this.nameColumns(), ...resources.flatMap(resourceColumns)],
+    });
   }
 
-  name({ namespace, kind, name, container, several, covered, oomKills, throttled, spare }) {
-    const { page } = this, { seconds } = page.state.time;
-    const note = covered === 0 ? 'no samples' : covered < most * this.covered ? `only ${duration(covered * seconds)}` : '';
-    return [h('a', { href: page.link('workload', namespace, kind, name) }, name), several ? h('b', {}, ` ${container}`) : '', ' ',
-      h('small', {}, kind, this.namespace ? '' : [' in ', h('a', { href: workloadsLink(page, namespace) }, namespace)], note ? `, ${note}` : ''),
-      oomKills ? [' ', h('span', { class: 'tag warm' }, count(oomKills, 'OOM kill'))] : '',
-      throttled ? [' ', h('span', { class: 'tag warm' }, 'throttled')] : '',
-      spare ? [' ', h('span', { class: 'tag soft' }, 'over-provisioned')] : ''];
+  /**
+   * @param {Workload[]} workloads
+   * @param {Row[]} rows
+   * @returns {Child}
+   */
+  summary(workloads, rows) {
+    const { time } = this.page.state;
+    const short = rows.filter(({ container }) => container.shortOfCpu || container.shortOfMemory).length;
+    const spare = rows.filter(({ container }) => container.overProvisioned).length;
+    const large = workloads.filter(({ fitsNoNode }) => fitsNoNode).length;
+    const search = new URLSearchParams(
+      Object.entries(this.query.parameters).map(([name, value]) => [name, String(value)]),
+    );
+    const href = `api/v1/${this.query.path}?${search}&format=csv`;
+    const tooShort =
+      time.seconds <= 3600 ? 'Most recommendations need a longer time range. ' : 'A short time range may miss a peak. ';
+    return [
+      !rows.length && 'No workload is known in this time range. ',
+      rows.length > 0 && this.covered < most && `The samples cover at most ${duration(this.covered * time.seconds)}. `,
+      basis(rows),
+      this.query.age,
+      large > 0 &&
+        h('span', { class: 'bad' }, `${count(large, 'workload needs', 'workloads need')} more than a node offers. `),
+      short > 0 &&
+        h(
+          'span',
+          { class: 'warm' },
+          `${count(short, 'container')} used more than requested, or nearly all of the memory limit. `,
+        ),
+      spare > 0 && `${count(spare, 'container is', 'containers are')} over-provisioned. `,
+      h('a', { href, download: 'workloads.csv', onclick: download }, 'Download as CSV'),
+      time.seconds < adviceRange().seconds && h('span', { class: 'below' }, tooShort, adviceLink(here()), '.'),
+    ];
+  }
+
+  /** @returns {Column<NamespaceSum>[]} */
+  namespaceColumns() {
+    const amounts = resources.flatMap(({ metric, title, unit }) =>
+      /** @type {const} */ (['requests', 'unused']).map(key => ({
+        key: metric + key,
+        title: `${title} ${key === 'requests' ? 'requested' : key}`,
+        number: true,
+        value: (/** @type {NamespaceSum} */ sum) => sum[key][metric] ?? 0,
+        cell: (/** @type {NamespaceSum} */ sum) => brief(unit, sum[key][metric] ?? 0),
+      })),
+    );
+    return [
+      { key: 'name', title: 'Namespace', value: ({ name }) => name, cell: ({ name }) => this.namespaceLink(name) },
+      ...amounts,
+    ];
+  }
+
+  /** @param {string} name */
+  namespaceLink(name) {
+    return h('a', { href: this.page.link('workloads', name) }, name);
+  }
+
+  /** @returns {Column<Row>[]} */
+  nameColumns() {
+    /** @param {Row} row */
+    const pods = ({ workload }) => [
+      workload.podsMissing ? h('small', { class: 'bad' }, `${workload.podsMissing} missing `) : '',
+      workload.pods.toLocaleString('en'),
+    ];
+    return [
+      {
+        key: 'name',
+        title: 'Workload',
+        value: row => `${row.workload.name}/${row.container.name}`,
+        cell: row => this.name(row),
+      },
+      { key: 'pods', title: 'Pods', number: true, class: 'minor', value: row => row.workload.pods, cell: pods },
+    ];
+  }
+
+  /**
+   * @param {Row} row
+   * @returns {Child}
+   */
+  name({ workload, container }) {
+    const { namespace, kind, name } = workload;
+    const { covered, oomKills = 0, recommended, overProvisioned } = container;
+    // The server rounds the share up.
+    let span = covered < most * this.covered ? `, at most ${duration(covered * this.page.state.time.seconds)}` : '';
+    if (!covered) span = ', no samples';
+    const tags = [
+      [workload.fitsNoNode && 'fits no node', 'bad'],
+      [oomKills > 0 && count(oomKills, 'OOM kill'), 'warm'],
+      [recommended?.throttled && 'throttled', 'warm'],
+      [overProvisioned && 'over-provisioned', 'soft'],
+    ];
+    return [
+      h('a', { href: this.page.link('workload', namespace, kind, name) }, name),
+      workload.containers.length > 1 && h('b', {}, ` ${container.name}`),
+      ' ',
+      h('small', {}, kind, !this.namespace && [' in ', this.namespaceLink(namespace)], span),
+      tags.map(([text, tone]) => (text ? [' ', h('span', { class: `tag ${tone}` }, text)] : '')),
+    ];
   }
 }
 
 /**
- * @param {{containers: {recommended?: {seconds?: number}}[]}[]} workloads
+ * @param {Row[]} rows
  * @returns {string} a sentence on the history behind the recommendations, or '' if there are none
  */
-function basis(workloads) {
-  const spans = workloads.flatMap(({ containers }) => containers.map(({ recommended }) => recommended?.seconds ?? 0)).filter(Boolean);
+function basis(rows) {
+  const spans = rows.map(({ container }) => container.recommended?.seconds ?? 0).filter(Boolean);
   if (!spans.length) return '';
   const bounds = new Set([duration(Math.min(...spans)), duration(Math.max(...spans))]);
   return `The recommendations rest on ${[...bounds].join(' to ')} of history with the current images. `;
 }
 
-// overProvisioned reports whether a container of a workload is over-provisioned.
-export const overProvisioned = ({ pods }, { role, requests, recommended }) => role !== 'init' && Object.keys(worth).some(metric => {
-  const request = requests?.[metric], advice = recommended?.requests?.[metric];
-  return request >= excess * advice && (request - advice) * pods >= worth[metric];
-});
-
-function row(workload, { name, role, requests, limits, p95, max, covered, oomKills, recommended }, several) {
-  const resource = metric => {
-    const request = requests?.[metric] ?? NaN, limit = limits?.[metric] ?? NaN, usual = p95?.[metric] ?? NaN, top = max?.[metric] ?? NaN;
-    // Only the memory limit counts: it kills the container, whereas the CPU
-    // limit throttles it.
-    const state = usual > request || (metric === 'memory' && top >= near * limit);
-    const advice = [recommended?.requests?.[metric] ?? NaN, recommended?.limits?.[metric] ?? NaN];
-    // An init container holds its request only while its pod starts.
-    return { request, limit, usual, top, state, advice, unused: role === 'init' ? NaN : Math.max(0, request - usual) * workload.pods };
-  };
-  return { ...workload, container: name, several, covered, oomKills, throttled: recommended?.throttled,
-    spare: overProvisioned(workload, { role, requests, recommended }), cpu: resource('cpu'), memory: resource('memory') };
+/**
+ * @param {NonNullable<Schemas['Workloads']['sum']>} sum
+ * @param {(typeof resources)[number]} resource
+ * @returns {HTMLElement} what all pods request of it, and leave unused
+ */
+function total({ requests, unused, allocatable }, { metric, title, unit }) {
+  const requested = requests[metric] ?? 0;
+  const idle = unused[metric] ?? 0;
+  const offered = allocatable?.[metric] ?? 0;
+  const whole = Math.max(offered, requested);
+  const spare = bar(idle / whole, false);
+  spare.classList.add('unused');
+  return h(
+    'div',
+    {},
+    h('h2', {}, title),
+    h('span', { class: 'stack' }, bar((requested - idle) / whole, false), spare),
+    h(
+      'p',
+      {},
+      `Pods request ${brief(unit, requested)}${offered ? ` of the nodes' ${brief(unit, offered)}` : ''}. `,
+      requested > 0 && [
+        h('b', {}, brief(unit, idle)),
+        `, or ${withUnit(percent, idle / requested)} of that, is unused.`,
+      ],
+    ),
+  );
 }
 
-// columns returns the columns for CPU or memory.
-function columns(metric, title, unit) {
-  const write = value => brief(unit, value);
-  const column = (key, title) => ({ key: metric + key, title, number: true, class: 'minor', value: row => row[metric][key], cell: row => write(row[metric][key]) });
+/**
+ * @param {(typeof resources)[number]} resource
+ * @returns {Column<Row>[]}
+ */
+function resourceColumns({ metric, title, unit }) {
+  /** @param {number} [value] */
+  const format = (value = NaN) => brief(unit, value);
+  /**
+   * @param {string} key
+   * @param {string} name
+   * @param {(container: WorkloadContainer) => number | undefined} of
+   * @returns {Column<Row>}
+   */
+  const column = (key, name, of) => ({
+    key: metric + key,
+    title: name,
+    number: true,
+    class: 'minor',
+    value: row => of(row.container),
+    cell: row => format(of(row.container)),
+  });
+  /** @param {WorkloadContainer} container */
+  const unused = ({ role, requests, p95, unused: amounts }) =>
+    role !== 'init' && requests?.[metric] && p95?.[metric] !== undefined ? (amounts?.[metric] ?? 0) : undefined;
+  /** @param {Row} row */
+  const advice = ({ container: { recommended, limits } }) => {
+    const limit = recommended?.limits?.[metric];
+    const isNew = limit !== undefined && limit !== limits?.[metric];
+    return [format(recommended?.requests?.[metric]), isNew && h('small', { class: 'below' }, `limit ${format(limit)}`)];
+  };
+  const used = column('', title, ({ p95, requests }) => (p95?.[metric] ?? NaN) / (requests?.[metric] ?? NaN));
   return [
-    { key: metric, title, number: true, class: 'first', value: ({ [metric]: { usual, request } }) => usual / request, cell: row => gauge(row[metric], write) },
-    column('top', 'highest'), column('limit', 'limit'), column('unused', 'unused'),
-    { key: `${metric}advice`, title: 'recommended', number: true, class: 'minor', value: row => row[metric].advice[0],
-      cell: ({ [metric]: { advice: [request, limit] } }) => [write(request), limit ? h('small', { class: 'below' }, `limit ${write(limit)}`) : ''] },
+    { ...used, class: 'first', cell: ({ container }) => gauge(container, metric, format) },
+    column('top', 'highest', ({ max }) => max?.[metric]),
+    column('limit', 'limit', ({ limits }) => limits?.[metric]),
+    column('unused', 'unused', unused),
+    { ...column('advice', 'recommended', ({ recommended }) => recommended?.requests?.[metric]), cell: advice },
   ];
 }
 
-// gauge shows usage as a bar, with a mark at the request.
-function gauge({ usual, request, state }, write) {
-  const end = Math.max(usual || 0, request || 0) || 1;
-  const bar = h('i', { class: state ? 'bar hot' : 'bar' }), mark = h('i', { class: 'mark' });
-  bar.style.width = `${(usual || 0) / end * 100}%`;
-  mark.style.left = `${request / end * 100}%`;
-  return [h('span', { class: state ? 'warm' : null }, write(usual)), Number.isNaN(request) ? h('small', {}, 'no request') : h('span', { class: 'of' }, ` of ${write(request)}`),
-    h('span', { class: 'gauge' }, bar, Number.isNaN(request) ? '' : mark)];
+/**
+ * @param {WorkloadContainer} container
+ * @param {Metric} metric
+ * @param {(value?: number) => string} format
+ * @returns {Child} its usage as a bar, with a mark at the request
+ */
+function gauge(container, metric, format) {
+  const usual = container.p95?.[metric];
+  const request = container.requests?.[metric];
+  const isShort = Boolean(metric === 'cpu' ? container.shortOfCpu : container.shortOfMemory);
+  const end = Math.max(usual ?? 0, request ?? 0) || 1;
+  const mark = h('i', { class: 'mark', hidden: !request });
+  mark.style.left = `${((request ?? 0) / end) * 100}%`;
+  return [
+    h('span', { class: isShort && 'warm' }, format(usual)),
+    request ? h('span', { class: 'of' }, ` of ${format(request)}`) : h('small', {}, 'no request'),
+    h('span', { class: 'gauge' }, bar((usual ?? 0) / end, isShort), mark),
+  ];
 }

@@ -1,0 +1,92 @@
+// @ts-check
+// A chart of a PromQL query over the page's time range.
+import { ownFailure } from './api.js';
+import { Chart } from './chart.js';
+import { h, replace, sentence } from './dom.js';
+import { highest, readSteps, stepsOf } from './history.js';
+import { plainWarning } from './promql.js';
+import { write } from './state.js';
+import { count } from './units.js';
+
+/** The points of each series. */
+const points = 150;
+
+/** These limit the series that are fetched, and those that have a colour and a name. */
+const fetched = 200;
+const colored = 6;
+
+/**
+ * @typedef {object} ChartQuery
+ * @property {string} query
+ * @property {number} [threshold]
+ * @property {(labels: Labels) => boolean} [keep] Selects among the series of the result.
+ */
+
+/** A QueryChart reports below the chart what its result lacks, and why its query failed. */
+export class QueryChart {
+  /** The query and the last step of the complete result that is drawn. */
+  drawn = '';
+  notes = h('div', { class: 'soft' });
+
+  /**
+   * @param {Page} page
+   * @param {string} title
+   * @param {Unit} unit
+   */
+  constructor(page, title, unit) {
+    this.page = page;
+    this.chart = new Chart(page, title, unit);
+    this.element = h('div', { class: 'querychart' }, this.chart.element, this.notes);
+  }
+
+  /** @param {ChartQuery} chartQuery */
+  async update({ query, threshold, keep = () => true }) {
+    const { time } = this.page.state;
+    const steps = stepsOf(time, points);
+    const key = `${steps.last} ${query}`;
+    if (key === this.drawn) return;
+    /** @type {Prometheus<{result: Series[]}>} */
+    let response;
+    try {
+      const range = { start: steps.first, end: steps.last, step: steps.step };
+      response = await this.page.get('query_range', { query, ...range, limit: fetched });
+    } catch (error) {
+      const { message, isTransient } = ownFailure(error);
+      replace(this.notes, h('p', { class: 'bad' }, `The query for this chart failed: ${message}`));
+      this.drawn = isTransient ? '' : key;
+      return;
+    }
+    const warnings = response.warnings ?? [];
+    const series = response.data.result.filter(({ metric }) => keep(metric));
+    const lines = series
+      .map(({ metric, values }) => ({ label: nameOf(metric, series), values: readSteps(values, steps) }))
+      .sort((a, b) => highest(b.values) - highest(a.values));
+    const others = lines.slice(colored).map(({ values }) => ({ color: 'border', values }));
+    this.chart.show({
+      history: steps,
+      lines: [...others, ...lines.slice(0, colored).map((line, i) => ({ ...line, color: `line${i + 1}` }))],
+      levels: threshold === undefined ? [] : [{ label: 'threshold', value: threshold }],
+      emptyText: warnings.length ? 'No data is known' : 'No data in this time range',
+    });
+    const link = h('a', { href: write({ path: ['query'], time, options: { q: query } }) }, 'Open in Query');
+    replace(
+      this.notes,
+      warnings.slice(0, 1).map(warning => h('p', { class: 'warm' }, sentence(plainWarning(warning)))),
+      h('p', {}, others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `, link),
+    );
+    this.drawn = key;
+  }
+}
+
+/**
+ * @param {Labels} labels
+ * @param {Series[]} all
+ * @returns {string} the values of the labels, without a namespace or a node that all series share
+ */
+function nameOf({ __name__, ...labels }, all) {
+  /** @param {string} name */
+  const isShared = name =>
+    ['namespace', 'node'].includes(name) && all.every(({ metric }) => metric[name] === labels[name]);
+  const own = Object.keys(labels).filter(name => !isShared(name));
+  return (own.length ? own : Object.keys(labels)).map(name => labels[name]).join(' ') || __name__ || 'value';
+}

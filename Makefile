@@ -58,7 +58,7 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help compile build demo try lint test test-race test-smoke test-race-rest test-fleet test-long test-release test-cluster \
+.PHONY: help compile build demo try lint lint-page test test-race test-smoke test-race-rest test-fleet test-long test-release test-cluster \
 	soak test-outages test-scale test-random test-fuzz test-reproducible bench microbench cluster images release push reference generate clean
 
 help: ## print this
@@ -99,6 +99,9 @@ cluster: ## run a real Kubernetes cluster with Rollcall on this machine, as root
 
 lint: ## check format and code with golangci-lint; the first time it compiles for minutes
 	$(GOLANGCI_LINT) run ./...; status=$$?; cd e2e/cluster && $(GOLANGCI_LINT) run ./... && exit $$status
+
+lint-page: ## check the format, style and types of the page's JavaScript; needs the tools of .ci/install
+	pkg/web/check/run
 
 # Most tests wait, so more run at a time than there are cores. The slowest package starts first.
 test: compile ## run the short tests

@@ -49,8 +49,8 @@ func TestLocalSilence(t *testing.T) {
 		"never a sample, newest":         {0, "latest=true", 200, never},
 		"never a sample, not permitted":  {0, "window=15m&partial=deny", 503, never},
 		"none in the window":             {time.Hour, "window=15m", 200, `"outcome":"no_samples","elapsedMs":0,"ageSeconds":3607,"error":"no kubelet"}]}`},
-		"some in the window":             {10 * time.Minute, "window=15m", 200, `"complete":true,"missing":[],"behind":[{"node":"node-1","outcome":"stale","elapsedMs":0,"ageSeconds":607,"error":"no kubelet"}]}`},
-		"some in the window, all wanted": {10 * time.Minute, "window=15m&partial=deny", 200, `"behind":[{"node":"node-1","outcome":"stale","elapsedMs":0,"ageSeconds":607,"error":"no kubelet"}]}`},
+		"some in the window":             {10 * time.Minute, "window=15m", 200, `"complete":true,"missing":[],"behind":[{"node":"node-1","outcome":"stale","elapsedMs":0,"ageSeconds":607,"error":"no kubelet"}],"gapPeriods":[{"from":946770615,"to":946771208}]}`},
+		"some in the window, all wanted": {10 * time.Minute, "window=15m&partial=deny", 200, `"behind":[{"node":"node-1","outcome":"stale","elapsedMs":0,"ageSeconds":607,"error":"no kubelet"}],"gapPeriods":[{"from":946770615,"to":946771208}]}`},
 		"one or two slots":               {30 * time.Second, "window=15m", 200, complete},
 		"a window before":                {10 * time.Minute, "window=15m&end=946684800", 200, complete},
 	} {

@@ -62,7 +62,7 @@ func warmUp(halfTime float64) shape {
 func TestNoFalseAlarm(t *testing.T) {
 	for name, tt := range map[string]struct {
 		shape shape
-		// from is the end of the first cycle, in hours. Its rise is the same as that of a leak.
+		// from is the hour at which the first rise has visibly ended. Until then, it is the same as a leak.
 		from float64
 	}{
 		"steady near the limit":   {shape: func(float64) float64 { return 480 }},
@@ -76,7 +76,7 @@ func TestNoFalseAlarm(t *testing.T) {
 		"warm-up of 30 minutes":   {shape: warmUp(0.5)},
 		"warm-up of 45 minutes":   {shape: warmUp(0.75)},
 		"a cache that fills up":   {shape: func(hours float64) float64 { return 100 + 60*math.Log1p(12*hours) }},
-		"a daily cycle":           {shape: func(hours float64) float64 { return 340 - 140*math.Cos(2*math.Pi*hours/24) }, from: 24},
+		"a daily cycle":           {shape: func(hours float64) float64 { return 340 - 140*math.Cos(2*math.Pi*hours/24) }, from: 13},
 		"usage that is declining": {shape: func(hours float64) float64 { return 480 - 5*hours }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -36,8 +36,14 @@ type slotStats struct {
 	use usage.Use
 }
 
-// slotStep returns the step of a piece. An agent of 52dc209 needs a multiple of the resolution.
-func (r *Request) slotStep() int64 { return ((minBucket-1)/r.Resolution + 1) * r.Resolution }
+// slotStep returns the step of a piece. It does not depend on the current resolution, so that the past stays the same,
+// unless an agent of 52dc209 needs a multiple of that.
+func (m *merger) slotStep() int64 {
+	if !m.hasReleased {
+		return minBucket
+	}
+	return ((minBucket-1)/m.Resolution + 1) * m.Resolution
+}
 
 // findPeaks replaces the statistics of the groups' buckets with those of their slots, and reports whether it has.
 func (m *merger) findPeaks(run Runner) (bool, error) {
@@ -50,6 +56,9 @@ func (m *merger) findPeaks(run Runner) (bool, error) {
 		piece := *m.Request
 		piece.Period, piece.End = p, p.To-1
 		piece.Step, piece.Max = m.slotStep(), false
+		if !m.hasReleased {
+			piece.Resolution = minBucket // A step must be a multiple of it.
+		}
 		parts := merger{Request: &piece, reserve: m.reserve, open: map[key]*summary{}}
 		err := run(&Operation{Request: piece}, nodes, parts.add)
 		if errors.Is(err, ErrNoTime) {

@@ -56,7 +56,7 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 	ranking := &Ranking{Result: Result{Total: m.total}, request: &r}
 	ranking.best, _ = r.best(m.ranked)
 	if exact {
-		ranking.PeakStep = r.slotStep()
+		ranking.PeakStep = m.slotStep()
 	} else if r.Of.grouped() {
 		ranking.PeakStep = r.buckets().width
 	}
@@ -87,6 +87,8 @@ type merger struct {
 	// senders has the nodes that have samples of groups, unless it is nil. slotValues counts their values in single slots.
 	senders    map[string]bool
 	slotValues int64
+	// hasReleased is set if an agent of 52dc209 has sent a record.
+	hasReleased bool
 }
 
 func (m *merger) add(node string, record []byte) error {
@@ -94,6 +96,7 @@ func (m *merger) add(node string, record []byte) error {
 	if err != nil {
 		return err
 	}
+	m.hasReleased = m.hasReleased || !(&decoder{rest: record}).skip(weightedMark)
 	if s.name == "" {
 		m.total += s.current
 		m.sum.merge(s, false)

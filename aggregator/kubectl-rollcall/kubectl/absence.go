@@ -19,27 +19,27 @@ func (o *options) showPeriod(ctx context.Context, p *period, build builder) erro
 		if err != nil && !notFound(err) && !isAbsent(err) {
 			return nil, err
 		}
-		oldest, now := readOldest(ctx, c, r), o.now()
+		now := o.now()
+		retention, unknown := c.Get(ctx, "retention", nil)
 		switch {
-		case !p.startsBefore(oldest, now):
+		case unknown != nil && err == nil: // An earlier release lacks that route, and a tenant may be refused.
+			return withKnownSince(r, *p, now), nil
+		case unknown != nil || !p.startsBefore(retention.Oldest, now):
 			return r, err
 		case err != nil:
-			return nil, fmt.Errorf("%w (the history begins at %s)", err, moment(oldest, now.Location()))
+			return nil, fmt.Errorf("%w (the history begins at %s)", err, moment(retention.Oldest, now.Location()))
 		}
-		return remarked{r, historyBegins(oldest, now)}, nil
+		return remarked{r, historyBegins(retention.Oldest, now)}, nil
 	})
 }
 
-// readOldest returns the beginning of the history in Unix seconds, or 0 if it is unknown. r may be nil.
-func readOldest(ctx context.Context, c *client.Client, r report) int64 {
-	if retention, err := c.Get(ctx, "retention", nil); err == nil {
-		return retention.Oldest
+// withKnownSince adds a remark to a report whose period starts before the aggregator's record of nodes.
+func withKnownSince(r report, p period, now time.Time) report {
+	covered, ok := r.(interface{ knownSince() int64 })
+	if !ok || !p.startsBefore(covered.knownSince(), now) {
+		return r
 	}
-	// An earlier release lacks that route, and a tenant may be refused.
-	if covered, ok := r.(interface{ knownSince() int64 }); ok {
-		return covered.knownSince()
-	}
-	return 0
+	return remarked{r, "The record of nodes begins at " + moment(covered.knownSince(), now.Location()) + ". Earlier data may be missing."}
 }
 
 func (v verdict) knownSince() int64 { return v.KnownSince }

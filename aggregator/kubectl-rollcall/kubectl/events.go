@@ -3,7 +3,9 @@ package kubectl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -84,13 +86,13 @@ func (o *options) listEvents(ctx context.Context, c *client.Client, p period, ob
 		})
 	}
 	switch {
-	case f.kind == state.KindJob || f.kind == state.KindReplicaSet:
-		return remarked{r, "The events of its pods are not listed. Name its top-level owner or a pod, and set the namespace with -n."}, nil
+	case f.kind != "" && f.kind != state.KindClaim && f.kind != state.KindAutoscaler && namesake == "":
+		return remarked{r, "If it has pods, their events are not listed. Name its top-level owner or a pod, and set the namespace with -n."}, nil
 	case len(r.Events) > 0:
 		return r, nil
 	case namesake != "":
 		return remarked{r, "An object of another kind has events. See --for " + namesake}, nil
-	case object != "" && f.namespace != o.selectedNamespace(all):
+	case f.parameter != "" && f.namespace != o.selectedNamespace(all):
 		return remarked{r, "Only the namespace " + f.namespace + " was searched. Select another with -n."}, nil
 	}
 	return checkNamespace(ctx, c, f.namespace, r), nil
@@ -130,7 +132,8 @@ func (o *options) parseEventFilter(ctx context.Context, c *client.Client, p peri
 	isWorkload := slices.Contains([]state.Kind{"Deployment", "StatefulSet", "DaemonSet", "CronJob"}, object.Kind)
 	if !isWorkload && !all && object.Kind != state.KindPod {
 		kinds, err := workloadKinds(ctx, c, namespace, object.Name, p)
-		if err != nil && f.namespace != "" { // The context's namespace may be one that the user may not see.
+		// The context's namespace may be one that the user may not see.
+		if e, ok := errors.AsType[*client.Error](err); err != nil && (!ok || e.Status != http.StatusForbidden || f.namespace != "") {
 			return f, err
 		}
 		isWorkload = slices.ContainsFunc(kinds, func(kind state.Kind) bool { return strings.EqualFold(string(kind), string(object.Kind)) })

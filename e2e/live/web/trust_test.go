@@ -17,7 +17,7 @@ func testAbsence(b *tab, s *story) {
 	}
 
 	visit(b, s.page+"/#/ns/nope")
-	b.shows("#problems", "has no pods. Check its name.")
+	b.shows("#problems", "has no pods now", "check its name")
 
 	visit(b, s.page+"/#/query?q=no_such_metric")
 	await(b, status, "partial")

@@ -76,7 +76,9 @@ export class AlertHistory {
 
   async update() {
     const steps = stepsOf(this.page.state.time, points);
-    if (this.off || this.source !== 'recorded' || steps.last === this.last) return;
+    if (this.off) return;
+    // The selection may have changed, even if the alerts have not.
+    if (this.source !== 'recorded' || steps.last === this.last) return this.draw();
     this.steps = steps;
     try {
       await this.fetch();

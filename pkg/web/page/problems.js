@@ -218,4 +218,8 @@ const soft = content => h('p', { class: 'soft' }, content);
 
 /** @param {string} [namespace] */
 export const noPodsIn = namespace =>
-  h('p', { class: 'warm' }, `The namespace ${namespace} has no pods. Check its name.`);
+  h(
+    'p',
+    { class: 'warm' },
+    `The namespace ${namespace} has no pods now. If it had none in this time range either, check its name.`,
+  );

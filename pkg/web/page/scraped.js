@@ -1,6 +1,6 @@
 // @ts-check
 // Links from a workload to the metrics that its pods serve.
-import { now, ownFailure, scrapes } from './api.js';
+import { APIError, ConnectionError, now, ownFailure, scrapes } from './api.js';
 import { h, replace } from './dom.js';
 import { equals, literal, oneOf } from './promql.js';
 import { write } from './state.js';
@@ -49,6 +49,7 @@ export class ScrapedLinks {
     try {
       await this.load(pods);
     } catch (error) {
+      this.isLoaded = error instanceof APIError && !error.isTransient && !(error instanceof ConnectionError);
       replace(
         this.element,
         h('span', { class: 'bad' }, `The query for scraped metrics failed: ${ownFailure(error).message}`),
@@ -61,6 +62,7 @@ export class ScrapedLinks {
   async load(pods) {
     const inNamespace = equals('namespace', this.namespace);
     const jobs = await this.values('job', `up{${inNamespace}, ${oneOf('pod', pods)}}`);
+    this.element.hidden = true;
     if (!jobs.length) return;
     const ofJobs = `${inNamespace}, ${oneOf('job', jobs)}`;
     const all = await this.values('__name__', `{${ofJobs}, ${oneOf('pod', pods)}}`);

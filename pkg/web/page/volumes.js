@@ -165,8 +165,7 @@ export class Volumes {
     this.table.show(volumes, { title, note: notes.filter(Boolean).join(' ') });
     const [lacking] = coverage.uncollected ?? [];
     this.show(
-      lacking &&
-        h('p', { class: 'soft' }, `Volumes of the source ${lacking.source} are missing: ${lacking.why}.`),
+      lacking && h('p', { class: 'soft' }, `Volumes of the source ${lacking.source} are missing: ${lacking.why}.`),
     );
   }
 

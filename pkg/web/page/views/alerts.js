@@ -1,7 +1,7 @@
 // @ts-check
 // The alerts of a namespace or the cluster, with their charts, history, silences and rules.
 import { AlertHistory } from '../alerthistory.js';
-import { APIError } from '../api.js';
+import { APIError, ownFailure } from '../api.js';
 import { kubectl } from '../commands.js';
 import { h, replace, sentence } from '../dom.js';
 import { AlertChart } from '../evidence.js';
@@ -139,7 +139,7 @@ export class AlertsView {
     this.showStatus(rules.loadErrors?.length ?? 0);
     this.showAlerts(data.alerts, data.total ?? 0, silences);
     this.showRules(rules.loadErrors ?? [], warnings);
-    if (this.namespace && !data.total) await this.checkNamespace(this.namespace);
+    if (this.namespace && !data.total) await this.checkNamespace(this.namespace).catch(ownFailure);
   }
 
   /** @param {string} namespace */

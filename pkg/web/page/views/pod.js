@@ -54,7 +54,7 @@ export class PodView {
     this.network = new Chart(page, 'Network', bytesPerSecond);
     this.collected = ofPod(page, namespace, name);
     this.problems = new Problems(page, { namespace, pod: name });
-    this.alerts = new AlertHistory(page, { namespace }, { about: 'this pod or its volumes',
+    this.alerts = new AlertHistory(page, { namespace }, { about: 'this pod, or any volumes below,',
       belongs: labels => labels.pod === name || this.volumes.volumes.some(volume => volume.name === labels.persistentvolumeclaim) });
     this.volumes = new Volumes(page, { namespace });
     this.growth = new MemoryGrowth(page);

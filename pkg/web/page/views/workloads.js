@@ -58,8 +58,11 @@ export class WorkloadQuery {
   async next() {
     const { start, seconds } = this.page.state.time;
     if (this.fetchedAt > (start ? 0 : now() - seconds / 100) && !this.retry.due) return null;
+    const { parameters } = this;
     /** @type {Schemas['Workloads']} */
-    const response = await this.page.get(this.path, this.parameters);
+    const response = await this.page.get(this.path, parameters);
+    // The user may have changed the option meanwhile, which has started another query.
+    if (parameters.lowerLimits !== this.parameters.lowerLimits) return null;
     this.fetchedAt = now();
     this.retry.after(response.coverage);
     return response;

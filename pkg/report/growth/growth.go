@@ -32,8 +32,9 @@ const (
 	reach = 3
 	// horizon is the most seconds for which it may lie ahead in any case.
 	horizon = 12 * hour
-	// warmUpTime is the start of a series that its second window omits, in seconds.
-	warmUpTime = hour / 2
+	// warmUpTime is the start of a series that may be a warm-up, and leastAfterWarmUp the time that must follow it.
+	// Both are in seconds.
+	warmUpTime, leastAfterWarmUp = hour / 2, 3 * hour
 )
 
 // A Point is the lowest usage in the [Step] that ends at a time, in Unix seconds.
@@ -71,6 +72,19 @@ func (g Growth) Urgent(now int64) bool {
 // Find returns the growth of a series whose points are sorted by time, or nil. A rise below least does not count.
 // limit is 0 if there is none.
 func Find(points []Point, least, limit float64) *Growth {
+	g := findInWindows(points, least, limit)
+	if g != nil || len(points) == 0 {
+		return g
+	}
+	// A series as long as the history may have begun earlier, so its start is no warm-up.
+	length := points[len(points)-1].Time - points[0].Time
+	if length < warmUpTime+leastAfterWarmUp || length > History-hour {
+		return nil
+	}
+	return findInWindows(points[indexAt(points, points[0].Time+warmUpTime):], least, limit)
+}
+
+func findInWindows(points []Point, least, limit float64) *Growth {
 	least = max(least, margin*largestFall(points))
 	for _, window := range windows(points) {
 		perSecond := steadyRate(points[window:], least)
@@ -86,8 +100,8 @@ func Find(points []Point, least, limit float64) *Growth {
 	return nil
 }
 
-// windows returns the index of the first point of each window, longest first. The first is the whole series, and the
-// second omits a warm-up. Each other one follows a time of its own length.
+// windows returns the index of the first point of each window, longest first. The first is the whole series. Each
+// other one follows a time of its own length.
 func windows(points []Point) (starts []int) {
 	if len(points) == 0 {
 		return nil
@@ -96,9 +110,6 @@ func windows(points []Point) (starts []int) {
 	length := end - points[0].Time
 	if length >= shortestWindow {
 		starts = append(starts, 0)
-	}
-	if length >= warmUpTime+3*hour {
-		starts = append(starts, indexAt(points, points[0].Time+warmUpTime))
 	}
 	for _, seconds := range []int64{11 * hour, 6 * hour, 3 * hour, 3 * hour / 2} {
 		if 2*seconds <= length {
@@ -116,9 +127,13 @@ func indexAt(points []Point, t int64) int {
 
 func byValue(a, b Point) int { return cmp.Compare(a.Value, b.Value) }
 
-// largestFall returns the largest difference between a value and a later one, apart from brief peaks.
+// largestFall returns the largest difference between a value and a later one, apart from brief peaks. A peak at the
+// start may have been long, as that of a daily reset is.
 func largestFall(points []Point) (fall float64) {
-	var highest float64
+	if len(points) == 0 {
+		return 0
+	}
+	highest := points[0].Value
 	for i := range len(points) - briefPeak + 1 {
 		lowest := slices.MinFunc(points[i:i+briefPeak], byValue).Value
 		highest = max(highest, lowest)
@@ -157,6 +172,11 @@ func steadyRate(window []Point, least float64) float64 {
 	if slices.MinFunc(tail, byValue).Value-minima[parts-1] < mean/unevenness*float64(tail[0].Time-starts[parts-1]) {
 		return 0
 	}
+	// Or it may have jumped or run away, which the rate of the window would hide.
+	newest := window[max(0, len(window)-briefPeak):]
+	if slices.MinFunc(newest, byValue).Value-minima[parts-1] > least+mean*unevenness*float64(max(0, newest[0].Time-starts[parts-1])) {
+		return 0
+	}
 	return max(0, slope(window))
 }
 
@@ -176,7 +196,7 @@ func slope(points []Point) float64 {
 
 // isNew reports whether the rise in a window neither repeats an earlier one, nor ends a faster one.
 func isNew(before, window []Point, perSecond, least float64) bool {
-	if len(before) == 0 || before[len(before)-1].Time < before[0].Time+warmUpTime {
+	if len(before) == 0 {
 		return true
 	}
 	first, last := window[0], window[len(window)-1]

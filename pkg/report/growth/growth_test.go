@@ -95,11 +95,12 @@ func TestLeakIsFoundBeforeTheLimit(t *testing.T) {
 		// full is the hour at which the leak reaches the limit.
 		full, perHour float64
 	}{
-		"fast":            {func(hours float64) float64 { return 140 + 117*hours }, 3.18, 117},
-		"slow":            {func(hours float64) float64 { return 200 + 8*hours }, 39, 8},
-		"after a warm-up": {func(hours float64) float64 { return 200*min(4*hours, 1) + 50*hours }, 6.24, 50},
-		"after a day":     {func(hours float64) float64 { return 200 + 60*max(0, hours-25) }, 30.2, 60},
-		"under teeth":     {func(hours float64) float64 { return 100 + 80*hours + 600*math.Mod(hours, 0.05) }, 5.15, 80},
+		"fast":               {func(hours float64) float64 { return 140 + 117*hours }, 3.18, 117},
+		"slow":               {func(hours float64) float64 { return 200 + 8*hours }, 39, 8},
+		"after a warm-up":    {func(hours float64) float64 { return 200*min(4*hours, 1) + 50*hours }, 6.24, 50},
+		"after a day":        {func(hours float64) float64 { return 200 + 60*max(0, hours-25) }, 30.2, 60},
+		"after a high start": {func(hours float64) float64 { return 150 + 60*hours + 300*math.Floor(min(1, 1/(3*hours))) }, 6.03, 60},
+		"under teeth":        {func(hours float64) float64 { return 100 + 80*hours + 600*math.Mod(hours, 0.05) }, 5.15, 80},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(20) {
@@ -113,6 +114,24 @@ func TestLeakIsFoundBeforeTheLimit(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestRunawayDoesNotGetTheEarlierRate(t *testing.T) {
+	runaway := func(hours float64) float64 { return 100 + 5*hours + 250*max(0, hours-24) }
+	for minutes := 20; minutes <= 120; minutes += 2 {
+		points := sample(runaway, 24+float64(minutes)/60)
+		g := Find(points[indexAt(points, points[len(points)-1].Time-History):], least, 1024)
+		if g == nil && minutes >= 90 || g != nil && g.PerHour < 200 {
+			t.Errorf("after %d minutes: got %+v, want 255 an hour", minutes, g)
+		}
+	}
+}
+
+func TestDailyResetIsNoLeak(t *testing.T) {
+	points := sample(func(hours float64) float64 { return 100 + 15*math.Mod(hours-0.001, 24) }, 72)
+	if at, g := firstAlarm(points, 24.1); g != nil {
+		t.Errorf("an alarm after %.1f h: %+v", at, g)
 	}
 }
 

@@ -53,7 +53,7 @@ type Requested struct {
 // A Sum covers all workloads of a result.
 type Sum struct {
 	Requested
-	// Allocatable is that of the current nodes. It is set only for the whole cluster, if the caller may see nodes.
+	// Allocatable is that of the current nodes. It is set only for the whole cluster and a period that ends now, if the caller may see nodes.
 	Allocatable Amounts `json:"allocatable,omitzero"`
 }
 

@@ -2,6 +2,7 @@
 // The steady growth of memory and volumes, and when it reaches a limit.
 import { node as agent, now, ownFailure } from './api.js';
 import { Pace } from './ranking.js';
+import { here } from './state.js';
 import { failedPart } from './status.js';
 import { brief, bytes, day, moment } from './units.js';
 
@@ -27,8 +28,10 @@ export function estimate(time) {
  * @returns {string} a phrase such as "grows by 117 MiB an hour, and reaches its limit at about 19:00"
  */
 export function growsBy({ perHour, fullAt }) {
-  const limit = fullAt ? `, and reaches its limit at about ${estimate(fullAt)}` : '';
-  return `grows by ${brief(bytes, perHour)} an hour${limit}`;
+  const isPast = (here().time.end ?? Infinity) < now() - 600;
+  const [grows, reaches] = isPast ? ['grew', 'would have reached'] : ['grows', 'reaches'];
+  const limit = fullAt ? `, and ${reaches} its limit at about ${estimate(fullAt)}` : '';
+  return `${grows} by ${brief(bytes, perHour)} an hour${limit}`;
 }
 
 /** MemoryGrowth caches which containers of some pods grow at the end of the page's time range. */

@@ -105,8 +105,9 @@ export class Problems {
     const { end = Infinity } = this.page.state.time;
     const isPast = end < now() - recent;
     const listed = response?.problems.filter(({ since = Infinity }) => !isPast || since <= end) ?? [];
-    // Without a problem, the list is worth a line only for the present of a namespace or the cluster.
-    const isOptional = (isPast && !response?.noPods) || Object.keys(this.object).length > 0;
+    // Without a problem, the list of an object is worth a line only if some checks could not be made.
+    const isOfObject = Object.keys(this.object).length > 0;
+    const isOptional = isPast ? !response?.noPods : isOfObject && !response?.unchecked;
     this.element.hidden = this.off || (isOptional && !listed.length && !failure);
     replace(
       this.element,

@@ -74,7 +74,8 @@ export class QueryChart {
       warnings.slice(0, 1).map(warning => h('p', { class: 'warm' }, sentence(plainWarning(warning)))),
       h('p', {}, others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `, link),
     );
-    this.drawn = key;
+    // Missing nodes may return, whereas a source that was off stays so for that time.
+    this.drawn = warnings.every(warning => warning.includes('lacks series of source')) ? key : '';
   }
 }
 

@@ -46,6 +46,7 @@ function decode(part) {
   }
 }
 
+/** @returns {Time} */
 function readTime(range, start, end, at) {
   if (start > 0 && end > start && end <= latest) return { start, end, seconds: end - start, ...at >= start && at <= end && { at } };
   const seconds = readDuration(range ?? '');

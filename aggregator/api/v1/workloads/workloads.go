@@ -25,6 +25,9 @@ const maxContainers = 10_000
 // with its part of the response, per running pod, and per pod with a CPU limit.
 const revisionBytes, containerBytes, podBytes, limitedBytes = 1 << 10, 2 << 10, 32, 128
 
+// sameNodes is the time for which the current nodes count as those at the end of a period.
+const sameNodes = 5 * time.Minute
+
 // Select implements [apiv1.Workloads].
 func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.WorkloadResult, error) {
 	if err := s.check(ctx, q.Namespace); err != nil {
@@ -66,7 +69,8 @@ func (s *Source) Select(ctx context.Context, q apiv1.WorkloadRequest) (*apiv1.Wo
 		}
 		return m.seenLater, err
 	})
-	if err == nil && q.Namespace == "" && nodes.visible {
+	endsNow := q.To >= time.Now().Add(-sameNodes).Unix()
+	if err == nil && q.Namespace == "" && nodes.visible && endsNow {
 		result.Sum.Allocatable = nodes.total
 	}
 	return result, err

@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"math"
 	"net/http"
 	"regexp"
 	"slices"
@@ -82,10 +83,12 @@ func testVolume(b *tab, s *story) {
 func testLeak(b *tab, s *story) {
 	leak := s.incident("leak")
 	u := visit(b, s.page)
-	b.shows("#problems li[data-type=memory_leak]", leak.Workload.Name, "grows by 97", "at about")
+	b.shows("#problems li[data-type=memory_leak]", leak.Workload.Name, "at about")
+	b.growsBy("#problems li[data-type=memory_leak]", 230*time.Minute)
 
 	u.follow("#problems li[data-type=oom_kill] a", leak.Pod)
-	b.shows("#growth", "grows by 11", "MiB an hour, and reaches its limit at about")
+	b.shows("#growth", "reaches its limit at about")
+	b.growsBy("#growth", 190*time.Minute)
 	b.shows("#problems", "OOM kill")
 	b.shows(".commands", "logs "+leak.Pod+" -c cart --previous", "describe pod "+leak.Pod)
 
@@ -97,6 +100,17 @@ func testLeak(b *tab, s *story) {
 		}
 	}
 	b.shows("main", "an hour, and reaches its limit at about")
+}
+
+// growsBy checks the estimated rate of a pod of cart, which leaks 372 MiB in a cycle. Its memory also has noise.
+func (b *tab) growsBy(selector string, cycle time.Duration) {
+	b.t.Helper()
+	_, shown, _ := strings.Cut(eval[string](b, text(selector)), "grows by ")
+	var got float64
+	_, err := fmt.Sscanf(shown, "%f MiB an hour", &got)
+	if want := 372 / cycle.Hours(); err != nil || math.Abs(got-want) > want/20 {
+		b.t.Errorf("%s says that the memory grows by %q, want %.0f MiB an hour", selector, shown, want)
+	}
 }
 
 func testWaste(b *tab, s *story) {

@@ -73,16 +73,22 @@ func (g Growth) Urgent(now int64) bool {
 // limit is 0 if there is none.
 func Find(points []Point, least, limit float64) *Growth {
 	g := findInWindows(points, least, limit)
-	if g != nil || len(points) == 0 {
+	if g != nil || span(points) < warmUpTime+leastAfterWarmUp || mayBeTruncated(points) {
 		return g
-	}
-	// A series as long as the history may have begun earlier, so its start is no warm-up.
-	length := points[len(points)-1].Time - points[0].Time
-	if length < warmUpTime+leastAfterWarmUp || length > History-hour {
-		return nil
 	}
 	return findInWindows(points[indexAt(points, points[0].Time+warmUpTime):], least, limit)
 }
+
+// span returns the seconds from the first point to the last.
+func span(points []Point) int64 {
+	if len(points) == 0 {
+		return 0
+	}
+	return points[len(points)-1].Time - points[0].Time
+}
+
+// mayBeTruncated reports whether a series is about as long as the history, and so may have begun earlier.
+func mayBeTruncated(points []Point) bool { return span(points) > History-hour }
 
 func findInWindows(points []Point, least, limit float64) *Growth {
 	least = max(least, margin*largestFall(points))
@@ -128,16 +134,16 @@ func indexAt(points []Point, t int64) int {
 func byValue(a, b Point) int { return cmp.Compare(a.Value, b.Value) }
 
 // largestFall returns the largest difference between a value and a later one, apart from brief peaks. A peak at the
-// start may have been long, as that of a daily reset is.
+// start of a truncated series may have been long, as that of a daily reset is.
 func largestFall(points []Point) (fall float64) {
-	if len(points) == 0 {
-		return 0
+	var highest float64
+	if mayBeTruncated(points) {
+		highest = points[0].Value
 	}
-	highest := points[0].Value
 	for i := range len(points) - briefPeak + 1 {
-		lowest := slices.MinFunc(points[i:i+briefPeak], byValue).Value
-		highest = max(highest, lowest)
-		fall = max(fall, highest-lowest)
+		value := lowest(points[i : i+briefPeak])
+		highest = max(highest, value)
+		fall = max(fall, highest-value)
 	}
 	return fall
 }
@@ -155,11 +161,14 @@ func steadyRate(window []Point, least float64) float64 {
 		if len(part) == 0 {
 			return 0
 		}
-		minima[i], starts[i] = slices.MinFunc(part, byValue).Value, part[0].Time
+		minima[i], starts[i] = lowest(part), part[0].Time
 	}
 	rate := func(from, to int) float64 { return (minima[to] - minima[from]) / float64(starts[to]-starts[from]) }
 	mean, half := rate(0, parts-1), indexAt(window, starts[parts/2])
-	if mean <= 0 || minima[parts-1]-minima[0] < least || slope(window[half:]) < slowdown*slope(window[:half]) {
+	if mean <= 0 || minima[parts-1]-minima[0] < least {
+		return 0
+	}
+	if earlier, later := slope(window[:half]), slope(window[half:]); later < slowdown*earlier || later > unevenness*earlier {
 		return 0
 	}
 	for i := range parts - 1 {
@@ -167,31 +176,42 @@ func steadyRate(window []Point, least float64) float64 {
 			return 0
 		}
 	}
-	// The minimum of a rising part is at its start, so the last part may have levelled off.
-	tail := window[max(indexAt(window, starts[parts-1]), len(window)-max(2, len(window)/parts/4)):]
-	if slices.MinFunc(tail, byValue).Value-minima[parts-1] < mean/unevenness*float64(tail[0].Time-starts[parts-1]) {
-		return 0
-	}
-	// Or it may have jumped or run away, which the rate of the window would hide.
-	newest := window[max(0, len(window)-briefPeak):]
-	if slices.MinFunc(newest, byValue).Value-minima[parts-1] > least+mean*unevenness*float64(max(0, newest[0].Time-starts[parts-1])) {
+	// The minimum of a rising part is at its start, so the minima do not show how the last part ends.
+	if last := window[indexAt(window, starts[parts-1]):]; levelsOff(last, mean) || runsAway(last, mean, least) {
 		return 0
 	}
 	return max(0, slope(window))
 }
 
-// slope returns the rise per second of the least-squares line through at least two points.
-func slope(points []Point) float64 {
-	var sumTime, sumValue, sumProduct, sumSquare float64
-	for _, p := range points {
-		t := float64(p.Time - points[0].Time)
-		sumTime += t
-		sumValue += p.Value
-		sumProduct += t * p.Value
-		sumSquare += t * t
+// levelsOff reports whether the last quarter of a part is far below the line of a rate per second.
+func levelsOff(part []Point, rate float64) bool {
+	tail := part[max(0, len(part)-max(2, len(part)/4)):]
+	return lowest(tail)-lowest(part) < rate/unevenness*float64(tail[0].Time-part[0].Time)
+}
+
+// runsAway reports whether a part ends far above the line of a rate per second, or rises far faster in its last hour.
+func runsAway(part []Point, rate, least float64) bool {
+	newest := part[max(0, len(part)-briefPeak):]
+	if lowest(newest)-lowest(part) > least+rate*unevenness*float64(newest[0].Time-part[0].Time) {
+		return true
 	}
-	n := float64(len(points))
-	return (n*sumProduct - sumTime*sumValue) / (n*sumSquare - sumTime*sumTime)
+	lastHour := part[indexAt(part, part[len(part)-1].Time-hour):]
+	return span(part) > hour && len(lastHour) > briefPeak && slope(lastHour) > max(rate*unevenness, least/hour)
+}
+
+func lowest(points []Point) float64 { return slices.MinFunc(points, byValue).Value }
+
+// slope returns the median rise per second between the points that are half a series apart. Unlike a least-squares line,
+// it ignores brief peaks. There must be at least two points.
+func slope(points []Point) float64 {
+	lag := len(points) / 2
+	rates := make([]float64, len(points)-lag)
+	for i := range rates {
+		from, to := points[i], points[i+lag]
+		rates[i] = (to.Value - from.Value) / float64(to.Time-from.Time)
+	}
+	slices.Sort(rates)
+	return rates[len(rates)/2]
 }
 
 // isNew reports whether the rise in a window neither repeats an earlier one, nor ends a faster one.

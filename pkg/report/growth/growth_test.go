@@ -28,11 +28,11 @@ func noisy(s shape, seed uint64) shape {
 // sample returns the points of some hours, from a sample every 15 s.
 func sample(s shape, hours float64) (points []Point) {
 	for end := int64(Step); end <= int64(hours*hour); end += Step {
-		lowest := math.Inf(1)
+		value := math.Inf(1)
 		for t := end - Step + 15; t <= end; t += 15 {
-			lowest = min(lowest, s(float64(t)/hour))
+			value = min(value, s(float64(t)/hour))
 		}
-		points = append(points, Point{end, lowest})
+		points = append(points, Point{end, value})
 	}
 	return points
 }
@@ -100,6 +100,7 @@ func TestLeakIsFoundBeforeTheLimit(t *testing.T) {
 		"after a warm-up":    {func(hours float64) float64 { return 200*min(4*hours, 1) + 50*hours }, 6.24, 50},
 		"after a day":        {func(hours float64) float64 { return 200 + 60*max(0, hours-25) }, 30.2, 60},
 		"after a high start": {func(hours float64) float64 { return 150 + 60*hours + 300*math.Floor(min(1, 1/(3*hours))) }, 6.03, 60},
+		"after a brief peak": {func(hours float64) float64 { return 140 + 117*hours + 300*math.Floor(min(1, 1/(8*hours))) }, 3.18, 117},
 		"under teeth":        {func(hours float64) float64 { return 100 + 80*hours + 600*math.Mod(hours, 0.05) }, 5.15, 80},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -125,6 +126,13 @@ func TestRunawayDoesNotGetTheEarlierRate(t *testing.T) {
 		if g == nil && minutes >= 90 || g != nil && g.PerHour < 200 {
 			t.Errorf("after %d minutes: got %+v, want 255 an hour", minutes, g)
 		}
+	}
+}
+
+func TestFasterGrowthDoesNotGetTheEarlierRate(t *testing.T) {
+	points := sample(func(hours float64) float64 { return 100 + 10*hours + 30*max(0, hours-24) }, 26)
+	if g := Find(points[indexAt(points, 2*hour):], least, limit); g == nil || g.PerHour < 30 {
+		t.Errorf("got %+v, want about 40 an hour", g)
 	}
 }
 

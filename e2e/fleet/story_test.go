@@ -67,8 +67,9 @@ func TestStory(t *testing.T) {
 	}
 	if want := []string{
 		"firing ContainerCrashLooping " + incidents["crash_loop"].Pod, "firing VolumeAlmostFull " + incidents["volume_full"].Claim,
-		"firing ContainerCPUThrottled " + incidents["throttled"].Pod, "firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
-		"firing DeploymentReplicasMissing mailer", "firing PodsUnschedulable ", "firing ScrapeTargetDown ", "firing Watchdog ",
+		"firing ContainerNearMemoryLimit " + incidents["near_limit"].Pod,
+		"firing DeploymentReplicasMissing mailer", "firing PodsUnschedulable ", "firing ScrapeTargetDown ",
+		"firing ContainerCPUThrottled " + incidents["throttled"].Pod, "firing Watchdog ",
 	}; !slices.Equal(firing, want) {
 		t.Errorf("the alerts are %q, want %q", firing, want)
 	}

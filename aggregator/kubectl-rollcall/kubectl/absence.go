@@ -35,7 +35,7 @@ func (o *options) showPeriod(ctx context.Context, p *period, build builder) erro
 
 // withKnownSince adds a remark to a report whose period starts before the aggregator's record of nodes.
 func withKnownSince(r report, p period, now time.Time) report {
-	covered, ok := r.(interface{ knownSince() int64 })
+	covered, ok := withoutRemarks(r).(interface{ knownSince() int64 })
 	if !ok || !p.startsBefore(covered.knownSince(), now) {
 		return r
 	}

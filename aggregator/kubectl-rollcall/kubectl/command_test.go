@@ -63,6 +63,7 @@ func TestGolden(t *testing.T) {
 		"volumes of no namespace":     "volumes -n nope",
 		"problems of no namespace":    "problems -n nope",
 		"events of no namespace":      "events -n nope",
+		"two remarks as JSON":         "events -n nope --for svc/web -o json",
 		"events of a claim":           "events --for pvc/data-0",
 		"events of another kind":      "events --for hpa/data-0",
 		"events before the history":   "events --at 2026-11-18T10:00",

@@ -85,17 +85,19 @@ func (o *options) listEvents(ctx context.Context, c *client.Client, p period, ob
 			return isOther
 		})
 	}
-	switch {
-	case f.kind != "" && f.kind != state.KindClaim && f.kind != state.KindAutoscaler && namesake == "":
-		return remarked{r, "If it has pods, their events are not listed. Name its top-level owner or a pod, and set the namespace with -n."}, nil
-	case len(r.Events) > 0:
-		return r, nil
-	case namesake != "":
-		return remarked{r, "An object of another kind has events. See --for " + namesake}, nil
-	case f.parameter != "" && f.namespace != o.selectedNamespace(all):
-		return remarked{r, "Only the namespace " + f.namespace + " was searched. Select another with -n."}, nil
+	var result report = r
+	if f.kind != "" && f.kind != state.KindClaim && f.kind != state.KindAutoscaler {
+		result = remarked{r, "If it has pods, their events are not listed. Name its top-level owner or a pod, and set the namespace with -n."}
 	}
-	return checkNamespace(ctx, c, f.namespace, r), nil
+	switch {
+	case len(r.Events) > 0:
+		return result, nil
+	case namesake != "":
+		return remarked{result, "An object of another kind has events. See --for " + namesake}, nil
+	case f.parameter != "" && f.namespace != o.selectedNamespace(all):
+		return remarked{result, "Only the namespace " + f.namespace + " was searched. Select another with -n."}, nil
+	}
+	return checkNamespace(ctx, c, f.namespace, result), nil
 }
 
 // An eventFilter selects the events of an object. The zero value selects all.

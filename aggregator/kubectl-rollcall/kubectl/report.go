@@ -36,6 +36,13 @@ type remarked struct {
 
 func (r remarked) remarks() []string { return append([]string{r.first}, r.report.remarks()...) }
 
+func withoutRemarks(r report) report {
+	if outer, ok := r.(remarked); ok {
+		return withoutRemarks(outer.report)
+	}
+	return r
+}
+
 // A builder queries the data of a report.
 type builder func(context.Context, *client.Client) (report, error)
 
@@ -55,9 +62,7 @@ func (o *options) print(r report) error {
 var unescaped = regexp.MustCompile(`[\x7f-\x{9f}]`)
 
 func (o *options) write(r report) (err error) {
-	if outer, ok := r.(remarked); ok {
-		r = outer.report
-	}
+	r = withoutRemarks(r)
 	var text []byte
 	switch o.output {
 	case "json", "yaml":

@@ -47,7 +47,7 @@ func newVolumes(o *options) *cobra.Command {
 				}
 				covered := coverage{history: resp.Coverage}
 				r := &volumeReport{VolumeList: apiv1.VolumeList{Volumes: resp.Volumes, Total: resp.Total}, verdict: covered.verdict(), coverage: covered, now: o.now()}
-				if resp.Total == 0 && node != "" {
+				if resp.Total == 0 && node != "" && namespace == "" {
 					return remarked{r, "Check the name of the node, and that it was running at that time."}, nil
 				}
 				if resp.Total == 0 {

@@ -36,10 +36,10 @@ type slotStats struct {
 	use usage.Use
 }
 
-// slotStep returns the step of a piece. It does not depend on the current resolution, so that the past stays the same,
-// unless an agent of 52dc209 needs a multiple of that.
+// slotStep returns the step of a piece. If possible, it does not depend on the current resolution, so that the past stays
+// the same. A slot of 20 s would not fill a bucket of 15 s, and an agent of 52dc209 needs a multiple of its resolution.
 func (m *merger) slotStep() int64 {
-	if !m.hasReleased {
+	if !m.hasReleased && (m.Resolution < minBucket || m.Resolution%minBucket == 0) {
 		return minBucket
 	}
 	return ((minBucket-1)/m.Resolution + 1) * m.Resolution
@@ -56,8 +56,8 @@ func (m *merger) findPeaks(run Runner) (bool, error) {
 		piece := *m.Request
 		piece.Period, piece.End = p, p.To-1
 		piece.Step, piece.Max = m.slotStep(), false
-		if !m.hasReleased {
-			piece.Resolution = minBucket // A step must be a multiple of it.
+		if piece.Step%piece.Resolution != 0 {
+			piece.Resolution = piece.Step // Only agents of 52dc209 use it.
 		}
 		parts := merger{Request: &piece, reserve: m.reserve, open: map[key]*summary{}}
 		err := run(&Operation{Request: piece}, nodes, parts.add)

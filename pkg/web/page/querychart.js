@@ -3,7 +3,7 @@
 import { ownFailure } from './api.js';
 import { Chart } from './chart.js';
 import { h, replace, sentence } from './dom.js';
-import { highest, readSteps, stepsOf } from './history.js';
+import { highest, Retry, readSteps, stepsOf } from './history.js';
 import { plainWarning } from './promql.js';
 import { write } from './state.js';
 import { count } from './units.js';
@@ -24,7 +24,7 @@ const colored = 6;
 
 /** A QueryChart reports below the chart what its result lacks, and why its query failed. */
 export class QueryChart {
-  /** The query and the last step of the complete result that is drawn. */
+  /** The query and the last step of the result that is drawn. */
   drawn = '';
   notes = h('div', { class: 'soft' });
 
@@ -35,6 +35,7 @@ export class QueryChart {
    */
   constructor(page, title, unit) {
     this.page = page;
+    this.retry = new Retry(page.state.time);
     this.chart = new Chart(page, title, unit);
     this.element = h('div', { class: 'querychart' }, this.chart.element, this.notes);
   }
@@ -44,7 +45,7 @@ export class QueryChart {
     const { time } = this.page.state;
     const steps = stepsOf(time, points);
     const key = `${steps.last} ${query}`;
-    if (key === this.drawn) return;
+    if (key === this.drawn && !this.retry.due) return;
     /** @type {Prometheus<{result: Series[]}>} */
     let response;
     try {
@@ -53,6 +54,7 @@ export class QueryChart {
     } catch (error) {
       const { message, isTransient } = ownFailure(error);
       replace(this.notes, h('p', { class: 'bad' }, `The query for this chart failed: ${message}`));
+      this.retry.after({ complete: true });
       this.drawn = isTransient ? '' : key;
       return;
     }
@@ -75,7 +77,8 @@ export class QueryChart {
       h('p', {}, others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `, link),
     );
     // Missing nodes may return, whereas a source that was off stays so for that time.
-    this.drawn = warnings.every(warning => warning.includes('lacks series of source')) ? key : '';
+    this.retry.after({ complete: warnings.every(warning => /lacks series of source|truncated/.test(warning)) });
+    this.drawn = key;
   }
 }
 

@@ -139,14 +139,18 @@ export class AlertsView {
     this.showStatus(rules.loadErrors?.length ?? 0);
     this.showAlerts(data.alerts, data.total ?? 0, silences);
     this.showRules(rules.loadErrors ?? [], warnings);
-    if (this.namespace && !data.total) await this.checkNamespace(this.namespace).catch(ownFailure);
+    if (this.namespace && !data.total) await this.checkNamespace(this.namespace);
   }
 
   /** @param {string} namespace */
   async checkNamespace(namespace) {
-    /** @type {Schemas['Problems']} */
-    const { noPods } = await this.page.get(`problem/${encodeURIComponent(namespace)}`, { limit: 1 });
-    if (noPods) this.lists.append(noPodsIn(namespace));
+    try {
+      /** @type {Schemas['Problems']} */
+      const { noPods } = await this.page.get(`problem/${encodeURIComponent(namespace)}`, { limit: 1 });
+      if (noPods) this.lists.append(noPodsIn(namespace));
+    } catch (error) {
+      this.lists.append(h('p', { class: 'soft' }, `The namespace could not be checked: ${ownFailure(error).message}`));
+    }
   }
 
   /** @returns {Promise<{silences: Silence[], alertmanager?: boolean}>} */

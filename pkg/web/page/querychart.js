@@ -77,7 +77,7 @@ export class QueryChart {
       h('p', {}, others.length > 0 && `Grey: ${count(others.length, 'smaller series', 'smaller series')}. `, link),
     );
     // Missing nodes may return, whereas a source that was off stays so for that time.
-    this.retry.after({ complete: warnings.every(warning => /lacks series of source|truncated/.test(warning)) });
+    this.retry.after({ complete: warnings.every(warning => /lacks series of source|due to limit/.test(warning)) });
     this.drawn = key;
   }
 }

@@ -212,7 +212,9 @@ aggregator:
   podLabels: {e: f}
   serviceAccount: {annotations: {g: h}}
   service: {annotations: {i: j}}
-metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
+metricsApi: {enabled: true, port: 10443, warnOnRemoval: false, service: {annotations: {m: o}}, apiService: {v1: true, annotations: {k: l}, takeOver: true}}
+ingress: {enabled: true, host: a.example.com, className: traefik, tlsSecret: my-certificate, annotations: {p: q}, unauthenticated: true}
+httpRoute: {enabled: true, host: b.example.com, parentRefs: [{name: public}], annotations: {r: s}, unauthenticated: true}
 dashboard: {enabled: true, replicas: 1, namespace: board, services: [scraper], serviceAccounts: [api]}
 prometheus: {enabled: true, podMonitor: {enabled: true, interval: 1m, sources: [cadvisor], additionalLabels: {release: prometheus}}}
 alerts:
@@ -252,6 +254,9 @@ var alone = map[string]string{
 	"metricsApi.apiService.create": "",
 }
 
+// required are the values without which the chart rejects everything.
+var required = []string{"metricsApi.apiService.takeOver", "ingress.host", "httpRoute.host", "httpRoute.parentRefs"}
+
 // TestValues checks that every value has an effect.
 func TestValues(t *testing.T) {
 	paths := map[string]bool{}
@@ -268,9 +273,9 @@ func TestValues(t *testing.T) {
 		paths[path] = true
 		value := in[key]
 		delete(in, key)
-		if path == "metricsApi.apiService.takeOver" {
+		if slices.Contains(required, path) {
 			if _, err := helm(t, text(t, changed)); err == nil {
-				t.Errorf("v1 is accepted without %s", path)
+				t.Errorf("the values are accepted without %s", path)
 			}
 		} else if reflect.DeepEqual(rendered(t, text(t, changed)), all) {
 			t.Errorf("%s has no effect", path)

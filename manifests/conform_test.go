@@ -79,7 +79,8 @@ func conform(t *testing.T, files ...string) error {
 	}
 	out, err := tool(t, nil, "kubeconform", append([]string{
 		"-strict", "-schema-location", dir + "/{{.ResourceKind}}{{.KindSuffix}}.json",
-		"-skip", "monitoring.coreos.com/v1/PodMonitor", // not Kubernetes'
+		// These are custom resources. The cluster tests check them.
+		"-skip", "monitoring.coreos.com/v1/PodMonitor,gateway.networking.k8s.io/v1/HTTPRoute",
 	}, files...)...)
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, out)

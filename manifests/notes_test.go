@@ -1,6 +1,7 @@
 package manifests
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -68,11 +69,45 @@ func TestNotesOnScraping(t *testing.T) {
 	}
 }
 
+// offered matches the values in a line of the list of features that are off.
+var offered = regexp.MustCompile(`(?m)^   \S.*  +([\w.]+=\w+(?:,[\w.]+=\w+)*)`)
+
+// The values that the notes offer are accepted, and each removes its feature from the list.
+func TestNotesOnFeaturesThatAreOff(t *testing.T) {
+	const withoutDefaults = "{states: {enabled: false}, sources: {proc: false}}"
+	lines := offered.FindAllStringSubmatch(notesFor(t, withoutDefaults), -1)
+	if len(lines) < 10 {
+		t.Fatalf("the notes list only %q", lines)
+	}
+	for _, line := range lines {
+		values := strings.NewReplacer("NAME", "receivers", "HOST", "example.com").Replace(line[1])
+		if strings.HasPrefix(values, "ingress") {
+			values += ",metricsApi.enabled=true"
+		}
+		if notes := notesFor(t, withoutDefaults, "--set", values); strings.Contains(notes, line[0]) {
+			t.Errorf("with %s, the notes still list %q", values, line[0])
+		}
+	}
+}
+
+func TestNotesOnAccess(t *testing.T) {
+	for values, want := range map[string]string{
+		"alerts: {secret: receivers}": "create secret generic receivers",
+		"{metricsApi: {enabled: true}, ingress: {enabled: true, host: example.com}}":                    "The page is at https://example.com",
+		"ingress: {enabled: true, host: example.com, unauthenticated: true}":                            "WARNING: https://example.com serves all data",
+		"httpRoute: {enabled: true, host: example.com, parentRefs: [{name: a}], unauthenticated: true}": "WARNING: https://example.com serves all data",
+	} {
+		if notes := notesFor(t, values); !strings.Contains(notes, want) {
+			t.Errorf("%s: want %q in\n%s", values, want, notes)
+		}
+	}
+}
+
 // notesFor returns the notes of an installation on one node.
-func notesFor(t *testing.T, values string) string {
+func notesFor(t *testing.T, values string, flags ...string) string {
 	t.Helper()
 	args := append([]string{"install", "rollcall", "chart", "--namespace", "rollcall", "--values", "-"}, connected(t, nil, empty(1))...)
-	out, err := tool(t, []byte(values), "helm", args...)
+	out, err := tool(t, []byte(values), "helm", append(args, flags...)...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -151,10 +151,15 @@ func (r release) images(t *testing.T) {
 	}
 }
 
-// chart compares what the chart and the install files install.
+// chart compares what the chart and the install files install, and renders each recipe.
 func (r release) chart(t *testing.T) {
 	r.installs(t, "install.yaml", "")
 	r.installs(t, "install-hand-over.yaml", switches["hand-over"])
+	for _, recipe := range recipes {
+		if _, err := tool(t, nil, "helm", "template", "rollcall", r.file("rollcall-[0-9]*.tgz"), "--values", r.file(recipe)); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // installs checks that a file has the objects of the chart with the given values.

@@ -284,6 +284,39 @@ metricsApi: &metricsApi
   # A ValidatingAdmissionPolicy that prints a warning when a command, such as helm uninstall,
   # removes metrics.k8s.io. It denies nothing.
   warnOnRemoval: true
+  service:
+    # Annotations of the Service rollcall-metrics-api.
+    annotations: {}
+
+# An Ingress for the page and the API, which require a Kubernetes token. See docs/ingress.md.
+ingress: &ingress
+  # Create the Ingress. It needs metricsApi.enabled.
+  enabled: false
+  # The host name, such as rollcall.example.com.
+  host: ""
+  # The IngressClass. The default is the cluster's.
+  className: ""
+  # The Secret with the host's certificate. The default is the controller's certificate.
+  tlsSecret: ""
+  # Annotations of the Ingress.
+  annotations: {}
+  # Forward to port 8000 instead, which serves all data to anyone. Set this only if your
+  # controller authenticates users.
+  unauthenticated: false
+
+# The same with the Gateway API, version 1.4 or later. See docs/ingress.md.
+httpRoute: &httpRoute
+  # Create an HTTPRoute and a BackendTLSPolicy. They need metricsApi.enabled.
+  enabled: false
+  # The host name, such as rollcall.example.com.
+  host: ""
+  # The Gateway and its HTTPS listener, such as [{name: public, namespace: gateways, sectionName: https}].
+  parentRefs: []
+  # Annotations of the HTTPRoute.
+  annotations: {}
+  # Forward to port 8000 instead, which serves all data to anyone. Set this only if your
+  # gateway authenticates users.
+  unauthenticated: false
 
 # The Kubernetes Dashboard's graphs, in place of its metrics scraper.
 dashboard: &dashboard
@@ -342,7 +375,7 @@ alerts: &alerts
   trustedNamespaces: []
   # Labels for all notifications, such as cluster: prod.
   labels: {}
-  # The URL at which people reach Rollcall's page, for links.
+  # The URL at which people reach Rollcall's page, for links. The default is that of ingress or httpRoute.
   externalURL: ""
 
 # Write every slot to a MariaDB or MySQL.
@@ -388,6 +421,8 @@ defaults:
   kubelet: *kubelet
   aggregator: *aggregator
   metricsApi: *metricsApi
+  ingress: *ingress
+  httpRoute: *httpRoute
   dashboard: *dashboard
   prometheus: *prometheus
   alerts: *alerts

@@ -23,7 +23,7 @@ lacked are missing too, so templates must accept nil for every key.
 {{- if kindIs "invalid" .Values.copies.count }}
   {{- $_ := set .Values.copies "count" 2 }}
 {{- end }}
-{{- /* The same holds for sources, states, agentless and scrape. */}}
+{{- /* The same holds for the following sections. */}}
 {{- $_ := set .Values "sources" (.Values.sources | default dict) }}
 {{- range $key, $default := dict "proc" true "host" false "kubeletMetrics" false }}
   {{- if kindIs "invalid" (index $.Values.sources $key) }}
@@ -34,8 +34,9 @@ lacked are missing too, so templates must accept nil for every key.
 {{- if kindIs "invalid" .Values.states.enabled }}
   {{- $_ := set .Values.states "enabled" true }}
 {{- end }}
-{{- $_ := set .Values "agentless" (.Values.agentless | default dict) }}
-{{- $_ := set .Values "scrape" (.Values.scrape | default dict) }}
+{{- range list "agentless" "scrape" "ingress" "httpRoute" }}
+  {{- $_ := set $.Values . (get $.Values . | default dict) }}
+{{- end }}
 {{- /* Each source of rules and each destination turns alerts on. */}}
 {{- $alerts := .Values.alerts | default dict }}
 {{- $_ := set $alerts "enabled" (or $alerts.enabled $alerts.secret $alerts.alertmanagers $alerts.rules $alerts.rulesConfigMap $alerts.prometheusRules | empty | not) }}

@@ -179,7 +179,7 @@ spec:
         {{- range $name, $value := $alerts.labels }}
         - {{ print "--alert-labels=" $name "=" $value | quote }}
         {{- end }}
-        {{- with $alerts.externalURL }}
+        {{- with include "rollcall.externalURL" . }}
         - {{ print "--external-url=" . | quote }}
         {{- end }}
         {{- end }}

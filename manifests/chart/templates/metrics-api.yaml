@@ -9,6 +9,10 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "rollcall.labels" (list . "aggregator") | nindent 4 }}
+  {{- with (.Values.metricsApi.service).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   # Only ready aggregators receive requests, so none fails during an update. An aggregator
   # connects to the agents before it becomes ready. Without any agent it is ready after 5 s,

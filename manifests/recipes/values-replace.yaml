@@ -1,0 +1,31 @@
+# Rollcall in place of metrics-server and kube-prometheus-stack. While either still runs, follow
+# docs/kube-prometheus-stack.md. The namespace must allow hostPath volumes.
+
+# kubectl top, autoscalers, and the authenticated port.
+metricsApi:
+  enabled: true
+
+# The same as kube-prometheus-stack's default. It takes up to 11.4 GiB of disk on each node.
+retention: 10d
+persistence:
+  type: hostPath
+
+# The metrics of node_exporter, cAdvisor and the kubelet.
+sources:
+  host: true
+  kubeletMetrics: true
+
+# ServiceMonitors, PodMonitors, annotations, the control plane and CoreDNS.
+scrape:
+  enabled: true
+
+alerts:
+  # Messages go to the URLs in this Secret, once you have created it.
+  secret: rollcall-notify
+  prometheusRules: true
+  # The namespace of kube-prometheus-stack. Its rules and monitors see the whole cluster.
+  trustedNamespaces: [monitoring]
+
+# A data source and dashboards for your Grafana.
+grafana:
+  enabled: true

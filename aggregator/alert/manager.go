@@ -164,6 +164,11 @@ func (m *Manager) backfill(ctx context.Context) {
 	if m.cfg.Backfill <= 0 {
 		return
 	}
+	for _, r := range m.rules {
+		if r.needs != nil && r.needs.journal {
+			r.notBefore = m.started.Add(m.env.Delay) // The journal has no past, and begins within a slot.
+		}
+	}
 	now := m.started.Add(-m.env.Delay)
 	m.started = now.Add(-m.cfg.Backfill - m.cfg.Interval)
 	for left := backfillSteps; left >= 0; left-- {

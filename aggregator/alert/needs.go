@@ -11,6 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -37,6 +38,8 @@ type needs struct {
 	shortfall bool
 	// up is set if the rule reads the metric up.
 	up bool
+	// journal is set if the rule reads a metric that the aggregator supplies itself.
+	journal bool
 	// scraped is set if a selector can match scraped series, and does not name a recording rule.
 	scraped bool
 	// unreachable is nil until [needs.lacks] has checked the selectors, which it does once.
@@ -99,6 +102,7 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 			}
 		case *parser.VectorSelector:
 			n.up = n.up || node.Name == "up"
+			n.journal = n.journal || journal.Help[node.Name] != ""
 			isRule := len(n.exprs) > 1 && strings.Contains(node.Name, ":") && !slices.Contains(n.unknown, node.Name)
 			n.scraped = n.scraped || !isRule && catalog.MayBeScraped(node.LabelMatchers)
 		}

@@ -28,6 +28,7 @@ type aggregator struct {
 	addr netip.Addr
 	cfg  app.Config
 	log  *slog.Logger
+	gate *gate // nil without a story
 	// begin makes an aggregator, which runs until a context ends.
 	begin func(context.Context) (run func(context.Context) error, err error)
 }
@@ -60,6 +61,8 @@ func (f *Fleet) newAggregator(i int) (*aggregator, error) {
 		rules := rule.Config{Builtin: true, Disabled: []string{"KubeletCertificateExpiring"}} // A story lacks the source kubelet.
 		a.cfg.Alerts = alert.Config{On: true, Rules: rules, ExternalURL: a.url(), Backfill: storyAlerts}
 		a.cfg.Scrape = app.ScrapeConfig{Enabled: true, Interval: f.cfg.Resolution}
+		a.gate = newGate()
+		a.cfg.Bind = a.gate.bind
 	}
 	a.begin = func(ctx context.Context) (func(context.Context) error, error) {
 		made, err := app.New(ctx, a.cfg, f.version, a.log)

@@ -129,10 +129,7 @@ func (f *Fleet) awaitComplete(ctx context.Context) error {
 	defer cancel()
 	for _, a := range f.aggregators {
 		for {
-			last := complete(ctx, a.url())
-			if last == nil && f.story != nil {
-				last = f.storyComplete(ctx, a.url())
-			}
+			last := f.checkComplete(ctx, a)
 			if last == nil {
 				break
 			}
@@ -142,8 +139,24 @@ func (f *Fleet) awaitComplete(ctx context.Context) error {
 			case <-time.After(100 * time.Millisecond):
 			}
 		}
+		if a.gate != nil {
+			a.gate.open()
+		}
 	}
 	return nil
+}
+
+// checkComplete returns an error until an aggregator has all that the fleet starts with.
+func (f *Fleet) checkComplete(ctx context.Context, a *aggregator) error {
+	if f.story == nil {
+		return complete(ctx, a.url())
+	}
+	// The debug port has the same API, and no gate.
+	url := "http://" + a.cfg.DebugListen
+	if err := complete(ctx, url); err != nil {
+		return err
+	}
+	return f.storyComplete(ctx, url)
 }
 
 // complete asks an aggregator for all nodes, and says what is missing.
@@ -151,10 +164,10 @@ func complete(ctx context.Context, url string) error {
 	return succeeds(ctx, url+"/api/v1/node?partial=deny&window=1m")
 }
 
-// storyComplete returns an error until an aggregator has evaluated its rules, and has found the copies
-// of the node that died.
+// storyComplete returns an error until an aggregator has evaluated its rules, has the newest values of all
+// nodes, and has found the copies of the node that died.
 func (f *Fleet) storyComplete(ctx context.Context, url string) error {
-	errs := []error{hasAlerts(ctx, url)}
+	errs := []error{hasAlerts(ctx, url), succeeds(ctx, url+"/api/v1/problem?partial=deny")}
 	for _, n := range f.story.Nodes {
 		if n.Died != 0 {
 			errs = append(errs, succeeds(ctx, fmt.Sprintf("%s/api/v1/node/%s?partial=deny&start=%d&end=%d", url, n.Name, n.Died-60, n.Died)))

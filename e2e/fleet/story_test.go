@@ -1,12 +1,16 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
@@ -17,7 +21,13 @@ func TestStory(t *testing.T) {
 		t.Skip("writes a day of history, and waits for slots of 15 s")
 	}
 	t.Parallel()
-	r := startFleet(t, 71, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots})
+	first := make(chan error, 1)
+	r := startFleet(t, 71, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots}, func(f *Fleet) {
+		go func() { first <- firstResponse(t.Context(), f.aggregators[0].url()+"/api/v1/problem?partial=deny") }()
+	})
+	if err := <-first; err != nil {
+		t.Errorf("the first response: %v", err)
+	}
 	get := func(url string, into any) {
 		t.Helper()
 		if text := body(t, url); json.Unmarshal([]byte(text), into) != nil {
@@ -74,6 +84,10 @@ func TestStory(t *testing.T) {
 		t.Errorf("the alerts are %q, want %q", firing, want)
 	}
 
+	if rules := body(t, r.url()+"/api/v1/rules"); strings.Contains(rules, `"warning":`) {
+		t.Errorf("a rule was evaluated with incomplete data: %s", rules)
+	}
+
 	// The history that was written without an agent joins the samples that it takes.
 	r.awaitSlots(r.nodes[0], 1)
 	for _, span := range []struct {
@@ -118,4 +132,15 @@ func TestStory(t *testing.T) {
 		_, latest := ask(t, r.url()+"/api/v1/node?latest=true")
 		return len(a.Data.Result) == 1 && a.Data.Result[0].Metric["node"] == "node-6" && latest.Coverage.Complete && len(latest.Nodes) == 4
 	})
+}
+
+// firstResponse sends a request as soon as the port is open, and returns the API's error.
+func firstResponse(ctx context.Context, url string) error {
+	for {
+		err := succeeds(ctx, url)
+		if !errors.Is(err, syscall.ECONNREFUSED) {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
 }

@@ -23,9 +23,12 @@ TEST_TIMEOUT  ?= 60m
 # Without vet, which takes as long as compiling; make lint runs it.
 TEST          := $(GOTEST) -vet=off -timeout $(TEST_TIMEOUT)
 SOAK_TEST     := $(GOTEST) -vet=off -timeout 0 -count=1 -v
-# How long make soak tests the ring with random faults, and how long it runs each fuzz test.
+# How long make soak tests the ring with random faults and collects history before an update, and
+# how long it runs each fuzz test.
 SOAK          ?= 1h
 FUZZ_TIME     ?= 1m
+# The commit from which make test-update updates.
+LAST_RELEASE  ?= 52dc209
 # Flags of make bench. See go run ./e2e/bench --help.
 BENCH_FLAGS   ?=
 # A regular expression: make microbench BENCH=Fanout. Naming packages saves linking the others.
@@ -59,7 +62,7 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
 .PHONY: help compile build demo try lint lint-page test test-race test-smoke test-race-rest test-fleet test-long test-release test-cluster \
-	soak test-outages test-scale test-random test-fuzz test-reproducible bench microbench cluster images release push reference generate clean
+	soak test-outages test-scale test-random test-fuzz test-reproducible test-update bench microbench cluster images release push reference generate clean
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -145,7 +148,7 @@ test-release: release ## build a release and test it, as root
 
 # Each of these tests starts its own cluster. The longest come first, so that all lanes end together.
 CLUSTER_TESTS := TestRollcall TestMetricsAPI TestAlerts TestPastStays TestHelm TestSources TestScrape TestStates TestChart \
-	TestLongRetention TestSilences TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
+	TestRecipes TestSmallRecipe TestLongRetention TestSilences TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
 test-cluster: ## run all other tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
 	@$(MAKE) --no-print-directory --keep-going -j $(CLUSTERS) $(CLUSTER_TESTS) test-cluster-others
 .PHONY: $(CLUSTER_TESTS) test-cluster-others
@@ -156,8 +159,8 @@ test-cluster-others:
 
 # The tests that take hours.
 
-soak: ## run the five targets below, for hours
-	@$(MAKE) --no-print-directory --keep-going -j 1 test-outages test-scale test-random test-fuzz test-reproducible
+soak: ## run the six targets below, for hours
+	@$(MAKE) --no-print-directory --keep-going -j 1 test-outages test-scale test-random test-fuzz test-reproducible test-update
 
 test-outages: ## test outages of a database and a store in real time, for 35 minutes
 	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^TestOutages$$' ./e2e/fleet
@@ -179,6 +182,11 @@ test-reproducible: release ## build a release twice, and compare the checksums
 	mv dist/SHA256SUMS bin/SHA256SUMS
 	@$(MAKE) --no-print-directory release
 	diff bin/SHA256SUMS dist/SHA256SUMS
+
+test-update: ## run LAST_RELEASE on a real cluster for SOAK (1h), then update it and roll back, as root
+	rm -rf bin/$(LAST_RELEASE) && mkdir -p bin/$(LAST_RELEASE)
+	git archive $(LAST_RELEASE) | tar --extract --directory bin/$(LAST_RELEASE)
+	cd e2e/cluster && ROLLCALL_SOAK=$(SOAK) ROLLCALL_LAST_RELEASE=$(CURDIR)/bin/$(LAST_RELEASE) $(SOAK_TEST) -run '^TestUpdateFromRelease$$' .
 
 bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, as root, for more than an hour
 	$(GO) run ./e2e/bench $(BENCH_FLAGS)

@@ -39,6 +39,9 @@ func TestMain(m *testing.M) {
 // images are those that the tests need which -run and -skip select. Each takes
 // seconds to build.
 func images() (all build.Choice) {
+	if checkout := os.Getenv(lastReleaseVariable); checkout != "" {
+		return updateImages(checkout)
+	}
 	run, _, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	skip := flag.Lookup("test.skip").Value.String()
 	matches := func(pattern, test string) bool {
@@ -48,10 +51,10 @@ func images() (all build.Choice) {
 	selected := func(test string) bool { return matches(run, test) && (skip == "" || !matches(skip, test)) }
 	anySelected := func(tests ...string) bool { return slices.ContainsFunc(tests, selected) }
 	measures := selected("TestWholeStack") && os.Getenv(stackVariable) != ""
-	all.MetricsServer = measures || anySelected("TestMetricsAPI", "TestWithoutAgents")
-	all.Clients = measures || anySelected("TestAlerts", "TestSilences", "TestChart", "TestHelm", "TestThroughAPIServer", "TestWithoutAgents")
+	all.MetricsServer = measures || anySelected("TestMetricsAPI", "TestRecipes", "TestWithoutAgents")
+	all.Clients = measures || anySelected("TestAlerts", "TestSilences", "TestChart", "TestHelm", "TestRecipes", "TestSmallRecipe", "TestThroughAPIServer", "TestWithoutAgents")
 	upgrades := anySelected("TestHelm", "TestLongRetention", "TestPastStays", "TestRollcall", "TestScrape")
-	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSilences", "TestSmoke", "TestSources", "TestStates", "TestThroughAPIServer") {
+	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSilences", "TestSmallRecipe", "TestSmoke", "TestSources", "TestStates", "TestThroughAPIServer") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if upgrades {

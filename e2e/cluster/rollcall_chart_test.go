@@ -63,16 +63,6 @@ type installer struct {
 	rendered []string
 }
 
-// must runs a command line, and returns its standard output and standard error.
-func (i *installer) must(line string) string {
-	i.Helper()
-	out, err := i.bash("(" + line + ") 2>&1")
-	if err != nil {
-		i.Fatalf("%v\n%s", err, out)
-	}
-	return out
-}
-
 // upgrade returns the command line that installs or upgrades a chart with metricsApi and
 // more values.
 func (i *installer) upgrade(chart, values string) string {

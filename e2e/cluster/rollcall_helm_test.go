@@ -30,6 +30,16 @@ func (f *fleet) bash(line string) (string, error) {
 	return f.c.Bash(f.Context(), f.TempDir(), line)
 }
 
+// must runs a command line, and returns its standard output and standard error.
+func (f *fleet) must(line string) string {
+	f.Helper()
+	out, err := f.bash("(" + line + ") 2>&1")
+	if err != nil {
+		f.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
 // plugin runs each command of kubectl rollcall, as an admin.
 func (f *fleet) plugin() {
 	f.complete("all nodes answer", time.Now())
@@ -62,47 +72,39 @@ func (f *fleet) plugin() {
 // and a Prometheus, roll that back, switch on metrics.k8s.io and remove it. Whoever queries meanwhile gets answers.
 // Then Helm installs it as other platforms need it.
 func (f *fleet) helm() {
-	run := func(line string) string {
-		f.Helper()
-		out, err := f.bash(line)
-		if err != nil {
-			f.Fatal(err)
-		}
-		return out
-	}
 	chart := f.manifests() + "/chart"
 	wait := " --namespace rollcall --wait --timeout 5m"
 	w := f.begin(&watch{replaced: true}, f.spare())
-	run("helm install rollcall " + chart + wait + " --take-ownership --force-conflicts" +
+	f.must("helm install rollcall " + chart + wait + " --take-ownership --force-conflicts" +
 		" --set image.registry=rollcall.test,image.tag=" + newTag + ",persistence.type=hostPath,agent.updateStrategy.rollingUpdate.maxUnavailable=1")
 	f.complete("all nodes answer with Helm", time.Now())
 	stores := f.stores()
-	run("helm upgrade rollcall " + chart + wait + " --reuse-values --force-conflicts --set image.tag=" + oldTag +
+	f.must("helm upgrade rollcall " + chart + wait + " --reuse-values --force-conflicts --set image.tag=" + oldTag +
 		",database.secret=rollcall-database,remoteWrite.secret=rollcall-remote-write")
 	f.complete("all nodes answer after the upgrade", time.Now())
 	f.filled(stores)
-	run("helm rollback rollcall 1 --force-conflicts" + wait)
+	f.must("helm rollback rollcall 1 --force-conflicts" + wait)
 	f.complete("all nodes answer after the rollback", time.Now())
 	w.report(f, "installed, upgraded and rolled back by Helm")
 	w.failures(f, 0)
-	if out := run("helm test rollcall --namespace rollcall 2>&1"); !strings.Contains(out, "all nodes answer: 3") {
+	if out := f.must("helm test rollcall --namespace rollcall"); !strings.Contains(out, "all nodes answer: 3") {
 		f.Errorf("helm test: %s", out)
 	}
 
 	f.takeOver(chart + wait)
 	f.team()
 
-	run("helm uninstall rollcall" + wait)
+	f.must("helm uninstall rollcall" + wait)
 	f.removed()
 
 	// As on EKS with an overlay network, and with the IDs that OpenShift assigns.
-	run("helm install rollcall " + chart + wait + " --set image.registry=rollcall.test,image.tag=" + newTag +
+	f.must("helm install rollcall " + chart + wait + " --set image.registry=rollcall.test,image.tag=" + newTag +
 		",aggregator.hostNetwork=true,metricsApi.enabled=true,metricsApi.apiService.v1=true" +
 		" --set-json 'agent.podSecurityContext=" + assignedIDs + ",aggregator.podSecurityContext=" + assignedIDs + "'")
 	f.listsNodes("kubectl top nodes --no-headers")
 	f.listsNodes("kubectl get nodes.v1.metrics.k8s.io --no-headers")
 
-	run("helm uninstall rollcall" + wait)
+	f.must("helm uninstall rollcall" + wait)
 	f.removed()
 	f.kubectl(nil, "delete", "namespace", rollcall, "--timeout=2m")
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // rollOut creates a Deployment without pods, and changes its template.
-func (p *past) rollOut() {
-	p.kubectl(nil, "create", "deployment", "--namespace", "shop", "web", "--replicas=0", "--image=rollcall.test/workload:1")
-	p.kubectl(nil, "rollout", "status", "--namespace", "shop", "deployment/web", "--timeout=2m")
-	p.kubectl(nil, "set", "image", "--namespace", "shop", "deployment/web", "*=rollcall.test/workload:2")
+func (f *fleet) rollOut() {
+	f.kubectl(nil, "create", "deployment", "--namespace", "shop", "web", "--replicas=0", "--image=rollcall.test/workload:1")
+	f.kubectl(nil, "rollout", "status", "--namespace", "shop", "deployment/web", "--timeout=2m")
+	f.kubectl(nil, "set", "image", "--namespace", "shop", "deployment/web", "*=rollcall.test/workload:2")
 }
 
 func (p *past) scaleAggregators(replicas int) {

@@ -1,0 +1,186 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+)
+
+// TestRecipes installs Rollcall beside metrics-server and then in its place, with the recipes and
+// the commands of the manual.
+func TestRecipes(t *testing.T) {
+	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag}, MetricsServer: true}}, rollcall, "shop")
+	u := newUsage(t, c)
+	u.kubectl([]byte(u.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
+	u.kubectl([]byte(u.readFile("testdata/scrape/definitions.yaml")), "apply", "-f", "-")
+	u.kubectl([]byte(u.readFile("testdata/prometheusrules.yaml")), "apply", "-f", "-")
+	u.kubectl(nil, "wait", "--for=condition=Established", "customresourcedefinitions", "--all", "--timeout=2m")
+	u.kubectl(nil, "create", "namespace", "monitoring")
+	u.createNamespace("shop", "testdata/recipes.yaml")
+	u.servesTop(serviceOfMetricsServer)
+
+	// Each step needs the previous one.
+	for _, s := range []struct {
+		name string
+		run  func(*usage)
+	}{
+		{"beside", (*usage).besideRecipe},
+		{"Ingress and HTTPRoute", (*usage).exposePage},
+		{"from kube-prometheus-stack", (*usage).switchToReplaceRecipe},
+		{"replace", (*usage).replaceRecipe},
+	} {
+		if !t.Run(s.name, func(t *testing.T) { s.run(newUsage(t, c)) }) {
+			return
+		}
+	}
+}
+
+// manual returns a page whose commands use this checkout's chart, recipes and images.
+func (u *usage) manual(name string, adapt ...string) *document {
+	return u.document(name, append(adapt,
+		"dist/rollcall-0.1.0.tgz", u.manifests()+"/chart --set image.registry=rollcall.test,image.tag="+oldTag,
+		"dist/", u.manifests()+"/recipes/")...)
+}
+
+// installRecipe follows docs/install.md with a recipe.
+func (u *usage) installRecipe(name string) {
+	d := u.manual("docs/install.md", "dist/values-beside", u.manifests()+"/recipes/values-"+name)
+	d.run("2. Install", 0)
+	d.run("3. Wait", 0)
+	u.prints("helm test rollcall --namespace rollcall", fmt.Sprint("all nodes answer: ", len(u.c.Nodes)))
+}
+
+// prints waits until a command succeeds, and prints some texts.
+func (f *fleet) prints(line string, texts ...string) {
+	f.Helper()
+	f.eventually(line, func(context.Context) error {
+		out, err := f.bash("(" + line + ") 2>&1")
+		if err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		for _, text := range texts {
+			if !strings.Contains(out, text) {
+				return fmt.Errorf("no %q in\n%s", text, out)
+			}
+		}
+		return nil
+	})
+}
+
+// hasSeries waits until each query has a result.
+func (f *fleet) hasSeries(queries ...string) {
+	f.Helper()
+	for _, query := range queries {
+		f.prints("curl --silent --get --data-urlencode 'query="+query+"' http://"+f.aggregator().Status.PodIP+":8000/api/v1/query", `"value"`)
+	}
+}
+
+// servesTop waits until a Service serves kubectl top.
+func (u *usage) servesTop(service string) {
+	u.Helper()
+	u.eventually(service+" serves metrics.k8s.io", func(ctx context.Context) error { return u.available(ctx, service) })
+	u.listsNodes("kubectl top nodes --no-headers")
+}
+
+// addReceiver follows the last step of docs/install.md.
+func (u *usage) addReceiver(hook *webhook) {
+	d := u.manual("docs/install.md", "https://example.com/hook", hook.url)
+	d.run("5. Send alerts", 0)
+	u.eventually("the test message", func(context.Context) error {
+		_, err := d.try("5. Send alerts", 1)
+		return err
+	})
+	if got := hook.named("RollcallTest"); len(got) != 2 {
+		u.Errorf("the test message is %v", got)
+	}
+}
+
+func (u *usage) besideRecipe() {
+	u.installRecipe("beside")
+	u.servesTop(serviceOfMetricsServer)
+	u.prints("kubectl rollcall top pods --namespace shop", "checkout")
+	u.hasSeries(`container_cpu_cfs_throttled_periods_total{namespace="shop"}`, `ALERTS{alertname="Watchdog"}`)
+}
+
+// switchToReplaceRecipe follows docs/kube-prometheus-stack.md.
+func (u *usage) switchToReplaceRecipe() {
+	d := u.manual("docs/kube-prometheus-stack.md")
+	d.run("1. Install", 0)
+	u.servesTop(serviceOfMetricsServer)
+	u.hasSeries(`up{job="checkout"} == 1`, `up{job="coredns"} == 1`, `node_network_up`, `ALERTS{alertname="ClusterHasNodes"}`)
+	d.run("2. Compare", 0)
+
+	d = u.manual("docs/replace-metrics-server.md")
+	d.run("3. Switch", 0)
+	d.run("With Helm", 1)
+	d.run("6. Remove metrics-server", 0)
+	u.servesTop(serviceOfRollcall)
+}
+
+// replaceRecipe installs the recipe in a cluster without metrics-server.
+func (u *usage) replaceRecipe() {
+	u.must("helm uninstall rollcall --namespace rollcall --wait --timeout 5m")
+	u.removed()
+	u.installRecipe("replace")
+	u.servesTop(serviceOfRollcall)
+	hook := startWebhook(u.T, "direct", "19001")
+	u.addReceiver(hook)
+	u.awaitMessage(hook, "ClusterHasNodes")
+	u.prints("kubectl get configmaps --namespace rollcall --selector grafana_dashboard --output name", "configmap/")
+}
+
+// awaitMessage waits until a webhook has a message about an alert.
+func (e *env) awaitMessage(hook *webhook, alert string) {
+	e.Helper()
+	e.eventually("a message about "+alert, func(context.Context) error {
+		if len(hook.named(alert)) == 0 {
+			return fmt.Errorf("the messages are %v", hook.all())
+		}
+		return nil
+	})
+}
+
+// TestSmallRecipe checks that the history of a single node survives a reboot, which ends all pods at once.
+func TestSmallRecipe(t *testing.T) {
+	c := startCluster(t, cluster.Config{Nodes: 1, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
+	u := newUsage(t, c)
+	node := c.Nodes[0]
+	u.kubectl([]byte(u.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
+	u.installRecipe("small")
+	u.service = u.address()
+	began := time.Now()
+	u.rollOut()
+	hook := startWebhook(t, "direct", "19001")
+	u.addReceiver(hook)
+	before := u.takeSnapshot(began, "rollout")
+
+	// A graceful shutdown ends the pods, and new ones replace them after the boot.
+	u.kubectl(nil, "delete", "pods", "--namespace", rollcall, "--all")
+	u.reboot(node)
+	before.check(u.fleet, "after a reboot")
+
+	before = u.takeSnapshot(time.Now())
+	u.reboot(node)
+	before.check(u.fleet, "after a loss of power")
+	for _, n := range hook.all() {
+		if n.name() != "RollcallTest" && n.name() != machineAlert {
+			t.Errorf("a message about %v", n.Labels)
+		}
+	}
+}
+
+// reboot cuts a node's power, restores it, and waits until the node has a new sample.
+func (f *fleet) reboot(n *cluster.Node) {
+	if err := n.PowerOff(); err != nil {
+		f.Fatal(err)
+	}
+	if err := n.PowerOn(f.Context()); err != nil {
+		f.Fatal(err)
+	}
+	f.served(n, time.Now(), 1)
+}

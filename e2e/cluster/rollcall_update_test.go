@@ -1,0 +1,77 @@
+package main
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+)
+
+// lastReleaseVariable names the directory with the sources of the last release.
+const lastReleaseVariable = "ROLLCALL_LAST_RELEASE"
+
+// updateImages are the images of the last release, and those of this checkout.
+func updateImages(checkout string) build.Choice {
+	return build.Choice{Clients: true, Tags: []string{oldTag, newTag}, Checkouts: map[string]string{oldTag: checkout}}
+}
+
+// TestUpdateFromRelease lets the last release collect history of all kinds for ROLLCALL_SOAK. That history
+// must be the same after an update, and after a rollback. So must the history between the two.
+func TestUpdateFromRelease(t *testing.T) {
+	checkout := os.Getenv(lastReleaseVariable)
+	if checkout == "" {
+		t.Skip("make test-update runs this")
+	}
+	duration, err := time.ParseDuration(os.Getenv("ROLLCALL_SOAK"))
+	if err != nil {
+		t.Fatalf("ROLLCALL_SOAK: %v", err)
+	}
+	c := startCluster(t, cluster.Config{Nodes: 4, Images: updateImages(checkout)}, rollcall, "shop")
+	u := newUsage(t, c)
+	departing := c.Nodes[3]
+	u.kubectl([]byte(u.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
+	u.kubectl(nil, "rollout", "status", "--namespace", "shop", "daemonset/cart", "--timeout=5m")
+	u.kubectl(nil, "taint", "node", departing.Name, "departing=true:NoSchedule")
+	hook := startWebhook(t, "direct", "19001")
+	u.kubectl(nil, "create", "namespace", rollcall)
+	u.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace", rollcall, "--from-literal=urls="+hook.url)
+
+	values := " --values " + u.manifests() + "/../e2e/cluster/testdata/update-values.yaml"
+	const wait = " --namespace rollcall --wait --timeout 5m"
+	u.must("helm install rollcall " + checkout + "/manifests/chart" + wait + values + " --set image.tag=" + oldTag)
+	u.service = u.address()
+	began := time.Now()
+	time.Sleep(duration / 2)
+	u.rollOut()
+	u.kubectl([]byte(u.readFile("testdata/update.yaml")), "apply", "-f", "-")
+	if err := departing.PowerOff(); err != nil {
+		t.Fatal(err)
+	}
+	u.kubectl(nil, "wait", "--for=condition=Ready=Unknown", "node/"+departing.Name, "--timeout=5m")
+	u.kubectl(nil, "delete", "node", departing.Name)
+	time.Sleep(time.Until(began.Add(duration)))
+	old := u.takeSnapshot(began, "rollout", "oom_kill", "node_lost", "node_deleted")
+
+	// During this rollout, aggregators have scrape targets for agents that cannot scrape.
+	u.helmUpgrade(values + " --set scrape.enabled=true,image.tag=" + newTag)
+	updated := time.Now()
+	u.shop("set", "image", "deployment/web", "*=rollcall.test/workload:3")
+	old.check(u.fleet, "after the update")
+	u.hasSeries(`up{job="coredns"} == 1`)
+	u.prints("kubectl top pods --namespace shop", "cart")
+	between := u.takeSnapshot(updated, "rollout")
+	old.check(u.fleet, "before the rollback")
+
+	u.must("helm rollback rollcall" + wait)
+	old.check(u.fleet, "after the rollback")
+	between.check(u.fleet, "after the rollback")
+	u.prints("kubectl top pods --namespace shop", "cart")
+
+	// Aggregators that had lost the alert's state would send it again within this time.
+	time.Sleep(3 * time.Minute)
+	if got := hook.named("ShopIsOpen"); len(got) != 1 {
+		t.Errorf("the messages about an alert that never ended are %v", got)
+	}
+}

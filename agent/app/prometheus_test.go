@@ -118,7 +118,7 @@ func TestPodMonitorTracksStaleness(t *testing.T) {
 // an agent's address in place of service discovery.
 func documentedScrapeConfig(t *testing.T, address string) string {
 	t.Helper()
-	manual, err := os.ReadFile("../../docs/prometheus.md")
+	manual, err := os.ReadFile("../../docs/beside-prometheus.md")
 	if err != nil {
 		t.Fatal(err)
 	}

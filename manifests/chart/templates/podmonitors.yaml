@@ -42,7 +42,7 @@ spec:
     interval: {{ .Values.prometheus.podMonitor.interval }}
 ---
 # The usage of nodes, pods and containers, named as in the kubelet's /metrics/resource and
-# /metrics/cadvisor: see docs/prometheus.md. Omit this if Prometheus scrapes the kubelets.
+# /metrics/cadvisor: see docs/beside-prometheus.md. Omit this if Prometheus scrapes the kubelets.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

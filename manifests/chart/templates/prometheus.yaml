@@ -1,6 +1,6 @@
 {{- include "rollcall.values" . -}}
 {{- if .Values.prometheus.enabled }}
-# Replaces metrics-server-prom: see docs/prometheus.md.
+# Replaces metrics-server-prom: see docs/beside-prometheus.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Replaces metrics-server-prom: see docs/prometheus.md.
+# Replaces metrics-server-prom: see docs/beside-prometheus.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -11,7 +11,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
-// A Response has the fields of all routes, as docs/api.md describes them.
+// A Response has the fields of all routes, as docs/reference/openapi.yaml describes them.
 type Response struct {
 	Nodes []Node
 	Pods  []Pod

@@ -10,7 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
-// Rule states how recommendations are computed. docs/api.md quotes it.
+// Rule states how recommendations are computed. docs/workloads.md quotes it.
 const Rule = "The request is p95 plus 15 %, and at least 10m and 16Mi. The limit is the maximum plus 25 %, and at least the request. " +
 	"A CPU limit is never added or lowered, and a memory limit only on request. A raise that fits no current node is omitted. " +
 	"If a pod was throttled in more than 5 % of its periods, the CPU request is not lowered, " +

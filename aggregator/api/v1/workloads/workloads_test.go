@@ -220,9 +220,9 @@ func TestRecommendationHasThePosition(t *testing.T) {
 }
 
 func TestManualQuotesTheRule(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/api.md")
+	page, err := os.ReadFile("../../../../docs/workloads.md")
 	if err != nil || !strings.Contains(strings.ReplaceAll(string(page), "\n> ", " "), Rule) {
-		t.Errorf("docs/api.md does not quote the rule: %v", err)
+		t.Errorf("docs/workloads.md does not quote the rule: %v", err)
 	}
 }
 

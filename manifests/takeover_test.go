@@ -22,7 +22,8 @@ const (
 // discovery returns what an API server says that it has: the kinds of the chart's objects.
 func discovery(t *testing.T) map[string]any {
 	resources := map[string][]any{"v1": {map[string]any{"name": "nodes", "kind": "Node", "verbs": []string{"list"}}}}
-	for _, o := range rendered(t, switches["metrics-api"]) {
+	const routed = "\ningress: {enabled: true, host: a}\nhttpRoute: {enabled: true, host: a, parentRefs: [{name: a}]}"
+	for _, o := range rendered(t, switches["metrics-api"]+routed) {
 		version, kind := o["apiVersion"].(string), o["kind"].(string)
 		_, namespaced := o["metadata"].(map[string]any)["namespace"]
 		resources[version] = append(resources[version], map[string]any{

@@ -392,7 +392,7 @@ remoteWrite: &remoteWrite
   # docs/sinks.md. Default: none
   secret: ""
 
-# A data source and dashboards for Grafana, see docs/prometheus.md, in ConfigMaps with the labels
+# A data source and dashboards for Grafana, see docs/grafana.md, in ConfigMaps with the labels
 # grafana_datasource and grafana_dashboard.
 grafana: &grafana
   # Create the ConfigMaps.

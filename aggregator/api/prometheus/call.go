@@ -125,7 +125,11 @@ func (c *call) parsePartial() error {
 	if err != nil {
 		return promql.Invalidf(`invalid parameter "partial_response": %q is neither true nor false`, response)
 	}
-	c.opts.MinShare, c.opts.Strict = share, c.opts.Strict || !allowed
+	c.opts.Strict = c.opts.Strict || !allowed
+	c.opts.MinShare = share
+	if share == 0 && c.r.FormValue("partial") != "" && !c.opts.Strict {
+		c.opts.MinShare = promql.AnyShare // overrides --promql-partial
+	}
 	return nil
 }
 

@@ -102,10 +102,16 @@ func TestMissingNodes(t *testing.T) {
 		strict := func(c *promql.Config) { c.Partial = "deny" }
 		for name, w := range map[string]*httptest.ResponseRecorder{
 			"parameter": get(h, "/api/v1/query", "query", q, "partial", "deny"), "path": get(h, strictPath+"/api/v1/query", "query", q),
-			"setting": get(handlerOf(f, strict), "/api/v1/query", "query", q),
+			"setting":               get(handlerOf(f, strict), "/api/v1/query", "query", q),
+			"path despite allowing": get(h, strictPath+"/api/v1/query", "query", q, "partial", "allow"),
 		} {
 			if w.Code != 503 || !strings.Contains(w.Body.String(), `"errorType":"unavailable","error":"`+text) {
 				t.Errorf("%s by %s: %d %s", q, name, w.Code, w.Body)
+			}
+		}
+		for _, partial := range []string{"allow", "min:0", "min:0.5"} {
+			if w := get(handlerOf(f, strict), "/api/v1/query", "query", q, "partial", partial); w.Code != 200 || !strings.Contains(w.Body.String(), text) {
+				t.Errorf("%s with partial=%s, despite the setting: %d %s", q, partial, w.Code, w.Body)
 			}
 		}
 	}

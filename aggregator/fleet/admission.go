@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
 
@@ -19,11 +20,23 @@ func AsLong(ctx context.Context) context.Context { return context.WithValue(ctx,
 
 // admissionFor returns the admission of a query that has no reserved share. Its nodes have about the same period.
 func (f *Fleet) admissionFor(ctx context.Context, all []nodeQuery) admission {
-	long := len(all) > 0 && query.IsLong(all[0].period) && query.IsLongRetention(f.Retention())
-	if long || ctx.Value(longKey{}) != nil {
+	if len(all) > 0 && f.isLong(ctx, all[0].period) {
 		return f.Fanout.BeginLong
 	}
 	return f.Fanout.Begin
+}
+
+// checkQueue refuses a query that [Fleet.run] would refuse at once, before it allocates the state of each node.
+func (f *Fleet) checkQueue(ctx context.Context, targets []Target) error {
+	inBatch := memberOf(ctx) != nil // Batches have their own shares.
+	if inBatch || len(targets) == 0 {
+		return nil
+	}
+	return f.Fanout.CheckQueue(len(targets), f.isLong(ctx, targets[0].period()))
+}
+
+func (f *Fleet) isLong(ctx context.Context, p period.Period) bool {
+	return ctx.Value(longKey{}) != nil || query.IsLong(p) && query.IsLongRetention(f.Retention())
 }
 
 // Retention returns the longest retention of any agent. Without an inventory, it is 0.

@@ -66,6 +66,9 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		}
 		timeout = plans[i].timeout
 		if all == nil {
+			if err := f.checkQueue(ctx, plans[i].targets); err != nil {
+				return nil, err
+			}
 			all = make([]nodeQuery, 0, len(plans[i].targets))
 		}
 		for _, t := range plans[i].targets {

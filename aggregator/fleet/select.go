@@ -74,6 +74,9 @@ func absence(view *snapshot.View) coverage.Coverage {
 // history reads chunks from the targets. They count against the budget until the result is
 // closed.
 func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Request) (*query.Result, error) {
+	if err := f.checkQueue(ctx, p.targets); err != nil {
+		return nil, err
+	}
 	where := q.Where.Without(model.NodeLabel)
 	if len(where.String()) > agents.MaxWhere {
 		where = nil

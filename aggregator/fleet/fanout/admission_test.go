@@ -60,6 +60,40 @@ func TestTooManyQuestions(t *testing.T) {
 	})
 }
 
+// Waiting queries hold memory for each of their nodes, so the queue has a limit.
+func TestFullQueueRefusesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := newFanout(t, Config{}, new(nodes))
+		f.admission.maxQueued = 2 * 5000
+		for range maxFull {
+			defer begin(t, f, 5000).End()
+		}
+		for range 2 {
+			if err := f.CheckQueue(5000, false); err != nil {
+				t.Fatal(err)
+			}
+			go f.Begin(t.Context(), 5000, time.Minute) //nolint:errcheck // It waits, and is refused.
+			synctest.Wait()
+		}
+
+		began := time.Now()
+		_, err := f.Begin(t.Context(), 5000, time.Minute)
+		for _, err := range []error{err, f.CheckQueue(5000, false)} {
+			if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.TooManyRequests || time.Since(began) > 0 {
+				t.Errorf("after %v: %v, want a refusal at once", time.Since(began), err)
+			}
+		}
+		if err := errors.Join(f.CheckQueue(fewNodes, false), f.CheckQueue(5000, true)); err != nil {
+			t.Errorf("a small or a long query: %v", err)
+		}
+
+		time.Sleep(time.Minute)
+		if err := f.CheckQueue(5000, false); err != nil {
+			t.Errorf("after the queue has emptied: %v", err)
+		}
+	})
+}
+
 func TestAdmissionIsInTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, _ := newFanout(t, Config{}, new(nodes))

@@ -108,8 +108,9 @@ func New(cfg Config, a Agents, reg prometheus.Registerer) *Fanout {
 	f.queryBudget = min(perQuery, f.processBudget)
 	f.responseLimit = f.processBudget - f.processBudget/reservePart
 	f.memory.ShareWith(f.responseLimit)
-	f.admission = newAdmission(maxFull, int64(f.places))
-	f.longAdmission = newAdmission(maxLong, int64(f.places))
+	maxQueued := limit / queuePart / nodeBytes
+	f.admission = newAdmission(maxFull, int64(f.places), maxQueued)
+	f.longAdmission = newAdmission(maxLong, int64(f.places), maxQueued)
 	f.history = newHistory(a.Incarnation)
 	f.metrics = newMetrics(reg, f)
 	f.prober = newProber(f.nodeTimeout, a.Probe, func(node string, err error, took time.Duration) bool {
@@ -132,7 +133,7 @@ func (f *Fanout) Close() { f.prober.close() }
 //
 // If too many queries are running, Begin waits for at most half of timeout, and then fails
 // with [query.TooManyRequests]. It fails at once with that code if other responses hold
-// half of the process budget. Queries to few nodes are never refused.
+// half of the process budget, or if the queue is full. Queries to few nodes are never refused.
 func (f *Fanout) Begin(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
 	return f.beginShared(ctx, f.admission, nodes, timeout)
 }
@@ -141,6 +142,23 @@ func (f *Fanout) Begin(ctx context.Context, nodes int, timeout time.Duration) (*
 // each other, and no other query waits for them.
 func (f *Fanout) BeginLong(ctx context.Context, nodes int, timeout time.Duration) (*Query, error) {
 	return f.beginShared(ctx, f.longAdmission, nodes, timeout)
+}
+
+// CheckQueue returns the error of [Fanout.Begin], or of [Fanout.BeginLong], if its queue is full. Callers
+// use it before they prepare a query, so that a refusal costs little.
+func (f *Fanout) CheckQueue(nodes int, long bool) error {
+	if nodes <= fewNodes {
+		return nil
+	}
+	a := f.admission
+	if long {
+		a = f.longAdmission
+	}
+	err := a.checkQueue()
+	if err != nil {
+		f.metrics.refused.Inc()
+	}
+	return err
 }
 
 // beginShared begins a query that shares the memory of the process with all others.
@@ -162,7 +180,7 @@ func (f *Fanout) beginShared(ctx context.Context, a *admission, nodes int, timeo
 // together hold at most maxBytes.
 func (f *Fanout) begin(ctx context.Context, q *Query, a *admission, maxBytes int64, nodes int, maxWait time.Duration) (*Query, error) {
 	weight := int64(min(nodes, f.places))
-	if err := a.enter(ctx, weight, maxWait); err != nil {
+	if err := a.enter(ctx, int64(nodes), weight, maxWait); err != nil {
 		if ctx.Err() == nil {
 			f.metrics.refused.Inc()
 		}

@@ -21,7 +21,7 @@ type Reserved struct {
 
 // Reserve returns capacity in addition to that of [Fanout.Begin].
 func (f *Fanout) Reserve() *Reserved {
-	return &Reserved{f, newAdmission(reservedFull, int64(f.places))}
+	return &Reserved{f, newAdmission(reservedFull, int64(f.places), math.MaxInt64)}
 }
 
 // Begin is like [Fanout.Begin], but a query to many nodes waits only for other queries of

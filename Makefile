@@ -188,7 +188,7 @@ test-update: ## run LAST_RELEASE on a real cluster for SOAK (1h), then update it
 	git archive $(LAST_RELEASE) | tar --extract --directory bin/$(LAST_RELEASE)
 	cd e2e/cluster && ROLLCALL_SOAK=$(SOAK) ROLLCALL_LAST_RELEASE=$(CURDIR)/bin/$(LAST_RELEASE) $(SOAK_TEST) -run '^TestUpdateFromRelease$$' .
 
-bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, as root, for more than an hour
+bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, as root, for about two hours
 	$(GO) run ./e2e/bench $(BENCH_FLAGS)
 
 microbench: ## run the Go benchmarks, or those that match BENCH

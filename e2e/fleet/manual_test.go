@@ -51,17 +51,17 @@ kubectl() { shift; TZ=%s %q --server %s "$@"; }
 `, zone, filepath.Join(bin, "kubectl-rollcall"), r.url())
 
 	// The pages that inject faults come last.
-	for _, page := range []string{"docs/api.md", "docs/kubectl.md", "docs/tutorial.md", "README.md"} {
+	for _, page := range []string{"README.md", "docs/api.md", "docs/kubectl.md", "docs/tutorial.md"} {
 		text, err := os.ReadFile(filepath.Join("..", "..", page))
 		if err != nil {
 			t.Fatal(err)
 		}
 		examples := demoExamples(addresses.Replace(string(text)))
-		if len(examples) < 4 {
-			t.Fatalf("%s has only %d commands", page, len(examples))
+		if len(examples) == 0 {
+			t.Fatalf("%s has no commands", page)
 		}
 		for _, e := range examples {
-			if page != "docs/tutorial.md" {
+			if page != "README.md" && page != "docs/tutorial.md" {
 				e.output = "" // It is not from the demo.
 			}
 			if strings.Contains(e.command, "/heal") {

@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
-	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 )
 
 // measureAgentless measures an aggregator that reads all kubelets itself, beside metrics-server.
 func (b *bench) measureAgentless(ctx context.Context) error {
-	// The kubelets report the same pods throughout, so the API server must replace almost none.
-	s := size{nodes: 200, pods: 30, agentless: true, copies: b.clusterCopies, podLifetime: 4 * 24 * time.Hour}
+	s := size{nodes: 200, pods: 30, agentless: true, copies: b.clusterCopies, podLifetime: longPodLifetime}
 	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
 		aggregator, err := c.startAggregator(ctx, "aggregator", "--agentless", "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", c.token)
 		if err != nil {
@@ -19,7 +19,11 @@ func (b *bench) measureAgentless(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		usage, err := c.measureLists(ctx, []*pod{aggregator, peer}, nil, max(warmUp, b.history))
+		load, err := c.startLists(ctx, []*pod{aggregator, peer}, max(warmUp, b.history))
+		if err != nil {
+			return err
+		}
+		usage, err := container.Measure(func() error { return load(b.duration) }, aggregator.Container, peer.Container)
 		if err != nil {
 			return err
 		}

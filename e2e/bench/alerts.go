@@ -17,7 +17,7 @@ const alertsDuration = 5 * time.Minute
 
 // alertsSize returns a cluster that has the series of the built-in alerts.
 func (b *bench) alertsSize(nodes int) size {
-	return size{nodes: nodes, pods: 30, copies: b.clusterCopies, everything: true}
+	return size{nodes: nodes, pods: 30, copies: b.clusterCopies, virtualSources: true}
 }
 
 // compareAlerts measures two aggregators and two Prometheus servers. One of each evaluates the built-in alerts.

@@ -32,6 +32,10 @@ const (
 	resolution = 15 * time.Second
 	retention  = 24 * time.Hour
 
+	// longPodLifetime is for parts that run for a block. The kubelets report the same pods throughout,
+	// so the API server must replace almost none.
+	longPodLifetime = 4 * retention
+
 	ownNamespace = "rollcall"
 	gossipLabel  = "bench"
 
@@ -55,10 +59,10 @@ type size struct {
 	historyEnd time.Time
 	// podLifetime is that of [virtual.Config].
 	podLifetime time.Duration
-	// kubeletMetrics lets the first kubelet serve /metrics and /metrics/cadvisor.
+	// kubeletMetrics lets the kubelets serve /metrics and /metrics/cadvisor.
 	kubeletMetrics bool
-	// everything gives the virtual agents sources, and the API server all kinds of objects.
-	everything bool
+	// virtualSources gives the virtual agents the series that the built-in alerts read.
+	virtualSources bool
 }
 
 // A cluster is the surroundings of the measured programs: an API server, kubelets and virtual
@@ -117,7 +121,7 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if err := errors.Join(identitytest.WriteGossipKey(c.gossipKey), os.WriteFile(c.token, []byte("bench"), 0o600)); err != nil {
 		return err
 	}
-	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime, Sources: c.everything}
+	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime, Sources: c.virtualSources}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {
 		return err
@@ -173,9 +177,7 @@ func (c *cluster) startAPIServer(ctx context.Context, census *virtual.Census) er
 	cfg := apiserver.Config{
 		Nodes: c.nodes, Address: c.nodeAddress, Census: census, Deployments: c.deployments, Resolution: resolution, Namespace: ownNamespace, Agentless: c.agentless,
 		ClientCA: string(identity.EncodeCertificate(c.ca.Cert)), FrontProxyCA: string(identity.EncodeCertificate(proxyCA.Cert)),
-	}
-	if c.everything {
-		cfg.PodsPerDeployment = c.nodes * c.pods / len(c.deployments)
+		PodsPerDeployment: c.nodes * c.pods / len(c.deployments),
 	}
 	server := apiserver.New(cfg)
 	c.background.Go(func() { server.Run(ctx) })
@@ -202,7 +204,7 @@ func (c *cluster) startKubelets(census *virtual.Census) error {
 	for i := range c.nodes {
 		pods := c.residents[i*c.pods : (i+1)*c.pods]
 		kubelet := kubelets.New(i, pods, c.recording, slot)
-		if i == 0 && c.kubeletMetrics {
+		if c.kubeletMetrics {
 			if err := kubelet.AddMetrics(pods); err != nil {
 				return err
 			}

@@ -12,37 +12,36 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/direct"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
 // A config holds the flags.
 type config struct {
-	bin, baseline  string
-	only           []string
-	duration       time.Duration
-	history        time.Duration
-	dashboardNodes int
-	clusterCopies  int
+	bin                     string
+	only                    []string
+	duration, blockDuration time.Duration
+	history                 time.Duration
+	dashboardNodes          int
+	clusterCopies           int
+	agentSources            string
 
-	scrapingDuration time.Duration
-	scrapingPods     int
+	scrapingPods int
 
-	stackDuration             time.Duration
 	stackRules, stackBaseline string
 }
 
 // AddFlags implements [cli.Config].
 func (c *config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.bin, "bin", "bin", "directory with rollcall-agent and rollcall-aggregator, of this or another release")
-	fs.StringVar(&c.baseline, "baseline", "", "directory with another rollcall-agent, which the part sources compares with the agent without sources")
 	fs.StringSliceVar(&c.only, "only", partNames(), "parts to run")
-	timetext.DurationVar(fs, &c.duration, "duration", time.Minute, "how long metrics.k8s.io is measured in each cluster")
+	timetext.DurationVar(fs, &c.duration, "duration", time.Minute, "how long steady work is measured in the parts that report no disk writes")
+	timetext.DurationVar(fs, &c.blockDuration, "block-duration", model.BlockSeconds*time.Second, "how long the parts that report disk writes measure, in whole minutes; less than a block distorts writes and traffic")
 	timetext.DurationVar(fs, &c.history, "agentless-history", direct.DefaultRetention, "how long the aggregator collects the history of nodes without agents before it is measured")
-	fs.IntVar(&c.clusterCopies, "copies", manifestCopies, "copies of each node's history in the sizing and the comparisons, at most 2; use 0 for a release without copies")
+	fs.IntVar(&c.clusterCopies, "copies", manifestCopies, "copies of each node's history, at most 2; use 0 for a release without copies")
+	fs.StringVar(&c.agentSources, "sources", manifestSources, "sources of the agents; leave it empty for a release without sources")
 	fs.IntVar(&c.dashboardNodes, "dashboard-nodes", 100, "nodes in the cluster for dashboards; copying their history to the peers takes most of the time")
-	timetext.DurationVar(fs, &c.scrapingDuration, "scraping-duration", 15*time.Minute, "how long the part scraping measures, in whole minutes; the default is one block")
 	fs.IntVar(&c.scrapingPods, "scraping-pods", 5, "scraped pods on each node in the part scraping-dashboard")
-	timetext.DurationVar(fs, &c.stackDuration, "stack-duration", 15*time.Minute, "how long the part stack measures beside each kind of peers; the default is one block")
 	fs.StringVar(&c.stackRules, "stack-rules", "", "directory with the PrometheusRule objects for the part stack, such as kube-prometheus' manifests; by default, the peers evaluate Rollcall's rules")
 	fs.StringVar(&c.stackBaseline, "stack-baseline", "", "checkout of another version of Rollcall, which the part stack installs and measures too")
 }
@@ -64,14 +63,12 @@ func (c *config) Validate() error {
 	if c.clusterCopies < 0 || c.clusterCopies > manifestCopies {
 		errs = append(errs, fmt.Errorf("--copies %d is not between 0 and %d", c.clusterCopies, manifestCopies))
 	}
-	if c.scrapingDuration < replaceEvery || c.scrapingDuration%replaceEvery != 0 {
-		errs = append(errs, fmt.Errorf("--scraping-duration %v is not a positive number of whole minutes", c.scrapingDuration))
+	// Kubelets are read, and pods are replaced, once a minute.
+	if c.blockDuration < time.Minute || c.blockDuration%time.Minute != 0 {
+		errs = append(errs, fmt.Errorf("--block-duration %v is not a positive number of whole minutes", c.blockDuration))
 	}
 	if c.scrapingPods < 1 {
 		errs = append(errs, fmt.Errorf("--scraping-pods %d is less than 1", c.scrapingPods))
-	}
-	if c.stackDuration < time.Minute {
-		errs = append(errs, fmt.Errorf("--stack-duration %v is shorter than a minute", c.stackDuration))
 	}
 	for _, dir := range []string{c.stackRules, c.stackBaseline} {
 		if _, err := os.Stat(dir); dir != "" && err != nil {

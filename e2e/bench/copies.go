@@ -11,51 +11,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
-	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 )
 
-// manifestCopies is the value of --copies in the manifests.
-const manifestCopies = 2
-
-// A side is one of two clusters that are measured together. All of its agents are real.
-type side struct {
-	*cluster
-	aggregator *pod
-	agents     []*pod
-}
-
-// withSides starts two clusters at the same time, and calls use once all of their copies are
-// complete.
-func (b *bench) withSides(ctx context.Context, sizes [2]size, use func(context.Context, [2]*side) error) error {
-	return b.withCluster(ctx, sizes[0], func(ctx context.Context, first *cluster) error {
-		return b.withCluster(ctx, sizes[1], func(ctx context.Context, second *cluster) error {
-			sides := [2]*side{{cluster: first}, {cluster: second}}
-			if err := onBoth(sides, func(_ int, s *side) error { return s.prepare(ctx) }); err != nil {
-				return err
-			}
-			return use(ctx, sides)
-		})
-	})
-}
-
-// onBoth calls f for both sides at the same time.
-func onBoth(sides [2]*side, f func(int, *side) error) error {
-	var g errgroup.Group
-	for i, s := range sides {
-		g.Go(func() error { return f(i, s) })
-	}
-	return g.Wait()
-}
-
-func (s *side) prepare(ctx context.Context) (err error) {
-	if s.aggregator, err = s.startAggregator(ctx, "aggregator", patientFlags...); err != nil {
-		return err
-	}
-	if s.agents, err = s.startAgents(ctx); err != nil {
-		return err
-	}
-	return s.awaitCopies(ctx, s.aggregator)
-}
+// smallNodes is the size of a cluster whose agents are all real. In any cluster, an agent holds as many
+// copies on average as each node has. So three nodes suffice.
+const smallNodes = manifestCopies + 1
 
 // awaitCopies waits until each node, living or departed, has all of its copies.
 func (c *cluster) awaitCopies(ctx context.Context, aggregator *pod) error {
@@ -80,40 +40,70 @@ func (c *cluster) awaitCopies(ctx context.Context, aggregator *pod) error {
 	})
 }
 
-// measureCopies compares agents with and without copies, under the load of the sizing table.
-// In any cluster, an agent holds as many copies on average as each node has. So three nodes suffice.
+// A smallUsage is the usage of a small cluster during a block.
+type smallUsage struct {
+	sizing
+	traffic float64 // MB a day for each node
+}
+
+// measureCopies measures small clusters with and without copies, at the same time.
 func (b *bench) measureCopies(ctx context.Context) error {
-	off := size{nodes: manifestCopies + 1, pods: 30, realAgents: manifestCopies + 1, lifetime: retention, historyEnd: time.Now().Truncate(resolution)}
-	on := off
-	on.copies = manifestCopies
-	return b.withSides(ctx, [2]size{off, on}, func(ctx context.Context, sides [2]*side) error {
-		var agent [2]container.Usage
-		var disk [2]float64 // MiB
-		err := onBoth(sides, func(i int, s *side) error {
-			usage, err := s.measureLists(ctx, []*pod{s.aggregator}, s.agents, warmUp)
-			if err != nil {
-				return err
-			}
-			agent[i] = meanUsage(usage, s.agents)
-			for _, a := range s.agents {
-				bytes, err := diskUsage(s.dataDir(a.name))
-				if err != nil {
-					return err
-				}
-				disk[i] += float64(bytes) / (1 << 20) / float64(len(s.agents))
-			}
-			return nil
-		})
+	var without, with, full smallUsage
+	var g errgroup.Group
+	g.Go(func() (err error) {
+		without, err = b.measureSmall(ctx, size{pods: 30}, false)
+		return err
+	})
+	g.Go(func() (err error) {
+		with, err = b.measureSmall(ctx, size{pods: 30, copies: b.clusterCopies}, true)
+		return err
+	})
+	g.Go(func() (err error) {
+		full, err = b.measureSmall(ctx, size{pods: 110, copies: b.clusterCopies}, false)
+		return err
+	})
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	b.report.addSizing(with.sizing)
+	b.report.addSizing(full.sizing)
+	row := func(name string, of func(smallUsage) float64) []string {
+		return append(ratioRow(name, of(without), of(with)), number(of(full)))
+	}
+	var rows [][]string
+	for _, q := range []quantity{millicores, memory, writes} {
+		rows = append(rows, row(q.name, func(u smallUsage) float64 { return q.of(u.agent) }))
+	}
+	rows = append(rows,
+		row("traffic between members, MB a day per node", func(u smallUsage) float64 { return u.traffic }),
+		row("disk, MiB", func(u smallUsage) float64 { return u.disk }),
+	)
+	b.report.addTable([]string{"agent", "30 pods, no copies", "30 pods, with copies", "ratio", "110 pods, with copies"}, rows)
+	return nil
+}
+
+// measureSmall measures a cluster of smallNodes, with the pods and copies of s.
+func (b *bench) measureSmall(ctx context.Context, s size, withPeer bool) (usage smallUsage, err error) {
+	s.nodes, s.realAgents = smallNodes, smallNodes
+	s.podLifetime = longPodLifetime
+	s.lifetime, s.historyEnd = retention, time.Now().Truncate(resolution)
+	err = b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
+		aggregator, err := c.startAggregators(ctx)
 		if err != nil {
 			return err
 		}
-		b.report.addTable([]string{"agent", "without copies", "with 2 copies", "ratio"}, [][]string{
-			ratioRow("CPU, millicores", agent[0].Millicores(), agent[1].Millicores()),
-			ratioRow("memory, MiB", agent[0].MiB(), agent[1].MiB()),
-			ratioRow("disk, MiB", disk[0], disk[1]),
+		l, err := c.startListed(ctx, aggregator, withPeer)
+		if err != nil {
+			return err
+		}
+		traffic, err := c.measureTraffic(func() (err error) {
+			usage.sizing, err = l.measure(b.blockDuration)
+			return err
 		})
-		return nil
+		usage.traffic = traffic / smallNodes
+		return err
 	})
+	return usage, err
 }
 
 // generations returns how many nodes have succeeded each other in one place during the last day.

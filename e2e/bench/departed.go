@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/prometheus/common/model"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/panels"
@@ -28,6 +29,46 @@ var dayQueries = []struct{ name, expr string }{
 	{"CPU by namespace", `sum by (namespace) (rate(container_cpu_usage_seconds_total{container!="",container!="$unique"}[$__rate_interval]))`},
 	{"memory by namespace", `sum by (namespace) (container_memory_working_set_bytes{container!="",container!="$unique"})`},
 	{"top 10 nodes by CPU", `topk(10, sum by (node) (rate(node_cpu_usage_seconds_total{node!="$unique"}[$__rate_interval])))`},
+}
+
+// A side is one of two clusters that are measured together. All of its agents are real.
+type side struct {
+	*cluster
+	aggregator *pod
+	agents     []*pod
+}
+
+// withSides starts two clusters at the same time, and calls use once all of their copies are
+// complete.
+func (b *bench) withSides(ctx context.Context, sizes [2]size, use func(context.Context, [2]*side) error) error {
+	return b.withCluster(ctx, sizes[0], func(ctx context.Context, first *cluster) error {
+		return b.withCluster(ctx, sizes[1], func(ctx context.Context, second *cluster) error {
+			sides := [2]*side{{cluster: first}, {cluster: second}}
+			if err := onBoth(sides, func(_ int, s *side) error { return s.prepare(ctx) }); err != nil {
+				return err
+			}
+			return use(ctx, sides)
+		})
+	})
+}
+
+// onBoth calls f for both sides at the same time.
+func onBoth(sides [2]*side, f func(int, *side) error) error {
+	var g errgroup.Group
+	for i, s := range sides {
+		g.Go(func() error { return f(i, s) })
+	}
+	return g.Wait()
+}
+
+func (s *side) prepare(ctx context.Context) (err error) {
+	if s.aggregator, err = s.startAggregator(ctx, "aggregator", patientFlags...); err != nil {
+		return err
+	}
+	if s.agents, err = s.startAgents(ctx); err != nil {
+		return err
+	}
+	return s.awaitCopies(ctx, s.aggregator)
 }
 
 // measureDeparted compares the aggregator's CPU time for the same samples, on nodes that lived all

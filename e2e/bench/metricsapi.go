@@ -5,14 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io/fs"
 	"net/http"
-	"path/filepath"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
 )
 
 const (
@@ -23,50 +19,6 @@ const (
 	// been replaced have no metrics.
 	minListed = 0.97
 )
-
-// measureMetricsAPI measures Rollcall, and optionally metrics-server, while a client lists all
-// nodes and all pods once per slot.
-func (b *bench) measureMetricsAPI(ctx context.Context, s size, withPeer bool) error {
-	s.copies = b.clusterCopies
-	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
-		aggregator, err := c.startAggregator(ctx, "aggregator")
-		if err != nil {
-			return err
-		}
-		agents, err := c.startAgents(ctx)
-		if err != nil {
-			return err
-		}
-		if err := c.awaitCopies(ctx, aggregator); err != nil {
-			return err
-		}
-		servers := []*pod{aggregator}
-		if withPeer {
-			peer, err := c.startMetricsServer(ctx)
-			if err != nil {
-				return err
-			}
-			servers = append(servers, peer)
-		}
-		usage, err := c.measureLists(ctx, servers, agents, warmUp)
-		if err != nil {
-			return err
-		}
-		disk, err := diskUsage(c.dataDir(agents[0].name))
-		if err != nil {
-			return err
-		}
-		ours := rollcallUsage{nodes: s.nodes, aggregator: usage[aggregator.Container], agent: meanUsage(usage, agents)}
-		b.report.addSizing(sizing{s.pods, ours, disk})
-		if withPeer {
-			b.report.addComparison(comparison{
-				work: fmt.Sprintf("metrics.k8s.io, %d nodes", s.nodes), steady: true,
-				rollcall: ours, peers: []peerUsage{{metricsServer, usage[servers[1].Container]}},
-			})
-		}
-		return nil
-	})
-}
 
 // startMetricsServer starts metrics-server with the flags and probes of its manifest.
 func (c *cluster) startMetricsServer(ctx context.Context) (*pod, error) {
@@ -85,21 +37,24 @@ func (c *cluster) startMetricsServer(ctx context.Context) (*pod, error) {
 	})
 }
 
-// measureLists waits until the servers list everything, and measures all pods under that load
-// once it has run for warmUp.
-func (c *cluster) measureLists(ctx context.Context, servers, agents []*pod, warmUp time.Duration) (map[*container.Container]container.Usage, error) {
+// startLists waits until the servers list everything, and lists it once per slot for warmUp. It returns
+// a function that continues this load for a time.
+func (c *cluster) startLists(ctx context.Context, servers []*pod, warmUp time.Duration) (load func(time.Duration) error, _ error) {
 	// The client stands in for the API server, which proxies requests over one HTTP/2 connection.
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig:    &tls.Config{Certificates: []tls.Certificate{c.frontProxy}, InsecureSkipVerify: true},
 		DisableCompression: true, ForceAttemptHTTP2: true,
 	}}
-	defer client.CloseIdleConnections()
+	c.closers = append(c.closers, func() error {
+		client.CloseIdleConnections()
+		return nil
+	})
 	for _, server := range servers {
 		if err := server.await(ctx, func(ctx context.Context) error { return c.listAll(ctx, client, server, true) }); err != nil {
 			return nil, err
 		}
 	}
-	load := func(d time.Duration) error {
+	load = func(d time.Duration) error {
 		var g errgroup.Group
 		began := time.Now()
 		for _, server := range servers {
@@ -117,11 +72,7 @@ func (c *cluster) measureLists(ctx context.Context, servers, agents []*pod, warm
 		}
 		return g.Wait()
 	}
-	if err := load(warmUp); err != nil {
-		return nil, err
-	}
-	c.log.Info("measuring metrics.k8s.io", "nodes", c.nodes, "pods", c.nodes*c.pods)
-	return container.Measure(func() error { return load(c.duration) }, containers(servers, agents)...)
+	return load, load(warmUp)
 }
 
 // listAll lists all nodes and all pods as JSON. If allNodes is set, no node may be missing.
@@ -146,19 +97,4 @@ func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod,
 		}
 	}
 	return nil
-}
-
-// diskUsage returns the size of the files below dir, in bytes.
-func diskUsage(dir string) (int64, error) {
-	var total int64
-	err := filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if info, err := d.Info(); err == nil { // A compaction may have removed the file.
-			total += info.Size()
-		}
-		return nil
-	})
-	return total, err
 }

@@ -26,6 +26,9 @@ var (
 	victoriaMetrics  = peer{"VictoriaMetrics", "github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics", "v1.154.1", ""}
 )
 
+// nodeExporter is the name of a program, and of its package in Debian.
+const nodeExporter = "prometheus-node-exporter"
+
 // peerToolchain compiles the peers that have their own module. VictoriaMetrics needs Go 1.27.
 const peerToolchain = "go1.27.3"
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,9 +11,11 @@ import (
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // startTimeout ends the wait for a program that never becomes ready.
@@ -30,7 +33,7 @@ type podSpec struct {
 
 // A probe is a request that the kubelet repeats. Probes are much of the work of an idle program.
 type probe struct {
-	url    string
+	url    string // If its path is [obs.HealthPath], the probe uses gRPC.
 	period time.Duration
 }
 
@@ -62,8 +65,23 @@ func (c *cluster) startPod(ctx context.Context, spec podSpec) (*pod, error) {
 
 // run sends the request over a new connection, without verifying the server, as the kubelet does.
 func (p probe) run(ctx context.Context) error {
+	if strings.HasSuffix(p.url, obs.HealthPath) {
+		return p.runGRPC(ctx)
+	}
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	_, err := send(ctx, client, http.MethodGet, p.url, nil, nil)
+	return err
+}
+
+func (p probe) runGRPC(ctx context.Context) error {
+	var protocols http.Protocols
+	protocols.SetUnencryptedHTTP2(true)
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, Protocols: &protocols}}
+	emptyMessage := bytes.NewReader(make([]byte, 5))
+	body, err := send(ctx, client, http.MethodPost, p.url, http.Header{"Content-Type": {"application/grpc"}}, emptyMessage)
+	if err == nil && len(body) == 0 { // A failure has only trailers.
+		return fmt.Errorf("%s is not serving", p.url)
+	}
 	return err
 }
 
@@ -130,6 +148,7 @@ func meanUsage(usage map[*container.Container]container.Usage, pods []*pod) cont
 		mean.CPU += u.CPU / time.Duration(n)
 		mean.Elapsed += u.Elapsed / time.Duration(n)
 		mean.Peak += u.Peak / int64(n)
+		mean.Written += u.Written / int64(n)
 	}
 	return mean
 }

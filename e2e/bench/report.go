@@ -1,11 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -38,7 +36,8 @@ type comparison struct {
 type sizing struct {
 	pods int // per node
 	rollcallUsage
-	disk int64 // bytes, of one agent
+	heldCopies int     // by one agent
+	disk       float64 // MiB, of one agent
 }
 
 // A report collects results. It is safe for concurrent use.
@@ -87,9 +86,9 @@ func (r *report) comparisonTable() string {
 	for _, c := range r.comparisons {
 		cpu := quantity{"CPU, ms", container.Usage.Milliseconds}
 		if c.steady {
-			cpu = quantity{"CPU, millicores", container.Usage.Millicores}
+			cpu = millicores
 		}
-		for _, q := range []quantity{cpu, {"memory, MiB", container.Usage.MiB}} {
+		for _, q := range []quantity{cpu, memory} {
 			central := q.of(c.rollcall.aggregator)
 			total := central
 			if c.rollcall.nodes > 0 {
@@ -110,16 +109,22 @@ type quantity struct {
 	of   func(container.Usage) float64
 }
 
+// The quantities of steady work.
+var (
+	millicores = quantity{"CPU, millicores", container.Usage.Millicores}
+	memory     = quantity{"memory, MiB", container.Usage.MiB}
+	writes     = quantity{"written to disk, MB a day", container.Usage.WrittenPerDay}
+)
+
 func (r *report) sizingTable() string {
-	slices.SortFunc(r.sizings, func(a, b sizing) int { return cmp.Or(a.nodes-b.nodes, a.pods-b.pods) })
 	var rows [][]string
 	for _, s := range r.sizings {
 		rows = append(rows, []string{
 			strconv.Itoa(s.nodes), strconv.Itoa(s.pods), number(s.aggregator.Millicores()), number(s.aggregator.MiB()),
-			number(s.agent.Millicores()), number(s.agent.MiB()), number(float64(s.disk) / (1 << 20)),
+			number(s.agent.Millicores()), number(s.agent.MiB()), number(s.disk), strconv.Itoa(s.heldCopies),
 		})
 	}
-	return table([]string{"nodes", "pods per node", "aggregator, millicores", "aggregator, MiB", "agent, millicores", "agent, MiB", "agent's disk, MiB"}, rows)
+	return table([]string{"nodes", "pods per node", "aggregator, millicores", "aggregator, MiB", "agent, millicores", "agent, MiB", "agent's disk, MiB", "copies on the agent"}, rows)
 }
 
 // table returns a Markdown table followed by an empty line, or nothing if there are no rows.
@@ -137,8 +142,8 @@ func table(header []string, rows [][]string) string {
 
 // number formats x with at least two significant digits.
 func number(x float64) string {
-	if x <= 0 {
+	if x == 0 {
 		return "0"
 	}
-	return fmt.Sprintf("%.*f", max(0, 1-int(math.Floor(math.Log10(x)))), x)
+	return fmt.Sprintf("%.*f", max(0, 1-int(math.Floor(math.Log10(math.Abs(x))))), x)
 }

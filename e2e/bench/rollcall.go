@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/app"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 // The ports, memory limits and probes are those of the manifests, with the component metrics-api.
@@ -26,6 +27,9 @@ const (
 
 	agentMemoryLimit, aggregatorMemoryLimit = 128 << 20, 1 << 30
 )
+
+// manifestCopies and manifestSources are the values of --copies and --sources in the manifests.
+const manifestCopies, manifestSources = 2, "proc"
 
 // startAggregator starts the real aggregator, with metrics.k8s.io.
 func (c *cluster) startAggregator(ctx context.Context, name string, more ...string) (*pod, error) {
@@ -53,13 +57,24 @@ func (c *cluster) startAggregator(ctx context.Context, name string, more ...stri
 	})
 }
 
+// startAggregators starts two aggregators, as the manifests do, and returns the first. Each polls the
+// agents and sends them its changes, so their number affects an agent's cost.
+func (c *cluster) startAggregators(ctx context.Context) (*pod, error) {
+	first, err := c.startAggregator(ctx, "aggregator-1")
+	if err != nil {
+		return nil, err
+	}
+	_, err = c.startAggregator(ctx, "aggregator-2")
+	return first, err
+}
+
 // startAgents starts the real agents, each with a day of history.
 func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 	var specs []podSpec
 	var writers errgroup.Group
 	defer func() { _ = writers.Wait() }() // on an early return
 	for i := c.nodes - c.realAgents; i < c.nodes; i++ {
-		spec, err := c.agentSpec(i, c.bin)
+		spec, err := c.agentSpec(i, c.agentSources)
 		if err != nil {
 			return nil, err
 		}
@@ -84,17 +99,20 @@ func (c *cluster) startAgents(ctx context.Context) ([]*pod, error) {
 	return agents, nil
 }
 
-// agentSpec describes the agent of the i-th node, whose program is in the directory bin.
-func (c *cluster) agentSpec(i int, bin string) (podSpec, error) {
+// agentSpec describes the agent of the i-th node. sources is its --sources, and may be empty.
+func (c *cluster) agentSpec(i int, sources string) (podSpec, error) {
 	name, addr := fmt.Sprint("node-", i+1), c.nodeAddress(i)
 	args, err := c.memberFlags(identity.Peer{Role: identity.Agent, Name: name}, addr)
 	args = append(args, "--node-name", name, "--data-dir", c.dataDir(name),
 		"--peer-listen", hostPort(addr, peerPort), "--local-listen", hostPort(addr, debugPort),
 		"--kubelet-address", addr.String(), "--kubelet-certificate-authority", c.ca.CA(), "--kubelet-token-file", c.token)
+	if sources != "" {
+		args = append(args, "--sources", sources)
+	}
 	url := "http://" + hostPort(addr, metricsPort)
 	return podSpec{
-		name: name, addr: addr, program: filepath.Join(bin, "rollcall-agent"), args: args, memoryLimit: agentMemoryLimit,
-		readiness: probe{url + "/readyz", 10 * time.Second}, liveness: probe{url + "/livez", 20 * time.Second},
+		name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-agent"), args: args, memoryLimit: agentMemoryLimit,
+		readiness: probe{url + obs.HealthPath, 10 * time.Second}, liveness: probe{url + "/livez", 20 * time.Second},
 	}, err
 }
 

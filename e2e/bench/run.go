@@ -11,8 +11,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 )
@@ -25,23 +23,11 @@ type part struct {
 }
 
 var parts = []part{
-	{"small", []peer{metricsServer}, func(ctx context.Context, b *bench) error {
-		// These clusters are nearly idle, so they run at the same time.
-		var g errgroup.Group
-		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 3, pods: 30, realAgents: 3}, true) })
-		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 10, pods: 30, realAgents: 1}, false) })
-		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 10, pods: 110, realAgents: 1}, false) })
-		g.Go(func() error { return b.measureMetricsAPI(ctx, size{nodes: 100, pods: 30, realAgents: 1}, false) })
-		return g.Wait()
-	}},
-	{"1000", []peer{metricsServer}, func(ctx context.Context, b *bench) error {
-		return b.measureMetricsAPI(ctx, size{nodes: 1000, pods: 30, realAgents: 1}, true)
-	}},
-	{"5000", nil, func(ctx context.Context, b *bench) error {
-		return b.measureMetricsAPI(ctx, size{nodes: 5000, pods: 30, realAgents: 1}, false)
-	}},
+	{"100", nil, func(ctx context.Context, b *bench) error { return b.measureLarge(ctx, 100, false) }},
+	{"1000", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureLarge(ctx, 1000, true) }},
+	{"5000", nil, func(ctx context.Context, b *bench) error { return b.measureLarge(ctx, 5000, false) }},
 	{"agentless", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureAgentless(ctx) }},
-	{"copies", nil, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
+	{"copies", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
 	{"sources", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureSources(ctx) }},
 	{"alerts", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.compareAlerts(ctx, 1000) }},
 	{"alerts-5000", nil, func(ctx context.Context, b *bench) error { return b.measureAlerts(ctx, 5000) }},

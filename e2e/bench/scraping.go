@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -15,11 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	prommodel "github.com/prometheus/common/model"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
-	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -27,29 +23,23 @@ import (
 const (
 	// scrapedPods is the number of targets on the measured node. Each has seriesPerPod series.
 	scrapedPods, seriesPerPod = 20, 1000
-	// scrapingWarmUp lets both programs find and scrape each target.
-	scrapingWarmUp = 2 * scrapeInterval
+	// scrapingWarmUp lets both programs find and scrape each target, and outlasts the setup of the parts that run beside this one.
+	scrapingWarmUp = 2 * time.Minute
 	// replaceEvery is the time after which the next pod is replaced.
 	replaceEvery = time.Minute
-	// scrapingMemoryLimit is an agent's limit with the component scrape, in bytes.
-	scrapingMemoryLimit = 256 << 20
 )
 
 // largePod has seriesPerPod series, of which 77 % belong to histograms.
 var largePod = shape{handlers: 55, gauges: 10}
 
-// scrapingFlags are the agent's flags of the component scrape.
-var scrapingFlags = []string{"--scrape", "--max-series-disk", "288Mi"}
-
-// scraping is a cluster in which an agent and a Prometheus scrape the same targets.
+// scraping has agents and a Prometheus that scrape the same targets.
 type scraping struct {
-	*cluster
-	// Each busy program has the targets. The idle one has the same settings, and no targets.
-	busyAgent, idleAgent, busyServer, idleServer *pod
-	// aggregator is the identity with which the benchmark sends targets.
-	aggregator *identity.Source
-	running    [scrapedPods]runningApplication
-	replaced   int // pods so far
+	*cluster // of the busy agents
+	// Each busy program has the targets. The idle ones have the same settings, and no targets.
+	busyAgents, idleAgents *scrapingFleet
+	busyServer, idleServer *pod
+	running                [scrapedPods]runningApplication
+	replaced               int // pods so far
 }
 
 // A runningApplication is an application with its server.
@@ -60,42 +50,51 @@ type runningApplication struct {
 
 // measureScraping measures what the targets of one node add to an agent and to Prometheus.
 func (b *bench) measureScraping(ctx context.Context) error {
-	return b.withCluster(ctx, size{nodes: 2, pods: 30, realAgents: 2, podLifetime: 4 * retention}, func(ctx context.Context, c *cluster) error {
-		s := &scraping{cluster: c}
-		if err := s.prepare(ctx); err != nil {
-			return err
-		}
-		if err := s.run(ctx, scrapingWarmUp); err != nil {
-			return err
-		}
-		pods := []*pod{s.idleServer, s.busyServer, s.idleAgent, s.busyAgent}
-		usage, err := container.Measure(func() error { return s.run(ctx, b.scrapingDuration) }, containers(pods)...)
-		if err != nil {
-			return err
-		}
-		var cpu, memory, anonymous, disk [4]float64
-		for i, p := range pods {
-			anonymousBytes, err := p.Anonymous()
-			if err != nil {
+	small := size{nodes: smallNodes, pods: 30, realAgents: smallNodes, copies: b.clusterCopies, podLifetime: longPodLifetime}
+	return b.withCluster(ctx, small, func(ctx context.Context, idle *cluster) error {
+		return b.withCluster(ctx, small, func(ctx context.Context, busy *cluster) error {
+			s := &scraping{cluster: busy}
+			if err := s.prepare(ctx, idle); err != nil {
 				return err
 			}
-			diskBytes, err := diskUsage(c.dataDir(p.name))
-			if err != nil {
+			if err := s.run(ctx, scrapingWarmUp); err != nil {
 				return err
 			}
-			cpu[i] = usage[p.Container].Millicores()
-			memory[i] = usage[p.Container].MiB()
-			anonymous[i] = float64(anonymousBytes) / (1 << 20)
-			disk[i] = float64(diskBytes) / (1 << 20)
-		}
-		b.report.addTable([]string{"20,000 series", "idle Prometheus", "added", "idle agent", "added", "ratio of the added"}, [][]string{
-			addedRow("CPU, millicores", cpu),
-			addedRow("memory, MiB", memory),
-			addedRow("anonymous memory at the end, MiB", anonymous),
-			addedRow("disk at the end, MiB", disk),
+			if err := s.measure(ctx); err != nil {
+				return err
+			}
+			return errors.Join(s.busyAgents.checkTargets(ctx), s.checkPrometheus(ctx))
 		})
-		return errors.Join(s.checkAgent(ctx), s.checkPrometheus(ctx))
 	})
+}
+
+func (s *scraping) measure(ctx context.Context) error {
+	groups := [4][]*pod{{s.idleServer}, {s.busyServer}, s.idleAgents.agents, s.busyAgents.agents}
+	usage, err := container.Measure(func() error { return s.run(ctx, s.blockDuration) }, containers(groups[:]...)...)
+	if err != nil {
+		return err
+	}
+	var rows [][]string
+	for _, q := range []quantity{millicores, memory, writes} {
+		var values [4]float64
+		for i, pods := range groups {
+			values[i] = q.of(meanUsage(usage, pods))
+		}
+		rows = append(rows, addedRow(q.name, values))
+	}
+	var anonymous [4]float64 // MiB
+	for i, pods := range groups {
+		for _, p := range pods {
+			bytes, err := p.Anonymous()
+			if err != nil {
+				return err
+			}
+			anonymous[i] += float64(bytes) / (1 << 20) / float64(len(pods))
+		}
+	}
+	rows = append(rows, addedRow("anonymous memory at the end, MiB", anonymous))
+	s.report.addTable([]string{"20,000 scraped series", "idle Prometheus", "added", "idle agent", "added", "ratio of the added"}, rows)
+	return nil
 }
 
 // addedRow formats the values of the idle and the busy Prometheus, and of the idle and the busy agent.
@@ -106,22 +105,11 @@ func addedRow(name string, values [4]float64) []string {
 }
 
 // prepare starts all programs and applications.
-func (s *scraping) prepare(ctx context.Context) error {
-	files, err := s.ca.Issue(identity.Peer{Role: identity.Aggregator, Name: "bench"})
-	if err != nil {
+func (s *scraping) prepare(ctx context.Context, idle *cluster) (err error) {
+	if s.busyAgents, err = s.startScrapingFleet(ctx); err != nil {
 		return err
 	}
-	if s.aggregator, err = identity.Load(files, slog.New(slog.DiscardHandler), prometheus.NewRegistry()); err != nil {
-		return err
-	}
-	// This aggregator is the seed of the gossip. It runs without --scrape, so it sends no targets.
-	if _, err := s.startAggregator(ctx, "aggregator"); err != nil {
-		return err
-	}
-	if s.busyAgent, err = s.startScrapingAgent(ctx, 0); err != nil {
-		return err
-	}
-	if s.idleAgent, err = s.startScrapingAgent(ctx, 1); err != nil {
+	if s.idleAgents, err = idle.startScrapingFleet(ctx); err != nil {
 		return err
 	}
 	if s.busyServer, err = s.startScrapingServer(ctx, "busy-prometheus"); err != nil {
@@ -133,24 +121,7 @@ func (s *scraping) prepare(ctx context.Context) error {
 	for i := range s.running {
 		s.startApplication(i, 0)
 	}
-	for _, agent := range []*pod{s.busyAgent, s.idleAgent} {
-		if err := agent.await(ctx, agent.readiness.run); err != nil {
-			return err
-		}
-	}
 	return s.publish(ctx)
-}
-
-// startScrapingAgent starts the agent of the i-th node, with --scrape.
-func (c *cluster) startScrapingAgent(ctx context.Context, i int, more ...string) (*pod, error) {
-	spec, err := c.agentSpec(i, c.bin)
-	if err != nil {
-		return nil, err
-	}
-	spec.args = append(spec.args, scrapingFlags...)
-	spec.args = append(spec.args, more...)
-	spec.memoryLimit = scrapingMemoryLimit
-	return c.startPod(ctx, spec)
 }
 
 // startScrapingServer starts a Prometheus that scrapes the targets in its targetsFile.
@@ -205,7 +176,7 @@ func (s *scraping) run(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// publish gives the current targets to the busy programs, and confirms the idle agent's empty list.
+// publish gives the current targets to the busy programs, and confirms the idle agents' empty list.
 func (s *scraping) publish(ctx context.Context) error {
 	const pool = "serviceMonitor/bench/pods/0"
 	list := &targets.List{Pools: map[string]*targets.Pool{pool: {HonorTimestamps: true}}}
@@ -219,10 +190,10 @@ func (s *scraping) publish(ctx context.Context) error {
 		})
 		groups = append(groups, map[string]any{"targets": []string{strings.TrimPrefix(a.server.URL, "http://")}, "labels": a.target})
 	}
-	if err := s.sendUpdate(ctx, s.busyAgent, targets.Update{Hash: fmt.Sprint(s.replaced), List: list}); err != nil {
+	if err := s.busyAgents.sendUpdate(ctx, targets.Update{Hash: fmt.Sprint(s.replaced), List: list}); err != nil {
 		return err
 	}
-	if err := s.sendUpdate(ctx, s.idleAgent, targets.Update{Hash: "empty", List: &targets.List{}}); err != nil {
+	if err := s.idleAgents.sendUpdate(ctx, targets.Update{Hash: "empty", List: &targets.List{}}); err != nil {
 		return err
 	}
 	text, err := json.Marshal(groups)
@@ -234,45 +205,6 @@ func (s *scraping) publish(ctx context.Context) error {
 		return err
 	}
 	return os.Rename(file+".new", file)
-}
-
-func (s *scraping) sendUpdate(ctx context.Context, agent *pod, u targets.Update) error {
-	body, err := json.Marshal(u)
-	if err != nil {
-		return err
-	}
-	_, err = s.requestTargets(ctx, agent, http.MethodPost, body)
-	return err
-}
-
-// requestTargets sends a request to an agent's [targets.Path], as an aggregator.
-func (s *scraping) requestTargets(ctx context.Context, agent *pod, method string, body []byte) ([]byte, error) {
-	config := s.aggregator.ClientConfig(identity.Peer{Role: identity.Agent, Name: agent.name})
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true}}
-	defer client.CloseIdleConnections()
-	return send(ctx, client, method, "https://"+hostPort(agent.addr, peerPort)+targets.Path, nil, bytes.NewReader(body))
-}
-
-// checkAgent returns an error unless the agent has scraped all series of all current targets.
-func (s *scraping) checkAgent(ctx context.Context) error {
-	body, err := s.requestTargets(ctx, s.busyAgent, http.MethodGet, nil)
-	if err != nil {
-		return err
-	}
-	var statuses []targets.Status
-	if err := json.Unmarshal(body, &statuses); err != nil {
-		return err
-	}
-	complete := 0
-	for _, status := range statuses {
-		if status.Health == targets.HealthUp && status.Series == seriesPerPod {
-			complete++
-		}
-	}
-	if complete != scrapedPods {
-		return fmt.Errorf("the agent has scraped %d of %d targets: %.1000s", complete, scrapedPods, body)
-	}
-	return nil
 }
 
 // checkPrometheus returns an error unless Prometheus has scraped all series of all current targets.

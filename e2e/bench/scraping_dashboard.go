@@ -52,7 +52,7 @@ type redCost struct{ central, agents, wall time.Duration }
 
 // measureScrapingDashboard loads a dashboard of scraped series from Rollcall and from Prometheus.
 func (b *bench) measureScrapingDashboard(ctx context.Context) error {
-	s := size{nodes: b.dashboardNodes, pods: 30, realAgents: b.dashboardNodes, podLifetime: 4 * retention}
+	s := size{nodes: b.dashboardNodes, pods: 30, realAgents: b.dashboardNodes, podLifetime: longPodLifetime}
 	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
 		h := newScrapeHistory(smallPod, b.scrapingPods)
 		server, err := c.storeHistory(ctx, h)
@@ -86,7 +86,7 @@ func (b *bench) measureScrapingDashboard(ctx context.Context) error {
 				ratioRow(name+": wall time, ms", ms(their.wall), ms(our.wall)),
 			)
 		}
-		b.report.addTable([]string{fmt.Sprintf("%d nodes with %d pods", c.nodes, h.pods), "Prometheus", "Rollcall", "ratio"}, rows)
+		b.report.addTable([]string{fmt.Sprintf("%d nodes with %d scraped pods", c.nodes, h.pods), "Prometheus", "Rollcall", "ratio"}, rows)
 		return nil
 	})
 }

@@ -229,7 +229,7 @@ func (b *bench) measureScrapingDisk(ctx context.Context) error {
 			return err
 		}
 		row := ratioRow("closed blocks, MiB a day", theirs, mibPerDay(ours, h.To-h.From))
-		b.report.addTable([]string{"20,000 series", "Prometheus", "agent", "ratio"}, [][]string{row})
+		b.report.addTable([]string{"20,000 scraped series", "Prometheus", "agent", "ratio"}, [][]string{row})
 		return nil
 	})
 }

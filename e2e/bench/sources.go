@@ -21,74 +21,71 @@ import (
 )
 
 const (
-	// sourcesWarmUp and sourcesDuration are whole numbers of the longest interval, so that each program
-	// reads the kubelet equally often.
-	sourcesWarmUp, sourcesDuration = 2 * time.Minute, 4 * time.Minute
+	// sourcesWarmUp lets each program read all of its sources twice.
+	sourcesWarmUp = 2 * kubeletInterval
 	// nodeInterval and kubeletInterval are the intervals at which agents read their sources.
 	nodeInterval, kubeletInterval = resolution, time.Minute
 	// seriesTolerance is the share by which the numbers of series may differ.
 	seriesTolerance = 0.03
 
-	nodeExporter     = "prometheus-node-exporter"
 	nodeExporterPort = 9100
 )
 
-// measureSources measures an agent with all sources, beside node_exporter and a Prometheus that read the same
-// node. The next node's agent has no sources, and that of a third node is from --baseline.
+// measureSources measures agents with all sources, beside node_exporter and a Prometheus that read one of their nodes.
 func (b *bench) measureSources(ctx context.Context) error {
-	exporter, err := exec.LookPath(nodeExporter)
-	if err != nil {
-		return fmt.Errorf("%w; run apt-get install --no-install-recommends %s", err, nodeExporter)
-	}
-	bins := []string{b.bin, b.bin}
-	if b.baseline != "" {
-		bins = append(bins, b.baseline)
-	}
-	s := size{nodes: len(bins), pods: 110, realAgents: len(bins), podLifetime: 4 * retention, kubeletMetrics: true}
+	s := size{nodes: smallNodes, pods: 110, realAgents: smallNodes, copies: b.clusterCopies, podLifetime: longPodLifetime, kubeletMetrics: true}
 	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
-		aggregator, err := c.startAggregator(ctx, "aggregator")
+		aggregator, err := c.startAggregators(ctx)
 		if err != nil {
 			return err
 		}
-		var agents []*pod
-		for i, bin := range bins {
-			spec, err := c.agentSpec(i, bin)
-			if err != nil {
-				return err
-			}
-			if i == 0 {
-				spec.args = append(spec.args, "--sources", "proc,host,cadvisor,kubelet", "--host-root", "/")
-			}
-			agent, err := c.startPod(ctx, spec)
-			if err != nil {
-				return err
-			}
-			agents = append(agents, agent)
-		}
-		peers, err := c.startScraping(ctx, exporter)
+		agents, err := c.startAgentsWithAllSources(ctx)
 		if err != nil {
+			return err
+		}
+		peers, err := c.startScraping(ctx)
+		if err != nil {
+			return err
+		}
+		if err := c.awaitCopies(ctx, aggregator); err != nil {
 			return err
 		}
 		if err := sleep(ctx, sourcesWarmUp); err != nil {
 			return err
 		}
-		usage, err := container.Measure(func() error { return sleep(ctx, sourcesDuration) }, containers(agents, peers)...)
+		usage, err := container.Measure(func() error { return sleep(ctx, b.blockDuration) }, containers(agents, peers)...)
 		if err != nil {
 			return err
 		}
-		on, off, node, server := usage[agents[0].Container], usage[agents[1].Container], usage[peers[0].Container], usage[peers[1].Container]
-		var rows, baseline [][]string
-		for _, q := range []quantity{{"CPU, millicores", container.Usage.Millicores}, {"memory, MiB", container.Usage.MiB}} {
-			both := q.of(node) + q.of(server)
-			rows = append(rows, []string{q.name, number(q.of(node)), number(q.of(server)), number(both), number(q.of(on)), number(q.of(on) / both), number(q.of(off))})
-			if b.baseline != "" {
-				baseline = append(baseline, ratioRow(q.name, q.of(usage[agents[2].Container]), q.of(off)))
-			}
+		var rows [][]string
+		for _, q := range []quantity{millicores, memory, writes} {
+			exporter := q.of(usage[peers[0].Container])
+			server := q.of(usage[peers[1].Container])
+			agent := q.of(meanUsage(usage, agents))
+			both := exporter + server
+			rows = append(rows, []string{q.name, number(exporter), number(server), number(both), number(agent), number(agent / both)})
 		}
-		b.report.addTable([]string{"110 pods", "node_exporter", "Prometheus", "both", "agent with all sources", "agent ÷ both", "agent without sources"}, rows)
-		b.report.addTable([]string{"110 pods", "agent of --baseline", "agent without sources", "ratio"}, baseline)
+		b.report.addTable([]string{"all sources, 110 pods", "node_exporter", "Prometheus", "both", "agent", "agent ÷ both"}, rows)
 		return b.compareSeriesCounts(ctx, strictURL(aggregator), "http://"+hostPort(peers[1].addr, apiPort))
 	})
+}
+
+// startAgentsWithAllSources starts an agent without history on each node.
+func (c *cluster) startAgentsWithAllSources(ctx context.Context) ([]*pod, error) {
+	var agents []*pod
+	for i := range c.nodes {
+		spec, err := c.agentSpec(i, "proc,host,cadvisor,kubelet")
+		if err != nil {
+			return nil, err
+		}
+		spec.args = append(spec.args, "--host-root", "/")
+		agent, err := c.startPod(ctx, spec)
+		if err != nil {
+			return nil, err
+		}
+		agents = append(agents, agent)
+	}
+	return agents, nil
 }
 
 // metricsOf returns a regular expression for the names of a source's metrics.
@@ -106,7 +103,11 @@ func metricsOf(sources ...labelled.Source) string {
 
 // startScraping starts node_exporter, and a Prometheus that stores the series which the agent of the
 // first node stores. It reads /metrics/resource in place of the summary.
-func (c *cluster) startScraping(ctx context.Context, program string) ([]*pod, error) {
+func (c *cluster) startScraping(ctx context.Context) ([]*pod, error) {
+	program, err := exec.LookPath(nodeExporter)
+	if err != nil {
+		return nil, err
+	}
 	listen := hostPort(c.nodeAddress(0), nodeExporterPort)
 	home := probe{"http://" + listen + "/", 10 * time.Second}
 	spec := podSpec{
@@ -172,7 +173,7 @@ func (b *bench) compareSeriesCounts(ctx context.Context, ours, theirs string) er
 		}
 		rows = append(rows, row)
 	}
-	b.report.addTable([]string{"series", "Prometheus", "agent"}, rows)
+	b.report.addTable([]string{"series of a source", "Prometheus", "agent"}, rows)
 	if math.Abs(totals[1]-totals[0]) > seriesTolerance*totals[0] {
 		return fmt.Errorf("the agent has %g series, and Prometheus has %g", totals[1], totals[0])
 	}

@@ -22,7 +22,7 @@ func (b *bench) measureStack(ctx context.Context) error {
 	cmd.Env = append(os.Environ(),
 		"PATH="+b.dir+string(filepath.ListSeparator)+os.Getenv("PATH"),
 		"ROLLCALL_KUBE_STATE_METRICS="+exporter,
-		"ROLLCALL_STACK="+b.stackDuration.String(),
+		"ROLLCALL_STACK="+b.blockDuration.String(),
 		"ROLLCALL_STACK_REPORT="+file,
 	)
 	for variable, dir := range map[string]string{"ROLLCALL_STACK_RULES": b.stackRules, "ROLLCALL_STACK_BASELINE": b.stackBaseline} {

@@ -39,8 +39,7 @@ type Config struct {
 	Namespace string
 	// Agentless makes that DaemonSet select no node.
 	Agentless bool
-	// PodsPerDeployment, if not zero, makes the server also serve the Deployments, and empty lists of
-	// the other kinds that an aggregator records.
+	// PodsPerDeployment is the number of replicas of each Deployment.
 	PodsPerDeployment int
 	// ClientCA and FrontProxyCA are the CA certificates of clients and of the front proxy, in PEM.
 	ClientCA, FrontProxyCA string
@@ -78,9 +77,7 @@ func New(cfg Config) *Server {
 	s.mux.Handle("GET /apis/apps/v1/namespaces/"+cfg.Namespace+"/daemonsets", agent)
 	s.mux.HandleFunc("POST /apis/authorization.k8s.io/v1/subjectaccessreviews", reviewAccess)
 	s.mux.HandleFunc("POST /apis/authentication.k8s.io/v1/tokenreviews", reviewToken)
-	if cfg.PodsPerDeployment > 0 {
-		s.serveWorkloads(cfg)
-	}
+	s.serveWorkloads(cfg)
 	return s
 }
 

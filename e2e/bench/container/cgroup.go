@@ -87,7 +87,12 @@ func (g cgroup) workingSet() (int64, error) {
 
 // value returns the number after a key in one of the cgroup's files.
 func (g cgroup) value(file, key string) (int64, error) {
-	text, err := os.ReadFile(filepath.Join(g.dir, file))
+	return readValue(filepath.Join(g.dir, file), key)
+}
+
+// readValue returns the number after a key in a file of the kernel.
+func readValue(path, key string) (int64, error) {
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err
 	}
@@ -96,5 +101,5 @@ func (g cgroup) value(file, key string) (int64, error) {
 			return strconv.ParseInt(value, 10, 64)
 		}
 	}
-	return 0, fmt.Errorf("%s of %s has no %s", file, g.dir, key)
+	return 0, fmt.Errorf("%s has no %s", path, key)
 }

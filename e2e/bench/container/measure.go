@@ -20,6 +20,8 @@ type Usage struct {
 	Elapsed time.Duration
 	// Peak is the largest working set, in bytes.
 	Peak int64
+	// Written is the bytes written to disk. The kernel counts a whole page each time that one becomes dirty.
+	Written int64
 }
 
 // Millicores returns the mean CPU usage.
@@ -31,6 +33,9 @@ func (u Usage) Milliseconds() float64 { return 1000 * u.CPU.Seconds() }
 // MiB returns the largest working set.
 func (u Usage) MiB() float64 { return float64(u.Peak) / (1 << 20) }
 
+// WrittenPerDay returns the writes in MB, scaled to a day.
+func (u Usage) WrittenPerDay() float64 { return float64(u.Written) / 1e6 * 24 / u.Elapsed.Hours() }
+
 // Measure calls work, and returns the usage of each container during the call.
 func Measure(work func() error, containers ...*Container) (map[*Container]Usage, error) {
 	usages := make([]Usage, len(containers))
@@ -38,7 +43,7 @@ func Measure(work func() error, containers ...*Container) (map[*Container]Usage,
 	defer done()
 	var watchers errgroup.Group
 	for i, c := range containers {
-		before, err := c.CPU()
+		before, err := c.usageSoFar()
 		if err != nil {
 			done()
 			return nil, errors.Join(err, watchers.Wait())
@@ -46,8 +51,8 @@ func Measure(work func() error, containers ...*Container) (map[*Container]Usage,
 		began := time.Now()
 		watchers.Go(func() error {
 			peak, peakErr := c.peak(ctx)
-			after, err := c.CPU()
-			usages[i] = Usage{CPU: after - before, Elapsed: time.Since(began), Peak: peak}
+			after, err := c.usageSoFar()
+			usages[i] = Usage{CPU: after.CPU - before.CPU, Elapsed: time.Since(began), Peak: peak, Written: after.Written - before.Written}
 			return errors.Join(peakErr, err)
 		})
 	}
@@ -61,6 +66,16 @@ func Measure(work func() error, containers ...*Container) (map[*Container]Usage,
 		result[c] = usages[i]
 	}
 	return result, nil
+}
+
+// usageSoFar returns the CPU time and the writes since the program started.
+func (c *Container) usageSoFar() (Usage, error) {
+	cpu, err := c.CPU()
+	if err != nil {
+		return Usage{}, err
+	}
+	written, err := readValue(fmt.Sprintf("/proc/%d/io", c.cmd.Process.Pid), "write_bytes:")
+	return Usage{CPU: cpu, Written: written}, err
 }
 
 // Anonymous returns the container's anonymous memory in bytes, which the kernel cannot reclaim.

@@ -21,27 +21,21 @@ const (
 	stateInterval = 30 * time.Second
 )
 
-// measureTurnover measures the aggregator in a cluster whose pods live for days, and in one whose pods are
-// replaced ten times a day. In the second, kube-state-metrics watches the same Pods and Nodes.
+// measureTurnover measures the aggregator and kube-state-metrics while pods are replaced ten times a day.
 func (b *bench) measureTurnover(ctx context.Context) error {
-	var usage [2][]container.Usage
-	for i, life := range []time.Duration{0, shortLife} {
-		err := b.withCluster(ctx, size{nodes: turnoverNodes, pods: 30, copies: b.clusterCopies, podLifetime: life}, func(ctx context.Context, c *cluster) (err error) {
-			usage[i], err = c.measureStates(ctx, life != 0)
-			return err
-		})
+	s := size{nodes: turnoverNodes, pods: 30, copies: b.clusterCopies, podLifetime: shortLife}
+	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
+		ours, theirs, err := c.measureStates(ctx)
 		if err != nil {
 			return err
 		}
-	}
-	steady, busy, theirs := usage[0][0], usage[1][0], usage[1][1]
-	b.report.addTable([]string{"5000 nodes", "pods live for days", "ten times a day", "ratio"}, [][]string{
-		ratioRow("aggregator, MiB", steady.MiB(), busy.MiB()), ratioRow("aggregator, millicores", steady.Millicores(), busy.Millicores()),
+		var rows [][]string
+		for _, q := range []quantity{millicores, memory} {
+			rows = append(rows, ratioRow(q.name, q.of(theirs), q.of(ours)))
+		}
+		b.report.addTable([]string{"5000 nodes, pods replaced ten times a day", stateMetrics.name, "aggregator", "ratio"}, rows)
+		return nil
 	})
-	b.report.addTable([]string{"5000 nodes, pods replaced ten times a day", stateMetrics.name, "aggregator", "ratio"}, [][]string{
-		ratioRow("MiB", theirs.MiB(), busy.MiB()), ratioRow("millicores", theirs.Millicores(), busy.Millicores()),
-	})
-	return nil
 }
 
 // A stateReader is a program and the request by which its states are read.
@@ -59,39 +53,35 @@ func (r stateReader) read(ctx context.Context) error {
 	return err
 }
 
-// measureStates returns the usage of the aggregator, and optionally that of kube-state-metrics.
-func (c *cluster) measureStates(ctx context.Context, withPeer bool) ([]container.Usage, error) {
+// measureStates returns the usage of the aggregator, and that of kube-state-metrics.
+func (c *cluster) measureStates(ctx context.Context) (ours, theirs container.Usage, _ error) {
 	aggregator, err := c.startAggregator(ctx, "aggregator", "--request-timeout", stateInterval.String())
 	if err != nil {
-		return nil, err
+		return ours, theirs, err
 	}
 	// Until Pods are listed, kube_pod_info is inferred from samples.
 	if err := aggregator.await(ctx, aggregator.readiness.run); err != nil {
-		return nil, err
+		return ours, theirs, err
+	}
+	peer, err := c.startStateMetrics(ctx)
+	if err != nil {
+		return ours, theirs, err
 	}
 	least := int(minListed * float64(c.nodes*c.pods))
 	readers := []stateReader{{
 		aggregator, "http://" + hostPort(aggregator.addr, apiPort) + "/api/v1/query?query=" + url.QueryEscape(fmt.Sprint("count(kube_pod_info) > ", least)),
 		func(body []byte) bool { return bytes.Contains(body, []byte(`"value"`)) },
+	}, {
+		peer, "http://" + hostPort(peer.addr, apiPort) + "/metrics",
+		func(body []byte) bool { return bytes.Count(body, []byte("\nkube_pod_info{")) > least },
 	}}
-	if withPeer {
-		peer, err := c.startStateMetrics(ctx)
-		if err != nil {
-			return nil, err
-		}
-		readers = append(readers, stateReader{peer, "http://" + hostPort(peer.addr, apiPort) + "/metrics", func(body []byte) bool {
-			return bytes.Count(body, []byte("\nkube_pod_info{")) > least
-		}})
-	}
-	var measured []*container.Container
 	for _, r := range readers {
 		if err := r.await(ctx, r.read); err != nil {
-			return nil, err
+			return ours, theirs, err
 		}
-		measured = append(measured, r.Container)
 	}
 	if err := c.awaitCopies(ctx, aggregator); err != nil {
-		return nil, err
+		return ours, theirs, err
 	}
 	load := func(d time.Duration) error {
 		var g errgroup.Group
@@ -109,17 +99,13 @@ func (c *cluster) measureStates(ctx context.Context, withPeer bool) ([]container
 		return g.Wait()
 	}
 	if err := load(2 * stateInterval); err != nil {
-		return nil, err
+		return ours, theirs, err
 	}
-	usage, err := container.Measure(func() error { return load(c.duration) }, measured...)
-	var all []container.Usage
-	for _, m := range measured {
-		all = append(all, usage[m])
-	}
-	return all, err
+	usage, err := container.Measure(func() error { return load(c.duration) }, aggregator.Container, peer.Container)
+	return usage[aggregator.Container], usage[peer.Container], err
 }
 
-// startStateMetrics starts kube-state-metrics for Pods and Nodes, the kinds that the API server has.
+// startStateMetrics starts kube-state-metrics for Pods and Nodes.
 func (c *cluster) startStateMetrics(ctx context.Context) (*pod, error) {
 	addr := c.newAddress()
 	return c.startPod(ctx, podSpec{

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -132,6 +133,14 @@ func (m *meter) read() {
 	}
 }
 
+// A traffic is the IP packets of a program, in MB a day.
+type traffic struct {
+	// members is what it sends to agents and aggregators on other nodes.
+	members float64
+	// api is what it sends to the API server, and receives from it.
+	api float64
+}
+
 // A total is the mean usage of some processes together.
 type total struct {
 	millicores          float64
@@ -155,28 +164,51 @@ func megabytesPerDay(bytes float64, elapsed time.Duration) float64 {
 	return bytes / 1e6 * 24 / elapsed.Hours()
 }
 
-func (t total) row(name, format string) []string {
-	row := []string{name}
-	for _, value := range []float64{t.millicores, t.resident, t.anonymous, t.written} {
-		row = append(row, fmt.Sprintf(format, value))
-	}
-	return row
-}
+// usageColumns is the number of a table's columns up to the memory. Those after it need a whole block.
+const usageColumns = 4
 
 // table returns the usage of each program and system, and the ratios of the first system to the others.
-func (m *meter) table(title string) [][]string {
-	rows := [][]string{{title, "CPU, millicores", "resident memory, MiB", "of which anonymous", "written to disk, MB a day"}}
+// The cells of traffic are empty for programs that are not in the map.
+func (m *meter) table(title string, traffics map[program]traffic) [][]string {
+	rows := [][]string{{
+		title, "CPU, millicores", "resident memory, MiB", "of which anonymous",
+		"written to disk, MB a day", "sent to other nodes, MB a day", "to and from the API server, MB a day",
+	}}
+	row := func(name string, programs ...program) []string {
+		return slices.Concat([]string{name}, m.total(programs...).cells("%.1f"), trafficCells(traffics, programs))
+	}
 	first := m.total(m.systems[0].programs...)
 	for i, s := range m.systems {
 		for _, p := range s.programs {
-			rows = append(rows, m.total(p).row(fmt.Sprintf("%d × %s", p.processes, p.name), "%.1f"))
+			rows = append(rows, row(fmt.Sprintf("%d × %s", p.processes, p.name), p))
 		}
-		sum := m.total(s.programs...)
-		rows = append(rows, sum.row("**"+s.name+"**", "%.1f"))
+		rows = append(rows, row("**"+s.name+"**", s.programs...))
 		if i > 0 {
+			sum := m.total(s.programs...)
 			ratio := total{first.millicores / sum.millicores, first.resident / sum.resident, first.anonymous / sum.anonymous, first.written / sum.written}
-			rows = append(rows, ratio.row(m.systems[0].name+" ÷ "+s.name, "%.2f"))
+			rows = append(rows, slices.Concat([]string{m.systems[0].name + " ÷ " + s.name}, ratio.cells("%.2f"), []string{"", ""}))
 		}
 	}
 	return rows
+}
+
+func (t total) cells(format string) (cells []string) {
+	for _, value := range []float64{t.millicores, t.resident, t.anonymous, t.written} {
+		cells = append(cells, fmt.Sprintf(format, value))
+	}
+	return cells
+}
+
+// trafficCells returns the traffic of some programs together.
+func trafficCells(traffics map[program]traffic, programs []program) []string {
+	var sum traffic
+	for _, p := range programs {
+		t, counted := traffics[p]
+		if !counted {
+			return []string{"", ""}
+		}
+		sum.members += t.members
+		sum.api += t.api
+	}
+	return []string{fmt.Sprintf("%.1f", sum.members), fmt.Sprintf("%.1f", sum.api)}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -28,11 +27,11 @@ type installation struct {
 	metrics metrics.MetricsV1beta1Interface
 }
 
-func (in *installation) system(nodes int) system {
-	return system{in.namespace, []program{
-		{name: "rollcall-aggregator", namespace: in.namespace, processes: 2},
-		{name: "rollcall-agent", namespace: in.namespace, processes: nodes},
-	}}
+// programs returns the processes of the installation in a cluster of some nodes.
+func (in *installation) programs(nodes int) (aggregator, agent program) {
+	aggregator = program{name: "rollcall-aggregator", namespace: in.namespace, processes: 2}
+	agent = program{name: "rollcall-agent", namespace: in.namespace, processes: nodes}
+	return aggregator, agent
 }
 
 // install installs Rollcall, and the version in the checkout baseline unless that is empty.
@@ -81,20 +80,19 @@ func (s *stack) podsOf(in *installation, labels string) []corev1.Pod {
 
 // countTraffic makes each node count the IP packets of an installation that pass its interface.
 func (s *stack) countTraffic(in *installation) {
-	var addresses []string
-	for _, p := range slices.Concat(in.aggregators, s.podsOf(in, agents)) {
-		addresses = append(addresses, p.Status.PodIP)
-	}
+	// Agents do not connect to the API server.
 	table := fmt.Sprintf(`table ip %[1]s {
-	counter members {}
+	counter aggregators {}
+	counter agents {}
 	counter api {}
 	chain traffic {
 		type filter hook forward priority -100
-		oifname eth0 ip saddr { %[2]s } ip daddr { %[2]s } counter name members
-		ip saddr { %[2]s } ip daddr %[3]s tcp dport 6443 counter name api
-		ip daddr { %[2]s } ip saddr %[3]s tcp sport 6443 counter name api
+		oifname eth0 ip saddr { %[2]s } ip daddr { %[2]s, %[3]s } counter name aggregators
+		oifname eth0 ip saddr { %[3]s } ip daddr { %[2]s, %[3]s } counter name agents
+		ip saddr { %[2]s } ip daddr %[4]s tcp dport 6443 counter name api
+		ip daddr { %[2]s } ip saddr %[4]s tcp sport 6443 counter name api
 	}
-}`, in.namespace, strings.Join(addresses, ", "), cluster.HostAddress)
+}`, in.namespace, addressList(in.aggregators), addressList(s.podsOf(in, agents)), cluster.HostAddress)
 	for _, n := range s.c.Nodes {
 		if _, err := n.Run(s.Context(), "nft", table); err != nil {
 			s.Fatal(err)
@@ -102,8 +100,17 @@ func (s *stack) countTraffic(in *installation) {
 	}
 }
 
-// takeTraffic returns the bytes since the last call: between members on different nodes, and with the API server.
-func (s *stack) takeTraffic(in *installation) (members, api float64) {
+// addressList returns the addresses of pods, separated by commas.
+func addressList(pods []corev1.Pod) string {
+	var addresses []string
+	for _, p := range pods {
+		addresses = append(addresses, p.Status.PodIP)
+	}
+	return strings.Join(addresses, ", ")
+}
+
+// resetCounters resets the counters of [stack.countTraffic], and returns their bytes by name.
+func (s *stack) resetCounters(in *installation) map[string]float64 {
 	bytes := map[string]float64{}
 	for _, n := range s.c.Nodes {
 		out, err := n.Run(s.Context(), "nft", "--json", "reset counters table ip "+in.namespace)
@@ -125,5 +132,5 @@ func (s *stack) takeTraffic(in *installation) (members, api float64) {
 			bytes[item.Counter.Name] += item.Counter.Bytes
 		}
 	}
-	return bytes["members"], bytes["api"]
+	return bytes
 }

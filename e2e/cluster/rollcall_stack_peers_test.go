@@ -100,7 +100,7 @@ func (s *stack) startPeers(stateMetrics string, usualRules [][]byte) {
 	ownRules := [][]byte{promtest.RuleFile(rules.Data.Groups)}
 	if usualRules == nil {
 		usualRules = ownRules
-		s.report += "The usual peers evaluate Rollcall's rules, because --stack-rules is not set.\n\n"
+		s.addParagraph("The usual peers have kube-prometheus' scrapes and an Alertmanager. They evaluate Rollcall's rules, not those of kube-prometheus.\n")
 	}
 	token := strings.TrimSpace(s.workloads.kubectl("create", "token", "prometheus", "--duration=24h"))
 	secure := fmt.Sprintf("scheme: https, authorization: {credentials: %q}, tls_config: {ca: %q},", token, s.c.REST.CAData)

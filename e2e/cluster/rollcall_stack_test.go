@@ -29,6 +29,8 @@ const (
 	stackWarmUp = 2 * time.Minute
 	// refreshInterval is that of Rollcall's dashboards.
 	refreshInterval = 30 * time.Second
+	// dashboardDuration is the longest interval of the built-in rules, so that each is measured.
+	dashboardDuration = 5 * time.Minute
 )
 
 // The environment variables with which e2e/bench runs TestWholeStack. Its flags describe them.
@@ -69,12 +71,16 @@ func TestWholeStack(t *testing.T) {
 	s.eventually("all serve metrics.k8s.io", s.listUsage)
 
 	s.live(stackWarmUp, func(time.Duration) {})
-	s.measure("without queries", trimmedPeers(len(c.Nodes)), duration, func() {})
-	s.measure("with a dashboard", usualPeers(len(c.Nodes)), duration, s.openDashboard())
+	s.addTable(s.measure("no queries, "+duration.String(), duration, func() {}))
+	duration = min(duration, dashboardDuration)
+	rows := s.measure("one dashboard, "+duration.String(), duration, s.openDashboard())
+	for i, row := range rows {
+		rows[i] = row[:usageColumns]
+	}
+	s.addTable(rows)
 	s.checkWork()
-	s.measureDelays()
-	if err := os.WriteFile(os.Getenv(reportVariable), []byte(s.report), 0o600); err != nil {
-		t.Error(err)
+	if len(s.installations) > 1 {
+		s.measureDelays()
 	}
 }
 
@@ -100,42 +106,53 @@ func (s *stack) addTable(rows [][]string) {
 			text.WriteString(strings.Repeat("|---", len(row)) + "|\n")
 		}
 	}
-	s.Log("\n" + text.String())
-	s.report += text.String() + "\n"
+	s.addParagraph(text.String())
 }
 
-// measure compares Rollcall with a set of peers. It calls refresh at each refreshInterval.
-func (s *stack) measure(title string, peers system, duration time.Duration, refresh func()) {
+// addParagraph logs lines of Markdown, and saves the report at once, so that a later failure does not lose them.
+func (s *stack) addParagraph(lines string) {
+	s.Log("\n" + lines)
+	s.report += lines + "\n"
+	if err := os.WriteFile(os.Getenv(reportVariable), []byte(s.report), 0o600); err != nil {
+		s.Error(err)
+	}
+}
+
+// measure returns a table that compares Rollcall with both sets of peers. It calls refresh at each refreshInterval.
+func (s *stack) measure(title string, duration time.Duration, refresh func()) [][]string {
 	s.Log("measuring", title)
+	nodes := len(s.c.Nodes)
 	var systems []system
 	for _, in := range s.installations {
-		systems = append(systems, in.system(len(s.c.Nodes)))
-		s.takeTraffic(in)
+		aggregator, agent := in.programs(nodes)
+		systems = append(systems, system{in.namespace, []program{aggregator, agent}})
+		s.resetCounters(in)
 	}
-	m := newMeter(s.T, append(systems, peers))
+	m := newMeter(s.T, append(systems, trimmedPeers(nodes), usualPeers(nodes)))
 	s.live(duration, func(elapsed time.Duration) {
 		if elapsed%refreshInterval == 0 {
 			refresh()
 		}
 		m.read()
 	})
-	s.addTable(m.table(title))
-	rows := [][]string{{title, "between nodes, MB a day", "to and from the API server, MB a day"}}
+	traffics := map[program]traffic{}
 	for _, in := range s.installations {
-		members, api := s.takeTraffic(in)
-		rows = append(rows, []string{in.namespace, fmt.Sprintf("%.0f", megabytesPerDay(members, m.elapsed)), fmt.Sprintf("%.0f", megabytesPerDay(api, m.elapsed))})
+		bytes := s.resetCounters(in)
+		aggregator, agent := in.programs(nodes)
+		traffics[aggregator] = traffic{members: megabytesPerDay(bytes["aggregators"], m.elapsed), api: megabytesPerDay(bytes["api"], m.elapsed)}
+		traffics[agent] = traffic{members: megabytesPerDay(bytes["agents"], m.elapsed)}
 	}
-	s.addTable(rows)
+	return m.table(title, traffics)
 }
 
-// openDashboard loads the last hour of the namespace dashboard from each installation and from the usual Prometheus.
+// openDashboard loads the last hour of the namespace dashboard from each installation and from each Prometheus.
 // It returns a function that does so again.
 func (s *stack) openDashboard() (refresh func()) {
 	queries, err := panels.Read(healthyNamespace, s.manifests()+"/chart/files/grafana/namespace.json")
 	if err != nil {
 		s.Fatal(err)
 	}
-	servers := []string{s.usual}
+	servers := []string{s.trimmed, s.usual}
 	for _, in := range s.installations {
 		servers = append(servers, in.url)
 	}

@@ -39,6 +39,7 @@ var parts = []part{
 	{"scraping", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScraping(ctx) }},
 	{"scraping-disk", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScrapingDisk(ctx) }},
 	{"scraping-dashboard", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScrapingDashboard(ctx) }},
+	{"two-weeks", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureTwoWeeks(ctx) }},
 	{"stack", []peer{prometheusServer, stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureStack(ctx) }},
 }
 

@@ -3,6 +3,8 @@ package memory
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -10,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -21,19 +24,27 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 )
 
-var measure = flag.Duration("measure", 0, "how long TestCostOfTwoWeeks measures idle agents; 0 skips that test")
+var (
+	measure    = flag.Duration("measure", 0, "how long TestCostOfTwoWeeks measures idle agents; 0 skips that test")
+	reportFile = flag.String("report", "", "file to which TestCostOfTwoWeeks appends its tables")
+)
 
-// krrRuns is how often KRR's queries are measured.
-const krrRuns = 3
+const (
+	// krrRuns is how often KRR's queries are measured.
+	krrRuns = 3
+	// sourcesFlag is that of the agents in the manifests.
+	sourcesFlag = "--sources=proc"
+)
 
-// TestCostOfTwoWeeks compares two weeks with one day, and with Prometheus. It fails only for a wrong result.
+// TestCostOfTwoWeeks is the part two-weeks of make bench. It compares two weeks with one day, and with Prometheus.
+// It fails only for a wrong result.
 func TestCostOfTwoWeeks(t *testing.T) {
 	if *measure == 0 {
 		t.Skip("needs -measure")
 	}
 	in := install(t)
-	short := in.startFleet(t, 11, 1)
-	long := in.startFleet(t, 1, 14, twoWeeksFlags(t)...)
+	short := in.startFleet(t, 11, 1, sourcesFlag)
+	long := in.startFleet(t, 1, 14, append(twoWeeksFlags(t), sourcesFlag)...)
 	prometheus, address := long.startPrometheus(t)
 	compareIdle(t, short, long)
 	short.stop()
@@ -44,7 +55,7 @@ func TestCostOfTwoWeeks(t *testing.T) {
 	long.compareKRR(t, prometheus, address)
 }
 
-// compareIdle logs the mean usage of each fleet's agents, after a pause of the same length.
+// compareIdle reports the mean usage of each fleet's agents, after a pause of the same length.
 func compareIdle(t *testing.T, short, long *fleet) {
 	time.Sleep(*measure)
 	wait := func() error {
@@ -64,14 +75,30 @@ func compareIdle(t *testing.T, short, long *fleet) {
 			anonymous[i] += float64(size) / (1 << 20) / n
 		}
 	}
-	logRatio(t, "idle agent, millicores", cpu[1], cpu[0])
-	logRatio(t, "idle agent, working set in MiB", workingSet[1], workingSet[0])
-	logRatio(t, "idle agent, anonymous MiB", anonymous[1], anonymous[0])
+	reportTable(t, "| idle agent | 1 day | 14 days | ratio |",
+		ratioRow("CPU, millicores", cpu[0], cpu[1]),
+		ratioRow("memory, MiB", workingSet[0], workingSet[1]),
+		ratioRow("of which anonymous", anonymous[0], anonymous[1]),
+	)
 }
 
-func logRatio(t *testing.T, what string, value, reference float64) {
-	t.Helper()
-	t.Logf("%s: %.1f / %.1f = %.2f", what, value, reference, value/reference)
+// ratioRow returns a row with two values and the ratio of the second to the first.
+func ratioRow(name string, base, other float64) string {
+	return fmt.Sprintf("| %s | %.1f | %.1f | %.2f |", name, base, other, other/base)
+}
+
+// reportTable logs a Markdown table, and appends it to the file -report.
+func reportTable(t *testing.T, header string, rows ...string) {
+	rule := strings.Repeat("|---", strings.Count(header, "|")-1) + "|"
+	table := header + "\n" + rule + "\n" + strings.Join(rows, "\n") + "\n"
+	t.Log("\n" + table)
+	if *reportFile == "" {
+		return
+	}
+	file, err := os.OpenFile(*reportFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	must(t, err)
+	_, err = fmt.Fprintln(file, table)
+	must(t, errors.Join(err, file.Close()))
 }
 
 func (f *fleet) containers() (all []*container.Container) {
@@ -81,52 +108,71 @@ func (f *fleet) containers() (all []*container.Container) {
 	return all
 }
 
-// cpuOf returns the milliseconds of CPU that the agents and this process use for some work.
+// cpuOf returns the milliseconds of CPU that the agents and this process use for some work. It does not use
+// container.Measure, whose polling would count as this process's work.
 func (f *fleet) cpuOf(t *testing.T, work func() error) float64 {
-	own := func() float64 {
-		var usage syscall.Rusage
-		must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
-		return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e6
-	}
-	before := own()
-	usage, err := container.Measure(work, f.containers()...)
-	must(t, err)
-	total := own() - before
-	for _, u := range usage {
-		total += u.Milliseconds()
+	before := f.cpuSoFar(t)
+	must(t, work())
+	return 1000 * (f.cpuSoFar(t) - before).Seconds()
+}
+
+func (f *fleet) cpuSoFar(t *testing.T) time.Duration {
+	var own syscall.Rusage
+	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &own))
+	total := time.Duration(own.Utime.Nano() + own.Stime.Nano())
+	for _, a := range f.agents {
+		cpu, err := a.CPU()
+		must(t, err)
+		total += cpu
 	}
 	return total
 }
 
-// compareQueries logs the CPU time of queries of 14 days, relative to that of one day.
+// compareQueries reports the CPU time of queries of 14 days, and of one day.
 func (f *fleet) compareQueries(t *testing.T) {
+	var rows []string
 	graph := func(text string) string { return "query_range?query=" + url.QueryEscape(text) + "&step=1h&" }
 	for _, q := range []struct {
 		name, request string
 		end           int64
 	}{
-		{"namespace", "namespace?step=1h&", f.To},
-		{"top", "top/workloads?step=1h&", f.To},
-		{"workload", "workload?", f.To},
-		{"event", "event?", f.To},
+		{"`/api/v1/namespace`", "namespace?step=1h&", f.To},
+		// All agents share this machine's cores. With the default timeout of a day, the aggregator might omit the exact peaks.
+		{"`/api/v1/top/workloads`", "top/workloads?step=1h&timeout=2m&", f.To},
+		{"`/api/v1/workload`", "workload?", f.To},
+		{"`/api/v1/event`", "event?", f.To},
 		// These have the gap before the agents' start, so the aggregator does not cache them.
-		{"PromQL of rates", graph(cpuByNamespace), time.Now().Unix()},
-		{"PromQL with a join", graph(memoryByWorkload), time.Now().Unix()},
+		{"PromQL: CPU by namespace", graph(cpuByNamespace), time.Now().Unix()},
+		{"PromQL: memory by workload", graph(memoryByWorkload), time.Now().Unix()},
 	} {
 		cpu := func(days int64) float64 {
 			address := fmt.Sprintf("%s/api/v1/%sstart=%d&end=%d", f.url(), q.request, q.end-days*day, q.end)
-			return f.cpuOf(t, func() error {
-				_, err := get(t.Context(), address)
+			var body []byte
+			used := f.cpuOf(t, func() (err error) {
+				body, err = get(t.Context(), address)
 				return err
 			})
+			checkExactPeaks(t, address, body)
+			return used
 		}
 		oneDay := cpu(1)
-		logRatio(t, q.name+", ms", cpu(14), oneDay)
-		logRatio(t, q.name+" repeated, ms", cpu(14), oneDay)
+		twoWeeks := cpu(14)
+		repeated := cpu(14)
+		rows = append(rows, fmt.Sprintf("| %s | %.0f | %.0f | %.0f |", q.name, oneDay, twoWeeks, repeated))
+	}
+	reportTable(t, "| CPU of a query, ms | 1 day | 14 days | 14 days, repeated |", rows...)
+}
+
+// checkExactPeaks fails the test if a response has the peaks of means, which cost less than those of slots.
+func checkExactPeaks(t *testing.T, address string, body []byte) {
+	var response struct{ PeakStep int64 }
+	must(t, json.Unmarshal(body, &response))
+	if response.PeakStep > slot {
+		t.Errorf("%s has the peaks of means over %d s", address, response.PeakStep)
 	}
 }
 
-// compareKRR logs the CPU time of KRR's queries, relative to Prometheus'. Both must return the truth.
+// compareKRR reports the CPU time of KRR's queries, relative to Prometheus'. Both must return the truth.
 func (f *fleet) compareKRR(t *testing.T, prometheus *container.Container, address string) {
 	queries := func(server string, run int) func() error {
 		checks := f.krrUsage(server, fmt.Sprintf(`, container!="run-%d"`, run))
@@ -143,8 +189,10 @@ func (f *fleet) compareKRR(t *testing.T, prometheus *container.Container, addres
 		must(t, err)
 		theirs += usage[prometheus].Milliseconds() / krrRuns
 	}
-	logRatio(t, "KRR, ms", first, theirs)
-	logRatio(t, "KRR repeated, ms", repeated, theirs)
+	reportTable(t, "| CPU of KRR's queries, ms | Prometheus | Rollcall | ratio |",
+		ratioRow("first", theirs, first),
+		ratioRow("repeated", theirs, repeated),
+	)
 }
 
 // startPrometheus returns a Prometheus that has the samples of KRR's queries, and its URL.

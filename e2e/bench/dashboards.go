@@ -30,8 +30,8 @@ type dashboards struct {
 }
 
 // measureDashboards loads the same dashboards from Rollcall and from each store.
-func (b *bench) measureDashboards(ctx context.Context, s size) error {
-	s.copies = b.clusterCopies
+func (b *bench) measureDashboards(ctx context.Context) error {
+	s := size{nodes: b.dashboardNodes, pods: 30, realAgents: 1, copies: b.clusterCopies}
 	return b.withCluster(ctx, s, func(ctx context.Context, c *cluster) error {
 		// Without compression, because only some of the programs would spend CPU time on it.
 		d := &dashboards{cluster: c, client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: panels.Concurrency}}}

@@ -1,6 +1,5 @@
 // Command bench compares Rollcall with metrics-server, Prometheus and VictoriaMetrics, and
-// measures agents and aggregators in clusters of several sizes. docs/performance.md describes
-// the method.
+// measures agents and aggregators in clusters of several sizes. README.md describes the method.
 package main
 
 import (
@@ -13,7 +12,7 @@ import (
 
 const about = `
 bench compares Rollcall with metrics-server, Prometheus and VictoriaMetrics, and
-prints the tables of docs/performance.md. It takes more than an hour, after it has
+prints the tables of docs/performance.md. It takes about two hours, after it has
 compiled those programs once. Run it as root, in the root of the repository:
 
   make bench

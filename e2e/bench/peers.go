@@ -26,8 +26,8 @@ var (
 	victoriaMetrics  = peer{"VictoriaMetrics", "github.com/VictoriaMetrics/VictoriaMetrics/app/victoria-metrics", "v1.154.1", ""}
 )
 
-// nodeExporter is the name of a program, and of its package in Debian.
-const nodeExporter = "prometheus-node-exporter"
+// These peers are not compiled. Each name is that of a program, and of its package in Debian.
+const nodeExporter, alertmanager = "prometheus-node-exporter", "prometheus-alertmanager"
 
 // peerToolchain compiles the peers that have their own module. VictoriaMetrics needs Go 1.27.
 const peerToolchain = "go1.27.3"

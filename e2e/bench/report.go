@@ -73,11 +73,13 @@ func ratioRow(name string, base, other float64) []string {
 	return []string{name, number(base), number(other), fmt.Sprintf("%.2f", other/base)}
 }
 
-// write writes the results as Markdown.
-func (r *report) write(w io.Writer) error {
+// flush writes the results since the last call as a section of Markdown.
+func (r *report) flush(w io.Writer, heading string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, err := io.WriteString(w, r.comparisonTable()+r.sizingTable()+r.tables)
+	text := "## " + heading + "\n\n" + r.sizingTable() + r.comparisonTable() + r.tables
+	r.sizings, r.comparisons, r.tables = nil, nil, ""
+	_, err := io.WriteString(w, text)
 	return err
 }
 

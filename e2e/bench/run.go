@@ -7,49 +7,18 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
 )
-
-// A part is a part of the benchmark that can run alone.
-type part struct {
-	name  string
-	peers []peer
-	run   func(context.Context, *bench) error
-}
-
-var parts = []part{
-	{"100", nil, func(ctx context.Context, b *bench) error { return b.measureLarge(ctx, 100, false) }},
-	{"1000", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureLarge(ctx, 1000, true) }},
-	{"5000", nil, func(ctx context.Context, b *bench) error { return b.measureLarge(ctx, 5000, false) }},
-	{"agentless", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureAgentless(ctx) }},
-	{"copies", []peer{metricsServer}, func(ctx context.Context, b *bench) error { return b.measureCopies(ctx) }},
-	{"sources", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureSources(ctx) }},
-	{"alerts", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.compareAlerts(ctx, 1000) }},
-	{"alerts-5000", nil, func(ctx context.Context, b *bench) error { return b.measureAlerts(ctx, 5000) }},
-	{"departed", nil, func(ctx context.Context, b *bench) error { return b.measureDeparted(ctx) }},
-	{"turnover", []peer{stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureTurnover(ctx) }},
-	{"dashboards", []peer{prometheusServer, victoriaMetrics}, func(ctx context.Context, b *bench) error {
-		return b.measureDashboards(ctx, size{nodes: b.dashboardNodes, pods: 30, realAgents: 1})
-	}},
-	{"scraping", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScraping(ctx) }},
-	{"scraping-disk", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScrapingDisk(ctx) }},
-	{"scraping-dashboard", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureScrapingDashboard(ctx) }},
-	{"two-weeks", []peer{prometheusServer}, func(ctx context.Context, b *bench) error { return b.measureTwoWeeks(ctx) }},
-	{"stack", []peer{prometheusServer, stateMetrics}, func(ctx context.Context, b *bench) error { return b.measureStack(ctx) }},
-}
-
-func partNames() []string {
-	var names []string
-	for _, p := range parts {
-		names = append(names, p.name)
-	}
-	return names
-}
 
 // A bench is one run of the benchmark.
 type bench struct {
@@ -61,12 +30,13 @@ type bench struct {
 	report    report
 }
 
-// run runs the selected parts and prints their results. A part that fails does not stop the others.
+// run runs the selected parts, and prints the results of each stage at its end. A part that fails does not stop the others.
 func run(ctx context.Context, cfg config, out io.Writer, log *slog.Logger) (err error) {
-	if os.Geteuid() != 0 {
-		return errors.New("measuring working sets needs memory cgroups: run the benchmark as root")
-	}
 	b := &bench{config: cfg, log: log}
+	selected := selectStages(cfg.only)
+	if err := b.prepare(ctx, slices.Concat(selected...)); err != nil {
+		return err
+	}
 	if b.recording, err = track.Unpack(standin.Recording()); err != nil {
 		return err
 	}
@@ -75,25 +45,84 @@ func run(ctx context.Context, cfg config, out io.Writer, log *slog.Logger) (err 
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	selected := slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return !slices.Contains(cfg.only, p.name) })
-	// The peers are compiled first, because the compiler would disturb a measurement.
-	for _, part := range selected {
+	var errs []error
+	for _, s := range selected {
+		if ctx.Err() != nil {
+			break
+		}
+		errs = append(errs, b.runStage(ctx, s))
+		errs = append(errs, b.report.flush(out, strings.Join(s.names(), ", ")))
+		debug.FreeOSMemory()
+	}
+	return errors.Join(errs...)
+}
+
+// prepare checks and compiles what the parts need. A missing program must not end a run that is half done,
+// and the compiler would disturb a measurement.
+func (b *bench) prepare(ctx context.Context, parts []part) error {
+	if os.Geteuid() != 0 {
+		return errors.New("measuring working sets needs memory cgroups: run the benchmark as root")
+	}
+	if err := b.checkPrograms(parts); err != nil {
+		return err
+	}
+	if slices.Contains(b.only, stackPart) {
+		// Even without a test, TestMain checks the packages of a cluster, and compiles Kubernetes.
+		b.log.Info("preparing a real cluster")
+		if err := goTest(ctx, clusterModule, "^$").Run(); err != nil {
+			return fmt.Errorf("prepare a real cluster: %w", err)
+		}
+	}
+	for _, part := range parts {
 		for _, p := range part.peers {
-			if err := p.build(ctx, log); err != nil {
+			if err := p.build(ctx, b.log); err != nil {
 				return err
 			}
 		}
 	}
+	return nil
+}
+
+// checkPrograms returns an error that names each missing program.
+func (b *bench) checkPrograms(parts []part) error {
 	var errs []error
-	for _, part := range selected {
-		if ctx.Err() != nil {
-			break
+	for _, program := range []string{"rollcall-agent", "rollcall-aggregator"} {
+		if _, err := os.Stat(filepath.Join(b.bin, program)); err != nil {
+			errs = append(errs, fmt.Errorf("--bin: %w", err))
 		}
-		log.Info("running", "part", part.name)
-		if err := part.run(ctx, b); err != nil {
-			errs = append(errs, fmt.Errorf("part %s: %w", part.name, err))
-		}
-		debug.FreeOSMemory()
 	}
-	return errors.Join(append(errs, b.report.write(out))...)
+	var missing []string
+	for _, part := range parts {
+		for _, name := range part.packages {
+			if _, err := exec.LookPath(name); err != nil && !slices.Contains(missing, name) {
+				missing = append(missing, name)
+			}
+		}
+	}
+	if len(missing) > 0 {
+		errs = append(errs, fmt.Errorf("peers are missing: run apt-get install --no-install-recommends %s", strings.Join(missing, " ")))
+	}
+	return errors.Join(errs...)
+}
+
+// runStage runs the parts of a stage at the same time, and logs the duration of each.
+func (b *bench) runStage(ctx context.Context, s stage) error {
+	errs := make([]error, len(s))
+	var running sync.WaitGroup
+	for i, p := range s {
+		running.Go(func() {
+			b.log.Info("running", "part", p.name)
+			began := time.Now()
+			err := p.run(b, ctx)
+			duration := time.Since(began).Round(time.Second)
+			if err != nil {
+				b.log.Error("failed", "part", p.name, "duration", duration, "error", err)
+				errs[i] = fmt.Errorf("part %s has failed", p.name)
+				return
+			}
+			b.log.Info("finished", "part", p.name, "duration", duration)
+		})
+	}
+	running.Wait()
+	return errors.Join(errs...)
 }

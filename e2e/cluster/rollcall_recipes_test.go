@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -53,23 +52,6 @@ func (u *usage) installRecipe(name string) {
 	d.run("2. Install", 0)
 	d.run("3. Wait", 0)
 	u.prints("helm test rollcall --namespace rollcall", fmt.Sprint("all nodes answer: ", len(u.c.Nodes)))
-}
-
-// prints waits until a command succeeds, and prints some texts.
-func (f *fleet) prints(line string, texts ...string) {
-	f.Helper()
-	f.eventually(line, func(context.Context) error {
-		out, err := f.bash("(" + line + ") 2>&1")
-		if err != nil {
-			return fmt.Errorf("%w\n%s", err, out)
-		}
-		for _, text := range texts {
-			if !strings.Contains(out, text) {
-				return fmt.Errorf("no %q in\n%s", text, out)
-			}
-		}
-		return nil
-	})
 }
 
 // hasSeries waits until each query has a result.

@@ -184,9 +184,9 @@ test-reproducible: release ## build a release twice, and compare the checksums
 	diff bin/SHA256SUMS dist/SHA256SUMS
 
 test-update: ## run LAST_RELEASE on a real cluster for SOAK (1h), then update it and roll back, as root
-	rm -rf bin/$(LAST_RELEASE) && mkdir -p bin/$(LAST_RELEASE)
-	git archive $(LAST_RELEASE) | tar --extract --directory bin/$(LAST_RELEASE)
-	cd e2e/cluster && ROLLCALL_SOAK=$(SOAK) ROLLCALL_LAST_RELEASE=$(CURDIR)/bin/$(LAST_RELEASE) $(SOAK_TEST) -run '^TestUpdateFromRelease$$' .
+	rm -rf bin/last-release && mkdir -p bin/last-release
+	git archive $(LAST_RELEASE) | tar --extract --directory bin/last-release
+	cd e2e/cluster && ROLLCALL_SOAK=$(SOAK) ROLLCALL_LAST_RELEASE=$(CURDIR)/bin/last-release $(SOAK_TEST) -run '^TestUpdateFromRelease$$' .
 
 bench: build ## compare Rollcall with metrics-server, Prometheus and VictoriaMetrics, as root, for about two hours
 	$(GO) run ./e2e/bench $(BENCH_FLAGS)

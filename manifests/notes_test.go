@@ -81,9 +81,6 @@ func TestNotesOnFeaturesThatAreOff(t *testing.T) {
 	}
 	for _, line := range lines {
 		values := strings.NewReplacer("NAME", "receivers", "HOST", "example.com").Replace(line[1])
-		if strings.HasPrefix(values, "ingress") {
-			values += ",metricsApi.enabled=true"
-		}
 		if notes := notesFor(t, withoutDefaults, "--set", values); strings.Contains(notes, line[0]) {
 			t.Errorf("with %s, the notes still list %q", values, line[0])
 		}

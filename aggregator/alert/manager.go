@@ -95,7 +95,8 @@ type scheduled struct {
 	needs *needs
 	// status lacks the alerts.
 	status RuleStatus
-	// first is the first evaluation in this process, and notBefore the last one before the restart.
+	// first is the first evaluation in this process. No evaluation precedes notBefore, which is usually
+	// the last one before the restart.
 	first, notBefore time.Time
 	unavailableSince time.Time
 	outage           outage

@@ -65,10 +65,12 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 			return nil, err
 		}
 		timeout = plans[i].timeout
-		if all == nil {
+		if len(ops) == 1 { // The queue of several operations depends on all their periods.
 			if err := f.checkQueue(ctx, plans[i].targets); err != nil {
 				return nil, err
 			}
+		}
+		if all == nil {
 			all = make([]nodeQuery, 0, len(plans[i].targets))
 		}
 		for _, t := range plans[i].targets {

@@ -40,10 +40,12 @@ func (u *usage) document(name string, adapt ...string) *document {
 	return d
 }
 
-// try runs the nth block below a heading that begins like this, counted from 0.
+// try runs the nth block below a heading that begins like this, counted from 0. The empty heading
+// selects the blocks before the first one.
 func (d *document) try(heading string, nth int) (string, error) {
 	for name, blocks := range d.blocks {
-		if strings.HasPrefix(name, heading) && nth < len(blocks) {
+		matches := name == heading || heading != "" && strings.HasPrefix(name, heading)
+		if matches && nth < len(blocks) {
 			out, err := d.c.Bash(d.Context(), d.dir, d.adapt.Replace(blocks[nth]))
 			d.Logf("%s, block %d:\n%.2000s", name, nth+1, out)
 			return out, err

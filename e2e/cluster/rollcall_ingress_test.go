@@ -34,6 +34,7 @@ func (u *usage) exposePage() {
 	client.Transport.(*http.Transport).DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, traefikAddress)
 	}
+	client.Transport = asBrowser{client.Transport}
 	const page, pods = "https://" + pageHost + "/", "https://" + pageHost + "/api/v1/pod?latest=true"
 	u.kubectl([]byte(d.blocks["With an Ingress"][1]), "apply", "-f", "-")
 
@@ -56,7 +57,7 @@ func (u *usage) exposePage() {
 		})
 		u.helmUpgrade(fmt.Sprintf("--reuse-values --set %[1]s.enabled=false,%[1]s.unauthenticated=false", kind))
 		u.eventually(kind+" is removed", func(ctx context.Context) error {
-			return expect(ctx, client, page, "", http.StatusNotFound)
+			return expect(ctx, client, pods, "", http.StatusNotFound)
 		})
 	}
 }
@@ -98,5 +99,6 @@ func (u *usage) startTraefik() {
 	}
 	u.background("env", "KUBECONFIG="+u.c.Kubeconfig, program,
 		"--global.checkNewVersion=false", "--global.sendAnonymousUsage=false", "--entryPoints.https.address="+traefikAddress,
+		"--log.level=INFO", "--log.filePath="+filepath.Join(u.c.Logs, "traefik.log"),
 		"--providers.kubernetesIngress", "--providers.kubernetesCRD", "--providers.kubernetesGateway")
 }

@@ -148,7 +148,7 @@ func TestSmallRecipe(t *testing.T) {
 
 	before = u.takeSnapshot(time.Now())
 	u.reboot(node)
-	before.check(u.fleet, "after a loss of power")
+	before.check(u.fleet, "after a crash of the node")
 	for _, n := range hook.all() {
 		if n.name() != "RollcallTest" && n.name() != machineAlert {
 			t.Errorf("a message about %v", n.Labels)
@@ -156,7 +156,7 @@ func TestSmallRecipe(t *testing.T) {
 	}
 }
 
-// reboot cuts a node's power, restores it, and waits until the node has a new sample.
+// reboot kills all of a node's processes, starts it again, and waits until it has a new sample.
 func (f *fleet) reboot(n *cluster.Node) {
 	if err := n.PowerOff(); err != nil {
 		f.Fatal(err)

@@ -3,14 +3,14 @@
 {{- $v := .Values }}
 {{- $off := list }}
 {{- if not $v.metricsApi.enabled }}
-  {{- $off = append $off (list "kubectl top and autoscalers" "metricsApi.enabled=true, if you have no metrics-server") }}
+  {{- $off = append $off (list "kubectl top and autoscalers" "metricsApi.enabled=true (if you have no metrics-server)") }}
   {{- $off = append $off (list "authenticated access for teams" "metricsApi.enabled=true,metricsApi.apiService.create=false") }}
 {{- end }}
 {{- if not $v.alerts.enabled }}
   {{- $off = append $off (list "alerts on the page" "alerts.enabled=true") }}
 {{- end }}
 {{- if not (or $v.alerts.secret $v.alerts.alertmanagers) }}
-  {{- $off = append $off (list "messages about alerts" "alerts.secret=NAME, a Secret with the receivers' URLs") }}
+  {{- $off = append $off (list "messages about alerts" "alerts.secret=NAME (a Secret with the receivers' URLs)") }}
 {{- end }}
 {{- if not $v.alerts.prometheusRules }}
   {{- $off = append $off (list "rules in PrometheusRule objects" "alerts.prometheusRules=true") }}
@@ -41,7 +41,8 @@
   {{- $off = append $off (list "dashboards for Grafana" "grafana.enabled=true") }}
 {{- end }}
 {{- if not (include "rollcall.externalURL" .) }}
-  {{- $off = append $off (list "a URL for the page and for links" "ingress.enabled=true,ingress.host=HOST, or httpRoute") }}
+  {{- $port := $v.metricsApi.enabled | empty | ternary ",metricsApi.enabled=true,metricsApi.apiService.create=false" "" }}
+  {{- $off = append $off (list "a URL for the page and for links" (print "ingress.enabled=true,ingress.host=HOST" $port)) }}
 {{- end }}
 {{- range $off }}
    {{ printf "%-36s%s" (first .) (last .) }}

@@ -1,6 +1,6 @@
 {{/*
 The Service and the port to which an Ingress or an HTTPRoute forwards, as YAML: (list . "ingress").
-Only the value unauthenticated selects port 8000. The lack of the other port never does.
+Only the value unauthenticated selects port 8000. Without it, rendering fails if port 8443 is off.
 */}}
 {{- define "rollcall.backend" -}}
 {{- $values := (index . 0).Values }}

@@ -2,6 +2,8 @@
 {{- if .Values.ingress.enabled }}
 {{- $backend := include "rollcall.backend" (list . "ingress") | fromYaml }}
 {{- $annotations := deepCopy (.Values.ingress.annotations | default dict) }}
+{{- /* Traefik would otherwise also serve the host over plain HTTP. */}}
+{{- $annotations = merge $annotations (dict "traefik.ingress.kubernetes.io/router.tls" "true") }}
 {{- if not .Values.ingress.unauthenticated }}
 {{- /* An Ingress has no field for the protocol of its backend. Other controllers ignore this. */}}
 {{- $annotations = merge $annotations (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS") }}

@@ -35,6 +35,7 @@ export function askForToken(box, done) {
   } },
   h('h1', {}, 'Sign in'),
   token ? h('p', { role: 'alert', class: 'trouble' }, 'This token is not accepted. It may have expired.') : '',
+  isSecureContext ? '' : h('p', { role: 'alert', class: 'trouble' }, 'This connection is not encrypted, so others could read your token. Use an https:// address.'),
   h('p', { id: 'about-token' }, 'This page applies your Kubernetes permissions, so it needs a token for the cluster. ', h('code', {}, 'kubectl create token NAME'),
     ' returns a token for the service account NAME. The token is discarded when you close this tab.'),
   h('label', {}, 'Token', input), h('button', {}, 'Show')));

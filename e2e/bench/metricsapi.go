@@ -92,7 +92,7 @@ func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod,
 			return err
 		}
 		got := bytes.Count(body, []byte(`"window":`)) // Each item has one.
-		if float64(got) < minListed*float64(list.want) || list.exact && got != list.want {
+		if got < int(minListed*float64(list.want)) || list.exact && got != list.want {
 			return fmt.Errorf("%s lists %d of %d %s", server.name, got, list.want, list.resource)
 		}
 	}

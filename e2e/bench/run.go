@@ -105,8 +105,20 @@ func (b *bench) checkPrograms(parts []part) error {
 	return errors.Join(errs...)
 }
 
+// partTimeout ends a part that hangs, so that the later ones still run. The longest takes about 40 minutes.
+const partTimeout = time.Hour
+
+// extendWarmUp returns a warm-up of at least d, in whole minutes, that outlasts the current block. Agents that
+// have just started have only a part of that block, so its end would write too little.
+func (c *config) extendWarmUp(d time.Duration) time.Duration {
+	blockEnd := time.Now().Truncate(c.blockDuration).Add(c.blockDuration)
+	return max(d, time.Until(blockEnd).Truncate(time.Minute)+2*time.Minute)
+}
+
 // runStage runs the parts of a stage at the same time, and logs the duration of each.
 func (b *bench) runStage(ctx context.Context, s stage) error {
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	defer cancel()
 	errs := make([]error, len(s))
 	var running sync.WaitGroup
 	for i, p := range s {

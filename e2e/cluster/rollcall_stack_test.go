@@ -70,7 +70,9 @@ func TestWholeStack(t *testing.T) {
 	s.startPeers(stateMetrics, usualRules)
 	s.eventually("all serve metrics.k8s.io", s.listUsage)
 
-	s.live(stackWarmUp, func(time.Duration) {})
+	// The agents have only a part of the current block, so its end would write too little.
+	blockEnd := time.Now().Truncate(duration).Add(duration)
+	s.live(max(stackWarmUp, time.Until(blockEnd)+time.Minute), func(time.Duration) {})
 	s.addTable(s.measure("no queries, "+duration.String(), duration, func() {}))
 	duration = min(duration, dashboardDuration)
 	rows := s.measure("one dashboard, "+duration.String(), duration, s.openDashboard())

@@ -146,9 +146,11 @@ func TestSmallRecipe(t *testing.T) {
 	u.reboot(node)
 	before.check(u.fleet, "after a reboot")
 
-	before = u.takeSnapshot(time.Now())
+	// A crash may cost the last five minutes of states, but no sample.
+	points := u.served(node, time.Now(), 2)
 	u.reboot(node)
 	before.check(u.fleet, "after a crash of the node")
+	u.kept(points, u.served(node, began, 1))
 	for _, n := range hook.all() {
 		if n.name() != "RollcallTest" && n.name() != machineAlert {
 			t.Errorf("a message about %v", n.Labels)

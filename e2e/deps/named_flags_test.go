@@ -35,7 +35,10 @@ var othersFlags = map[string][]string{
 	"node_exporter":      {"collector"},
 	"kube-state-metrics": {"metric-labels-allowlist"},
 	"docker":             {"build-arg", "platform"},
-	"helm":               {"create-namespace", "force-conflicts", "logs", "reuse-values", "set", "set-string", "show-only", "take-ownership"},
+	"helm": {
+		"create-namespace", "force-conflicts", "install", "logs", "reset-then-reuse-values", "reuse-values", "set", "set-string",
+		"show-only", "take-ownership", "values", "wait",
+	},
 	"oauth2-proxy": {
 		"api-route", "client-id", "client-secret-file", "cookie-refresh", "cookie-secret-file", "email-domain", "http-address",
 		"oidc-issuer-url", "pass-authorization-header", "provider", "redirect-url", "skip-provider-button", "upstream",

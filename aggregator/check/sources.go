@@ -8,14 +8,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 )
 
-// probeOf returns a metric that a source has on every node and that has no approximation. It returns ""
+// probeOf returns a selector of series that a source has on every node, and that have no approximation. It returns ""
 // for an unknown source.
 func probeOf(source string) string {
 	return map[string]string{
 		"proc":     "node_load1",
 		"host":     "node_network_receive_packets_total",
 		"cadvisor": "container_network_receive_packets_total",
-		"kubelet":  "go_goroutines",
+		"kubelet":  `go_goroutines{job="kubelet"}`, // Scraped applications have this metric too.
 	}[source]
 }
 

@@ -11,7 +11,8 @@ import (
 
 func TestProbes(t *testing.T) {
 	for _, source := range labelled.Sources() {
-		if family := labelled.FamilyOf(probeOf(string(source))); family == nil || family.Source != source {
+		metric, _, _ := strings.Cut(probeOf(string(source)), "{")
+		if family := labelled.FamilyOf(metric); family == nil || family.Source != source {
 			t.Errorf("the probe of %s is %v", source, family)
 		}
 	}

@@ -703,7 +703,7 @@ groups:
     annotations:
       summary: A receiver or an Alertmanager does not accept notifications.
       description: Rollcall cannot send notifications to {{ $labels.receiver }}.
-      action: Read the error in the aggregator's log, and check the URL and the network policies.
+      action: Read the error in the aggregator's log. Check that the Secret with the URLs exists, and check the URL and the network policies.
       link: /
 
   - alert: Watchdog

@@ -69,8 +69,8 @@ func TestNotesOnScraping(t *testing.T) {
 	}
 }
 
-// offered matches the values in a line of the list of features that are off.
-var offered = regexp.MustCompile(`(?m)^   \S.*  +([\w.]+=\w+(?:,[\w.]+=\w+)*)`)
+// offered matches the feature and the values in a line of the list of features that are off.
+var offered = regexp.MustCompile(`(?m)^   (\S.*\S)  +([\w.]+=\w+(?:,[\w.]+=\w+)*)`)
 
 // The values that the notes offer are accepted, and each removes its feature from the list.
 func TestNotesOnFeaturesThatAreOff(t *testing.T) {
@@ -80,9 +80,9 @@ func TestNotesOnFeaturesThatAreOff(t *testing.T) {
 		t.Fatalf("the notes list only %q", lines)
 	}
 	for _, line := range lines {
-		values := strings.NewReplacer("NAME", "receivers", "HOST", "example.com").Replace(line[1])
-		if notes := notesFor(t, withoutDefaults, "--set", values); strings.Contains(notes, line[0]) {
-			t.Errorf("with %s, the notes still list %q", values, line[0])
+		values := strings.NewReplacer("NAME", "receivers", "HOST", "example.com").Replace(line[2])
+		if notes := notesFor(t, withoutDefaults, "--set", values); strings.Contains(notes, "   "+line[1]+"  ") {
+			t.Errorf("with %s, the notes still list %q", values, line[1])
 		}
 	}
 }

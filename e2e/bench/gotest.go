@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"time"
 )
 
 // clusterModule has the tests that need a real cluster.
@@ -15,7 +14,7 @@ const clusterModule = "e2e/cluster"
 
 // goTest returns a command that runs the tests of a directory. Their output goes to the benchmark's log.
 func goTest(ctx context.Context, dir, pattern string, flags ...string) *exec.Cmd {
-	args := []string{"test", "-vet=off", "-timeout=" + (partTimeout - time.Minute).String(), "-count=1", "-v", "-run=" + pattern, "."}
+	args := []string{"test", "-vet=off", "-timeout=0", "-count=1", "-v", "-run=" + pattern, "."}
 	cmd := exec.CommandContext(ctx, "go", append(args, flags...)...)
 	cmd.Dir = dir
 	cmd.Env = os.Environ()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/track"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A bench is one run of the benchmark.
@@ -105,20 +106,33 @@ func (b *bench) checkPrograms(parts []part) error {
 	return errors.Join(errs...)
 }
 
-// partTimeout ends a part that hangs, so that the later ones still run. The longest takes about 40 minutes.
-const partTimeout = time.Hour
+// blockParts measure the writes of a whole block in a simulated cluster.
+var blockParts = []string{"copies", "sources", "scraping"}
 
-// extendWarmUp returns a warm-up of at least d, in whole minutes, that outlasts the current block. Agents that
-// have just started have only a part of that block, so its end would write too little.
-func (c *config) extendWarmUp(d time.Duration) time.Duration {
-	blockEnd := time.Now().Truncate(c.blockDuration).Add(c.blockDuration)
-	return max(d, time.Until(blockEnd).Truncate(time.Minute)+2*time.Minute)
+// stageTimeout ends a stage that hangs, so that the later ones still run.
+func (c *config) stageTimeout() time.Duration { return c.blockDuration + c.history + 45*time.Minute }
+
+// awaitBlock waits until shortly before a block begins, if the measurement covers one. Agents that
+// started within a block would write only a part of it at its end.
+func (b *bench) awaitBlock(ctx context.Context) error {
+	const block, setup = model.BlockSeconds * time.Second, 30 * time.Second
+	if b.blockDuration < block {
+		return nil
+	}
+	start := time.Now().Add(setup).Truncate(block).Add(block - setup)
+	b.log.Info("waiting for the next block", "until", start.Format(time.TimeOnly))
+	return sleep(ctx, time.Until(start))
 }
 
 // runStage runs the parts of a stage at the same time, and logs the duration of each.
 func (b *bench) runStage(ctx context.Context, s stage) error {
-	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	ctx, cancel := context.WithTimeout(ctx, b.stageTimeout())
 	defer cancel()
+	if slices.ContainsFunc(s, func(p part) bool { return slices.Contains(blockParts, p.name) }) {
+		if err := b.awaitBlock(ctx); err != nil {
+			return err
+		}
+	}
 	errs := make([]error, len(s))
 	var running sync.WaitGroup
 	for i, p := range s {

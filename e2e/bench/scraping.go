@@ -57,7 +57,7 @@ func (b *bench) measureScraping(ctx context.Context) error {
 			if err := s.prepare(ctx, idle); err != nil {
 				return err
 			}
-			if err := s.run(ctx, b.extendWarmUp(scrapingWarmUp)); err != nil {
+			if err := s.run(ctx, scrapingWarmUp); err != nil {
 				return err
 			}
 			if err := s.measure(ctx); err != nil {

@@ -50,7 +50,7 @@ func (b *bench) measureSources(ctx context.Context) error {
 		if err := c.awaitCopies(ctx, aggregator); err != nil {
 			return err
 		}
-		if err := sleep(ctx, b.extendWarmUp(sourcesWarmUp)); err != nil {
+		if err := sleep(ctx, sourcesWarmUp); err != nil {
 			return err
 		}
 		usage, err := container.Measure(func() error { return sleep(ctx, b.blockDuration) }, containers(agents, peers)...)

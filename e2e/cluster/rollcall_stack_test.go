@@ -27,6 +27,8 @@ import (
 const (
 	// stackWarmUp lets each program read all of its sources twice before it is measured.
 	stackWarmUp = 2 * time.Minute
+	// blockLength is that of the agents' blocks.
+	blockLength = 15 * time.Minute
 	// refreshInterval is that of Rollcall's dashboards.
 	refreshInterval = 30 * time.Second
 	// dashboardDuration is the longest interval of the built-in rules, so that each is measured.
@@ -64,15 +66,17 @@ func TestWholeStack(t *testing.T) {
 	// Only one server can be registered, and it then serves the API server's discovery requests.
 	s.kubectl([]byte(s.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
 	s.kubectl(nil, "delete", apiV1beta1)
+	if duration >= blockLength {
+		// Agents that started within a block would write only a part of it at its end.
+		time.Sleep(time.Until(time.Now().Truncate(blockLength).Add(blockLength)))
+	}
 	s.install(os.Getenv(baselineVariable))
 	s.workloads = s.startHealthy()
 	s.workloads.kubectl("scale", "deployment/steady", "--replicas=15")
 	s.startPeers(stateMetrics, usualRules)
 	s.eventually("all serve metrics.k8s.io", s.listUsage)
 
-	// The agents have only a part of the current block, so its end would write too little.
-	blockEnd := time.Now().Truncate(duration).Add(duration)
-	s.live(max(stackWarmUp, time.Until(blockEnd)+time.Minute), func(time.Duration) {})
+	s.live(stackWarmUp, func(time.Duration) {})
 	s.addTable(s.measure("no queries, "+duration.String(), duration, func() {}))
 	duration = min(duration, dashboardDuration)
 	rows := s.measure("one dashboard, "+duration.String(), duration, s.openDashboard())

@@ -7,14 +7,23 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"time"
 )
 
 // clusterModule has the tests that need a real cluster.
 const clusterModule = "e2e/cluster"
 
+// testSetup allows for compiling a test and building its images, which its timeout does not count.
+const testSetup = 10 * time.Minute
+
 // goTest returns a command that runs the tests of a directory. Their output goes to the benchmark's log.
 func goTest(ctx context.Context, dir, pattern string, flags ...string) *exec.Cmd {
-	args := []string{"test", "-vet=off", "-timeout=0", "-count=1", "-v", "-run=" + pattern, "."}
+	// The end of ctx kills only the go command, so a test that hangs must end itself before that.
+	var timeout time.Duration
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.Until(deadline) - testSetup
+	}
+	args := []string{"test", "-vet=off", "-timeout=" + timeout.String(), "-count=1", "-v", "-run=" + pattern, "."}
 	cmd := exec.CommandContext(ctx, "go", append(args, flags...)...)
 	cmd.Dir = dir
 	cmd.Env = os.Environ()

@@ -68,7 +68,9 @@ func TestWholeStack(t *testing.T) {
 	s.kubectl(nil, "delete", apiV1beta1)
 	if duration >= blockLength {
 		// Agents that started within a block would write only a part of it at its end.
-		time.Sleep(time.Until(time.Now().Truncate(blockLength).Add(blockLength)))
+		const setup = time.Minute
+		start := time.Now().Add(setup).Truncate(blockLength).Add(blockLength - setup)
+		time.Sleep(time.Until(start))
 	}
 	s.install(os.Getenv(baselineVariable))
 	s.workloads = s.startHealthy()

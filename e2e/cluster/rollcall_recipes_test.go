@@ -96,7 +96,7 @@ func (u *usage) switchToReplaceRecipe() {
 	u.servesTop(serviceOfMetricsServer)
 	u.hasSeries(`up{job="checkout"} == 1`, `up{job="coredns"} == 1`, `node_network_up`, `ALERTS{alertname="ClusterHasNodes"}`)
 	d.run("2. Compare", 0)
-	u.prints("helm test rollcall --namespace rollcall", "nodes with series of the source kubelet: 2\n")
+	u.prints("helm test rollcall --namespace rollcall", "nodes with series of the source kubelet: 2")
 
 	d = u.manual("docs/replace-metrics-server.md")
 	d.run("3. Switch", 0)

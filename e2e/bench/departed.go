@@ -62,10 +62,12 @@ func onBoth(sides [2]*side, f func(int, *side) error) error {
 }
 
 func (s *side) prepare(ctx context.Context) (err error) {
-	if s.aggregator, err = s.startAggregator(ctx, "aggregator", patientFlags...); err != nil {
+	s.aggregator, err = s.startAggregator(ctx, "aggregator", patientFlags...)
+	if err != nil {
 		return err
 	}
-	if s.agents, err = s.startAgents(ctx); err != nil {
+	s.agents, err = s.startAgents(ctx)
+	if err != nil {
 		return err
 	}
 	return s.awaitCopies(ctx, s.aggregator)

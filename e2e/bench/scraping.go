@@ -106,16 +106,20 @@ func addedRow(name string, values [4]float64) []string {
 
 // prepare starts all programs and applications.
 func (s *scraping) prepare(ctx context.Context, idle *cluster) (err error) {
-	if s.busyAgents, err = s.startScrapingFleet(ctx); err != nil {
+	s.busyAgents, err = s.startScrapingFleet(ctx)
+	if err != nil {
 		return err
 	}
-	if s.idleAgents, err = idle.startScrapingFleet(ctx); err != nil {
+	s.idleAgents, err = idle.startScrapingFleet(ctx)
+	if err != nil {
 		return err
 	}
-	if s.busyServer, err = s.startScrapingServer(ctx, "busy-prometheus"); err != nil {
+	s.busyServer, err = s.startScrapingServer(ctx, "busy-prometheus")
+	if err != nil {
 		return err
 	}
-	if s.idleServer, err = s.startScrapingServer(ctx, "idle-prometheus"); err != nil {
+	s.idleServer, err = s.startScrapingServer(ctx, "idle-prometheus")
+	if err != nil {
 		return err
 	}
 	for i := range s.running {

@@ -47,14 +47,16 @@ func (b *bench) measureLarge(ctx context.Context, nodes int, withPeer bool) erro
 // startListed starts the agents and optionally metrics-server, and warms up all programs.
 func (c *cluster) startListed(ctx context.Context, aggregator *pod, withPeer bool) (_ *listedCluster, err error) {
 	l := &listedCluster{cluster: c, aggregator: aggregator}
-	if l.agents, err = c.startAgents(ctx); err != nil {
+	l.agents, err = c.startAgents(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if err := c.awaitCopies(ctx, aggregator); err != nil {
 		return nil, err
 	}
 	if withPeer {
-		if l.peer, err = c.startMetricsServer(ctx); err != nil {
+		l.peer, err = c.startMetricsServer(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -76,7 +76,7 @@ func (s snapshot) check(f *fleet, when string) {
 				f.Logf("%s: %s is unchanged %s", when, path, remarks)
 				return nil
 			}
-			difference := fmt.Sprintf("lacks %s and adds %s", without(want, got), without(got, want))
+			difference := fmt.Sprintf("lacks %s and adds %s", describeMissing(want, got), describeMissing(got, want))
 			if remarks == "" {
 				f.Errorf("%s: %s claims to be complete, but %s", when, path, difference)
 				return nil
@@ -86,8 +86,8 @@ func (s snapshot) check(f *fleet, when string) {
 	}
 }
 
-// without returns the number of items that a sorted list lacks, and the first few.
-func without(items, sorted []string) string {
+// describeMissing returns the number of items that a sorted list lacks, and the first few.
+func describeMissing(items, sorted []string) string {
 	missing := slices.DeleteFunc(slices.Clone(items), func(item string) bool {
 		_, found := slices.BinarySearch(sorted, item)
 		return found

@@ -57,8 +57,12 @@ kubectl() { shift; TZ=%s %q --server %s "$@"; }
 			t.Fatal(err)
 		}
 		examples := demoExamples(addresses.Replace(string(text)))
-		if len(examples) == 0 {
-			t.Fatalf("%s has no commands", page)
+		minCommands := 4
+		if page == "README.md" {
+			minCommands = 1
+		}
+		if len(examples) < minCommands {
+			t.Fatalf("%s has only %d commands", page, len(examples))
 		}
 		for _, e := range examples {
 			if page != "README.md" && page != "docs/tutorial.md" {

@@ -161,12 +161,26 @@ func TestHistoryEqualsTruth(t *testing.T) {
 	if after := body(t, url); after != before {
 		t.Errorf("after its restart the aggregator answers %d bytes, before %d, or others", len(after), len(before))
 	}
-	// Each aggregator's record of the nodes begins at its own start, until they have merged their registers.
-	since := regexp.MustCompile(`,"knownSince":\d+`)
-	before = since.ReplaceAllString(before, "")
-	if other := since.ReplaceAllString(body(t, strings.Replace(url, r.url(), r.aggregators[1].url(), 1)), ""); other != before {
-		t.Errorf("the other aggregator's response differs. It ends with %s, and the first's with %s", other[max(0, len(other)-300):], before[len(before)-300:])
+	other := body(t, strings.Replace(url, r.url(), r.aggregators[1].url(), 1))
+	if got, want := withoutKnownSince(other), withoutKnownSince(before); got != want {
+		t.Errorf("the other aggregator's response %s", difference(got, want))
 	}
+}
+
+var knownSince = regexp.MustCompile(`,\s*"knownSince": ?\d+`)
+
+// withoutKnownSince removes the beginning of an aggregator's record of nodes from a response.
+// That is the aggregator's own start, until it has merged its register with an older one.
+func withoutKnownSince(response string) string { return knownSince.ReplaceAllString(response, "") }
+
+// difference describes the first place at which two responses differ.
+func difference(got, want string) string {
+	at := 0
+	for at < min(len(got), len(want)) && got[at] == want[at] {
+		at++
+	}
+	from := max(0, at-100)
+	return fmt.Sprintf("differs at byte %d: got %.300s, want %.300s", at, got[from:], want[from:])
 }
 
 func body(t *testing.T, url string) string {

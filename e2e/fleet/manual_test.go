@@ -135,14 +135,11 @@ func (e example) run(ctx context.Context, prelude, home string) error {
 var measured = regexp.MustCompile(`in about [^.]+|\b\d[\d.hm]*(m|h|Mi|Gi| MiB| GiB| ?ms| ?s| ?min| times)\b|\d+ ?%|[▁-█][▁-█ ]*|` +
 	`[\d-]+T[\d:]+Z|\b\d{10}\b|\d{4}-\d\d-\d\d|(\b[A-Z][a-z]{2} +\d+ )?\b\d\d:\d\d(:\d\d)?`)
 
-// knownSince matches a field that only the first minutes of a fleet have.
-var knownSince = regexp.MustCompile(`,\s*"knownSince": ?\d+`)
-
 // stableLines returns the lines of an output without measured values. It sorts them, because
 // tables are ordered by usage.
 func stableLines(output string) []string {
 	var lines []string
-	for line := range strings.Lines(measured.ReplaceAllString(knownSince.ReplaceAllString(unwrap(output), ""), " # ")) {
+	for line := range strings.Lines(measured.ReplaceAllString(withoutKnownSince(unwrap(output)), " # ")) {
 		lines = append(lines, strings.Join(strings.Fields(line), " "))
 	}
 	slices.Sort(lines)

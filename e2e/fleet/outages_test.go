@@ -209,19 +209,20 @@ func (r *running) askAlways(questions ...string) (answered func()) {
 		want := ""
 		r.eventually("an answer to "+question, func() bool {
 			status, got, err := get(ctx, r.url()+question)
-			want = got
+			want = withoutKnownSince(got) // Separate processes share no register.
 			return err == nil && status == http.StatusOK
 		})
 		clients.Go(func() {
 			for ctx.Err() == nil {
 				for _, a := range r.aggregators {
 					status, got, err := get(ctx, a.url()+question)
+					got = withoutKnownSince(got)
 					switch {
 					case err != nil: // it was killed
 					case status == http.StatusOK && got == want:
 						answers[i].Add(1)
 					case status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests:
-						r.t.Errorf("%s answers %s with status %d, %d bytes instead of %d: %.500s", a.name, question, status, len(got), len(want), got)
+						r.t.Errorf("%s: the response to %s has status %d, and %s", a.name, question, status, difference(got, want))
 						return
 					}
 				}

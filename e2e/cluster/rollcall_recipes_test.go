@@ -91,12 +91,15 @@ func (u *usage) besideRecipe() {
 
 // switchToReplaceRecipe follows docs/kube-prometheus-stack.md.
 func (u *usage) switchToReplaceRecipe() {
-	d := u.manual("docs/kube-prometheus-stack.md")
+	hook := startWebhook(u.T, "direct", "19001")
+	d := u.manual("docs/kube-prometheus-stack.md", "https://example.com/hook", hook.url)
 	d.run("1. Install", 0)
 	u.servesTop(serviceOfMetricsServer)
 	u.hasSeries(`up{job="checkout"} == 1`, `up{job="coredns"} == 1`, `node_network_up`, `ALERTS{alertname="ClusterHasNodes"}`)
 	d.run("2. Compare", 0)
 	u.prints("helm test rollcall --namespace rollcall", "nodes with series of the source kubelet: 2")
+	d.run("3. Send alerts", 1)
+	u.awaitMessage(hook, "ClusterHasNodes")
 
 	d = u.manual("docs/replace-metrics-server.md")
 	d.run("3. Switch", 0)
@@ -108,6 +111,7 @@ func (u *usage) switchToReplaceRecipe() {
 // replaceRecipe installs the recipe in a cluster without metrics-server.
 func (u *usage) replaceRecipe() {
 	u.must("helm uninstall rollcall --namespace rollcall --wait --timeout 5m")
+	u.kubectl(nil, "delete", "secret", "rollcall-notify", "--namespace", rollcall)
 	u.removed()
 	u.installRecipe("replace")
 	u.servesTop(serviceOfRollcall)

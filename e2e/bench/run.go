@@ -70,7 +70,9 @@ func (b *bench) prepare(ctx context.Context, parts []part) error {
 	if slices.Contains(b.only, stackPart) {
 		// Even without a test, TestMain checks the packages of a cluster, and compiles Kubernetes.
 		b.log.Info("preparing a real cluster")
-		if err := goTest(ctx, clusterModule, "^$").Run(); err != nil {
+		limited, cancel := context.WithTimeout(ctx, setupTimeout)
+		defer cancel()
+		if err := goTest(limited, clusterModule, "^$").Run(); err != nil {
 			return fmt.Errorf("prepare a real cluster: %w", err)
 		}
 	}
@@ -109,8 +111,13 @@ func (b *bench) checkPrograms(parts []part) error {
 // blockParts measure the writes of a whole block in a simulated cluster.
 var blockParts = []string{"copies", "sources", "scraping"}
 
+// setupTimeout allows for compiling, writing a history, or waiting for the next block.
+const setupTimeout = time.Hour
+
 // stageTimeout ends a stage that hangs, so that the later ones still run.
-func (c *config) stageTimeout() time.Duration { return c.blockDuration + c.history + 45*time.Minute }
+func (c *config) stageTimeout() time.Duration {
+	return setupTimeout + c.history + max(c.duration, c.blockDuration)
+}
 
 // awaitBlock waits until shortly before a block begins, if the measurement covers one. Agents that
 // started within a block would write only a part of it at its end.

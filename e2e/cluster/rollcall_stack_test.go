@@ -21,14 +21,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/panels"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 const (
 	// stackWarmUp lets each program read all of its sources twice before it is measured.
 	stackWarmUp = 2 * time.Minute
-	// blockLength is that of the agents' blocks.
-	blockLength = 15 * time.Minute
+	blockLength = model.BlockSeconds * time.Second
 	// refreshInterval is that of Rollcall's dashboards.
 	refreshInterval = 30 * time.Second
 	// dashboardDuration is the longest interval of the built-in rules, so that each is measured.
@@ -70,6 +70,7 @@ func TestWholeStack(t *testing.T) {
 		// Agents that started within a block would write only a part of it at its end.
 		const setup = time.Minute
 		start := time.Now().Add(setup).Truncate(blockLength).Add(blockLength - setup)
+		t.Logf("waiting for the next block until %s", start.Format(time.TimeOnly))
 		time.Sleep(time.Until(start))
 	}
 	s.install(os.Getenv(baselineVariable))

@@ -38,8 +38,9 @@ func (u *usage) exposePage() {
 	const page, pods = "https://" + pageHost + "/", "https://" + pageHost + "/api/v1/pod?latest=true"
 	u.kubectl([]byte(d.blocks["With an Ingress"][1]), "apply", "-f", "-")
 
-	for section, kind := range map[string]string{"With the Gateway API": "httpRoute", "With an Ingress": "ingress"} {
-		values := strings.ReplaceAll(d.blocks[section][0], "rollcall.example.com", pageHost)
+	for _, route := range []struct{ section, kind string }{{"With the Gateway API", "httpRoute"}, {"With an Ingress", "ingress"}} {
+		kind := route.kind
+		values := strings.ReplaceAll(d.blocks[route.section][0], "rollcall.example.com", pageHost)
 		if err := os.WriteFile(filepath.Join(d.dir, "page.yaml"), []byte(values), 0o600); err != nil {
 			u.Fatal(err)
 		}

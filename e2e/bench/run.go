@@ -114,9 +114,9 @@ var blockParts = []string{"copies", "sources", "scraping"}
 // setupTimeout allows for compiling, writing a history, or waiting for the next block.
 const setupTimeout = time.Hour
 
-// stageTimeout ends a stage that hangs, so that the later ones still run.
+// stageTimeout ends a stage that hangs, so that the later ones still run. The part two-weeks measures twice.
 func (c *config) stageTimeout() time.Duration {
-	return setupTimeout + c.history + max(c.duration, c.blockDuration)
+	return setupTimeout + c.history + max(2*c.duration, c.blockDuration)
 }
 
 // awaitBlock waits until shortly before a block begins, if the measurement covers one. Agents that

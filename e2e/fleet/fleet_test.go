@@ -169,8 +169,7 @@ func TestHistoryEqualsTruth(t *testing.T) {
 
 var knownSince = regexp.MustCompile(`,\s*"knownSince": ?\d+`)
 
-// withoutKnownSince removes the beginning of an aggregator's record of nodes from a response.
-// That is the aggregator's own start, until it has merged its register with an older one.
+// withoutKnownSince removes the field knownSince, which is an aggregator's own start until it has merged an older register.
 func withoutKnownSince(response string) string { return knownSince.ReplaceAllString(response, "") }
 
 // difference describes the first place at which two responses differ.

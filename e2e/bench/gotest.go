@@ -17,12 +17,11 @@ const clusterModule = "e2e/cluster"
 const testSetup = 10 * time.Minute
 
 // goTest returns a command that runs the tests of a directory. Their output goes to the benchmark's log.
+// The context must have a deadline.
 func goTest(ctx context.Context, dir, pattern string, flags ...string) *exec.Cmd {
 	// The end of ctx kills only the go command, so a test that hangs must end itself before that.
-	var timeout time.Duration
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = time.Until(deadline) - testSetup
-	}
+	deadline, _ := ctx.Deadline()
+	timeout := time.Until(deadline) - testSetup
 	args := []string{"test", "-vet=off", "-timeout=" + timeout.String(), "-count=1", "-v", "-run=" + pattern, "."}
 	cmd := exec.CommandContext(ctx, "go", append(args, flags...)...)
 	cmd.Dir = dir

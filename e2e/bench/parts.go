@@ -11,7 +11,9 @@ type part struct {
 	peers []peer
 	// packages are Debian's. Each has a program of the same name.
 	packages []string
-	run      func(*bench, context.Context) error
+	// wholeBlock is set if the part measures the writes of a block in a simulated cluster, and must start with that block.
+	wholeBlock bool
+	run        func(*bench, context.Context) error
 }
 
 // A stage is the parts that run at the same time.
@@ -24,9 +26,9 @@ const stackPart = "stack"
 var stages = []stage{
 	{{name: stackPart, peers: []peer{prometheusServer, stateMetrics}, packages: []string{nodeExporter, alertmanager}, run: (*bench).measureStack}},
 	{ // Each of these takes more than a block, mostly of waiting.
-		{name: "copies", peers: []peer{metricsServer}, run: (*bench).measureCopies},
-		{name: "sources", peers: []peer{prometheusServer}, packages: []string{nodeExporter}, run: (*bench).measureSources},
-		{name: "scraping", peers: []peer{prometheusServer}, run: (*bench).measureScraping},
+		{name: "copies", peers: []peer{metricsServer}, wholeBlock: true, run: (*bench).measureCopies},
+		{name: "sources", peers: []peer{prometheusServer}, packages: []string{nodeExporter}, wholeBlock: true, run: (*bench).measureSources},
+		{name: "scraping", peers: []peer{prometheusServer}, wholeBlock: true, run: (*bench).measureScraping},
 		{name: "agentless", peers: []peer{metricsServer}, run: (*bench).measureAgentless},
 	},
 	{{name: "100", run: func(b *bench, ctx context.Context) error { return b.measureLarge(ctx, 100, false) }}},

@@ -108,9 +108,6 @@ func (b *bench) checkPrograms(parts []part) error {
 	return errors.Join(errs...)
 }
 
-// blockParts measure the writes of a whole block in a simulated cluster.
-var blockParts = []string{"copies", "sources", "scraping"}
-
 // setupTimeout allows for compiling, writing a history, or waiting for the next block.
 const setupTimeout = time.Hour
 
@@ -135,7 +132,7 @@ func (b *bench) awaitBlock(ctx context.Context) error {
 func (b *bench) runStage(ctx context.Context, s stage) error {
 	ctx, cancel := context.WithTimeout(ctx, b.stageTimeout())
 	defer cancel()
-	if slices.ContainsFunc(s, func(p part) bool { return slices.Contains(blockParts, p.name) }) {
+	if slices.ContainsFunc(s, func(p part) bool { return p.wholeBlock }) {
 		if err := b.awaitBlock(ctx); err != nil {
 			return err
 		}

@@ -99,7 +99,11 @@ func TestOutages(t *testing.T) {
 	past := func(slots int64) string {
 		return fmt.Sprintf("partial=deny&start=%d&end=%d", to-slots*int64(slot/time.Second), to-20*int64(slot/time.Second))
 	}
-	answered := r.askAlways(
+	normalize := func(response string) string { return response }
+	if soak {
+		normalize = withoutKnownSince // Separate processes share no register.
+	}
+	answered := r.askAlways(normalize,
 		"/api/v1/node?"+past(history),
 		"/api/v1/pod?"+past(100),
 		"/api/v1/query_range?step=60&query="+url.QueryEscape(`sum by (node, namespace) (rate(container_cpu_usage_seconds_total{container!=""}[2m]))`)+"&"+past(history/2),
@@ -198,9 +202,9 @@ func stopAfter(t *testing.T, store *promtest.Server, requests int) (string, <-ch
 }
 
 // askAlways has a client for each question ask all aggregators again and again until the test
-// ends. An answer has to be what it was at first, or that there is none now. The returned
+// ends. A normalized response must equal the first, or report that it is unavailable. The returned
 // function waits until each client has been answered anew.
-func (r *running) askAlways(questions ...string) (answered func()) {
+func (r *running) askAlways(normalize func(string) string, questions ...string) (answered func()) {
 	r.t.Helper()
 	ctx, cancel := context.WithCancel(r.t.Context())
 	answers := make([]atomic.Int64, len(questions))
@@ -209,14 +213,14 @@ func (r *running) askAlways(questions ...string) (answered func()) {
 		want := ""
 		r.eventually("an answer to "+question, func() bool {
 			status, got, err := get(ctx, r.url()+question)
-			want = withoutKnownSince(got) // Separate processes share no register.
+			want = normalize(got)
 			return err == nil && status == http.StatusOK
 		})
 		clients.Go(func() {
 			for ctx.Err() == nil {
 				for _, a := range r.aggregators {
 					status, got, err := get(ctx, a.url()+question)
-					got = withoutKnownSince(got)
+					got = normalize(got)
 					switch {
 					case err != nil: // it was killed
 					case status == http.StatusOK && got == want:

@@ -3,16 +3,21 @@ package main
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // TestRecipes installs Rollcall beside metrics-server and then in its place, with the recipes and
 // the commands of the manual.
 func TestRecipes(t *testing.T) {
+	if _, err := exec.LookPath(alertmanager); err != nil {
+		testenv.Missing(t, err)
+	}
 	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag}, MetricsServer: true}}, rollcall, "shop")
 	u := newUsage(t, c)
 	u.kubectl([]byte(u.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
@@ -91,21 +96,30 @@ func (u *usage) besideRecipe() {
 
 // switchToReplaceRecipe follows docs/kube-prometheus-stack.md.
 func (u *usage) switchToReplaceRecipe() {
-	hook := startWebhook(u.T, "direct", "19001")
-	d := u.manual("docs/kube-prometheus-stack.md", "https://example.com/hook", hook.url)
+	direct, routed := startWebhook(u.T, "direct", "19001"), startWebhook(u.T, "Alertmanager", "19002")
+	d := u.manual("docs/kube-prometheus-stack.md",
+		"https://example.com/hook", direct.url,
+		"http://alertmanager-operated.monitoring:9093", u.startAlertmanager(routed))
 	d.run("1. Install", 0)
 	u.servesTop(serviceOfMetricsServer)
 	u.hasSeries(`up{job="checkout"} == 1`, `up{job="coredns"} == 1`, `node_network_up`, `ALERTS{alertname="ClusterHasNodes"}`)
 	d.run("2. Compare", 0)
 	u.prints("helm test rollcall --namespace rollcall", "nodes with series of the source kubelet: 2")
+	d.run("3. Send alerts", 0)
+	for _, alert := range []string{watchdog, "ClusterHasNodes", "ClusterHasPods"} {
+		u.awaitMessage(routed, alert)
+	}
 	d.run("3. Send alerts", 1)
-	u.awaitMessage(hook, "ClusterHasNodes")
+	u.awaitMessage(direct, "ClusterHasNodes")
 
 	d = u.manual("docs/replace-metrics-server.md")
 	d.run("3. Switch", 0)
 	d.run("With Helm", 1)
 	d.run("6. Remove metrics-server", 0)
 	u.servesTop(serviceOfRollcall)
+	if got := direct.named("ClusterHasPods"); len(got) > 0 {
+		u.Errorf("min-severity has not dropped the info alert: %v", got)
+	}
 }
 
 // replaceRecipe installs the recipe in a cluster without metrics-server.

@@ -1,4 +1,4 @@
-# What a cluster with kube-prometheus-stack has: an application with its monitor, and a rule for the whole cluster.
+# What a cluster with kube-prometheus-stack has: an application with its monitor, and rules for the whole cluster.
 apiVersion: v1
 kind: List
 items:
@@ -27,3 +27,4 @@ items:
     - name: cluster
       rules:
       - {alert: ClusterHasNodes, expr: count(kube_node_info), labels: {severity: warning}}
+      - {alert: ClusterHasPods, expr: count(kube_pod_info), labels: {severity: info}}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/agent/remotewrite"
+	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink"
 	"github.com/rollcall-metrics/rollcall/aggregator/sink/sqlsink/sqltest"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
@@ -58,6 +59,10 @@ func TestOutages(t *testing.T) {
 		Store: remotewrite.Config{URL: receiver + "/api/v1/write", Backfill: remotewrite.Backfill{Initial: "1d", Rate: "100000"}}, Database: sink,
 	}, func(f *Fleet) {
 		if !soak {
+			// Without a seed, aggregators that start in different seconds may differ in knownSince for a minute.
+			if err := register.Seed(t.Context(), &f.register, f.began.Unix(), nil); err != nil {
+				t.Fatal(err)
+			}
 			return
 		}
 		binary := build(t, "aggregator")
@@ -202,7 +207,7 @@ func stopAfter(t *testing.T, store *promtest.Server, requests int) (string, <-ch
 }
 
 // askAlways has a client for each question ask all aggregators again and again until the test
-// ends. A normalized response must equal the first, or report that it is unavailable. The returned
+// ends. After normalization, each response must equal the first, unless its status is 503 or 429. The returned
 // function waits until each client has been answered anew.
 func (r *running) askAlways(normalize func(string) string, questions ...string) (answered func()) {
 	r.t.Helper()

@@ -11,7 +11,7 @@ type part struct {
 	peers []peer
 	// packages are Debian's. Each has a program of the same name.
 	packages []string
-	// wholeBlock is set if the part measures the writes of a block in a simulated cluster, and must start with that block.
+	// wholeBlock is set if the part measures a block's writes in a simulated cluster. Its stage waits for the next block.
 	wholeBlock bool
 	run        func(*bench, context.Context) error
 }

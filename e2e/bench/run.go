@@ -111,7 +111,7 @@ func (b *bench) checkPrograms(parts []part) error {
 // setupTimeout allows for compiling, writing a history, or waiting for the next block.
 const setupTimeout = time.Hour
 
-// stageTimeout ends a stage that hangs, so that the later ones still run. The part two-weeks measures twice.
+// stageTimeout ends a stage that hangs, so that the later ones still run. The part two-weeks pauses for the duration before it measures.
 func (c *config) stageTimeout() time.Duration {
 	return setupTimeout + c.history + max(2*c.duration, c.blockDuration)
 }

@@ -1,6 +1,6 @@
 {{/*
 agent.resources as YAML, with the defaults for memory: (list . SCRAPES). SCRAPES is true for a container
-that scrapes. 20,000 scraped series take about 30 MiB, and the limit leaves room for scrape.maxSeries.
+that scrapes. The limit leaves room for the series of scrape.maxSeries.
 */}}
 {{- define "rollcall.agentResources" -}}
 {{- $root := index . 0 }}

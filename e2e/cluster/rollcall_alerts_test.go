@@ -38,9 +38,7 @@ const (
 // directly and through an Alertmanager, although an aggregator is killed every 100 s. Meanwhile, healthy
 // workloads are scaled and updated, and no other alert may fire.
 func TestAlerts(t *testing.T) {
-	if _, err := exec.LookPath(alertmanager); err != nil {
-		testenv.Missing(t, err)
-	}
+	needAlertmanager(t)
 	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop", healthyNamespace)
 	d := &drill{usage: newUsage(t, c), doomed: c.Nodes[2]}
 	direct, routed := startWebhook(t, "direct", "19001"), startWebhook(t, "Alertmanager", "19002")
@@ -137,6 +135,14 @@ func (u *usage) enableAlerts(to *webhook) {
 func rulesOf(ctx context.Context, server string) (rules promtest.Rules, err error) {
 	err = getJSON(ctx, plainClient(), server+"/api/v1/rules", "", &rules)
 	return rules, err
+}
+
+// needAlertmanager ends a test before it starts a cluster if Alertmanager is not installed.
+func needAlertmanager(t *testing.T) {
+	t.Helper()
+	if _, err := exec.LookPath(alertmanager); err != nil {
+		testenv.Missing(t, err)
+	}
 }
 
 // startAlertmanager runs an Alertmanager that sends one message for each change of an alert, and returns its URL.

@@ -3,21 +3,17 @@ package main
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
-	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // TestRecipes installs Rollcall beside metrics-server and then in its place, with the recipes and
 // the commands of the manual.
 func TestRecipes(t *testing.T) {
-	if _, err := exec.LookPath(alertmanager); err != nil {
-		testenv.Missing(t, err)
-	}
+	needAlertmanager(t)
 	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag}, MetricsServer: true}}, rollcall, "shop")
 	u := newUsage(t, c)
 	u.kubectl([]byte(u.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")

@@ -5,21 +5,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
-	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // TestSilences lets a tenant silence an alert of its Deployment. The direct message must wait for the end of the
 // silence, although both aggregators are killed meanwhile. Alertmanager gets the alert at once.
 func TestSilences(t *testing.T) {
-	if _, err := exec.LookPath(alertmanager); err != nil {
-		testenv.Missing(t, err)
-	}
+	needAlertmanager(t)
 	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
 	d := &drill{usage: newUsage(t, c)}
 	direct, routed := startWebhook(t, "direct", "19001"), startWebhook(t, "Alertmanager", "19002")

@@ -21,7 +21,7 @@ func testTimeField(b *tab, s *story) {
 		b.press("t")
 		b.write(text + kb.Enter)
 	}
-	visit(b, s.page+"/#/events?tz=Asia/Colombo")
+	u := visit(b, s.page+"/#/events?tz=Asia/Colombo")
 	for _, c := range []struct{ typed, want string }{
 		{"90m", "range=90m"},
 		{"yesterday 03:12", around(second)},
@@ -31,9 +31,8 @@ func testTimeField(b *tab, s *story) {
 		{at.In(time.FixedZone("", 3600)).Format(time.RFC3339), around(second)},
 		{fmt.Sprint(second + 60), around(second + 60)},
 	} {
-		submit(c.typed)
+		u.navigate(func() { submit(c.typed) })
 		await(b, hash, "#/events?"+c.want+"&tz=Asia%2FColombo")
-		b.drawn()
 	}
 	before := eval[string](b, hash)
 	for typed, want := range map[string]string{

@@ -31,8 +31,10 @@ func testTimeField(b *tab, s *story) {
 		{at.In(time.FixedZone("", 3600)).Format(time.RFC3339), around(second)},
 		{fmt.Sprint(second + 60), around(second + 60)},
 	} {
-		u.navigate(func() { submit(c.typed) })
-		await(b, hash, "#/events?"+c.want+"&tz=Asia%2FColombo")
+		u.navigate(func() {
+			submit(c.typed)
+			await(b, hash, "#/events?"+c.want+"&tz=Asia%2FColombo")
+		})
 	}
 	before := eval[string](b, hash)
 	for typed, want := range map[string]string{

@@ -1,4 +1,4 @@
-{{/* The lines of the notes that list each feature that is off, with the values that turn it on. */}}
+{{/* The lines of the notes that list the main features that are off, with the values that turn them on. */}}
 {{- define "rollcall.off" -}}
 {{- $v := .Values }}
 {{- $off := list }}

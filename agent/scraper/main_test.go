@@ -44,6 +44,8 @@ type node struct {
 	// credentials and token are sent with each update.
 	credentials map[string]targets.Credentials
 	token       targets.Token
+	// storeDelay is how long AddScraped takes, in nanoseconds.
+	storeDelay atomic.Int64
 
 	mu        sync.Mutex
 	listeners map[string]*memnet.Listener // by address
@@ -111,6 +113,7 @@ func (n *node) Append(b labelled.Batch) {
 }
 
 func (n *node) AddScraped(_ time.Time, samples []labelled.Sample) {
+	time.Sleep(time.Duration(n.storeDelay.Load()))
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.samples = append(n.samples, samples...)

@@ -136,18 +136,20 @@ func (s *Scraper) Run(ctx context.Context) {
 	}
 	recorded := time.Now().Unix()
 	recorded = s.record(recorded, recorded+1)
+	// The store writes the samples with each record, so a new list must not postpone the next one.
+	next := sleep.NextTick(time.Now(), labelled.ScrapeSlot)
 	for ctx.Err() == nil {
 		changed := s.changed.Changed()
 		s.reconcile(ctx)
-		slot := int64(labelled.ScrapeSlot / time.Second)
-		next := time.Unix((time.Now().Unix()/slot+1)*slot, 0)
 		select {
 		case <-ctx.Done():
 		case <-changed:
 			continue
 		case <-time.After(time.Until(next)):
 		}
-		recorded = s.record(recorded, time.Now().Unix())
+		now := time.Now()
+		recorded = s.record(recorded, now.Unix())
+		next = sleep.NextTick(now, labelled.ScrapeSlot)
 	}
 	for _, l := range s.loops {
 		<-l.done

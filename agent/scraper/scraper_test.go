@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
@@ -38,6 +40,31 @@ func TestScrapedTimeIsRecorded(t *testing.T) {
 		}
 		if len(recorded) != 1 || recorded[0].To != time.Now().Unix() {
 			t.Errorf("recorded %v, want one period until now", recorded)
+		}
+	})
+}
+
+func TestUpdateDoesNotPostponeABatch(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		n.add("shop", "web", "requests 1\n")
+		n.scrape()
+		sleep.UntilTick(n.t.Context(), labelled.ScrapeSlot)
+
+		// The target is removed just before a slot ends, and its stale markers are stored just after that.
+		const delay = 2 * time.Second
+		time.Sleep(labelled.ScrapeSlot - delay/2)
+		n.storeDelay.Store(int64(delay))
+		n.list.Targets = nil
+		n.update()
+		time.Sleep(2 * labelled.ScrapeSlot)
+		n.stop()
+
+		var longest time.Duration
+		for _, b := range n.batches {
+			longest = max(longest, time.Duration(b.Period.To-b.Period.From)*time.Second)
+		}
+		if want := labelled.ScrapeSlot + delay/2; longest != want {
+			n.t.Errorf("the longest batch covers %v, want %v", longest, want)
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
 const (
@@ -68,10 +69,11 @@ func TestScrape(t *testing.T) {
 	s.awaitTargets(s.url, monitoredPools())
 	s.step("Secret after the update", (*scraping).checkSecretGranted)
 	s.step("samples after the update", beforeUpdate.check)
-	time.Sleep(monitorInterval)
+	// Agents write and copy scraped samples once a slot, so a node that loses power loses those of its last one.
+	time.Sleep(monitorInterval + labelled.ScrapeSlot)
 
 	deletion := s.begin("deletion of a node")
-	beforeDeletion := s.recordSamples(steady, deletion.Add(-queryStep))
+	beforeDeletion := s.recordSamples(steady, deletion.Add(-labelled.ScrapeSlot-queryStep))
 	if err := s.c.Nodes[1].PowerOff(); err != nil {
 		t.Fatal(err)
 	}

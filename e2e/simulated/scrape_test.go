@@ -52,6 +52,18 @@ func TestScrapedSeriesOutliveTheirNode(t *testing.T) {
 	})
 }
 
+func TestScrapedSamplesAreCopiedWithinASlot(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.monitor(trustedNamespace, "often", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "interval": "5s"}]}`)
+		c.deploy("node-2", trustedNamespace, "a")
+		c.advance(479) // The next slot begins in a second.
+		c.destroy("node-2")
+		c.wait(repairWithin)
+		c.wantValue(`count_over_time(http_requests_total[1m])`, 464, "12")
+	})
+}
+
 func TestScrapedNamesAndTargets(t *testing.T) {
 	t.Parallel()
 	withScraping(t, func(c *churn) {

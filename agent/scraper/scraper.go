@@ -134,8 +134,8 @@ func (s *Scraper) Run(ctx context.Context) {
 	if !sleep.UntilTick(ctx, time.Second) {
 		return
 	}
-	recorded := time.Now().Unix()
-	recorded = s.record(recorded, recorded+1)
+	start := time.Now()
+	recorded := s.record(periodSince(start.Unix(), start))
 	// The store writes the samples with each record, so a new list must not postpone the next one.
 	next := sleep.NextTick(time.Now(), labelled.ScrapeSlot)
 	for ctx.Err() == nil {
@@ -144,16 +144,17 @@ func (s *Scraper) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-			continue
 		case <-time.After(time.Until(next)):
+			now := time.Now()
+			recorded = s.record(periodSince(recorded, now))
+			next = sleep.NextTick(now, labelled.ScrapeSlot)
 		}
-		now := time.Now()
-		recorded = s.record(recorded, now.Unix())
-		next = sleep.NextTick(now, labelled.ScrapeSlot)
 	}
 	for _, l := range s.loops {
 		<-l.done
 	}
+	last := periodSince(recorded, time.Now())
+	s.env.Store.Append(labelled.Batch{Source: labelled.Scrape, Period: last, Err: s.incomplete(), Final: true})
 }
 
 // awaitList returns once there is a list, or after [firstListWait].
@@ -194,18 +195,21 @@ func (s *Scraper) awaitSummary() error {
 	return nil
 }
 
-// record stores that the node was scraped from one time to another, in Unix seconds. It returns the start of
-// the next period.
-func (s *Scraper) record(from, to int64) int64 {
+// periodSince returns the period of the next batch. The previous one ended at from, in Unix seconds. The period
+// is at least a second long, because the store ignores an empty batch.
+func periodSince(from int64, now time.Time) period.Period {
 	slot := int64(labelled.ScrapeSlot / time.Second)
-	switch {
-	case to < from-1 || to > from+2*slot: // The clock has jumped, or the process was stopped.
+	to := now.Unix()
+	if to < from-1 || to > from+2*slot { // The clock has jumped, or the process was stopped.
 		from = to - 1
-	case to <= from:
-		return from
 	}
-	s.env.Store.Append(labelled.Batch{Source: labelled.Scrape, Period: period.Period{From: from, To: to}, Err: s.incomplete()})
-	return to
+	return period.Period{From: from, To: max(to, from+1)}
+}
+
+// record stores that the node was scraped during a period, and returns its end.
+func (s *Scraper) record(p period.Period) int64 {
+	s.env.Store.Append(labelled.Batch{Source: labelled.Scrape, Period: p, Err: s.incomplete()})
+	return p.To
 }
 
 // incomplete returns the reason why some of the node's targets may not be scraped, or nil.

@@ -32,9 +32,12 @@ func TestScrapedTimeIsRecorded(t *testing.T) {
 
 		n.stop()
 		var recorded period.Set
-		for _, b := range n.batches {
+		for i, b := range n.batches {
 			if len(recorded.Within(b.Period)) > 0 {
 				t.Errorf("%v was recorded twice", b.Period)
+			}
+			if last := i == len(n.batches)-1; b.Final != last {
+				t.Errorf("batch %d of %d has Final = %v", i+1, len(n.batches), b.Final)
 			}
 			recorded = recorded.Union(period.Set{b.Period})
 		}

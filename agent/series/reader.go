@@ -215,6 +215,7 @@ func collection(all []*record, p period.Period, horizon int64) labelled.Collecti
 	var running period.Set
 	for _, r := range all {
 		c.Stored = c.Stored.Union(r.Stored.Within(p))
+		c.Stopped = max(c.Stopped, r.Stopped)
 		running = running.Union(r.Enabled).Union(period.Set{{From: max(r.Since, horizon), To: r.Enabled.Bounds().To}})
 		if len(r.Enabled.Within(p)) > 0 {
 			c.Interval = max(c.Interval, r.Interval)

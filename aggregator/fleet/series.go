@@ -146,7 +146,7 @@ func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, reser
 	if err != nil {
 		return query.Silence{}, err
 	}
-	reply.Departed = req.Ended != 0
+	reply.Ended = req.Ended
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.replies[node] = &seriesReply{reply, tasks}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -86,6 +87,15 @@ func (s *scraping) afterOutage(start, end time.Time) leeway {
 		s.Errorf("want at most %d, with a warning; got %q and %v", maxMissed, warnings, all)
 	}
 	return leeway{skew: skew, missed: missed, mayWarn: true}
+}
+
+// checkLossReported checks that a period in which a node lost power has a warning about the node's last scrapes.
+func (s *scraping) checkLossReported(start, end time.Time) {
+	_, warnings := s.samples("up{"+scrapedJobs+"}", start.Add(-queryStep), end)
+	all := strings.Join(warnings, "\n")
+	if !strings.Contains(all, s.c.Nodes[1].Name) || !strings.Contains(all, "its last scrapes") {
+		s.Errorf("got the warnings %q, want one about the last scrapes of %s", warnings, s.c.Nodes[1].Name)
+	}
 }
 
 // A recording has the samples of a period in the past.

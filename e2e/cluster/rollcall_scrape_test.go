@@ -85,6 +85,7 @@ func TestScrape(t *testing.T) {
 	time.Sleep(time.Until(end.Add(skew)))
 
 	s.step("samples after the deletion", beforeDeletion.check)
+	s.step("report of the last scrapes", func(s *scraping) { s.checkLossReported(deletion, end) })
 	s.step("rollout", func(s *scraping) { s.compareQueries(steady, update, leeway{skew: skew}) })
 	s.step("update", func(s *scraping) { s.compareQueries(update, deletion, s.afterOutage(update, deletion)) })
 	s.step("deletion", func(s *scraping) { s.compareQueries(deletion, end, s.afterOutage(deletion, end)) })

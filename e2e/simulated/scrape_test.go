@@ -64,6 +64,41 @@ func TestScrapedSamplesAreCopiedWithinASlot(t *testing.T) {
 	})
 }
 
+func TestLostScrapesAreReported(t *testing.T) {
+	t.Parallel()
+	const samples = `count_over_time(http_requests_total[1m])`
+	for name, how := range map[string]struct {
+		leave func(c *churn)
+		lost  bool
+	}{
+		"node is off":     {leave: func(c *churn) { c.powerOff("node-2") }, lost: true},
+		"node is deleted": {leave: func(c *churn) { c.destroy("node-2") }, lost: true},
+		"node is scaled down": {leave: func(c *churn) {
+			c.terminate("node-2")
+			c.remove("node-2")
+		}},
+	} {
+		// A slot begins at 450 s, and the node takes its sample between the other two times.
+		for _, second := range []int64{450, 453, 464} {
+			t.Run(fmt.Sprintf("%s at %d s", name, second), func(t *testing.T) {
+				withScraping(t, func(c *churn) {
+					c.monitor(trustedNamespace, "often", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "interval": "5s"}]}`)
+					c.deploy("node-2", trustedNamespace, "a")
+					c.advance(second)
+					c.wantValue(samples, second, "12")
+					how.leave(c)
+					c.wait(repairWithin)
+					if how.lost {
+						c.wantResponse(http.StatusServiceUnavailable, "node-2", strictInstantPath, "query", samples, "time", c.at(second))
+					} else {
+						c.wantValue(samples, second, "12")
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestScrapedNamesAndTargets(t *testing.T) {
 	t.Parallel()
 	withScraping(t, func(c *churn) {

@@ -34,6 +34,8 @@ type Batch struct {
 	Dropped []string
 	// Err is why the source could not be read. Samples is then empty, and no series ends.
 	Err error
+	// Final marks an agent's last batch of [Scrape]. No sample follows it.
+	Final bool
 }
 
 // Interval returns the time between two readings of the batch's source.
@@ -85,6 +87,9 @@ type Collection struct {
 	Dropped map[string]period.Set `json:"dropped,omitempty"`
 	// Why is the reason for the latest time that is enabled but not stored, if it is known.
 	Why string `json:"why,omitempty"`
+	// Stopped is the end of the latest [Batch.Final], in Unix seconds, or 0. If [Scrape] ends at any other
+	// time, queries may have seen samples that were never written.
+	Stopped int64 `json:"stopped,omitempty"`
 }
 
 // A Reader reads the series of one node. It must be safe for concurrent use.

@@ -96,6 +96,9 @@ func (b *Builder) Add(batch *labelled.Batch, since int64) {
 	r := b.changeRecord(batch.Source, batch.Interval(), since)
 	during := period.Set{batch.Period}
 	r.Enabled = r.Enabled.Union(during)
+	if batch.Final {
+		r.Stopped = batch.Period.To
+	}
 	if batch.Err != nil {
 		r.Why = shorten(batch.Err.Error())
 		return

@@ -78,6 +78,7 @@ func (m *Memory) AddCollection(c labelled.Collection) {
 	known := &m.collections[i]
 	known.Interval = max(known.Interval, c.Interval)
 	known.Why = cmp.Or(c.Why, known.Why)
+	known.Stopped = max(known.Stopped, c.Stopped)
 	known.Enabled = known.Enabled.Union(c.Enabled)
 	known.Stored = known.Stored.Union(c.Stored)
 	for metric, periods := range c.Dropped {

@@ -21,6 +21,9 @@ const maxSources = 32
 // WhyLost is the reason for time in which a source was on, and of which no series were found.
 const WhyLost = "the source was on, but no agent that responded has its series; they were lost, or exceeded --max-series-disk"
 
+// whyUnwritten is the reason for the time that [Report.unwritten] returns.
+const whyUnwritten = "the node was lost before its last scrapes were copied"
+
 // A Report describes the input from which a node computed its records. If the request reads no sources,
 // only Watched is set.
 type Report struct {
@@ -31,8 +34,8 @@ type Report struct {
 	Sampled    period.Set    `json:"sampled,omitempty"`
 	Resolution time.Duration `json:"resolution,omitempty"`
 	Copy       bool          `json:"copy,omitempty"`
-	// Departed is set by the aggregator if the node is gone for good.
-	Departed bool `json:"-"`
+	// Ended is set by the aggregator to [Request.Ended].
+	Ended int64 `json:"-"`
 	// Enabled is set by the aggregator. It has the time in which each source is known to have been on.
 	Enabled map[labelled.Source]period.Set `json:"-"`
 	// Watched is the time that the change log covers, if the request has a join.
@@ -109,7 +112,7 @@ func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncop
 		endsCopy := len(c.Enabled) > 0 && r.Copy && hole.To == r.Period.To
 		switch {
 		case sampled == 0:
-		case short && (!endsCopy || r.Departed):
+		case short && (!endsCopy || r.Ended != 0):
 		case endsCopy && (short || sampled <= seconds(Reach(r.Resolution))):
 			uncopied = append(uncopied, hole)
 		default:
@@ -117,6 +120,26 @@ func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncop
 		}
 	}
 	return disabled.Within(p), uncopied.Within(p)
+}
+
+// unwritten returns the time in which a departed node may have had scraped samples that it never wrote. It
+// is empty if the agent stopped cleanly, or if the operation does not depend on those samples.
+func (r *Report) unwritten(c *labelled.Collection, o *Operation) period.Set {
+	if c.Source != labelled.Scrape || !r.Copy || r.Ended == 0 || len(c.Enabled) == 0 {
+		return nil
+	}
+	written := c.Enabled.Bounds().To
+	if written == c.Stopped || written == r.Period.To {
+		return nil
+	}
+	lost := period.Period{From: written, To: written + seconds(labelled.ScrapeSlot)}
+	// After the end of the node, a plain selector has none of its series, whatever their last samples were.
+	start, _ := o.bounds()
+	firstStep := (start + o.Lookback.Milliseconds()) / 1000
+	if o.Window == 0 && firstStep > max(r.Ended, lost.To) {
+		return nil
+	}
+	return period.Of(lost).Within(o.Period())
 }
 
 // longestWait returns how long an agent may run before it reads a source, in seconds.
@@ -179,6 +202,10 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		// Even a short pause between the collections of two agents may lose a scrape or a stale marker.
 		if source == labelled.Scrape && len(c.Enabled) > 0 {
 			add(period.Of(c.Enabled.Bounds()).Subtract(c.Enabled).Subtract(disabled), "the agent was not scraping, or its last series were not copied", "")
+		}
+		// The node may have scraped after its last sample, so this time need not be in served.
+		for _, q := range r.unwritten(&c, o) {
+			all = append(all, coverage.Absence{Source: string(source), Node: node, From: q.From, To: q.To, Why: whyUnwritten})
 		}
 		if len(disabled) > 0 {
 			lost := r.lost(source, &c).Intersect(disabled)

@@ -48,7 +48,9 @@ func TestReport(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			r.Departed = c.departed
+			if c.departed {
+				r.Ended = whole.Bounds().To
+			}
 			if got := r.Disabled(&o); (len(got) > 0 || c.disabled != "") && fmt.Sprint(got[labelled.Cadvisor]) != c.disabled || len(r.Skipped) != len(got) {
 				t.Errorf("disabled %v and skipped %v, want %s", got, r.Skipped, c.disabled)
 			}
@@ -71,5 +73,43 @@ func TestShortPauseOfScrapingIsReported(t *testing.T) {
 		if len(got) != want || want > 0 && (got[0].From != 400 || got[0].To != 404) {
 			t.Errorf("%s: got %+v, want %d periods", source, got, want)
 		}
+	}
+}
+
+func TestUnwrittenScrapesAreReported(t *testing.T) {
+	const written, ended = 450, 465
+	rate := Operation{Kind: Aggregate, Start: 500_000, End: 500_000, Window: 2 * time.Minute}
+	plain := func(at int64) Operation {
+		return Operation{Kind: Aggregate, Start: at * 1000, End: at * 1000, Lookback: 5 * time.Minute}
+	}
+	for name, c := range map[string]struct {
+		operation      Operation
+		stopped, ended int64
+		want           string
+	}{
+		"crash":                          {operation: rate, ended: ended, want: "450-465"},
+		"crash before the slot's sample": {operation: rate, ended: written, want: "450-465"},
+		"crash of a later agent":         {operation: rate, stopped: 300, ended: ended, want: "450-465"},
+		"clean stop":                     {operation: rate, stopped: written, ended: ended},
+		"selector before the loss":       {operation: plain(440), ended: ended},
+		"selector during the loss":       {operation: plain(460), ended: ended, want: "450-461"},
+		"selector after the node's end":  {operation: plain(470), ended: ended},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scraped := period.Of(period.Period{From: 0, To: written})
+			sampled := period.Of(period.Period{From: 0, To: c.ended})
+			r := Report{Period: period.Period{From: 0, To: 800}, Sampled: sampled, Resolution: slot, Copy: true, Ended: c.ended}
+			r.Collections = []labelled.Collection{
+				{Source: labelled.Scrape, Interval: labelled.ScrapeSlot, Enabled: scraped, Stored: scraped, Stopped: c.stopped},
+			}
+			c.operation.Sources = []labelled.Source{labelled.Scrape}
+			var got []string
+			for _, a := range r.Uncollected(&c.operation, "node-1", sampled, "") {
+				got = append(got, fmt.Sprint(a.From, "-", a.To))
+			}
+			if strings.Join(got, " ") != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
 	}
 }

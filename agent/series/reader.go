@@ -138,7 +138,7 @@ func (rs *records) add(id filestore.ID, c contents) (added []*record, err error)
 		rs.bySource = map[labelled.Source][]*record{}
 	}
 	for _, r := range c.Records() {
-		rs.periods += len(r.Enabled) + len(r.Stored) + len(r.Dropped)
+		rs.periods += len(r.Enabled) + len(r.Stored) + len(r.Final) + len(r.Dropped)
 		for _, set := range r.Dropped {
 			rs.periods += len(set)
 		}
@@ -215,7 +215,7 @@ func collection(all []*record, p period.Period, horizon int64) labelled.Collecti
 	var running period.Set
 	for _, r := range all {
 		c.Stored = c.Stored.Union(r.Stored.Within(p))
-		c.Stopped = max(c.Stopped, r.Stopped)
+		c.Final = c.Final.Union(r.Final.Within(p))
 		running = running.Union(r.Enabled).Union(period.Set{{From: max(r.Since, horizon), To: r.Enabled.Bounds().To}})
 		if len(r.Enabled.Within(p)) > 0 {
 			c.Interval = max(c.Interval, r.Interval)

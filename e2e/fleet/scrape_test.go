@@ -3,21 +3,27 @@ package main
 import (
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 )
 
+// lastScrapesLost matches a response whose only warning is about the node that has died.
+var lastScrapesLost = regexp.MustCompile(`"warnings":\["PromQL warning: the result lacks series of source scrape on node node-4 ` +
+	`between \S+ and \S+: the agent or its node failed, and its last scrapes may be lost"\]`)
+
 // checkScrapes checks the story's targets, and the series of its applications.
 func checkScrapes(r *running, incidents map[string]story.Incident) {
 	t := r.t
-	query := func(prefix, query string, at int64, want string) {
+	query := func(query string, at int64, want string) string {
 		t.Helper()
-		got := body(t, fmt.Sprintf("%s%s/api/v1/query?time=%d&query=%s", r.url(), prefix, at, url.QueryEscape(query)))
+		got := body(t, fmt.Sprintf("%s/api/v1/query?time=%d&query=%s", r.url(), at, url.QueryEscape(query)))
 		if !strings.Contains(got, `,"`+want+`"]`) {
 			t.Errorf("%s at %d: got %s, want %s", query, at, got, want)
 		}
+		return got
 	}
 	const (
 		failing = `round(100 * sum(rate(http_requests_total{job="checkout", code="500"}[30m])) / sum(rate(http_requests_total{job="checkout"}[30m])))`
@@ -39,7 +45,14 @@ func checkScrapes(r *running, incidents map[string]story.Incident) {
 		{`count_over_time(up{job="mailer"}[1d])`, r.story.Now - storySlot, "5760"},
 		{`max_over_time(up{job="mailer"}[1h])`, r.story.Now - storySlot, "0"},
 	} {
-		query("/strict", c.query, c.at, c.want)
+		// The time of day decides which windows contain the death of the node.
+		got := query(c.query, c.at, c.want)
+		if strings.Contains(got, `"warnings"`) && !lastScrapesLost.MatchString(got) {
+			t.Errorf("%s at %d: got %s, want no warning but that about the dead node", c.query, c.at, got)
+		}
+	}
+	if got := query(`max_over_time(up{job="mailer"}[5m])`, died.At+60, "0"); !lastScrapesLost.MatchString(got) {
+		t.Errorf("got %s, want a warning about the last scrapes of the dead node", got)
 	}
 
 	var targets string
@@ -55,8 +68,8 @@ func checkScrapes(r *running, incidents map[string]story.Incident) {
 
 	// The scraper continues the series of the past.
 	now := time.Now().Unix() + 1
-	query("", `count(count_over_time(http_requests_total{job="checkout"}[10m]))`, now, "6")
-	query("", `count(count_over_time(http_request_duration_seconds_bucket{job="checkout"}[10m]))`, now, "24")
-	query("", `sum(resets(http_requests_total[10m]))`, now, "0")
-	query("", `min(count_over_time(http_requests_total[10m])) >= bool 39`, now, "1")
+	query(`count(count_over_time(http_requests_total{job="checkout"}[10m]))`, now, "6")
+	query(`count(count_over_time(http_request_duration_seconds_bucket{job="checkout"}[10m]))`, now, "24")
+	query(`sum(resets(http_requests_total[10m]))`, now, "0")
+	query(`min(count_over_time(http_requests_total[10m])) >= bool 39`, now, "1")
 }

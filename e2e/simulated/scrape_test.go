@@ -67,15 +67,30 @@ func TestScrapedSamplesAreCopiedWithinASlot(t *testing.T) {
 func TestLostScrapesAreReported(t *testing.T) {
 	t.Parallel()
 	const samples = `count_over_time(http_requests_total[1m])`
+	scaleDown := func(c *churn) {
+		c.terminate("node-2")
+		c.remove("node-2")
+	}
+	reuseName := func(c *churn) {
+		c.wait(10 * time.Minute)
+		c.boot("node-2", "zone-2")
+		c.wait(2 * repairWithin)
+	}
 	for name, how := range map[string]struct {
 		leave func(c *churn)
 		lost  bool
 	}{
-		"node is off":     {leave: func(c *churn) { c.powerOff("node-2") }, lost: true},
-		"node is deleted": {leave: func(c *churn) { c.destroy("node-2") }, lost: true},
-		"node is scaled down": {leave: func(c *churn) {
-			c.terminate("node-2")
-			c.remove("node-2")
+		"node is off":         {leave: func(c *churn) { c.powerOff("node-2") }, lost: true},
+		"node is deleted":     {leave: func(c *churn) { c.destroy("node-2") }, lost: true},
+		"node is scaled down": {leave: scaleDown},
+		"node is deleted, and its name is reused": {lost: true, leave: func(c *churn) {
+			c.destroy("node-2")
+			reuseName(c)
+		}},
+		"node is scaled down twice": {leave: func(c *churn) {
+			scaleDown(c)
+			reuseName(c)
+			scaleDown(c)
 		}},
 	} {
 		// A slot begins at 450 s, and the node takes its sample between the other two times.

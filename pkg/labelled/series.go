@@ -87,9 +87,9 @@ type Collection struct {
 	Dropped map[string]period.Set `json:"dropped,omitempty"`
 	// Why is the reason for the latest time that is enabled but not stored, if it is known.
 	Why string `json:"why,omitempty"`
-	// Stopped is the end of the latest [Batch.Final], in Unix seconds, or 0. If [Scrape] ends at any other
-	// time, queries may have seen samples that were never written.
-	Stopped int64 `json:"stopped,omitempty"`
+	// Final has the periods of the batches with [Batch.Final]. If [Scrape] ends without one, queries may
+	// have seen samples that were never written.
+	Final period.Set `json:"final,omitempty"`
 }
 
 // A Reader reads the series of one node. It must be safe for concurrent use.

@@ -97,7 +97,7 @@ func (b *Builder) Add(batch *labelled.Batch, since int64) {
 	during := period.Set{batch.Period}
 	r.Enabled = r.Enabled.Union(during)
 	if batch.Final {
-		r.Stopped = batch.Period.To
+		r.Final = r.Final.Union(during)
 	}
 	if batch.Err != nil {
 		r.Why = shorten(batch.Err.Error())

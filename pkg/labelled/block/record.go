@@ -54,6 +54,7 @@ func (r *Record) EndOf(metric string) (t int64, ok bool) {
 func (r *Record) normalize() bool {
 	r.Enabled = period.Of(r.Enabled...).Within(period.Period{To: math.MaxUint32})
 	r.Stored = period.Of(r.Stored...).Intersect(r.Enabled)
+	r.Final = period.Of(r.Final...).Intersect(r.Enabled)
 	for metric, set := range r.Dropped {
 		r.Dropped[metric] = period.Of(set...)
 	}

@@ -78,9 +78,9 @@ func (m *Memory) AddCollection(c labelled.Collection) {
 	known := &m.collections[i]
 	known.Interval = max(known.Interval, c.Interval)
 	known.Why = cmp.Or(c.Why, known.Why)
-	known.Stopped = max(known.Stopped, c.Stopped)
 	known.Enabled = known.Enabled.Union(c.Enabled)
 	known.Stored = known.Stored.Union(c.Stored)
+	known.Final = known.Final.Union(c.Final)
 	for metric, periods := range c.Dropped {
 		known.Dropped[metric] = known.Dropped[metric].Union(periods)
 	}
@@ -91,6 +91,7 @@ func (m *Memory) Collections(_ context.Context, p period.Period) (all []labelled
 	for _, c := range m.collections {
 		c.Enabled = c.Enabled.Within(p)
 		c.Stored = c.Stored.Within(p)
+		c.Final = c.Final.Within(p)
 		c.Dropped = maps.Clone(c.Dropped)
 		for metric, periods := range c.Dropped {
 			c.Dropped[metric] = periods.Within(p)

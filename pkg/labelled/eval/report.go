@@ -22,7 +22,7 @@ const maxSources = 32
 const WhyLost = "the source was on, but no agent that responded has its series; they were lost, or exceeded --max-series-disk"
 
 // whyUnwritten is the reason for the time that [Report.unwritten] returns.
-const whyUnwritten = "the node was lost before its last scrapes were copied"
+const whyUnwritten = "the agent or its node failed, and its last scrapes may be lost"
 
 // A Report describes the input from which a node computed its records. If the request reads no sources,
 // only Watched is set.
@@ -72,6 +72,7 @@ func ParseReport(b []byte) (r Report, _ error) {
 		valid = valid && c.Interval >= 0 && c.Interval <= maxInterval
 		c.Enabled = period.Of(c.Enabled...)
 		c.Stored = period.Of(c.Stored...)
+		c.Final = period.Of(c.Final...)
 		for metric, periods := range c.Dropped {
 			c.Dropped[metric] = period.Of(periods...)
 		}
@@ -122,24 +123,27 @@ func (r *Report) holes(c *labelled.Collection, p period.Period) (disabled, uncop
 	return disabled.Within(p), uncopied.Within(p)
 }
 
-// unwritten returns the time in which a departed node may have had scraped samples that it never wrote. It
-// is empty if the agent stopped cleanly, or if the operation does not depend on those samples.
-func (r *Report) unwritten(c *labelled.Collection, o *Operation) period.Set {
-	if c.Source != labelled.Scrape || !r.Copy || r.Ended == 0 || len(c.Enabled) == 0 {
+// unwritten returns the time in which the node may have had scraped samples that it never wrote: the slot
+// after each end of scraping that was not a clean stop. It omits what the operation does not depend on.
+func (r *Report) unwritten(c *labelled.Collection, o *Operation) (all period.Set) {
+	if c.Source != labelled.Scrape {
 		return nil
 	}
-	written := c.Enabled.Bounds().To
-	if written == c.Stopped || written == r.Period.To {
-		return nil
-	}
-	lost := period.Period{From: written, To: written + seconds(labelled.ScrapeSlot)}
-	// After the end of the node, a plain selector has none of its series, whatever their last samples were.
 	start, _ := o.bounds()
 	firstStep := (start + o.Lookback.Milliseconds()) / 1000
-	if o.Window == 0 && firstStep > max(r.Ended, lost.To) {
-		return nil
+	for _, run := range c.Enabled {
+		lost := period.Period{From: run.To, To: run.To + seconds(labelled.ScrapeSlot)}
+		switch {
+		case run.To == r.Period.To: // The run continues after the report.
+		case c.Final.Contains(period.Set{{From: run.To - 1, To: run.To}}):
+		case r.Ended == 0 && time.Since(time.Unix(run.To, 0)) < Reach(r.Resolution): // The agent may still be running.
+		case r.Ended != 0 && o.Window == 0 && firstStep > max(r.Ended, lost.To+seconds(r.Resolution)):
+			// After the end of the node, a plain selector has none of its series, whatever their last samples were.
+		default:
+			all = all.Union(period.Set{lost})
+		}
 	}
-	return period.Of(lost).Within(o.Period())
+	return all.Subtract(c.Enabled).Within(o.Period())
 }
 
 // longestWait returns how long an agent may run before it reads a source, in seconds.

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -67,7 +68,8 @@ func TestShortPauseOfScrapingIsReported(t *testing.T) {
 	both := period.Of(period.Period{From: 0, To: 400}, period.Period{From: 404, To: 800})
 	for source, want := range map[labelled.Source]int{labelled.Scrape: 1, labelled.Proc: 0} {
 		r := Report{Period: whole, Sampled: period.Of(whole), Resolution: 15 * time.Second}
-		r.Collections = []labelled.Collection{{Source: source, Interval: 15 * time.Second, Enabled: both, Stored: both}}
+		final := period.Set{{From: 390, To: 400}}
+		r.Collections = []labelled.Collection{{Source: source, Interval: 15 * time.Second, Enabled: both, Stored: both, Final: final}}
 		o := Operation{Kind: Select, Start: 300_000, End: 500_000, Sources: []labelled.Source{source}}
 		got := r.Uncollected(&o, "node-1", period.Of(whole), "")
 		if len(got) != want || want > 0 && (got[0].From != 400 || got[0].To != 404) {
@@ -83,24 +85,26 @@ func TestUnwrittenScrapesAreReported(t *testing.T) {
 		return Operation{Kind: Aggregate, Start: at * 1000, End: at * 1000, Lookback: 5 * time.Minute}
 	}
 	for name, c := range map[string]struct {
-		operation      Operation
-		stopped, ended int64
-		want           string
+		operation Operation
+		final     period.Set
+		ended     int64
+		want      string
 	}{
 		"crash":                          {operation: rate, ended: ended, want: "450-465"},
 		"crash before the slot's sample": {operation: rate, ended: written, want: "450-465"},
-		"crash of a later agent":         {operation: rate, stopped: 300, ended: ended, want: "450-465"},
-		"clean stop":                     {operation: rate, stopped: written, ended: ended},
+		"crash of a later agent":         {operation: rate, final: period.Set{{From: 285, To: 300}}, ended: ended, want: "450-465"},
+		"crash of a node that returned":  {operation: rate, want: "450-465"},
+		"clean stop":                     {operation: rate, final: period.Set{{From: 435, To: written}}, ended: ended},
 		"selector before the loss":       {operation: plain(440), ended: ended},
 		"selector during the loss":       {operation: plain(460), ended: ended, want: "450-461"},
-		"selector after the node's end":  {operation: plain(470), ended: ended},
+		"selector after the node's end":  {operation: plain(490), ended: ended},
 	} {
 		t.Run(name, func(t *testing.T) {
 			scraped := period.Of(period.Period{From: 0, To: written})
-			sampled := period.Of(period.Period{From: 0, To: c.ended})
-			r := Report{Period: period.Period{From: 0, To: 800}, Sampled: sampled, Resolution: slot, Copy: true, Ended: c.ended}
+			sampled := period.Of(period.Period{From: 0, To: cmp.Or(c.ended, ended)})
+			r := Report{Period: period.Period{From: 0, To: 800}, Sampled: sampled, Resolution: slot, Copy: c.ended != 0, Ended: c.ended}
 			r.Collections = []labelled.Collection{
-				{Source: labelled.Scrape, Interval: labelled.ScrapeSlot, Enabled: scraped, Stored: scraped, Stopped: c.stopped},
+				{Source: labelled.Scrape, Interval: labelled.ScrapeSlot, Enabled: scraped, Stored: scraped, Final: c.final},
 			}
 			c.operation.Sources = []labelled.Source{labelled.Scrape}
 			var got []string

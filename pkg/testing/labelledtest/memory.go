@@ -53,6 +53,9 @@ func (m *Memory) Append(b labelled.Batch) {
 	}
 	c, during := &m.Collected[i], period.Set{b.Period}
 	c.Interval, c.Enabled = time.Duration(b.Period.To-b.Period.From)*time.Second, c.Enabled.Union(during)
+	if b.Final {
+		c.Final = c.Final.Union(during)
+	}
 	if b.Err != nil {
 		c.Why = b.Err.Error()
 		return
@@ -93,6 +96,7 @@ func (m *Memory) Collections(ctx context.Context, p period.Period) (all []labell
 	defer m.mu.Unlock()
 	for _, c := range m.Collected {
 		within := labelled.Collection{Source: c.Source, Interval: c.Interval, Enabled: c.Enabled.Within(p), Stored: c.Stored.Within(p)}
+		within.Final = c.Final.Within(p)
 		for metric, set := range c.Dropped {
 			set = set.Within(p)
 			if len(set) == 0 {

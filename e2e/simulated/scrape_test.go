@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 )
 
@@ -71,6 +73,17 @@ func TestLostScrapesAreReported(t *testing.T) {
 		c.terminate("node-2")
 		c.remove("node-2")
 	}
+	reboot := func(c *churn) {
+		// A killed agent still writes its final batch, so the node restarts with an earlier copy of its disk.
+		n, disk := c.nodes["node-2"], vfs.NewMem()
+		if _, err := vfs.Clone(n.disk, disk, "/", "/"); err != nil {
+			c.t.Fatal(err)
+		}
+		c.powerOff("node-2")
+		c.wait(30 * time.Second)
+		n.disk, n.at = disk, c.newAddress()
+		n.start()
+	}
 	reuseName := func(c *churn) {
 		c.wait(10 * time.Minute)
 		c.boot("node-2", "zone-2")
@@ -82,6 +95,7 @@ func TestLostScrapesAreReported(t *testing.T) {
 	}{
 		"node is off":         {leave: func(c *churn) { c.powerOff("node-2") }, lost: true},
 		"node is deleted":     {leave: func(c *churn) { c.destroy("node-2") }, lost: true},
+		"node reboots":        {leave: reboot, lost: true},
 		"node is scaled down": {leave: scaleDown},
 		"node is deleted, and its name is reused": {lost: true, leave: func(c *churn) {
 			c.destroy("node-2")

@@ -131,19 +131,21 @@ func (r *Report) unwritten(c *labelled.Collection, o *Operation) (all period.Set
 	}
 	start, _ := o.bounds()
 	firstStep := (start + o.Lookback.Milliseconds()) / 1000
-	for _, run := range c.Enabled {
+	// Enabled includes the pause of a restart, and Stored omits the time in which the targets were in doubt.
+	for _, run := range slices.Concat(c.Enabled, c.Stored) {
+		isLast := run.To == c.Enabled.Bounds().To
 		lost := period.Period{From: run.To, To: run.To + seconds(labelled.ScrapeSlot)}
 		switch {
 		case run.To == r.Period.To: // The run continues after the report.
 		case c.Final.Contains(period.Set{{From: run.To - 1, To: run.To}}):
-		case r.Ended == 0 && time.Since(time.Unix(run.To, 0)) < Reach(r.Resolution): // The agent may still be running.
+		case isLast && r.Ended == 0 && time.Since(time.Unix(run.To, 0)) < Reach(r.Resolution): // The agent may still be running.
 		case r.Ended != 0 && o.Window == 0 && firstStep > max(r.Ended, lost.To+seconds(r.Resolution)):
 			// After the end of the node, a plain selector has none of its series, whatever their last samples were.
 		default:
 			all = all.Union(period.Set{lost})
 		}
 	}
-	return all.Subtract(c.Enabled).Within(o.Period())
+	return all.Subtract(c.Stored).Within(o.Period())
 }
 
 // longestWait returns how long an agent may run before it reads a source, in seconds.
@@ -207,8 +209,9 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		if source == labelled.Scrape && len(c.Enabled) > 0 {
 			add(period.Of(c.Enabled.Bounds()).Subtract(c.Enabled).Subtract(disabled), "the agent was not scraping, or its last series were not copied", "")
 		}
-		// The node may have scraped after its last sample, so this time need not be in served.
-		for _, q := range r.unwritten(&c, o) {
+		// The node may have scraped after its last sample, so this time need not be in served. What is both
+		// enabled and served gets its reason below.
+		for _, q := range r.unwritten(&c, o).Subtract(c.Enabled.Intersect(served)) {
 			all = append(all, coverage.Absence{Source: string(source), Node: node, From: q.From, To: q.To, Why: whyUnwritten})
 		}
 		if len(disabled) > 0 {

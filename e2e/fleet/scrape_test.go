@@ -12,7 +12,7 @@ import (
 
 // lastScrapesLost matches a response whose only warning is about the node that has died.
 var lastScrapesLost = regexp.MustCompile(`"warnings":\["PromQL warning: the result lacks series of source scrape on node node-4 ` +
-	`between \S+ and \S+: the agent or its node failed, and its last scrapes may be lost"\]`)
+	`between \S+ and \S+: the node stopped scraping abruptly, as in a crash, so its last scrapes may be lost"\]`)
 
 // checkScrapes checks the story's targets, and the series of its applications.
 func checkScrapes(r *running, incidents map[string]story.Incident) {
@@ -51,7 +51,7 @@ func checkScrapes(r *running, incidents map[string]story.Incident) {
 			t.Errorf("%s at %d: got %s, want no warning but that about the dead node", c.query, c.at, got)
 		}
 	}
-	if got := query(`max_over_time(up{job="mailer"}[5m])`, died.At+60, "0"); !lastScrapesLost.MatchString(got) {
+	if got := query(`count(count_over_time(up{job="mailer"}[5m]))`, died.At+60, "1"); !lastScrapesLost.MatchString(got) {
 		t.Errorf("got %s, want a warning about the last scrapes of the dead node", got)
 	}
 

@@ -22,7 +22,7 @@ const maxSources = 32
 const WhyLost = "the source was on, but no agent that responded has its series; they were lost, or exceeded --max-series-disk"
 
 // whyUnwritten is the reason for the time that [Report.unwritten] returns.
-const whyUnwritten = "the agent or its node failed, and its last scrapes may be lost"
+const whyUnwritten = "the node stopped scraping abruptly, as in a crash, so its last scrapes may be lost"
 
 // A Report describes the input from which a node computed its records. If the request reads no sources,
 // only Watched is set.
@@ -192,8 +192,8 @@ func (r *Report) Complete(o *Operation) bool {
 	})
 }
 
-// Uncollected returns the periods within served for which an operation lacks series of a node. whyOff
-// replaces the usual reason for a source that was not enabled, unless it is empty.
+// Uncollected returns the periods within served for which an operation lacks series of a node, and the time of
+// its unwritten scrapes. whyOff replaces the usual reason for a source that was not enabled, unless it is empty.
 func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOff string) (all []coverage.Absence) {
 	p := o.Period()
 	served = served.Within(p)

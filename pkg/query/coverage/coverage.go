@@ -116,8 +116,8 @@ type Coverage struct {
 	// objects are unknown. It is set only for queries that read states, and makes
 	// the coverage incomplete.
 	Unwatched []Absence
-	// Uncollected lists the periods of the queried range in which nodes that
-	// responded lack a source of labelled series that the query needs. It makes
+	// Uncollected lists the periods of the queried range in which nodes or
+	// their copies lack a source of labelled series that the query needs. It makes
 	// the coverage incomplete.
 	Uncollected []Absence
 	// KnownSince is the time since which the aggregator has a record of the

@@ -18,7 +18,8 @@ import (
 // serves local clients.
 //
 // If the cause of ctx is [member.ErrCrash], Run simulates a crash and writes nothing more to the
-// ring. The scraper still adds its final batch. If it is [member.ErrStopAll], Run does not wait for copies.
+// ring. The scraper still adds its final batch. If the cause is [member.ErrStopAll], Run does not
+// wait for copies.
 func (a *Agent) Run(ctx context.Context) error {
 	a.log.Info("agent started", "node", a.cfg.Node, "resolution", a.cfg.Resolution, "phase", sampler.Phase(a.cfg.Node, a.cfg.Resolution))
 	working, stop := context.WithCancelCause(context.WithoutCancel(ctx))

@@ -51,7 +51,7 @@ items:
 // whoSees asks for history as several teams do, through the API server and past it.
 func (u *usage) whoSees() {
 	u.kubectl([]byte(teams), "apply", "-f", "-")
-	aggregator := u.aggregator()
+	aggregator := u.stayingAggregator()
 	ways := map[string]func(string) string{
 		"directly":               func(path string) string { return "https://" + aggregator.Status.PodIP + ":8443" + path },
 		"through the API server": func(path string) string { return u.c.REST.Host + groupVersion + "?history=" + url.QueryEscape(path) },

@@ -49,7 +49,7 @@ var (
 // cases the API server is the judge.
 func (u *usage) whoMay() {
 	u.kubectl([]byte(accounts), "apply", "-f", "-")
-	aggregator := u.aggregator()
+	aggregator := u.stayingAggregator()
 	direct := "https://" + aggregator.Status.PodIP + ":8443"
 	const own, all, nodes = groupVersion + "/namespaces/usage/pods", groupVersion + "/pods", groupVersion + "/nodes"
 	reader, nobody := u.token("reader", ""), u.token("nobody", "")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -157,6 +158,21 @@ func why(err error, words ...string) error {
 // away is the node that is without a kubelet, and without an agent, while other checks
 // go on.
 func (u *usage) away() *cluster.Node { return u.c.Nodes[2] }
+
+// stayingAggregator returns an aggregator's pod that is not on the node that is away. A pod on that node is
+// evicted, and stops when the kubelet returns.
+func (u *usage) stayingAggregator() corev1.Pod {
+	u.Helper()
+	pods, err := u.pods(u.Context(), aggregators)
+	if err != nil {
+		u.Fatal(err)
+	}
+	i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName != u.away().Name })
+	if i < 0 {
+		u.Fatalf("all %d aggregators run on %s", len(pods), u.away().Name)
+	}
+	return pods[i]
+}
 
 // kubeletAway stops a node's kubelet: its last values are served for a while, as they
 // were, and then there are none, and answers say why. Then it takes away the agent as

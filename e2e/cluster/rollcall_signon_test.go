@@ -43,7 +43,7 @@ func (u *usage) signOn() {
 		"rollcall-metrics-api.rollcall.svc", "rollcall-metrics-api.rollcall.svc:8443", "--cookie-refresh=5m", "--cookie-refresh=1s")
 	const section = "Single sign-on"
 	u.kubectl(nil, "create", "rolebinding", "shop-team", "--namespace", usageNamespace, "--clusterrole=view", "--group=shop-team")
-	hosts := "127.0.0.1 localhost\n" + u.aggregator().Status.PodIP + " rollcall-metrics-api.rollcall.svc\n"
+	hosts := "127.0.0.1 localhost\n" + u.stayingAggregator().Status.PodIP + " rollcall-metrics-api.rollcall.svc\n"
 	ours := u.kubectl(nil, "get", "configmap", "--namespace", rollcall, "rollcall-trust", "--output", `jsonpath={.data.ca\.crt}`)
 	for name, text := range map[string]string{
 		"hosts": hosts, "ca.crt": ours + "\n" + u.pki("ca.crt"), "client-secret": "secret", "cookie-secret": "0123456789abcdef",

@@ -29,7 +29,7 @@ func TestLostScrapesAreReported(t *testing.T) {
 		c.remove("node-2")
 	}
 	reboot := func(c *churn) {
-		// A killed agent still writes its final batch, so the node restarts with an earlier copy of its disk.
+		// A simulated crash still writes the final batch, so the node restarts with an earlier copy of its disk.
 		n, disk := c.nodes["node-2"], vfs.NewMem()
 		if _, err := vfs.Clone(n.disk, disk, "/", "/"); err != nil {
 			c.t.Fatal(err)
@@ -62,7 +62,7 @@ func TestLostScrapesAreReported(t *testing.T) {
 			scaleDown(c)
 		}},
 	} {
-		// A slot begins at 450 s, and the node takes its sample between the other two times.
+		// A slot begins at 450 s, and the node takes its sample between 453 s and 464 s.
 		for _, second := range []int64{450, 453, 464} {
 			t.Run(fmt.Sprintf("%s at %d s", name, second), func(t *testing.T) {
 				withScraping(t, func(c *churn) {

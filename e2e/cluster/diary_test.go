@@ -12,6 +12,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	stats "k8s.io/kubelet/pkg/apis/stats/v1alpha1"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
 const (
@@ -33,8 +35,9 @@ const (
 type diary struct {
 	*usage
 	*book
-	stop context.CancelFunc
-	done sync.WaitGroup
+	stop  context.CancelFunc
+	done  sync.WaitGroup
+	nodes []*cluster.Node
 
 	said map[who]map[sample]bool // the book's mu guards it too
 }
@@ -50,11 +53,11 @@ type sample struct {
 	started int64 // in Unix seconds
 }
 
-// write begins a diary, whose book is strict, or is not.
-func (u *usage) write(strict bool) *diary {
+// write starts a diary that compares metrics.k8s.io with the kubelets of nodes. For strict, see [book].
+func (u *usage) write(strict bool, nodes []*cluster.Node) *diary {
 	ctx, stop := context.WithCancel(u.Context())
-	d := &diary{usage: u, book: newBook(strict), stop: stop, said: map[who]map[sample]bool{}}
-	for _, n := range u.c.Nodes {
+	d := &diary{usage: u, book: newBook(strict), stop: stop, nodes: nodes, said: map[who]map[sample]bool{}}
+	for _, n := range nodes {
 		d.every(ctx, kubeletEvery, func() error { return d.kubelet(ctx, n.Name) })
 	}
 	d.every(ctx, answerEvery, func() error { return d.ask(ctx, u.metrics) })
@@ -157,18 +160,17 @@ func (d *diary) judge(least int) {
 	d.Helper()
 	d.eventually(fmt.Sprintf("%d answers that agree with the kubelets", least), func(context.Context) error {
 		if t := d.tally(); t.compared < least {
-			return fmt.Errorf("%d do, %d are of times before, %d of less than a second, %d do not: %v", t.compared, t.earlier, t.within, len(t.bad), t.bad[:min(len(t.bad), 5)])
+			return fmt.Errorf("%d do, %d have no earlier kubelet sample, %d of less than a second, %d do not: %v", t.compared, t.earlier, t.within, len(t.bad), t.bad[:min(len(t.bad), 5)])
 		}
 		return nil
 	})
 	d.close()
-	// What was measured between the last question to a kubelet and the last to
-	// metrics.k8s.io. A kubelet that is away has measured nothing.
-	for _, n := range d.c.Nodes {
+	// Fetch the samples that the kubelets took after the last query.
+	for _, n := range d.nodes {
 		_ = d.kubelet(d.Context(), n.Name)
 	}
 	t := d.tally()
-	d.Logf("%d answers agree with the kubelets, CPU within %.1f%% at worst; %d do not, %d are of times before, %d of less than a second", t.compared, t.most*100, len(t.bad), t.earlier, t.within)
+	d.Logf("%d answers agree with the kubelets, CPU within %.1f%% at worst; %d do not, %d have no earlier kubelet sample, %d of less than a second", t.compared, t.most*100, len(t.bad), t.earlier, t.within)
 	bad := slices.Concat(d.wrong, t.bad)
 	for _, text := range bad[:min(len(bad), 10)] {
 		d.Errorf("wrong: %s", text)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
@@ -97,7 +98,7 @@ func (u *usage) metricsServer() {
 		return nil
 	})
 	turned := u.turn(busy)
-	d := u.write(false)
+	d := u.write(false, u.c.Nodes)
 	u.serves(serviceOfMetricsServer)
 	u.deployNewcomer()
 	u.everything()
@@ -110,7 +111,9 @@ func (u *usage) metricsServer() {
 // ofRollcall is the same of Rollcall, which takes over where metrics-server has left.
 // Autoscalers go down by its values, and up again.
 func (u *usage) ofRollcall() {
-	d := u.write(true)
+	// kubeletAway stops one kubelet in parallel, so the diary would miss some of its samples.
+	staying := slices.DeleteFunc(slices.Clone(u.c.Nodes), func(n *cluster.Node) bool { return n == u.away() })
+	d := u.write(true, staying)
 	u.serves(serviceOfRollcall)
 	u.deployNewcomer()
 	u.ofPods()

@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
@@ -52,7 +55,7 @@ func TestAlerts(t *testing.T) {
 	d.enableAlerts(direct)
 
 	d.kubectl([]byte(d.readFile("testdata/prometheusrules.yaml")), "apply", "-f", "-")
-	d.kubectl(nil, "wait", "--for=condition=Established", "crd/prometheusrules.monitoring.coreos.com")
+	d.awaitDefinitions()
 	d.createNamespace("shop", "testdata/alerts.yaml")
 	d.workloads = d.startHealthy()
 	d.shop("rollout", "status", "deployment/web", "--timeout=2m")
@@ -107,6 +110,27 @@ func (f *fleet) helmUpgrade(flags string) {
 	if _, err := f.bash("helm upgrade rollcall " + f.manifests() + "/chart --namespace rollcall --wait --timeout 5m " + flags); err != nil {
 		f.Fatal(err)
 	}
+}
+
+// awaitDefinitions waits until all CustomResourceDefinitions are established. kubectl wait fails at once for one
+// that has no conditions yet.
+func (f *fleet) awaitDefinitions() {
+	f.Helper()
+	f.eventually("all definitions are established", func(context.Context) error {
+		var list struct {
+			Items []struct {
+				Metadata metav1.ObjectMeta
+				Status   struct{ Conditions []metav1.Condition }
+			}
+		}
+		f.decode(&list, "get", "customresourcedefinitions")
+		for _, d := range list.Items {
+			if !meta.IsStatusConditionTrue(d.Status.Conditions, "Established") {
+				return fmt.Errorf("%s is not established", d.Metadata.Name)
+			}
+		}
+		return nil
+	})
 }
 
 // createNamespace creates a namespace, and the objects in a file.

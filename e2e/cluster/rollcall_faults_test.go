@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,13 @@ func (f *fleet) served(n *cluster.Node, since time.Time, least int) (points []po
 		return err
 	})
 	return points
+}
+
+// withoutCurrentSlot removes the point of the current slot, which an agent with an empty disk would sample again.
+// It modifies points.
+func withoutCurrentSlot(points []point) []point {
+	current := time.Now().Truncate(slot).Unix()
+	return slices.DeleteFunc(points, func(p point) bool { return p.Timestamp >= current })
 }
 
 // kept checks that all points before are still there, and unchanged.
@@ -131,7 +139,7 @@ func (f *fleet) persistent() {
 	n := f.spare()
 	since, old := time.Now().Add(-5*time.Minute), map[*cluster.Node][]point{}
 	for _, node := range f.c.Nodes {
-		old[node] = f.served(node, since, 3)
+		old[node] = withoutCurrentSlot(f.served(node, since, 3))
 	}
 	w := f.begin(&watch{replaced: true}, n)
 	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})

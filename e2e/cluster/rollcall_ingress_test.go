@@ -92,7 +92,7 @@ func (u *usage) startTraefik() {
 	for _, kind := range traefikKinds {
 		u.kubectl(fmt.Appendf(nil, traefikDefinition, kind, strings.ToLower(kind)+"s"), "apply", "-f", "-")
 	}
-	u.kubectl(nil, "wait", "--for=condition=Established", "customresourcedefinitions", "--all", "--timeout=2m")
+	u.awaitDefinitions()
 	u.kubectl([]byte(u.readFile("testdata/gateway.yaml")), "apply", "-f", "-")
 	certificate := filepath.Join(filepath.Dir(u.c.Kubeconfig), "pki", "apiserver")
 	for _, namespace := range []string{rollcall, "gateways"} {

@@ -278,7 +278,7 @@ func (p *past) updateFullNode() {
 			a, err := p.ask(ctx, p.client, fmt.Sprintf("/node/%s?start=%d&partial=deny", n.Name, p.start.Unix()))
 			if err == nil {
 				p.kept(p.points[n.Name], a.node(n.Name))
-				p.points[n.Name] = a.node(n.Name)
+				p.points[n.Name] = withoutCurrentSlot(a.node(n.Name))
 			}
 			return err
 		})

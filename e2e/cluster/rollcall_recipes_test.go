@@ -19,7 +19,7 @@ func TestRecipes(t *testing.T) {
 	u.kubectl([]byte(u.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
 	u.kubectl([]byte(u.readFile("testdata/scrape/definitions.yaml")), "apply", "-f", "-")
 	u.kubectl([]byte(u.readFile("testdata/prometheusrules.yaml")), "apply", "-f", "-")
-	u.kubectl(nil, "wait", "--for=condition=Established", "customresourcedefinitions", "--all", "--timeout=2m")
+	u.awaitDefinitions()
 	u.kubectl(nil, "create", "namespace", "monitoring")
 	u.createNamespace("shop", "testdata/recipes.yaml")
 	u.servesTop(serviceOfMetricsServer)

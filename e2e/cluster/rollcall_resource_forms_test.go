@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -155,10 +156,10 @@ func typed(types map[string]any) error {
 	return nil
 }
 
-// decode gets a path of the API server, in a form if one is given.
-func (u *usage) decode(path, accept string, into any) {
+// decode fetches a URI, which may have a query, from the API server. accept is the Accept header, if not empty.
+func (u *usage) decode(uri, accept string, into any) {
 	u.Helper()
-	req := u.c.Client.CoreV1().RESTClient().Get().AbsPath(path)
+	req := u.c.Client.CoreV1().RESTClient().Get().RequestURI(uri)
 	if accept != "" {
 		req.SetHeader("Accept", accept)
 	}
@@ -167,7 +168,7 @@ func (u *usage) decode(path, accept string, into any) {
 		err = json.Unmarshal(text, into)
 	}
 	if err != nil {
-		u.Fatalf("%s: %v", path, err)
+		u.Fatalf("%s: %v", uri, err)
 	}
 }
 
@@ -263,9 +264,14 @@ func (u *usage) selected() {
 
 // pages asks for a few at a time.
 func (u *usage) pages() {
-	whole := u.listed("", metav1.ListOptions{})
+	// steady excludes workloads whose pods may start or end during the step.
+	const steady = "app notin (web,mesh),k8s-app!=metrics-server"
+	whole := u.listed("", metav1.ListOptions{LabelSelector: steady})
+	if len(whole) <= 3 {
+		u.Fatalf("got %v, want more than a page", whole)
+	}
 	var paged []string
-	o := metav1.ListOptions{Limit: 3}
+	o := metav1.ListOptions{LabelSelector: steady, Limit: 3}
 	for pages := 0; pages == 0 || o.Continue != ""; pages++ {
 		list, err := u.metrics.PodMetricses("").List(u.Context(), o)
 		if err != nil {
@@ -283,7 +289,7 @@ func (u *usage) pages() {
 		u.Errorf("in pages: %v, at once: %v", paged, whole)
 	}
 	var partial metav1.PartialObjectMetadataList
-	u.decode(groupVersion+"/pods", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", &partial)
+	u.decode(groupVersion+"/pods?labelSelector="+url.QueryEscape(steady), "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", &partial)
 	if partial.Kind != "PartialObjectMetadataList" || len(partial.Items) != len(whole) || len(partial.Items[0].Labels) == 0 {
 		u.Errorf("metadata: %s of %d", partial.Kind, len(partial.Items))
 	}

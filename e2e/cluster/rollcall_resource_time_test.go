@@ -88,7 +88,7 @@ func (u *usage) lives() {
 		started = p.Status.ContainerStatuses[0].State.Running.StartedAt.Time
 		return nil
 	})
-	u.unknown("late", "")
+	u.checkJustStarted("late", started)
 	u.containers("late", within(10, map[string]int64{"burn": 50}), "burn")
 	took := time.Since(started).Round(time.Second)
 	u.Logf("usage is known %v after the container started", took)
@@ -155,12 +155,30 @@ func why(err error, words ...string) error {
 	return nil
 }
 
+// checkJustStarted checks a pod whose only container has just started. It has a value if the agent has taken a
+// sample since then, and otherwise a 404 with a reason.
+func (u *usage) checkJustStarted(pod string, started time.Time) {
+	u.Helper()
+	m, err := u.metrics.PodMetricses(usageNamespace).Get(u.Context(), pod, metav1.GetOptions{})
+	if err != nil {
+		u.Log(err)
+		if err := why(err, pod); err != nil {
+			u.Error(err)
+		}
+		return
+	}
+	measured := len(m.Containers) == 1 && !m.Containers[0].Usage.Memory().IsZero() && m.Window.Duration > 0
+	if !measured || m.Timestamp.Time.Before(started) {
+		u.Errorf("got %+v, want a measurement of the container that started at %v", m, started)
+	}
+}
+
 // away is the node that is without a kubelet, and without an agent, while other checks
 // go on.
 func (u *usage) away() *cluster.Node { return u.c.Nodes[2] }
 
-// stayingAggregator returns an aggregator's pod that is not on the node that is away. A pod on that node is
-// evicted, and stops when the kubelet returns.
+// stayingAggregator returns an aggregator's pod that is not on the node whose kubelet is stopped. A pod on that
+// node may be evicted, and then stops when the kubelet returns.
 func (u *usage) stayingAggregator() corev1.Pod {
 	u.Helper()
 	pods, err := u.pods(u.Context(), aggregators)
@@ -215,6 +233,8 @@ func (u *usage) kubeletAway() {
 	})
 	u.Log(err)
 	u.returns(n)
+	// The next step kills both aggregators, so the replacement of an evicted one must be running.
+	u.rolledOut()
 }
 
 // returns starts a node's kubelet, and waits for new values.

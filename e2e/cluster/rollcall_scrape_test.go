@@ -119,7 +119,7 @@ func (s *scraping) begin(phase string) time.Time {
 func (s *scraping) install() {
 	s.begin("install")
 	s.kubectl([]byte(s.readFile("testdata/scrape/definitions.yaml")), "apply", "-f", "-")
-	s.kubectl(nil, "wait", "--for=condition=Established", "customresourcedefinitions", "--all", "--timeout=2m")
+	s.awaitDefinitions()
 	s.createNamespace("shop", "testdata/scrape/shop.yaml")
 	s.createNamespace("bank", "testdata/scrape/bank.yaml")
 	s.kubectl([]byte(s.readFile(sharedMonitors)), "apply", "-f", "-")

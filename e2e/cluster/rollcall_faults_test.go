@@ -53,6 +53,14 @@ func withoutCurrentSlot(points []point) []point {
 	return slices.DeleteFunc(points, func(p point) bool { return p.Timestamp >= current })
 }
 
+// keptSlot checks that now has a point in the slot of before. The values may differ.
+func (f *fleet) keptSlot(before point, now []point) {
+	f.Helper()
+	if !slices.ContainsFunc(now, func(p point) bool { return p.Timestamp == before.Timestamp }) {
+		f.Errorf("the slot of %+v has no point in %+v", before, now)
+	}
+}
+
 // kept checks that all points before are still there, and unchanged.
 func (f *fleet) kept(before, now []point) {
 	f.Helper()
@@ -137,9 +145,12 @@ func (f *fleet) agentKilled() {
 // goes on from memory. The change of the volume is an update in place, and loses nothing.
 func (f *fleet) persistent() {
 	n := f.spare()
-	since, old := time.Now().Add(-5*time.Minute), map[*cluster.Node][]point{}
+	since := time.Now().Add(-5 * time.Minute)
+	old, last := map[*cluster.Node][]point{}, map[*cluster.Node]point{}
 	for _, node := range f.c.Nodes {
-		old[node] = withoutCurrentSlot(f.served(node, since, 3))
+		points := f.served(node, since, 3)
+		last[node] = points[len(points)-1]
+		old[node] = withoutCurrentSlot(points)
 	}
 	w := f.begin(&watch{replaced: true}, n)
 	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})
@@ -148,7 +159,9 @@ func (f *fleet) persistent() {
 	w.report(f, "replaced in place")
 	w.failures(f, 0)
 	for node, points := range old {
-		f.kept(points, f.served(node, since, len(points)+1))
+		now := f.served(node, since, len(points)+1)
+		f.kept(points, now)
+		f.keptSlot(last[node], now)
 	}
 	p := f.agent(n)
 	killed := f.served(n, began.Add(-slot), 1)

@@ -273,15 +273,12 @@ func (p *past) updateFullNode() {
 	p.kubectl(nil, "wait", "--namespace", "shop", `--for=jsonpath={.status.conditions[0].reason}=Unschedulable`, "pod/surplus", "--timeout=2m")
 	p.kubectl(nil, "delete", "--namespace", "shop", "pod/surplus")
 
+	last := map[string]point{}
 	for _, n := range nodes.Items {
-		p.eventually("the history of "+n.Name, func(ctx context.Context) error {
-			a, err := p.ask(ctx, p.client, fmt.Sprintf("/node/%s?start=%d&partial=deny", n.Name, p.start.Unix()))
-			if err == nil {
-				p.kept(p.points[n.Name], a.node(n.Name))
-				p.points[n.Name] = withoutCurrentSlot(a.node(n.Name))
-			}
-			return err
-		})
+		points := p.wholeHistory(n.Name)
+		p.kept(p.points[n.Name], points)
+		last[n.Name] = points[len(points)-1]
+		p.points[n.Name] = withoutCurrentSlot(points)
 	}
 	p.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})
 	pod, err := p.c.Client.CoreV1().Pods("shop").Get(p.Context(), "filler", metav1.GetOptions{})
@@ -304,6 +301,25 @@ func (p *past) updateFullNode() {
 			return nil
 		})
 	})
+	for node, before := range last {
+		p.keptSlot(before, p.wholeHistory(node))
+	}
+}
+
+// wholeHistory returns the points of a node since the start of the period. It fails the test if there are none.
+func (p *past) wholeHistory(node string) (points []point) {
+	p.Helper()
+	p.eventually("the history of "+node, func(ctx context.Context) error {
+		a, err := p.ask(ctx, p.client, fmt.Sprintf("/node/%s?start=%d&partial=deny", node, p.start.Unix()))
+		if err == nil {
+			points = a.node(node)
+		}
+		return err
+	})
+	if len(points) == 0 {
+		p.Fatalf("%s has no points", node)
+	}
+	return points
 }
 
 // decode decodes the output of kubectl.

@@ -29,26 +29,30 @@ func checkScrapes(r *running, incidents map[string]story.Incident) {
 		failing = `round(100 * sum(rate(http_requests_total{job="checkout", code="500"}[30m])) / sum(rate(http_requests_total{job="checkout"}[30m])))`
 		slow    = `histogram_quantile(0.9, sum by (le) (rate(http_request_duration_seconds_bucket{job="checkout"}[30m]))) > bool 0.25`
 	)
+	const minute, hour, lookback = 60, 3600, 300
 	rollout, died := incidents["rollout"].At, incidents["node_died"]
 	for _, c := range []struct {
-		query string
-		at    int64
-		want  string
+		query      string
+		at, window int64
+		want       string
 	}{
-		{failing, rollout, "0"},
-		{failing + " >= bool 3", rollout + 3600, "1"},
-		{slow, rollout, "0"},
-		{slow, rollout + 3600, "1"},
-		{`count(up{job="checkout"})`, rollout + 180, "3"}, // The series of the old pods have ended.
-		{`count(http_requests_total{job="catalog", code="200"})`, died.At, "2"},
-		{`min(count_over_time(up{job="catalog"}[30m]))`, died.At, "120"},
-		{`count_over_time(up{job="mailer"}[1d])`, r.story.Now - storySlot, "5760"},
-		{`max_over_time(up{job="mailer"}[1h])`, r.story.Now - storySlot, "0"},
+		{failing, rollout, 30 * minute, "0"},
+		{failing + " >= bool 3", rollout + hour, 30 * minute, "1"},
+		{slow, rollout, 30 * minute, "0"},
+		{slow, rollout + hour, 30 * minute, "1"},
+		{`count(up{job="checkout"})`, rollout + 3*minute, lookback, "3"}, // The series of the old pods have ended.
+		{`count(http_requests_total{job="catalog", code="200"})`, died.At, lookback, "2"},
+		{`min(count_over_time(up{job="catalog"}[30m]))`, died.At, 30 * minute, "120"},
+		{`count_over_time(up{job="mailer"}[1d])`, r.story.Now - storySlot, 24 * hour, "5760"},
+		{`max_over_time(up{job="mailer"}[1h])`, r.story.Now - storySlot, hour, "0"},
 	} {
-		// The time of day decides which windows contain the death of the node.
 		got := query(c.query, c.at, c.want)
-		if strings.Contains(got, `"warnings"`) && !lastScrapesLost.MatchString(got) {
-			t.Errorf("%s at %d: got %s, want no warning but that about the dead node", c.query, c.at, got)
+		// The dead node may have lost the scrapes of the slot after its last sample. The time of day
+		// decides which windows contain that slot.
+		spansLoss := c.at >= died.At+storySlot && c.at-c.window < died.At+2*storySlot
+		expected := spansLoss && lastScrapesLost.MatchString(got)
+		if strings.Contains(got, `"warnings"`) && !expected {
+			t.Errorf("%s at %d: unexpected warning in %s; node-4 died at %d", c.query, c.at, got, died.At)
 		}
 	}
 	if got := query(`count(count_over_time(up{job="mailer"}[5m]))`, died.At+60, "1"); !lastScrapesLost.MatchString(got) {

@@ -78,9 +78,14 @@ func (s *story) instant(server, query string, at time.Time) promResult {
 }
 
 // slots evaluates a query in each slot from the start of the story to end.
-func (w *witness) slots(query string, end time.Time) (r promResult, err error) {
+func (w *witness) slots(query string, end time.Time) (promResult, error) {
+	return w.steps(query, end, slot)
+}
+
+// steps evaluates a query at each step from the start of the story to end.
+func (w *witness) steps(query string, end time.Time, step time.Duration) (r promResult, err error) {
 	err = getJSON(w.Context(), plainClient(), fmt.Sprintf("%s/api/v1/query_range?timeout=50s&start=%d&end=%d&step=%v&query=%s",
-		w.url, w.start.Unix(), end.Unix(), slot, url.QueryEscape(query)), "", &r)
+		w.url, w.start.Unix(), end.Unix(), step, url.QueryEscape(query)), "", &r)
 	return r, err
 }
 
@@ -177,7 +182,7 @@ type comparison struct {
 	series, points int
 	// late counts the points that are equal within a slot, but not within two scrapes.
 	late int
-	// brief lists the states that Rollcall has in a single slot, and that no scrape saw.
+	// brief lists the points that no scrape saw because their state was too short.
 	brief []string
 }
 
@@ -186,32 +191,65 @@ func (c *comparison) seen(theirs timeline, value string, t float64, within time.
 	return slices.ContainsFunc(c.scrapes, func(s float64) bool { return math.Abs(s-t) <= within.Seconds() && theirs.at(s) == value })
 }
 
-// add compares one series, which either side may lack, and describes its first difference.
+// periodAt returns the period [from, to) around t in which a series has the same value.
+func (c *comparison) periodAt(ours timeline, t float64) (from, to float64) {
+	value := ours.at(t)
+	from, to = t, t
+	for from > c.first && ours.at(from-1) == value {
+		from--
+	}
+	for to <= c.last+slot.Seconds() && ours.at(to) == value {
+		to++
+	}
+	return from, to
+}
+
+// canMiss reports whether a state was so short that Prometheus could have missed it. Rollcall rounds
+// times down, so the first second does not count. One scrape may still fall within the state, because
+// kube-state-metrics may lag.
+func (c *comparison) canMiss(from, to float64) bool {
+	first, _ := slices.BinarySearch(c.scrapes, from+1)
+	end, _ := slices.BinarySearch(c.scrapes, to)
+	return end-first <= 1
+}
+
+// add compares one series, which either side may lack, and describes its first difference. ours has a
+// step of one second, because slots do not show how long a state lasts: a crashing container may be
+// in the same state for a moment in one slot, and again in the next.
 func (c *comparison) add(name string, ours, theirs timeline) (difference string) {
+	// maxMissed limits the consecutive slots whose state no scrape saw. A longer run is unlikely to be a coincidence.
+	const maxMissed = 2
 	c.series++
-	step := slot.Seconds()
-	for t := c.first; t <= c.last; t += step {
+	missed := 0
+	for t := c.first; t <= c.last; t += slot.Seconds() {
 		value := ours.at(t)
 		if _, ok := ours[t]; ok {
 			c.points++
 		}
+		if c.seen(theirs, value, t, slot) {
+			missed = 0
+			if !c.seen(theirs, value, t, 2*scrapeInterval) {
+				c.late++
+			}
+			continue
+		}
+		missed++
+		from, to := c.periodAt(ours, t)
 		switch {
-		case c.seen(theirs, value, t, 2*scrapeInterval):
-		case c.seen(theirs, value, t, slot):
-			c.late++
-		case value != ours.at(t-step) && value != ours.at(t+step):
-			c.brief = append(c.brief, fmt.Sprintf("%s is %s at %.0f", name, value, t))
+		case missed <= maxMissed && c.canMiss(from, to):
+			c.brief = append(c.brief, fmt.Sprintf("%s is %s from %.0f to %.0f", name, value, from, to))
 		case difference == "":
 			next, _ := slices.BinarySearch(c.scrapes, t)
-			difference = fmt.Sprintf("%s is %s at %.0f (%.0f s after the start), and %s in Prometheus",
-				name, value, t, t-c.first, theirs.at(c.scrapes[min(next, len(c.scrapes)-1)]))
+			scraped := theirs.at(c.scrapes[min(next, len(c.scrapes)-1)])
+			difference = fmt.Sprintf("%s is %s at %.0f (%.0f s after the start; from %.0f to %.0f), but %s in the next scrape",
+				name, value, t, t-c.first, from, to, scraped)
 		}
 	}
 	return difference
 }
 
 // compareSeries compares each kube_* series in each slot. A scrape at most one slot away must have
-// seen Rollcall's value, or the absence of the series.
+// seen Rollcall's value, or the absence of the series, unless the state was too short to be scraped.
 func (w *witness) compareSeries() {
 	const (
 		// shown limits the differences that are printed for one metric.
@@ -234,7 +272,7 @@ func (w *witness) compareSeries() {
 	warned := map[string]bool{}
 	names := w.kubeNames(w.url)
 	for _, name := range names {
-		r, err := w.slots(name, end)
+		r, err := w.steps(name, end, time.Second)
 		if err != nil {
 			w.Error(err)
 			continue

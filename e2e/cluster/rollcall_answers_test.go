@@ -20,7 +20,7 @@ import (
 // answers checks what comes back against what the kubelet itself says of the same
 // moments.
 func (f *fleet) answers() {
-	f.kubectl([]byte(f.readFile("testdata/shop.yaml")), "apply", "-f", "-")
+	f.createNamespace("shop", "testdata/shop.yaml")
 	var cart *corev1.Pod
 	f.eventually("the pod that burns runs", func(ctx context.Context) (err error) {
 		if cart, err = f.c.Client.CoreV1().Pods("shop").Get(ctx, "cart", metav1.GetOptions{}); err == nil && cart.Status.Phase != corev1.PodRunning {

@@ -33,7 +33,7 @@ func TestThroughAPIServer(t *testing.T) {
 	if !t.Run("self-signed kubelet", func(t *testing.T) { (&fleet{env: &env{T: t, c: c}}).selfSigned() }) {
 		return
 	}
-	f.kubectl([]byte(f.readFile("testdata/shop.yaml")), "apply", "-f", "-")
+	f.createNamespace("shop", "testdata/shop.yaml")
 	f.kubectl(nil, "create", "rolebinding", "team", "--namespace=shop", "--clusterrole=view", "--user=tenant", "--group=team")
 	for _, s := range []step{{"versions", (*fleet).versions}, {"history", (*fleet).historyAtLists}, {"reviews", (*fleet).reviews}} {
 		t.Run(s.name, func(t *testing.T) { s.run(&fleet{env: &env{T: t, c: c}}) })

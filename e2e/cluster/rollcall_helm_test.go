@@ -19,7 +19,7 @@ func TestHelm(t *testing.T) {
 	f := &fleet{env: &env{T: t, c: c}}
 	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})
 	f.service = f.address()
-	f.kubectl([]byte(f.readFile("testdata/shop.yaml")), "apply", "-f", "-")
+	f.createNamespace("shop", "testdata/shop.yaml")
 	for _, s := range []step{{"kubectl rollcall", (*fleet).plugin}, {"Helm", (*fleet).helm}} {
 		t.Run(s.name, func(t *testing.T) { s.run(&fleet{&env{T: t, c: c}, f.service}) })
 	}

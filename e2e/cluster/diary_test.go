@@ -160,7 +160,7 @@ func (d *diary) judge(least int) {
 	d.Helper()
 	d.eventually(fmt.Sprintf("%d answers that agree with the kubelets", least), func(context.Context) error {
 		if t := d.tally(); t.compared < least {
-			return fmt.Errorf("%d do, %d have no earlier kubelet sample, %d of less than a second, %d do not: %v", t.compared, t.earlier, t.within, len(t.bad), t.bad[:min(len(t.bad), 5)])
+			return fmt.Errorf("%d do, %d have no earlier kubelet sample, %d span less than a second, %d do not: %v", t.compared, t.earlier, t.within, len(t.bad), t.bad[:min(len(t.bad), 5)])
 		}
 		return nil
 	})
@@ -170,7 +170,7 @@ func (d *diary) judge(least int) {
 		_ = d.kubelet(d.Context(), n.Name)
 	}
 	t := d.tally()
-	d.Logf("%d answers agree with the kubelets, CPU within %.1f%% at worst; %d do not, %d have no earlier kubelet sample, %d of less than a second", t.compared, t.most*100, len(t.bad), t.earlier, t.within)
+	d.Logf("%d answers agree with the kubelets, CPU within %.1f%% at worst; %d do not, %d have no earlier kubelet sample, %d span less than a second", t.compared, t.most*100, len(t.bad), t.earlier, t.within)
 	bad := slices.Concat(d.wrong, t.bad)
 	for _, text := range bad[:min(len(bad), 10)] {
 		d.Errorf("wrong: %s", text)

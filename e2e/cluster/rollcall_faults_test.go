@@ -46,18 +46,17 @@ func (f *fleet) served(n *cluster.Node, since time.Time, least int) (points []po
 	return points
 }
 
-// withoutCurrentSlot removes the point of the current slot, which an agent with an empty disk would sample again.
-// It modifies points.
+// withoutCurrentSlot returns the points before the current slot, which an agent with an empty disk would sample again.
 func withoutCurrentSlot(points []point) []point {
 	current := time.Now().Truncate(slot).Unix()
-	return slices.DeleteFunc(points, func(p point) bool { return p.Timestamp >= current })
+	return slices.DeleteFunc(slices.Clone(points), func(p point) bool { return p.Timestamp >= current })
 }
 
-// keptSlot checks that now has a point in the slot of before. The values may differ.
-func (f *fleet) keptSlot(before point, now []point) {
+// keptSlot checks that points still includes the slot of old. The value may differ.
+func (f *fleet) keptSlot(old point, points []point) {
 	f.Helper()
-	if !slices.ContainsFunc(now, func(p point) bool { return p.Timestamp == before.Timestamp }) {
-		f.Errorf("the slot of %+v has no point in %+v", before, now)
+	if !slices.ContainsFunc(points, func(p point) bool { return p.Timestamp == old.Timestamp }) {
+		f.Errorf("the slot of %+v has no point in %+v", old, points)
 	}
 }
 

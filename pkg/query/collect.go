@@ -1,11 +1,12 @@
 package query
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
@@ -41,7 +42,7 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 	for i := range replies {
 		capacity += max(1, len(replies[i].Chunks)+len(replies[i].Steps))
 	}
-	parts := make([]Part, 0, capacity)
+	parts := make([]encodedPart, 0, capacity)
 	for i := range replies {
 		r := &replies[i]
 		a.Known = a.Known || r.Known
@@ -56,7 +57,7 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 			parts = a.collect(q, parts, r.Node, r.Steps[i].Values, &r.Steps[i])
 		}
 		if !q.Pods && len(parts) == before {
-			parts = append(parts, Part{Node: r.Node})
+			parts = append(parts, encodedPart{node: r.Node})
 		}
 	}
 	order := make([]int, len(parts)) // indexes sort faster than the large parts
@@ -64,26 +65,22 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 		order[i] = i
 	}
 	if q.Pods {
-		slices.SortFunc(order, func(i, j int) int {
-			a, b := &parts[i].Chunk.Pod, &parts[j].Chunk.Pod
-			if order := strings.Compare(a.Namespace, b.Namespace); order != 0 {
-				return order
-			}
-			return cmp.Or(strings.Compare(a.Name, b.Name), i-j)
-		})
+		sortByPod(order, parts)
 	}
-	a.Parts = func(yield func(*Part, error) bool) {
-		for _, i := range order {
-			if !yield(&parts[i], nil) {
-				return
-			}
-		}
-	}
+	a.Parts = parseInOrder(order, parts)
 	return a
 }
 
+// An encodedPart is a [Part] whose chunk is valid, but not parsed. The parsed header of a short chunk would take
+// more memory than the chunk, and no budget counts it.
+type encodedPart struct {
+	node  string
+	chunk []byte // nil for a node without samples
+	steps *Steps
+}
+
 // collect appends a chunk to parts if it is valid.
-func (a *Result) collect(q *Request, parts []Part, node string, b []byte, steps *Steps) []Part {
+func (a *Result) collect(q *Request, parts []encodedPart, node string, b []byte, steps *Steps) []encodedPart {
 	c, err := Parse(b, q.Pods)
 	if err == nil && (c.Block > q.To || c.Block+model.BlockSeconds <= q.FirstStep()) {
 		// The node's clock is wrong, or its agent misread the request.
@@ -94,7 +91,40 @@ func (a *Result) collect(q *Request, parts []Part, node string, b []byte, steps 
 		return parts
 	}
 	a.longestInterval = max(a.longestInterval, c.Resolution)
-	return append(parts, Part{Node: node, Chunk: c, Steps: steps})
+	return append(parts, encodedPart{node: node, chunk: b, steps: steps})
+}
+
+// sortByPod sorts indexes of parts by the pod's namespace and name, and then by index.
+func sortByPod(order []int, parts []encodedPart) {
+	names := make([]chunk.Names, len(parts))
+	for i := range parts {
+		names[i], _ = chunk.NamesOf(parts[i].chunk) // The chunk is valid.
+	}
+	slices.SortFunc(order, func(i, j int) int {
+		a, b := &names[i], &names[j]
+		if order := bytes.Compare(a.Namespace, b.Namespace); order != 0 {
+			return order
+		}
+		return cmp.Or(bytes.Compare(a.Name, b.Name), i-j)
+	})
+}
+
+// parseInOrder yields the parts with the given indexes. Each is valid until the next iteration.
+func parseInOrder(order []int, parts []encodedPart) iter.Seq2[*Part, error] {
+	return func(yield func(*Part, error) bool) {
+		var p Part
+		for _, i := range order {
+			encoded, previous := &parts[i], p.Chunk.Pod
+			p = Part{Node: encoded.node, Steps: encoded.steps}
+			var err error
+			if encoded.chunk != nil {
+				p.Chunk, err = chunk.ParseLike(encoded.chunk, previous)
+			}
+			if !yield(&p, err) {
+				return
+			}
+		}
+	}
 }
 
 // Parse parses a chunk. It fails unless the chunk belongs to a pod (if ofPod is set) or to a

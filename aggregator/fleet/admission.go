@@ -18,25 +18,35 @@ type longKey struct{}
 // parts of a long query.
 func AsLong(ctx context.Context) context.Context { return context.WithValue(ctx, longKey{}, true) }
 
-// admissionFor returns the admission of a query that has no reserved share. Its nodes have about the same period.
-func (f *Fleet) admissionFor(ctx context.Context, all []nodeQuery) admission {
-	if len(all) > 0 && f.isLong(ctx, all[0].period) {
+// admissionFor returns the admission of a query that has no reserved share.
+func (f *Fleet) admissionFor(ctx context.Context, p period.Period) admission {
+	if ctx.Value(longKey{}) != nil || query.IsLong(p) && query.IsLongRetention(f.Retention()) {
 		return f.Fanout.BeginLong
 	}
 	return f.Fanout.Begin
 }
 
-// checkQueue refuses a query that [Fleet.run] would refuse at once, before it allocates the state of each node.
-func (f *Fleet) checkQueue(ctx context.Context, targets []Target) error {
-	inBatch := memberOf(ctx) != nil // Batches have their own shares.
-	if inBatch || len(targets) == 0 {
-		return nil
-	}
-	return f.Fanout.CheckQueue(len(targets), f.isLong(ctx, targets[0].period()))
-}
+// A runFunc calls attempt for all nodes concurrently. It then chooses other sources for those that failed,
+// and repeats until each is delivered or has no source left. It fails only in a batch, if ctx ends while it waits.
+// release returns the bytes of the responses to the budget, and must be called.
+type runFunc func(all []nodeQuery, attempt attemptFunc) (release func(), _ error)
 
-func (f *Fleet) isLong(ctx context.Context, p period.Period) bool {
-	return ctx.Value(longKey{}) != nil || query.IsLong(p) && query.IsLongRetention(f.Retention())
+// admit waits until a query to some nodes may run. The caller must then call the result once. It should
+// allocate the state of the nodes only then, so that a query that waits or is refused takes little memory.
+func (f *Fleet) admit(ctx context.Context, begin admission, nodes int, timeout time.Duration) (runFunc, error) {
+	if m := memberOf(ctx); m != nil && nodes > 0 { // Batches have their own shares.
+		return func(all []nodeQuery, attempt attemptFunc) (func(), error) {
+			return f.runInBatch(ctx, m, all, indexes(all), attempt)
+		}, nil
+	}
+	q, err := begin(ctx, nodes, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return func(all []nodeQuery, attempt attemptFunc) (func(), error) {
+		f.runPending(ctx, q, all, indexes(all), attempt)
+		return q.End, nil
+	}, nil
 }
 
 // Retention returns the longest retention of any agent. Without an inventory, it is 0.

@@ -34,7 +34,7 @@ func (f *Fleet) shares() *batchShares {
 	return s
 }
 
-// A job is a call of [Fleet.run] that waits for a round.
+// A job is a call of a [runFunc] that waits for a round.
 type job struct {
 	ctx       context.Context
 	fleet     *Fleet
@@ -47,7 +47,7 @@ type job struct {
 	done      chan struct{} // closed after the round
 }
 
-// runInBatch implements [Fleet.run] for a query of a batch. A round makes the first attempt for most nodes.
+// runInBatch implements a [runFunc] for a query of a batch. A round makes the first attempt for most nodes.
 // The query sends its own requests for the rest: copies, older agents, and responses that are too large or too
 // slow for a bundle.
 func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, pending []int, attempt attemptFunc) (release func(), err error) {

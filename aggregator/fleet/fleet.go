@@ -46,7 +46,6 @@ type Expected interface {
 type Fanout interface {
 	Begin(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
 	BeginLong(ctx context.Context, nodes int, timeout time.Duration) (*fanout.Query, error)
-	CheckQueue(nodes int, long bool) error
 	Reserve() *fanout.Reserved
 }
 

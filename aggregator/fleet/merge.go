@@ -53,9 +53,6 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		known.kinds = append(known.kinds, op.kinds...)
 	}
 	known.kinds = slices.Compact(slices.Sorted(slices.Values(known.kinds)))
-	var all []nodeQuery
-	var tasks [][]task // of each node
-	index := map[string]int{}
 	plans := make([]plan, len(ops))
 	for i, op := range ops {
 		if op.grant.Empty() {
@@ -65,28 +62,28 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 			return nil, err
 		}
 		timeout = plans[i].timeout
-		if len(ops) == 1 { // The queue of several operations depends on all their periods.
-			if err := f.checkQueue(ctx, plans[i].targets); err != nil {
-				return nil, err
-			}
-		}
-		if all == nil {
-			all = make([]nodeQuery, 0, len(plans[i].targets))
-		}
+	}
+	index, during := extent(plans)
+	run, err := f.admit(ctx, f.admissionFor(ctx, during), len(index), timeout)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]nodeQuery, len(index))
+	tasks := make([][]task, len(index)) // of each node
+	for i := range plans {
 		for _, t := range plans[i].targets {
-			at, ok := index[t.Node]
-			if !ok {
-				at, index[t.Node] = len(all), len(all)
-				all, tasks = append(all, known.nodeQuery(t)), append(tasks, nil)
+			at := index[t.Node]
+			if tasks[at] == nil {
+				all[at] = known.nodeQuery(t)
 			}
-			r, p := &all[at], t.period()
-			r.period = period.Period{From: min(r.period.From, p.From), To: max(r.period.To, p.To)}
+			r := &all[at]
+			r.period = span(r.period, t.period())
 			tasks[at] = append(tasks[at], task{t, i, r.sources.End()})
 		}
 	}
 	var mu sync.Mutex
 	silences := make([]query.Silence, len(all))
-	release, err := f.run(ctx, f.admissionFor(ctx, all), all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
+	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 		held := 0
 		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
 		defer func() { reserve(-held) }()
@@ -132,4 +129,26 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		}
 	}
 	return covered, nil
+}
+
+// extent numbers the nodes of some plans, from 0. It also returns the period that spans all their targets.
+func extent(plans []plan) (index map[string]int, during period.Period) {
+	index = map[string]int{}
+	for i := range plans {
+		for _, t := range plans[i].targets {
+			if len(index) == 0 {
+				during = t.period()
+			}
+			during = span(during, t.period())
+			if _, ok := index[t.Node]; !ok {
+				index[t.Node] = len(index)
+			}
+		}
+	}
+	return index, during
+}
+
+// span returns the shortest period that contains a and b.
+func span(a, b period.Period) period.Period {
+	return period.Period{From: min(a.From, b.From), To: max(a.To, b.To)}
 }

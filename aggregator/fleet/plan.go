@@ -29,9 +29,11 @@ type Target struct {
 	probe string
 }
 
-// period returns the time from the first slot to the start of the last, inclusive.
-func (t *Target) period() period.Period {
-	return period.Period{From: max(t.From, -register.Forever), To: min(t.To, register.Forever-1) + 1}
+func (t *Target) period() period.Period { return periodOf(t.From, t.To) }
+
+// periodOf returns the time from the first slot to the start of the last, inclusive. The slots are in Unix seconds.
+func periodOf(first, last int64) period.Period {
+	return period.Period{From: max(first, -register.Forever), To: min(last, register.Forever-1) + 1}
 }
 
 // A selection holds the parts of a query that determine its targets.
@@ -50,7 +52,7 @@ type selection struct {
 	everywhere bool
 }
 
-func (s *selection) period() period.Period { return (&Target{From: s.from, To: s.to}).period() }
+func (s *selection) period() period.Period { return periodOf(s.from, s.to) }
 
 // byNamespace reports whether the selection excludes any namespace.
 func (s *selection) byNamespace() bool {

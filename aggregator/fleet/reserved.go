@@ -102,12 +102,16 @@ type Page struct {
 // provides the remaining pages. If no agent provides them, they are delivered as one page with an
 // error. If the query is not admitted, Select returns the error and delivers nothing.
 func (r *Reserved) Select(ctx context.Context, targets []Target, s Stream) error {
+	run, err := r.fleet.admit(ctx, r.share.Begin, len(targets), s.Timeout)
+	if err != nil {
+		return err
+	}
 	page, slot := int64(s.Page/time.Second), int64(s.Resolution/time.Second)
 	known, all, left := r.topology(), make([]nodeQuery, len(targets)), slices.Clone(targets)
 	for i, t := range targets {
 		all[i] = known.nodeQuery(t)
 	}
-	release, err := r.fleet.run(ctx, r.share.Begin, all, s.Timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (first error) {
+	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (first error) {
 		t, q, state := &left[i], s.Query, &all[i]
 		for t.From <= t.To {
 			q.From, q.To = t.From, min(t.To, t.From+page-slot)

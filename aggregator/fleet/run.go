@@ -59,26 +59,16 @@ func (p topology) nodeQuery(t Target) nodeQuery {
 // again with other agents.
 type attemptFunc func(ctx context.Context, i int, via Agents, reserve func(bytes int) bool) error
 
-// run calls attempt for all nodes concurrently. It then chooses other sources for those that failed,
-// and repeats until each is delivered or has no source left. It fails only if the query is not admitted.
-// release returns the bytes of the responses to the budget, and must be called.
-func (f *Fleet) run(ctx context.Context, begin admission, all []nodeQuery, timeout time.Duration, attempt attemptFunc) (release func(), _ error) {
+// indexes returns the index of each node.
+func indexes(all []nodeQuery) []int {
 	pending := make([]int, len(all))
 	for i := range pending {
 		pending[i] = i
 	}
-	if m := memberOf(ctx); m != nil && len(all) > 0 {
-		return f.runInBatch(ctx, m, all, pending, attempt)
-	}
-	q, err := begin(ctx, len(all), timeout)
-	if err != nil {
-		return nil, err
-	}
-	f.runPending(ctx, q, all, pending, attempt)
-	return q.End, nil
+	return pending
 }
 
-// runPending is like [Fleet.run] for some of the nodes of an admitted query. It overwrites pending.
+// runPending is like a [runFunc] for some of the nodes of an admitted query. It overwrites pending.
 func (f *Fleet) runPending(ctx context.Context, q *fanout.Query, all []nodeQuery, pending []int, attempt attemptFunc) {
 	for {
 		order, own := chooseAll(all, pending)

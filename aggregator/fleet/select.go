@@ -74,18 +74,19 @@ func absence(view *snapshot.View) coverage.Coverage {
 // history reads chunks from the targets. They count against the budget until the result is
 // closed.
 func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Request) (*query.Result, error) {
-	if err := f.checkQueue(ctx, p.targets); err != nil {
-		return nil, err
-	}
 	where := q.Where.Without(model.NodeLabel)
 	if len(where.String()) > agents.MaxWhere {
 		where = nil
+	}
+	run, err := f.admit(ctx, f.admissionFor(ctx, periodOf(q.From, q.To)), len(p.targets), p.timeout)
+	if err != nil {
+		return nil, err
 	}
 	all, replies := make([]nodeQuery, len(p.targets)), make([]query.Reply, len(p.targets))
 	for i, t := range p.targets {
 		all[i], replies[i].Node = known.nodeQuery(t), t.Node
 	}
-	release, err := f.run(ctx, f.admissionFor(ctx, all), all, p.timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
+	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
 		t, sent := p.targets[i], q.Query
 		sent.Where, sent.From, sent.To = where, t.From, t.To
 		reply, err := q.Fetch(sent, reserve, func(sent model.Query, reserve func(int) bool) (query.Reply, error) {

@@ -162,13 +162,18 @@ func onNodes(kind state.Kind) bool {
 
 // readAgents runs the query at the agents. It uses memory for the nodes that no agent delivers.
 func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, timeout time.Duration) error {
+	begin := r.fleet.admissionFor(ctx, periodOf(r.query.From, r.query.To-1))
+	run, err := r.fleet.admit(ctx, begin, len(targets), timeout)
+	if err != nil {
+		return err
+	}
 	all, replies := make([]nodeQuery, len(targets)), make([]agents.StatesReply, len(targets))
 	for i, t := range targets {
 		all[i] = r.known.nodeQuery(t.Target)
 		all[i].timeless = !t.sampled
 	}
 	var mu sync.Mutex
-	release, err := r.fleet.run(ctx, r.fleet.admissionFor(ctx, all), all, timeout, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {
+	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {
 		held, node := 0, targets[i].Node
 		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
 		defer func() { reserve(-held) }()

@@ -21,10 +21,10 @@ const (
 	maxFull = 4
 	// maxLong is the same for long queries. An agent runs one at a time, so more would only wait there.
 	maxLong = 2
-	// A query holds about nodeBytes for each of its nodes, also while it waits. Those in one queue
+	// A waiting query holds its plan, which has about nodeBytes for each node. Those in one queue
 	// may hold 1/queuePart of GOMEMLIMIT: with a container of 1 GiB, that is 47 queries to 5000 nodes.
-	nodeBytes = 512
-	queuePart = 8
+	nodeBytes = 128
+	queuePart = 32
 )
 
 // admission admits queries to many nodes in order of arrival. It limits their total
@@ -42,19 +42,11 @@ func newAdmission(full, places, maxQueued int64) *admission {
 	return &admission{places: semaphore.NewWeighted(full * places), maxQueued: maxQueued}
 }
 
-// checkQueue returns an error if no further query may wait.
-func (a *admission) checkQueue() error {
-	if a.queued.Load() < a.maxQueued {
-		return nil
-	}
-	return query.Errorf(query.TooManyRequests, "%d queries to many nodes are running and %d more are waiting: try again later, or query one node or pod", a.inside.Load(), a.waiting.Load())
-}
-
 // enter waits until a query to some nodes is admitted, for at most maxWait.
 func (a *admission) enter(ctx context.Context, nodes, weight int64, maxWait time.Duration) error {
 	if !a.places.TryAcquire(weight) {
-		if err := a.checkQueue(); err != nil {
-			return err
+		if a.queued.Load() >= a.maxQueued {
+			return query.Errorf(query.TooManyRequests, "%d queries to many nodes are running and %d more are waiting: try again later, or query one node or pod", a.inside.Load(), a.waiting.Load())
 		}
 		limited, cancel := context.WithTimeout(ctx, maxWait)
 		defer cancel()

@@ -69,28 +69,31 @@ func TestFullQueueRefusesAtOnce(t *testing.T) {
 			defer begin(t, f, 5000).End()
 		}
 		for range 2 {
-			if err := f.CheckQueue(5000, false); err != nil {
-				t.Fatal(err)
-			}
 			go f.Begin(t.Context(), 5000, time.Minute) //nolint:errcheck // It waits, and is refused.
 			synctest.Wait()
 		}
+		if waiting := f.Status().Waiting; waiting != 2 {
+			t.Fatalf("%d queries wait, want 2", waiting)
+		}
 
-		began := time.Now()
-		_, err := f.Begin(t.Context(), 5000, time.Minute)
-		for _, err := range []error{err, f.CheckQueue(5000, false)} {
-			if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.TooManyRequests || time.Since(began) > 0 {
-				t.Errorf("after %v: %v, want a refusal at once", time.Since(began), err)
+		wantRefusal := func(after time.Duration) {
+			t.Helper()
+			began := time.Now()
+			_, err := f.Begin(t.Context(), 5000, time.Minute)
+			if e, ok := errors.AsType[*query.Error](err); !ok || e.Code != query.TooManyRequests || time.Since(began) != after {
+				t.Errorf("after %v: %v, want a refusal after %v", time.Since(began), err, after)
 			}
 		}
-		if err := errors.Join(f.CheckQueue(fewNodes, false), f.CheckQueue(5000, true)); err != nil {
-			t.Errorf("a small or a long query: %v", err)
+		wantRefusal(0)
+		begin(t, f, fewNodes).End()
+		long, err := f.BeginLong(t.Context(), 5000, time.Minute)
+		if err != nil {
+			t.Fatalf("a long query: %v", err)
 		}
+		long.End()
 
-		time.Sleep(time.Minute)
-		if err := f.CheckQueue(5000, false); err != nil {
-			t.Errorf("after the queue has emptied: %v", err)
-		}
+		time.Sleep(time.Minute) // The queue empties, so the next query may wait.
+		wantRefusal(time.Minute / 2)
 	})
 }
 

@@ -144,23 +144,6 @@ func (f *Fanout) BeginLong(ctx context.Context, nodes int, timeout time.Duration
 	return f.beginShared(ctx, f.longAdmission, nodes, timeout)
 }
 
-// CheckQueue returns the error of [Fanout.Begin], or of [Fanout.BeginLong], if its queue is full. Callers
-// use it before they prepare a query, so that a refusal costs little.
-func (f *Fanout) CheckQueue(nodes int, long bool) error {
-	if nodes <= fewNodes {
-		return nil
-	}
-	a := f.admission
-	if long {
-		a = f.longAdmission
-	}
-	err := a.checkQueue()
-	if err != nil {
-		f.metrics.refused.Inc()
-	}
-	return err
-}
-
 // beginShared begins a query that shares the memory of the process with all others.
 func (f *Fanout) beginShared(ctx context.Context, a *admission, nodes int, timeout time.Duration) (*Query, error) {
 	q := f.newQuery(timeout)

@@ -46,7 +46,8 @@ func (f *fleet) served(n *cluster.Node, since time.Time, least int) (points []po
 	return points
 }
 
-// withoutCurrentSlot returns the points before the current slot, which an agent with an empty disk would sample again.
+// withoutCurrentSlot returns the points before the current slot. An agent with an empty disk would sample that
+// slot again.
 func withoutCurrentSlot(points []point) []point {
 	current := time.Now().Truncate(slot).Unix()
 	return slices.DeleteFunc(slices.Clone(points), func(p point) bool { return p.Timestamp >= current })

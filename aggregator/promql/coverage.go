@@ -36,10 +36,13 @@ func (s *Session) newUnion() *sharedUnion {
 	return &sharedUnion{union: coverage.Union{Tolerance: min(model.StaleSlots*interval, s.opts.Lookback-interval-measuredEvery)}}
 }
 
-func (u *sharedUnion) add(c *coverage.Coverage) {
+// add adds a coverage, and returns the bytes by which the union has grown.
+func (u *sharedUnion) add(c *coverage.Coverage) int64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	before := u.union.Bytes()
 	u.union.Add(c)
+	return u.union.Bytes() - before
 }
 
 func (u *sharedUnion) coverage() *coverage.Coverage {
@@ -52,8 +55,11 @@ func (u *sharedUnion) coverage() *coverage.Coverage {
 // The share applies to each selector, because a selector of many nodes would otherwise hide that
 // one of few nodes lacks half of them.
 func (q *querier) reportMissing(c *coverage.Coverage, set *seriesset.Set) error {
-	q.covered.add(c)
-	q.session.covered.add(c)
+	// If thousands of nodes are missing, their coverage takes more memory than the remaining series.
+	grown := q.covered.add(c) + q.session.covered.add(c)
+	if err := set.Reserve(grown); err != nil {
+		return err
+	}
 	if len(c.Lacking()) == 0 && len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 {
 		return nil
 	}

@@ -70,6 +70,15 @@ func (u *Union) Add(c *Coverage) {
 	}
 }
 
+// Bytes estimates the memory of the union.
+func (u *Union) Bytes() int64 {
+	// These include the spare room of the maps and slices.
+	const nodeBytes, missingBytes, absenceBytes = 64, 320, 160
+	missing := len(u.missing) + len(u.behind) + len(u.gaps)
+	absences := len(u.lost) + len(u.unwatched) + len(u.uncollected)
+	return int64(len(u.nodes)*nodeBytes + missing*missingBytes + absences*absenceBytes)
+}
+
 // Coverage returns the union, without Asked. The nodes that lack samples are sorted by name.
 // Each is in the first of Missing, Behind and Gaps that applies to it. Lost, unwatched and
 // uncollected periods are merged.

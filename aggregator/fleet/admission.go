@@ -31,8 +31,9 @@ func (f *Fleet) admissionFor(ctx context.Context, p period.Period) admission {
 // release returns the bytes of the responses to the budget, and must be called.
 type runFunc func(all []nodeQuery, attempt attemptFunc) (release func(), _ error)
 
-// admit waits until a query to some nodes may run. The caller must then call the result once. It should
-// allocate the state of the nodes only then, so that a query that waits or is refused takes little memory.
+// admit waits until a query to some nodes may run. The caller must call the returned function exactly once,
+// or the admission leaks. Allocate the state of the nodes after admit returns, so that a query that waits or is
+// refused takes little memory.
 func (f *Fleet) admit(ctx context.Context, begin admission, nodes int, timeout time.Duration) (runFunc, error) {
 	if m := memberOf(ctx); m != nil && nodes > 0 { // Batches have their own shares.
 		return func(all []nodeQuery, attempt attemptFunc) (func(), error) {

@@ -63,8 +63,8 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		}
 		timeout = plans[i].timeout
 	}
-	index, during := extent(plans)
-	run, err := f.admit(ctx, f.admissionFor(ctx, during), len(index), timeout)
+	index := numberNodes(plans)
+	run, err := f.admit(ctx, f.admissionFor(ctx, firstNodePeriod(plans)), len(index), timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -131,21 +131,33 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 	return covered, nil
 }
 
-// extent numbers the nodes of some plans, from 0. It also returns the period that spans all their targets.
-func extent(plans []plan) (index map[string]int, during period.Period) {
-	index = map[string]int{}
+// numberNodes numbers the nodes of some plans, from 0.
+func numberNodes(plans []plan) map[string]int {
+	index := map[string]int{}
 	for i := range plans {
 		for _, t := range plans[i].targets {
-			if len(index) == 0 {
-				during = t.period()
-			}
-			during = span(during, t.period())
 			if _, ok := index[t.Node]; !ok {
 				index[t.Node] = len(index)
 			}
 		}
 	}
-	return index, during
+	return index
+}
+
+// firstNodePeriod returns the period that spans the targets of the first node. Other nodes have about the same.
+func firstNodePeriod(plans []plan) (during period.Period) {
+	first := ""
+	for i := range plans {
+		for _, t := range plans[i].targets {
+			if first == "" {
+				first, during = t.Node, t.period()
+			}
+			if t.Node == first {
+				during = span(during, t.period())
+			}
+		}
+	}
+	return during
 }
 
 // span returns the shortest period that contains a and b.

@@ -60,7 +60,7 @@ func Collect(q *Request, replies []Reply, c coverage.Coverage) *Result {
 			parts = append(parts, encodedPart{node: r.Node})
 		}
 	}
-	order := make([]int, len(parts)) // indexes sort faster than the large parts
+	order := make([]int, len(parts))
 	for i := range order {
 		order[i] = i
 	}

@@ -43,6 +43,7 @@ func TestCollectHoldsLittleMemory(t *testing.T) {
 // liveHeap returns the bytes of all reachable objects.
 func liveHeap() int64 {
 	runtime.GC()
+	runtime.GC() // The contents of a sync.Pool survive one collection.
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
 	return int64(stats.HeapAlloc)

@@ -144,7 +144,8 @@ func numberNodes(plans []plan) map[string]int {
 	return index
 }
 
-// firstNodePeriod returns the period that spans the targets of the first node. Other nodes have about the same.
+// firstNodePeriod returns the period that spans the targets of the first node. The periods of the other
+// nodes are similar.
 func firstNodePeriod(plans []plan) (during period.Period) {
 	first := ""
 	for i := range plans {

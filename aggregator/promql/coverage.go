@@ -53,7 +53,7 @@ func (u *sharedUnion) coverage() *coverage.Coverage {
 
 // reportMissing records the coverage of one selector, and applies [Session.checkCoverage] to it.
 // The share applies to each selector, because a selector of many nodes would otherwise hide that
-// one of few nodes lacks half of them.
+// one of few nodes lacks half of them. The memory of the record counts against set, and may exceed the budget.
 func (q *querier) reportMissing(c *coverage.Coverage, set *seriesset.Set) error {
 	// If thousands of nodes are missing, their coverage takes more memory than the remaining series.
 	grown := q.covered.add(c) + q.session.covered.add(c)

@@ -15,13 +15,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// allDown is a fleet of 5000 nodes, of which none responds to a select.
+// allDown is a fleet of 5000 nodes, of which none responds to a select. Each has also lost samples.
 type allDown struct{ twoNodes }
 
 func (allDown) Select(_ context.Context, q query.Request) (*query.Result, error) {
 	c := coverage.Coverage{Expected: 5000}
 	for i := range c.Expected {
-		c.Missing = append(c.Missing, coverage.Missing{Node: fmt.Sprint("node-", i), Outcome: coverage.Timeout})
+		node := fmt.Sprint("node-", i)
+		c.Missing = append(c.Missing, coverage.Missing{Node: node, Outcome: coverage.Timeout})
+		c.Lost = append(c.Lost, coverage.Absence{Node: node, From: q.From, To: q.From + 15, Why: coverage.NoCopy})
 	}
 	return query.Collect(&q, nil, c), nil
 }
@@ -48,8 +50,8 @@ func TestCoverageCountsAgainstTheBudget(t *testing.T) {
 				}
 			case err != nil:
 				t.Error(err)
-			case len(result.Coverage.Missing) != 5000:
-				t.Errorf("%d nodes are missing, want 5000", len(result.Coverage.Missing))
+			case len(result.Coverage.Missing) != 5000 || len(result.Coverage.Lost) != 5000:
+				t.Errorf("%d missing nodes and %d losses, want 5000 of each", len(result.Coverage.Missing), len(result.Coverage.Lost))
 			}
 			if n := memory.Reserved(); n != 0 {
 				t.Errorf("%d bytes are still reserved", n)

@@ -22,13 +22,24 @@ type Union struct {
 	expected              int // the largest count, for coverages without Nodes
 	missing, behind, gaps map[string]Missing
 	gapPeriods            period.Set
-	lost                  []Absence
-	unwatched             []Absence
-	uncollected           []Absence
+	lost                  absenceSet
+	unwatched             absenceSet
+	uncollected           absenceSet
 	fromCopies            int // the largest count
 	knownSince            int64
 	hidden                bool
 }
+
+// An absenceSet has each absence once, although many queries may report it.
+type absenceSet map[Absence]bool
+
+func (s absenceSet) add(all []Absence) {
+	for _, a := range all {
+		s[a] = true
+	}
+}
+
+func (s absenceSet) merged() []Absence { return Merge(slices.Collect(maps.Keys(s))) }
 
 // Add adds a coverage. If its nodes are hidden, so are those of the union.
 func (u *Union) Add(c *Coverage) {
@@ -37,6 +48,9 @@ func (u *Union) Add(c *Coverage) {
 		u.missing = map[string]Missing{}
 		u.behind = map[string]Missing{}
 		u.gaps = map[string]Missing{}
+		u.lost = absenceSet{}
+		u.unwatched = absenceSet{}
+		u.uncollected = absenceSet{}
 	}
 	if c.named != nil {
 		c, u.hidden = c.named, true
@@ -46,13 +60,13 @@ func (u *Union) Add(c *Coverage) {
 	u.knownSince = max(u.knownSince, c.KnownSince)
 	for _, l := range c.Lost {
 		u.nodes[l.Node] = true
-		u.lost = append(u.lost, l)
 	}
+	u.lost.add(c.Lost)
 	if len(c.GapPeriods) > 0 {
 		u.gapPeriods = u.gapPeriods.Union(c.GapPeriods)
 	}
-	u.unwatched = append(u.unwatched, c.Unwatched...)
-	u.uncollected = append(u.uncollected, c.Uncollected...)
+	u.unwatched.add(c.Unwatched)
+	u.uncollected.add(c.Uncollected)
 	for _, node := range c.Nodes {
 		u.nodes[node] = true
 	}
@@ -72,8 +86,8 @@ func (u *Union) Add(c *Coverage) {
 
 // Bytes estimates the memory of the union.
 func (u *Union) Bytes() int64 {
-	// These include the spare room of the maps and slices.
-	const nodeBytes, missingBytes, absenceBytes = 64, 320, 160
+	// Bytes for each entry, including the spare room of the maps.
+	const nodeBytes, missingBytes, absenceBytes = 64, 320, 256
 	missing := len(u.missing) + len(u.behind) + len(u.gaps)
 	absences := len(u.lost) + len(u.unwatched) + len(u.uncollected)
 	return int64(len(u.nodes)*nodeBytes + missing*missingBytes + absences*absenceBytes)
@@ -99,11 +113,11 @@ func (u *Union) Coverage() Coverage {
 	if len(u.gapPeriods) > 0 {
 		c.AddGapPeriods(u.gapPeriods...)
 	}
-	c.Lost = Merge(u.lost)
+	c.Lost = u.lost.merged()
 	c.FromCopies = u.fromCopies
 	c.KnownSince = u.knownSince
-	c.Unwatched = Merge(u.unwatched)
-	c.Uncollected = Merge(u.uncollected)
+	c.Unwatched = u.unwatched.merged()
+	c.Uncollected = u.uncollected.merged()
 	if u.hidden {
 		c.HideNodes()
 	}

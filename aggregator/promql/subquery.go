@@ -58,9 +58,7 @@ func (q *querier) shorten(ctx context.Context, sub *parser.SubqueryExpr, t int64
 	// An input before the first step can still be in its window or its lookback.
 	start := t - sub.Range.Milliseconds() - max(reach, q.session.opts.Lookback).Milliseconds()
 	at := seriesset.Steps{Start: start, End: t, Every: max(1, cmp.Or(sub.Step, q.cfg.Resolution).Milliseconds())}
-	scratch := q.newSet()
-	defer scratch.Release()
-	first, err := q.firstInput(ctx, input, at, longSubquery, scratch)
+	first, err := q.firstInput(ctx, input, at, longSubquery, q.newSet())
 	if err == nil {
 		sub.Range = min(sub.Range, time.Duration(t-first+at.Every)*time.Millisecond)
 	}

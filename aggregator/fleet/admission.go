@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
@@ -18,9 +19,9 @@ type longKey struct{}
 // parts of a long query.
 func AsLong(ctx context.Context) context.Context { return context.WithValue(ctx, longKey{}, true) }
 
-// admissionFor returns the admission of a query that has no reserved share.
-func (f *Fleet) admissionFor(ctx context.Context, p period.Period) admission {
-	if ctx.Value(longKey{}) != nil || query.IsLong(p) && query.IsLongRetention(f.Retention()) {
+// admissionFor returns the admission of a query that has no reserved share. The query is long if any of its periods is.
+func (f *Fleet) admissionFor(ctx context.Context, periods ...period.Period) admission {
+	if ctx.Value(longKey{}) != nil || slices.ContainsFunc(periods, query.IsLong) && query.IsLongRetention(f.Retention()) {
 		return f.Fanout.BeginLong
 	}
 	return f.Fanout.Begin

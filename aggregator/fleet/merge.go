@@ -64,7 +64,8 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		timeout = plans[i].timeout
 	}
 	index := numberNodes(plans)
-	run, err := f.admit(ctx, f.admissionFor(ctx, firstNodePeriod(plans)), len(index), timeout)
+	begin := f.admissionFor(ctx, nodePeriods(plans, index)...)
+	run, err := f.admit(ctx, begin, len(index), timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -144,21 +145,19 @@ func numberNodes(plans []plan) map[string]int {
 	return index
 }
 
-// firstNodePeriod returns the period that spans the targets of the first node. The periods of the other
-// nodes are similar.
-func firstNodePeriod(plans []plan) (during period.Period) {
-	first := ""
+// nodePeriods returns the period that spans the targets of each node. index is the result of [numberNodes].
+func nodePeriods(plans []plan, index map[string]int) []period.Period {
+	periods := make([]period.Period, len(index))
 	for i := range plans {
 		for _, t := range plans[i].targets {
-			if first == "" {
-				first, during = t.Node, t.period()
+			at := index[t.Node]
+			if periods[at] == (period.Period{}) {
+				periods[at] = t.period()
 			}
-			if t.Node == first {
-				during = span(during, t.period())
-			}
+			periods[at] = span(periods[at], t.period())
 		}
 	}
-	return during
+	return periods
 }
 
 // span returns the shortest period that contains a and b.

@@ -45,6 +45,12 @@ func (u *sharedUnion) add(c *coverage.Coverage) int64 {
 	return u.union.Bytes() - before
 }
 
+func (u *sharedUnion) bytes() int64 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.union.Bytes()
+}
+
 func (u *sharedUnion) coverage() *coverage.Coverage {
 	u.mu.Lock()
 	defer u.mu.Unlock()

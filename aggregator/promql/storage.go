@@ -76,6 +76,7 @@ func (*querier) Close() error { return nil }
 // the memory of each metric separately, because the caller may already have sent the previous ones.
 func (s *Session) Latest(ctx context.Context, all []selector.Selector, each func(name string, l labels.Labels, p aggregate.Point)) error {
 	q := s.querier()
+	q.covered = s.covered // There is no result that needs its own coverage.
 	now := time.Now()
 	q.measured = true
 	hints := &storage.SelectHints{Start: now.Add(-s.opts.Lookback).UnixMilli() + 1, End: now.UnixMilli()}
@@ -145,6 +146,10 @@ func (q *querier) fetchPatiently(ctx context.Context, fetches []fetchFunc) (set 
 	err = q.memory.Do(ctx, q.session.opts.Timeout/2, func(ctx context.Context) error {
 		q.points.Store(points)
 		set = q.newSet()
+		// The coverage of earlier metrics and attempts has outlived their sets.
+		if err := set.Reserve(q.covered.bytes()); err != nil {
+			return err
+		}
 		for _, fetch := range fetches {
 			if err := fetch(ctx, set); err != nil {
 				*set = seriesset.Set{} // The account does not count it during the wait.

@@ -137,6 +137,18 @@ type Coverage struct {
 	named *Coverage
 }
 
+// Bytes estimates the memory of the coverage. It omits the strings, which are mostly shared.
+func (c *Coverage) Bytes() int64 {
+	const nodeBytes, missingBytes, absenceBytes = 16, 88, 104
+	missing := cap(c.Missing) + cap(c.Behind) + cap(c.Gaps)
+	absences := cap(c.Lost) + cap(c.Unwatched) + cap(c.Uncollected)
+	bytes := int64(cap(c.Nodes)*nodeBytes + missing*missingBytes + absences*absenceBytes)
+	if c.named != nil {
+		bytes += c.named.Bytes()
+	}
+	return bytes
+}
+
 // HideNodes removes node names and per-node details, for a caller who may not see
 // nodes. The number of missing nodes, their outcomes, and the lost, unwatched and uncollected
 // periods remain. It also applies to nodes that [Coverage.MarkMissing] adds later.

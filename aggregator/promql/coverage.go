@@ -51,6 +51,18 @@ func (u *sharedUnion) bytes() int64 {
 	return u.union.Bytes()
 }
 
+// checkpoint copies the union, and returns a function that undoes all later additions.
+func (u *sharedUnion) checkpoint() (undo func()) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	saved := u.union.Clone()
+	return func() {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.union = saved
+	}
+}
+
 func (u *sharedUnion) coverage() *coverage.Coverage {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -62,7 +74,10 @@ func (u *sharedUnion) coverage() *coverage.Coverage {
 // one of few nodes lacks half of them. The memory of the record counts against set, and may exceed the budget.
 func (q *querier) reportMissing(c *coverage.Coverage, set *seriesset.Set) error {
 	// If thousands of nodes are missing, their coverage takes more memory than the remaining series.
-	grown := q.covered.add(c) + q.session.covered.add(c)
+	grown := q.covered.add(c)
+	if q.covered != q.session.covered {
+		grown += q.session.covered.add(c)
+	}
 	if err := set.Reserve(grown); err != nil {
 		return err
 	}

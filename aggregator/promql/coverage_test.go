@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -107,9 +108,9 @@ func (f *downOnce) Select(ctx context.Context, q query.Request) (*query.Result, 
 	return query.Collect(&q, nil, coverage.Coverage{}), nil
 }
 
-// The coverage of the first metric takes about 3 MiB, which the second cannot use.
+// The coverage of the first metric takes megabytes, which the second cannot use.
 func TestCoverageCountsWithLaterMetricsOfLatest(t *testing.T) {
-	for limit, tooLarge := range map[int64]bool{8 << 20: true, 12 << 20: false} {
+	for limit, tooLarge := range map[int64]bool{8 << 20: true, 16 << 20: false} {
 		cfg := promql.Config{Resolution: 15 * time.Second, Timeout: time.Minute, Memory: budget.NewMemory(64<<20, limit)}
 		e := promql.New(cfg, &downOnce{}, slog.New(slog.DiscardHandler))
 		err := e.Do(t.Context(), promql.Options{}, func(ctx context.Context, s *promql.Session) error {
@@ -126,4 +127,36 @@ func TestCoverageCountsWithLaterMetricsOfLatest(t *testing.T) {
 			t.Errorf("limit %d: %v", limit, err)
 		}
 	}
+}
+
+func TestLatestForgetsTheCoverageOfAFailedAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := promql.Config{Resolution: 15 * time.Second, Timeout: time.Minute, Memory: budget.NewMemory(16<<20, 16<<20)}
+		e := promql.New(cfg, &downOnce{}, slog.New(slog.DiscardHandler))
+		// For a second, another query leaves too little memory for the coverage of the first attempt.
+		other, err := e.OpenAccount(t.Context(), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := other.Reserve(12 << 20); err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, other.Close)
+		err = e.Do(t.Context(), promql.Options{}, func(ctx context.Context, s *promql.Session) error {
+			selectors, err := s.ParseSelectors(ctx, []string{nodeMemory})
+			if err != nil {
+				return err
+			}
+			if err := s.Latest(ctx, selectors, func(string, labels.Labels, aggregate.Point) {}); err != nil {
+				return err
+			}
+			if warning := s.Warning(); warning != "" {
+				t.Errorf("warning %q, want none", warning)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	})
 }

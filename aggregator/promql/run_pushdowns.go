@@ -41,8 +41,8 @@ type part struct {
 	groups  []eval.Group
 	outcome eval.Outcome
 	memory  *seriesset.Set // accounts for the groups
-	// coverageMemory accounts for the coverage of the outcome, which may outlive the groups.
-	coverageMemory *seriesset.Set
+	// outcomeMemory accounts for the outcome, which may outlive the groups.
+	outcomeMemory *seriesset.Set
 }
 
 // A movedError means that several nodes may have parts of the same series of a scraped metric.
@@ -96,7 +96,7 @@ func (p *pushdown) split(q *querier) {
 		ops = plan.Split(rest, time.Now())
 	}
 	for _, op := range ops {
-		p.parts = append(p.parts, &part{op: op, first: first, memory: q.newSet(), coverageMemory: q.newSet()})
+		p.parts = append(p.parts, &part{op: op, first: first, memory: q.newSet(), outcomeMemory: q.newSet()})
 		first += op.Steps()
 	}
 }
@@ -171,7 +171,7 @@ func (q *querier) runBatch(ctx context.Context, batch []*part) error {
 		}
 		p.groups = mergers[i].Groups()
 		p.outcome = outcomes[i]
-		if err := p.coverageMemory.Reserve(p.outcome.Coverage.Bytes()); err != nil {
+		if err := p.outcomeMemory.Reserve(p.outcome.Bytes()); err != nil {
 			return err
 		}
 	}
@@ -204,7 +204,7 @@ func (p *pushdown) release() {
 	p.memory.Release()
 	for _, part := range p.parts {
 		part.memory.Release()
-		part.coverageMemory.Release()
+		part.outcomeMemory.Release()
 	}
 }
 

@@ -146,13 +146,16 @@ func (q *querier) fetchPatiently(ctx context.Context, fetches []fetchFunc) (set 
 	err = q.memory.Do(ctx, q.session.opts.Timeout/2, func(ctx context.Context) error {
 		q.points.Store(points)
 		set = q.newSet()
-		// The coverage of earlier metrics and attempts has outlived their sets.
-		if err := set.Reserve(q.covered.bytes()); err != nil {
+		// The coverage of earlier metrics has outlived their sets, and the checkpoint copies it.
+		if err := set.Reserve(2 * q.covered.bytes()); err != nil {
 			return err
 		}
+		undo := q.covered.checkpoint()
 		for _, fetch := range fetches {
 			if err := fetch(ctx, set); err != nil {
-				*set = seriesset.Set{} // The account does not count it during the wait.
+				// The account does not count the set or the coverage during the wait.
+				*set = seriesset.Set{}
+				undo()
 				return err
 			}
 		}

@@ -59,6 +59,12 @@ type Outcome struct {
 	Moved bool
 }
 
+// Bytes estimates the memory of the outcome.
+func (o *Outcome) Bytes() int64 {
+	const disabledBytes, skippedBytes = 448, 16 // for each node
+	return o.Coverage.Bytes() + int64(len(o.Disabled)*disabledBytes+cap(o.Skipped)*skippedBytes)
+}
+
 // ParseReport decodes and validates a report from the network.
 func ParseReport(b []byte) (r Report, _ error) {
 	if err := json.Unmarshal(b, &r); err != nil {

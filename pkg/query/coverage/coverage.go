@@ -137,7 +137,7 @@ type Coverage struct {
 	named *Coverage
 }
 
-// Bytes estimates the memory of the coverage. It omits the strings, which are mostly shared.
+// Bytes estimates the memory of the coverage. It omits the strings.
 func (c *Coverage) Bytes() int64 {
 	const nodeBytes, missingBytes, absenceBytes = 16, 88, 104
 	missing := cap(c.Missing) + cap(c.Behind) + cap(c.Gaps)

@@ -84,6 +84,19 @@ func (u *Union) Add(c *Coverage) {
 	}
 }
 
+// Clone returns a union that is not affected by later additions to u.
+func (u *Union) Clone() Union {
+	c := *u
+	c.nodes = maps.Clone(u.nodes)
+	c.missing = maps.Clone(u.missing)
+	c.behind = maps.Clone(u.behind)
+	c.gaps = maps.Clone(u.gaps)
+	c.lost = maps.Clone(u.lost)
+	c.unwatched = maps.Clone(u.unwatched)
+	c.uncollected = maps.Clone(u.uncollected)
+	return c
+}
+
 // Bytes estimates the memory of the union.
 func (u *Union) Bytes() int64 {
 	// Bytes for each entry, including the spare room of the maps.

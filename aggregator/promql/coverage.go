@@ -27,6 +27,8 @@ const AnyShare = -1
 type sharedUnion struct {
 	mu    sync.Mutex
 	union coverage.Union
+	// saved is set while a checkpoint shares the maps of union.
+	saved bool
 }
 
 // newUnion returns an empty union. A node whose newest values are late counts as covered while
@@ -40,6 +42,10 @@ func (s *Session) newUnion() *sharedUnion {
 func (u *sharedUnion) add(c *coverage.Coverage) int64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if u.saved {
+		u.union = u.union.Clone()
+		u.saved = false
+	}
 	before := u.union.Bytes()
 	u.union.Add(c)
 	return u.union.Bytes() - before
@@ -51,15 +57,16 @@ func (u *sharedUnion) bytes() int64 {
 	return u.union.Bytes()
 }
 
-// checkpoint copies the union, and returns a function that undoes all later additions.
+// checkpoint returns a function that undoes all later additions. The first of them copies the union.
 func (u *sharedUnion) checkpoint() (undo func()) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	saved := u.union.Clone()
+	before := u.union
+	u.saved = true
 	return func() {
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		u.union = saved
+		u.union = before
 	}
 }
 

@@ -146,7 +146,7 @@ func (q *querier) fetchPatiently(ctx context.Context, fetches []fetchFunc) (set 
 	err = q.memory.Do(ctx, q.session.opts.Timeout/2, func(ctx context.Context) error {
 		q.points.Store(points)
 		set = q.newSet()
-		// The coverage of earlier metrics has outlived their sets, and the checkpoint copies it.
+		// The coverage of earlier metrics has outlived their sets, and the checkpoint may copy it.
 		if err := set.Reserve(2 * q.covered.bytes()); err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ const AnyShare = -1
 type sharedUnion struct {
 	mu    sync.Mutex
 	union coverage.Union
-	// saved is set while a checkpoint shares the maps of union.
+	// saved is set if a checkpoint may share the maps of union.
 	saved bool
 }
 
@@ -57,7 +57,7 @@ func (u *sharedUnion) bytes() int64 {
 	return u.union.Bytes()
 }
 
-// checkpoint returns a function that undoes all later additions. The first of them copies the union.
+// checkpoint returns a function that undoes all later additions. The first addition copies the union.
 func (u *sharedUnion) checkpoint() (undo func()) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -67,6 +67,7 @@ func (u *sharedUnion) checkpoint() (undo func()) {
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		u.union = before
+		u.saved = true
 	}
 }
 

@@ -70,6 +70,15 @@ func TestWaitingQueryHoldsLittleMemory(t *testing.T) {
 			_, err := s.Series(ctx, []*eval.Merger{eval.NewMerger(counting(), 10)}, time.Minute)
 			return err
 		},
+		"many operations of one period": func(ctx context.Context, s *Scoped) error {
+			op := counting()
+			var mergers []*eval.Merger
+			for range 40 {
+				mergers = append(mergers, eval.NewMerger(op, 10))
+			}
+			_, err := s.Series(ctx, mergers, time.Minute)
+			return err
+		},
 		"states": func(ctx context.Context, s *Scoped) error {
 			_, _, err := namesIn(ctx, s, state.Filter{Period: lastSeconds(600), Kinds: []state.Kind{state.KindPod}})
 			return err

@@ -61,6 +61,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 		if plans[i], err = f.plan(ctx, known, op.grant, op.selection, timeout); err != nil {
 			return nil, err
 		}
+		plans[i].shareTargets(plans[:i])
 		timeout = plans[i].timeout
 	}
 	index := numberNodes(plans)

@@ -66,7 +66,7 @@ func (s *selection) matches(namespace string) bool {
 
 // A plan lists the targets of a query.
 type plan struct {
-	targets []Target
+	targets []Target // shared with other plans, and thus read-only
 	// view is the snapshot that the planner used, or nil.
 	view *snapshot.View
 	// absent is set if the namespace or pod is ruled out on every node.
@@ -136,6 +136,17 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	p.targets, err = s.targets(ctx, nodes)
 	p.targets = append(p.targets, probes...)
 	return p, err
+}
+
+// shareTargets replaces the targets with equal ones of another plan, if there are any. A list of label
+// names has dozens of such plans, and holds them while it waits for admission.
+func (p *plan) shareTargets(others []plan) {
+	for _, other := range others {
+		if slices.Equal(p.targets, other.targets) {
+			p.targets = other.targets
+			return
+		}
+	}
 }
 
 // describe records the lost nodes of a period that the register only counts.

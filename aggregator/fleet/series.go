@@ -213,8 +213,10 @@ func (o *seriesOperation) addOrigins(hashes []uint64) {
 	}
 }
 
+const whyUnserved = "the node had series but no samples, and no agent that responded has them"
+
 // reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
-// returns the rest of that time.
+// returns the rest of that time. A source counts unless it is known to have been off.
 func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
 	unsampled := from.sources.Unsampled(o.Period())
 	if len(unsampled) == 0 {
@@ -222,8 +224,8 @@ func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (
 	}
 	has := from.sources.Has(copies.Series, from.agents())
 	for _, source := range o.Sources {
-		for _, p := range unsampled.Subtract(has).Intersect(from.sources.Enabled(string(source))) {
-			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: eval.WhyLost})
+		for _, p := range unsampled.Subtract(has).Subtract(from.sources.Disabled(string(source))) {
+			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})
 		}
 	}
 	return unsampled.Intersect(has)

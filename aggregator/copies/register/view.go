@@ -67,8 +67,16 @@ type MachineEra struct {
 
 // Enabled returns the time in which a source of labelled series is known to have been on.
 func (n *Node) Enabled(source string) period.Set {
-	return n.sources.where(func(names string) bool { return slices.Contains(strings.Split(names, ","), source) })
+	return n.sources.where(func(names string) bool { return hasSource(names, source) })
 }
+
+// Disabled returns the time in which a source is known to have been off. The time before the first
+// agent that the register has seen is neither enabled nor disabled.
+func (n *Node) Disabled(source string) period.Set {
+	return n.sources.where(func(names string) bool { return !hasSource(names, source) })
+}
+
+func hasSource(names, source string) bool { return slices.Contains(strings.Split(names, ","), source) }
 
 // A Machine holds the facts that nodes of one type share.
 type Machine struct {

@@ -40,6 +40,14 @@ func (n *Node) Enabled(source string) period.Set {
 	return nil
 }
 
+// Disabled returns the time in which the register has a source as off.
+func (n *Node) Disabled(source string) period.Set {
+	if r := n.registered(); r != nil {
+		return r.Disabled(source)
+	}
+	return nil
+}
+
 // Skewed returns the parts of p that a wrong clock of the node has affected, as far as the register has them.
 func (n *Node) Skewed(p period.Period) (all []coverage.Absence) {
 	r := n.registered()

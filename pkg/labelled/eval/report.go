@@ -18,8 +18,8 @@ import (
 // maxSources limits the sources of an operation or a report. It leaves room for later versions.
 const maxSources = 32
 
-// WhyLost is the reason for time in which a source was on, and of which no series were found.
-const WhyLost = "the source was on, but no agent that responded has its series; they were lost, or exceeded --max-series-disk"
+// whyLost is the reason for time in which a source was on, and of which no series were found.
+const whyLost = "the source was on, but no agent that responded has its series; they were lost, or exceeded --max-series-disk"
 
 // whyUnwritten is the reason for the time that [Report.unwritten] returns.
 const whyUnwritten = "the node stopped scraping abruptly, as in a crash, so its last scrapes may be lost"
@@ -222,7 +222,7 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		}
 		if len(disabled) > 0 {
 			lost := r.lost(source, &c).Intersect(disabled)
-			add(lost.Intersect(r.Sampled), cmp.Or(whyOff, WhyLost), "")
+			add(lost.Intersect(r.Sampled), cmp.Or(whyOff, whyLost), "")
 			disabled = disabled.Subtract(lost)
 		}
 		switch {

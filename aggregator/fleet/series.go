@@ -213,10 +213,12 @@ func (o *seriesOperation) addOrigins(hashes []uint64) {
 	}
 }
 
-const whyUnserved = "the node had series but no samples, and no agent that responded has them"
+// whyUnserved is the reason for the time that [reportUnsampled] reports.
+const whyUnserved = "the node had no samples, and no agent that responded has its series; the source was off, or they were lost or exceeded --max-series-disk"
 
 // reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
-// returns the rest of that time. A source counts unless it is known to have been off.
+// returns the rest of that time. Only an optional operation omits the time in which the register records a
+// source as off, because an unseen agent may have read it.
 func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
 	unsampled := from.sources.Unsampled(o.Period())
 	if len(unsampled) == 0 {
@@ -224,7 +226,11 @@ func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (
 	}
 	has := from.sources.Has(copies.Series, from.agents())
 	for _, source := range o.Sources {
-		for _, p := range unsampled.Subtract(has).Subtract(from.sources.Disabled(string(source))) {
+		unserved := unsampled.Subtract(has)
+		if o.Optional {
+			unserved = unserved.Subtract(from.sources.Disabled(string(source)))
+		}
+		for _, p := range unserved {
 			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})
 		}
 	}

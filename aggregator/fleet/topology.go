@@ -169,9 +169,10 @@ func (p topology) probes(others []indexGap, s *selection) (targets []Target) {
 	return targets
 }
 
-// discarded returns the nodes whose samples of a period were not kept, or have expired before those of other
-// nodes. Each has the start of that time.
-func (p topology) discarded(during period.Period) map[string]int64 {
+// unindexable returns the nodes whose samples of a period were not kept, or have expired before those of other
+// nodes. For a query of series, it includes those that had series but no samples.
+// Each value is the start of the earliest such time, in Unix seconds.
+func (p topology) unindexable(during period.Period) map[string]int64 {
 	nodes := map[string]int64{}
 	add := func(node string, periods period.Set) {
 		if len(periods) > 0 {
@@ -188,13 +189,21 @@ func (p topology) discarded(during period.Period) map[string]int64 {
 			add(n.Name, p.inventory.Register.Expired(n, during))
 		}
 	}
+	if p.inventory != nil && slices.Contains(p.kinds, copies.Series) {
+		for _, n := range p.inventory.Register.Nodes() {
+			if len(n.Unsampled) > 0 {
+				node := p.sources(n.Name)
+				add(n.Name, node.Unsampled(during))
+			}
+		}
+	}
 	return nodes
 }
 
-// withDiscarded returns nodes and those of [topology.discarded] for the selection. The pod index
+// withUnindexable returns nodes and those of [topology.unindexable] for the selection. The pod index
 // does not cover their time, so only the placements can rule such a node out.
-func (f *Fleet) withDiscarded(known topology, nodes []string, s *selection) []string {
-	candidates := known.discarded(s.period())
+func (f *Fleet) withUnindexable(known topology, nodes []string, s *selection) []string {
+	candidates := known.unindexable(s.period())
 	for i := 0; i < len(nodes) && len(candidates) > 0; i++ {
 		delete(candidates, nodes[i])
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/collect"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
-	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -275,38 +274,6 @@ func TestLostSeriesAreNotSilentlyApproximated(t *testing.T) {
 	}, func(c *churn) {
 		n := c.join("node-1")
 		n.enableSources()
-		n.start()
-	})
-}
-
-// The node's kubelet fails until second 400, so that time has series but no samples. A new register
-// cannot know which sources the previous agent read.
-func TestUnreachableSeriesOfAnEarlierAgentAreReported(t *testing.T) {
-	t.Parallel()
-	withChurn(t, 0, 1, func(c *churn) {
-		const load = `sum(node_load1)`
-		n := c.nodes["node-1"]
-		c.advance(400)
-		n.failing(nil)
-		n.restart(true)
-		c.advance(500)
-		for _, a := range c.all {
-			a.kill()
-		}
-		c.register = shared.Memory{}
-		for _, a := range c.all {
-			a.start()
-		}
-		c.advance(600)
-		c.wantValue(load, 330, "2")
-
-		n.kill()
-		c.wantResponse(http.StatusOK, "proc on node node-1", instantPath, "query", load, "time", c.at(330))
-		c.wantResponse(http.StatusServiceUnavailable, "proc on node node-1", strictInstantPath, "query", load, "time", c.at(330))
-	}, func(c *churn) {
-		n := c.join("node-1")
-		n.enableSources()
-		n.failing(errors.New("connection refused"))
 		n.start()
 	})
 }

@@ -70,8 +70,8 @@ func (n *Node) Enabled(source string) period.Set {
 	return n.sources.where(func(names string) bool { return hasSource(names, source) })
 }
 
-// Disabled returns the time in which a source is known to have been off. The time before the first
-// agent that the register has seen is neither enabled nor disabled.
+// Disabled returns the time in which a source is recorded as off. An agent that no aggregator has seen
+// may still have read it then. The time before the first recorded source is neither enabled nor disabled.
 func (n *Node) Disabled(source string) period.Set {
 	return n.sources.where(func(names string) bool { return !hasSource(names, source) })
 }

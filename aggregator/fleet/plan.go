@@ -130,7 +130,7 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 		p.describe(known.inventory.Register, s.period())
 	}
 	if s.node == "" && !s.latest {
-		nodes = f.withUnindexable(known, nodes, &s)
+		nodes = f.addLackingSamples(known, nodes, &s)
 	}
 	p.absent = indexed && len(nodes)+len(probes)+len(p.unnamed) == 0
 	p.targets, err = s.targets(ctx, nodes)

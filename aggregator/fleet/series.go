@@ -174,11 +174,14 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	}
 	// Sampled time that was not served is already reported as missing or lost.
 	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
-	reply.Enabled = make(map[labelled.Source]period.Set, len(o.sent.Sources))
+	input := reply.Report
+	// The node was also running while it had only series, so the lack of a source counts then too.
+	input.Sampled = input.Sampled.Union(from.sources.Unsampled(input.Period))
+	input.Enabled = make(map[labelled.Source]period.Set, len(o.sent.Sources))
 	for _, source := range o.sent.Sources {
-		reply.Enabled[source] = from.sources.Enabled(string(source))
+		input.Enabled[source] = from.sources.Enabled(string(source))
 	}
-	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
+	c.Uncollected = append(c.Uncollected, input.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
 	if !o.where.Match(model.NodeLabel, from.node) {
 		return
 	}
@@ -217,20 +220,22 @@ func (o *seriesOperation) addOrigins(hashes []uint64) {
 const whyUnserved = "the node had no samples, and no agent that responded has its series; the source was off, or they were lost or exceeded --max-series-disk"
 
 // reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
-// returns the rest of that time. Only an optional operation omits the time in which the register records a
-// source as off, because an unseen agent may have read it.
+// returns the rest of that time. It includes the sources that the register records as off, because an unseen
+// agent may have read them. An optional operation omits those: otherwise, a node that leaves without a copy
+// could stop the autoscalers that read approximated series.
 func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
 	unsampled := from.sources.Unsampled(o.Period())
 	if len(unsampled) == 0 {
 		return nil
 	}
 	has := from.sources.Has(copies.Series, from.agents())
+	unserved := unsampled.Subtract(has)
 	for _, source := range o.Sources {
-		unserved := unsampled.Subtract(has)
+		absent := unserved
 		if o.Optional {
-			unserved = unserved.Subtract(from.sources.Disabled(string(source)))
+			absent = unserved.Subtract(from.sources.Disabled(string(source)))
 		}
-		for _, p := range unserved {
+		for _, p := range absent {
 			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})
 		}
 	}

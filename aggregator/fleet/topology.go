@@ -138,9 +138,7 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 			continue
 		}
 		n := known.sources(o.node)
-		if len(n.Unsampled(s.period())) > 0 { // No list has the namespaces of series.
-			nodes = append(nodes, o.node)
-		} else if !s.byNamespace() {
+		if !s.byNamespace() {
 			if len(n.Needed(s.period())) > 0 {
 				nodes = append(nodes, o.node)
 			}
@@ -169,10 +167,10 @@ func (p topology) probes(others []indexGap, s *selection) (targets []Target) {
 	return targets
 }
 
-// unindexable returns the nodes whose samples of a period were not kept, or have expired before those of other
-// nodes. For a query of series, it includes those that had series but no samples.
+// lackingSamples returns the nodes whose samples of a period were not kept, or have expired before those of
+// other nodes. For a query of series, it includes those that had series but no samples.
 // Each value is the start of the earliest such time, in Unix seconds.
-func (p topology) unindexable(during period.Period) map[string]int64 {
+func (p topology) lackingSamples(during period.Period) map[string]int64 {
 	nodes := map[string]int64{}
 	add := func(node string, periods period.Set) {
 		if len(periods) > 0 {
@@ -191,7 +189,7 @@ func (p topology) unindexable(during period.Period) map[string]int64 {
 	}
 	if p.inventory != nil && slices.Contains(p.kinds, copies.Series) {
 		for _, n := range p.inventory.Register.Nodes() {
-			if len(n.Unsampled) > 0 {
+			if len(n.Unsampled.Within(during)) > 0 {
 				node := p.sources(n.Name)
 				add(n.Name, node.Unsampled(during))
 			}
@@ -200,10 +198,10 @@ func (p topology) unindexable(during period.Period) map[string]int64 {
 	return nodes
 }
 
-// withUnindexable returns nodes and those of [topology.unindexable] for the selection. The pod index
+// addLackingSamples returns nodes and those of [topology.lackingSamples] for the selection. The pod index
 // does not cover their time, so only the placements can rule such a node out.
-func (f *Fleet) withUnindexable(known topology, nodes []string, s *selection) []string {
-	candidates := known.unindexable(s.period())
+func (f *Fleet) addLackingSamples(known topology, nodes []string, s *selection) []string {
+	candidates := known.lackingSamples(s.period())
 	for i := 0; i < len(nodes) && len(candidates) > 0; i++ {
 		delete(candidates, nodes[i])
 	}

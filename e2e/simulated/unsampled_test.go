@@ -89,3 +89,30 @@ func TestNamespaceFindsSeriesOfAPodWithoutSamples(t *testing.T) {
 		c.wantValue(`count(container_cpu_cfs_periods_total{namespace=~"sho.+"})`, 690, "1")
 	})
 }
+
+func TestDisabledSourceIsReportedBeforeTheFirstSample(t *testing.T) {
+	t.Parallel()
+	withFailingKubelet(t, []labelled.Source{labelled.Proc}, func(c *churn, n *node) {
+		const periods = `count(container_cpu_cfs_periods_total)`
+		c.advance(900)
+		n.failing(nil)
+		c.advance(1100)
+		c.wantValue(`sum(node_load1)`, 500, "2")
+		c.wantResponse(http.StatusServiceUnavailable, "turn on the component kubelet-metrics", strictInstantPath, "query", periods, "time", c.at(500))
+	})
+}
+
+// The node leaves without a copy. It has lost no series of cadvisor, which was off.
+func TestLostSeriesDoNotFailTheApproximationOfAnotherSource(t *testing.T) {
+	t.Parallel()
+	withFailingKubelet(t, []labelled.Source{labelled.Proc}, func(c *churn, n *node) {
+		c.advance(400)
+		n.failing(nil)
+		c.advance(600)
+		c.join("node-2").start()
+		c.destroy(n.name)
+		c.advance(900)
+		c.wantResponse(http.StatusServiceUnavailable, "proc on node node-1", strictInstantPath, "query", `sum(node_load1)`, "time", c.at(420))
+		c.wantValue(`sum(container_memory_cache)`, 420, "")
+	})
+}

@@ -198,12 +198,24 @@ func checkEquality(ourResponse, theirResponse []byte) error {
 	}
 	sort.Sort(ours)
 	sort.Sort(theirs)
-	samePoint := func(a, b model.SamplePair) bool {
-		return a.Timestamp == b.Timestamp && math.Abs(float64(a.Value-b.Value)) <= roundingTolerance*math.Abs(float64(b.Value))
-	}
 	for i, series := range ours {
-		if !series.Metric.Equal(theirs[i].Metric) || !slices.EqualFunc(series.Values, theirs[i].Values, samePoint) {
-			return fmt.Errorf("got %.300s, and from Prometheus %.300s", series, theirs[i])
+		if err := checkSeries(series, theirs[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkSeries returns an error that describes the first difference between two series, if there is one.
+func checkSeries(ours, theirs *model.SampleStream) error {
+	if !ours.Metric.Equal(theirs.Metric) || len(ours.Values) != len(theirs.Values) {
+		return fmt.Errorf("got %s with %d points, and from Prometheus %s with %d", ours.Metric, len(ours.Values), theirs.Metric, len(theirs.Values))
+	}
+	for i, got := range ours.Values {
+		want := theirs.Values[i]
+		near := math.Abs(float64(got.Value-want.Value)) <= roundingTolerance*math.Abs(float64(want.Value))
+		if got.Timestamp != want.Timestamp || !near {
+			return fmt.Errorf("%s has the point %s, and in Prometheus %s", ours.Metric, got, want)
 		}
 	}
 	return nil

@@ -174,14 +174,17 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	}
 	// Sampled time that was not served is already reported as missing or lost.
 	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
-	input := reply.Report
-	// The node was also running while it had only series, so the lack of a source counts then too.
-	input.Sampled = input.Sampled.Union(from.sources.Unsampled(input.Period))
-	input.Enabled = make(map[labelled.Source]period.Set, len(o.sent.Sources))
+	reply.Enabled = make(map[labelled.Source]period.Set, len(o.sent.Sources))
 	for _, source := range o.sent.Sources {
-		input.Enabled[source] = from.sources.Enabled(string(source))
+		reply.Enabled[source] = from.sources.Enabled(string(source))
 	}
-	c.Uncollected = append(c.Uncollected, input.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
+	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
+	if len(unsampled) > 0 && !o.sent.Optional {
+		for _, source := range o.sent.Sources {
+			off := unsampled.Intersect(from.sources.Disabled(string(source)))
+			c.Uncollected = append(c.Uncollected, reply.Off(source, from.node, off)...)
+		}
+	}
 	if !o.where.Match(model.NodeLabel, from.node) {
 		return
 	}
@@ -217,12 +220,14 @@ func (o *seriesOperation) addOrigins(hashes []uint64) {
 }
 
 // whyUnserved is the reason for the time that [reportUnsampled] reports.
-const whyUnserved = "the node had no samples, and no agent that responded has its series; the source was off, or they were lost or exceeded --max-series-disk"
+const whyUnserved = "the node had no samples, and no agent that responded has its series; the source was off, or the series were lost or exceeded --max-series-disk"
 
 // reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
-// returns the rest of that time. It includes the sources that the register records as off, because an unseen
-// agent may have read them. An optional operation omits those: otherwise, a node that leaves without a copy
-// could stop the autoscalers that read approximated series.
+// returns the rest of that time.
+//
+// Each source is reported, because an agent that the register lacks may have read it. An optional operation
+// reports only those that are known to have been on. Otherwise, a node that leaves without a copy could stop
+// the autoscalers that read approximated series.
 func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
 	unsampled := from.sources.Unsampled(o.Period())
 	if len(unsampled) == 0 {
@@ -233,7 +238,7 @@ func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (
 	for _, source := range o.Sources {
 		absent := unserved
 		if o.Optional {
-			absent = unserved.Subtract(from.sources.Disabled(string(source)))
+			absent = unserved.Intersect(from.sources.Enabled(string(source)))
 		}
 		for _, p := range absent {
 			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})

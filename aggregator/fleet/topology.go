@@ -138,7 +138,10 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 			continue
 		}
 		n := known.sources(o.node)
-		if !s.byNamespace() {
+		// No list has the namespaces of series, and the placements lack a container that outlives its Pod.
+		if len(n.Unsampled(s.period())) > 0 {
+			nodes = append(nodes, o.node)
+		} else if !s.byNamespace() {
 			if len(n.Needed(s.period())) > 0 {
 				nodes = append(nodes, o.node)
 			}

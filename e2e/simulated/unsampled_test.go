@@ -116,3 +116,39 @@ func TestLostSeriesDoNotFailTheApproximationOfAnotherSource(t *testing.T) {
 		c.wantValue(`sum(container_memory_cache)`, 420, "")
 	})
 }
+
+// A reading's period begins with its interval, so the first one of cadvisor begins 46 s before the agent.
+func TestTimeBeforeANewAgentIsNotReported(t *testing.T) {
+	t.Parallel()
+	withSources(t, "", func(c *churn) {
+		c.advance(466)
+		n := c.join("node-4")
+		n.enableSources()
+		n.start()
+		c.advance(700)
+		c.wantValue(`count(node_load1)`, 464, "3")
+		c.wantValue(`count(node_load1)`, 510, "4")
+	})
+}
+
+// The container runs without a Pod and without samples, so neither the placements nor a copy lists its namespace.
+func TestNamespaceFindsSeriesOfADepartedNodeWithoutSamples(t *testing.T) {
+	t.Parallel()
+	withSources(t, "", func(c *churn) {
+		n := c.join("node-4")
+		n.enableSources()
+		n.failing(errors.New("connection refused"))
+		n.start()
+		containers := c.run(n, "batch/job/job", "app")
+		c.advance(500)
+		c.forget("batch/job")
+		c.advance(1300)
+		containers[0].end()
+		n.failing(nil)
+		c.advance(1500)
+		c.terminate(n.name)
+		c.remove(n.name)
+		c.advance(1700)
+		c.wantValue(`count(container_cpu_cfs_periods_total{namespace="batch"})`, 1200, "1")
+	})
+}

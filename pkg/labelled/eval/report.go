@@ -245,6 +245,15 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 	return all
 }
 
+// Off returns the parts of off in which the node has not read a source. off is time without samples, which
+// [Report.Uncollected] ignores, and in which the source is recorded as disabled.
+func (r *Report) Off(source labelled.Source, node string, off period.Set) (all []coverage.Absence) {
+	for _, p := range off.Subtract(r.collection(source).Enabled) {
+		all = append(all, coverage.Absence{Source: string(source), Node: node, From: p.From, To: p.To, Why: "the source was off; " + remedy(source)})
+	}
+	return all
+}
+
 // whyDropped is the rest of a sentence about a metric in [labelled.Collection.Dropped].
 const whyDropped = " could not be read, or exceeded the agent's budget; see the agent's log and --max-series"
 

@@ -225,9 +225,9 @@ const whyUnserved = "the node had no samples, and no agent that responded has it
 // reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
 // returns the rest of that time.
 //
-// Each source is reported, because an agent that the register lacks may have read it. An optional operation
-// reports only those that are known to have been on. Otherwise, a node that leaves without a copy could stop
-// the autoscalers that read approximated series.
+// A source that the register records as off is reported too, because an unseen agent may have read it. An
+// optional operation omits it: otherwise, a node that leaves without a copy could stop the autoscalers that
+// read approximated series.
 func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
 	unsampled := from.sources.Unsampled(o.Period())
 	if len(unsampled) == 0 {
@@ -238,7 +238,7 @@ func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (
 	for _, source := range o.Sources {
 		absent := unserved
 		if o.Optional {
-			absent = unserved.Intersect(from.sources.Enabled(string(source)))
+			absent = unserved.Subtract(from.sources.Disabled(string(source)))
 		}
 		for _, p := range absent {
 			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})

@@ -120,14 +120,23 @@ func TestLostSeriesDoNotFailTheApproximationOfAnotherSource(t *testing.T) {
 // A reading's period begins with its interval, so the first one of cadvisor begins 46 s before the agent.
 func TestTimeBeforeANewAgentIsNotReported(t *testing.T) {
 	t.Parallel()
-	withSources(t, "", func(c *churn) {
+	withChurn(t, 0, 1, func(c *churn) {
 		c.advance(466)
-		n := c.join("node-4")
+		n := c.join("node-2")
 		n.enableSources()
 		n.start()
 		c.advance(700)
-		c.wantValue(`count(node_load1)`, 464, "3")
-		c.wantValue(`count(node_load1)`, 510, "4")
+		c.wantValue(`count(node_load1)`, 464, "1")
+		c.wantValue(`count(node_load1)`, 510, "2")
+
+		c.destroy(n.name)
+		c.advance(900)
+		c.wantValue(`count(node_load1)`, 464, "1")
+	}, func(c *churn) {
+		c.flags = []string{"--copies=0"}
+		n := c.join("node-1")
+		n.enableSources()
+		n.start()
 	})
 }
 

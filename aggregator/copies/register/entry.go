@@ -129,12 +129,20 @@ func equivalent(a, b *entry, horizon int64) bool {
 		a.sources.equalSince(b.sources, horizon) && a.machines.equalSince(b.machines, horizon) && a.listed.equalSince(b.listed, horizon)
 }
 
+// readingLead is how long before an agent's start the period of its first reading may begin, in seconds. That
+// period is aligned with the source's interval. With a longer interval, too much may be reported as lost.
+const readingLead = 60
+
 // unsampled returns the value of [Node.Unsampled].
 func (e *entry) unsampled() period.Set {
 	if len(e.series) == 0 {
 		return nil
 	}
-	return e.series.Subtract(e.periods())
+	unsampled := e.series.Subtract(e.periods())
+	if len(e.sources) > 0 && e.series[0].From >= e.sources[0].from-readingLead { // No earlier agent has left series.
+		return unsampled.Within(period.Period{From: e.sources[0].from, To: Forever})
+	}
+	return unsampled
 }
 
 // bounded fills the oldest gaps of s until it has at most maxPeriods. That can only report too much

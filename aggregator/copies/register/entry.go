@@ -139,7 +139,8 @@ func (e *entry) unsampled() period.Set {
 		return nil
 	}
 	unsampled := e.series.Subtract(e.periods())
-	if len(e.sources) > 0 && e.series[0].From >= e.sources[0].from-readingLead { // No earlier agent has left series.
+	// Omit the lead of the first recorded agent, unless older time shows that another agent preceded it.
+	if len(e.sources) > 0 && unsampled.Bounds().From >= e.sources[0].from-readingLead {
 		return unsampled.Within(period.Period{From: e.sources[0].from, To: Forever})
 	}
 	return unsampled

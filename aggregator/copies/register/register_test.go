@@ -304,3 +304,26 @@ func TestMergeIsAUnion(t *testing.T) {
 		}
 	}
 }
+
+// An entry that differs from its stored form would be written again and again.
+func TestStoredSeriesAreEquivalent(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	n := func() int64 { return random.Int64N(4 * readingLead) }
+	for range 2000 {
+		e := entry{
+			sampled: set(n(), n(), 300, 301), presumed: set(n(), n()), series: set(n(), n(), n(), n()),
+			sources: timeline{{epoch + n(), "proc"}},
+		}.trimmed(0)
+		content, err := encode(&state{entries: map[string]entry{"n": e}}, 1<<20)
+		if err != nil {
+			t.Fatal(err)
+		}
+		decoded, err := decode(content)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if stored := decoded.entries["n"].trimmed(0); !equivalent(&e, &stored, 0) {
+			t.Fatalf("%+v is stored as %+v", e, stored)
+		}
+	}
+}

@@ -50,6 +50,7 @@ type Node struct {
 	// Listed is the time in which Kubernetes is known to have had a Node of this name.
 	Listed period.Set
 	// Unsampled is the time outside Periods for which the node has labelled series, as when its kubelet hung.
+	// It may omit the minute before the first recorded agent.
 	Unsampled period.Set
 	// Skewed is the time whose data is missing or misplaced because the node's clock was wrong. Ahead is the
 	// last offset of that clock.

@@ -245,8 +245,9 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 	return all
 }
 
-// Off returns the parts of off in which the node has not read a source. off is time without samples, which
-// [Report.Uncollected] ignores, and in which the source is recorded as disabled.
+// Off returns an absence for each part of off in which the node has not read the source. off is time without
+// samples in which the register records the source as disabled. [Report.Uncollected] reports a disabled source
+// only for time with samples.
 func (r *Report) Off(source labelled.Source, node string, off period.Set) (all []coverage.Absence) {
 	for _, p := range off.Subtract(r.collection(source).Enabled) {
 		all = append(all, coverage.Absence{Source: string(source), Node: node, From: p.From, To: p.To, Why: "the source was off; " + remedy(source)})

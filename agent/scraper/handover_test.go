@@ -20,8 +20,8 @@ func TestInheritedSeriesEndUnlessATargetContinuesThem(t *testing.T) {
 		h.Open[0].Series = append(h.Open[0].Series, labels.FromStrings("__name__", "b", "job", "web", "namespace", "shop"))
 		gone := labels.FromStrings("__name__", "a", "job", "gone", "namespace", "shop")
 		h.Open = append(h.Open, targets.OpenSeries{ID: "gone", Labels: labels.FromStrings("job", "gone"), Series: []labels.Labels{gone}})
-		n.Inherit(h)
-		n.want(n.scrape(), map[string]string{`a{job="web"}`: "1", `b{job="web"}`: "stale", `a{job="gone"}`: "stale"})
+		got := n.after(func() { n.Inherit(h) })
+		n.want(got, map[string]string{`a{job="web"}`: "1", `b{job="web"}`: "stale", `a{job="gone"}`: "stale"})
 	})
 }
 

@@ -29,8 +29,7 @@ func TestStaleMarkers(t *testing.T) {
 		n.want(n.scrape(), map[string]string{`a{job="web"}`: "6", `up{job="web"}`: "1"})
 
 		n.list.Targets = nil
-		n.update()
-		n.want(n.wait(), map[string]string{`a{job="web"}`: "stale", `up{job="web"}`: "stale", `scrape_duration_seconds{job="web"}`: "stale"})
+		n.want(n.scrape(), map[string]string{`a{job="web"}`: "stale", `up{job="web"}`: "stale", `scrape_duration_seconds{job="web"}`: "stale"})
 		if n.budget.node != (usage{}) {
 			t.Errorf("the budget still has %+v", n.budget.node)
 		}

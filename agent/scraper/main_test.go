@@ -180,16 +180,19 @@ func (n *node) update() {
 
 // scrape sends an update, and waits until each target has been scraped at least once. It returns the last value of each
 // series that was stored meanwhile, without the label job. A stale marker is "stale".
-func (n *node) scrape() map[string]string {
-	n.update()
-	return n.wait()
-}
+func (n *node) scrape() map[string]string { return n.after(n.update) }
 
 // wait is like scrape, without the update.
-func (n *node) wait() map[string]string {
+func (n *node) wait() map[string]string { return n.after(func() {}) }
+
+// after is like scrape, with another action than the update. The result includes the stale markers that the action
+// causes, which may be stored before it returns.
+func (n *node) after(action func()) map[string]string {
+	synctest.Wait()
 	n.mu.Lock()
 	n.samples = nil
 	n.mu.Unlock()
+	action()
 	time.Sleep(interval + 12*time.Second)
 	synctest.Wait()
 	n.mu.Lock()

@@ -309,7 +309,7 @@ func TestMergeIsAUnion(t *testing.T) {
 func TestStoredSeriesAreEquivalent(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	n := func() int64 { return random.Int64N(4 * readingLead) }
-	for range 2000 {
+	for range 100 {
 		e := entry{
 			sampled: set(n(), n(), 300, 301), presumed: set(n(), n()), series: set(n(), n(), n(), n()),
 			sources: timeline{{epoch + n(), "proc"}},

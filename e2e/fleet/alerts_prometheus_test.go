@@ -38,7 +38,6 @@ func TestAlertsAgreeWithPrometheus(t *testing.T) {
 	if promtool == "" {
 		testenv.Missing(t, "set ROLLCALL_PROMTOOL to the path of Prometheus 3's promtool")
 	}
-	t.Parallel()
 	r := startFleet(t, 72, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots}, func(f *Fleet) {
 		rules := &f.aggregators[0].cfg.Alerts
 		rules.On, rules.Rules.Builtin = true, true

@@ -41,6 +41,9 @@ type running struct {
 // startFleet starts a fleet on the network 127.third.0.0/16 and stops it when the test ends.
 // Timeouts and failure detection are so slow that a busy machine does not trigger them. A test
 // of either sets its own in prepare.
+//
+// A test with [Config.Story] must not be parallel. That fleet evaluates its history at the start, and several
+// at once exceed [readyWithin] under the race detector.
 func startFleet(t *testing.T, third int, cfg Config, prepare ...func(*Fleet)) *running {
 	t.Helper()
 	cfg.Network = netip.MustParsePrefix(fmt.Sprintf("127.%d.0.0/16", third))

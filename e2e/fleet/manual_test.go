@@ -26,7 +26,6 @@ func TestManual(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	t.Parallel()
 	bin := t.TempDir()
 	if err := child.Build(t.Context(), filepath.Join(bin, "kubectl-rollcall"), "../../aggregator/kubectl-rollcall"); err != nil {
 		t.Fatal(err)

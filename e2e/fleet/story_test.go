@@ -20,7 +20,6 @@ func TestStory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes a day of history, and waits for slots of 15 s")
 	}
-	t.Parallel()
 	first := make(chan error, 1)
 	r := startFleet(t, 71, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots}, func(f *Fleet) {
 		go func() { first <- firstResponse(t.Context(), f.aggregators[0].url()+"/api/v1/problem?partial=deny") }()

@@ -99,7 +99,7 @@ func (f *Fleet) newNode(i int) (*node, error) {
 		Identity: files,
 		Roster: roster.Config{
 			Bind: addr, Port: gossipPort, Join: f.seeds(), Label: f.label, KeyFile: f.keyFile,
-			Timing: roster.LocalTiming(), Wrap: n.host.Gossip,
+			Timing: f.timing(), Wrap: n.host.Gossip,
 		},
 		WrapListener: n.host.Wrap,
 	}

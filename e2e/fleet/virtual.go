@@ -16,16 +16,12 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
-	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 )
 
 const (
 	// virtualReadyWithin is how long the first complete answer may take: an
 	// aggregator opens 200 connections a second.
 	virtualReadyWithin = 2 * time.Minute
-	// largeFrom is from how many virtual nodes on gossip has the timing of a
-	// large cluster; below, news comes faster.
-	largeFrom = 1000
 	// outside is how many aggregators may run as processes of their own.
 	outside = 4
 	// otherFiles is how many files a fleet has open besides sockets of agents.
@@ -93,14 +89,6 @@ func collectRarely() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(200)
 	}
-}
-
-// timing is that of gossip.
-func (f *Fleet) timing() roster.Timing {
-	if f.cfg.VirtualNodes >= largeFrom {
-		return roster.DefaultTiming()
-	}
-	return roster.LocalTiming()
 }
 
 // prepareVirtual makes the virtual nodes, the list of them, and what aggregators

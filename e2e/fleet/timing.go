@@ -6,7 +6,7 @@ import "github.com/rollcall-metrics/rollcall/pkg/member/roster"
 const minLargeFleet = 1000
 
 // timing returns the gossip timing of the fleet's members. A small fleet uses shorter intervals
-// than production, but the story keeps the production probes.
+// than production. The story keeps production's probe interval and timeout.
 func (f *Fleet) timing() roster.Timing {
 	production := roster.DefaultTiming()
 	if f.cfg.VirtualNodes >= minLargeFleet {
@@ -14,7 +14,8 @@ func (f *Fleet) timing() roster.Timing {
 	}
 	timing := roster.LocalTiming()
 	if f.cfg.Story {
-		// At startup, loading a day of history keeps the process busy, and short probes of healthy members would time out.
+		// At startup, the process is busy loading a day of history. With the local timing, probes of
+		// healthy members would time out.
 		timing.ProbeInterval = production.ProbeInterval
 		timing.ProbeTimeout = production.ProbeTimeout
 	}

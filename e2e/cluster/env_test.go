@@ -118,3 +118,14 @@ func (e *env) believed(nodes ...*cluster.Node) {
 		e.Fatal(err)
 	}
 }
+
+// avoiding calls do while no pods are scheduled on some nodes, except those of DaemonSets.
+func (e *env) avoiding(nodes []*cluster.Node, do func()) {
+	for _, n := range nodes {
+		e.kubectl(nil, "cordon", n.Name)
+	}
+	do()
+	for _, n := range nodes {
+		e.kubectl(nil, "uncordon", n.Name)
+	}
+}

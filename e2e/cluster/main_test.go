@@ -53,8 +53,8 @@ func images() (all build.Choice) {
 	measures := selected("TestWholeStack") && os.Getenv(stackVariable) != ""
 	all.MetricsServer = measures || anySelected("TestMetricsAPI", "TestRecipes", "TestWithoutAgents")
 	all.Clients = measures || anySelected("TestAlerts", "TestSilences", "TestChart", "TestHelm", "TestRecipes", "TestSmallRecipe", "TestThroughAPIServer", "TestWithoutAgents")
-	upgrades := anySelected("TestHelm", "TestLongRetention", "TestPastStays", "TestRollcall", "TestScrape")
-	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSilences", "TestSmallRecipe", "TestSmoke", "TestSources", "TestStates", "TestThroughAPIServer") {
+	upgrades := anySelected("TestHelm", "TestIncident", "TestLongRetention", "TestRollcall")
+	if upgrades || all.MetricsServer || anySelected("TestAggregatorsReturn", "TestAlerts", "TestSilences", "TestSmallRecipe", "TestSmoke", "TestThroughAPIServer") {
 		all.Tags = append(all.Tags, oldTag)
 	}
 	if upgrades {

@@ -11,9 +11,9 @@ import (
 
 // rollOut creates a Deployment without pods, and changes its template.
 func (f *fleet) rollOut() {
-	f.kubectl(nil, "create", "deployment", "--namespace", "shop", "web", "--replicas=0", "--image=rollcall.test/workload:1")
-	f.kubectl(nil, "rollout", "status", "--namespace", "shop", "deployment/web", "--timeout=2m")
-	f.kubectl(nil, "set", "image", "--namespace", "shop", "deployment/web", "*=rollcall.test/workload:2")
+	f.kubectl(nil, "create", "deployment", "--namespace", "shop", "idle", "--replicas=0", "--image=rollcall.test/workload:1")
+	f.kubectl(nil, "rollout", "status", "--namespace", "shop", "deployment/idle", "--timeout=2m")
+	f.kubectl(nil, "set", "image", "--namespace", "shop", "deployment/idle", "*=rollcall.test/workload:2")
 }
 
 func (p *past) scaleAggregators(replicas int) {
@@ -24,10 +24,26 @@ func (p *past) scaleAggregators(replicas int) {
 	p.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=5m")
 }
 
-// recordObjects records the events, states and labelled series from the end of the period until now.
-func (p *past) recordObjects() {
-	end := time.Now().Add(time.Second)
-	period := fmt.Sprintf("start=%d&end=%d", p.end.Unix(), end.Unix())
+// awaitExpected waits until both aggregators expect a number of nodes.
+func (p *past) awaitExpected(nodes int) {
+	p.eventually(fmt.Sprintf("%d nodes are expected", nodes), func(ctx context.Context) error {
+		return p.onBoth(ctx, func(get getter) error {
+			var a answer
+			if err := get("/api/v1/node?latest=true", &a); err != nil {
+				return err
+			}
+			if a.Coverage.Expected != nodes {
+				return fmt.Errorf("coverage %+v", a.Coverage)
+			}
+			return nil
+		})
+	})
+}
+
+// recordObjects records the events, states and labelled series of a period that includes a rollout and the
+// deletion of a node.
+func (p *past) recordObjects(start, end time.Time) {
+	period := fmt.Sprintf("start=%d&end=%d", start.Unix(), end.Unix())
 	events := "/api/v1/event?partial=deny&type=rollout,node_lost,node_deleted&" + period
 	paths := []string{events}
 	for _, query := range []string{"kube_node_info", "kube_deployment_metadata_generation", `kube_pod_info{namespace="shop"}`, "node_load1", "machine_cpu_cores"} {

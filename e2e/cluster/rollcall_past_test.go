@@ -9,62 +9,13 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
-
-// TestPastStays checks that the result for a period in the past does not change while nodes,
-// agents, volumes and aggregators are replaced.
-func TestPastStays(t *testing.T) {
-	c := startCluster(t, cluster.Config{Nodes: 4, Images: build.Choice{Tags: []string{oldTag, newTag}}}, rollcall, "shop")
-	p := &past{fleet: &fleet{env: &env{T: t, c: c}}}
-	p.kubectl([]byte(p.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
-	p.apply(cluster.Manifests{Tag: oldTag})
-	p.service = p.address()
-	p.record()
-	p.same("before")
-
-	p.rollOut()
-	dead := p.spare()
-	p.powerOff(dead)
-	p.same("after a node was powered off")
-
-	p.kubectl(nil, "delete", "node", dead.Name)
-	p.eventually("the node is no longer expected", func(ctx context.Context) error {
-		return p.onBoth(ctx, func(get getter) error {
-			var a answer
-			if err := get("/api/v1/node?latest=true", &a); err != nil {
-				return err
-			}
-			if a.Coverage.Expected != len(c.Nodes)-1 {
-				return fmt.Errorf("coverage %+v", a.Coverage)
-			}
-			return nil
-		})
-	})
-	p.recordObjects()
-	p.same("after the node was deleted")
-
-	p.scaleAggregators(0)
-	p.scaleAggregators(2)
-	p.same("after both aggregators were scaled to 0 and back")
-
-	p.delete(p.agent(p.client))
-	p.same("after another agent's pod was deleted")
-
-	p.updateFullNode()
-	p.same("after an update that switched to hostPath")
-
-	p.kubectl(nil, "delete", "pods", "--namespace", rollcall, "--selector", aggregators)
-	p.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=5m")
-	p.same("after both aggregators were replaced")
-}
 
 // A past is a period, with the results that all later queries must return for it.
 type past struct {
@@ -202,8 +153,8 @@ func (p *past) samePoints(when string, get getter) error {
 	return nil
 }
 
-// powerOff ends a node without warning, and records its samples up to the slot before.
-func (p *past) powerOff(n *cluster.Node) {
+// recordLastSlots records the samples of a node up to the slot before the current one.
+func (p *past) recordLastSlots(n *cluster.Node) {
 	before := time.Now().Add(-slot).Truncate(slot).Unix()
 	p.eventually("the last slots of "+n.Name, func(ctx context.Context) error {
 		points, err := p.history(ctx, n, p.start)
@@ -216,9 +167,10 @@ func (p *past) powerOff(n *cluster.Node) {
 		p.points[n.Name] = slices.DeleteFunc(points, func(s point) bool { return s.Timestamp > before })
 		return nil
 	})
-	if err := n.PowerOff(); err != nil {
-		p.Fatal(err)
-	}
+}
+
+// checkLastSlots checks the samples of recordLastSlots after the node has lost power.
+func (p *past) checkLastSlots(n *cluster.Node) {
 	// The page's period ends now, so the node is missing. Its last minute is there all the same.
 	p.eventually("the last minute of "+n.Name, func(ctx context.Context) error {
 		return p.onBoth(ctx, func(get getter) error {
@@ -244,9 +196,8 @@ spec:
   - {name: idle, image: rollcall.test/workload:test, imagePullPolicy: Never, args: [pause], resources: {requests: {memory: %s}}}
 `
 
-// updateFullNode fills a node with a user's pod, and then changes the images and the volume. The
-// pod must not be evicted.
-func (p *past) updateFullNode() {
+// fillNode gives all free memory of a node without an aggregator to a user's pod.
+func (p *past) fillNode() {
 	var nodes corev1.NodeList
 	var pods corev1.PodList
 	p.decode(&nodes, "get", "nodes")
@@ -272,7 +223,13 @@ func (p *past) updateFullNode() {
 	p.kubectl(fmt.Appendf(nil, filler, "surplus", full.Name, "1Mi"), "apply", "-f", "-")
 	p.kubectl(nil, "wait", "--namespace", "shop", `--for=jsonpath={.status.conditions[0].reason}=Unschedulable`, "pod/surplus", "--timeout=2m")
 	p.kubectl(nil, "delete", "--namespace", "shop", "pod/surplus")
+}
 
+// update applies manifests that change the agents' images and volume. It must lose no sample, and must not
+// evict the pod of fillNode.
+func (p *past) update(m cluster.Manifests) {
+	var nodes corev1.NodeList
+	p.decode(&nodes, "get", "nodes")
 	last := map[string]point{}
 	for _, n := range nodes.Items {
 		points := p.wholeHistory(n.Name)
@@ -280,7 +237,7 @@ func (p *past) updateFullNode() {
 		last[n.Name] = points[len(points)-1]
 		p.points[n.Name] = withoutCurrentSlot(points)
 	}
-	p.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})
+	p.apply(m)
 	pod, err := p.c.Client.CoreV1().Pods("shop").Get(p.Context(), "filler", metav1.GetOptions{})
 	if err != nil {
 		p.Fatalf("the update evicted the user's pod: %v", err)
@@ -297,7 +254,7 @@ func (p *past) updateFullNode() {
 			if !a.Coverage.Complete {
 				return fmt.Errorf("coverage %+v", a.Coverage)
 			}
-			p.Logf("slots of %s without a sample: %v", full.Name, gaps(a.node(full.Name)))
+			p.Logf("slots of %s without a sample: %v", pod.Spec.NodeName, gaps(a.node(pod.Spec.NodeName)))
 			return nil
 		})
 	})

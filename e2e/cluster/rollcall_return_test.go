@@ -63,17 +63,6 @@ func TestAggregatorsReturn(t *testing.T) {
 	}
 }
 
-// avoiding calls do while no pods are scheduled on some nodes.
-func (u *usage) avoiding(nodes []*cluster.Node, do func()) {
-	for _, n := range nodes {
-		u.kubectl(nil, "cordon", n.Name)
-	}
-	do()
-	for _, n := range nodes {
-		u.kubectl(nil, "uncordon", n.Name)
-	}
-}
-
 // scaledToZero stops all aggregators, and checks the responses of the next ones from their start.
 func (u *usage) scaledToZero() {
 	l := u.list()

@@ -32,7 +32,7 @@ func (s *scraping) startPrometheus(file string) {
 		s.Fatal(err)
 	}
 	// By default, new targets wait 5 s, which would add to the skew.
-	s.prometheus = promtest.Run(s.T, "127.0.0.1:19090", string(config), "--scrape.discovery-reload-interval=1s").URL
+	s.prometheus = promtest.Run(s.T, scrapePrometheus, string(config), "--scrape.discovery-reload-interval=1s").URL
 }
 
 // operatorJob returns the job that the Prometheus operator generates for an endpoint, with its default role endpoints.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
 // maxMissed is how many scrapes of a target the update of an agent may cost.
@@ -89,12 +92,18 @@ func (s *scraping) afterOutage(start, end time.Time) leeway {
 	return leeway{skew: skew, missed: missed, mayWarn: true}
 }
 
+// awaitAllScrapes waits until the period in which afterOutage counts lacks no scrape of an earlier outage.
+func (s *scraping) awaitAllScrapes() {
+	const period = rateWindow + monitorInterval
+	s.awaitSeries(fmt.Sprintf("min(count_over_time(up{%s}[%v])) >= %d", scrapedJobs, period, period/monitorInterval))
+}
+
 // checkLossReported checks that a period in which a node lost power has a warning about the node's last scrapes.
-func (s *scraping) checkLossReported(start, end time.Time) {
+func (s *scraping) checkLossReported(n *cluster.Node, start, end time.Time) {
 	_, warnings := s.samples("up{"+scrapedJobs+"}", start.Add(-queryStep), end)
 	all := strings.Join(warnings, "\n")
-	if !strings.Contains(all, s.c.Nodes[1].Name) || !strings.Contains(all, "its last scrapes") {
-		s.Errorf("got the warnings %q, want one about the last scrapes of %s", warnings, s.c.Nodes[1].Name)
+	if !strings.Contains(all, n.Name) || !strings.Contains(all, "its last scrapes") {
+		s.Errorf("got the warnings %q, want one about the last scrapes of %s", warnings, n.Name)
 	}
 }
 
@@ -110,6 +119,17 @@ const recordedSeries = `{__name__=~"up|shop_.+|coredns_dns_.+|apiserver_request_
 func (s *scraping) recordSamples(start, end time.Time) recording {
 	samples, warnings := s.samples(recordedSeries, start, end)
 	return recording{start, end, samples, len(warnings) > 0}
+}
+
+// awaitHistory waits until a new aggregator has found the copies with the recorded period, which must be complete.
+func (r recording) awaitHistory(s *scraping) {
+	s.eventually("the recorded period is complete", func(ctx context.Context) error {
+		result, err := queryAt(ctx, s.url, fmt.Sprintf("up{%s}[%.0fs]", scrapedJobs, r.end.Sub(r.start).Seconds()), r.end)
+		if err == nil && len(result.Warnings) > 0 {
+			err = fmt.Errorf("warnings %q", result.Warnings)
+		}
+		return err
+	})
 }
 
 // check checks that Rollcall still returns exactly the recorded samples.

@@ -14,8 +14,8 @@ import (
 const ledgerPool = "podMonitor/bank/ledger/0"
 
 // monitoredPools returns the number of targets in each pool that both servers scrape.
-func monitoredPools() map[string]int {
-	return map[string]int{"serviceMonitor/kube-system/apiserver/0": 1, "serviceMonitor/kube-system/coredns/0": 2, "serviceMonitor/shop/checkout/0": 2}
+func (s *scraping) monitoredPools() map[string]int {
+	return map[string]int{"serviceMonitor/kube-system/apiserver/0": 1, "serviceMonitor/kube-system/coredns/0": s.nodes, "serviceMonitor/shop/checkout/0": s.nodes}
 }
 
 // A targetList is the response of /api/v1/targets.
@@ -93,7 +93,7 @@ func (s *scraping) compareTargets() {
 		slices.Sort(all)
 		return all
 	}
-	for pool := range monitoredPools() {
+	for pool := range s.monitoredPools() {
 		ours, theirs := describe(s.url, pool), describe(s.prometheus, pool)
 		if !slices.Equal(ours, theirs) {
 			s.Errorf("the targets are\n%q\nand in Prometheus\n%q", ours, theirs)

@@ -2,18 +2,14 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
-	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
 const (
@@ -34,90 +30,27 @@ rules: [{level: Metadata, nonResourceURLs: [/metrics]}]
   spec: {containers: [{name: app, args: [export, --prefix=shop, --errors=0.2, --latency=400ms]}]}}}`
 )
 
-// TestScrape lets Rollcall and Prometheus scrape the API server, CoreDNS and an application through the same
-// ServiceMonitors. Queries must agree through a rollout, an update of the agents, and the deletion of a node.
-func TestScrape(t *testing.T) {
-	cfg := cluster.Config{Nodes: 2, AuditPolicy: auditScrapes, Images: build.Choice{Tags: []string{oldTag, newTag}}}
-	s := &scraping{fleet: &fleet{env: &env{T: t, c: startCluster(t, cfg, rollcall, "shop", "bank")}}}
-	s.install()
-	s.step("Secret without a grant", (*scraping).checkSecretRefused)
-	s.grantSecret()
-	s.awaitTargets(s.prometheus, monitoredPools())
-	s.awaitTargets(s.url, monitoredPools())
-	s.began = time.Now()
-	steady := s.began.Add(rateWindow + queryStep).Truncate(queryStep)
-	s.step("wrong port", (*scraping).checkWrongPort)
-	s.step("token", (*scraping).checkToken)
-	s.step("targets", (*scraping).compareTargets)
-
-	time.Sleep(time.Until(steady.Add(monitorInterval)))
-	rollout := s.begin("rollout")
-	s.shop("patch", "daemonset/checkout", "--patch", worseVersion)
-	s.shop("rollout", "status", "daemonset/checkout", "--timeout=2m")
-	s.step("Secret with a grant", (*scraping).checkSecretGranted)
-	s.step("tenants", (*scraping).checkTenants)
-	time.Sleep(time.Until(steady.Add(skew)))
-	s.step("series", func(s *scraping) { s.compareSeries(steady) })
-	s.step("steady load", func(s *scraping) { s.compareQueries(steady, rollout, leeway{}) })
-	time.Sleep(time.Until(rollout.Add(3 * monitorInterval))) // The new pods have rates.
-
-	update := s.begin("update of the agents")
-	beforeUpdate := s.recordSamples(steady, update.Add(-monitorInterval))
-	s.kubectl(nil, "set", "image", "--namespace", rollcall, "daemonset/rollcall-agent", "*="+build.AgentImage(newTag))
-	s.kubectl(nil, "rollout", "status", "--namespace", rollcall, "daemonset/rollcall-agent", "--timeout=5m")
-	s.begin("new agents")
-	s.awaitTargets(s.url, monitoredPools())
-	s.step("Secret after the update", (*scraping).checkSecretGranted)
-	s.step("samples after the update", beforeUpdate.check)
-	// Agents write and copy scraped samples once a slot, so a node that loses power loses those of its last one.
-	time.Sleep(monitorInterval + labelled.ScrapeSlot)
-
-	deletion := s.begin("deletion of a node")
-	beforeDeletion := s.recordSamples(steady, deletion.Add(-labelled.ScrapeSlot-queryStep))
-	if err := s.c.Nodes[1].PowerOff(); err != nil {
-		t.Fatal(err)
-	}
-	s.kubectl(nil, "delete", "node", s.c.Nodes[1].Name)
-	// By then, Prometheus has had no series of the node for longer than the skew.
-	end := deletion.Add(monitorInterval + skew + queryStep)
-	time.Sleep(time.Until(end.Add(queryStep)))
-	s.step("built-in targets", (*scraping).checkBuiltIn)
-	time.Sleep(time.Until(end.Add(skew)))
-
-	s.step("samples after the deletion", beforeDeletion.check)
-	s.step("report of the last scrapes", func(s *scraping) { s.checkLossReported(deletion, end) })
-	s.step("rollout", func(s *scraping) { s.compareQueries(steady, update, leeway{skew: skew}) })
-	s.step("update", func(s *scraping) { s.compareQueries(update, deletion, s.afterOutage(update, deletion)) })
-	s.step("deletion", func(s *scraping) { s.compareQueries(deletion, end, s.afterOutage(deletion, end)) })
-}
-
-// A scraping is an install of Rollcall beside a Prometheus with the same targets.
+// A scraping lets Rollcall and Prometheus scrape the API server, CoreDNS and an application through the same
+// ServiceMonitors.
 type scraping struct {
 	*fleet
-	// began is a time by which all targets had been scraped.
-	began time.Time
-	// ip and url are those of the aggregator on the node that stays.
+	// ip and url are those of an aggregator.
 	ip, url    string
 	prometheus string
+	// nodes is the number of nodes that are up. Each has a pod of the application and one of CoreDNS.
+	nodes int
+	// began is a time by which all targets had been scraped.
+	began time.Time
+	// The load is constant from steady until rollout. At rolledOut, the application's new pods have rates.
+	steady, rollout, rolledOut time.Time
 }
 
-func (s *scraping) step(name string, run func(*scraping)) {
-	s.Run(name, func(t *testing.T) {
-		own := *s
-		own.fleet = &fleet{env: &env{T: t, c: s.c}}
-		run(&own)
-	})
-}
+// lastStep returns the last step of range queries before now.
+func lastStep() time.Time { return time.Now().Truncate(queryStep) }
 
-// begin logs the start of a phase, and returns the last step before it.
-func (s *scraping) begin(phase string) time.Time {
-	s.Logf("%s: %s", time.Now().Format(time.TimeOnly), phase)
-	return time.Now().Truncate(queryStep)
-}
-
-// install starts the targets, their load, Prometheus and Rollcall.
-func (s *scraping) install() {
-	s.begin("install")
+// startTargets starts the targets, their load and Prometheus.
+func (s *scraping) startTargets() {
+	s.setNodes(len(s.c.Nodes))
 	s.kubectl([]byte(s.readFile("testdata/scrape/definitions.yaml")), "apply", "-f", "-")
 	s.awaitDefinitions()
 	s.createNamespace("shop", "testdata/scrape/shop.yaml")
@@ -125,38 +58,78 @@ func (s *scraping) install() {
 	s.kubectl([]byte(s.readFile(sharedMonitors)), "apply", "-f", "-")
 	s.startLoad()
 	s.startPrometheus(sharedMonitors)
-	s.apply(cluster.Manifests{Tag: oldTag, Components: []string{"scrape", "metrics-api-standby"}})
-	pods, err := s.pods(s.Context(), aggregators)
-	if err != nil {
-		s.Fatal(err)
-	}
-	for _, p := range pods {
-		if s.nodeOf(p) == s.c.Nodes[0] {
-			s.ip, s.url = p.Status.PodIP, "http://"+p.Status.PodIP+":8000"
-		}
-	}
-	if s.ip == "" {
-		s.Fatalf("no aggregator runs on %s", s.c.Nodes[0].Name)
-	}
+}
+
+// setNodes scales CoreDNS with the nodes. The replacement of a pod on a deleted node would have no load.
+func (s *scraping) setNodes(count int) {
+	s.nodes = count
+	s.kubectl(nil, "scale", "--namespace=kube-system", "deployment/coredns", fmt.Sprint("--replicas=", count))
+}
+
+// use sends all further queries to an aggregator.
+func (s *scraping) use(aggregator corev1.Pod) {
+	s.ip = aggregator.Status.PodIP
+	s.url = "http://" + s.ip + ":8000"
+}
+
+// play checks the targets, collects a window under a constant load, and then rolls out the application. The window
+// begins no earlier than calm.
+func (s *scraping) play(calm time.Time) {
+	s.subtest("Secret without a grant", s.checkSecretRefused)
+	s.grantSecret()
+	s.awaitTargets(s.prometheus, s.monitoredPools())
+	s.awaitTargets(s.url, s.monitoredPools())
+	s.began = time.Now()
+	s.subtest("wrong port", s.checkWrongPort)
+	s.subtest("token", s.checkToken)
+	s.subtest("targets", s.compareTargets)
+
+	time.Sleep(time.Until(calm))
+	s.steady = lastStep().Add(rateWindow + queryStep)
+	time.Sleep(time.Until(s.steady.Add(monitorInterval)))
+	s.rollout = lastStep()
+	s.shop("patch", "daemonset/checkout", "--patch", worseVersion)
+	s.shop("rollout", "status", "daemonset/checkout", "--timeout=2m")
+	s.subtest("Secret with a grant", s.checkSecretGranted)
+	s.subtest("tenants", s.checkTenants)
+	time.Sleep(time.Until(s.rollout.Add(3 * monitorInterval)))
+	s.rolledOut = lastStep()
+}
+
+// compareSteadyLoad compares the series and the queries before the rollout.
+func (s *scraping) compareSteadyLoad() {
+	s.subtest("series", func() { s.compareSeries(s.steady) })
+	s.subtest("steady load", func() { s.compareQueries(s.steady, s.rollout, leeway{}) })
+}
+
+// compareRollout compares the queries through the rollout.
+func (s *scraping) compareRollout() {
+	s.compareQueries(s.steady, s.rolledOut, leeway{skew: skew})
+}
+
+// compareOutage compares the queries of a period in which agents were down.
+func (s *scraping) compareOutage(start, end time.Time) {
+	time.Sleep(time.Until(end.Add(skew)))
+	s.compareQueries(start, end, s.afterOutage(start, end))
 }
 
 // startLoad sends requests at a constant rate to the API server and to each CoreDNS, until the test ends.
 func (s *scraping) startLoad() {
+	ctx := s.Context()
 	var running sync.WaitGroup
 	s.Cleanup(running.Wait)
 	repeat := func(request func(context.Context)) {
 		running.Go(func() {
 			// A late request does not delay the later ones, so the total depends only on the time.
-			for due := time.Now(); s.Context().Err() == nil; due = due.Add(loadInterval) {
+			for due := time.Now(); ctx.Err() == nil; due = due.Add(loadInterval) {
 				time.Sleep(time.Until(due))
-				request(s.Context())
+				request(ctx)
 			}
 		})
 	}
 	// The comparisons fail if these requests do. Nothing else in the cluster lists PodTemplates regularly.
-	repeat(func(ctx context.Context) {
-		_, _ = s.c.Client.CoreV1().PodTemplates("shop").List(ctx, metav1.ListOptions{})
-	})
+	templates := s.c.Client.CoreV1().PodTemplates("shop")
+	repeat(func(ctx context.Context) { _, _ = templates.List(ctx, metav1.ListOptions{}) })
 
 	s.kubectl(nil, "rollout", "status", "--namespace=kube-system", "deployment/coredns", "--timeout=2m")
 	var servers corev1.PodList

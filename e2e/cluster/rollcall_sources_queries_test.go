@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
 // Rollcall reads the kubelet once a minute, so its result is compared with the range of Prometheus'
@@ -21,13 +23,17 @@ const (
 
 // compareOwnQueries compares queries in the forms that dashboards use. Rates of cAdvisor's series occur only where
 // extrapolation has no effect. compareRates has the others.
-func (s *sources) compareOwnQueries() {
+//
+// Three readings give the same rate as Prometheus' scrapes only under an even load. The rates of a kubelet's
+// work therefore omit the node on which pods start in bursts.
+func (s *sources) compareOwnQueries(bursty *cluster.Node) {
+	even := fmt.Sprintf("instance!=%q", bursty.Name)
 	queries := []string{
-		`sum by (namespace, pod, container) (increase(container_cpu_cfs_throttled_periods_total{namespace="shop",container!=""}[3m]))
-			/ sum by (namespace, pod, container) (increase(container_cpu_cfs_periods_total{namespace="shop",container!=""}[3m]))`,
+		`sum by (namespace, pod, container) (increase(container_cpu_cfs_throttled_periods_total{namespace="factory",container!=""}[3m]))
+			/ sum by (namespace, pod, container) (increase(container_cpu_cfs_periods_total{namespace="factory",container!=""}[3m]))`,
 		`sum by (namespace) (irate(container_network_transmit_packets_dropped_total{namespace!=""}[3m]))`,
-		`sum by (pod) (container_memory_cache{namespace="shop",container!=""})`,
-		`sum by (pod) (container_memory_working_set_bytes{namespace="shop",container="",image=""})`,
+		`sum by (pod) (container_memory_cache{namespace="factory",container!=""})`,
+		`sum by (pod) (container_memory_working_set_bytes{namespace="factory",container="",image=""})`,
 		`count by (instance) (node_cpu_seconds_total{mode="idle"})`,
 		`sum by (instance, cpu) (rate(node_cpu_seconds_total[3m]))`,
 		`sum by (mode) (rate(node_cpu_seconds_total{job="node-exporter"}[3m]))`,
@@ -41,10 +47,10 @@ func (s *sources) compareOwnQueries() {
 		`sum(kubelet_running_pods)`,
 		`sum by (instance) (rate(kubelet_pleg_relist_duration_seconds_count[3m]))`,
 		`histogram_quantile(0.5, sum by (instance, le) (rate(kubelet_pleg_relist_interval_seconds_bucket[3m])))`,
-		`histogram_quantile(0.5, sum by (le) (rate(kubelet_pleg_relist_duration_seconds_bucket[3m])))`,
+		`histogram_quantile(0.5, sum by (le) (rate(kubelet_pleg_relist_duration_seconds_bucket{` + even + `}[3m])))`,
 		`histogram_quantile(0.9, sum by (operation_type, le) (kubelet_runtime_operations_duration_seconds_bucket{operation_type="list_containers"}))`,
-		`sum by (instance) (rate(kubelet_runtime_operations_total{operation_type=~"list_.+"}[3m]))`,
-		`rate(process_cpu_seconds_total{job="kubelet",metrics_path="/metrics"}[3m])`,
+		`sum by (instance) (rate(kubelet_runtime_operations_total{operation_type=~"list_.+",` + even + `}[3m]))`,
+		`rate(process_cpu_seconds_total{job="kubelet",metrics_path="/metrics",` + even + `}[3m])`,
 	}
 	for _, query := range queries {
 		if err := s.compareQuery(query); err != nil {

@@ -19,8 +19,8 @@ const rateTolerance = 1e-6
 // that both sides have, so the results must be equal.
 func (s *sources) compareRates() {
 	const (
-		throttled = `{namespace="shop",container="throttled",image!=""}`
-		writer    = `{job="kubelet",metrics_path="/metrics/cadvisor",namespace="shop",container="write",device=~"/dev/.+"}`
+		throttled = `{namespace="factory",container="throttled",image!=""}`
+		writer    = `{job="kubelet",metrics_path="/metrics/cadvisor",namespace="factory",container="write",device=~"/dev/.+"}`
 	)
 	agent := fmt.Sprintf(`{namespace=%q,pod=%q}`, rollcall, s.agent(s.c.Nodes[0]).Name)
 	for _, c := range []struct {

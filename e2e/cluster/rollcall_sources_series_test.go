@@ -41,11 +41,16 @@ func omitted(f labelled.Family, metric map[string]string) bool {
 // pointsOf returns the samples of a metric from start to end, by series.
 func (s *sources) pointsOf(server string, f labelled.Family, metric string, start, end time.Time) map[string][]promPoint {
 	s.Helper()
-	job := "kubelet"
-	if f.Source == labelled.Proc || f.Source == labelled.Host {
-		job = "node-exporter"
+	matchers := `job="kubelet"`
+	switch f.Source {
+	case labelled.Proc, labelled.Host:
+		matchers = `job="node-exporter"`
+	case labelled.Cadvisor:
+		// Containers in shop restart, and Prometheus has a series for each run. The API server's pod is in the node's
+		// network, whose packets agents omit.
+		matchers += `,namespace!="shop",pod!~"kube-apiserver-.+"`
 	}
-	query := fmt.Sprintf("%s{job=%q}[%.0fs]", metric, job, end.Sub(start).Seconds())
+	query := fmt.Sprintf("%s{%s}[%.0fs]", metric, matchers, end.Sub(start).Seconds())
 	r, err := queryAt(s.Context(), server, query, end)
 	if err != nil || len(r.Warnings) > 0 {
 		s.Errorf("%s: %v, warnings %q", query, err, r.Warnings)

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/sandbox"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
@@ -27,90 +26,94 @@ const (
 	sourcesWindow = 3 * time.Minute
 )
 
-// TestSources compares labelled series with those of a Prometheus that scrapes the kubelets and
-// node_exporter: first those of the default install, and then those of all sources. All built-in
-// alerts must run on these series.
-func TestSources(t *testing.T) {
-	if _, err := exec.LookPath(nodeExporter); err != nil {
-		testenv.Missing(t, err)
-	}
-	c := startCluster(t, cluster.Config{Nodes: 2, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
-	s := &sources{fleet: &fleet{env: &env{T: t, c: c}}}
-	if err := sandbox.CountDiskIO(c.Nodes[1].Name); err != nil {
-		t.Fatal(err)
-	}
-	s.createNamespace("shop", "testdata/sources.yaml")
-	s.kubectl(nil, "create", "namespace", rollcall)
-	receiver := startWebhook(t, "direct", "19001") // Without a receiver, RollcallNotificationsFailing would be pending.
-	s.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace", rollcall, "--from-literal=urls="+receiver.url)
-	s.startNodeExporters("9100")
-	s.startPrometheus()
-
-	s.install(3 * slot)
-	s.step("default install", func(s *sources) {
-		s.compareFamilies(labelled.Proc)
-		r, err := queryAt(s.Context(), s.url, "container_cpu_cfs_periods_total", s.end)
-		if err != nil || len(r.Data.Result) > 0 || !strings.Contains(strings.Join(r.Warnings, ""), "cadvisor") {
-			s.Errorf("a source that is off: %+v, %v", r, err)
-		}
-	})
-
-	s.install(sourcesWindow, "kubelet-metrics", "node-host")
-	for _, source := range labelled.Sources() {
-		s.step(string(source), func(s *sources) { s.compareFamilies(source) })
-	}
-	s.step("queries", (*sources).compareOwnQueries)
-	s.step("rates", (*sources).compareRates)
-	s.step("workloads", (*sources).checkWorkloads)
-	s.step("alerts", (*sources).checkAlerts)
-}
-
-// A sources is an install of Rollcall beside a Prometheus.
+// A sources compares labelled series with those of a Prometheus that scrapes the kubelets and node_exporter.
 type sources struct {
 	*fleet
 	url, prometheus string
-	// start and end bound the time in which all agents of the install ran.
+	// start and end bound a time in which all agents ran.
 	start, end time.Time
+	// stopReference stops Prometheus and node_exporter.
+	stopReference func()
 }
 
-func (s *sources) step(name string, run func(*sources)) {
-	s.Run(name, func(t *testing.T) {
-		own := *s
-		own.fleet = &fleet{env: &env{T: t, c: s.c}}
-		run(&own)
-	})
-}
-
-// install applies the manifests with some components, and lets the agents collect for a while.
-func (s *sources) install(collect time.Duration, components ...string) {
-	s.apply(cluster.Manifests{Tag: oldTag, Components: append(components, "alerts")})
-	s.url = "http://" + s.aggregator().Status.PodIP + ":8000"
-	s.start = time.Now().Add(slot).Truncate(slot)
-	s.end = s.start.Add(collect)
-	time.Sleep(time.Until(s.end.Add(slot)))
-}
-
-// startNodeExporters runs node_exporter on each node, as root and with the node's namespaces. Like the
-// agent, it omits the interfaces and mounts of single pods.
-func (e *env) startNodeExporters(port string, flags ...string) {
-	var running sync.WaitGroup
-	e.Cleanup(running.Wait) // The end of the context has killed them.
-	for _, n := range e.c.Nodes {
-		running.Go(func() {
-			_, err := n.Run(e.Context(), nodeExporter, append([]string{"--web.listen-address=" + n.IP.String() + ":" + port,
-				`--collector.diskstats.device-exclude=^(z?ram|loop|fd|(h|s|v|xv)d[a-z]|nvme\d+n\d+p)\d+$`, // Version 1.5 includes zram.
-				"--collector.netdev.device-exclude=^veth", "--collector.netclass.ignored-devices=^veth",
-				"--collector.filesystem.mount-points-exclude=^/(dev|proc|sys|run/containerd/.+|var/lib/kubelet/pods/.+)($|/)"}, flags...)...)
-			if e.Context().Err() == nil {
-				e.Errorf("node_exporter has ended: %v", err)
-			}
-		})
+// defaultSources compares the source of the default install, and checks that another one is reported as off.
+func (f *fleet) defaultSources() {
+	needNodeExporter(f.T)
+	s := &sources{fleet: f}
+	s.startReference()
+	s.collect(time.Now(), 3*slot)
+	s.compareFamilies(labelled.Proc)
+	r, err := queryAt(s.Context(), s.url, "container_cpu_cfs_periods_total", s.end)
+	if err != nil || len(r.Data.Result) > 0 || !strings.Contains(strings.Join(r.Warnings, ""), "cadvisor") {
+		s.Errorf("a source that is off: %+v, %v", r, err)
 	}
 }
 
-// startPrometheus starts a Prometheus whose targets have the labels that Rollcall gives them.
-func (s *sources) startPrometheus() {
-	token := strings.TrimSpace(s.kubectl(nil, "create", "token", "prometheus", "--namespace=shop"))
+// startWorkloads starts the pods whose throttling and disk I/O are known.
+func (s *sources) startWorkloads() {
+	if err := sandbox.CountDiskIO(s.c.Nodes[1].Name); err != nil {
+		s.Fatal(err)
+	}
+	s.createNamespace("factory", "testdata/sources.yaml")
+}
+
+// collect selects the latest period of a length. It waits until that period begins after since.
+func (s *sources) collect(since time.Time, length time.Duration) {
+	earliest := since.Add(slot).Truncate(slot)
+	time.Sleep(time.Until(earliest.Add(length + slot)))
+	s.end = time.Now().Add(-slot).Truncate(slot)
+	s.start = s.end.Add(-length)
+	s.url = "http://" + s.aggregator().Status.PodIP + ":8000"
+}
+
+// compareAll compares all sources. doomed runs pods that start and end all the time.
+func (s *sources) compareAll(doomed *cluster.Node) {
+	for _, source := range labelled.Sources() {
+		s.subtest(string(source), func() { s.compareFamilies(source) })
+	}
+	s.subtest("queries", func() { s.compareOwnQueries(doomed) })
+	s.subtest("rates", s.compareRates)
+	s.subtest("workloads", s.checkWorkloads)
+}
+
+// needNodeExporter ends a test if node_exporter is not installed.
+func needNodeExporter(t *testing.T) {
+	t.Helper()
+	if _, err := exec.LookPath(nodeExporter); err != nil {
+		testenv.Missing(t, err)
+	}
+}
+
+// startNodeExporters runs node_exporter on each node, as root and with the node's namespaces, until stop is called
+// or the test ends. Like the agent, it omits the interfaces and mounts of single pods.
+func (e *env) startNodeExporters(port string, flags ...string) (stop func()) {
+	t := e.T
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	for _, n := range e.c.Nodes {
+		running.Go(func() {
+			_, err := n.Run(ctx, nodeExporter, append([]string{"--web.listen-address=" + n.IP.String() + ":" + port,
+				`--collector.diskstats.device-exclude=^(z?ram|loop|fd|(h|s|v|xv)d[a-z]|nvme\d+n\d+p)\d+$`, // Version 1.5 includes zram.
+				"--collector.netdev.device-exclude=^veth", "--collector.netclass.ignored-devices=^veth",
+				"--collector.filesystem.mount-points-exclude=^/(dev|proc|sys|run/containerd/.+|var/lib/kubelet/pods/.+)($|/)"}, flags...)...)
+			if ctx.Err() == nil {
+				t.Errorf("node_exporter has ended: %v", err)
+			}
+		})
+	}
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	t.Cleanup(stop)
+	return stop
+}
+
+// startReference starts node_exporter, and a Prometheus whose targets have the labels that Rollcall gives them.
+func (s *sources) startReference() {
+	stopExporters := s.startNodeExporters("9100")
+	s.kubectl([]byte(s.readFile("testdata/kubelet-reader.yaml")), "apply", "-f", "-")
+	token := strings.TrimSpace(s.kubectl(nil, "create", "token", "kubelet-reader", "--namespace=default"))
 	config := fmt.Sprintf("global: {scrape_interval: %v}\nscrape_configs:\n", referenceInterval)
 	for _, n := range s.c.Nodes {
 		config += fmt.Sprintf(`- job_name: %[1]s
@@ -128,7 +131,14 @@ func (s *sources) startPrometheus() {
 `, n.Name, n.IP, path, token, s.c.REST.CAData)
 		}
 	}
-	s.prometheus = promtest.Run(s.T, "127.0.0.1:19090", config).URL
+	server := promtest.Run(s.T, sourcesPrometheus, config)
+	s.prometheus = server.URL
+	s.stopReference = func() {
+		stopExporters()
+		if err := server.Stop(); err != nil {
+			s.Error(err)
+		}
+	}
 	s.eventually("Prometheus has scraped all targets", func(ctx context.Context) error {
 		r, err := queryAt(ctx, s.prometheus, `up{node!=""} == 1`, time.Now())
 		if err == nil && len(r.Data.Result) < 3*len(s.c.Nodes) {
@@ -165,10 +175,10 @@ func (s *sources) checkWorkloads() {
 	var list struct {
 		Problems []struct{ Type, Name, Container, Detail string }
 	}
-	if err := getJSON(s.Context(), plainClient(), s.url+"/api/v1/problem/shop", "", &list); err != nil {
+	if err := getJSON(s.Context(), plainClient(), s.url+"/api/v1/problem/factory", "", &list); err != nil {
 		s.Fatal(err)
 	}
-	s.Logf("the problems of shop: %+v", list.Problems)
+	s.Logf("the problems of factory: %+v", list.Problems)
 	if p := list.Problems; len(p) != 1 || p[0].Type != "throttled" || p[0].Name != "busy" || p[0].Container != "throttled" {
 		s.Error("want only the throttled container")
 	}
@@ -176,12 +186,13 @@ func (s *sources) checkWorkloads() {
 
 // checkAlerts waits until each built-in alert has been evaluated with all sources. Most of them wait for longer
 // than the test runs, so a pending alert counts. The nodes share the resources of a machine that may be busy.
+// The objects of testdata/states.yaml, in shop, default and closing, are broken on purpose.
 func (s *sources) checkAlerts() {
 	s.eventually("all rules are evaluated", func(ctx context.Context) error {
 		rules, err := rulesOf(ctx, s.url)
 		return cmp.Or(err, rules.Healthy())
 	})
-	const unexpected = `ALERTS{alertname!~"Watchdog|Node(CPU|Memory)Saturated|NodeDisk.+"}
+	const unexpected = `ALERTS{alertname!~"Watchdog|Node(CPU|Memory)Saturated|NodeDisk.+", namespace!~"shop|default|closing"}
 		unless ALERTS{alertname="ContainerCPUThrottled", container="throttled"}`
 	if r, err := queryAt(s.Context(), s.url, unexpected, time.Now()); err != nil || len(r.Data.Result) > 0 {
 		s.Errorf("unexpected alerts: %v, %v", r.Data.Result, err)

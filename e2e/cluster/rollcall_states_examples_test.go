@@ -32,7 +32,7 @@ func (s *story) labelValues(server, label, query string) (values []string) {
 }
 
 // webRates selects the CPU usage of the pods of the Deployment web.
-const webRates = `rate(container_cpu_usage_seconds_total{namespace="shop",container="burn"}[1m])`
+const webRates = `rate(container_cpu_usage_seconds_total{namespace="shop",container="web"}[1m])`
 
 // webMean returns bounds for the mean CPU usage of web, without a join. A busy machine gives the
 // pods less than they request, so the rates are Rollcall's. A pod counts while Prometheus has it.

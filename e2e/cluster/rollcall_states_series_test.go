@@ -89,14 +89,18 @@ func (w *witness) steps(query string, end time.Time, step time.Duration) (r prom
 	return r, err
 }
 
-// kubeNames returns the names of a server's metrics that begin with kube_.
+// kubeNames returns the names of a server's metrics that begin with kube_, without those of recording rules
+// and those that are scraped from the API server.
 func (s *story) kubeNames(server string) []string {
 	s.Helper()
 	var r struct{ Data []string }
 	if err := getJSON(s.Context(), plainClient(), server+"/api/v1/label/__name__/values", "", &r); err != nil {
 		s.Fatal(err)
 	}
-	return slices.DeleteFunc(r.Data, func(name string) bool { return !strings.HasPrefix(name, "kube_") || strings.Contains(name, ":") })
+	return slices.DeleteFunc(r.Data, func(name string) bool {
+		isOther := strings.Contains(name, ":") || strings.HasPrefix(name, "kube_apiserver_")
+		return isOther || !strings.HasPrefix(name, "kube_")
+	})
 }
 
 // checkNames checks the list from which the reference derives the metrics that Rollcall lacks.

@@ -15,41 +15,13 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestStates changes objects of each kind, and compares what Rollcall has recorded with
-// kube-state-metrics, scraped by Prometheus. It repeats that after the pods' node and both
-// aggregators are gone.
-func TestStates(t *testing.T) {
-	program := stateMetricsProgram(t)
-	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop")
-	s := &story{fleet: &fleet{env: &env{T: t, c: c}}}
-	// The component opens the tenants' port, but does not register metrics.k8s.io.
-	s.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api-standby"}})
-	s.service = s.address()
-	s.complete("all nodes respond", time.Time{})
-	s.doomed = s.spare()
-	s.startReference(program)
-
-	s.play()
-	s.checkNames()
-	s.check("at first")
-
-	s.loseNode()
-	s.kubectl(nil, "rollout", "restart", "--namespace", rollcall, "deployment/rollcall-aggregator")
-	s.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=5m")
-	s.eventually("the pods of "+s.doomed.Name+" are deleted", func(ctx context.Context) error {
-		return s.noPods(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + s.doomed.Name})
-	})
-	s.sleepUntil(time.Now().Add(2 * slot))
-	s.check("after the node and both aggregators are gone")
-}
-
-// A story is a series of changes to the objects in testdata/states.yaml.
+// A story is a series of changes to the objects in testdata/states.yaml. What Rollcall has recorded of it is
+// compared with kube-state-metrics, scraped by Prometheus.
 type story struct {
 	*fleet
 	// doomed runs the pods, and no aggregator.
@@ -109,7 +81,7 @@ func (e *env) background(program string, args ...string) {
 // startReference starts kube-state-metrics and Prometheus.
 func (s *story) startReference(program string) {
 	s.startStateMetrics(program)
-	s.prometheus = promtest.Run(s.T, "127.0.0.1:19090", fmt.Sprintf(
+	s.prometheus = promtest.Run(s.T, statesPrometheus, fmt.Sprintf(
 		"scrape_configs: [{job_name: kube-state-metrics, scrape_interval: %v, static_configs: [{targets: [%q]}]}]",
 		scrapeInterval, referenceAddress)).URL
 	s.eventually("Prometheus has scraped kube-state-metrics", func(ctx context.Context) error {
@@ -119,17 +91,13 @@ func (s *story) startReference(program string) {
 		}
 		return err
 	})
-	s.start = time.Now().Add(slot).Truncate(slot)
 }
 
-// play creates the objects, and changes them.
+// play creates the objects at the start of the story, and changes them.
 func (s *story) play() {
 	s.kubectl(nil, "label", "node", s.doomed.Name, "doomed=true", "node-role.kubernetes.io/worker=")
-	s.kubectl(nil, "create", "namespace", "shop")
-	s.kubectl(nil, "wait", "--for=create", "--namespace=shop", "serviceaccount/default", "--timeout=2m") // pods need it
 	s.sleepUntil(s.start)
 	s.kubectl([]byte(s.readFile("testdata/states.yaml")), "apply", "-f", "-")
-	shop := func(args ...string) string { return s.kubectl(nil, append(args, "--namespace=shop")...) }
 
 	s.eventually("the restarts of leak", func(ctx context.Context) error {
 		pods, err := s.c.Client.CoreV1().Pods("shop").List(ctx, metav1.ListOptions{LabelSelector: "app=leak"})
@@ -146,19 +114,19 @@ func (s *story) play() {
 	})
 	seen := time.Now().Add(slot + scrapeInterval)
 
-	shop("set", "env", "deployment/web", "VERSION=2")
-	shop("wait", "--for=condition=Ready", "pod/db-0", "--timeout=2m")
-	shop("patch", "pod/db-0", "--subresource=resize", "--patch",
+	s.shop("set", "env", "deployment/web", "VERSION=2")
+	s.shop("wait", "--for=condition=Ready", "pod/db-0", "--timeout=2m")
+	s.shop("patch", "pod/db-0", "--subresource=resize", "--patch",
 		`{"spec": {"containers": [{"name": "db", "resources": {"requests": {"cpu": "30m"}, "limits": {"memory": "96Mi"}}}]}}`)
 	s.kubectl(nil, "delete", "--wait=false", "namespace/closing", "persistentvolume/kept")
 	if err := s.c.Client.CoreV1().Pods("shop").EvictV1(s.Context(), &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: "shared"}}); err != nil {
 		s.Fatal(err)
 	}
 	s.sleepUntil(seen)
-	shop("set", "resources", "deployment/leak", "--containers=hold", "--limits=memory=128Mi")
-	shop("wait", "--for=jsonpath={.status.containerStatuses[0].resources.limits.memory}=96Mi", "pod/db-0", "--timeout=2m")
-	shop("rollout", "status", "deployment/web", "--timeout=2m")
-	shop("rollout", "status", "deployment/leak", "--timeout=2m")
+	s.shop("set", "resources", "deployment/leak", "--containers=hold", "--limits=memory=128Mi")
+	s.shop("wait", "--for=jsonpath={.status.containerStatuses[0].resources.limits.memory}=96Mi", "pod/db-0", "--timeout=2m")
+	s.shop("rollout", "status", "deployment/web", "--timeout=2m")
+	s.shop("rollout", "status", "deployment/leak", "--timeout=2m")
 
 	s.eventually("two runs of the CronJob", func(ctx context.Context) error {
 		r, err := queryAt(ctx, s.prometheus, `last_over_time(kube_pod_owner{owner_name=~"report-.*"}[1h])`, time.Now())
@@ -167,7 +135,7 @@ func (s *story) play() {
 		}
 		return err
 	})
-	shop("patch", "cronjob/report", "--patch", `{"spec": {"suspend": true}}`)
+	s.shop("patch", "cronjob/report", "--patch", `{"spec": {"suspend": true}}`)
 	s.eventually("the CronJob has no pod", func(ctx context.Context) error {
 		return s.noPods(ctx, metav1.ListOptions{LabelSelector: "job-name,job-name notin (succeeds,fails)"})
 	})
@@ -176,16 +144,20 @@ func (s *story) play() {
 	s.sleepUntil(s.end.Add(3 * slot))
 }
 
-// loseNode powers the doomed node off, and deletes it once Kubernetes has noticed.
-func (s *story) loseNode() {
+// deleteNode deletes the doomed node once Kubernetes has noticed that it is down.
+func (s *story) deleteNode() {
 	s.kubectl(nil, "cordon", s.doomed.Name)
-	if err := s.doomed.PowerOff(); err != nil {
-		s.Fatal(err)
-	}
 	s.kubectl(nil, "wait", "--for=condition=Ready=Unknown", "node/"+s.doomed.Name, "--timeout=3m")
 	s.sleepUntil(time.Now().Add(slot))
 	s.kubectl(nil, "delete", "node", s.doomed.Name)
 	s.lost = true
+}
+
+// awaitPodsDeleted waits until Kubernetes has deleted the pods of the deleted node.
+func (s *story) awaitPodsDeleted() {
+	s.eventually("the pods of "+s.doomed.Name+" are deleted", func(ctx context.Context) error {
+		return s.noPods(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + s.doomed.Name})
+	})
 }
 
 // noPods returns an error if any pod matches.
@@ -201,7 +173,7 @@ func (s *story) noPods(ctx context.Context, selectors metav1.ListOptions) error 
 func (s *story) sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
 
 // check runs all checks against each aggregator. A failure ends only its own subtest.
-func (s *story) check(when string) {
+func (s *story) check() {
 	pods, err := s.pods(s.Context(), aggregators)
 	if err != nil || len(pods) != 2 {
 		s.Fatalf("%d aggregators, %v", len(pods), err)
@@ -221,7 +193,7 @@ func (s *story) check(when string) {
 			{"events", (*witness).events},
 			{"tenants", (*witness).tenants},
 		} {
-			s.Run(fmt.Sprintf("%s/aggregator %d/%s", when, i+1, c.name), func(t *testing.T) {
+			s.Run(fmt.Sprintf("aggregator %d/%s", i+1, c.name), func(t *testing.T) {
 				own := *s
 				own.fleet = &fleet{&env{T: t, c: s.c}, s.service}
 				c.run(&witness{story: &own, ip: pod.Status.PodIP, url: "http://" + pod.Status.PodIP + ":8000"})

@@ -34,7 +34,9 @@ func TestRollcall(t *testing.T) {
 	inTurn(t, []string{oldTag, newTag}, []step{
 		{"schema", (*fleet).schema},
 		{"deploy", (*fleet).deployed},
-		{"answers", (*fleet).answers},
+		{"collection", func(f *fleet) {
+			f.together(step{"answers", (*fleet).answers}, step{"default sources", (*fleet).defaultSources})
+		}},
 		{"dashboard", (*fleet).dashboard},
 		{"restricted", (*fleet).restrictedForReal},
 		{"unsupported", (*fleet).unsupported},
@@ -178,8 +180,7 @@ func (f *fleet) ask(ctx context.Context, from *cluster.Node, path string) (answe
 	return a, err
 }
 
-// complete waits until all three nodes answer, with a value that is no older than
-// since.
+// complete waits until all nodes respond, with a value that is no older than since.
 func (f *fleet) complete(what string, since time.Time) {
 	f.Helper()
 	f.eventually(what, func(ctx context.Context) error {
@@ -187,7 +188,7 @@ func (f *fleet) complete(what string, since time.Time) {
 		if err != nil {
 			return err
 		}
-		if a.Coverage.Answered != 3 || !a.Coverage.Complete {
+		if a.Coverage.Answered != len(f.c.Nodes) || !a.Coverage.Complete {
 			return fmt.Errorf("coverage %+v", a.Coverage)
 		}
 		for _, n := range a.Nodes {

@@ -57,7 +57,7 @@ func TestUpdateFromRelease(t *testing.T) {
 	// During this rollout, aggregators have scrape targets for agents that cannot scrape.
 	u.helmUpgrade(values + " --set scrape.enabled=true,image.tag=" + newTag)
 	updated := time.Now()
-	u.shop("set", "image", "deployment/web", "*=rollcall.test/workload:3")
+	u.shop("set", "image", "deployment/idle", "*=rollcall.test/workload:3")
 	old.check(u.fleet, "after the update")
 	u.hasSeries(`up{job="coredns"} == 1`)
 	u.prints("kubectl top pods --namespace shop", "cart")

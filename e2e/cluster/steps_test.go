@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,6 +15,28 @@ import (
 type step struct {
 	name string
 	run  func(*fleet)
+}
+
+// subtest runs a part of the test as a subtest, to which e reports meanwhile. No other goroutine may use e.
+func (e *env) subtest(name string, run func()) {
+	parent := e.T
+	defer func() { e.T = parent }()
+	parent.Run(name, func(t *testing.T) {
+		e.T = t
+		run()
+	})
+}
+
+// together runs steps that mostly wait, all at once. Parallel subtests would run only as many at a time as
+// there are cores.
+func (f *fleet) together(steps ...step) {
+	var running sync.WaitGroup
+	for _, s := range steps {
+		running.Go(func() {
+			f.Run(s.name, func(t *testing.T) { s.run(&fleet{&env{T: t, c: f.c}, f.service}) })
+		})
+	}
+	running.Wait()
 }
 
 // inTurn runs steps on a new cluster, which has images of Rollcall with these tags. If the step

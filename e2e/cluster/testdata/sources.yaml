@@ -1,10 +1,10 @@
-# The objects of TestSources.
+# Pods whose throttling and disk I/O are known.
 apiVersion: v1
 kind: List
 items:
 - apiVersion: v1
   kind: Pod
-  metadata: {name: busy, namespace: shop}
+  metadata: {name: busy, namespace: factory}
   spec:
     nodeName: node-1
     terminationGracePeriodSeconds: 1
@@ -20,7 +20,7 @@ items:
 
 - apiVersion: v1
   kind: Pod
-  metadata: {name: writer, namespace: shop}
+  metadata: {name: writer, namespace: factory}
   spec:
     nodeName: node-2
     terminationGracePeriodSeconds: 1
@@ -30,17 +30,3 @@ items:
       args: [write, --file=/data/file, --bytes=262144]
       volumeMounts: [{name: data, mountPath: /data}]
     volumes: [{name: data, emptyDir: {}}]
-
-# Prometheus reads the kubelets' metrics as this account.
-- apiVersion: v1
-  kind: ServiceAccount
-  metadata: {name: prometheus, namespace: shop}
-- apiVersion: rbac.authorization.k8s.io/v1
-  kind: ClusterRole
-  metadata: {name: prometheus}
-  rules: [{apiGroups: [""], resources: [nodes/metrics], verbs: [get]}]
-- apiVersion: rbac.authorization.k8s.io/v1
-  kind: ClusterRoleBinding
-  metadata: {name: prometheus}
-  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: prometheus}
-  subjects: [{kind: ServiceAccount, name: prometheus, namespace: shop}]

@@ -1,4 +1,5 @@
-# The objects of TestStates. Pods run on the node with the label doomed, which the test deletes.
+# The objects whose states TestIncident compares.
+# Pods run on the node with the label doomed, which the test deletes.
 apiVersion: v1
 kind: List
 items:
@@ -13,7 +14,7 @@ items:
         nodeSelector: &doomed {doomed: "true"}
         terminationGracePeriodSeconds: 1
         containers:
-        - name: burn
+        - name: web
           image: &image rollcall.test/workload:test
           args: [burn, --millicores=100]
           resources: {requests: {cpu: 100m, memory: 16Mi}}

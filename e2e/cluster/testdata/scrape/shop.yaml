@@ -18,6 +18,7 @@ items:
           image: &image rollcall.test/workload:test
           args: [export, --prefix=shop]
           ports: [{name: http, containerPort: 8080}]
+          resources: {requests: {cpu: 100m}} # Other pods of its node must not delay a scrape.
 - apiVersion: v1
   kind: Service
   metadata:

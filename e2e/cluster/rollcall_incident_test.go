@@ -1,0 +1,284 @@
+package main
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/build"
+	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+)
+
+// The addresses of the reference servers, in the cluster's sandbox. Each has only the series of its comparison.
+const statesPrometheus, sourcesPrometheus, scrapePrometheus = "127.0.0.1:19090", "127.0.0.1:19091", "127.0.0.1:19092"
+
+// TestIncident lets Rollcall collect all kinds of data, and then replaces a node, the aggregators and the agents.
+// Four groups of checks share these events:
+//
+//   - past: the results for a period in the past do not change.
+//   - states: the kube_* series are those of kube-state-metrics, and the events are those that happened.
+//   - sources: the labelled series are those of the kubelets and node_exporter, and all built-in alerts run on them.
+//   - scrapes: targets, series and queries are those of a Prometheus with the same ServiceMonitors.
+func TestIncident(t *testing.T) {
+	i := startIncident(t)
+	i.phase("collection", i.collect)
+	i.phase("comparison", i.compare)
+	i.phase("node powered off", i.powerOff)
+	i.phase("node deleted", i.deleteNode)
+	i.phase("aggregators replaced in turn", i.replaceOriginal)
+	i.phase("agent deleted", i.deleteAgent)
+	i.phase("aggregators scaled to 0 and back", i.scaleToZero)
+	i.phase("update", i.update)
+	i.phase("aggregators deleted", i.deleteAggregators)
+	i.phase("monitors deleted", i.deleteMonitors)
+}
+
+// An incident is the cluster of TestIncident. Each group of checks has its own fleet, so that groups can run at
+// the same time.
+type incident struct {
+	*fleet
+	past     *past
+	story    *story
+	sources  *sources
+	scraping *scraping
+
+	// doomed loses power. It runs the story's pods, and no aggregator.
+	doomed *cluster.Node
+	// original is the aggregator that runs from the installation until after the deletion of the node.
+	original corev1.Pod
+	// installed is a time by which all agents had a sample.
+	installed time.Time
+	// lost is the last step before the node lost power. updating and updated bound the update of the agents.
+	lost, updating, updated time.Time
+	// beforeLoss has the scraped samples that must outlive the node.
+	beforeLoss recording
+}
+
+// incidentManifests returns the manifests with all kinds of data. metrics-api-standby opens the tenants' port,
+// but does not register metrics.k8s.io.
+func incidentManifests(tag string, more ...string) cluster.Manifests {
+	components := []string{"kubelet-metrics", "node-host", "scrape", "alerts", "metrics-api-standby"}
+	return cluster.Manifests{Tag: tag, Components: append(components, more...)}
+}
+
+// startIncident starts a cluster with the workloads, the reference servers and Rollcall.
+func startIncident(t *testing.T) *incident {
+	stateMetrics := stateMetricsProgram(t)
+	needNodeExporter(t)
+	cfg := cluster.Config{Nodes: 4, AuditPolicy: auditScrapes, Images: build.Choice{Tags: []string{oldTag, newTag}}}
+	c := startCluster(t, cfg, rollcall, "shop", "bank", "factory")
+	newFleet := func() *fleet { return &fleet{env: &env{T: t, c: c}} }
+	doomed := c.Nodes[3]
+	i := &incident{
+		fleet:    newFleet(),
+		past:     &past{fleet: newFleet()},
+		story:    &story{fleet: newFleet(), doomed: doomed},
+		sources:  &sources{fleet: newFleet()},
+		scraping: &scraping{fleet: newFleet()},
+		doomed:   doomed,
+	}
+
+	i.sources.startWorkloads()
+	i.sources.startReference()
+	i.scraping.startTargets()
+	i.kubectl([]byte(i.readFile("testdata/everywhere.yaml")), "apply", "-f", "-")
+	i.story.startReference(stateMetrics)
+
+	receiver := startWebhook(t, "direct", "19001") // Without a receiver, RollcallNotificationsFailing would be pending.
+	i.kubectl(nil, "create", "namespace", rollcall)
+	i.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace", rollcall, "--from-literal=urls="+receiver.url)
+	i.avoiding([]*cluster.Node{doomed}, func() { i.apply(incidentManifests(oldTag)) })
+	service := i.address()
+	for _, f := range i.fleets() {
+		f.service = service
+	}
+	i.complete("all nodes respond", time.Time{})
+	i.installed = time.Now()
+	i.original = i.aggregator()
+	i.scraping.use(i.original)
+	return i
+}
+
+func (i *incident) fleets() []*fleet {
+	return []*fleet{i.fleet, i.past.fleet, i.story.fleet, i.sources.fleet, i.scraping.fleet}
+}
+
+// phase runs a subtest. The test continues after a failed check, but ends if the phase could not change the cluster.
+func (i *incident) phase(name string, run func()) {
+	reportTo := func(t *testing.T) {
+		for _, f := range i.fleets() {
+			f.T = t
+		}
+	}
+	test := i.T
+	finished := false
+	test.Run(name, func(t *testing.T) {
+		reportTo(t)
+		t.Log("begins at", time.Now().Format(time.TimeOnly))
+		run()
+		finished = true
+	})
+	reportTo(test)
+	if !finished && test.Failed() {
+		test.FailNow()
+	}
+}
+
+// checkPast checks that both aggregators return the recorded results.
+func (i *incident) checkPast() {
+	i.past.subtest("past", func() { i.past.same("the recorded results") })
+}
+
+// checkScrapedSamples checks that an aggregator, which may be new, returns the scraped samples from before the
+// loss of the node.
+func (i *incident) checkScrapedSamples() {
+	i.scraping.use(i.aggregator())
+	i.scraping.subtest("scraped samples", func() {
+		i.beforeLoss.awaitHistory(i.scraping)
+		i.beforeLoss.check(i.scraping)
+	})
+}
+
+// collect lets all groups collect their data at the same time.
+func (i *incident) collect() {
+	// storyBurst is the time in which the story starts most of its pods. They could delay scrapes.
+	const storyBurst = 2 * slot
+	start := i.installed.Add(slot).Truncate(slot)
+	i.story.start = start
+	var groups sync.WaitGroup
+	groups.Go(func() { i.past.subtest("past", i.past.record) })
+	groups.Go(func() { i.story.subtest("states", i.story.play) })
+	groups.Go(func() { i.scraping.subtest("scrapes", func() { i.scraping.play(start.Add(storyBurst)) }) })
+	groups.Wait()
+	i.sources.collect(i.installed, sourcesWindow)
+}
+
+// compare compares the data while all nodes are up.
+func (i *incident) compare() {
+	i.sources.subtest("sources", func() { i.sources.compareAll(i.doomed) })
+	i.sources.stopReference()
+	i.checkPast()
+	i.scraping.subtest("scrapes", i.scraping.compareSteadyLoad)
+	i.story.subtest("names of states", i.story.checkNames)
+	i.story.subtest("states", i.story.check)
+	i.sources.subtest("alerts", i.sources.checkAlerts)
+}
+
+// powerOff ends the doomed node without warning.
+func (i *incident) powerOff() {
+	i.rollOut()
+	i.past.recordLastSlots(i.doomed)
+	i.lost = lastStep()
+	// Agents write and copy scraped samples once a slot, so a node that loses power loses those of its last one.
+	i.beforeLoss = i.scraping.recordSamples(i.scraping.steady, i.lost.Add(-labelled.ScrapeSlot-queryStep))
+	if err := i.doomed.PowerOff(); err != nil {
+		i.Fatal(err)
+	}
+	i.past.subtest("last slots", func() { i.past.checkLastSlots(i.doomed) })
+	i.checkPast()
+}
+
+// deleteNode deletes the doomed node, and replaces one aggregator before Kubernetes deletes the node's pods.
+// The new one restores what the original has seen, and both must return the same results.
+func (i *incident) deleteNode() {
+	i.story.deleteNode()
+	deleted := time.Now().Add(time.Second)
+	left := len(i.c.Nodes) - 1
+	i.scraping.setNodes(left)
+	i.past.subtest("expected nodes", func() { i.past.awaitExpected(left) })
+	i.checkPast()
+	i.replaceAggregator(i.otherAggregator(i.original))
+
+	s := i.scraping
+	// By then, Prometheus has had no series of the node for longer than the skew.
+	end := i.lost.Add(monitorInterval + skew + queryStep)
+	s.subtest("scraped samples", func() { i.beforeLoss.check(s) })
+	s.subtest("report of the last scrapes", func() { s.checkLossReported(i.doomed, i.lost, end) })
+	s.subtest("scrapes through the rollout", s.compareRollout)
+	s.subtest("scrapes through the loss", func() { s.compareOutage(i.lost, end) })
+
+	i.past.subtest("events and series around the loss", func() {
+		i.past.recordObjects(i.lost.Add(-time.Minute), deleted) // The period includes the rollout of powerOff.
+		i.past.same("with the events and series")
+	})
+}
+
+// replaceOriginal replaces the last aggregator that has seen the doomed node.
+func (i *incident) replaceOriginal() {
+	i.replaceAggregator(i.original)
+	i.story.awaitPodsDeleted()
+	settled := time.Now().Add(2 * slot) // The comparison of states ends one slot before the current one.
+	i.checkPast()
+	i.checkScrapedSamples()
+	time.Sleep(time.Until(settled))
+	i.story.subtest("states", i.story.check)
+}
+
+// deleteAgent deletes the pod of an agent, and with it the volume.
+func (i *incident) deleteAgent() {
+	i.delete(i.agent(i.past.client))
+	i.checkPast()
+	i.checkScrapedSamples()
+}
+
+// scaleToZero stops all aggregators, so that new ones must restore the cluster log.
+func (i *incident) scaleToZero() {
+	i.past.scaleAggregators(0)
+	i.past.scaleAggregators(2)
+	i.checkPast()
+	i.checkScrapedSamples()
+}
+
+// update changes all images, and the agents' volume to a hostPath, while one node is full.
+func (i *incident) update() {
+	s := i.scraping
+	i.past.fillNode()
+	s.awaitAllScrapes()
+	i.updating = lastStep()
+	beforeUpdate := s.recordSamples(s.steady, i.updating.Add(-monitorInterval))
+	i.past.update(incidentManifests(newTag, "persistent"))
+	i.checkPast()
+	i.checkScrapedSamples()
+	s.subtest("targets", func() { s.awaitTargets(s.url, s.monitoredPools()) })
+	s.subtest("Secret", s.checkSecretGranted)
+	s.subtest("scraped samples up to the update", func() { beforeUpdate.check(s) })
+	i.updated = lastStep().Add(2 * monitorInterval) // The new agents have rates.
+}
+
+// deleteAggregators deletes both aggregators at once.
+func (i *incident) deleteAggregators() {
+	i.kubectl(nil, "delete", "pods", "--namespace", rollcall, "--selector", aggregators)
+	i.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=5m")
+	i.checkPast()
+	i.checkScrapedSamples()
+}
+
+// deleteMonitors ends the comparison of scrapes, because the built-in targets have other labels than Prometheus'.
+func (i *incident) deleteMonitors() {
+	s := i.scraping
+	time.Sleep(time.Until(i.updated.Add(queryStep)))
+	s.subtest("built-in targets", s.checkBuiltIn)
+	s.subtest("scrapes through the rollout", s.compareRollout)
+	s.subtest("scrapes through the update", func() { s.compareOutage(i.updating, i.updated) })
+}
+
+// otherAggregator returns the aggregator that is not p.
+func (f *fleet) otherAggregator(p corev1.Pod) corev1.Pod {
+	f.Helper()
+	pods, err := f.pods(f.Context(), aggregators)
+	if err != nil || len(pods) != 2 {
+		f.Fatalf("%d aggregators, %v", len(pods), err)
+	}
+	return pods[slices.IndexFunc(pods, func(other corev1.Pod) bool { return other.UID != p.UID })]
+}
+
+// replaceAggregator deletes an aggregator's pod, and waits until another one is ready in its place.
+func (f *fleet) replaceAggregator(p corev1.Pod) {
+	f.Helper()
+	f.kubectl(nil, "delete", "pod", "--namespace", rollcall, p.Name)
+	f.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=5m")
+}

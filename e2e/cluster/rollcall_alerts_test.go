@@ -35,14 +35,19 @@ const (
 	crashLoop, oomKill, stuckRollout, deadNode = "ContainerCrashLooping", "ContainerOOMKilled", "DeploymentRolloutStuck", "NodeNotReady"
 	// These are in testdata/alerts.yaml.
 	resident, seesNamespace, seesNodes = "ResidentUsesMemory", "SeesNamespace", "SeesNodes"
+	// This one is in testdata/silences.yaml.
+	silenced = "WebRuns"
 )
 
 // TestAlerts causes four incidents at once, and ends them. Each alert must arrive once and resolve once,
 // directly and through an Alertmanager, although an aggregator is killed every 100 s. Meanwhile, healthy
 // workloads are scaled and updated, and no other alert may fire.
+//
+// A tenant has silenced a further alert. Its direct message must wait for the end of the silence, although both
+// aggregators are killed meanwhile. Alertmanager gets the alert at once.
 func TestAlerts(t *testing.T) {
 	needAlertmanager(t)
-	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop", healthyNamespace)
+	c := startCluster(t, cluster.Config{Nodes: 3, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, "shop", "cafe", healthyNamespace)
 	d := &drill{usage: newUsage(t, c), doomed: c.Nodes[2]}
 	direct, routed := startWebhook(t, "direct", "19001"), startWebhook(t, "Alertmanager", "19002")
 	d.hooks = []*webhook{direct, routed}
@@ -60,6 +65,7 @@ func TestAlerts(t *testing.T) {
 	d.workloads = d.startHealthy()
 	d.shop("rollout", "status", "deployment/web", "--timeout=2m")
 	d.shop("patch", "deployment/web", "--patch", `{"spec": {"template": {"spec": {"nodeSelector": {"no-such": "node"}}}}}`)
+	d.startSilencedAlert()
 	d.nextKill = time.Now().Add(killInterval)
 	d.await(firing, resident, seesNamespace)
 	if err := d.doomed.PowerOff(); err != nil {
@@ -67,6 +73,9 @@ func TestAlerts(t *testing.T) {
 	}
 
 	d.await(firing, deadNode, oomKill, stuckRollout)
+	d.awaitAt(routed, firing, silenced)
+	d.prints("kubectl rollcall alerts -n cafe", "silenced", "known")
+	silenceEnds := d.shortenSilence()
 	d.killBoth()
 	d.pass(3 * time.Minute)
 	for _, w := range d.hooks {
@@ -86,6 +95,8 @@ func TestAlerts(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.await(resolved, resident, stuckRollout, deadNode, crashLoop, oomKill)
+	d.checkHeldBack(direct, silenceEnds)
+	d.silenceInCluster()
 	d.pass(killInterval) // A duplicate would arrive in this time.
 	t.Logf("aggregators were killed %d times", d.kills)
 	d.checkMessages()
@@ -190,15 +201,21 @@ receivers: [{name: test, webhook_configs: [{url: %q}]}]
 // await waits until both webhooks have received some alerts with a status.
 func (d *drill) await(status string, names ...string) {
 	d.Helper()
-	deadline := time.Now().Add(alertsPatience)
 	for _, w := range d.hooks {
-		for _, name := range names {
-			for !slices.ContainsFunc(w.named(name), func(n notice) bool { return n.Status == status }) {
-				if time.Now().After(deadline) {
-					d.Fatalf("%s: %s is not %s after %v", w.name, name, status, alertsPatience)
-				}
-				d.pass(time.Second)
+		d.awaitAt(w, status, names...)
+	}
+}
+
+// awaitAt waits until a webhook has received some alerts with a status.
+func (d *drill) awaitAt(w *webhook, status string, names ...string) {
+	d.Helper()
+	deadline := time.Now().Add(alertsPatience)
+	for _, name := range names {
+		for !slices.ContainsFunc(w.named(name), func(n notice) bool { return n.Status == status }) {
+			if time.Now().After(deadline) {
+				d.Fatalf("%s: %s is not %s after %v", w.name, name, status, alertsPatience)
 			}
+			d.pass(time.Second)
 		}
 	}
 }
@@ -268,6 +285,7 @@ func (d *drill) checkMessages() {
 			{seesNamespace, "seen", "shop", "firing"},
 			{seesNamespace, "namespace", "shop", "firing"},
 			{seesNodes, "", "", ""},
+			{silenced, "namespace", "cafe", "firing"},
 		} {
 			var statuses []string
 			for _, n := range w.named(want.name) {
@@ -284,7 +302,7 @@ func (d *drill) checkMessages() {
 			}
 		}
 
-		caused := []string{crashLoop, oomKill, stuckRollout, deadNode, resident, seesNamespace}
+		caused := []string{crashLoop, oomKill, stuckRollout, deadNode, resident, seesNamespace, silenced}
 		for _, n := range w.all() {
 			alwaysFiring := n.name() == watchdog && n.Status == firing
 			// The stuck rollout causes this one, too, if it lasts for 12 minutes.

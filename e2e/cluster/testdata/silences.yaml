@@ -1,10 +1,10 @@
-# The objects of TestSilences. Each pod of the Deployment has an alert.
+# The objects of the tenant who sets a silence in TestAlerts. Each pod of the Deployment has an alert.
 apiVersion: v1
 kind: List
 items:
 - apiVersion: apps/v1
   kind: Deployment
-  metadata: {name: web, namespace: shop}
+  metadata: {name: web, namespace: cafe}
   spec:
     replicas: 0
     selector: {matchLabels: {app: web}}
@@ -15,7 +15,7 @@ items:
 
 - apiVersion: monitoring.coreos.com/v1
   kind: PrometheusRule
-  metadata: {name: team, namespace: shop}
+  metadata: {name: team, namespace: cafe}
   spec:
     groups:
     - name: team
@@ -25,6 +25,6 @@ items:
 
 - apiVersion: rbac.authorization.k8s.io/v1
   kind: RoleBinding
-  metadata: {name: tenant, namespace: shop}
+  metadata: {name: tenant, namespace: cafe}
   roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: edit}
   subjects: [{kind: User, name: tenant}]

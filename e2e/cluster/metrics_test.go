@@ -21,7 +21,8 @@ const (
 )
 
 // TestMetricsAPI puts Rollcall in the place of metrics-server, and then checks what
-// metrics.k8s.io is expected to do. What both can do is asked of both.
+// metrics.k8s.io is expected to do. What both can do is asked of both. The steps that stop
+// a kubelet or aggregators also check /api/v1.
 func TestMetricsAPI(t *testing.T) {
 	c := startCluster(t, cluster.Config{Nodes: 3, Issuer: issuerURL, Images: build.Choice{Tags: []string{oldTag}, MetricsServer: true}}, rollcall, usageNamespace, "kube-system")
 	type sub struct {
@@ -61,11 +62,15 @@ func TestMetricsAPI(t *testing.T) {
 				{"single sign-on", (*usage).signOn},
 				{"in turn", (*usage).inTurn},
 				{"lives", (*usage).lives},
-				{"kubelet away", (*usage).kubeletAway},
+				{"kubelet away", func(u *usage) {
+					u.kubeletAway()
+					u.kubeletRestarted()
+				}},
 			} {
 				running.Go(func() { run(u.T, s) })
 			}
 		}},
+		{"one aggregator killed", (*usage).oneKilled},
 		{"both aggregators killed", (*usage).bothKilled},
 		{"aggregators replaced", (*usage).replaced},
 		{"API server down", (*usage).withoutAPIServer},

@@ -244,38 +244,6 @@ func (f *fleet) nodeCutOff() {
 	}
 }
 
-// kubeletStopped stops a kubelet: its agent serves the history, and says why there
-// is nothing new.
-func (f *fleet) kubeletStopped() {
-	n := f.spare()
-	before := f.served(n, time.Now().Add(-5*time.Minute), 3)
-	n.StopKubelet()
-	stopped := time.Now()
-	aggregator := f.aggregator()
-	f.eventually("the agent says why", func(context.Context) error {
-		page, err := f.debug(aggregator, "/debug/nodes/"+n.Name+"/summary")
-		if err == nil && !strings.Contains(page, "connection refused") {
-			err = fmt.Errorf("it says %.300s", page)
-		}
-		return err
-	})
-	after, err := f.history(f.Context(), n, time.Unix(before[0].Timestamp, 0))
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.kept(before, after)
-	if last := after[len(after)-1].Timestamp; last > stopped.Add(slot).Unix() {
-		f.Errorf("a point at %d, long after the kubelet was stopped at %d", last, stopped.Unix())
-	}
-	if err := n.StartKubelet(f.Context()); err != nil {
-		f.Fatal(err)
-	}
-	f.complete("there is something new again", time.Now())
-	if err := f.c.AwaitNodes(f.Context()); err != nil {
-		f.Fatal(err)
-	}
-}
-
 // aggregator is one of the aggregators' pods.
 func (f *fleet) aggregator() corev1.Pod {
 	f.Helper()
@@ -292,47 +260,40 @@ func (f *fleet) debug(p corev1.Pod, path string) (string, error) {
 	return f.nodeOf(p).Run(f.Context(), "nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", f.pid(p)), "curl", "--silent", "--show-error", "--fail-with-body", "http://127.0.0.1:9811"+path)
 }
 
-// aggregatorsKilled kills one aggregator under load, then deletes one, then kills
-// both.
-func (f *fleet) aggregatorsKilled() {
-	pods, err := f.pods(f.Context(), aggregators)
-	if err != nil || len(pods) != 2 {
-		f.Fatalf("%d aggregators, %v", len(pods), err)
-	}
-	from := f.spare()
-	w := f.watch(from)
-	f.kill(pods[0])
-	f.restarted(pods[0].Name, pods[0].Status.ContainerStatuses[0].RestartCount)
-	w.report(f, "one aggregator killed")
-	w.failures(f, watchers) // those in flight
-	if w.least < 3 {
-		f.Errorf("%d of 3 nodes answered: %v", w.least, w.missing)
-	}
-
-	w = f.watch(from)
-	f.kubectl(nil, "delete", "pod", "--namespace", rollcall, pods[1].Name)
-	f.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=2m")
-	w.report(f, "one aggregator deleted")
-	w.failures(f, 0)
-
-	n, began := f.c.Nodes[0], time.Now().Add(-5*time.Minute)
-	before := f.served(n, began, 3)
-	if pods, err = f.pods(f.Context(), aggregators); err != nil {
-		f.Fatal(err)
-	}
-	killed := time.Now()
-	for _, p := range pods {
-		f.kill(p)
-	}
-	f.complete("all answer after both were killed", time.Time{})
-	f.Logf("both aggregators killed: all nodes answer %v later", time.Since(killed).Round(100*time.Millisecond))
-	f.kept(before, f.served(n, began, len(before)))
-	f.kubectl(nil, "rollout", "status", "--namespace", rollcall, "deployment/rollcall-aggregator", "--timeout=2m")
+// awaitAggregators waits until the Service has both aggregators, and all nodes respond to each. An aggregator is
+// ready before it has found the agents, and it skips a node for a while after a failure.
+func (f *fleet) awaitAggregators() {
+	f.Helper()
+	f.eventually("the Service has both aggregators", func(ctx context.Context) error {
+		ready := f.kubectl(nil, "get", "endpointslices", "--namespace", rollcall, "-l", "kubernetes.io/service-name=rollcall-aggregator",
+			"-o", "jsonpath={.items[*].endpoints[*].conditions.ready}")
+		if ready != "true true" {
+			return errors.New(ready)
+		}
+		return nil
+	})
+	f.eventually("all nodes respond to each aggregator", func(ctx context.Context) error {
+		pods, err := f.pods(ctx, aggregators)
+		if err != nil {
+			return err
+		}
+		for _, p := range pods {
+			var a answer
+			if err := getJSON(ctx, plainClient(), "http://"+p.Status.PodIP+":8000/api/v1/node?window=1m", "", &a); err != nil {
+				return err
+			}
+			if a.Coverage.Answered != len(f.c.Nodes) || !a.Coverage.Complete {
+				return fmt.Errorf("%s: coverage %+v", p.Name, a.Coverage)
+			}
+		}
+		return nil
+	})
 }
 
 // apiServerStopped stops the API server, for longer than Kubernetes believes in a silent
 // node, and with it an agent, which then cannot enrol before it is back.
 func (f *fleet) apiServerStopped() {
+	f.awaitAggregators()
 	n := f.c.Nodes[1]
 	before := f.served(f.c.Nodes[0], time.Now().Add(-time.Minute), 2)
 	agent := f.agent(n)
@@ -380,27 +341,7 @@ func (f *fleet) gossipKey() {
 	for _, p := range pods {
 		f.believed(f.nodeOf(p))
 	}
-	f.eventually("both aggregators are asked", func(ctx context.Context) error {
-		ready := f.kubectl(nil, "get", "endpointslices", "--namespace", rollcall, "-l", "kubernetes.io/service-name=rollcall-aggregator",
-			"-o", "jsonpath={.items[*].endpoints[*].conditions.ready}")
-		if ready != "true true" {
-			return errors.New(ready)
-		}
-		return nil
-	})
-	// A new aggregator is ready before it has found the agents.
-	f.eventually("each aggregator has found the agents", func(ctx context.Context) error {
-		pods, err := f.pods(ctx, aggregators)
-		if err != nil {
-			return err
-		}
-		for _, p := range pods {
-			if _, err := f.get(ctx, f.c.Nodes[0], "http://"+p.Status.PodIP+":8000/api/v1/node?window=1m"); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	f.awaitAggregators()
 	f.complete("all nodes answer", time.Time{})
 	secret := func() string {
 		return f.kubectl(nil, "get", "secret", "--namespace", rollcall, "rollcall-gossip", "--output", "jsonpath={.data}")

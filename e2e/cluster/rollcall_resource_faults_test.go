@@ -13,14 +13,34 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
-// bothKilled kills both aggregators at once, while a client lists.
+// oneKilled kills one aggregator, while clients query /api/v1.
+func (u *usage) oneKilled() {
+	u.service = u.address()
+	u.awaitAggregators()
+	p := u.aggregator()
+	w := u.watch(u.spare())
+	u.kill(p)
+	u.restarted(p.Name, p.Status.ContainerStatuses[0].RestartCount)
+	w.report(u.fleet, "one aggregator killed")
+	w.failures(u.fleet, watchers) // those in flight
+	if w.least < 3 {
+		u.Errorf("%d of 3 nodes answered: %v", w.least, w.missing)
+	}
+}
+
+// bothKilled kills both aggregators at once, while a client lists. No history may be lost.
 func (u *usage) bothKilled() {
+	u.service = u.address()
+	n, since := u.c.Nodes[0], time.Now().Add(-5*time.Minute)
+	before := u.served(n, since, 3)
 	l := u.list()
 	killed := time.Now()
 	u.killBoth()
 	u.eventually("all values", u.all)
 	u.Logf("all values are back %v after both were killed", time.Since(killed).Round(100*time.Millisecond))
 	l.reportOutage(u, "both aggregators killed")
+	u.complete("all nodes respond after both were killed", time.Time{})
+	u.kept(before, u.served(n, since, len(before)))
 }
 
 // killBoth kills both aggregators, and waits until they are ready again, and asked.
@@ -42,12 +62,17 @@ func (u *usage) killBoth() {
 }
 
 // replaced deletes one aggregator, and then rolls out both anew, with a flag more,
-// while a client lists.
+// while a client lists. During the deletion, clients also query /api/v1.
 func (u *usage) replaced() {
+	u.service = u.address()
+	u.awaitAggregators()
+	w := u.watch(u.spare())
 	l := u.list()
 	u.kubectl(nil, "delete", "pod", "--namespace", rollcall, u.aggregator().Name)
 	u.rolledOut()
 	l.report(u, "one aggregator deleted", 0)
+	w.report(u.fleet, "one aggregator deleted")
+	w.failures(u.fleet, 0)
 	l = u.list()
 	u.kubectl(nil, "patch", "--namespace", rollcall, "deployment/rollcall-aggregator", "--type=json", "--patch",
 		`[{"op":"add","path":"/spec/template/spec/containers/0/args/-","value":"--metrics-server-aliases"}]`)

@@ -233,8 +233,37 @@ func (u *usage) kubeletAway() {
 	})
 	u.Log(err)
 	u.returns(n)
-	// The next step kills both aggregators, so the replacement of an evicted one must be running.
+	// The next steps need both aggregators, so the replacement of an evicted one must be running.
 	u.rolledOut()
+}
+
+// kubeletRestarted stops a kubelet for a moment. Its agent serves the history, reports why there is no new
+// sample, and continues once the kubelet is back.
+func (u *usage) kubeletRestarted() {
+	u.service = u.address()
+	u.awaitAggregators()
+	n := u.away()
+	before := u.served(n, time.Now().Add(-5*time.Minute), 3)
+	n.StopKubelet()
+	stopped := time.Now()
+	aggregator := u.stayingAggregator()
+	u.eventually("the agent reports the cause", func(context.Context) error {
+		page, err := u.debug(aggregator, "/debug/nodes/"+n.Name+"/summary")
+		if err == nil && !strings.Contains(page, "connection refused") {
+			err = fmt.Errorf("the page is %.300s", page)
+		}
+		return err
+	})
+	after, err := u.history(u.Context(), n, time.Unix(before[0].Timestamp, 0))
+	if err != nil {
+		u.Fatal(err)
+	}
+	u.kept(before, after)
+	if last := after[len(after)-1].Timestamp; last > stopped.Add(slot).Unix() {
+		u.Errorf("a point at %d, long after the kubelet was stopped at %d", last, stopped.Unix())
+	}
+	u.returns(n)
+	u.complete("all nodes have a new sample", time.Now())
 }
 
 // returns starts a node's kubelet, and waits for new values.

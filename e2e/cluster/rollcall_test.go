@@ -29,7 +29,7 @@ const (
 )
 
 // TestRollcall deploys Rollcall as in docs/install.md, breaks one part of the cluster after the
-// other, and then upgrades Rollcall.
+// other, and then upgrades Rollcall. TestMetricsAPI stops a kubelet and kills the aggregators.
 func TestRollcall(t *testing.T) {
 	inTurn(t, []string{oldTag, newTag}, []step{
 		{"schema", (*fleet).schema},
@@ -44,8 +44,6 @@ func TestRollcall(t *testing.T) {
 		{"enrolment", (*fleet).enrolment},
 		{"agent killed", (*fleet).agentKilled},
 		{"node cut off", (*fleet).nodeCutOff},
-		{"kubelet stopped", (*fleet).kubeletStopped},
-		{"aggregators killed", (*fleet).aggregatorsKilled},
 		{"API server stopped", (*fleet).apiServerStopped},
 		{"gossip key", (*fleet).gossipKey},
 		{"upgrade with handover", (*fleet).upgrade},

@@ -15,8 +15,21 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
 )
 
+// bystander is a pod with Kubernetes' default tolerations, on a node.
+const bystander = `
+apiVersion: v1
+kind: Pod
+metadata: {name: bystander-%[1]s, namespace: default}
+spec:
+  nodeName: %[1]s
+  containers: [{name: idle, image: rollcall.test/workload:test, args: [pause]}]
+`
+
 // TestAggregatorsReturn removes all aggregators at once: first by scaling, and then with their nodes. Their
 // successors must serve the other nodes, and send an alert for each dead one.
+//
+// No duration decides the test. The aggregators must be back before Kubernetes evicts an ordinary pod of a dead
+// node, five minutes after it has marked the node. Package roster tests in simulated time how soon agents rejoin.
 func TestAggregatorsReturn(t *testing.T) {
 	c := startCluster(t, cluster.Config{Nodes: 4, Images: build.Choice{Tags: []string{oldTag}}}, rollcall, usageNamespace)
 	u := newUsage(t, c)
@@ -32,6 +45,9 @@ func TestAggregatorsReturn(t *testing.T) {
 	u.avoiding(survivors, func() {
 		u.apply(cluster.Manifests{Tag: oldTag, Components: []string{"metrics-api", "alerts"}})
 		u.serves(serviceOfRollcall)
+		for _, n := range doomed {
+			u.kubectl(fmt.Appendf(nil, bystander, n.Name), "apply", "-f", "-")
+		}
 		u.scaledToZero()
 	})
 
@@ -45,6 +61,12 @@ func TestAggregatorsReturn(t *testing.T) {
 	u.eventually("values of the other nodes", func(ctx context.Context) error { return u.nodesListed(ctx, survivors) })
 	t.Logf("metrics.k8s.io works %v after the nodes of both aggregators died", time.Since(died).Round(time.Second))
 	l.reportOutage(u, "both nodes died")
+	for _, n := range doomed {
+		evicted := u.kubectl(nil, "get", "--namespace=default", "pod/bystander-"+n.Name, "--output=jsonpath={.metadata.deletionTimestamp}")
+		if evicted != "" {
+			t.Errorf("metrics.k8s.io was down until Kubernetes had evicted an ordinary pod of %s", n.Name)
+		}
+	}
 
 	for _, n := range doomed {
 		for !slices.ContainsFunc(receiver.named(deadNode), func(got notice) bool { return got.Labels["node"] == n.Name }) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -51,13 +52,16 @@ func TestWithoutAgents(t *testing.T) {
 	if !run(t, "replace metrics-server", (*usage).replaceWithAgentless) {
 		return
 	}
+	// These steps mostly wait. Parallel subtests would run only as many at a time as there are cores.
+	var running sync.WaitGroup
+	defer running.Wait()
 	for name, step := range map[string]func(*usage){
 		"served":           (*usage).agentlessServed,
 		"short history":    (*usage).agentlessHistory,
 		"both aggregators": (*usage).agentlessTime,
 		"autoscaler":       (*usage).agentlessScaled,
 	} {
-		run(t, name, func(u *usage) { u.Parallel(); step(u) })
+		running.Go(func() { run(t, name, step) })
 	}
 }
 

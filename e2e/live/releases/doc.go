@@ -2,7 +2,9 @@
 //
 // It builds the releases from the repository's history, runs agents and aggregators as processes on
 // loopback addresses, and lets package truth compare the results with what stand-in kubelets served.
-// There is no API server, so the change logs and the ConfigMaps are left to the tests that read the
-// recordings of package released. An updated agent keeps its data directory, so the handover between two
-// agents of a node is not covered.
+// There is no API server, so the change logs, the cluster log, scraping and the ConfigMaps are left to the
+// tests that read the recordings of package released. An updated agent keeps its data directory, so the
+// handover between two agents of a node is not covered.
+//
+// The full tier runs the last release, and the release tier the older ones.
 package releases

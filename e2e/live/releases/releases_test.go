@@ -27,14 +27,27 @@ const (
 	maxLag = 2 * truth.Slot
 )
 
-// Each release's agents work with today's aggregator, and today's agents with its aggregator. Two
-// of the agents are then updated or rolled back, and keep their history.
-func TestReleases(t *testing.T) {
+func TestLastRelease_Slow(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds each release, and runs it in real time")
+		t.Skip("builds the last release, and runs it in real time")
 	}
+	all := released.All()
+	testReleases(t, all[len(all)-1:])
+}
+
+func TestOlderReleases_Release(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the older releases, and runs them in real time")
+	}
+	all := released.All()
+	testReleases(t, all[:len(all)-1])
+}
+
+// testReleases checks that each release's agents work with today's aggregator, and today's agents with its
+// aggregator. Two of the agents are then updated or rolled back, and keep their history.
+func testReleases(t *testing.T, versions []released.Version) {
 	var releases []*version
-	for _, v := range released.All() {
+	for _, v := range versions {
 		releases = append(releases, buildRelease(t, v))
 	}
 	today := build(t, "today", root, lacks{})
@@ -60,8 +73,12 @@ func testFleet(t *testing.T, index int, agents, aggregator *version) {
 
 	// A slot has just become visible, so no agent is stopped between a kubelet's response and its disk.
 	last = f.awaitSlot(f.awaitSlot(last) + truth.Slot)
-	for _, n := range f.nodes[:2] {
-		f.must(n.agent.Stop())
+	for i, n := range f.nodes[:2] {
+		end := n.agent.Stop
+		if i == 0 && !agents.lacks.openLogs && !aggregator.lacks.openLogs {
+			end = n.agent.Kill // The other version must then read the log of the open block of series.
+		}
+		f.must(end())
 		f.startAgent(n, aggregator)
 	}
 	last = f.awaitSlot(last + truth.Slot + maxLag)

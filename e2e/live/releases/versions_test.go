@@ -32,14 +32,18 @@ type lacks struct {
 	// compatPort is the flag --prometheus-compat-listen.
 	compatPort      bool
 	copies, sources bool
+	// openLogs means that an open block of series is stored as a log.
+	openLogs bool
 }
 
 func lacksOf(v released.Version) lacks {
 	switch v {
 	case "48f31bd":
-		return lacks{promQL: true, namespaceSums: true, podSums: true, rankings: true, staleness: true, compatPort: true, copies: true, sources: true}
+		return lacks{promQL: true, namespaceSums: true, podSums: true, rankings: true, staleness: true, compatPort: true, copies: true, sources: true, openLogs: true}
 	case "0ae2e56":
-		return lacks{podSums: true, rankings: true, namespaceSteps: true, staleness: true, copies: true, sources: true}
+		return lacks{podSums: true, rankings: true, namespaceSteps: true, staleness: true, copies: true, sources: true, openLogs: true}
+	case "52dc209":
+		return lacks{openLogs: true}
 	}
 	return lacks{}
 }

@@ -13,10 +13,12 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// The charts of releases, relative to the manifests. The agents of 0ae2e56 keep no copies.
+// The charts of releases, relative to the manifests. The agents of 0ae2e56 keep no copies. The chart of 52dc209
+// needs takeOver without a cluster.
 const (
 	releasedChart = "../pkg/testing/released/0ae2e56/chart.tgz"
-	lastChart     = "../pkg/testing/released/52dc209/chart.tgz"
+	takeOverChart = "../pkg/testing/released/52dc209/chart.tgz"
+	lastChart     = "../pkg/testing/released/ddd9cfb/chart.tgz"
 )
 
 // TestChart installs, upgrades, rolls back and uninstalls the chart in each way that users
@@ -38,7 +40,8 @@ func TestChart(t *testing.T) {
 			way.usage = newUsage(t, c)
 			way.chart = way.manifests() + "/chart"
 			way.lifecycle()
-			way.fromLastRelease()
+			way.fromRelease(takeOverChart, "metricsApi.apiService.takeOver=true")
+			way.fromRelease(lastChart, "metricsApi.apiService.takeOver=false")
 			way.besideMetricsServer()
 			way.takeOverAtOnce()
 		})
@@ -182,14 +185,14 @@ func (i *installer) lifecycle() {
 	i.removed()
 }
 
-// fromLastRelease upgrades a chart that needed takeOver without a cluster to one that does not, and rolls back.
-func (i *installer) fromLastRelease() {
-	i.must(i.upgrade(i.manifests()+"/"+lastChart, "metricsApi.apiService.takeOver=true"))
+// fromRelease installs a released chart with some values, upgrades it without takeOver, and rolls back.
+func (i *installer) fromRelease(chart, values string) {
+	i.must(i.upgrade(i.manifests()+"/"+chart, values))
 	i.writeCA("first", apiV1beta1)
 	i.must(i.upgrade(i.chart, "metricsApi.apiService.takeOver=false"))
-	i.expectCA("after the upgrade from the last release", "first", apiV1beta1)
+	i.expectCA("after the upgrade from "+chart, "first", apiV1beta1)
 	i.must(i.rollback())
-	i.expectCA("after the rollback to the last release", "first", apiV1beta1)
+	i.expectCA("after the rollback to "+chart, "first", apiV1beta1)
 	i.must(i.uninstall())
 	i.removed()
 }

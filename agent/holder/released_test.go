@@ -145,6 +145,26 @@ func TestReleasedTransfers(t *testing.T) {
 	})
 }
 
+// An agent serves the file of the cluster log that a released agent stored. The writes of a released aggregator rebuild it.
+func TestReleasedClusterLog(t *testing.T) {
+	released.Since(t, released.FirstWithScraping, func(t *testing.T, v released.Version) {
+		recorded := v.ClusterLog(t)
+		synctest.Test(t, func(t *testing.T) {
+			released.SleepUntil(recorded.Time)
+			stored := succeed(t, v, recorded.Read.Agent)
+			rebuilt := succeed(t, v, recorded.Read.Agent, "cluster")
+			for _, c := range recorded.Writes {
+				rebuilt.repeat(&c)
+			}
+			for name, s := range map[string]*successor{"stored": stored, "rebuilt": rebuilt} {
+				if got := s.repeat(&recorded.Read); !bytes.Equal(got, recorded.Read.Response) {
+					t.Errorf("the %s file differs: it has %d bytes, and had %d", name, len(got), len(recorded.Read.Response))
+				}
+			}
+		})
+	})
+}
+
 // The orders that a released agent saved lose no field when they are read and saved again.
 func TestReleasedOrders(t *testing.T) {
 	released.Since(t, released.FirstWithCopies, func(t *testing.T, v released.Version) {

@@ -31,7 +31,7 @@ func testReleasedHandover(t *testing.T, v released.Version) {
 	synctest.Test(t, func(t *testing.T) {
 		released.SleepUntil(recorded.Time)
 		r := watching(Config{})
-		for _, kind := range []state.Kind{state.KindDeployment, state.KindStatefulSet, state.KindDaemonSet} {
+		for _, kind := range []state.Kind{state.KindDeployment, state.KindReplicaSet, state.KindStatefulSet, state.KindDaemonSet} {
 			r.Replace(kind, nil)
 		}
 		h := newHandover(r, nil)

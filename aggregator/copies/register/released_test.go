@@ -2,6 +2,7 @@ package register
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -27,6 +28,13 @@ func testReleasedRegister(t *testing.T, v released.Version) {
 		}
 		if m := released.Missing(t, recorded.Nodes, nodes); m != "" {
 			t.Errorf("the nodes differ: %s", m)
+		}
+		for node, sources := range recorded.Enabled {
+			for source, want := range sources {
+				if got := r.View().Node(node).Enabled(source); !slices.Equal(got, want) {
+					t.Errorf("the source %s of %s was on during %v, want %v", source, node, got, want)
+				}
+			}
 		}
 		if got := r.View().Since(); got != recorded.Since {
 			t.Errorf("the register began at %d, want %d", got, recorded.Since)

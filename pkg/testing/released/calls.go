@@ -26,6 +26,11 @@ type Traffic struct {
 	Updates []Call `json:"updates"`
 	// Transfers are the requests of the first of [Histories] for the blocks of [Departed], oldest first.
 	Transfers []Call `json:"transfers"`
+
+	// TargetUpdates are the aggregator's updates of the targets of the first of [Histories], oldest first.
+	// Targets is the status of these targets as JSON. Releases before [FirstWithScraping] have neither.
+	TargetUpdates []Call          `json:"targetUpdates"`
+	Targets       json.RawMessage `json:"targets"`
 }
 
 // Departed is a node that was deleted with its disk. Only copies have its history.

@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"io"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // ConfigMaps holds what an aggregator had stored in Kubernetes when it was killed, and what that
@@ -19,6 +22,8 @@ type ConfigMaps struct {
 	// Nodes and Since are the release's view of the register, with the nodes as JSON.
 	Nodes json.RawMessage `json:"nodes"`
 	Since int64           `json:"since"`
+	// Enabled has the time in which a source was on, by node and then by source. It is empty before [FirstWithScraping].
+	Enabled map[string]map[string]period.Set `json:"enabled"`
 
 	// Rules is the content of the file rules.yaml, the only source of rules.
 	Rules string `json:"rules"`
@@ -29,6 +34,19 @@ type ConfigMaps struct {
 	// down, so the same messages wait for it.
 	Receivers string            `json:"receivers"`
 	Messages  []json.RawMessage `json:"messages"`
+	// LaterMessages are those that the first webhook accepted in the next ten minutes, because a silence had ended.
+	LaterMessages []json.RawMessage `json:"laterMessages"`
+
+	// Annotated are the objects with silences that have not ended, and Silences is the list of /api/v1/silences.
+	// Releases before [FirstWithScraping] have neither.
+	Annotated []Annotated     `json:"annotated"`
+	Silences  json.RawMessage `json:"silences"`
+}
+
+// An Annotated is a Kubernetes object with the annotations that the release wrote for its silences.
+type Annotated struct {
+	Object      state.Ref         `json:"object"`
+	Annotations map[string]string `json:"annotations"`
 }
 
 // An Alert is an alert as /api/v1/alerts returned it.
@@ -59,10 +77,11 @@ func (c *ConfigMaps) Content(t testing.TB, name string) []byte {
 // MissingInGzip is like [Missing] for documents that are compressed with gzip.
 func MissingInGzip(t testing.TB, was, is []byte) string {
 	t.Helper()
-	return Missing(t, gunzip(t, was), gunzip(t, is))
+	return Missing(t, Gunzip(t, was), Gunzip(t, is))
 }
 
-func gunzip(t testing.TB, compressed []byte) []byte {
+// Gunzip decompresses gzip.
+func Gunzip(t testing.TB, compressed []byte) []byte {
 	t.Helper()
 	r, err := gzip.NewReader(bytes.NewReader(compressed))
 	if err != nil {

@@ -25,8 +25,12 @@ const First Version = "48f31bd"
 // FirstWithCopies is the first release that has copies, change logs, labelled series and alerts.
 const FirstWithCopies Version = "52dc209"
 
+// FirstWithScraping is the first release that has scraped series, silences, the cluster log, the logs of open
+// blocks, and the register's field more.
+const FirstWithScraping Version = "ddd9cfb"
+
 // All returns the releases, oldest first.
-func All() []Version { return []Version{First, "0ae2e56", FirstWithCopies} }
+func All() []Version { return []Version{First, "0ae2e56", FirstWithCopies, FirstWithScraping} }
 
 // Each runs a subtest for each release. With -record, it runs the test once.
 func Each(t *testing.T, test func(*testing.T, Version)) {

@@ -1,6 +1,7 @@
 package released
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -50,4 +51,13 @@ func missing(path string, was, is any) string {
 		return ""
 	}
 	return fmt.Sprintf("%s was %v, is %v", path, was, is)
+}
+
+// MissingInLines is like [Missing] for texts with one JSON value on each line.
+func MissingInLines(t testing.TB, was, is []byte) string {
+	t.Helper()
+	asArray := func(text []byte) []byte {
+		return fmt.Appendf(nil, "[%s]", bytes.ReplaceAll(bytes.TrimSpace(text), []byte("\n"), []byte(",")))
+	}
+	return Missing(t, asArray(was), asArray(is))
 }

@@ -1,0 +1,91 @@
+package scraper
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
+)
+
+// releasedList returns the targets.json of a released agent.
+func releasedList(t *testing.T, v released.Version) []byte {
+	t.Helper()
+	stored, err := os.ReadFile(filepath.Join(v.Unpack(t), released.Histories[0], "targets.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return stored
+}
+
+func (n *node) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// With the file of a released agent, and without an aggregator, a scraper has the targets that this agent had.
+func TestReleasedList(t *testing.T) {
+	released.Since(t, released.FirstWithScraping, func(t *testing.T, v released.Version) {
+		stored, traffic := releasedList(t, v), v.Traffic(t)
+		onNode(t, Config{}, func(n *node) {
+			n.stop()
+			f, err := n.disk.Create("targets.json", vfs.WriteCategoryUnspecified)
+			n.must(err)
+			_, err = f.Write(slices.Clone(stored))
+			n.must(err)
+			n.must(f.Close())
+			n.start()
+			n.wait()
+
+			update, _ := n.current()
+			loaded, err := json.Marshal(update)
+			n.must(err)
+			if m := released.Missing(n.t, stored, loaded); m != "" {
+				n.t.Errorf("the list differs: %s", m)
+			}
+			var want []targets.Status
+			n.must(json.Unmarshal(traffic.Targets, &want))
+			sameID := func(a, b targets.Status) bool { return a.ID == b.ID }
+			if got := n.Statuses(); len(want) == 0 || !slices.EqualFunc(got, want, sameID) {
+				n.t.Errorf("the targets are %+v, want the IDs of %+v", got, want)
+			}
+		})
+	})
+}
+
+// After the updates of a released aggregator, the file is written as the release reads it.
+func TestReleasedUpdates(t *testing.T) {
+	released.Since(t, released.FirstWithScraping, func(t *testing.T, v released.Version) {
+		stored, traffic := releasedList(t, v), v.Traffic(t)
+		onNode(t, Config{}, func(n *node) {
+			for _, c := range traffic.TargetUpdates {
+				w := httptest.NewRecorder()
+				n.Handler().ServeHTTP(w, httptest.NewRequest(c.Method, c.URL, bytes.NewReader(c.Body)))
+				if w.Code != c.Status {
+					n.t.Fatalf("%s: status %d, want %d: %.300s", c.URL, w.Code, c.Status, w.Body)
+				}
+			}
+			synctest.Wait()
+
+			f, err := n.disk.Open("targets.json")
+			n.must(err)
+			defer f.Close()
+			written, err := io.ReadAll(f)
+			n.must(err)
+			if m := released.Missing(n.t, stored, written); m != "" {
+				n.t.Errorf("the file is written differently: %s", m)
+			}
+		})
+	})
+}

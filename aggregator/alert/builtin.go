@@ -2,16 +2,13 @@ package alert
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -41,10 +38,15 @@ func (m *Manager) adapts(g *rule.Group) bool {
 // currentGroups returns the rules to evaluate. Built-in rules about volumes also work without pods and claims, and
 // then lack the exceptions that need them.
 func (m *Manager) currentGroups() []rule.Group {
-	groups, objects := m.env.Rules.Groups(), m.env.Objects
-	if objects == nil || cmp.Or(objects.Unrecorded(state.KindPod), objects.Unrecorded(state.KindClaim)) == nil {
+	groups := m.env.Rules.Groups()
+	if m.env.Objects == nil {
 		return groups
 	}
+	unwatched := slices.DeleteFunc(state.Kinds(), func(kind state.Kind) bool { return m.env.Objects.Unrecorded(kind) == nil })
+	if !slices.Contains(unwatched, state.KindPod) && !slices.Contains(unwatched, state.KindClaim) {
+		return groups
+	}
+	m.exceptions.setUnwatched(unwatched)
 	groups = slices.Clone(groups)
 	for i := range groups {
 		g := &groups[i]
@@ -53,41 +55,10 @@ func (m *Manager) currentGroups() []rule.Group {
 		}
 		g.Rules = slices.Clone(g.Rules)
 		for j := range g.Rules {
-			g.Rules[j].Expr = withoutUnavailableExceptions(g.Rules[j].Expr, m.env.Evaluator)
+			g.Rules[j].Expr = m.exceptions.filter(g.Rules[j].Expr, m.env.Evaluator)
 		}
 	}
 	return groups
-}
-
-// withoutUnavailableExceptions removes each "unless …" that lacks a metric from the end of an expression. It
-// returns the expression unchanged if that does not help.
-func withoutUnavailableExceptions(text string, c Catalogue) string {
-	available := func(text string) bool { return len(c.Unavailable(context.Background(), text)) == 0 }
-	if !strings.Contains(text, "unless") || available(text) {
-		return text
-	}
-	expr, err := expression.Parse(text)
-	if err != nil {
-		return text
-	}
-	rest := filterExceptions(expr, available).String()
-	if !available(rest) {
-		return text
-	}
-	return rest
-}
-
-// filterExceptions returns "A unless B unless C …" with only the exceptions that keep accepts. It modifies expr.
-func filterExceptions(expr parser.Expr, keep func(text string) bool) parser.Expr {
-	last, ok := expr.(*parser.BinaryExpr)
-	if !ok || last.Op != parser.LUNLESS {
-		return expr
-	}
-	last.LHS = filterExceptions(last.LHS, keep)
-	if !keep(last.RHS.String()) {
-		return last.LHS
-	}
-	return last
 }
 
 // reportsEvents reports whether a rule is a built-in one without "for". Its condition may hold for only one

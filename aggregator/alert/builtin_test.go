@@ -88,6 +88,52 @@ func TestVolumeAlertsWorkWithoutObjects(t *testing.T) {
 	}
 }
 
+// changingCluster is an evaluator and the objects of a cluster in which one kind is not watched.
+type changingCluster struct {
+	withoutMetrics
+	emptyCluster
+	unwatched state.Kind
+	parsed    int
+}
+
+func (c *changingCluster) Unrecorded(kind state.Kind) error {
+	if kind == c.unwatched {
+		return errNotWatched
+	}
+	return nil
+}
+
+func (c *changingCluster) Unavailable(ctx context.Context, text string) []promql.Lack {
+	c.parsed++
+	return c.withoutMetrics.Unavailable(ctx, text)
+}
+
+func TestExceptionsAreParsedOnlyWhenWatchesChange(t *testing.T) {
+	const text = "full unless on (a) pods unless on (b) claims"
+	rules := rulesOf(rule.Rule{Alert: "A", Expr: text})
+	rules.groups[0].Source = rule.FromBuiltin
+	c := &changingCluster{}
+	m := Manager{env: Env{Rules: rules, Evaluator: c, Objects: c}}
+	for _, step := range []struct {
+		unwatched     state.Kind
+		missing, want string
+	}{
+		{state.KindPod, "pods", "full unless on (b) claims"},
+		{state.KindClaim, "claims", "full unless on (a) pods"},
+		{state.KindNode, "nodes", text},
+		{state.KindPod, "pods", "full unless on (b) claims"},
+	} {
+		c.unwatched = step.unwatched
+		c.prefix = step.missing
+		m.currentGroups()
+		c.parsed = 0
+		got := m.currentGroups()[0].Rules[0].Expr
+		if got != step.want || c.parsed > 0 {
+			t.Errorf("without %s: got %q after parsing %d expressions again, want %q", step.missing, got, c.parsed, step.want)
+		}
+	}
+}
+
 func TestAvailableExceptionsAreKept(t *testing.T) {
 	const text = "full unless on (a) pods unless on (b) claims"
 	for missing, want := range map[string]string{

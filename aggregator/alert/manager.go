@@ -71,9 +71,10 @@ type Manager struct {
 	restored atomic.Bool
 
 	// Only Run uses the other fields.
-	loaded   []rule.Group
-	groups   []*group
-	analysis analysis
+	loaded     []rule.Group
+	groups     []*group
+	analysis   analysis
+	exceptions exceptionFilter
 	// rules holds the rules of groups by key, and the alerts of rules that are not loaded.
 	rules map[string]*scheduled
 	// started is when the aggregator became ready. It has not watched objects before that time.

@@ -29,6 +29,14 @@ const (
 	KindEvent Kind = "Event"
 )
 
+// Kinds returns the kinds that are recorded.
+func Kinds() []Kind {
+	return []Kind{
+		KindPod, KindNode, KindDeployment, KindReplicaSet, KindStatefulSet, KindDaemonSet, KindJob, KindCronJob,
+		KindAutoscaler, KindBudget, KindQuota, KindVolume, KindClaim, KindNamespace, KindEvent,
+	}
+}
+
 // KindStaticPod is the kind of the workload that static pods from one manifest form.
 const KindStaticPod Kind = "StaticPod"
 

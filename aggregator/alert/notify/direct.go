@@ -223,6 +223,9 @@ func (d *direct) claim(l *ledger) []batch {
 			continue
 		}
 		state.Sender, state.Until = d.id, now.Add(claimFor).Unix()
+		for i, m := range messages {
+			messages[i] = m.clone()
+		}
 		batches = append(batches, batch{r, messages, allowed, d.retries[r.id], state.Accepted})
 	}
 	return batches

@@ -56,6 +56,15 @@ type message struct {
 // reportsFiring reports whether m is a start or a reminder, and not an end.
 func (m *message) reportsFiring() bool { return m.Ended == 0 }
 
+// clone returns a copy that later changes of the ledger do not affect.
+func (m *message) clone() *message {
+	c := *m
+	c.To = slices.Clone(m.To)
+	c.Alerts = slices.Clone(m.Alerts)
+	c.Reached = maps.Clone(m.Reached)
+	return &c
+}
+
 func (m *message) noteReached(receiver string, recipients []int) {
 	if m.Reached == nil {
 		m.Reached = map[string][]int{}

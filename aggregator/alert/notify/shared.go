@@ -35,10 +35,19 @@ type sharedLedger struct {
 	failingSince time.Time
 	// rejoined is when the ledger in memory was last replaced after an outage.
 	rejoined time.Time
+	// last is the result of the last change, whether or not it took effect.
+	last decodedLedger
+}
+
+// A decodedLedger is a ledger with its JSON and its stored form.
+type decodedLedger struct {
+	ledger        *ledger
+	text, content []byte
 }
 
 // update applies change to the newest ledger, and stores the result. It may call change several
-// times. It returns nil if the change did not take effect.
+// times. It returns nil if the change did not take effect. The next update modifies the same ledger, so
+// other goroutines must not get any part of it.
 func (s *sharedLedger) update(ctx context.Context, change func(*ledger)) *ledger {
 	if s.store != nil {
 		l, err := s.updateStore(ctx, change)
@@ -93,15 +102,25 @@ func (s *sharedLedger) updateStore(ctx context.Context, change func(*ledger)) (*
 
 // apply returns the changed ledger and its encoding, which is content if nothing changed.
 func (s *sharedLedger) apply(content []byte, change func(*ledger)) (*ledger, []byte) {
+	if s.last.ledger == nil || !bytes.Equal(content, s.last.content) {
+		s.last = s.decode(content)
+	}
+	change(s.last.ledger)
+	text := s.last.ledger.marshal()
+	if !bytes.Equal(text, s.last.text) {
+		s.last.text = text
+		s.last.content = shared.Compress(text)
+	}
+	return s.last.ledger, s.last.content
+}
+
+// decode returns an empty ledger if content is damaged.
+func (s *sharedLedger) decode(content []byte) decodedLedger {
 	l, err := decodeLedger(content)
 	if err != nil {
 		s.log.Warn("the state of notifications is damaged; firing alerts are reported again", "error", err)
-		l, content = newLedger(), nil
+		l = newLedger()
+		content = nil
 	}
-	before := l.marshal()
-	change(l)
-	if after := l.marshal(); !bytes.Equal(before, after) {
-		content = shared.Compress(after)
-	}
-	return l, content
+	return decodedLedger{ledger: l, text: l.marshal(), content: content}
 }

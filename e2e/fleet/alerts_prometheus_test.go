@@ -14,7 +14,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/klauspost/compress/s2"
@@ -27,21 +26,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestAlertsAgreeWithPrometheus replays the built-in alerts over the demo's history. The rule engine of
+// checkAlertsWithPrometheus replays the built-in alerts over the demo's history. The rule engine of
 // Prometheus 3 gets the same samples, and must have the same firing alerts at each evaluation. It runs in
 // promtool, because a server evaluates only in real time.
-func TestAlertsAgreeWithPrometheus(t *testing.T) {
-	if testing.Short() {
-		t.Skip("evaluates a day of history")
-	}
+func checkAlertsWithPrometheus(r *running) {
+	t := r.t
 	promtool := os.Getenv("ROLLCALL_PROMTOOL")
 	if promtool == "" {
 		testenv.Missing(t, "set ROLLCALL_PROMTOOL to the path of Prometheus 3's promtool")
 	}
-	r := startFleet(t, 72, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots}, func(f *Fleet) {
-		rules := &f.aggregators[0].cfg.Alerts
-		rules.On, rules.Rules.Builtin = true, true
-	})
 	var listed promtest.Rules
 	r.eventually("the rules are loaded", func() bool {
 		return json.Unmarshal([]byte(body(t, r.url()+"/api/v1/rules")), &listed) == nil && len(listed.Data.Groups) > 0

@@ -42,8 +42,8 @@ type running struct {
 // Timeouts and failure detection are so slow that a busy machine does not trigger them. A test
 // of either sets its own in prepare.
 //
-// A test that sets [Config.Story] must not call t.Parallel. The story's aggregator backfills alerts at startup.
-// Under the race detector, several such fleets at once are not ready within [readyWithin].
+// A test that sets [Config.Story] must not call t.Parallel. The story's aggregator backfills alerts at startup,
+// and must be ready within [readyWithin].
 func startFleet(t *testing.T, third int, cfg Config, prepare ...func(*Fleet)) *running {
 	t.Helper()
 	cfg.Network = netip.MustParsePrefix(fmt.Sprintf("127.%d.0.0/16", third))

@@ -9,45 +9,28 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/e2e/harness/child"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestManual runs the manual's commands against a fleet like that of make demo. Each command must
-// succeed and, if the manual shows its output, print that output apart from measured values.
-func TestManual(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the plugin, and waits for slots of 15 s")
-	}
+// checkManual runs the manual's commands against the demo. Each command must succeed and, if the manual shows
+// its output, print that output apart from measured values. plugin is the path of that program.
+func checkManual(r *running, plugin string) {
+	t := r.t
 	for _, program := range []string{"bash", "curl", "jq"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
+			testenv.Missing(t, err)
 		}
 	}
-	bin := t.TempDir()
-	if err := child.Build(t.Context(), filepath.Join(bin, "kubectl-rollcall"), "../../aggregator/kubectl-rollcall"); err != nil {
-		t.Fatal(err)
-	}
-	// It is noon in this zone, so the nightly incidents are not part of the last hour. The sign of these
-	// names is that of POSIX: Etc/GMT+1 is behind UTC.
-	zone, err := time.LoadLocation(fmt.Sprintf("Etc/GMT%+d", time.Now().UTC().Hour()-12))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := startFleet(t, 61, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots, zone: zone}, func(f *Fleet) {
-		// The tutorial shows a dead node, so the aggregator detects failures as in the demo.
-		f.aggregators[0].cfg.Roster.Timing = f.timing()
-		f.aggregators[0].cfg.Fanout.NodeTimeout = 5 * time.Second
-	})
+	home := t.TempDir()
 	r.awaitCopies(8)
 	addresses := strings.NewReplacer("http://127.0.0.1:8000", r.url(), "http://127.0.0.1:8090", r.admin, "127.20.", "127.61.")
 	// These functions run curl without a proxy, and the plugin without kubectl and a cluster.
 	prelude := fmt.Sprintf(`set -eo pipefail
 curl() { command curl --noproxy '*' --silent --show-error --max-time 30 $FAIL "$@"; }
 kubectl() { shift; TZ=%s %q --server %s "$@"; }
-`, zone, filepath.Join(bin, "kubectl-rollcall"), r.url())
+`, r.cfg.zone, plugin, r.url())
 
 	// The pages that inject faults come last.
 	for _, page := range []string{"README.md", "docs/api.md", "docs/kubectl.md", "docs/tutorial.md"} {
@@ -72,7 +55,7 @@ kubectl() { shift; TZ=%s %q --server %s "$@"; }
 			}
 			// A fault takes effect after a while, so a command is repeated until it matches.
 			deadline := time.Now().Add(2 * time.Minute)
-			for err := e.run(t.Context(), prelude, bin); err != nil; err = e.run(t.Context(), prelude, bin) {
+			for err := e.run(t.Context(), prelude, home); err != nil; err = e.run(t.Context(), prelude, home) {
 				if time.Now().After(deadline) {
 					t.Fatalf("%s: %s: %v", page, e.command, err)
 				}

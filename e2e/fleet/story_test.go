@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,27 +15,58 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
+	"github.com/rollcall-metrics/rollcall/e2e/harness/child"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-func TestStory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("writes a day of history, and waits for slots of 15 s")
+// TestDemo_Slow runs its checks on one fleet like that of make demo. Those that inject faults come after those
+// that expect complete results about the present.
+func TestDemo_Slow(t *testing.T) {
+	testenv.Slow(t, "writes a day of history, and waits for slots of 15 s")
+	plugin := filepath.Join(t.TempDir(), "kubectl-rollcall")
+	if err := child.Build(t.Context(), plugin, "../../aggregator/kubectl-rollcall"); err != nil {
+		t.Fatal(err)
+	}
+	// It is noon in this zone, so the nightly incidents are not part of the last hour. The sign of these
+	// names is that of POSIX: Etc/GMT+1 is behind UTC.
+	zone, err := time.LoadLocation(fmt.Sprintf("Etc/GMT%+d", time.Now().UTC().Hour()-12))
+	if err != nil {
+		t.Fatal(err)
 	}
 	first := make(chan error, 1)
-	r := startFleet(t, 71, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots}, func(f *Fleet) {
+	r := startFleet(t, 61, Config{Story: true, Copies: 2, Pods: podsOfNode, Resolution: defaultSlots, zone: zone}, func(f *Fleet) {
+		// The tutorial shows a dead node, so the aggregator detects failures as in the demo.
+		f.aggregators[0].cfg.Roster.Timing = f.timing()
+		f.aggregators[0].cfg.Fanout.NodeTimeout = 5 * time.Second
 		go func() { first <- firstResponse(t.Context(), f.aggregators[0].url()+"/api/v1/problem?partial=deny") }()
 	})
 	if err := <-first; err != nil {
 		t.Errorf("the first response: %v", err)
 	}
-	get := func(url string, into any) {
-		t.Helper()
-		if text := body(t, url); json.Unmarshal([]byte(text), into) != nil {
-			t.Fatalf("%s: %.300s", url, text)
-		}
+	r.step("story", checkStory)
+	r.step("manual", func(r *running) { checkManual(r, plugin) })
+	r.step("alerts agree with Prometheus", checkAlertsWithPrometheus)
+	r.step("node replaced", checkReplacedNode)
+}
+
+// step runs a check as a subtest.
+func (r *running) step(name string, check func(*running)) {
+	r.t.Run(name, func(t *testing.T) { check(&running{r.Fleet, t, r.admin}) })
+}
+
+// decode gets a URL, and decodes its JSON.
+func (r *running) decode(url string, into any) {
+	r.t.Helper()
+	if text := body(r.t, url); json.Unmarshal([]byte(text), into) != nil {
+		r.t.Fatalf("%s: %.300s", url, text)
 	}
+}
+
+// checkStory checks that the events, alerts and samples show the story's incidents.
+func checkStory(r *running) {
+	t := r.t
 	var listed struct{ Incidents []story.Incident }
-	get(r.admin+"/story", &listed)
+	r.decode(r.admin+"/story", &listed)
 	incidents := map[string]story.Incident{}
 	for _, i := range listed.Incidents {
 		incidents[i.Name] = i
@@ -47,7 +79,7 @@ func TestStory(t *testing.T) {
 		}
 		Coverage map[string]json.RawMessage
 	}
-	get(fmt.Sprintf("%s/api/v1/event?start=%d&end=%d&limit=1000", r.url(), r.story.Begin, r.story.Now), &day)
+	r.decode(fmt.Sprintf("%s/api/v1/event?start=%d&end=%d&limit=1000", r.url(), r.story.Begin, r.story.Now), &day)
 	if c := day.Coverage; string(c["complete"]) != "true" || c["knownSince"] != nil || c["unwatched"] != nil || c["gaps"] != nil {
 		t.Errorf("the coverage of the day is %s", c)
 	}
@@ -67,7 +99,7 @@ func TestStory(t *testing.T) {
 
 	var list struct{ Data alerts.List }
 	r.eventually("alerts are firing", func() bool {
-		get(r.url()+"/api/v1/alerts", &list)
+		r.decode(r.url()+"/api/v1/alerts", &list)
 		return list.Data.Total > 0
 	})
 	var firing []string
@@ -118,7 +150,9 @@ func TestStory(t *testing.T) {
 	}
 
 	checkScrapes(r, incidents)
+}
 
+func checkReplacedNode(r *running) {
 	r.remove(r.nodes[2])
 	r.order("/nodes")
 	r.eventually("node-3 and its pods are gone, and node-6 has joined", func() bool {
@@ -127,8 +161,8 @@ func TestStory(t *testing.T) {
 				Result []struct{ Metric map[string]string }
 			}
 		}
-		get(r.url()+"/api/v1/query?query="+url.QueryEscape(`kube_pod_info{node="node-3"} or kube_node_info{node=~"node-[36]"}`), &a)
-		_, latest := ask(t, r.url()+"/api/v1/node?latest=true")
+		r.decode(r.url()+"/api/v1/query?query="+url.QueryEscape(`kube_pod_info{node="node-3"} or kube_node_info{node=~"node-[36]"}`), &a)
+		_, latest := ask(r.t, r.url()+"/api/v1/node?latest=true")
 		return len(a.Data.Result) == 1 && a.Data.Result[0].Metric["node"] == "node-6" && latest.Coverage.Complete && len(latest.Nodes) == 4
 	})
 }

@@ -1,5 +1,5 @@
-// Package testenv handles tests that need more than Go: a program, root, or a feature of the
-// kernel. It also measures their memory.
+// Package testenv handles tests that need more than Go: a program, root, a feature of the
+// kernel, or much time. It also measures their memory.
 package testenv
 
 import (

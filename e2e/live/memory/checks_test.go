@@ -131,7 +131,7 @@ func (f *fleet) trueEvents() values {
 // pluginTop returns the mean memory of each namespace.
 func (f *fleet) pluginTop(ctx context.Context, plugin string) (values, error) {
 	end := time.Unix(f.To-1, 0).Format(time.RFC3339)
-	cmd := exec.CommandContext(ctx, plugin, "top", "namespaces", "--since=14d", "--at="+end, "--output=json", "--server="+f.url())
+	cmd := exec.CommandContext(ctx, plugin, "top", "namespaces", fmt.Sprintf("--since=%dd", f.days), "--at="+end, "--output=json", "--server="+f.url())
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

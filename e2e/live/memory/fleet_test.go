@@ -41,6 +41,7 @@ const (
 type fleet struct {
 	*installation
 	period.Period
+	days       int    // The period is that long, less spareHours.
 	host       string // the aggregator's
 	agentFlags []string
 	histories  []*history
@@ -59,7 +60,7 @@ func twoWeeksFlags(t *testing.T) []string {
 
 // startFleet starts a fleet whose nodes are numbered from first, and waits until each holds copies of the others.
 func (in *installation) startFleet(t *testing.T, first, days int, agentFlags ...string) *fleet {
-	f := &fleet{installation: in, Period: lastHours(days*24 - spareHours), host: fmt.Sprint("127.85.1.", first), agents: map[string]*agent{}}
+	f := &fleet{installation: in, days: days, Period: lastHours(days*24 - spareHours), host: fmt.Sprint("127.85.1.", first), agents: map[string]*agent{}}
 	f.agentFlags = append(agentFlags, "--join="+f.host+":7946")
 	var writers errgroup.Group
 	for n := first; n < first+3; n++ {

@@ -28,7 +28,7 @@ func (f *fleet) krrChecks(server string) []check {
 	for _, p := range f.sizedPods() {
 		found.add(p.Name, 1)
 	}
-	owners := fmt.Sprintf(`last_over_time(kube_pod_owner{namespace=%q, owner_kind="ReplicaSet", owner_name=~"%s-.*"}[14d])`, sizedNamespace, sizedWorkload)
+	owners := fmt.Sprintf(`last_over_time(kube_pod_owner{namespace=%q, owner_kind="ReplicaSet", owner_name=~"%s-.*"}[%dd])`, sizedNamespace, sizedWorkload, f.days)
 	return append(f.krrUsage(server, ""), check{"KRR's pods", f.byPod(server, owners), found})
 }
 
@@ -46,7 +46,7 @@ func (f *fleet) krrUsage(server, more string) (all []check) {
 		}
 		selector := fmt.Sprintf(`{namespace=%q, pod=~%q, container="app"%s}`, sizedNamespace, strings.Join(names, "|"), more)
 		add := func(name, function, operand string, want values) {
-			text := fmt.Sprintf("%smax by (container, pod, job) (%s)[14d:%ds])", function, operand, krrStep)
+			text := fmt.Sprintf("%smax by (container, pod, job) (%s)[%dd:%ds])", function, operand, f.days, krrStep)
 			all = append(all, check{name, f.byPod(server, text), want})
 		}
 		add("KRR's CPU", "quantile_over_time(0.95, ", fmt.Sprintf("rate(%s%s[%ds])", cpuTotal, selector, krrStep), p95)

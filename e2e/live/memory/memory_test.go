@@ -3,7 +3,6 @@ package memory
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"sync"
 	"testing"
@@ -14,12 +13,11 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-var days = flag.Int("days", 30, "length of the history and of each query, in days")
 
 const (
 	// patience ends a wait or a short request that hangs.
@@ -37,17 +35,20 @@ const (
 
 // An agent with the memory limit of its manifest serves eight queries of its whole history at once. It
 // keeps sampling, and keeps serving the newest values.
-func TestLongQueries(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the agent, and queries 30 days of 110 pods")
-	}
+func TestLongQueries_Slow(t *testing.T) { testLongQueries(t, 3, 128<<20) }
+
+func TestLongQueries_Release(t *testing.T) { testLongQueries(t, 30, 128<<20) }
+
+// testLongQueries fails if the agent's anonymous memory exceeds maxBytes.
+func testLongQueries(t *testing.T, days int, maxBytes int64) {
+	testenv.Slow(t, "builds the agent, and queries days of 110 pods")
 	in := install(t)
 	limit := in.limit
 
 	began := time.Now()
-	h := newHistory(1, lastHours(*days*24), 0)
+	h := newHistory(1, lastHours(days*24), 0)
 	must(t, h.write(t.Context(), in.dataDir(h.node)))
-	t.Logf("wrote %d days in %.1f s", *days, time.Since(began).Seconds())
+	t.Logf("wrote %d days in %.1f s", days, time.Since(began).Seconds())
 
 	a := in.startAgent(t, h, "--log-level=debug", fmt.Sprint("--metric-duration=", h.retention()),
 		fmt.Sprint("--max-disk=", int64(maxDisk)), fmt.Sprint("--max-series-disk=", maxSeriesDisk))
@@ -61,7 +62,7 @@ func TestLongQueries(t *testing.T) {
 	done := make(chan struct{})
 	var watchers sync.WaitGroup
 	watchers.Go(func() { a.watchLatest(t, done) })
-	watchers.Go(func() { a.watchMemory(t, done) })
+	watchers.Go(func() { a.watchMemory(t, maxBytes, done) })
 	a.runQueries(t)
 	close(done)
 	watchers.Wait()
@@ -134,8 +135,8 @@ func (a *agent) watchLatest(t *testing.T, done <-chan struct{}) {
 	t.Logf("newest values: %d slots, and the slowest response took %.1f s", len(slots), slowest.Seconds())
 }
 
-// watchMemory logs the peak of the anonymous memory once done is closed.
-func (a *agent) watchMemory(t *testing.T, done <-chan struct{}) {
+// watchMemory checks the peak of the anonymous memory once done is closed.
+func (a *agent) watchMemory(t *testing.T, maxBytes int64, done <-chan struct{}) {
 	var peak int64
 	err := repeat(memoryInterval, done, func() error {
 		bytes, err := a.Anonymous()
@@ -146,6 +147,9 @@ func (a *agent) watchMemory(t *testing.T, done <-chan struct{}) {
 		t.Error(err)
 	}
 	t.Logf("peak anonymous memory: %d MiB", peak>>20)
+	if peak > maxBytes {
+		t.Errorf("the anonymous memory reached %d MiB, want at most %d", peak>>20, maxBytes>>20)
+	}
 }
 
 // repeat calls f until it fails or done is closed.

@@ -9,18 +9,22 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/rollcall-metrics/rollcall/e2e/harness/child"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // Queries of the whole retention equal the truth with the default settings, also while a new agent restores
 // its history, and after a node and the aggregator have been replaced.
-func TestTwoWeeks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the agent, and queries 14 days of 330 pods")
-	}
+func TestTwoWeeks_Release(t *testing.T) { testWholeHistory(t, 14) }
+
+// Queries of more than 26 hours take the same paths as those of two weeks.
+func TestTwoDays_Slow(t *testing.T) { testWholeHistory(t, 2) }
+
+func testWholeHistory(t *testing.T, days int) {
+	testenv.Slow(t, "builds the agent, and queries days of 330 pods")
 	in := install(t)
 	plugin := filepath.Join(in.dir, "kubectl-rollcall")
 	must(t, child.BuildIn(t.Context(), root, plugin, "./aggregator/kubectl-rollcall"))
-	f := in.startFleet(t, 1, 14, twoWeeksFlags(t)...)
+	f := in.startFleet(t, 1, days, twoWeeksFlags(t)...)
 	checks := f.checks(plugin)
 	verify := func(name string) {
 		t.Run(name, func(t *testing.T) { runChecks(t, checks) })

@@ -37,6 +37,8 @@ linters:
           msg: use obs.Serve with a mux of its own, and a client with timeouts
         - pattern: ^promauto\.New
           msg: use promauto.With(registerer); there is no global registry
+        - pattern: ^testing\.Short$
+          msg: use testenv.Slow; the slow tiers select tests by name, and would miss this one
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -6,7 +6,7 @@ import (
 )
 
 // Kubelets receive the token of rollcall-kubelet-reader, so it must have no right but nodes/stats.
-func TestKubeletReadersRights(t *testing.T) {
+func TestKubeletReadersRights_Slow(t *testing.T) {
 	all := rendered(t, everything)
 	for key, o := range all {
 		bound := strings.Contains(text(t, map[string]any{"subjects": o["subjects"]}), "rollcall-kubelet-reader")

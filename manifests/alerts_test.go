@@ -6,7 +6,7 @@ import (
 )
 
 // Each value turns alerts on, and adds only its own flags and rights.
-func TestAlertValues(t *testing.T) {
+func TestAlertValues_Slow(t *testing.T) {
 	for values, want := range map[string][]string{
 		"secret: hooks": {"--notify-file=/etc/rollcall/notify", "secretName: hooks"},
 		"alertmanagers: ['http://a:9093', 'http://b:9093/prefix']": {"--alertmanager=http://a:9093", "--alertmanager=http://b:9093/prefix"},

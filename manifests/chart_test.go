@@ -121,9 +121,9 @@ var switches = map[string]string{
 	"alerts-prometheus-rules": "alerts: {secret: rollcall-notify, rulesConfigMap: rollcall-rules, prometheusRules: true}",
 }
 
-// TestChartIsBase holds the two ways to install together: whoever changes one of them has
+// TestChartIsBase_Slow holds the two ways to install together: whoever changes one of them has
 // to change the other.
-func TestChartIsBase(t *testing.T) {
+func TestChartIsBase_Slow(t *testing.T) {
 	components, err := filepath.Glob("components/*")
 	if err != nil || len(components) == 0 {
 		t.Fatal(components, err)
@@ -248,17 +248,17 @@ var alone = map[string]string{
 	"openShift":              "openShift: true",
 	"alerts.enabled":         "alerts: {enabled: true}",
 	"states.enabled":         "states: {enabled: false}",
-	// TestScrapeDisk has its effect.
+	// TestScrapeDisk_Slow has its effect.
 	"scrape.diskPerDay": "",
-	// TestTakeOver has its effect.
+	// TestTakeOver_Slow has its effect.
 	"metricsApi.apiService.create": "",
 }
 
 // required are the values without which the chart rejects everything.
 var required = []string{"metricsApi.apiService.takeOver", "ingress.host", "httpRoute.host", "httpRoute.parentRefs"}
 
-// TestValues checks that every value has an effect.
-func TestValues(t *testing.T) {
+// TestValues_Slow checks that every value has an effect.
+func TestValues_Slow(t *testing.T) {
 	paths := map[string]bool{}
 	nothing := rendered(t, "")
 	for path, values := range alone {
@@ -315,8 +315,8 @@ func visit(path string, in map[string]any, f func(path string, in map[string]any
 	}
 }
 
-// TestSchema checks that mistakes are found before anything is installed.
-func TestSchema(t *testing.T) {
+// TestSchema_Slow checks that mistakes are found before anything is installed.
+func TestSchema_Slow(t *testing.T) {
 	for values, want := range map[string]string{
 		"agent: {resource: {}}":                                         "additional properties 'resource' not allowed",
 		"persistence: {type: pvc}":                                      "value must be one of 'emptyDir', 'hostPath'",
@@ -342,7 +342,7 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-func TestLint(t *testing.T) {
+func TestLint_Slow(t *testing.T) {
 	if out, err := tool(t, nil, "helm", "lint", "--strict", "chart"); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -88,8 +88,8 @@ func conform(t *testing.T, files ...string) error {
 	return nil
 }
 
-// TestConform checks that objects are what the API server takes, whatever is installed.
-func TestConform(t *testing.T) {
+// TestConform_Slow checks that objects are what the API server takes, whatever is installed.
+func TestConform_Slow(t *testing.T) {
 	dir := t.TempDir()
 	save := func(name, text string) string {
 		file := filepath.Join(dir, name+".yaml")

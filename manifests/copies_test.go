@@ -38,7 +38,7 @@ func empty(nodes int) map[string]any {
 }
 
 // The chart replaces agents in place only if their history survives that.
-func TestUpdateStrategy(t *testing.T) {
+func TestUpdateStrategy_Slow(t *testing.T) {
 	const with, without = "--authority, --copies=2", "--authority"
 	for _, tt := range []struct {
 		name, values string
@@ -80,7 +80,7 @@ func TestUpdateStrategy(t *testing.T) {
 	}
 }
 
-func TestSizeLimit(t *testing.T) {
+func TestSizeLimit_Slow(t *testing.T) {
 	for values, want := range map[string]string{
 		"copies: {count: 0}":                   "544Mi",
 		"copies: {maxDisk: 1Gi}":               "1312Mi",

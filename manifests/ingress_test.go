@@ -12,7 +12,7 @@ var routes = map[string]string{
 }
 
 // A route forwards to port 8000 only if its own value unauthenticated is set.
-func TestRouteBackend(t *testing.T) {
+func TestRouteBackend_Slow(t *testing.T) {
 	const authenticated, open = "name: rollcall-metrics-api", "name: rollcall-aggregator"
 	for _, tt := range []struct{ kind, values, want string }{
 		{"Ingress", "metricsApi.enabled=true", authenticated},
@@ -38,7 +38,7 @@ func TestRouteBackend(t *testing.T) {
 	}
 }
 
-func TestRouteErrors(t *testing.T) {
+func TestRouteErrors_Slow(t *testing.T) {
 	for _, tt := range []struct{ kind, values, want string }{
 		{"Ingress", "metricsApi.enabled=false", "ingress.enabled needs the authenticated port"},
 		{"HTTPRoute", "metricsApi.enabled=false", "httpRoute.enabled needs the authenticated port"},
@@ -54,7 +54,7 @@ func TestRouteErrors(t *testing.T) {
 	}
 }
 
-func TestLinksLeadToTheRoute(t *testing.T) {
+func TestLinksLeadToTheRoute_Slow(t *testing.T) {
 	for kind, route := range routes {
 		for externalURL, want := range map[string]string{"": "https://example.com", "https://sso.example.com": "https://sso.example.com"} {
 			out, err := helm(t, "{metricsApi: {enabled: true}, alerts: {enabled: true}}", "--set", route, "--set", "alerts.externalURL="+externalURL)

@@ -7,7 +7,7 @@ import (
 )
 
 // The notes warn of reboots if the history is in an emptyDir, and name a remedy that the chart accepts.
-func TestNotesOnReboots(t *testing.T) {
+func TestNotesOnReboots_Slow(t *testing.T) {
 	for values, remedy := range map[string]string{
 		"":                                      "set persistence.type=hostPath",
 		"copies: {count: 0}":                    "set persistence.type=hostPath",
@@ -23,7 +23,7 @@ func TestNotesOnReboots(t *testing.T) {
 	}
 }
 
-func TestNotesOnRetention(t *testing.T) {
+func TestNotesOnRetention_Slow(t *testing.T) {
 	for _, tt := range []struct {
 		values, want string
 		recommends   bool
@@ -47,7 +47,7 @@ func TestNotesOnRetention(t *testing.T) {
 	}
 }
 
-func TestNotesOnSmallVolume(t *testing.T) {
+func TestNotesOnSmallVolume_Slow(t *testing.T) {
 	for persistence, want := range map[string]bool{
 		"{}":                                 false,
 		"{sizeLimit: 512Mi}":                 true,
@@ -61,7 +61,7 @@ func TestNotesOnSmallVolume(t *testing.T) {
 	}
 }
 
-func TestNotesOnScraping(t *testing.T) {
+func TestNotesOnScraping_Slow(t *testing.T) {
 	for values, want := range map[string]bool{"": false, switches["scrape"]: true} {
 		if notes := notesFor(t, values); strings.Contains(notes, "kubectl rollcall targets") != want {
 			t.Errorf("%q: want the command: %t, got\n%s", values, want, notes)
@@ -73,7 +73,7 @@ func TestNotesOnScraping(t *testing.T) {
 var offered = regexp.MustCompile(`(?m)^   (\S.*\S)  +([\w.]+=\w+(?:,[\w.]+=\w+)*)`)
 
 // The values that the notes offer are accepted, and each removes its feature from the list.
-func TestNotesOnFeaturesThatAreOff(t *testing.T) {
+func TestNotesOnFeaturesThatAreOff_Slow(t *testing.T) {
 	const withoutDefaults = "{states: {enabled: false}, sources: {proc: false}}"
 	lines := offered.FindAllStringSubmatch(notesFor(t, withoutDefaults), -1)
 	if len(lines) < 10 {
@@ -87,7 +87,7 @@ func TestNotesOnFeaturesThatAreOff(t *testing.T) {
 	}
 }
 
-func TestNotesOnAccess(t *testing.T) {
+func TestNotesOnAccess_Slow(t *testing.T) {
 	for values, want := range map[string]string{
 		"alerts: {secret: receivers}": "create secret generic receivers",
 		"{metricsApi: {enabled: true}, ingress: {enabled: true, host: example.com}}":                    "The page is at https://example.com",

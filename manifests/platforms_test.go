@@ -17,7 +17,7 @@ func field(value any, path ...string) any {
 }
 
 // In a shared namespace, Rollcall leaves the other pods and the Namespace alone.
-func TestSharedNamespace(t *testing.T) {
+func TestSharedNamespace_Slow(t *testing.T) {
 	chart, err := helm(t, everything, "--namespace", "kube-system", "--set", "createNamespace=false,dashboard.namespace=kube-system")
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +50,7 @@ func TestSharedNamespace(t *testing.T) {
 }
 
 // OpenShift rejects pods that set an ID.
-func TestOpenShift(t *testing.T) {
+func TestOpenShift_Slow(t *testing.T) {
 	chart, err := helm(t, "{openShift: true, dashboard: {enabled: true}}")
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 var recipes = []string{"values-beside.yaml", "values-replace.yaml", "values-small.yaml"}
 
 // A recipe's comment states the disk space that the chart derives from its values.
-func TestRecipeStatesItsDiskSpace(t *testing.T) {
+func TestRecipeStatesItsDiskSpace_Slow(t *testing.T) {
 	recipe, err := os.ReadFile("recipes/values-replace.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -54,8 +54,8 @@ func (r release) read(pattern string) string {
 	return string(text)
 }
 
-// TestRelease tries what is in ROLLCALL_DIST; make test-release sets it.
-func TestRelease(t *testing.T) {
+// TestBuiltFiles_Release tries what is in ROLLCALL_DIST; make test-release sets it.
+func TestBuiltFiles_Release(t *testing.T) {
 	dist := os.Getenv("ROLLCALL_DIST")
 	if dist == "" {
 		t.Skip("make test-release runs this")

@@ -17,7 +17,7 @@ func retentionSettings(t *testing.T, all objects) string {
 	return strings.Join(values, " ")
 }
 
-func TestRetention(t *testing.T) {
+func TestRetention_Slow(t *testing.T) {
 	for values, want := range map[string]string{
 		"retention: 1d":      "30 544Mi",
 		"retention: null":    "30 544Mi",
@@ -39,7 +39,7 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-func TestInvalidRetention(t *testing.T) {
+func TestInvalidRetention_Slow(t *testing.T) {
 	for want, values := range map[string][]string{
 		"such as 36h, 14d or 2w": {"14", "0", "0d", "-1d", "1.5d", "014d", "1m", "2 weeks", "14D", "false", "[14d]", "99999999999999999999d"},
 		"longer than 366d":       {"367d", "53w"},
@@ -52,7 +52,7 @@ func TestInvalidRetention(t *testing.T) {
 	}
 }
 
-func TestTwoWeeksWithOtherComponents(t *testing.T) {
+func TestTwoWeeksWithOtherComponents_Slow(t *testing.T) {
 	for _, other := range []string{"persistent", "hand-over", "kubelet-metrics", "node-host", "no-node-proc", "openshift", "remote-write"} {
 		want := retentionSettings(t, rendered(t, "retention: 2w\n"+switches[other]))
 		for _, components := range []string{"two-weeks " + other, other + " two-weeks"} {

@@ -26,7 +26,7 @@ func flagsWith(workload map[string]any, prefixes ...string) string {
 	return strings.Join(flags, " ")
 }
 
-func TestScrapeValuesNeedEnabled(t *testing.T) {
+func TestScrapeValuesNeedEnabled_Slow(t *testing.T) {
 	const values = `
 scrape: {interval: 1m, annotations: false, controlPlane: false, maxSeries: 1, maxNamespaceSeries: 1, diskPerDay: 1Gi}
 alerts: {trustedNamespaces: [a]}`
@@ -35,7 +35,7 @@ alerts: {trustedNamespaces: [a]}`
 	}
 }
 
-func TestScrapeFlags(t *testing.T) {
+func TestScrapeFlags_Slow(t *testing.T) {
 	const trusted = "--scrape --alert-trusted-namespaces=a,b"
 	for _, tt := range []struct{ name, scrape, alerts, agent, aggregator string }{
 		{"defaults", "", "", "--scrape", "--scrape"},
@@ -62,7 +62,7 @@ func TestScrapeFlags(t *testing.T) {
 	}
 }
 
-func TestScrapeDisk(t *testing.T) {
+func TestScrapeDisk_Slow(t *testing.T) {
 	for _, tt := range []struct{ scrape, others, want string }{
 		{"", "", "288Mi 768Mi 30 1312Mi"},
 		{"diskPerDay: null", "", "288Mi 768Mi 30 1312Mi"},
@@ -80,7 +80,7 @@ func TestScrapeDisk(t *testing.T) {
 	}
 }
 
-func TestScrapeMemory(t *testing.T) {
+func TestScrapeMemory_Slow(t *testing.T) {
 	for resources, want := range map[string]string{
 		"{}":                         "64Mi 256Mi",
 		"{limits: {memory: 1Gi}}":    "64Mi 1Gi",
@@ -101,7 +101,7 @@ func TestScrapeMemory(t *testing.T) {
 
 // Targets receive the token of rollcall-scraper, so it must have no right but /metrics. Aggregators
 // must gain no right to Secrets, and agents none at all.
-func TestScrapeRights(t *testing.T) {
+func TestScrapeRights_Slow(t *testing.T) {
 	want := read(t, `
 ServiceAccount rollcall/rollcall-scraper: {automountServiceAccountToken: false}
 ClusterRole /rollcall-scraper:
@@ -137,7 +137,7 @@ RoleBinding rollcall/rollcall-scrape:
 }
 
 // Both components give the chart's pods in either order with each other component that changes pods.
-func TestScrapeWithOtherComponents(t *testing.T) {
+func TestScrapeWithOtherComponents_Slow(t *testing.T) {
 	others := []string{
 		"persistent", "hand-over", "host-network", "no-states", "kubelet-metrics", "node-host", "no-node-proc", "openshift",
 		"remote-write", "agentless", "metrics-api", "alerts-prometheus-rules",
@@ -171,7 +171,7 @@ func normalized(t *testing.T, workload map[string]any) string {
 	return text(t, workload)
 }
 
-func TestScrapeWithoutStates(t *testing.T) {
+func TestScrapeWithoutStates_Slow(t *testing.T) {
 	all := rendered(t, switches["scrape"]+"\n"+switches["no-states"])
 	const want = "--record-states=false --watch-pods"
 	if got := flagsWith(all[aggregators], "--watch-pods", "--record-states"); got != want {
@@ -180,7 +180,7 @@ func TestScrapeWithoutStates(t *testing.T) {
 }
 
 // The later component's budgets would silently replace those of the earlier one.
-func TestScrapeRefusesTwoWeeks(t *testing.T) {
+func TestScrapeRefusesTwoWeeks_Slow(t *testing.T) {
 	for _, components := range []string{"scrape two-weeks", "two-weeks scrape", "scrape-two-weeks two-weeks", "two-weeks scrape-two-weeks"} {
 		_, err := tool(t, nil, "kustomize", "build", overlay(t, components))
 		if err == nil || !strings.Contains(err.Error(), "with scrape-two-weeks") {

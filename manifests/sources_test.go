@@ -10,7 +10,7 @@ import (
 const agentRole = "ClusterRole /rollcall-agent"
 
 // The components for sources work in any order, and with the others that change pods.
-func TestSourcesCombine(t *testing.T) {
+func TestSourcesCombine_Slow(t *testing.T) {
 	for _, c := range []struct{ components, values string }{
 		{"persistent host-network", "persistence: {type: hostPath}\naggregator: {hostNetwork: true}"},
 		{"openshift remote-write", "openShift: true\nremoteWrite: {secret: rollcall-remote-write}"},
@@ -31,7 +31,7 @@ func TestSourcesCombine(t *testing.T) {
 }
 
 // Each source gets only what it needs.
-func TestSourcesRights(t *testing.T) {
+func TestSourcesRights_Slow(t *testing.T) {
 	for component, want := range map[string][]string{
 		"":                {"--sources=proc", "enforce: restricted"},
 		"no-node-proc":    {"enforce: restricted"},

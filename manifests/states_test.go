@@ -9,7 +9,7 @@ import (
 const statesRole = "ClusterRole /rollcall-states"
 
 // Recording needs only list and watch. Turning it off removes those rights, and changes nothing for agents.
-func TestStatesRights(t *testing.T) {
+func TestStatesRights_Slow(t *testing.T) {
 	on, off := rendered(t, ""), rendered(t, switches["no-states"])
 	for _, rule := range on[statesRole]["rules"].([]any) {
 		if verbs := rule.(map[string]any)["verbs"]; !reflect.DeepEqual(verbs, []any{"list", "watch"}) {
@@ -29,7 +29,7 @@ func TestStatesRights(t *testing.T) {
 }
 
 // metrics.k8s.io keeps its own right to watch Pods, in either order of the components.
-func TestMetricsAPIWithoutStates(t *testing.T) {
+func TestMetricsAPIWithoutStates_Slow(t *testing.T) {
 	for _, components := range []string{"no-states metrics-api", "metrics-api no-states"} {
 		all := parse(t, kustomize(t, components))
 		deployment, role := text(t, all[aggregators]), text(t, all["ClusterRole /rollcall-metrics-api"])

@@ -30,9 +30,7 @@ var build = sync.OnceValue(func() error {
 // tool runs one of them, or "helm3", and returns its standard output. Its error has what it said.
 func tool(t *testing.T, stdin []byte, name string, args ...string) (string, error) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("compiles Helm")
-	}
+	testenv.Slow(t, "compiles Helm")
 	if err := build(); err != nil {
 		t.Fatal(err)
 	}

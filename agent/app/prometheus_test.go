@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // kubePrometheusRules have the selectors of kube-prometheus.
@@ -37,12 +38,10 @@ groups:
     expr: sum(kubelet_volume_stats_used_bytes{job="kubelet", metrics_path="/metrics"}) / 2^20
 `
 
-// TestPrometheus runs an agent with a real Prometheus, as a receiver and as a scraper. One pod
+// TestPrometheus_Slow runs an agent with a real Prometheus, as a receiver and as a scraper. One pod
 // of 1000 MiB replaces another, and the sum is 1000 MiB from the first slot of the new pod.
-func TestPrometheus(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
+func TestPrometheus_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	for role, host := range map[string]string{"receiver": "127.98.3.1", "scraper": "127.98.3.2"} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
@@ -82,10 +81,8 @@ func TestPrometheus(t *testing.T) {
 }
 
 // The node's own metrics reach a real Prometheus, as a receiver and as a scraper.
-func TestPrometheusGetsSources(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
+func TestPrometheusGetsSources_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	for role, host := range map[string]string{"receiver": "127.98.3.3", "scraper": "127.98.3.4"} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 const day = 24 * hour
@@ -105,10 +106,8 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-func TestTwoWeeksWithCronJob(t *testing.T) {
-	if testing.Short() {
-		t.Skip("encodes and decodes 130,000 changes")
-	}
+func TestTwoWeeksWithCronJob_Slow(t *testing.T) {
+	testenv.Slow(t, "encodes and decodes 130,000 changes")
 	const maxHeap = 45 << 20 // An agent with 128Mi stops a long query at 69 MiB.
 	n := newNode(t, 1<<30)
 	n.putTwoWeeks()

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // defaults gives a sender the default limits.
@@ -82,42 +83,46 @@ func TestSkippedHistory(t *testing.T) {
 // With the defaults, a fleet of full nodes stays within Mimir's default limits and catches up.
 // The test runs one agent against its share of the limits.
 func TestBackfillRate(t *testing.T) {
+	for nodes, catchUp := range map[int]time.Duration{1: 2 * time.Minute, 5: 7 * time.Minute} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) { testBackfillRate(t, nodes, catchUp) })
+	}
+}
+
+func TestBackfillRate_Slow(t *testing.T) {
+	testenv.Slow(t, "sends 45 minutes of a full node")
+	testBackfillRate(t, 20, 31*time.Minute)
+}
+
+func testBackfillRate(t *testing.T, nodes int, catchUp time.Duration) {
 	const mimirRate, mimirBurst = 10_000, 200_000
-	for nodes, catchUp := range map[int]time.Duration{1: 2 * time.Minute, 5: 7 * time.Minute, 20: 31 * time.Minute} {
-		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			if nodes > 10 && testing.Short() {
-				t.Skip("sends 45 minutes of a full node")
+	synctest.Test(t, func(t *testing.T) {
+		n, store := newNode(t, 20*time.Minute), newReceiver()
+		sample := func() { // without the expected values, which are slow to compute
+			for ; n.slot <= time.Now().Unix(); n.slot += slotSeconds {
+				if err := n.ring.Append(n.slot, fullScrape(110, n.slot)); err != nil {
+					t.Fatal(err)
+				}
 			}
-			synctest.Test(t, func(t *testing.T) {
-				n, store := newNode(t, 20*time.Minute), newReceiver()
-				sample := func() { // without the expected values, which are slow to compute
-					for ; n.slot <= time.Now().Unix(); n.slot += slotSeconds {
-						if err := n.ring.Append(n.slot, fullScrape(110, n.slot)); err != nil {
-							t.Fatal(err)
-						}
-					}
-				}
-				sample()
-				burst := mimirBurst / float64(nodes)
-				tokens, least, last := burst, burst, time.Now()
-				s, stop := n.start(t.TempDir(), store, io.Discard, defaults, func(s *Sender) {
-					s.size.usual, s.pacer.agents = maxRequest, func() int { return nodes }
-					store.setFault(func(r *http.Request) (*http.Response, error) {
-						tokens = math.Min(burst, tokens+time.Since(last).Seconds()*mimirRate/float64(nodes)) - float64(s.request.samples)
-						least, last = min(least, tokens), time.Now()
-						return new(discard).RoundTrip(r)
-					})
-				})
-				for end := time.Now().Add(catchUp); time.Now().Before(end); time.Sleep(slotSeconds * time.Second) {
-					sample()
-				}
-				stop()
-				if behind := model.SlotOf(time.Now(), slotSeconds*time.Second) - s.mark.Sent; least < 0 || behind > 2*slotSeconds {
-					t.Errorf("%.0f samples were left of the burst, and the store is %d s behind", least, behind)
-				}
+		}
+		sample()
+		burst := mimirBurst / float64(nodes)
+		tokens, least, last := burst, burst, time.Now()
+		s, stop := n.start(t.TempDir(), store, io.Discard, defaults, func(s *Sender) {
+			s.size.usual, s.pacer.agents = maxRequest, func() int { return nodes }
+			store.setFault(func(r *http.Request) (*http.Response, error) {
+				tokens = math.Min(burst, tokens+time.Since(last).Seconds()*mimirRate/float64(nodes)) - float64(s.request.samples)
+				least, last = min(least, tokens), time.Now()
+				return new(discard).RoundTrip(r)
 			})
 		})
-	}
+		for end := time.Now().Add(catchUp); time.Now().Before(end); time.Sleep(slotSeconds * time.Second) {
+			sample()
+		}
+		stop()
+		if behind := model.SlotOf(time.Now(), slotSeconds*time.Second) - s.mark.Sent; least < 0 || behind > 2*slotSeconds {
+			t.Errorf("%.0f samples were left of the burst, and the store is %d s behind", least, behind)
+		}
+	})
 }
 
 // After status 429, the backfill continues at its lowest speed for a while.

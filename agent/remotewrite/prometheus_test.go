@@ -21,6 +21,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // promAddress is where Prometheus listens in this test.
@@ -91,10 +92,8 @@ func TestPrometheusRejectsOldHistory(t *testing.T) {
 }
 
 // Prometheus accepts the series of all sources, and ends those with a stale marker.
-func TestPrometheusAcceptsSources(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts Prometheus")
-	}
+func TestPrometheusAcceptsSources_Slow(t *testing.T) {
+	testenv.Slow(t, "starts Prometheus")
 	store := promtest.Run(t, promAddress, "", "--web.enable-remote-write-receiver")
 	cfg, dir, n, now := testConfig, t.TempDir(), newCollectingNode(t, 40*time.Minute), time.Now()
 	cfg.URL = store.URL + "/api/v1/write"

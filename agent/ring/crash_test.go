@@ -9,9 +9,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestCrashesAnywhere crashes rings at every change that they make to their
+// TestCrashesAnywhere_Slow crashes rings at every change that they make to their
 // disks: while they append, close blocks, delete old ones, flush and compact,
 // are closed and opened again. Of each crash the disk is opened: it has all
 // slots that were acknowledged, and goes on.
@@ -19,10 +20,8 @@ import (
 // That is what a power loss may cost at most. Each record is synced before it
 // is acknowledged, so nothing that was acknowledged is lost: at most the slot
 // in flight, and of that one all or nothing is there. A kill -9 costs no more.
-func TestCrashesAnywhere(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestCrashesAnywhere_Slow(t *testing.T) {
+	testenv.Slow(t, "opens 2000 crashed disks")
 	const enough = 2000
 	// Two at a time check what a third makes; more wait in memory.
 	checks := make(chan func() error, 256)

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // files reads all files in dir.
@@ -113,13 +114,11 @@ func noisy(slot int64, pods int) *model.Scrape {
 	return s
 }
 
-// TestDamagedFiles damages each file of a store in every way. Whatever it is,
+// TestDamagedFiles_Slow damages each file of a store in every way. Whatever it is,
 // the ring opens and works, all that it answers is right, what is lost is told,
 // and the damaged store is kept.
-func TestDamagedFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestDamagedFiles_Slow(t *testing.T) {
+	testenv.Slow(t, "damages dozens of files in every way")
 	small := func(o *pebble.Options) { // dozens of tables instead of one
 		o.MemTableSize = 64 << 10
 		for i := range o.TargetFileSizes {

@@ -25,6 +25,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // small makes Pebble flush and compact every few blocks.
@@ -89,10 +90,8 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 // Writes that fail, whatever the error and whatever the file, cost no sample
 // and no process, are told once, and are over when the disk is well again.
-func TestWritesFail(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestWritesFail_Slow(t *testing.T) {
+	testenv.Slow(t, "tries each error with each kind of file")
 	kinds := map[string]func(string) bool{
 		"all":      func(string) bool { return true },
 		"logs":     func(n string) bool { return strings.HasSuffix(n, ".log") },

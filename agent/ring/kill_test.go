@@ -14,19 +14,18 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestKilledProcesses kills processes (kill -9) that append to one directory
+// TestKilledProcesses_Slow kills processes (kill -9) that append to one directory
 // on the real file system, one after the other, and never lets any close it.
 // Each says what it appended once that is acknowledged; the next one, before
 // it goes on, must find all of it: with the slot that was in flight, or
 // without. With ROLLCALL_SOAK set, it kills some thousands.
 //
 // The processes are this test, once more: see killed.
-func TestKilledProcesses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestKilledProcesses_Slow(t *testing.T) {
+	testenv.Slow(t, "starts and kills 60 processes")
 	if dir := os.Getenv(killedDir); dir != "" {
 		killed(dir)
 	}
@@ -103,7 +102,7 @@ func killOne(t *testing.T, dir string, acked, appends int, rng *rand.Rand) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(self, "-test.run=^TestKilledProcesses$", "-test.timeout=10m")
+	cmd := exec.Command(self, "-test.run=^TestKilledProcesses_Slow$", "-test.timeout=10m")
 	cmd.Env = append(os.Environ(), killedDir+"="+dir, fmt.Sprintf("%s=%d", killedAcked, acked))
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

@@ -42,6 +42,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/report/sum"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/labelledtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -286,25 +287,30 @@ var users = map[string]user{
 // newestPods is a request that every run of the test sends.
 const newestPods = "/api/v1/pod?latest=true"
 
-// requests returns the requests of a run. With -short, these are the first of each route, and
-// the first that name a lost node or a kube_* metric.
-func requests(begin int64, routeOf func(request string) string) []string {
-	all := allRequests(begin)
-	if testing.Short() {
-		seen := map[string]bool{}
-		all = slices.DeleteFunc(all, func(request string) bool {
-			needed := request == newestPods
-			for _, way := range []string{"node/" + lost, "node=" + lost, "query=kube_pod_info", "query=kube_node_info"} {
-				if strings.Contains(request, way) && !seen[way] {
-					seen[way], needed = true, true
-				}
+// A selection returns some of the requests. routeOf returns the route of a request.
+type selection func(all []string, routeOf func(request string) string) []string
+
+func everyRequest(all []string, _ func(string) string) []string { return all }
+
+// firstOfEachRoute selects the first request of each route, and the first that name a lost node or a kube_* metric.
+func firstOfEachRoute(all []string, routeOf func(request string) string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(all, func(request string) bool {
+		needed := request == newestPods
+		for _, way := range []string{"node/" + lost, "node=" + lost, "query=kube_pod_info", "query=kube_node_info"} {
+			if strings.Contains(request, way) && !seen[way] {
+				seen[way], needed = true, true
 			}
-			if route := routeOf(request); !seen[route] {
-				seen[route], needed = true, true
-			}
-			return !needed
-		})
-	}
+		}
+		if route := routeOf(request); !seen[route] {
+			seen[route], needed = true, true
+		}
+		return !needed
+	})
+}
+
+// withTwins adds the requests that name a twin instead.
+func withTwins(all []string) []string {
 	for _, path := range all {
 		for there, not := range twins {
 			if strings.Contains(path, there) {
@@ -481,7 +487,7 @@ var varying = regexp.MustCompile(`not queried, [^"]*|"(start|lastConfig)Time":"[
 
 // answers are those to all requests, by user and request: while all nodes answer, of which
 // much is kept, and then without one.
-func answers(t *testing.T, c *cluster) map[string]map[string]string {
+func answers(t *testing.T, selected selection, c *cluster) map[string]map[string]string {
 	t.Helper()
 	a := newAggregator(t, c)
 	all := map[string]map[string]string{}
@@ -503,12 +509,13 @@ func answers(t *testing.T, c *cluster) map[string]map[string]string {
 			all[name] = map[string]string{}
 		}
 		apiPatterns, api := apiv1Routes()
-		paths := requests(c.begin, func(path string) string {
+		routeOf := func(path string) string {
 			r := newRequest(t, noCaller, path, c.begin)
 			_, outer := a.CallerRoutes().Handler(r)
 			_, inner := api.Handler(r)
 			return r.Method + " " + outer + " " + inner
-		})
+		}
+		paths := withTwins(selected(allRequests(c.begin), routeOf))
 		for _, whole := range []bool{true, false} {
 			c.whole.Store(whole)
 			time.Sleep(time.Minute)
@@ -539,9 +546,16 @@ func answers(t *testing.T, c *cluster) map[string]map[string]string {
 
 // Whatever somebody asks, the answer does not depend on what he may not see: it is the same
 // for two clusters that differ in nothing else.
-func TestCallersSeeTheirOwn(t *testing.T) {
-	one := answers(t, &cluster{vault: 1, busy: 1})
-	all, pods := answers(t, &cluster{vault: 2, busy: 2}), answers(t, &cluster{vault: 2, busy: 1, sale: true})
+func TestCallersSeeTheirOwn(t *testing.T) { testCallersSeeTheirOwn(t, firstOfEachRoute) }
+
+func TestCallersSeeTheirOwn_Slow(t *testing.T) {
+	testenv.Slow(t, "sends thousands of requests")
+	testCallersSeeTheirOwn(t, everyRequest)
+}
+
+func testCallersSeeTheirOwn(t *testing.T, selected selection) {
+	one := answers(t, selected, &cluster{vault: 1, busy: 1})
+	all, pods := answers(t, selected, &cluster{vault: 2, busy: 2}), answers(t, selected, &cluster{vault: 2, busy: 1, sale: true})
 	// A browser that has the answer to one is not told that another one's is the same.
 	tag := regexp.MustCompile(`Etag:\[.*?\]`)
 	if a, b := tag.FindString(one["administrator"][newestPods]), tag.FindString(one["tenant"][newestPods]); a == "" || b == "" || a == b {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 func TestForwarderFlags(t *testing.T) {
@@ -34,10 +35,8 @@ func TestForwarderFlags(t *testing.T) {
 }
 
 // The whole command: its own probes, what it forwards, and a graceful end.
-func TestForwardDashboard(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time") // package dashboard tests the forwarder in simulated time
-	}
+func TestForwardDashboard_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time") // package dashboard tests the forwarder in simulated time
 	entered, release := make(chan struct{}), make(chan struct{})
 	aggregators := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/slow") {

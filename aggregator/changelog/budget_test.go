@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/report/events"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 const daySeconds = 86400
@@ -153,42 +154,49 @@ func (c *controllers) expectHistory(t *testing.T, p period.Period, rollouts int,
 }
 
 func TestLongHistoryOutlastsAggregators(t *testing.T) {
-	for name, tt := range map[string]struct {
-		cfg               Config
-		days, deployments int64
-		cutShort          []state.Kind
-	}{
-		"a small budget": {Config{Budget: 1 << 20}, 2, 2, []state.Kind{state.KindCronJob, state.KindJob}},
+	longHistory{Config{Budget: 1 << 20}, 2, 2, []state.Kind{state.KindCronJob, state.KindJob}}.run(t)
+}
+
+func TestLongHistoryOutlastsAggregators_Slow(t *testing.T) {
+	testenv.Slow(t, "encodes and decodes 200,000 changes")
+	for name, tt := range map[string]longHistory{
 		"a limit of 1Gi": {Config{MaxBudget: MaxBudget(921 << 20)}, 14, 100, []state.Kind{state.KindJob}},
 		"a limit of 2Gi": {Config{MaxBudget: MaxBudget(1843 << 20)}, 14, 100, nil},
 	} {
-		t.Run(name, func(t *testing.T) {
-			if testing.Short() && tt.days == 14 {
-				t.Skip("encodes and decodes 200,000 changes")
-			}
-			synctest.Test(t, func(t *testing.T) {
-				c := newControllers(tt.cfg)
-				minutes := tt.days * 1440
-				whole := period.Period{From: epoch, To: epoch + 60*(minutes-1)}
-				rollouts := int((tt.days - 1) * tt.deployments) // The first revision is not a rollout.
-				// Each file replaces the previous one, so the last two suffice.
-				c.run(0, minutes-70, tt.deployments)
-				s := newShelf(t)
-				s.nodes.retention = func() time.Duration { return 15 * DefaultRetention } // The outages add time.
-				_, stop := s.start(c.Recorder)
-				c.run(minutes-70, minutes, tt.deployments)
-				stop()
-				c.expectHistory(t, whole, rollouts, tt.cutShort)
-				for range 2 {
-					time.Sleep(10 * time.Minute)
-					c = newControllers(tt.cfg)
-					a, stop := s.start(c.Recorder)
-					time.Sleep(time.Minute)
-					stop()
-					c.expectHistory(t, whole, rollouts, tt.cutShort)
-					t.Logf("the file takes %d KiB", a.file.bytes>>10)
-				}
-			})
-		})
+		t.Run(name, tt.run)
 	}
+}
+
+// A longHistory is a test in which two aggregators restore the history of their predecessor.
+type longHistory struct {
+	cfg               Config
+	days, deployments int64
+	// cutShort lists the kinds that exceed the budget.
+	cutShort []state.Kind
+}
+
+func (tt longHistory) run(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newControllers(tt.cfg)
+		minutes := tt.days * 1440
+		whole := period.Period{From: epoch, To: epoch + 60*(minutes-1)}
+		rollouts := int((tt.days - 1) * tt.deployments) // The first revision is not a rollout.
+		// Each file replaces the previous one, so the last two suffice.
+		c.run(0, minutes-70, tt.deployments)
+		s := newShelf(t)
+		s.nodes.retention = func() time.Duration { return 15 * DefaultRetention } // The outages add time.
+		_, stop := s.start(c.Recorder)
+		c.run(minutes-70, minutes, tt.deployments)
+		stop()
+		c.expectHistory(t, whole, rollouts, tt.cutShort)
+		for range 2 {
+			time.Sleep(10 * time.Minute)
+			c = newControllers(tt.cfg)
+			a, stop := s.start(c.Recorder)
+			time.Sleep(time.Minute)
+			stop()
+			c.expectHistory(t, whole, rollouts, tt.cutShort)
+			t.Logf("the file takes %d KiB", a.file.bytes>>10)
+		}
+	})
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -179,10 +181,8 @@ func TestModelNeedsOnlyPrometheusLabels(t *testing.T) {
 
 // Compiling client-go takes minutes. With another version of anything that it imports, a
 // module compiles it again.
-func TestModulesShareClientGo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("downloads what other modules need")
-	}
+func TestModulesShareClientGo_Slow(t *testing.T) {
+	testenv.Slow(t, "downloads what other modules need")
 	versions := func(dir string) []string {
 		all := strings.Fields(list(t, "-C", dir, "-deps", "-f", "{{with .Module}}{{.Path}}@{{.Version}}{{end}}", "k8s.io/client-go/kubernetes"))
 		slices.Sort(all)

@@ -17,6 +17,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
 	"github.com/rollcall-metrics/rollcall/e2e/harness/dashboard"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // dashboardWindow is how much an aggregator tells the Dashboard if it is not told
@@ -166,10 +167,8 @@ func (f *Fleet) aBoard(t *testing.T, truth boardTruth, namespace string) dashboa
 
 // Of real agents, whose stand-in kubelets have restarts and gaps, both aggregators keep
 // the contract, and a forwarder; of virtual ones the only aggregator.
-func TestDashboardContract(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestDashboardContract_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	t.Parallel()
 	t.Run("real agents", func(t *testing.T) {
 		r := startFleet(t, 46, Config{Nodes: 3, Aggregators: 2, Pods: 20, Resolution: 15 * time.Second, Backfill: 20 * time.Minute})

@@ -7,14 +7,13 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestFaults checks what package simulated cannot simulate: real gossip detects an agent's
+// TestFaults_Slow checks what package simulated cannot simulate: real gossip detects an agent's
 // failure and return, and the agent's own pages report a failing kubelet.
-func TestFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
+func TestFaults_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	t.Parallel()
 	r := startFleet(t, 42, Config{Nodes: 3, Pods: 10, Resolution: 5 * time.Second, Backfill: 3 * time.Minute}, func(f *Fleet) {
 		a := &f.aggregators[0].cfg

@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // An enroller certifies the next agent of a node, without a cluster.
@@ -105,10 +106,8 @@ func (r *running) next(t *testing.T, n *node, i int) *node {
 // In an update, the next agent of a node starts beside the old one, which ends when that
 // is ready. Whoever asks meanwhile never misses the node or any of its history, also if
 // the update is taken back at first.
-func TestUpdateKeepsHistory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestUpdateKeepsHistory_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	t.Parallel()
 	// Slots are long enough for a machine that stands still for some seconds.
 	r := startFleet(t, 52, Config{Nodes: 2, Aggregators: 2, Pods: 10, Resolution: 5 * time.Second, Backfill: 20 * time.Minute}, func(f *Fleet) {

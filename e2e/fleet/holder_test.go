@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // copiedUntil returns the end of the holder's copy of a node in Unix seconds, or 0 if it has no
@@ -30,10 +32,8 @@ func copiedUntil(t *testing.T, holder *node, name string) (to int64, following b
 
 // A stopping agent's last slot reaches its holder, and the holder's successor takes the copy over.
 // No other agent has that copy by then.
-func TestCopyOutlivesBothAgents(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestCopyOutlivesBothAgents_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	t.Parallel()
 	r := startFleet(t, 77, Config{Nodes: 2, Aggregators: 1, Copies: 2, Pods: 5, Resolution: time.Second, Backfill: time.Minute})
 	gone, holder := r.nodes[0], r.nodes[1]

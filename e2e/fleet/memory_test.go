@@ -19,12 +19,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestMemoryLimit sends large queries, one at a time and then all at once, to an aggregator in
+// TestMemoryLimit_Slow sends large queries, one at a time and then all at once, to an aggregator in
 // a cgroup with the memory limit of the manifests. The kernel kills it if it exceeds the limit.
-func TestMemoryLimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the aggregator, and queries a day of 600 pods")
-	}
+func TestMemoryLimit_Slow(t *testing.T) {
+	testenv.Slow(t, "builds the aggregator, and queries a day of 600 pods")
 	const limit = 512 << 20
 	probe, err := container.Start(container.Config{Dir: t.TempDir(), Program: "/bin/true", MemoryLimit: limit})
 	if err != nil {

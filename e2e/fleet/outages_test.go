@@ -29,7 +29,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestOutages has a real MariaDB and a real Prometheus away. Meanwhile an aggregator is killed
+// TestOutages_Slow has a real MariaDB and a real Prometheus away. Meanwhile an aggregator is killed
 // each minute, when the other one is back, and once an agent. Clients are answered all the
 // while. In the end both have every sample from before and after that, as the stand-ins
 // served it, and none twice.
@@ -37,10 +37,8 @@ import (
 // With ROLLCALL_SOAK, the database is down for 10 minutes and the store for 30, and the programs
 // that are killed run as separate processes. Without it, the outages last 4 and 12 slots of one
 // second. The tests of sqlsink and remotewrite cover long outages in simulated time.
-func TestOutages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
+func TestOutages_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	const minute = 4 // slots
 	soak := os.Getenv("ROLLCALL_SOAK") != ""
 	slot, outage, history, network := fastSlots, minute*fastSlots, int64(120), 53 // history is in slots

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // prometheusFamilies are what agents expose, the column that each is told from, and
@@ -56,12 +57,10 @@ var prometheusFamilies = map[string]struct {
 	"pod_swap_usage_bytes":                            {"swap", 1},
 }
 
-// TestPrometheus has a real Prometheus scrape three agents, one of which restarts, and
+// TestPrometheus_Slow has a real Prometheus scrape three agents, one of which restarts, and
 // compares all that it has stored with what the stand-ins served.
-func TestPrometheus(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
+func TestPrometheus_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	r := startFleet(t, 48, Config{Nodes: 3, Pods: 10, Resolution: fastSlots})
 	began := time.Now().Unix()
 	p := startPrometheus(t, r)

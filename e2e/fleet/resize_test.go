@@ -11,13 +11,12 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // startResizable starts a fleet that notices failures, and returns a period that is over.
 func startResizable(t *testing.T, third, copies int) (r *running, from, to int64) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
+	testenv.Slow(t, "runs in real time")
 	t.Parallel()
 	r = startFleet(t, third, Config{Nodes: 3, Copies: copies, Pods: 5, Resolution: defaultSlots, Backfill: 10 * time.Minute}, func(f *Fleet) {
 		a := &f.aggregators[0].cfg
@@ -51,7 +50,7 @@ func (r *running) awaitCopies(want int) {
 	})
 }
 
-func TestReplaceNode(t *testing.T) {
+func TestReplaceNode_Slow(t *testing.T) {
 	r, from, to := startResizable(t, 63, 2)
 	r.awaitCopies(6)
 	gone := r.nodes[1]
@@ -67,7 +66,7 @@ func TestReplaceNode(t *testing.T) {
 }
 
 // Every protocol reports the history of a removed node without copies as lost.
-func TestLostInEveryProtocol(t *testing.T) {
+func TestLostInEveryProtocol_Slow(t *testing.T) {
 	r, from, to := startResizable(t, 64, 0)
 	r.remove(r.nodes[1])
 	past := fmt.Sprintf("start=%d&end=%d", from, to)

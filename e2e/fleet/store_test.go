@@ -19,18 +19,17 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-var storeSeed = flag.Uint64("seed", 1, "the seed of TestStoreIsTrue")
+var storeSeed = flag.Uint64("seed", 1, "the seed of TestStoreIsTrue_Slow")
 
 // Agents backfill a real Prometheus with a random scenario. It then returns what the kubelets
 // served, for the queries with which e2e/simulated judges aggregators.
-func TestStoreIsTrue(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs Prometheus, and sends at the pace of a backfill")
-	}
+func TestStoreIsTrue_Slow(t *testing.T) {
+	testenv.Slow(t, "needs Prometheus, and sends at the pace of a backfill")
 	t.Parallel()
-	t.Logf("to repeat: go test ./e2e/fleet -run TestStoreIsTrue -seed %d", *storeSeed)
+	t.Logf("to repeat: go test ./e2e/fleet -run TestStoreIsTrue_Slow -seed %d", *storeSeed)
 	store := promtest.Run(t, "127.98.22.1:19090", "", "--web.enable-remote-write-receiver", "--query.lookback-delta="+truth.Lookback.String())
 	random, history := rand.New(rand.NewPCG(*storeSeed, 0)), &truth.History{}
 	// Whole blocks of the past, so that a seed has the same slots on every run.

@@ -1,10 +1,7 @@
 package simulated
 
 import (
-	"cmp"
 	"context"
-	"flag"
-	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -12,36 +9,14 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 )
 
-var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed of the random tests")
-	seeds     = flag.Uint64("seeds", 0, "how many seeds the random tests try; by default one with -short, and otherwise three")
-)
-
-// randomSeeds returns the seeds that the flags select.
-func randomSeeds() (all []uint64) {
-	count := uint64(3)
-	if testing.Short() {
-		count = 1
-	}
-	for i := range cmp.Or(*seeds, count) {
-		all = append(all, *firstSeed+i)
-	}
-	return all
-}
-
 // In a fleet with rollouts, restarts, moved pods, short Jobs, a failed kubelet and at last a dead
 // node, every protocol returns what the kubelets served, or reports what is missing.
-func TestAnswersAreTrue(t *testing.T) {
-	t.Parallel()
-	for _, seed := range randomSeeds() {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
-			inFleet(t, nil, func(f *fleet) { judgeAnswers(f, rand.New(rand.NewPCG(seed, 0))) })
-			if t.Failed() {
-				t.Logf("to repeat: go test ./e2e/simulated -run TestAnswersAreTrue -seed %d -seeds 1", seed)
-			}
-		})
-	}
+func TestAnswersAreTrue(t *testing.T) { withFirstSeeds(t, testAnswersAreTrue) }
+
+func TestAnswersAreTrue_Slow(t *testing.T) { withMoreSeeds(t, testAnswersAreTrue) }
+
+func testAnswersAreTrue(t *testing.T, seed uint64) {
+	inFleet(t, nil, func(f *fleet) { judgeAnswers(f, rand.New(rand.NewPCG(seed, 0))) })
 }
 
 func judgeAnswers(f *fleet, random *rand.Rand) {

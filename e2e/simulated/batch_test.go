@@ -18,6 +18,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
@@ -178,11 +179,9 @@ func builtinQueries() (queries []promql.Query) {
 	return queries
 }
 
-func TestBuiltinAlertsShareRequests(t *testing.T) {
+func TestBuiltinAlertsShareRequests_Slow(t *testing.T) {
+	testenv.Slow(t, "simulates half an hour")
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("simulates half an hour")
-	}
 	withSources(t, "", func(c *churn) {
 		c.advance(2000) // beyond the longest window
 		results, requests := c.wantBatch(builtinQueries())

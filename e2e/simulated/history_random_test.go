@@ -11,36 +11,31 @@ import (
 
 // After random deaths, joins, restarts and full disks, every result about the past equals the
 // truth or reports what it lacks. In the end, only what no agent has is reported as lost.
-func TestHistoryIsTrueOrReported(t *testing.T) {
-	t.Parallel()
-	for _, seed := range randomSeeds() {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
-			withChurn(t, 5, seed, func(c *churn) {
-				c.queries = 1
-				c.wait(time.Duration(c.random.IntN(15)) * time.Minute) // so that blocks end at any event
-				for range 12 {
-					c.wait(time.Duration(c.random.IntN(15)) * time.Second) // at any time within a slot
-					for range 1 + c.random.IntN(4)/3 {
-						c.disturb()
-					}
-					c.wait(time.Duration(1+c.random.IntN(90)) * time.Second)
-					c.check()
-				}
-				for _, name := range c.expected.Nodes() {
-					c.nodes[name].full.Store(false)
-					if c.nodes[name].agent == nil {
-						c.remove(name)
-					}
-				}
-				c.wait(3 * time.Minute)
-				c.checkLosses()
-			})
-			if t.Failed() {
-				t.Logf("to repeat: go test ./e2e/simulated -run TestHistoryIsTrueOrReported -seed %d -seeds 1", seed)
+func TestHistoryIsTrueOrReported(t *testing.T) { withFirstSeeds(t, testHistoryIsTrueOrReported) }
+
+func TestHistoryIsTrueOrReported_Slow(t *testing.T) { withMoreSeeds(t, testHistoryIsTrueOrReported) }
+
+func testHistoryIsTrueOrReported(t *testing.T, seed uint64) {
+	withChurn(t, 5, seed, func(c *churn) {
+		c.queries = 1
+		c.wait(time.Duration(c.random.IntN(15)) * time.Minute) // so that blocks end at any event
+		for range 12 {
+			c.wait(time.Duration(c.random.IntN(15)) * time.Second) // at any time within a slot
+			for range 1 + c.random.IntN(4)/3 {
+				c.disturb()
 			}
-		})
-	}
+			c.wait(time.Duration(1+c.random.IntN(90)) * time.Second)
+			c.check()
+		}
+		for _, name := range c.expected.Nodes() {
+			c.nodes[name].full.Store(false)
+			if c.nodes[name].agent == nil {
+				c.remove(name)
+			}
+		}
+		c.wait(3 * time.Minute)
+		c.checkLosses()
+	})
 }
 
 // disturb causes one random event. At least two agents remain.

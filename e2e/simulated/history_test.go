@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // The history of a dead node is there up to its last slot: while the node is down, after it is
@@ -30,44 +31,44 @@ func TestHistoryOutlivesItsNode(t *testing.T) {
 	})
 }
 
-// large skips a test with 100 nodes in a short run, and lets it send fewer queries.
-func large(t *testing.T, nodes int) func(*churn) {
-	t.Helper()
-	if nodes < 100 {
-		return func(*churn) {}
-	}
-	if testing.Short() {
-		t.Skip("starts more than 100 agents")
-	}
-	return func(c *churn) { c.queries = 1 }
-}
+// fewQueries is for fleets of 100 nodes, whose results take long to check.
+func fewQueries(c *churn) { c.queries = 1 }
 
 func TestHistorySurvivesReplacingAllNodes(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		nodes, atOnce int
 		warned        bool
-	}{{2, 1, false}, {3, 1, false}, {3, 3, true}, {100, 20, true}} {
+	}{{2, 1, false}, {3, 1, false}, {3, 3, true}} {
 		t.Run(fmt.Sprintf("%d of %d", tc.atOnce, tc.nodes), func(t *testing.T) {
 			t.Parallel()
-			withChurn(t, tc.nodes, 2, func(c *churn) {
-				for old := range slices.Chunk(c.expected.Nodes(), tc.atOnce) {
-					c.grow(len(old))
-					if tc.warned {
-						c.cordon(old...)
-					}
-					c.wait(repairWithin)
-					c.destroy(old...)
-					if !tc.warned {
-						c.wait(repairWithin)
-						c.checkWhole()
-					}
-				}
-				c.wait(repairWithin)
-				c.checkWhole()
-			}, large(t, tc.nodes))
+			withChurn(t, tc.nodes, 2, func(c *churn) { c.replaceAll(tc.atOnce, tc.warned) })
 		})
 	}
+}
+
+func TestHistorySurvivesReplacingAllNodes_Slow(t *testing.T) {
+	testenv.Slow(t, "starts 200 agents")
+	t.Parallel()
+	withChurn(t, 100, 2, func(c *churn) { c.replaceAll(20, true) }, fewQueries)
+}
+
+// replaceAll replaces all nodes, and checks that the history stays whole. If warned is set, they are cordoned first.
+func (c *churn) replaceAll(atOnce int, warned bool) {
+	for old := range slices.Chunk(c.expected.Nodes(), atOnce) {
+		c.grow(len(old))
+		if warned {
+			c.cordon(old...)
+		}
+		c.wait(repairWithin)
+		c.destroy(old...)
+		if !warned {
+			c.wait(repairWithin)
+			c.checkWhole()
+		}
+	}
+	c.wait(repairWithin)
+	c.checkWhole()
 }
 
 // Each new agent has an empty disk. Afterwards its node's history has a seam, which rates span.
@@ -112,7 +113,8 @@ func TestHistoryAfterACrashWithoutTheDisk(t *testing.T) {
 	})
 }
 
-func TestHistorySurvivesScalingDown(t *testing.T) {
+func TestHistorySurvivesScalingDown_Slow(t *testing.T) {
+	testenv.Slow(t, "starts 100 agents")
 	t.Parallel()
 	withChurn(t, 100, 4, func(c *churn) {
 		nodes := slices.Clone(c.expected.Nodes())
@@ -122,7 +124,7 @@ func TestHistorySurvivesScalingDown(t *testing.T) {
 		c.destroy(nodes[5:]...)
 		c.wait(repairWithin)
 		c.checkWhole()
-	}, large(t, 100))
+	}, fewQueries)
 }
 
 func TestHistorySurvivesAZone(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // A webhook records the changes of each pod's alert that direct messages report.
@@ -103,7 +104,15 @@ func withRule(t *testing.T, timing string, test func(*churn, *webhook, *alertman
 
 // A pod starts each minute and lives for six, so a kill finds an alert at each point of its life: about to be pending,
 // pending, about to fire, firing, about to end, and ended. Evaluations run at second 30 of each minute.
-func TestAlertsAreReportedOnceWhateverIsKilled(t *testing.T) {
+func TestAlertsAreReportedOnceWhateverIsKilled(t *testing.T) { testAlertsAreReportedOnce(t, true) }
+
+func TestAlertsAreReportedOnceWhateverIsKilled_Slow(t *testing.T) {
+	testenv.Slow(t, "tries more times of the kill")
+	testAlertsAreReportedOnce(t, false)
+}
+
+// testAlertsAreReportedOnce runs either the worst cases, or all others.
+func testAlertsAreReportedOnce(t *testing.T, worstCases bool) {
 	t.Parallel()
 	const pods, life, killMinute = 11, 6, 10
 	// The victims of this second have stored nothing since before the evaluation, so their successors restore an ended alert.
@@ -111,7 +120,8 @@ func TestAlertsAreReportedOnceWhateverIsKilled(t *testing.T) {
 	for _, victims := range []int{1, 2} {
 		for _, second := range []int64{15, 29, 30, 31, 36, afterLostWrite} {
 			for _, down := range []int64{1, 100} {
-				if testing.Short() && (victims == 1 || second != 30 && second != afterLostWrite) {
+				isWorst := victims == 2 && (second == 30 || second == afterLostWrite)
+				if isWorst != worstCases {
 					continue
 				}
 				t.Run(fmt.Sprintf("%d at second %d for %d s", victims, second, down), func(t *testing.T) {

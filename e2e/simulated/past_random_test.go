@@ -28,20 +28,15 @@ const closedAfter = 150
 // While objects change and random faults happen, events and states equal the truth, and each complete result
 // about a closed period equals the first. With an even seed, no fault destroys all copies of anything, and the
 // states must be complete in the end.
-func TestPastStaysOrIsReported(t *testing.T) {
-	t.Parallel()
-	for _, seed := range randomSeeds() {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
-			withPast(t, seed, 4, func(p *past) {
-				p.harsh = seed%2 == 1
-				p.run()
-			})
-			if t.Failed() {
-				t.Logf("to repeat: go test ./e2e/simulated -run TestPastStaysOrIsReported -seed %d -seeds 1", seed)
-			}
-		})
-	}
+func TestPastStaysOrIsReported(t *testing.T) { withFirstSeeds(t, testPastStaysOrIsReported) }
+
+func TestPastStaysOrIsReported_Slow(t *testing.T) { withMoreSeeds(t, testPastStaysOrIsReported) }
+
+func testPastStaysOrIsReported(t *testing.T, seed uint64) {
+	withPast(t, seed, 4, func(p *past) {
+		p.harsh = seed%2 == 1
+		p.run()
+	})
 }
 
 // withPast runs a test on a fleet with some nodes and a Deployment.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // pastQueries are computed by nodes or by the aggregator, from metrics of each slot, rare ones and sources.
@@ -65,11 +66,17 @@ func pastPaths(from, to int64) (paths []string) {
 
 // The aggregator evaluates for node-3, whose agent has no capabilities. The kubelet of node-2 is down for a while.
 func TestResolutionDoesNotChangeThePast(t *testing.T) {
+	testResolutionDoesNotChangeThePast(t, [][2]int64{{60, 15}, {15, 60}, {300, 15}})
+}
+
+func TestResolutionDoesNotChangeThePast_Slow(t *testing.T) {
+	testenv.Slow(t, "tries more resolutions")
+	testResolutionDoesNotChangeThePast(t, [][2]int64{{10, 45}, {45, 5}, {15, 300}})
+}
+
+// testResolutionDoesNotChangeThePast takes pairs of an old and a new resolution, in seconds.
+func testResolutionDoesNotChangeThePast(t *testing.T, changes [][2]int64) {
 	t.Parallel()
-	changes := [][2]int64{{60, 15}, {15, 60}, {300, 15}, {10, 45}, {45, 5}, {15, 300}}
-	if testing.Short() {
-		changes = changes[:3]
-	}
 	for _, change := range changes {
 		before, after := time.Duration(change[0])*time.Second, time.Duration(change[1])*time.Second
 		t.Run(fmt.Sprint(before, " to ", after), func(t *testing.T) {

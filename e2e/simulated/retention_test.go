@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // retentionProblems returns the first aggregator's warnings about the retention.
@@ -28,11 +29,9 @@ func (c *churn) retentionProblems() []problems.Problem {
 	return slices.DeleteFunc(list.Problems, func(p problems.Problem) bool { return p.Type != problems.Retention })
 }
 
-func TestSmallBudgetIsReportedBeforeItIsFull(t *testing.T) {
+func TestSmallBudgetIsReportedBeforeItIsFull_Slow(t *testing.T) {
+	testenv.Slow(t, "evaluates the built-in alerts for 85 minutes")
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("evaluates the built-in alerts for 85 minutes")
-	}
 	withChurn(t, 2, 1, func(c *churn) {
 		if got := c.retentionProblems(); len(got) > 0 {
 			c.t.Errorf("a new installation has the problems %+v", got)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // These are the chart's settings for two weeks.
@@ -91,11 +92,9 @@ func TestRolloutWaitsForSlowTransfers(t *testing.T) {
 }
 
 // The same rollout with the default timeout shows that the transfers are slow enough to matter.
-func TestRolloutOutrunsSlowTransfersByDefault(t *testing.T) {
+func TestRolloutOutrunsSlowTransfersByDefault_Slow(t *testing.T) {
+	testenv.Slow(t, "only checks the premise of another test")
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("only checks the premise of another test")
-	}
 	withSlowTransfers(t, holder.DefaultStopTimeout, func(c *churn) {
 		c.rollOut()
 		for i, s := range c.check() {

@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,6 +21,7 @@ import (
 	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // Rates that containers have, so that one across two containers, or a made-up one,
@@ -287,19 +289,21 @@ func (l *life) wrong(pod, format string, args ...any) {
 //
 // A failure names the seed of the life; ROLLCALL_SEED=seed has that one lived again.
 func TestTurns(t *testing.T) {
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ROLLCALL_SEED"), "45"), 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	testTurns(t, seed)
+}
+
+func TestTurns_Slow(t *testing.T) {
+	testenv.Slow(t, "tries more seeds")
+	// The first few, and the others of the first thousand in which time once went back.
+	testTurns(t, 0, 1, 2, 3, 4, 5, 73, 81, 137, 211, 255, 333, 421, 447, 468, 687, 853, 963)
+}
+
+func testTurns(t *testing.T, seeds ...uint64) {
 	t.Parallel()
-	// The first few, and those of the first thousand in which time once went back.
-	seeds := []uint64{0, 1, 2, 3, 4, 5, 45, 73, 81, 137, 211, 255, 333, 421, 447, 468, 687, 853, 963}
-	if testing.Short() {
-		seeds = []uint64{45}
-	}
-	if s := os.Getenv("ROLLCALL_SEED"); s != "" {
-		seed, err := strconv.ParseUint(s, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		seeds = []uint64{seed}
-	}
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

@@ -20,9 +20,7 @@ const exporterAddress = "127.98.4.1:19100"
 // startExporter runs node_exporter on the directories, with the exclusions of the sources. It returns a
 // function that scrapes the metrics that are in the catalogue.
 func startExporter(t *testing.T, dirs Dirs) func() values {
-	if testing.Short() {
-		t.Skip("runs node_exporter")
-	}
+	testenv.Slow(t, "runs node_exporter")
 	program, err := exec.LookPath("prometheus-node-exporter")
 	if err != nil {
 		testenv.Missing(t, err)
@@ -84,7 +82,7 @@ func (v values) without(pattern string) values {
 // within reports whether v is between low and high, apart from rounding.
 func within(v, low, high float64) bool { return v >= low*(1-1e-12) && v <= high*(1+1e-12) }
 
-func TestSameAsNodeExporterOnFixture(t *testing.T) {
+func TestSameAsNodeExporterOnFixture_Slow(t *testing.T) {
 	dirs := newRoot(t)
 	const notFromFiles = "scrape_collector|^node_time"
 	theirs := startExporter(t, dirs)().without(notFromFiles)
@@ -99,7 +97,7 @@ func TestSameAsNodeExporterOnFixture(t *testing.T) {
 
 // Both have the same series. A counter is between node_exporter's values before and after. Of the
 // gauges, only the constant ones can be compared.
-func TestSameAsNodeExporterOnThisMachine(t *testing.T) {
+func TestSameAsNodeExporterOnThisMachine_Slow(t *testing.T) {
 	dirs := Dirs{Proc: "/proc", Sys: "/sys", HostRoot: "/"}
 	scrape := startExporter(t, dirs)
 	if _, _, err := firstProcess(dirs.Proc); err != nil {

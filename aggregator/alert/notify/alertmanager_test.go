@@ -143,10 +143,8 @@ func TestPageLink(t *testing.T) {
 
 // A real Alertmanager merges the alerts of two aggregators. Its webhook also shows that ours has
 // the same fields.
-func TestRealAlertmanager(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs Alertmanager")
-	}
+func TestRealAlertmanager_Slow(t *testing.T) {
+	testenv.Slow(t, "runs Alertmanager")
 	program, err := exec.LookPath("prometheus-alertmanager")
 	if err != nil {
 		testenv.Missing(t, err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 const mailURL = "smtp://mail.localhost?from=a@example.com&to=b@example.com"
@@ -24,7 +25,8 @@ func (c *cluster) refuse(word string, status int) {
 	})
 }
 
-func TestRefusedMessagesDelayNoOtherGroup(t *testing.T) {
+func TestRefusedMessagesDelayNoOtherGroup_Slow(t *testing.T) {
+	testenv.Slow(t, "retries the messages of 60 groups")
 	for _, status := range []int{400, 403, 404, 500, 502} {
 		for _, refused := range []int{1, 60} {
 			t.Run(fmt.Sprint(refused, " with ", status), func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // startAndEnd lets an alert fire and end in each of n namespaces, from team-0 on.
@@ -24,7 +25,8 @@ func (c *cluster) startAndEnd(n int) {
 	c.evaluate(14, alerts...)
 }
 
-func TestDigestAfterAnOutage(t *testing.T) {
+func TestDigestAfterAnOutage_Slow(t *testing.T) {
+	testenv.Slow(t, "retries 80 messages for an hour")
 	inCluster(t, "slack+"+hookURL, func(c *cluster) {
 		c.refuse("", 503)
 		c.startAndEnd(40)
@@ -38,7 +40,8 @@ func TestDigestAfterAnOutage(t *testing.T) {
 	})
 }
 
-func TestFullMailboxDelaysNoOtherRecipient(t *testing.T) {
+func TestFullMailboxDelaysNoOtherRecipient_Slow(t *testing.T) {
+	testenv.Slow(t, "sends hundreds of e-mails")
 	inCluster(t, mailURL+",full@example.com", func(c *cluster) {
 		var accepted atomic.Int64
 		c.mail = smtpServer(func(string) string {

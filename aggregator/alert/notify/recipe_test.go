@@ -27,11 +27,9 @@ import (
 // payloadSince is the first minor version of Alertmanager whose webhook has the option payload.
 const payloadSince = 32
 
-// TestRecipeOfManual runs the manual's configuration in a real Alertmanager, with stand-ins for the services.
-func TestRecipeOfManual(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs Alertmanager")
-	}
+// TestRecipeOfManual_Slow runs the manual's configuration in a real Alertmanager, with stand-ins for the services.
+func TestRecipeOfManual_Slow(t *testing.T) {
+	testenv.Slow(t, "runs Alertmanager")
 	program, err := exec.LookPath(cmp.Or(os.Getenv("ROLLCALL_ALERTMANAGER"), "prometheus-alertmanager"))
 	if err != nil {
 		testenv.Missing(t, err)

@@ -22,6 +22,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // clusterOf returns a cluster with 30 pods per node and 1500 per namespace.
@@ -192,10 +193,8 @@ func TestFederationBreaksOff(t *testing.T) {
 }
 
 // The dashboards' queries about objects grow with the pods of the whole cluster.
-func TestDashboardsOfLargestCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads 150,000 pods for each query")
-	}
+func TestDashboardsOfLargestCluster_Slow(t *testing.T) {
+	testenv.Slow(t, "reads 150,000 pods for each query")
 	h := handlerOf(newFleet(t, 1), func(c *promql.Config) {
 		c.Objects, c.MaxSamples, c.Memory = clusterOf(150_000), promql.DefaultMaxSamples, budget.NewMemory(1<<30, 151<<20)
 	})

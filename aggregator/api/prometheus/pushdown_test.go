@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // mixedFleet returns the fleet of rolledOut with series of sources. One metric has several series per
@@ -172,16 +173,20 @@ func difference(got, want map[string]float64) string {
 	return ""
 }
 
-func TestPushdownKeepsResults(t *testing.T) { still(t, testPushdownKeepsResults) }
+func TestPushdownKeepsResults(t *testing.T) {
+	still(t, func(t *testing.T) { testPushdownKeepsResults(t, 0, 600) })
+}
 
-func testPushdownKeepsResults(t *testing.T) {
+func TestPushdownKeepsResults_Slow(t *testing.T) {
+	testenv.Slow(t, "runs 4800 random queries")
+	still(t, func(t *testing.T) { testPushdownKeepsResults(t, 600, 2400) })
+}
+
+func testPushdownKeepsResults(t *testing.T, firstSeed, seeds int) {
 	f := mixedFleet(t)
 	pushing, plain := handlerOf(f), handlerOf(f, func(c *promql.Config) { c.NoPushdown = true })
-	seeds, withValues := 3000, 0
-	if testing.Short() {
-		seeds = 600
-	}
-	for seed := range seeds {
+	withValues := 0
+	for seed := firstSeed; seed < firstSeed+seeds; seed++ {
 		g := queryGenerator{rand.New(rand.NewPCG(uint64(seed), 1))}
 		text, ranks := g.query()
 		for range 2 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // run runs r until the test ends or stop is called.
@@ -191,11 +192,14 @@ func departed(nodes int) *state {
 	return s
 }
 
-func TestFormat(t *testing.T) {
-	nodes := 35_000
-	if testing.Short() {
-		nodes = 700
-	}
+func TestFormat(t *testing.T) { testFormat(t, 700) }
+
+func TestFormat_Slow(t *testing.T) {
+	testenv.Slow(t, "encodes a full register")
+	testFormat(t, 35_000)
+}
+
+func testFormat(t *testing.T, nodes int) {
 	s := departed(nodes)
 	content, err := encode(s, shared.MaxContent)
 	if err != nil {

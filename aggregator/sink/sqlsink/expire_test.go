@@ -44,11 +44,9 @@ func (d *database) expires(w logged) {
 	}
 }
 
-// TestGalera checks that a table in a real Galera cluster expires rows without ALTER TABLE.
-func TestGalera(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts another database")
-	}
+// TestGalera_Slow checks that a table in a real Galera cluster expires rows without ALTER TABLE.
+func TestGalera_Slow(t *testing.T) {
+	testenv.Slow(t, "starts another database")
 	const provider = "/usr/lib/galera/libgalera_smm.so"
 	if _, err := os.Stat(provider); err != nil {
 		testenv.Missing(t, fmt.Errorf("apt-get install galera-4: %w", err))

@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // Each fault does what its name says, and ends.
-func TestFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
+func TestFaults_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	f := startFleet(t, 20, 3, 15*time.Second)
 	now := model.BlockOf(time.Now().Unix()) - 1 // nothing is added to a block that is over
 	pods := chunksPath(model.Query{Pods: true, From: now - 600, To: now})

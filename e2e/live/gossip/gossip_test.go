@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // patience is far more than anything takes, for machines that are busy.
@@ -59,20 +60,16 @@ func apart(sides [2][]*Member) (bool, string) {
 	return true, ""
 }
 
-func TestMassStart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestMassStart_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	f := start(t, small())
 	t.Logf("all know all after %v", await(t, patience, "all know all", f.AllKnow))
 }
 
 // Nobody is probed, so nobody is taken for dead, rightly or wrongly: whoever
 // starts again is found by its join alone, even if it was killed.
-func TestRollingRestart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestRollingRestart_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	cfg := small()
 	cfg.Timing.ProbeInterval = time.Hour
 	f := start(t, cfg)
@@ -88,10 +85,8 @@ func TestRollingRestart(t *testing.T) {
 	}
 }
 
-func TestPartition(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+func TestPartition_Slow(t *testing.T) {
+	testenv.Slow(t, "runs in real time")
 	for name, split := range map[string]func(*Fleet) [2][]*Member{"halves": halves, "a zone without aggregator": zone} {
 		t.Run(name, func(t *testing.T) {
 			cfg := small()

@@ -82,10 +82,8 @@ func (s store) golang() []string {
 	}
 }
 
-func TestBareBuild(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles for another architecture")
-	}
+func TestBareBuild_Release(t *testing.T) {
+	testenv.Slow(t, "compiles for another architecture")
 	if _, err := exec.LookPath("buildah"); err != nil || os.Getuid() != 0 {
 		testenv.Missing(t, "needs buildah, as root")
 	}

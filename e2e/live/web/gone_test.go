@@ -10,16 +10,15 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // notFound is the console message for the current values of a node that is gone.
 const notFound = "status of 404"
 
-// TestGoneNode removes a node with its disk. The page shows its last minute from the copies.
-func TestGoneNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a browser and a fleet in real time")
-	}
+// TestGoneNode_Slow removes a node with its disk. The page shows its last minute from the copies.
+func TestGoneNode_Slow(t *testing.T) {
+	testenv.Slow(t, "runs a browser and a fleet in real time")
 	b, f := openTab(t, notFound), startFleet(t)
 	f.awaitCopies(6)
 	to := f.newest("node-2")
@@ -54,11 +53,9 @@ func TestGoneNode(t *testing.T) {
 	b.pictures("gone-fleet")
 }
 
-// TestLostHistory removes a node of which there is no copy.
-func TestLostHistory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a browser and a fleet in real time")
-	}
+// TestLostHistory_Slow removes a node of which there is no copy.
+func TestLostHistory_Slow(t *testing.T) {
+	testenv.Slow(t, "runs a browser and a fleet in real time")
 	b, f := openTab(t, notFound), startFleet(t, "--copies=0")
 	f.do(http.MethodDelete, f.admin+"/nodes/node-2", nil)
 

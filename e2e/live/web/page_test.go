@@ -17,15 +17,15 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 const resolution = 15 // seconds, the length of the fleet's slots
 
-// TestPage looks at one page after the other of one fleet, as a person does.
-func TestPage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a browser and a fleet in real time")
-	}
+// TestPage_Slow looks at one page after the other of one fleet, as a person does.
+func TestPage_Slow(t *testing.T) {
+	testenv.Slow(t, "runs a browser and a fleet in real time")
 	b := openTab(t)
 	f := startFleet(t)
 	for _, part := range []struct {

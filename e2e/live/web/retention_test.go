@@ -1,6 +1,10 @@
 package web
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
+)
 
 // holdRankings makes the page's queries for rankings wait until window.release is called. It counts
 // the queries for current values.
@@ -13,10 +17,8 @@ const holdRankings = `{
 	};
 }; 0`
 
-func TestLongRetention(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a browser and a fleet in real time")
-	}
+func TestLongRetention_Slow(t *testing.T) {
+	testenv.Slow(t, "runs a browser and a fleet in real time")
 	b := openTab(t)
 	f := runFleet(t, "--nodes=1", "--pods=5", "--retention=14d", "--backfill=24h")
 	u := visit(b, f.page)

@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
-// TestStory explains the incidents of the demo with the page alone.
-func TestStory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a browser and a fleet in real time")
-	}
+// TestStory_Slow explains the incidents of the demo with the page alone.
+func TestStory_Slow(t *testing.T) {
+	testenv.Slow(t, "runs a browser and a fleet in real time")
 	b, f := openTab(t, notFound, "status of 400", "ERR_CONNECTION"), runFleet(t, "--story")
 	var response struct{ Incidents []incident }
 	f.do(http.MethodGet, f.admin+"/story", &response)

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 // A shape returns the usage in MiB, given the hours since the start.
@@ -59,7 +61,15 @@ func warmUp(halfTime float64) shape {
 	return func(hours float64) float64 { return 460 - 400*math.Pow(0.5, hours/halfTime) }
 }
 
-func TestNoFalseAlarm(t *testing.T) {
+func TestNoFalseAlarm(t *testing.T) { testNoFalseAlarm(t, 0, 2) }
+
+func TestNoFalseAlarm_Slow(t *testing.T) {
+	testenv.Slow(t, "tries 18 more seeds")
+	testNoFalseAlarm(t, 2, 20)
+}
+
+// testNoFalseAlarm tries the seeds from first until before end.
+func testNoFalseAlarm(t *testing.T, first, end uint64) {
 	for name, tt := range map[string]struct {
 		shape shape
 		// from is the hour at which the first rise has visibly ended. Until then, it is the same as a leak.
@@ -80,7 +90,7 @@ func TestNoFalseAlarm(t *testing.T) {
 		"usage that is declining": {shape: func(hours float64) float64 { return 480 - 5*hours }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(20) {
+			for seed := first; seed < end; seed++ {
 				if at, g := firstAlarm(sample(noisy(tt.shape, seed), 48), tt.from); g != nil {
 					t.Errorf("seed %d: an alarm after %.1f h: %+v", seed, at, g)
 				}

@@ -28,7 +28,9 @@ SOAK_TEST     := $(GOTEST) -vet=off -timeout 0 -count=1 -v
 SOAK          ?= 1h
 FUZZ_TIME     ?= 1m
 # The commit from which make test-update updates.
-LAST_RELEASE  ?= 52dc209
+LAST_RELEASE  ?= ddd9cfb
+# The commit with which make test-race-changed compares the files.
+SINCE         ?= HEAD
 # Flags of make bench. See go run ./e2e/bench --help.
 BENCH_FLAGS   ?=
 # A regular expression: make microbench BENCH=Fanout. Naming packages saves linking the others.
@@ -61,7 +63,8 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 
 .DEFAULT_GOAL := help
 .DELETE_ON_ERROR:
-.PHONY: help compile build demo try lint lint-page test test-race test-smoke test-race-rest test-fleet test-long test-release test-cluster \
+.PHONY: help compile build demo try lint lint-page test test-simulated test-race-changed test-smoke \
+	test-race test-fleet test-long test-cluster test-race-rest test-longest test-release test-cluster-rest \
 	soak test-outages test-scale test-random test-fuzz test-reproducible test-update bench microbench cluster images release push reference generate clean
 
 help: ## print this
@@ -83,8 +86,6 @@ build: ## build the programs into bin/
 	$(GOBUILD) -o bin/kubectl-rollcall ./aggregator/kubectl-rollcall
 	$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet
 
-# Without inlining, which is a quarter of the time until a newcomer sees anything.
-demo: GOBUILD += -gcflags='all=-dwarf=false -l'
 demo: ## run a simulated cluster with a day of history and incidents, until Ctrl-C
 	@$(GOBUILD) -v -o bin/rollcall-fleet ./e2e/fleet 2>&1 | $(PROGRESS)
 	@$(GOBUILD) -o bin/rollcall-fleet ./e2e/fleet # fails if the first one did
@@ -106,56 +107,94 @@ lint: ## check format and code with golangci-lint; the first time it compiles fo
 lint-page: ## check the format, style and types of the page's JavaScript; needs the tools of .ci/install
 	pkg/web/check/run
 
-# Most tests wait, so more run at a time than there are cores. The slowest package starts first.
-test: compile ## run the short tests
-	$(TEST) -short -p 4 -parallel 4 ./e2e/simulated ./...
+# A test's name selects its tier. packages_of returns the packages of the files that a grep command finds.
+# e2e/cluster is another module.
+SOURCES     := ./agent ./aggregator ./pkg ./e2e ./manifests
+list_tests   = grep -rE --include='*_test.go' '^func (Test|Fuzz|Example)' $(SOURCES) | grep -v '^\./e2e/cluster/'
+packages_of  = $(sort $(dir $(shell $(1) | cut -d : -f 1)))
+SHORT_IN     = $(call packages_of, $(list_tests) | grep -vE 'func (TestMain|\w+_Slow|\w+_Release)\b')
+SLOW_IN      = $(call packages_of, $(list_tests) | grep -E 'func \w+_Slow\b')
+RELEASE_IN   = $(call packages_of, $(list_tests) | grep -E 'func \w+_Release\b')
 
-# The race detector makes tests much slower, so the gate uses it only where the code or the
-# tests of a package start goroutines.
+# Many tests wait, so more run at a time than there are cores.
+BUSY_TEST := $(TEST) -p 4 -parallel 4
+# These tests of e2e/simulated follow samples, states, scraped series and alerts from a node to a client.
+MAIN_JOB  := Test(AnswersAreTrue|HistoryOutlivesItsNode|StatesOutliveAggregatorsDisksAndNodes|ScrapedSeriesOutliveTheirNode|BuiltinAlertsAndProblems)
+test: compile ## run the short tests of all packages, but only the main ones of e2e/simulated
+	@$(BUSY_TEST) -short $(filter-out ./e2e/simulated/, $(SHORT_IN)); status=$$?; \
+		$(BUSY_TEST) -short -run '^$(MAIN_JOB)$$' ./e2e/simulated && exit $$status
+
+test-simulated: ## run the other short tests of e2e/simulated
+	$(BUSY_TEST) -short -skip '^$(MAIN_JOB)$$' ./e2e/simulated
+
+# The race detector makes tests much slower, so it runs only where the code or the tests of a package start goroutines.
 PRODUCT    := ./agent ./aggregator ./pkg
-CONCURRENT  = $(sort $(dir $(shell grep -rlE --include='*.go' '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))))
-SEQUENTIAL  = $(filter-out $(CONCURRENT), $(sort $(dir $(shell find $(PRODUCT) -name '*_test.go'))))
+CONCURRENT  = $(call packages_of, grep -rlE --include='*.go' '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))
 # These tests of such packages mostly compute, and would double the time.
-COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|DigestAfterAnOutage|EncodingIsKubernetes|EveryMetricInEveryForm|FullMailboxDelaysNoOtherRecipient|HostileBodies|MaxDisk|Metamorphic|RefusedMessagesDelayNoOtherGroup|StaleMarkers|WebhookGetsTheStartAndEndOfEachAlert)
-COMPUTING_IN = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func $(COMPUTING)\b' $(PRODUCT))))
-RACE_TEST   = CGO_ENABLED=1 $(TEST) -race -short -p 4 -parallel 4
-test-race: ## run the short tests of packages with goroutines, with the race detector; needs a C compiler
-	@$(RACE_TEST) -skip '^$(COMPUTING)$$' $(CONCURRENT)
+COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|DigestAfterAnOutage_Slow|EncodingIsKubernetes|EveryMetricInEveryForm|FullMailboxDelaysNoOtherRecipient_Slow|HostileBodies|MaxDisk|Metamorphic|RefusedMessagesDelayNoOtherGroup_Slow|StaleMarkers|WebhookGetsTheStartAndEndOfEachAlert)
+RACE_TEST  := CGO_ENABLED=1 $(BUSY_TEST) -race
+CHANGED     = $(addprefix ./, $(shell git diff --name-only $(SINCE) && git ls-files --others --exclude-standard))
+# A new version of a library may change any package.
+TO_RACE     = $(if $(filter ./go.mod, $(CHANGED)),$(CONCURRENT),$(filter $(dir $(CHANGED)), $(CONCURRENT)))
+test-race-changed: ## run the race detector on the packages with goroutines that differ from SINCE (HEAD); needs a C compiler
+	@$(if $(TO_RACE),$(RACE_TEST) -short -skip '^$(COMPUTING)$$' $(TO_RACE),echo "no package with goroutines differs from $(SINCE)")
 
 test-smoke: ## deploy and query Rollcall on a real cluster, as root
 	cd e2e/cluster && $(TEST) -count=1 -run '^TestSmoke$$' .
 
-# The other steps of .ci/run full.
+# The full tier.
 
-test-race-rest: ## run the simulated fleet and the tests that test-race omits, with the race detector
-	@$(RACE_TEST) ./e2e/simulated $(SEQUENTIAL); status=$$?; \
-		$(RACE_TEST) -run '^$(COMPUTING)$$' $(COMPUTING_IN) && exit $$status
+# These tests of e2e/simulated have the most concurrency.
+RACING := Test(PastStaysOrIsReported|HistoryIsTrueOrReported|Overload|ClientsDisconnect|AggregatorStops|AlertsAreReportedOnceWhateverIsKilled)
+test-race: ## run the race detector on all packages with goroutines, and on some simulated fleets; needs a C compiler
+	@$(RACE_TEST) -count=1 -short -skip '^$(COMPUTING)$$' $(CONCURRENT); status=$$?; \
+		$(RACE_TEST) -count=1 -run '^$(RACING)$$' ./e2e/simulated && exit $$status
 
-# These run in real time, so one package runs at a time. The aggregator of TestMemoryLimit is
-# a separate process, which the race detector does not cover.
-test-fleet: ## run the tests of the fleet and of gossip, with the race detector
-	CGO_ENABLED=1 $(TEST) -race -p 1 -parallel 4 -skip '^TestMemoryLimit$$' ./e2e/fleet ./e2e/live/gossip
+# These run in real time, so one package runs at a time. The race detector does not cover the aggregator of
+# TestMemoryLimit_Slow, which is a separate process, and would only slow down the demo's day of history.
+FLEETS  := ./e2e/fleet/ ./e2e/live/gossip/
+UNRACED := Test(Demo|MemoryLimit)_Slow
+test-fleet: ## run the tests of the fleet and of gossip, most of them with the race detector
+	CGO_ENABLED=1 $(TEST) -count=1 -race -p 1 -parallel 4 -skip '^$(UNRACED)$$|_Release$$' $(FLEETS); status=$$?; \
+		$(TEST) -count=1 -run '^$(UNRACED)$$' ./e2e/fleet && exit $$status
 
-# The other packages whose tests do more without -short. The tests of memory limits run in real time, and so alone.
-LONG = $(filter-out ./e2e/fleet/ ./e2e/live/gossip/ ./e2e/live/memory/ ./e2e/cluster/%, \
-	$(sort $(dir $(shell grep -rlF --include='*_test.go' 'testing.Short()' ./agent ./aggregator ./pkg ./e2e ./manifests))))
-test-long: ## run the slow tests of all other packages; needs buildah, as root
-	$(TEST) -count=1 -p 4 -parallel 4 $(LONG); status=$$?; \
-		$(TEST) -count=1 -p 1 -run '^(TestMemoryLimit|TestLongQueries|TestTwoWeeks)$$' ./e2e/fleet ./e2e/live/memory && exit $$status
-
-test-release: release ## build a release and test it, as root
-	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(TEST) -count=1 -run '^TestRelease$$' ./manifests
+# The tests of memory limits run in real time, and so alone.
+MEMORY := ./e2e/live/memory/
+test-long: ## run the other tests whose names end in _Slow
+	@$(BUSY_TEST) -count=1 -run '_Slow$$' $(filter-out $(FLEETS) $(MEMORY), $(SLOW_IN)); status=$$?; \
+		$(TEST) -count=1 -run '_Slow$$' $(MEMORY) && exit $$status
 
 # Each of these tests starts its own cluster. The longest come first, so that all lanes end together.
-CLUSTER_TESTS := TestRollcall TestMetricsAPI TestAlerts TestPastStays TestHelm TestSources TestScrape TestStates TestChart \
-	TestRecipes TestSmallRecipe TestLongRetention TestSilences TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
-test-cluster: ## run all other tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
-	@$(MAKE) --no-print-directory --keep-going -j $(CLUSTERS) $(CLUSTER_TESTS) test-cluster-others
-.PHONY: $(CLUSTER_TESTS) test-cluster-others
-$(CLUSTER_TESTS):
+CLUSTER_TESTS      := TestIncident TestMetricsAPI TestAlerts TestRollcall TestRecipes
+RARE_CLUSTER_TESTS := TestHelm TestChart TestSmallRecipe TestLongRetention TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
+IN_LANES            = $(MAKE) --no-print-directory --keep-going -j $(CLUSTERS)
+test-cluster: ## run the main tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
+	@+$(IN_LANES) $(CLUSTER_TESTS) test-cluster-others
+.PHONY: $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) test-cluster-others
+$(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS):
 	cd e2e/cluster && $(TEST) -count=1 -run '^$@$$' .
 test-cluster-others:
-	cd e2e/cluster && $(TEST) -count=1 -skip '^($(shell echo TestSmoke $(CLUSTER_TESTS) | tr ' ' '|'))$$' ./...
+	cd e2e/cluster && $(TEST) -count=1 -skip '^($(shell echo TestSmoke $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) | tr ' ' '|'))$$' ./...
+# These checks share a cluster with others.
+.PHONY: TestPastStays TestStates TestSources TestScrape TestSilences
+TestPastStays TestStates TestSources TestScrape: TestIncident
+TestSilences: TestAlerts
+
+# The release tier.
+
+test-race-rest: ## run the race detector on the other simulated fleets, and on the tests that mostly compute
+	@$(RACE_TEST) -count=1 -short -skip '^$(RACING)$$' ./e2e/simulated; status=$$?; \
+		$(RACE_TEST) -count=1 -run '^$(COMPUTING)$$' $(call packages_of, $(list_tests) | grep -E '^\./(agent|aggregator|pkg)/.*func $(COMPUTING)\b') && exit $$status
+
+test-longest: ## run the tests whose names end in _Release; needs buildah, as root
+	@$(BUSY_TEST) -count=1 -run '_Release$$' $(filter-out $(MEMORY), $(RELEASE_IN)); status=$$?; \
+		$(TEST) -count=1 -run '_Release$$' $(MEMORY) && exit $$status
+
+test-release: release ## build a release and test it, as root
+	VERSION='$(VERSION)' ROLLCALL_DIST=$(CURDIR)/dist $(TEST) -count=1 -run '^TestBuiltFiles_Release$$' ./manifests
+
+test-cluster-rest: ## test Helm and the rarer installations on real clusters, as root; CLUSTERS at a time
+	@+$(IN_LANES) $(RARE_CLUSTER_TESTS)
 
 # The tests that take hours.
 
@@ -163,13 +202,13 @@ soak: ## run the six targets below, for hours
 	@$(MAKE) --no-print-directory --keep-going -j 1 test-outages test-scale test-random test-fuzz test-reproducible test-update
 
 test-outages: ## test outages of a database and a store in real time, for 35 minutes
-	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^TestOutages$$' ./e2e/fleet
+	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^TestOutages_Slow$$' ./e2e/fleet
 
 test-scale: ## test 5000 nodes with faults, and gossip with 300 members, for 20 minutes
 	ROLLCALL_NODES=$(SCALE_NODES) ROLLCALL_SCALE=$(SCALE_GOSSIP) $(SOAK_TEST) -p 1 -run '^(TestUnderFire|TestScale)$$' ./e2e/fleet ./e2e/live/gossip
 
 test-random: ## test the ring with damaged files, and with random faults for SOAK (1h); then queries of 200 random fleets
-	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^(TestDamagedFiles|TestMetamorphic)$$' ./agent/ring
+	ROLLCALL_SOAK=$(SOAK) $(SOAK_TEST) -run '^(TestDamagedFiles_Slow|TestMetamorphic)$$' ./agent/ring
 	$(SOAK_TEST) -run '^TestAnswersAreTrue$$' ./e2e/simulated -seed $$(date +%s) -seeds 200
 
 # go test fuzzes one function at a time.

@@ -14,6 +14,10 @@ jobs:
     uses: ./.github/workflows/steps.yml
     with:
       steps: full
+  release:
+    uses: ./.github/workflows/steps.yml
+    with:
+      steps: release
   soak:
     uses: ./.github/workflows/steps.yml
     with:

@@ -14,7 +14,8 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.steps == 'soak' && 300 || 150 }}
+    # This only ends a hang. A tier must not fail because it is slow.
+    timeout-minutes: 360
     container:
       # Debian, as .ci/run expects, with the newest patch of Go.
       image: golang:1.26-bookworm
@@ -45,6 +46,14 @@ jobs:
           ~/.cache
         key: ${{ inputs.steps }}-${{ steps.prepare.outputs.go }}-${{ hashFiles('**/go.sum', '.ci/install') }}
         restore-keys: ${{ inputs.steps }}-${{ steps.prepare.outputs.go }}-
+    # A cache is never updated, so each run saves the records of .ci/run under a new key.
+    - uses: actions/cache@v4
+      with:
+        path: |
+          /var/cache/rollcall/results
+          /var/cache/rollcall/durations.json
+        key: records-${{ inputs.steps }}-${{ github.run_id }}
+        restore-keys: records-${{ inputs.steps }}-
     - name: Test
       env:
         STEPS: ${{ inputs.steps }}

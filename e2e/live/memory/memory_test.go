@@ -35,9 +35,12 @@ const (
 
 // An agent with the memory limit of its manifest serves eight queries of its whole history at once. It
 // keeps sampling, and keeps serving the newest values.
-func TestLongQueries_Slow(t *testing.T) { testLongQueries(t, 3, 128<<20) }
+//
+// Three days need not reach that limit, so their bound is lower. It is twice the usual peak, and half of the peak of
+// an agent that holds the chunks of all its queries.
+func TestLongQueries_Slow(t *testing.T) { testLongQueries(t, 3, 56<<20) }
 
-func TestLongQueries_Release(t *testing.T) { testLongQueries(t, 30, 128<<20) }
+func TestLongQueries_Release(t *testing.T) { testLongQueries(t, 30, 96<<20) }
 
 // testLongQueries fails if the agent's anonymous memory exceeds maxBytes.
 func testLongQueries(t *testing.T, days int, maxBytes int64) {

@@ -9,7 +9,7 @@ import (
 // A Kind is the kind of a Kubernetes object.
 type Kind string
 
-// The kinds that are recorded. An [Owner] or an [Event] may name any other.
+// The kinds that are recorded, which [Kinds] must list. An [Owner] or an [Event] may name any other.
 const (
 	KindPod         Kind = "Pod"
 	KindNode        Kind = "Node"

@@ -257,7 +257,11 @@ func (d *direct) publish(l *ledger) {
 		rep.destinations = append(rep.destinations, Status{Name: "receivers", Error: d.fileError})
 	}
 	for _, r := range d.receivers {
-		rep.destinations = append(rep.destinations, Status{Name: r.name, Waiting: len(l.waiting(r.id)), Error: l.delivery(r.id).Error})
+		status := Status{Name: r.name, Waiting: len(l.waiting(r.id))}
+		if state := l.Receivers[r.id]; state != nil {
+			status.Error = state.Error
+		}
+		rep.destinations = append(rep.destinations, status)
 	}
 	if err := d.shared.err; err != nil {
 		rep.problems = append(rep.problems, "Aggregators cannot share the state of messages, so each sends its own: "+err.Error())

@@ -87,7 +87,7 @@ func (l *ledger) trim(receivers []*receiver, now time.Time) (dropped int) {
 	l.evict(now)
 	room := maxRecords
 	for _, m := range slices.Backward(l.Outbox[:len(l.Outbox)-countDetailed(l.Outbox)]) {
-		m.Alerts = m.Alerts[:min(len(m.Alerts), room)]
+		m.Alerts = slices.Delete(m.Alerts, min(len(m.Alerts), room), len(m.Alerts))
 		room -= len(m.Alerts)
 		for i, a := range m.Alerts {
 			m.Alerts[i] = listedAlert{Status: a.Status, StartsAt: a.StartsAt, EndsAt: a.EndsAt, Fingerprint: a.Fingerprint}

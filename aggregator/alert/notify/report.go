@@ -164,7 +164,8 @@ func (m *merge) report(msg message, to []string, gone []listedAlert, alerts []*a
 	required += len(gone)
 	for len(to) > 0 {
 		part := msg
-		part.ID, part.At, part.To, part.Alerts = rand.Text()[:12], m.at(), to, firstPage(listed)
+		part.ID, part.At, part.To = rand.Text()[:12], m.at(), to
+		part.Alerts = slices.Clone(firstPage(listed)) // A waiting message must not keep the other pages in memory.
 		m.Outbox = append(m.Outbox, &part)
 		listed, required = listed[len(part.Alerts):], required-len(part.Alerts)
 		if required <= 0 {

@@ -46,8 +46,8 @@ type decodedLedger struct {
 }
 
 // update applies change to the newest ledger, and stores the result. It may call change several
-// times. It returns nil if the change did not take effect. The next update modifies the same ledger, so
-// other goroutines must not get any part of it.
+// times. It returns nil if the change did not take effect. The next update continues with the same ledger, so
+// the caller must not modify it, or pass any part of it to another goroutine.
 func (s *sharedLedger) update(ctx context.Context, change func(*ledger)) *ledger {
 	if s.store != nil {
 		l, err := s.updateStore(ctx, change)

@@ -143,6 +143,7 @@ func (f *fleet) agentKilled() {
 // persistent keeps the history on the node's disk, through the death of the agent's
 // container and of its pod; and where the directory cannot be written, the agent
 // goes on from memory. The change of the volume is an update in place, and loses nothing.
+// That update also turns on a source.
 func (f *fleet) persistent() {
 	n := f.spare()
 	since := time.Now().Add(-5 * time.Minute)
@@ -153,7 +154,7 @@ func (f *fleet) persistent() {
 		old[node] = withoutCurrentSlot(points)
 	}
 	w := f.begin(&watch{replaced: true}, n)
-	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent"}})
+	f.apply(cluster.Manifests{Tag: newTag, Components: []string{"persistent", "kubelet-metrics"}})
 	began := time.Now()
 	f.complete("all answer from disk", began)
 	w.report(f, "replaced in place")
@@ -163,6 +164,7 @@ func (f *fleet) persistent() {
 		f.kept(points, now)
 		f.keptSlot(last[node], now)
 	}
+	f.hasSeries("kubelet_running_pods")
 	p := f.agent(n)
 	killed := f.served(n, began.Add(-slot), 1)
 	f.kill(p)

@@ -35,6 +35,7 @@ func TestIncident(t *testing.T) {
 	i.phase("update", i.update)
 	i.phase("aggregators deleted", i.deleteAggregators)
 	i.phase("monitors deleted", i.deleteMonitors)
+	i.phase("ready node deleted", i.deleteReadyNode)
 }
 
 // An incident is the cluster of TestIncident. Each group of checks has its own fleet, so that groups can run at
@@ -150,10 +151,14 @@ func (i *incident) collect() {
 	start := i.installed.Add(slot).Truncate(slot)
 	i.story.start = start
 	var groups sync.WaitGroup
-	groups.Go(func() { i.past.subtest("past", i.past.record) })
-	groups.Go(func() { i.story.subtest("states", i.story.play) })
-	groups.Go(func() { i.scraping.subtest("scrapes", func() { i.scraping.play(start.Add(storyBurst)) }) })
+	var hasPast, hasStates, hasScrapes bool
+	groups.Go(func() { hasPast = i.past.subtest("past", i.past.record) })
+	groups.Go(func() { hasStates = i.story.subtest("states", i.story.play) })
+	groups.Go(func() { hasScrapes = i.scraping.subtest("scrapes", func() { i.scraping.play(start.Add(storyBurst)) }) })
 	groups.Wait()
+	if !hasPast || !hasStates || !hasScrapes {
+		i.Fatal("the later phases need the data of all groups")
+	}
 	i.sources.collect(i.installed, sourcesWindow)
 }
 
@@ -182,7 +187,7 @@ func (i *incident) powerOff() {
 	i.checkPast()
 }
 
-// deleteNode deletes the doomed node, and replaces one aggregator before Kubernetes deletes the node's pods.
+// deleteNode deletes the doomed node, and replaces one aggregator.
 // The new one restores what the original has seen, and both must return the same results.
 func (i *incident) deleteNode() {
 	i.story.deleteNode()
@@ -257,13 +262,28 @@ func (i *incident) deleteAggregators() {
 	i.checkScrapedSamples()
 }
 
-// deleteMonitors ends the comparison of scrapes, because the built-in targets have other labels than Prometheus'.
+// deleteMonitors runs checkBuiltIn, which deletes them. That ends the comparison of scrapes, because the built-in
+// targets have other labels than Prometheus'.
 func (i *incident) deleteMonitors() {
 	s := i.scraping
 	time.Sleep(time.Until(i.updated.Add(queryStep)))
 	s.subtest("built-in targets", s.checkBuiltIn)
 	s.subtest("scrapes through the rollout", s.compareRollout)
 	s.subtest("scrapes through the update", func() { s.compareOutage(i.updating, i.updated) })
+}
+
+// deleteReadyNode powers off a node, and deletes it before Kubernetes notices, as a cloud does with a spot instance.
+// It then deletes both aggregators, without waiting for Kubernetes to delete the node's pods.
+func (i *incident) deleteReadyNode() {
+	gone := i.spare()
+	i.past.client = i.nodeOf(i.aggregator())
+	if err := gone.PowerOff(); err != nil {
+		i.Fatal(err)
+	}
+	i.kubectl(nil, "delete", "node", gone.Name)
+	i.past.subtest("expected nodes", func() { i.past.awaitExpected(len(i.c.Nodes) - 2) })
+	i.checkPast()
+	i.deleteAggregators()
 }
 
 // otherAggregator returns the aggregator that is not p.

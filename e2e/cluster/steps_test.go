@@ -18,13 +18,16 @@ type step struct {
 }
 
 // subtest runs a part of the test as a subtest, to which e reports meanwhile. No other goroutine may use e.
-func (e *env) subtest(name string, run func()) {
+// It returns false if run has ended the subtest with a fatal error.
+func (e *env) subtest(name string, run func()) (finished bool) {
 	parent := e.T
 	defer func() { e.T = parent }()
 	parent.Run(name, func(t *testing.T) {
 		e.T = t
 		run()
+		finished = true
 	})
+	return finished
 }
 
 // together runs steps that mostly wait, all at once. Parallel subtests would run only as many at a time as

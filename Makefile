@@ -107,8 +107,8 @@ lint: ## check format and code with golangci-lint; the first time it compiles fo
 lint-page: ## check the format, style and types of the page's JavaScript; needs the tools of .ci/install
 	pkg/web/check/run
 
-# A test's name selects its tier. packages_of returns the packages of the files that a grep command finds.
-# e2e/cluster is another module.
+# The suffixes _Slow and _Release select the tier of a test, except in e2e/cluster, which is another module.
+# packages_of returns the packages of the files that a grep command finds.
 SOURCES     := ./agent ./aggregator ./pkg ./e2e ./manifests
 list_tests   = grep -rE --include='*_test.go' '^func (Test|Fuzz|Example)' $(SOURCES) | grep -v '^\./e2e/cluster/'
 packages_of  = $(sort $(dir $(shell $(1) | cut -d : -f 1)))
@@ -133,8 +133,8 @@ CONCURRENT  = $(call packages_of, grep -rlE --include='*.go' '^\s*go \w|\.Go\b|A
 # These tests of such packages mostly compute, and would double the time.
 COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|DigestAfterAnOutage_Slow|EncodingIsKubernetes|EveryMetricInEveryForm|FullMailboxDelaysNoOtherRecipient_Slow|HostileBodies|MaxDisk|Metamorphic|RefusedMessagesDelayNoOtherGroup_Slow|StaleMarkers|WebhookGetsTheStartAndEndOfEachAlert)
 RACE_TEST  := CGO_ENABLED=1 $(BUSY_TEST) -race
-CHANGED     = $(addprefix ./, $(shell git diff --name-only $(SINCE) && git ls-files --others --exclude-standard))
-# A new version of a library may change any package.
+CHANGED     = $(addprefix ./, $(shell git diff --no-renames --name-only $(SINCE) && git ls-files --others --exclude-standard || echo go.mod))
+# All packages count as changed if a library has, or if git fails.
 TO_RACE     = $(if $(filter ./go.mod, $(CHANGED)),$(CONCURRENT),$(filter $(dir $(CHANGED)), $(CONCURRENT)))
 test-race-changed: ## run the race detector on the packages with goroutines that differ from SINCE (HEAD); needs a C compiler
 	@$(if $(TO_RACE),$(RACE_TEST) -short -skip '^$(COMPUTING)$$' $(TO_RACE),echo "no package with goroutines differs from $(SINCE)")
@@ -175,7 +175,7 @@ $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS):
 	cd e2e/cluster && $(TEST) -count=1 -run '^$@$$' .
 test-cluster-others:
 	cd e2e/cluster && $(TEST) -count=1 -skip '^($(shell echo TestSmoke $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) | tr ' ' '|'))$$' ./...
-# These checks share a cluster with others.
+# These targets name checks that are part of another test.
 .PHONY: TestPastStays TestStates TestSources TestScrape TestSilences
 TestPastStays TestStates TestSources TestScrape: TestIncident
 TestSilences: TestAlerts

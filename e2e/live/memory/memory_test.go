@@ -40,6 +40,7 @@ const (
 // an agent that holds the chunks of all its queries.
 func TestLongQueries_Slow(t *testing.T) { testLongQueries(t, 3, 56<<20) }
 
+// The bound leaves a quarter of the limit for the page cache and the kernel.
 func TestLongQueries_Release(t *testing.T) { testLongQueries(t, 30, 96<<20) }
 
 // testLongQueries fails if the agent's anonymous memory exceeds maxBytes.

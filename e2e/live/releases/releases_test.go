@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/e2e/harness/truth"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
+	"github.com/rollcall-metrics/rollcall/pkg/testing/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -28,17 +29,13 @@ const (
 )
 
 func TestLastRelease_Slow(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the last release, and runs it in real time")
-	}
+	testenv.Slow(t, "builds the last release, and runs it in real time")
 	all := released.All()
 	testReleases(t, all[len(all)-1:])
 }
 
 func TestOlderReleases_Release(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the older releases, and runs them in real time")
-	}
+	testenv.Slow(t, "builds the older releases, and runs them in real time")
 	all := released.All()
 	testReleases(t, all[:len(all)-1])
 }

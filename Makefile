@@ -110,7 +110,7 @@ lint-page: ## check the format, style and types of the page's JavaScript; needs 
 # The suffixes _Slow and _Release select the tier of a test, except in e2e/cluster, which is another module.
 # packages_of returns the packages of the files that a grep command finds.
 SOURCES     := ./agent ./aggregator ./pkg ./e2e ./manifests
-list_tests   = grep -rE --include='*_test.go' '^func (Test|Fuzz|Example)' $(SOURCES) | grep -v '^\./e2e/cluster/'
+list_tests   = grep -rE --include='*_test.go' --exclude-dir=testdata '^func (Test|Fuzz|Example)' $(SOURCES) | grep -v '^\./e2e/cluster/'
 packages_of  = $(sort $(dir $(shell $(1) | cut -d : -f 1)))
 SHORT_IN     = $(call packages_of, $(list_tests) | grep -vE 'func (TestMain|\w+_Slow|\w+_Release)\b')
 SLOW_IN      = $(call packages_of, $(list_tests) | grep -E 'func \w+_Slow\b')
@@ -129,7 +129,7 @@ test-simulated: ## run the other short tests of e2e/simulated
 
 # The race detector makes tests much slower, so it runs only where the code or the tests of a package start goroutines.
 PRODUCT    := ./agent ./aggregator ./pkg
-CONCURRENT  = $(call packages_of, grep -rlE --include='*.go' '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))
+CONCURRENT  = $(call packages_of, grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))
 # These tests of such packages mostly compute, and would double the time.
 COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|DigestAfterAnOutage_Slow|EncodingIsKubernetes|EveryMetricInEveryForm|FullMailboxDelaysNoOtherRecipient_Slow|HostileBodies|MaxDisk|Metamorphic|RefusedMessagesDelayNoOtherGroup_Slow|StaleMarkers|WebhookGetsTheStartAndEndOfEachAlert)
 RACE_TEST  := CGO_ENABLED=1 $(BUSY_TEST) -race
@@ -213,7 +213,7 @@ test-random: ## test the ring with damaged files, and with random faults for SOA
 
 # go test fuzzes one function at a time.
 test-fuzz: ## run each fuzz test for FUZZ_TIME (1m)
-	@status=0; for found in $$(grep -rEo --include='*_test.go' '^func Fuzz\w+' agent aggregator pkg | sed 's/func //'); do \
+	@status=0; for found in $$(grep -rEo --include='*_test.go' --exclude-dir=testdata '^func Fuzz\w+' agent aggregator pkg | sed 's/func //'); do \
 		$(SOAK_TEST) -run '^$$' -fuzz "^$${found#*:}\$$" -fuzztime $(FUZZ_TIME) "./$${found%/*}" || status=1; \
 	done; exit $$status
 

@@ -164,7 +164,6 @@ func (f *fleet) persistent() {
 		f.kept(points, now)
 		f.keptSlot(last[node], now)
 	}
-	f.hasSeries("kubelet_running_pods")
 	p := f.agent(n)
 	killed := f.served(n, began.Add(-slot), 1)
 	f.kill(p)
@@ -177,6 +176,7 @@ func (f *fleet) persistent() {
 	after := f.served(n, began.Add(-slot), len(before)+1)
 	f.kept(before, after)
 	f.Logf("%d points before the pod was deleted, %d after, slots without one: %v", len(before), len(after), gaps(after))
+	f.hasSeries(fmt.Sprint("count(kubelet_running_pods) == ", len(f.c.Nodes)))
 	f.readOnlyDisk(n)
 }
 

@@ -156,7 +156,8 @@ func (i *incident) collect() {
 	groups.Go(func() { hasStates = i.story.subtest("states", i.story.play) })
 	groups.Go(func() { hasScrapes = i.scraping.subtest("scrapes", func() { i.scraping.play(start.Add(storyBurst)) }) })
 	groups.Wait()
-	if !hasPast || !hasStates || !hasScrapes {
+	collected := hasPast && hasStates && hasScrapes
+	if !collected && i.Failed() {
 		i.Fatal("the later phases need the data of all groups")
 	}
 	i.sources.collect(i.installed, sourcesWindow)
@@ -277,6 +278,8 @@ func (i *incident) deleteMonitors() {
 func (i *incident) deleteReadyNode() {
 	gone := i.spare()
 	i.past.client = i.nodeOf(i.aggregator())
+	i.past.recordLastSlots(gone)
+	lost := time.Now()
 	if err := gone.PowerOff(); err != nil {
 		i.Fatal(err)
 	}
@@ -284,6 +287,7 @@ func (i *incident) deleteReadyNode() {
 	i.past.subtest("expected nodes", func() { i.past.awaitExpected(len(i.c.Nodes) - 2) })
 	i.checkPast()
 	i.deleteAggregators()
+	i.past.subtest("event", func() { i.past.awaitDeletion(gone, lost) })
 }
 
 // otherAggregator returns the aggregator that is not p.

@@ -157,10 +157,11 @@ func (p *past) samePoints(when string, get getter) error {
 func (p *past) recordLastSlots(n *cluster.Node) {
 	before := time.Now().Add(-slot).Truncate(slot).Unix()
 	p.eventually("the last slots of "+n.Name, func(ctx context.Context) error {
-		points, err := p.history(ctx, n, p.start)
+		a, err := p.ask(ctx, p.client, fmt.Sprintf("/node/%s?start=%d&partial=deny", n.Name, p.start.Unix()))
 		if err != nil {
 			return err
 		}
+		points := a.node(n.Name)
 		if len(points) == 0 || points[len(points)-1].Timestamp < before {
 			return fmt.Errorf("no sample since %d: %v", before, points)
 		}
@@ -179,6 +180,22 @@ func (p *past) checkLastSlots(n *cluster.Node) {
 				return err
 			}
 			p.kept(p.points[n.Name], a.node(n.Name))
+			return nil
+		})
+	})
+}
+
+// awaitDeletion waits until both aggregators list the deletion of a node, which has happened after since.
+func (p *past) awaitDeletion(n *cluster.Node, since time.Time) {
+	p.eventually("the deletion of "+n.Name, func(ctx context.Context) error {
+		return p.onBoth(ctx, func(get getter) error {
+			var list struct{ Events []struct{ Name string } }
+			if err := get(fmt.Sprintf("/api/v1/event?type=node_deleted&start=%d", since.Add(-slot).Unix()), &list); err != nil {
+				return err
+			}
+			if len(list.Events) != 1 || list.Events[0].Name != n.Name {
+				return fmt.Errorf("the deleted nodes are %v", list.Events)
+			}
 			return nil
 		})
 	})

@@ -17,7 +17,7 @@ func updateImages(checkout string) build.Choice {
 	return build.Choice{Clients: true, Tags: []string{oldTag, newTag}, Checkouts: map[string]string{oldTag: checkout}}
 }
 
-// TestUpdateFromRelease lets the last release collect history of all kinds for ROLLCALL_SOAK. That history
+// TestUpdateFromRelease lets the last release collect samples, sources and states for ROLLCALL_SOAK. That history
 // must be the same after an update, and after a rollback. So must the history between the two.
 func TestUpdateFromRelease(t *testing.T) {
 	checkout := os.Getenv(lastReleaseVariable)
@@ -54,7 +54,7 @@ func TestUpdateFromRelease(t *testing.T) {
 	time.Sleep(time.Until(began.Add(duration)))
 	old := u.takeSnapshot(began, "rollout", "oom_kill", "node_lost", "node_deleted")
 
-	// During this rollout, aggregators have scrape targets for agents that cannot scrape.
+	// During this rollout, new aggregators send scrape targets to the release's agents.
 	u.helmUpgrade(values + " --set scrape.enabled=true,image.tag=" + newTag)
 	updated := time.Now()
 	u.shop("set", "image", "deployment/idle", "*=rollcall.test/workload:3")

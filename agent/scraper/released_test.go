@@ -89,3 +89,41 @@ func TestReleasedUpdates(t *testing.T) {
 		})
 	})
 }
+
+// roundTrip fails the test if the type T lacks any part of a release's JSON.
+func roundTrip[T targets.Update | targets.Reply | targets.Handover | []targets.Status](t *testing.T, recorded []byte) {
+	t.Helper()
+	var decoded T
+	if err := json.Unmarshal(recorded, &decoded); err != nil {
+		t.Fatal(err)
+	}
+	encoded, err := json.Marshal(decoded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m := released.Missing(t, recorded, encoded); m != "" {
+		t.Errorf("%T differs: %s", decoded, m)
+	}
+}
+
+// The file lacks the credentials and the responses, which members of different releases must understand too.
+func TestReleasedMessages(t *testing.T) {
+	released.Since(t, released.FirstWithScraping, func(t *testing.T, v released.Version) {
+		traffic := v.Traffic(t)
+		for _, c := range traffic.TargetUpdates {
+			roundTrip[targets.Update](t, c.Body)
+			roundTrip[targets.Reply](t, c.Response)
+		}
+		roundTrip[[]targets.Status](t, traffic.Targets)
+	})
+}
+
+// No recording has these fields of ddd9cfb.
+func TestReleasedHandover(t *testing.T) {
+	roundTrip[targets.Handover](t, []byte(`{
+		"hash": "h", "serial": 7, "age": 1000000000,
+		"credentials": {"pool": {"authorization": "a", "cert": "c", "key": "k"}},
+		"token": {"value": "v", "lifetime": 60000000000},
+		"open": [{"id": "i", "url": "u", "labels": {"job": "shop"}, "series": [{"__name__": "up"}]}]
+	}`))
+}

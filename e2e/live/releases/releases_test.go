@@ -73,7 +73,7 @@ func testFleet(t *testing.T, index int, agents, aggregator *version) {
 	for i, n := range f.nodes[:2] {
 		end := n.agent.Stop
 		if i == 0 && !agents.lacks.openLogs && !aggregator.lacks.openLogs {
-			end = n.agent.Kill // The other version must then read the log of the open block of series.
+			end = n.agent.Kill // The other version then starts with the log of an open block of series.
 		}
 		f.must(end())
 		f.startAgent(n, aggregator)

@@ -106,6 +106,25 @@ func TestAggregatorsThatStartAlone(t *testing.T) {
 	})
 }
 
+// Clients would take an empty list for a cluster without pods.
+func TestListsFailBeforeTheFirstSample(t *testing.T) {
+	t.Parallel()
+	inFleet(t, []string{"node-1"}, func(f *fleet) {
+		f.run(f.node(), "shop/cart/1", "app")
+		f.node().failing(errDown)
+		f.begin()
+		f.until(60)
+		a := f.all[0]
+		a.expectUnavailableList()
+
+		f.node().failing(nil)
+		f.until(120)
+		if nodes := a.list("nodes", "", nil); len(nodes) != 1 {
+			t.Errorf("nodes %v, want node-1", nodes)
+		}
+	})
+}
+
 // The holders of a departed node find the new aggregators later than the other agents.
 func TestHoldersThatJoinLate(t *testing.T) {
 	t.Parallel()

@@ -69,6 +69,7 @@ IMAGE_BUILDER ?= $(shell command -v buildah || command -v docker)
 
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@echo ".ci/run runs the tests in tiers, and installs what they need; see CONTRIBUTING.md."
 
 # go build -v says which packages it compiles, of which there are many the first time;
 # PROGRESS counts them.
@@ -137,7 +138,8 @@ CHANGED     = $(addprefix ./, $(shell git diff --no-renames --name-only $(SINCE)
 # All packages count as changed if a library has, or if git fails.
 TO_RACE     = $(if $(filter ./go.mod, $(CHANGED)),$(CONCURRENT),$(filter $(dir $(CHANGED)), $(CONCURRENT)))
 test-race-changed: ## run the race detector on the packages with goroutines that differ from SINCE (HEAD); needs a C compiler
-	@$(if $(TO_RACE),$(RACE_TEST) -short -skip '^$(COMPUTING)$$' $(TO_RACE),echo "no package with goroutines differs from $(SINCE)")
+	@echo "packages with goroutines that differ from $(SINCE): $(or $(TO_RACE),none)"
+	@$(if $(TO_RACE),$(RACE_TEST) -short -skip '^$(COMPUTING)$$' $(TO_RACE))
 
 test-smoke: ## deploy and query Rollcall on a real cluster, as root
 	cd e2e/cluster && $(TEST) -count=1 -run '^TestSmoke$$' .

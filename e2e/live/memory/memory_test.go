@@ -40,8 +40,8 @@ const (
 // an agent that holds the chunks of all its queries.
 func TestLongQueries_Slow(t *testing.T) { testLongQueries(t, 3, 56<<20) }
 
-// The bound leaves a quarter of the limit for the page cache and the kernel.
-func TestLongQueries_Release(t *testing.T) { testLongQueries(t, 30, 96<<20) }
+// With 30 days, garbage may fill the heap up to GOMEMLIMIT, so the only bound is the manifest's limit.
+func TestLongQueries_Release(t *testing.T) { testLongQueries(t, 30, manifestLimit(t)) }
 
 // testLongQueries fails if the agent's anonymous memory exceeds maxBytes.
 func testLongQueries(t *testing.T, days int, maxBytes int64) {

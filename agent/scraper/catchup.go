@@ -34,7 +34,7 @@ func (l *loop) catchUpDelay() time.Duration {
 	l.scraper.mu.Lock()
 	defer l.scraper.mu.Unlock()
 	spread := min(time.Duration(len(l.scraper.loops))*spreadPerTarget, maxSpread)
-	return time.Duration(l.hash()%(spread.Milliseconds()+1)) * time.Millisecond
+	return time.Duration(targets.Spread(l.id)%(spread.Milliseconds()+1)) * time.Millisecond
 }
 
 // lastScheduled returns the last time of the schedule that is not after t.

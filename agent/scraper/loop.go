@@ -2,7 +2,6 @@ package scraper
 
 import (
 	"context"
-	"hash/fnv"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -144,18 +143,9 @@ func (p plan) scrapeTime() time.Time {
 	return now
 }
 
-// scheduledAfter returns the first time of the schedule after t. Every agent of the node has the same schedule.
+// scheduledAfter returns the first time of the schedule after t.
 func (l *loop) scheduledAfter(t time.Time, interval time.Duration) time.Time {
-	step := interval.Milliseconds()
-	offset := l.hash() % step
-	return time.UnixMilli((t.UnixMilli()-offset)/step*step + step + offset)
-}
-
-// hash returns a number that spreads the targets over time. It is not negative.
-func (l *loop) hash() int64 {
-	hash := fnv.New32a()
-	_, _ = hash.Write([]byte(l.id)) // never fails
-	return int64(hash.Sum32())
+	return targets.NextScrape(l.id, interval, t)
 }
 
 // isTooSoon reports whether the store would drop the samples of a scrape at this time. That is so just after a scrape outside

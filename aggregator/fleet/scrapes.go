@@ -89,6 +89,8 @@ func (s *scrapes) mayHaveSeries(o *eval.Operation, m *eval.Miss) bool {
 // outage returns the outage of a node, given the time in which its Node had been deleted. omitted has the selected
 // targets for which it has no room: those with the longest labels.
 func (s *scrapes) outage(node string, deleted period.Set) (o eval.Outage, omitted []history.Target) {
+	changes := s.Changes[node]
+	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
 	o.Down = s.Down[node].Union(deleted).Within(period.Period{To: eval.Forever})
 	if len(o.Down) == 0 {
 		return o, nil

@@ -19,8 +19,8 @@ const shortGap = 2 * 60
 // catchUpWithin is how long a new agent takes to begin its overdue scrapes, in seconds. It spreads them over two.
 const catchUpWithin = 3
 
-// restartWithin is the longest gap of an agent that only restarts, in seconds. In a longer one, a target that began less
-// than an interval before it counts as never scraped.
+// restartWithin is the longest gap of an agent that only restarts, in seconds. In a longer one, a target whose first
+// scrape may have been due in it counts as never scraped.
 const restartWithin = 20
 
 // The reasons for absent targets, unless a record or a marker has one.
@@ -136,7 +136,7 @@ func (n *nodeScrapes) missedOf(t *history.Target) period.Set {
 func (n *nodeScrapes) missedIn(t *history.Target, gap period.Period, resumed bool) period.Period {
 	interval := int64(t.Interval / time.Second)
 	since := max(t.From, gap.From)
-	beganJustBefore := t.From <= gap.From && gap.From < t.From+interval
+	beganJustBefore := t.From <= gap.From && gap.From < t.FirstScrape
 	if beganJustBefore && gap.To-gap.From > restartWithin {
 		since = t.From
 	} else if n.hasSeriesAround(t, gap, resumed) {
@@ -275,7 +275,9 @@ func (n *nodeScrapes) keepUndescribed(lacksTargets bool) {
 		return
 	}
 	m := c.Missing[0]
-	remains := len(undescribed) > 0 || lacksTargets && !isOutage(m.Outcome)
+	// A holder's report is exact, however the request to the node has failed. A dying node may reset its connections.
+	requestFailed := n.report == nil && !isOutage(m.Outcome)
+	remains := len(undescribed) > 0 || lacksTargets && requestFailed
 	if m.WrongClock {
 		remains = n.mayHaveTargets(n.operation.Period())
 	}

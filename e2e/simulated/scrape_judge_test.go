@@ -136,9 +136,6 @@ type scrapeJudge struct {
 	// counts has the number of queries with each end. certain counts those for which no other end would have passed.
 	counts, certain [isRefused + 1]int
 	failures        int
-	// pauses and excused are for [scrapeJudge.meetsOpenFault].
-	pauses  []*agentPause
-	excused int
 }
 
 func (j *scrapeJudge) now() time.Duration { return time.Since(time.Unix(j.epoch, 0)) }
@@ -160,10 +157,6 @@ func (j *scrapeJudge) judge(a *aggregator, q *scrapeQuery) {
 	j.counts[got.strictness]++
 	if required == permitted {
 		j.certain[got.strictness]++
-	}
-	if got.strictness > permitted && j.meetsOpenFault(q) {
-		j.excused++
-		permitted = got.strictness
 	}
 	switch {
 	case got.strictness < required:
@@ -190,44 +183,10 @@ func (j *scrapeJudge) conclude() {
 	for s := isComplete; s <= isRefused; s++ {
 		j.t.Logf("%d queries were %v, and %d of them had to be", j.counts[s], s, j.certain[s])
 	}
-	j.t.Logf("%d queries failed, and %d met the open fault", j.failures, j.excused)
+	j.t.Logf("%d queries failed", j.failures)
 	if j.certain[isComplete] == 0 || j.certain[isRefused] == 0 {
 		j.t.Error("the queries do not test both directions")
 	}
-}
-
-// An agentPause is a time in which a node had no agent, and Kubernetes did not report it as down.
-type agentPause struct {
-	node     string
-	from, to time.Duration
-}
-
-// meetsOpenFault reports whether a query meets a fault that is not fixed yet. A node's series do not show when a pod began
-// or ended around a pause of its agent, so the node reports the pod for the whole pause. If the pod had too few scrapes to
-// show its interval, that lasts for the lookback.
-//
-// This is no allowance, and the test counts these queries. They must still be refused when necessary, and a result that
-// is returned must be right.
-func (j *scrapeJudge) meetsOpenFault(q *scrapeQuery) bool {
-	const lookback = 5 * time.Minute
-	for _, p := range j.pauses {
-		rescraped := p.to + time.Minute // By then, the next agent has scraped each target.
-		for _, t := range j.targets {
-			began := t.born >= p.from-t.interval-watchDelay && t.born <= rescraped
-			ended := t.deleted >= p.from-watchDelay && t.deleted <= min(rescraped, j.now())
-			if t.node != p.node || !q.maySelect(t) || !began && !ended {
-				continue
-			}
-			end := rescraped
-			if ended && len(t.saved()) < 3 {
-				end = p.to + lookback
-			}
-			if q.to >= p.from && q.from-q.window <= end {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // required returns the mildest end that a query may have, and the target that requires it.

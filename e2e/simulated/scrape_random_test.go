@@ -307,12 +307,7 @@ func (s *turnover) deleteNode(node string) {
 	s.remove(node)
 }
 
-func (s *turnover) notePause(node string) {
-	s.pauses = append(s.pauses, &agentPause{node: node, from: s.now(), to: notYet})
-}
-
 func (s *turnover) noteCrash(node string) {
-	s.notePause(node)
 	for _, t := range s.targets {
 		if t.node == node {
 			t.noteCrash(s.now())
@@ -329,7 +324,6 @@ func (s *turnover) noteDeath(node string) {
 }
 
 func (s *turnover) noteReport(node string) {
-	s.pauses = slices.DeleteFunc(s.pauses, func(p *agentPause) bool { return p.node == node && p.to == notYet })
 	for _, t := range s.targets {
 		if t.node == node {
 			t.reported = min(t.reported, s.now())
@@ -340,7 +334,6 @@ func (s *turnover) noteReport(node string) {
 // terminateAgent is like [churn.terminate], and polls until the agent has exited.
 func (s *turnover) terminateAgent(node string) {
 	s.log("terminate", node)
-	s.notePause(node)
 	exited := make(chan bool, 1)
 	go func() {
 		s.nodes[node].terminate()
@@ -358,7 +351,6 @@ func (s *turnover) restartAgent(node string, keepDisk bool) {
 	n := s.nodes[node]
 	n.at = s.newAddress()
 	n.restart(keepDisk)
-	s.pauses[len(s.pauses)-1].to = s.now()
 }
 
 // updateAgents replaces all agents in turn. On a real cluster, each pauses for 6 to 13 s.

@@ -13,7 +13,13 @@ type Unscraped struct {
 	Since int64 `json:"since"`
 	// Down is set if the record is about the node. The other fields are then empty.
 	Down bool `json:"down,omitempty"`
+	// Instance is set if the record is only about the addition or removal of a target, at the time Since. It is a value of
+	// targets.Instance. Such a record has no labels, and of the fields below only Removed and Interval.
+	Instance uint64 `json:"instance,omitempty,string"`
+	Removed  bool   `json:"removed,omitempty"`
 
+	// FirstScrape is the time by which a running agent would have scraped the target.
+	FirstScrape int64 `json:"firstScrape,omitempty"`
 	// Interval is in seconds. Fixed is a value of targets.Fixed.
 	Interval int64  `json:"interval,omitempty"`
 	Fixed    string `json:"fixed,omitempty"`

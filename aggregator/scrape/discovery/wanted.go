@@ -11,6 +11,8 @@ import (
 // Wanted describes a target that Rollcall should scrape.
 type Wanted struct {
 	targets.Outline
+	// ID is empty for a pod whose targets are unknown.
+	ID string
 	// Namespace is that of its pod.
 	Namespace string
 	Interval  time.Duration
@@ -33,6 +35,7 @@ func (d *Discovery) Wanted(node string) (all []Wanted) {
 			return
 		default:
 			w.Outline = r.Pool.Outline(r.Target)
+			w.ID = r.Target.ID()
 			w.Interval = r.Target.Interval
 		}
 		if r.Err != nil {

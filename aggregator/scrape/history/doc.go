@@ -5,7 +5,8 @@
 //
 //   - All targets of the last 15 minutes, in memory. They decide whether a query needs a node that does not respond.
 //   - The targets that were not scraped, and the nodes that were down, for the whole retention. These are objects
-//     of the kind [state.KindUnscraped], which aggregators hand over and store with the cluster log.
+//     of the kind [state.KindUnscraped], which aggregators hand over and store with the cluster log. So are the
+//     additions and removals of targets near a pause of their agent.
 //
 // Nothing is recorded while no aggregator runs, or beyond the budget of the change logs. A result that lies wholly in
 // such a time lacks the targets without an agent, and has no warning.

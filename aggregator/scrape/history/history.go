@@ -27,6 +27,8 @@ const (
 	restartWithin = 30
 	// initialStatus is how soon after its creation a Node gets its first condition Ready, in seconds.
 	initialStatus = 60
+	// deliveredWithin is how soon a running agent has a new target.
+	deliveredWithin = 2 * time.Second
 )
 
 // Discovery lists the targets of each node. *discovery.Discovery implements it.
@@ -59,6 +61,8 @@ type Target struct {
 	period.Period
 	targets.Outline
 	Interval time.Duration
+	// FirstScrape is the time by which a running agent would have scraped it.
+	FirstScrape int64
 	// Refused is set if the target was in no agent's list.
 	Refused bool
 	// Why is the reason why it was not scraped, if that is known.
@@ -86,6 +90,7 @@ type node struct {
 	// needsReview is set if a target is refused or has a record.
 	needsReview bool
 	down        record
+	turnover    turnover
 }
 
 type targetKey struct {
@@ -163,6 +168,9 @@ func (h *History) updateTargets(n *node, now int64) {
 		}
 		n.needsReview = n.needsReview || w.Refusal != ""
 	}
+	if h.since != 0 {
+		n.turnover.note(n.current, current, now)
+	}
 	var ended []Target
 	for key, e := range n.current {
 		if current[key] == nil {
@@ -193,12 +201,16 @@ func (h *History) logRemoval(n *node, e *entry) {
 
 func (h *History) newEntry(n *node, w discovery.Wanted, now int64) *entry {
 	t := Target{Period: period.Period{From: now, To: forever}, Outline: w.Outline, Interval: w.Interval, Refused: w.Refusal != "", Why: w.Refusal}
+	t.FirstScrape = now
 	// A new target is due within an interval. One that has only changed, or that precedes this process, is overdue at once.
 	switch {
 	case h.since == 0:
 		t.From -= seconds(t.Interval + eval.Grace)
+		t.FirstScrape -= seconds(eval.Grace)
 	case n.had(w.Outline):
 		t.From -= seconds(t.Interval)
+	case !t.Refused:
+		t.FirstScrape = targets.NextScrape(w.ID, w.Interval, time.Unix(now, 0).Add(deliveredWithin)).Unix() + 1
 	}
 	return &entry{Target: t, namespace: w.Namespace}
 }
@@ -225,6 +237,14 @@ func (h *History) updateRecords(n *node, now int64) {
 	noAgent := h.cfg.Agent(n.name)
 	if noAgent == nil {
 		n.lastScraped = now
+	} else {
+		n.turnover.lastPause = now
+	}
+	n.turnover.expire(now)
+	if mayHaveSeries := n.lastScraped != 0; mayHaveSeries {
+		for _, c := range n.turnover.takeNearPause(now) {
+			h.logger.addChange(n.name, c)
+		}
 	}
 	unscraped := downSince != 0 || now-n.lastScraped >= restartWithin
 	if !unscraped && !n.needsReview {

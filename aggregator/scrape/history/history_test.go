@@ -69,7 +69,7 @@ func (c *cluster) Read(*state.Filter) (log state.Log) {
 func (c *cluster) runs(refusal string, pods ...string) {
 	c.wanted = nil
 	for _, pod := range pods {
-		outline := targets.Outline{Labels: labels.FromStrings("job", "web", "namespace", "shop", "pod", pod), Fixed: targets.FixedAll}
+		outline := targets.Outline{Labels: labels.FromStrings("job", "web", "namespace", "shop", "pod", pod, "instance", pod), Fixed: targets.FixedAll}
 		c.wanted = append(c.wanted, discovery.Wanted{Outline: outline, Namespace: "shop", Interval: 30 * time.Second, Refusal: refusal})
 	}
 	for _, n := range c.history.nodes {
@@ -165,6 +165,33 @@ func TestRecords(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestChangesAreLoggedOnlyNearAPause(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.until(10)
+		c.runs("", "web-0")
+		c.until(200)
+		c.runs("", "web-0", "web-1")
+		c.until(220)
+		c.agent = errors.New("no agent")
+		c.until(225)
+		c.runs("", "web-1")
+		c.until(230)
+		c.agent = nil
+		c.until(240)
+		c.runs("", "web-1", "web-2")
+		c.until(400)
+		c.runs("")
+		c.until(500)
+		var got []string
+		for _, change := range c.history.Read(period.Period{To: forever}).Changes["node-1"] {
+			got = append(got, fmt.Sprint(change.At-c.epoch, change.Removed))
+		}
+		if want := []string{"200 false", "225 true", "240 false"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }
 
 func TestRecordsOfANamespaceAreLimited(t *testing.T) {

@@ -1,12 +1,15 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -77,6 +80,14 @@ func (l *logger) beginDown(r *record, node string, since int64) {
 	l.begin(r, "", labels.EmptyLabels(), &state.Unscraped{Node: node, Since: since, Down: true})
 }
 
+// addChange records that a target was added to a node, or removed. It must follow the first commit.
+func (l *logger) addChange(node string, c change) {
+	u := &state.Unscraped{Node: node, Since: c.At, Instance: uint64(c.Instance), Removed: c.Removed, Interval: seconds(c.Interval)}
+	var r record
+	l.begin(&r, c.namespace, labels.EmptyLabels(), u)
+	l.end(&r)
+}
+
 // keepTarget records that a target of a pod in a namespace is not scraped, unless r already says so.
 func (l *logger) keepTarget(r *record, node, namespace string, t Target) {
 	if r.exists() && (r.why == t.Why || t.Why == "") {
@@ -87,7 +98,10 @@ func (l *logger) keepTarget(r *record, node, namespace string, t Target) {
 		l.overflowing[namespace] = true
 		return
 	}
-	u := &state.Unscraped{Node: node, Since: t.From, Interval: seconds(t.Interval), Fixed: string(t.Fixed), Refused: t.Refused, Why: t.Why}
+	u := &state.Unscraped{
+		Node: node, Since: t.From, FirstScrape: t.FirstScrape, Interval: seconds(t.Interval),
+		Fixed: string(t.Fixed), Refused: t.Refused, Why: t.Why,
+	}
 	l.begin(r, namespace, t.Labels, u)
 	r.counted = true
 	l.counts[namespace]++
@@ -135,6 +149,8 @@ type Records struct {
 	// Targets has the targets that were not scraped, and Down the time in which a node was down. Both are by node.
 	Targets map[string][]Target
 	Down    map[string]period.Set
+	// Changes has the additions and removals of targets near a pause of their agent, by node and in order.
+	Changes map[string][]eval.TargetChange
 	// Complete is the time for which aggregators have kept the records.
 	Complete period.Set
 }
@@ -143,12 +159,23 @@ type Records struct {
 func (h *History) Read(p period.Period) Records {
 	// A record may describe time before its own beginning.
 	log := h.cfg.Log.Read(&state.Filter{Period: period.Period{From: p.From, To: math.MaxInt64}, Kinds: []state.Kind{state.KindUnscraped}})
-	all := Records{Targets: map[string][]Target{}, Down: map[string]period.Set{}, Complete: withoutBreaks(log.Watched)}
+	all := Records{
+		Targets: map[string][]Target{}, Down: map[string]period.Set{}, Changes: map[string][]eval.TargetChange{},
+		Complete: withoutBreaks(log.Watched),
+	}
 	var b labels.ScratchBuilder
 	for i := range log.Histories {
 		o := log.Histories[i].Last()
 		u := o.Unscraped
 		if u == nil { // An aggregator of ddd9cfb drops the field.
+			continue
+		}
+		interval := time.Duration(u.Interval) * time.Second
+		if u.Instance != 0 {
+			if u.Since < p.To+seconds(labelled.ScrapedLifetime) { // A later addition shows that the period lacks nothing.
+				c := eval.TargetChange{Instance: targets.Instance(u.Instance), At: u.Since, Removed: u.Removed, Interval: interval}
+				all.Changes[u.Node] = append(all.Changes[u.Node], c)
+			}
 			continue
 		}
 		during := period.Period{From: u.Since, To: forever}
@@ -166,7 +193,11 @@ func (h *History) Read(p period.Period) Records {
 			b.Add(pair[0], pair[1])
 		}
 		outline := targets.Outline{Labels: b.Labels(), Fixed: targets.Fixed(u.Fixed)}
-		all.Targets[u.Node] = append(all.Targets[u.Node], Target{during, outline, time.Duration(u.Interval) * time.Second, u.Refused, u.Why})
+		t := Target{Period: during, Outline: outline, Interval: interval, FirstScrape: u.FirstScrape, Refused: u.Refused, Why: u.Why}
+		all.Targets[u.Node] = append(all.Targets[u.Node], t)
+	}
+	for _, changes := range all.Changes {
+		slices.SortStableFunc(changes, func(a, b eval.TargetChange) int { return cmp.Compare(a.At, b.At) })
 	}
 	return all
 }

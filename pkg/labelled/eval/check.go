@@ -28,6 +28,7 @@ type check struct {
 	node *Node
 	// gaps are those that overlap the operation, and down their part in which the node was down.
 	gaps, down period.Set
+	changes    map[targets.Instance]targetChanges
 
 	misses []Miss
 	index  map[missKey]int

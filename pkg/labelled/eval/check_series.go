@@ -24,6 +24,8 @@ type seriesCheck struct {
 	*check
 	series *labelled.Series
 	gaps   period.Set
+	// ofTarget has the changes of the series' target.
+	ofTarget targetChanges
 	// interval is the usual distance of the points. measured is not set if that is only assumed.
 	interval int64
 	measured bool
@@ -44,6 +46,13 @@ func newSeriesCheck(c *check, s *labelled.Series, gaps period.Set) *seriesCheck 
 	if len(distances) > 0 && !onlyCatchUp {
 		slices.Sort(distances)
 		one.interval = distances[len(distances)/2]
+		one.measured = true
+	}
+	if len(c.changes) > 0 {
+		one.ofTarget = c.changes[targets.InstanceOf(s.Labels)]
+	}
+	if len(one.ofTarget) > 0 && len(distances) < 2 {
+		one.interval = max(one.ofTarget[0].Interval, targets.MinInterval).Milliseconds()
 		one.measured = true
 	}
 	return one
@@ -96,7 +105,12 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 	resumed := c.firstScrapeFrom(l.due)
 	latest := resumed + resumeWithin.Milliseconds()
 	down := c.down.Within(period.Period{From: before.T/1000 + 1, To: min(after.T, resumed)/1000 + 1})
+	removed, wasRemoved := c.ofTarget.firstRemoval(before.T, min(after.T, latest+c.interval))
 	switch {
+	case wasRemoved && (len(down) == 0 || removed < down[0].From*1000):
+		l.until = removed
+		l.died = len(down) > 0 && l.until-l.due <= labelled.ScrapeSlot.Milliseconds()
+		c.endAt(removed)
 	case len(down) > 0:
 		l.until = down[0].From * 1000
 		l.died = l.until-l.due <= labelled.ScrapeSlot.Milliseconds()
@@ -107,8 +121,7 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 	case c.measured && latest < time.Now().UnixMilli():
 		// It has ended in the gap, and the next agent did not know of it.
 		l.until = resumed
-		hash := c.series.Labels.Hash()
-		c.ends[hash] = append(c.ends[hash], resumed)
+		c.endAt(resumed)
 	case resumed != never:
 		l.until = min(l.until, max(latest, before.T+labelled.ScrapedLifetime.Milliseconds()))
 	}
@@ -118,6 +131,12 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 	l.until = certain
 	c.miss.add(c.Operation, l)
 	return false
+}
+
+// endAt lets the operation read a stale marker at t.
+func (c *seriesCheck) endAt(t int64) {
+	hash := c.series.Labels.Hash()
+	c.ends[hash] = append(c.ends[hash], t)
 }
 
 // firstScrapeFrom returns the first time of the series' schedule that is in no gap, beginning with a time of that schedule.
@@ -148,6 +167,10 @@ func (c *seriesCheck) addBeginning(before, first aggregate.Point, gap period.Per
 		return
 	}
 	due := since*1000 + c.interval
+	// An agent may get a target a moment before an aggregator records it.
+	if added, known := c.ofTarget.lastAddition(first.T + Grace.Milliseconds()); known {
+		due = max(due, added+c.interval+Grace.Milliseconds())
+	}
 	if due >= gap.To*1000 {
 		return
 	}

@@ -46,6 +46,12 @@ func (n *scrapedNode) has(name string, from, through int64) {
 	n.hasSeries(webSeries(name), 1, from, through)
 }
 
+// changes records that the target was added or removed.
+func (n *scrapedNode) changes(at int64, removed bool) {
+	c := TargetChange{Instance: targets.InstanceOf(webTarget), At: n.epoch + at, Removed: removed, Interval: 30 * time.Second}
+	n.outage.Changes = append(n.outage.Changes, c)
+}
+
 func webSeries(name string) labels.Labels {
 	return labels.NewBuilder(webTarget).Set(model.NameLabel, name).Labels()
 }
@@ -164,6 +170,34 @@ func TestMissedScrapes(t *testing.T) {
 				n.has("queue", 1800, 3600)
 			},
 			[]query{{"queue", 500, "none"}, {"queue", 1000, "none presumed"}, {"queue", 1700, "none lacking"}, {"queue", 1800, "1"}},
+		},
+		"a pod with one scrape that is deleted while its agent is down": {
+			func(n *scrapedNode) {
+				n.copy = true
+				n.runs(0, 1790, true)
+				n.has("queue", 1770, 1770)
+				n.changes(1760, false)
+				n.changes(1820, true)
+			},
+			[]query{{"queue", 1805, "1"}, {"queue", 1815, "1 lacking"}, {"queue", 1820, "none"}, {"queue", 3000, "none"}},
+		},
+		"a pod that starts late in a long gap": {
+			func(n *scrapedNode) {
+				restart(n, 600, 1800)
+				n.has("queue", 1800, 3600)
+				n.changes(1700, false)
+			},
+			[]query{{"queue", 1000, "none"}, {"queue", 1730, "none"}, {"queue", 1750, "none lacking"}, {"queue", 1800, "1"}},
+		},
+		"a target that ends and returns in a gap": {
+			func(n *scrapedNode) {
+				restart(n, 1610, 1800)
+				n.has("queue", 0, 1590)
+				n.has("queue", 1800, 3600)
+				n.changes(1615, true)
+				n.changes(1700, false)
+			},
+			[]query{{"queue", 1690, "none"}, {"queue", 1750, "none lacking"}, {"queue", 1800, "1"}},
 		},
 		"a new node": {
 			func(n *scrapedNode) {

@@ -120,7 +120,8 @@ func (n *Node) checkScrapes(ctx context.Context, r *Request, operation int, repo
 	}
 	c := check{
 		Operation: o, node: n, gaps: overlapping(report.Scrapes.Gaps, o.Period()), down: report.Scrapes.Down,
-		index: map[missKey]int{}, ends: map[uint64][]int64{},
+		changes: changesByInstance(r.Outage.Changes),
+		index:   map[missKey]int{}, ends: map[uint64][]int64{},
 	}
 	if err := c.run(ctx, new(report.collection(labelled.Scrape))); err != nil {
 		return err

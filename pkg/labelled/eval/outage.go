@@ -2,27 +2,26 @@ package eval
 
 import (
 	"errors"
-	"slices"
-	"sort"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // NoticeTime is how long Kubernetes may take to report a node that is down, in seconds. Its default is 50 s.
 const NoticeTime = 90
 
-// An Outage describes when a node was down according to Kubernetes. It applies only where the node has no scrapes.
-// There, its series have ended, and up is 0 for its targets.
+// An Outage describes what Kubernetes has reported of a node and its targets. It applies only where the node has no scrapes.
 type Outage struct {
-	// Down is the time in which the Node was not ready, or had been deleted.
+	// Down is the time in which the Node was not ready, or had been deleted. Its series have then ended, and up is 0
+	// for Targets.
 	Down    period.Set   `json:"down,omitempty"`
 	Targets []DownTarget `json:"targets,omitempty"`
+	// Changes has the targets that began or ended near a pause of the agent, in order. Their series do not show when.
+	Changes []TargetChange `json:"changes,omitempty"`
 }
 
 // A DownTarget is a target of a node that was down, with the period in which it existed.
@@ -38,7 +37,7 @@ func (t *DownTarget) Up() labels.Labels {
 }
 
 func (o *Outage) validate() error {
-	if len(o.Targets) > targets.MaxTargets {
+	if len(o.Targets) > targets.MaxTargets || len(o.Changes) > MaxTargetChanges {
 		return errors.New("an outage has too many targets")
 	}
 	for _, t := range o.Targets {
@@ -74,90 +73,4 @@ func (o *Outage) within(gaps, final period.Set) period.Set {
 func (o *Outage) Backdate(recorded period.Set) {
 	gaps := period.Set{{To: Forever}}.Subtract(recorded)
 	o.Down = o.Down.Union(o.within(gaps, nil))
-}
-
-// An amendment adds to stored series what no agent could write: their ends, and the zeros of up.
-type amendment struct {
-	down    period.Set
-	targets []DownTarget
-	// ends has, by the hash of a series, when it has ended during a gap, in Unix milliseconds.
-	ends map[uint64][]int64
-}
-
-// zeros has, for the series up of some targets, the time in which it is 0.
-type zeros map[labels.Labels]downtime
-
-type downtime struct {
-	periods  period.Set
-	interval time.Duration
-}
-
-// zerosFor returns the zeros that an operation selects.
-func (a *amendment) zerosFor(o *Operation) zeros {
-	var all zeros
-	for i := range a.targets {
-		t := &a.targets[i]
-		up, down := t.Up(), a.down.Within(t.Period)
-		if len(down) == 0 || !o.Matchers.MatchSeries(up) || !o.Scope.Has(up.Get(model.NamespaceLabel)) {
-			continue
-		}
-		if all == nil {
-			all = zeros{}
-		}
-		all[up] = downtime{all[up].periods.Union(down), t.Interval}
-	}
-	return all
-}
-
-// end adds the stale markers of a series up to a time, in Unix milliseconds.
-func (a *amendment) end(series labels.Labels, points []aggregate.Point, last int64) []aggregate.Point {
-	for _, down := range a.down {
-		points = withEnd(points, down.From*1000, last)
-	}
-	if len(a.ends) > 0 {
-		for _, t := range a.ends[series.Hash()] {
-			points = withEnd(points, t, last)
-		}
-	}
-	return points
-}
-
-// withEnd inserts a stale marker at t, unless t is after last or the series has no value just before t.
-func withEnd(points []aggregate.Point, t, last int64) []aggregate.Point {
-	i := firstFrom(points, t)
-	if t > last || i == 0 || points[i-1].IsStale() || i < len(points) && points[i].T == t {
-		return points
-	}
-	return slices.Insert(points, i, aggregate.Stale(t))
-}
-
-// addTo adds the zeros from start through end, in Unix milliseconds. They follow any stored sample of their period.
-func (d downtime) addTo(points []aggregate.Point, start, end int64) []aggregate.Point {
-	interval := d.interval.Milliseconds()
-	end = min(end, time.Now().UnixMilli())
-	for _, p := range d.periods {
-		from, to := p.From*1000, p.To*1000
-		first, after := firstFrom(points, from), firstFrom(points, to)
-		for i := first; i < after; i++ {
-			if !points[i].IsStale() {
-				first = i + 1
-				from = points[i].T + interval
-			}
-		}
-		if from < start {
-			from += (start - from + interval - 1) / interval * interval
-		}
-		var added []aggregate.Point
-		for t := from; t < to && t <= end; t += interval {
-			added = append(added, aggregate.Point{T: t})
-		}
-		points = slices.Replace(points, first, after, added...)
-		points = withEnd(points, to, end)
-	}
-	return points
-}
-
-// firstFrom returns the index of the first point at or after t.
-func firstFrom(points []aggregate.Point, t int64) int {
-	return sort.Search(len(points), func(i int) bool { return points[i].T >= t })
 }

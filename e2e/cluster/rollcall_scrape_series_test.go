@@ -88,12 +88,11 @@ func (s *scraping) samples(selector string, start, end time.Time) (curves, []str
 // if a scrape is lost, and none if all scrapes were only late.
 func (s *scraping) afterUpdate(start, end time.Time) leeway {
 	all, warnings := s.samples(allUp, start.Add(-lookBehind), end)
-	shortest, longest := monitorInterval, monitorInterval
+	longest := monitorInterval
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		distances := distancesOf(all[key])
 		s.Logf("the samples of %s have the distances %v", key, distances)
 		for _, d := range distances {
-			shortest = min(shortest, d)
 			longest = max(longest, d)
 		}
 	}
@@ -108,12 +107,11 @@ func (s *scraping) afterUpdate(start, end time.Time) leeway {
 	case longest < 2*(monitorInterval-jitter) && len(warnings) > 0:
 		s.Error("there is a warning, although no scrape is lost")
 	}
-	l := leeway{skew: skew, missed: lost, mayWarn: true}
-	// A scrape outside the schedule changes how far rate extrapolates, which can lower it as much as a missed one.
-	if caughtUp := shortest < monitorInterval-jitter || longest > monitorInterval+jitter; caughtUp {
-		l.missed++
+	// rate replaces a scrape that is only late. After a lost one, it reads the late one at its own time, and warns.
+	if lost > 0 {
+		lost++
 	}
-	return l
+	return leeway{skew: skew, missed: lost, mayWarn: true}
 }
 
 // distancesOf returns the times between the consecutive samples of a series.

@@ -3,7 +3,6 @@ package simulated
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -195,16 +194,34 @@ func (j *scrapeJudge) required(q *scrapeQuery, now time.Duration) (mildest stric
 		if !q.selects(t) {
 			continue
 		}
-		for _, l := range t.certainLapses(now) {
-			for step := q.from; step <= q.to; step += q.step {
-				if s := l.requires(q, step, t.interval); s > mildest {
-					mildest = s
-					cause = t
-				}
-			}
+		s := isRefused
+		for _, scrapes := range q.readings(t, t.served()) {
+			s = min(s, q.requiredBy(t.certainLapses(scrapes, now), t.interval))
+		}
+		if s > mildest {
+			mildest = s
+			cause = t
 		}
 	}
 	return q.ending(mildest), cause
+}
+
+// requiredBy returns the mildest end that all steps of the query allow, given the lapses of a target.
+func (q *scrapeQuery) requiredBy(lapses []trueLapse, interval time.Duration) (mildest strictness) {
+	for _, l := range lapses {
+		for step := q.from; step <= q.to; step += q.step {
+			mildest = max(mildest, l.requires(q, step, interval))
+		}
+	}
+	return mildest
+}
+
+// readings returns the forms in which the query may read some scrapes. A young series may not show its schedule yet.
+func (q *scrapeQuery) readings(t *trueTarget, scrapes []servedScrape) [][]servedScrape {
+	if q.function == "rate" {
+		return [][]servedScrape{scrapes, t.aligned(scrapes)}
+	}
+	return [][]servedScrape{scrapes}
 }
 
 // permitted returns the strictest end that a query may have if its result is right.
@@ -241,41 +258,60 @@ type valueRange struct {
 	required  bool
 }
 
-// valueRanges evaluates a query with Prometheus' engine, once for the least and once for the most that Rollcall may have
-// of each target. The two differ only around a target's end and around a crash.
+// valueRanges returns the bounds of each number of a query's result.
 func (j *scrapeJudge) valueRanges(q *scrapeQuery, asked time.Duration) map[truth.Key]valueRange {
-	var least, most truth.Database
-	for _, t := range j.targets {
-		if q.selects(t) {
-			least = append(least, t.series(q.metric, t.saved(), t.earliestEnding(j.now()), j.epoch, j.now()))
-			most = append(most, t.series(q.metric, t.served(), t.latestEnding(asked), j.epoch, j.now()))
-		}
-	}
-	evaluate := func(d truth.Database) truth.Values {
-		values, err := d.Query(j.t.Context(), "sum by (pod) ("+q.operand()+")", j.unix(q.from), j.unix(q.to), int64(q.step.Seconds()))
-		if err != nil {
-			j.t.Fatal(err)
-		}
-		return values
-	}
-	ofLeast, ofMost := evaluate(least), evaluate(most)
-	keys := truth.Values{}
-	maps.Copy(keys, ofLeast)
-	maps.Copy(keys, ofMost)
 	ranges := map[truth.Key]valueRange{}
-	for key := range keys {
-		a, inLeast := ofLeast[key]
-		b, inMost := ofMost[key]
+	variants := j.evaluateVariants(q, asked)
+	values := map[truth.Key][]float64{}
+	for _, result := range variants {
+		for key, v := range result {
+			values[key] = append(values[key], v)
+		}
+	}
+	for key, ofPod := range values {
+		required := len(ofPod) == len(variants)
+		if !required {
+			ofPod = append(ofPod, 0)
+		}
 		if !q.byPod {
 			key.Series = "{}"
 		}
 		sum := ranges[key]
-		sum.low += min(a, b)
-		sum.high += max(a, b)
-		sum.required = sum.required || inLeast && inMost
+		sum.low += slices.Min(ofPod)
+		sum.high += slices.Max(ofPod)
+		sum.required = sum.required || required
 		ranges[key] = sum
 	}
 	return ranges
+}
+
+// evaluateVariants evaluates a query by pod with Prometheus' engine, for each reading of the least and of the most that
+// Rollcall may have of each target. They differ only around a target's end and around a pause.
+func (j *scrapeJudge) evaluateVariants(q *scrapeQuery, asked time.Duration) (all []truth.Values) {
+	variants := map[int]truth.Database{}
+	for _, t := range j.targets {
+		if !q.selects(t) {
+			continue
+		}
+		var series truth.Database
+		for _, least := range q.readings(t, t.saved()) {
+			series = append(series, t.series(q.metric, least, t.earliestEnding(j.now()), j.epoch, j.now()))
+		}
+		for _, most := range q.readings(t, t.served()) {
+			series = append(series, t.series(q.metric, most, t.latestEnding(asked), j.epoch, j.now()))
+		}
+		for i, s := range series {
+			variants[i] = append(variants[i], s)
+		}
+	}
+	for _, d := range variants {
+		values, err := d.Query(j.t.Context(), "sum by (pod) ("+q.operand()+")", j.unix(q.from), j.unix(q.to), int64(q.step.Seconds()))
+		if err != nil {
+			j.t.Fatal(err)
+		}
+		all = append(all, values)
+	}
+	return all
 }
 
 // compare describes the earliest wrong number of a result, or returns "".

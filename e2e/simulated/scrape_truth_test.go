@@ -67,6 +67,8 @@ type trueTarget struct {
 // A servedScrape is a request that a target has served.
 type servedScrape struct {
 	at time.Duration
+	// value is that of the gauge and of the counter. It grows, so each scrape changes a result.
+	value float64
 	// discarded is set if the response exceeded the agent's limit, and unsaved if the agent crashed within [unsavedFor].
 	discarded, unsaved bool
 }
@@ -75,7 +77,7 @@ type servedScrape struct {
 func (t *trueTarget) serve(age time.Duration) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := servedScrape{at: t.born + age, discarded: t.oversized}
+	s := servedScrape{at: t.born + age, value: 100 + age.Seconds() + age.Seconds()*age.Seconds()/1000, discarded: t.oversized}
 	t.requests = append(t.requests, s)
 	var own string
 	if t.reportsOn != "" {
@@ -83,7 +85,7 @@ func (t *trueTarget) serve(age time.Duration) string {
 	}
 	var text strings.Builder
 	for _, metric := range []string{t.gauge, t.counter} {
-		fmt.Fprintf(&text, "%s%s %v\n", metric, own, t.value(metric, s.at))
+		fmt.Fprintf(&text, "%s%s %v\n", metric, own, s.value)
 		for i := 0; t.oversized && i < namespaceSeries; i++ {
 			fmt.Fprintf(&text, "%s{user=\"%d\"} 1\n", metric, i)
 		}
@@ -108,15 +110,6 @@ func (t *trueTarget) noteCrash(now time.Duration) {
 	}
 }
 
-// value returns a metric's value at some time. Both the gauge and the counter grow, so each scrape changes a result.
-func (t *trueTarget) value(metric string, at time.Duration) float64 {
-	if metric == "up" {
-		return 1
-	}
-	age := (at - t.born).Seconds()
-	return 100 + age + age*age/1000
-}
-
 // labels returns the labels of a series, as far as queries use them.
 func (t *trueTarget) labels(metric string) labels.Labels {
 	namespace := t.namespace
@@ -135,6 +128,33 @@ func (t *trueTarget) served() []servedScrape {
 
 func (t *trueTarget) saved() []servedScrape {
 	return slices.DeleteFunc(t.served(), func(s servedScrape) bool { return s.unsaved })
+}
+
+// aligned returns some scrapes as a rate reads them: a late one is interpolated at its scheduled time, and an extra one is
+// omitted.
+func (t *trueTarget) aligned(scrapes []servedScrape) (all []servedScrape) {
+	for i, s := range scrapes {
+		beginsSchedule := i+1 < len(scrapes) && t.isScheduled(scrapes[i+1].at-s.at)
+		if i == 0 || beginsSchedule {
+			all = append(all, s)
+			continue
+		}
+		previous := all[len(all)-1]
+		switch distance := s.at - previous.at; {
+		case s.discarded, previous.discarded, t.isScheduled(distance), distance > 2*t.interval:
+			all = append(all, s)
+		case distance > t.interval:
+			s.at = previous.at + t.interval
+			s.value = previous.value + (s.value-previous.value)*float64(t.interval)/float64(distance)
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// isScheduled reports whether a distance is about a multiple of the interval.
+func (t *trueTarget) isScheduled(distance time.Duration) bool {
+	return (distance - distance.Round(t.interval)).Abs() < time.Second
 }
 
 // An ending is when a target's node went down, and when its series ended with its pod.
@@ -180,8 +200,11 @@ func (t *trueTarget) series(metric string, scrapes []servedScrape, e ending, epo
 	}
 	end := min(e.down, e.removed)
 	for _, scrape := range scrapes {
+		if metric == "up" {
+			scrape.value = 1
+		}
 		if !scrape.discarded && scrape.at < end {
-			add(scrape.at, t.value(metric, scrape.at))
+			add(scrape.at, scrape.value)
 		}
 	}
 	if metric == "up" {
@@ -226,13 +249,13 @@ func (t *trueTarget) lapses(scrapes []servedScrape, firstDue, end time.Duration)
 	return all
 }
 
-// certainLapses returns the lapses that Rollcall must report at the time now.
-func (t *trueTarget) certainLapses(now time.Duration) []trueLapse {
+// certainLapses returns the lapses that Rollcall must report at the time now, given the scrapes that were served.
+func (t *trueTarget) certainLapses(served []servedScrape, now time.Duration) []trueLapse {
 	end := t.deleted
 	if t.reported <= now {
 		end = min(end, t.died-unsavedFor)
 	}
-	return t.lapses(t.served(), t.born+watchDelay+firstScrapeWithin*t.interval+scrapeGrace, end)
+	return t.lapses(served, t.born+watchDelay+firstScrapeWithin*t.interval+scrapeGrace, end)
 }
 
 // possibleLapses returns the lapses that Rollcall may report at the time now.

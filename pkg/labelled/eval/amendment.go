@@ -18,6 +18,8 @@ type amendment struct {
 	targets []DownTarget
 	// ends has, by the hash of a series, when it has ended during a gap, in Unix milliseconds.
 	ends map[uint64][]int64
+	// catchUps has, by the hash of a series, the samples that a rate replaces.
+	catchUps map[uint64][]catchUp
 }
 
 // zeros has, for the series up of some targets, the time in which it is 0.
@@ -43,6 +45,17 @@ func (a *amendment) zerosFor(o *Operation) zeros {
 		all[up] = downtime{all[up].periods.Union(down), t.Interval}
 	}
 	return all
+}
+
+// align replaces the samples of a series that are outside its schedule, from start through end in Unix milliseconds.
+func (a *amendment) align(series labels.Labels, points []aggregate.Point, start, end int64) []aggregate.Point {
+	if len(a.catchUps) == 0 {
+		return points
+	}
+	for _, c := range a.catchUps[series.Hash()] {
+		points = c.replaceIn(points, start, end)
+	}
+	return points
 }
 
 // end adds the stale markers of a series up to a time, in Unix milliseconds.

@@ -32,8 +32,9 @@ type check struct {
 
 	misses []Miss
 	index  map[missKey]int
-	// ends is the value of amendment.ends.
-	ends map[uint64][]int64
+	// ends and catchUps are those of the operation's amendment.
+	ends     map[uint64][]int64
+	catchUps map[uint64][]catchUp
 }
 
 type missKey struct {
@@ -61,6 +62,15 @@ func (c *check) run(ctx context.Context, scrapes *labelled.Collection) error {
 		}
 	}
 	return nil
+}
+
+// checkedPeriod returns the time whose gaps concern the operation. A scrape outside the schedule follows its gap.
+func (o *Operation) checkedPeriod() period.Period {
+	p := o.Period()
+	if o.isRate() {
+		p.From -= CatchUpWithin
+	}
+	return p
 }
 
 // record merges a miss with the others of its target and reason.

@@ -69,6 +69,9 @@ func (c *seriesCheck) gapsBetween(before, after aggregate.Point) period.Set {
 
 // run returns the series' miss, which may be empty.
 func (c *seriesCheck) run() Miss {
+	if c.isRate() && c.measured {
+		c.alignCatchUps()
+	}
 	points := c.series.Points
 	for i := range len(points) + 1 {
 		before, after := aggregate.Stale(0), aggregate.Stale(never)

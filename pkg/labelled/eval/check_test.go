@@ -141,9 +141,13 @@ func TestMissedScrapes(t *testing.T) {
 			},
 			[]query{
 				{"queue", 1805, "1"}, {"queue", 1811, "1 lacking"}, {"queue", 1813, "1"}, {"other", 1811, "none"},
-				{"rate(queue[1m])", 1801, "none lacking"}, {"rate(queue[2m])", 1805, "0 slight"},
+				{"rate(queue[1m])", 1801, "0"}, {"rate(queue[2m])", 1805, "0"},
 				{"rate(queue[2m])", 1895, "0"}, {"count_over_time(queue[2m])", 1850, "4"},
 			},
+		},
+		"a late scrape that has not been made yet": {
+			death,
+			[]query{{"rate(queue[1m])", 1801, "none lacking"}, {"rate(queue[2m])", 1805, "0 slight"}},
 		},
 		"three missed scrapes": {
 			func(n *scrapedNode) {

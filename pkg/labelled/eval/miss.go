@@ -142,7 +142,8 @@ func (l *lapse) overdue(o *Operation) int64 {
 func (l *lapse) effectAfter(o *Operation) effect {
 	window := o.Window.Milliseconds()
 	first, end := l.until, l.until+window
-	if l.bridged {
+	// A window that begins with a sample outside the schedule lowers a rate; see [catchUp].
+	if l.bridged && (!o.isRate() || isScheduled(l.until-l.due, l.interval)) {
 		if onlyLate := l.until-l.due < l.interval-l.interval/10; onlyLate {
 			return noEffect
 		}

@@ -119,9 +119,9 @@ func (n *Node) checkScrapes(ctx context.Context, r *Request, operation int, repo
 		return nil
 	}
 	c := check{
-		Operation: o, node: n, gaps: overlapping(report.Scrapes.Gaps, o.Period()), down: report.Scrapes.Down,
+		Operation: o, node: n, gaps: overlapping(report.Scrapes.Gaps, o.checkedPeriod()), down: report.Scrapes.Down,
 		changes: changesByInstance(r.Outage.Changes),
-		index:   map[missKey]int{}, ends: map[uint64][]int64{},
+		index:   map[missKey]int{}, ends: map[uint64][]int64{}, catchUps: map[uint64][]catchUp{},
 	}
 	if err := c.run(ctx, new(report.collection(labelled.Scrape))); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (n *Node) checkScrapes(ctx context.Context, r *Request, operation int, repo
 	if len(c.misses) > 0 {
 		report.Scrapes.Misses[operation] = c.misses
 	}
-	n.amendment = amendment{down: c.down, targets: r.Outage.Targets, ends: c.ends}
+	n.amendment = amendment{down: c.down, targets: r.Outage.Targets, ends: c.ends, catchUps: c.catchUps}
 	return nil
 }
 
@@ -205,6 +205,7 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 			s.Points = down.addTo(s.Points, input.Start, input.End)
 			delete(zeros, s.Labels)
 		}
+		s.Points = n.amendment.align(s.Labels, s.Points, input.Start, input.End)
 		s.Points = n.amendment.end(s.Labels, s.Points, input.End)
 		if o.needsWholeSeries() && labelled.HasValue(s.Points) {
 			n.origins.add(s.Labels)

@@ -64,7 +64,7 @@ func (r *Request) checkedPeriod() period.Period {
 	var all []period.Period
 	for i := range r.Operations {
 		if o := &r.Operations[i]; o.Checked {
-			all = append(all, o.Period())
+			all = append(all, o.checkedPeriod())
 		}
 	}
 	return period.Of(all...).Bounds()

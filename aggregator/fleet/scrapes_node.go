@@ -16,6 +16,9 @@ import (
 // a target may have come and gone.
 const shortGap = 2 * 60
 
+// catchUpWithin is how long a new agent takes to begin its overdue scrapes, in seconds. It spreads them over two.
+const catchUpWithin = 3
+
 // restartWithin is the longest gap of an agent that only restarts, in seconds. In a longer one, a target whose first
 // scrape may have been due in it counts as never scraped.
 const restartWithin = 20
@@ -140,9 +143,9 @@ func (n *nodeScrapes) missedIn(t *history.Target, gap period.Period, resumed boo
 		return period.Period{}
 	}
 	missed := period.Period{From: since + interval + int64(eval.Grace/time.Second), To: min(t.To, gap.To)}
-	outlastsGap := resumed && t.To+eval.CatchUpWithin >= gap.To
+	outlastsGap := resumed && t.To+catchUpWithin >= gap.To
 	if outlastsGap && !missed.Empty() {
-		missed.To = gap.To + eval.CatchUpWithin
+		missed.To = gap.To + catchUpWithin
 	}
 	return missed
 }

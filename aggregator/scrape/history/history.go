@@ -168,7 +168,9 @@ func (h *History) updateTargets(n *node, now int64) {
 		}
 		n.needsReview = n.needsReview || w.Refusal != ""
 	}
-	if h.since != 0 {
+	if h.since == 0 {
+		n.turnover.lastPause = now // An update replaces agents and aggregators together.
+	} else {
 		n.turnover.note(n.current, current, now)
 	}
 	var ended []Target
@@ -206,7 +208,7 @@ func (h *History) newEntry(n *node, w discovery.Wanted, now int64) *entry {
 	switch {
 	case h.since == 0:
 		t.From -= seconds(t.Interval + eval.Grace)
-		t.FirstScrape -= seconds(eval.Grace)
+		t.FirstScrape = t.From
 	case n.had(w.Outline):
 		t.From -= seconds(t.Interval)
 	case !t.Refused:

@@ -170,6 +170,8 @@ func TestRecords(t *testing.T) {
 func TestChangesAreLoggedOnlyNearAPause(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.until(10)
+		c.runs("", "early")
+		c.until(100)
 		c.runs("", "web-0")
 		c.until(200)
 		c.runs("", "web-0", "web-1")
@@ -188,8 +190,22 @@ func TestChangesAreLoggedOnlyNearAPause(t *testing.T) {
 		for _, change := range c.history.Read(period.Period{To: forever}).Changes["node-1"] {
 			got = append(got, fmt.Sprint(change.At-c.epoch, change.Removed))
 		}
-		if want := []string{"200 false", "225 true", "240 false"}; !slices.Equal(got, want) {
+		if want := []string{"10 false", "200 false", "225 true", "240 false"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestChangesOfANamespaceAreLimited(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		c.until(1)
+		c.agent = errors.New("no agent")
+		for second := range int64(maxChanges) {
+			c.runs("", fmt.Sprint("web-", second))
+			c.until(2 + second)
+		}
+		if got := len(c.history.Read(period.Period{To: forever}).Changes["node-1"]); got != maxChanges {
+			t.Errorf("got %d changes, want %d", got, maxChanges)
 		}
 	})
 }

@@ -20,6 +20,8 @@ const (
 	// maxRecords limits the current records of the targets of a namespace. One record stands for all others.
 	maxRecords = 1000
 	whyTooMany = "the namespace has too many targets that are not scraped to list them; see kubectl rollcall targets"
+	// maxChanges limits the changes of a namespace's targets that are logged in an hour, so that they displace no other records.
+	maxChanges = 500
 	// shortBreak is the longest time between two aggregators' records that counts as recorded, in seconds.
 	shortBreak = 60
 )
@@ -55,12 +57,15 @@ type logger struct {
 	counts      map[string]int
 	overflows   map[string]*record
 	overflowing map[string]bool
+	// changes counts, by namespace, those of the current hour since the Unix epoch.
+	changes map[string]int
+	hour    int64
 }
 
 func newLogger(log Log) *logger {
 	return &logger{
 		log: log, process: time.Now().UnixNano(), first: map[state.Ref]*state.Object{},
-		counts: map[string]int{}, overflows: map[string]*record{}, overflowing: map[string]bool{},
+		counts: map[string]int{}, overflows: map[string]*record{}, overflowing: map[string]bool{}, changes: map[string]int{},
 	}
 }
 
@@ -82,6 +87,10 @@ func (l *logger) beginDown(r *record, node string, since int64) {
 
 // addChange records that a target was added to a node, or removed. It must follow the first commit.
 func (l *logger) addChange(node string, c change) {
+	if l.changes[c.namespace] == maxChanges {
+		return
+	}
+	l.changes[c.namespace]++
 	u := &state.Unscraped{Node: node, Since: c.At, Instance: uint64(c.Instance), Removed: c.Removed, Interval: seconds(c.Interval)}
 	var r record
 	l.begin(&r, c.namespace, labels.EmptyLabels(), u)
@@ -138,6 +147,10 @@ func (l *logger) commit(now int64) {
 		}
 	}
 	clear(l.overflowing)
+	if hour := now / 3600; hour != l.hour {
+		l.hour = hour
+		clear(l.changes)
+	}
 	if l.first != nil {
 		l.log.Begin(l.first)
 		l.first = nil

@@ -6,12 +6,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
-// A new agent scrapes its targets at once, outside their schedules. rate and increase extrapolate only as far as the mean
-// distance of a window's samples suggests, so such a sample can lower their result by a quarter. These two functions
-// therefore read the counter's value at the scheduled time instead.
-
-// CatchUpWithin is how long a new agent takes to begin its overdue scrapes, in seconds. It spreads them over two.
-const CatchUpWithin = 3
+// extrapolates reports whether the operation's function depends on the mean distance of a window's samples. A new agent
+// scrapes its targets at once, outside their schedules, and such a sample could lower the result by a quarter. These functions
+// therefore read the value at the scheduled time instead.
+func (o *Operation) extrapolates() bool { return o.isRate() || o.Function == "delta" }
 
 // jitterMillis is the largest distance from its schedule at which a sample still counts as scheduled.
 const jitterMillis = 1000
@@ -40,17 +38,20 @@ func (c catchUp) replaceIn(points []aggregate.Point, start, end int64) []aggrega
 // alignCatchUps replaces the series' samples outside the schedule, both for the check and for the operation.
 func (c *seriesCheck) alignCatchUps() {
 	s := c.series
-	for i := 1; i < len(s.Points); i++ {
-		if found, ok := c.catchUpAt(i); ok {
-			s.Points = found.replaceIn(s.Points, 0, never)
-			hash := s.Labels.Hash()
-			c.catchUps[hash] = append(c.catchUps[hash], found)
+	for i := 1; i < len(s.Points); {
+		found, ok := c.catchUpAt(i)
+		if !ok {
+			i++
+			continue
 		}
+		s.Points = found.replaceIn(s.Points, 0, never)
+		hash := s.Labels.Hash()
+		c.catchUps[hash] = append(c.catchUps[hash], found)
 	}
 }
 
-// catchUpAt reports whether the point with an index is outside the schedule and can be replaced. It cannot after a reset of
-// the counter, or if a further scrape is missing.
+// catchUpAt reports whether the point with an index is outside the schedule and can be replaced. A late one cannot after a
+// reset of its counter, or if a further scrape is missing.
 func (c *seriesCheck) catchUpAt(i int) (catchUp, bool) {
 	points := c.series.Points
 	before, p := points[i-1], points[i]
@@ -58,13 +59,16 @@ func (c *seriesCheck) catchUpAt(i int) (catchUp, bool) {
 	if isScheduled(distance, c.interval) || distance > 2*c.interval {
 		return catchUp{}, false
 	}
-	continues := !before.IsStale() && !p.IsStale() && p.V >= before.V
+	continues := !before.IsStale() && !p.IsStale()
 	beginsSchedule := i+1 < len(points) && !points[i+1].IsStale() && isScheduled(points[i+1].T-p.T, c.interval)
 	if !continues || beginsSchedule || len(c.gapsBetween(before, p)) == 0 {
 		return catchUp{}, false
 	}
 	scheduled := before
 	if distance > c.interval {
+		if c.isRate() && p.V < before.V {
+			return catchUp{}, false
+		}
 		scheduled.T += c.interval
 		scheduled.V += (p.V - before.V) * float64(c.interval) / float64(distance)
 	}

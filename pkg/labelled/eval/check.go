@@ -67,8 +67,8 @@ func (c *check) run(ctx context.Context, scrapes *labelled.Collection) error {
 // checkedPeriod returns the time whose gaps concern the operation. A scrape outside the schedule follows its gap.
 func (o *Operation) checkedPeriod() period.Period {
 	p := o.Period()
-	if o.isRate() {
-		p.From -= CatchUpWithin
+	if o.extrapolates() {
+		p.From -= seconds(resumeWithin)
 	}
 	return p
 }

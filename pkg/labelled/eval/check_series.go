@@ -69,7 +69,7 @@ func (c *seriesCheck) gapsBetween(before, after aggregate.Point) period.Set {
 
 // run returns the series' miss, which may be empty.
 func (c *seriesCheck) run() Miss {
-	if c.isRate() && c.measured {
+	if c.extrapolates() && c.measured {
 		c.alignCatchUps()
 	}
 	points := c.series.Points

@@ -143,7 +143,7 @@ func (l *lapse) effectAfter(o *Operation) effect {
 	window := o.Window.Milliseconds()
 	first, end := l.until, l.until+window
 	// A window that begins with a sample outside the schedule lowers a rate; see [catchUp].
-	if l.bridged && (!o.isRate() || isScheduled(l.until-l.due, l.interval)) {
+	if l.bridged && (!o.extrapolates() || isScheduled(l.until-l.due, l.interval)) {
 		if onlyLate := l.until-l.due < l.interval-l.interval/10; onlyLate {
 			return noEffect
 		}

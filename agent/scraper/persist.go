@@ -85,8 +85,10 @@ func (s *Scraper) load(path string) (storedList, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.update.List == nil {
+		s.update = u.Update
+		s.fromDisk = true
 		// Its age is unknown, so an aggregator must soon confirm it.
-		s.update, s.updated, s.fromDisk = u.Update, time.Now().Add(firstListWait-outdatedAfter), true
+		s.updated = time.Now().Add(firstListWait - outdatedAfter)
 		s.confirmed = cmp.Or(u.Confirmed, s.started)
 		s.changed.Notify()
 	}

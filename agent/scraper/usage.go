@@ -8,8 +8,11 @@ import (
 
 const (
 	// labelBytesPerSeries and textPerSeries are the averages that a limit allows; see [usage]. Real series have
-	// about 300 and 10 bytes. A small limit has at least minText.
-	labelBytesPerSeries, textPerSeries, minText = 450, 35, 512 << 10
+	// about 300 and 10 bytes.
+	labelBytesPerSeries = 450
+	textPerSeries       = 35
+	// minText is the text that even a small limit allows, in bytes.
+	minText = 512 << 10
 	// maxLabelBytes keeps all series within one block of the store.
 	maxLabelBytes = 22 << 20
 	// minLabelBytes is the least that a label counts. A block has 4 bytes for each, and 8 MiB for these and the samples.

@@ -12,9 +12,12 @@ import (
 )
 
 const (
-	// maxJobNames limits the names of all jobs together, and maxNamespaceJobNames those of the jobs of one namespace.
-	// A job counts as jobWeight names. Each takes about 16 bytes, because jobs share the texts.
-	maxJobNames, maxNamespaceJobNames, jobWeight = 1 << 20, 1 << 16, 32
+	// maxJobNames limits the names of all jobs together. Each takes about 16 bytes, because jobs share the texts.
+	maxJobNames = 1 << 20
+	// maxNamespaceJobNames limits the names of the jobs of one namespace.
+	maxNamespaceJobNames = 1 << 16
+	// jobWeight is the number of names that a job itself counts as.
+	jobWeight = 32
 	// maxMetricName limits a name that is kept, in bytes.
 	maxMetricName = 256
 )

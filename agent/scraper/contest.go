@@ -11,6 +11,9 @@ const returningTenths = 11
 
 // A contest decides which targets give way if one needs a larger share. While a limit is exceeded, the largest target of
 // the largest namespace leaves. That namespace is the one furthest above an equal share.
+//
+// A claimant that wins gets its room in the same scrape, which may take a second request. If the timeout is too short for
+// both, it gets the room in the next scrape. A target that is down keeps its share until it loses a contest.
 type contest struct {
 	claimant *account
 	// entries has the claimant first, and then the others with the newest first. The first of equals leaves.

@@ -18,6 +18,12 @@ func (p topology) readersOf(sources []labelled.Source, nodes []string, during pe
 	}
 	usual := sync.OnceValue(func() bool { return p.anyAgentReads(sources) })
 	mayHaveRead := func(node string) bool {
+		// The register lacks the sources of a process that has not reported. While it runs, its response shows them.
+		a := p.inventory.Agent(node)
+		isUnknown := a != nil && a.UnreportedSince != 0 && a.UnreportedSince < during.To
+		if isUnknown && (a.Alive || usual()) {
+			return true
+		}
 		n := p.sources(node)
 		if !n.HasReported() { // A new agent is likely to have the flags of the others.
 			hasAgent := p.direct == nil || !p.direct.Reads(node)

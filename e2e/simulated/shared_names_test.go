@@ -1,10 +1,13 @@
 package simulated
 
 import (
+	"context"
 	"net/http"
 	"testing"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/agent/collect"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
@@ -43,5 +46,57 @@ func TestNodeWithoutAnOptionalSourceIsNotNeeded(t *testing.T) {
 		c.powerOff("node-2")
 		c.advance(705)
 		want(http.StatusServiceUnavailable, "node-2")
+	})
+}
+
+// goroutines is a source with one series.
+type goroutines struct{ source }
+
+// Read implements [collect.Source].
+func (goroutines) Read(_ context.Context, out *collect.Samples) error {
+	out.Add("go_goroutines", 7)
+	return nil
+}
+
+// restartWithoutReports restarts the node's agent. The new one serves queries, but fails the polls of the inventory.
+func (n *node) restartWithoutReports() {
+	n.answers.Store(new(http.NotFoundHandler()))
+	n.restart(true)
+	agent := n.handler
+	n.answers.Store(new(http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == copies.Path {
+			http.Error(w, "busy", http.StatusServiceUnavailable)
+			return
+		}
+		agent.ServeHTTP(w, r)
+	}))))
+}
+
+func TestSourceCountsBeforeItsAgentHasReported(t *testing.T) {
+	t.Parallel()
+	withSources(t, "", func(c *churn) {
+		const mixed = `count({__name__=~"go_goroutines|kube_node_info"})`
+		c.nodes["node-1"].restartWithoutReports()
+		reader := c.nodes["node-2"]
+		reader.sources = append(reader.sources, goroutines{source{reader, labelled.Kubelet}})
+		reader.restartWithoutReports()
+		c.advance(460)
+		c.wantValue(mixed, 460, "4")
+
+		reader.answers.Store(new(http.NotFoundHandler()))
+		reader.restart(true) // Its holders can no longer follow it.
+		c.advance(500)
+		c.wantValue(mixed, 390, "3")
+		c.wantResponse(http.StatusServiceUnavailable, "node-2", strictInstantPath, "query", mixed)
+	})
+}
+
+func TestAgentThatDiesBeforeItsReportHasTheUsualSources(t *testing.T) {
+	t.Parallel()
+	withSources(t, "", func(c *churn) {
+		c.nodes["node-1"].restartWithoutReports()
+		c.powerOff("node-1")
+		c.advance(500)
+		c.wantValue(`count({__name__=~"go_goroutines|kube_node_info"})`, 500, "3")
 	})
 }

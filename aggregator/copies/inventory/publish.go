@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
@@ -41,10 +42,14 @@ func (a *agent) public(nodes *register.View) *Agent {
 		p.Err = a.err.Error()
 	}
 	r := a.report
+	same := r != nil && sameProcess(r.from, a.member)
+	if !same {
+		now := time.Now()
+		p.UnreportedSince = min(startOf(a.member, now), now.Unix())
+	}
 	if r == nil {
 		return p
 	}
-	same := sameProcess(r.from, a.member)
 	p.At, p.Stale, p.Stopping = r.at, a.err != nil || !same, p.Stopping || a.alive && same && r.stopping
 	p.Ring, p.RingBytes, p.Budget, p.Used, p.Rejected = r.ring, r.ringBytes, r.budget, r.used, r.rejected
 	p.Newest, p.RingFull = r.ring.Bounds().To, r.ringFull

@@ -39,6 +39,8 @@ type Agent struct {
 	Cluster []copies.ClusterFile
 	// Started is when the process that reported has started, in Unix seconds.
 	Started int64
+	// UnreportedSince is when the agent's latest process has started, in Unix seconds. It is 0 once that process has reported.
+	UnreportedSince int64
 	// RingFull is [copies.Report.RingFull].
 	RingFull bool
 	// RingBytes is the size of the ring, Budget the disk space for copies, and Used the size of all

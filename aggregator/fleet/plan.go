@@ -27,12 +27,21 @@ type Target struct {
 	named bool // the query names the node, which then counts even if it did not exist in the period
 	// dated is set if the result places a sample at the time of its measurement, as PromQL does, instead of at its slot.
 	dated bool
+	until int64 // see [query.Request.Until]
 	// probe is a namespace. If it is set, the node has no samples in the period, and a copy with that
 	// namespace is queried only for [query.Reply.Known].
 	probe string
 }
 
 func (t *Target) period() period.Period { return periodOf(t.From, t.To) }
+
+// evaluated returns the period without the slots that are only read ahead.
+func (t *Target) evaluated() period.Period {
+	if t.until == 0 {
+		return t.period()
+	}
+	return periodOf(t.From, min(t.To, t.until))
+}
 
 // periodOf returns the time from the first slot to the start of the last, inclusive. The slots are in Unix seconds.
 func periodOf(first, last int64) period.Period {
@@ -45,6 +54,7 @@ type selection struct {
 	namespace, pod string          // if set, only nodes that may hold their samples
 	where          *model.Selector // only its conditions on the node and the namespace apply
 	from, to       int64           // Unix seconds
+	until          int64           // see [query.Request.Until]
 	anyDelay       bool            // see [query.Request.AnyDelay]
 	// older includes nodes whose samples of the pods all precede from. Their responses
 	// distinguish a pod that has ended from an unknown one.
@@ -214,7 +224,7 @@ func (s selection) targets(ctx context.Context, nodes []string) ([]Target, error
 			return nil, ctx.Err()
 		}
 		if s.where.Match(model.NodeLabel, node) {
-			targets = append(targets, Target{Node: node, From: s.from, To: s.to, named: s.node != "", dated: s.anyDelay})
+			targets = append(targets, Target{Node: node, From: s.from, To: s.to, named: s.node != "", dated: s.anyDelay, until: s.until})
 		}
 	}
 	return targets, nil

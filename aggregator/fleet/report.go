@@ -23,6 +23,10 @@ func (p *plan) coverage() coverage.Coverage {
 // not exist in the target's period, unless the query names it. whole reports whether it existed, and is not missing.
 func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool) {
 	p := t.period()
+	early := r.precedesNode(t)
+	if early {
+		p = t.evaluated()
+	}
 	unkept := r.unkept.Within(p)
 	var expired period.Set
 	if r.probe == "" { // Otherwise, the node has another target for that time.
@@ -33,15 +37,15 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 		skewed = r.sources.Skewed(p)
 	}
 	if t.dated && r.direct != nil {
-		skewed = append(skewed, r.direct.Skewed(r.node, p)...)
+		skewed = append(skewed, r.direct.Skewed(r.node, t.period())...)
 	}
 	hasLosses := len(unkept)+len(expired)+len(skewed) > 0
 	// An older agent lists no periods, so only its data shows that it has outlived an earlier Node.
 	hasData := r.merged || r.returnedSamples
-	absent := !hasLosses && r.sources.Absent(p)
+	absent := !hasLosses && (early || r.sources.Absent(p))
 	existed := hasLosses || r.ahead != 0 || r.sources.Existed(p)
 	if absent {
-		existed = hasData
+		existed = hasData || early && r.fromCopy()
 	}
 	if !t.named && !existed {
 		return false, false
@@ -51,7 +55,8 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	if r.asked {
 		c.Asked++
 	}
-	if absent && !hasData { // Whatever its agent reports concerns a later time.
+	hasOnlyLaterData := early && r.sources.HasPeriods()
+	if absent && (!hasData || hasOnlyLaterData) { // Whatever its agent reports concerns a later time.
 		c.Answered++
 		return true, false
 	}
@@ -88,6 +93,16 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 	}
 	c.Missing = append(c.Missing, m)
 	return true, false
+}
+
+// precedesNode reports whether the node existed only in the slots that a target reads ahead.
+func (r *nodeQuery) precedesNode(t Target) bool {
+	p := t.evaluated()
+	if p == t.period() {
+		return false
+	}
+	absent := r.sources.Absent(p) || r.sources.CreatedAfter(p)
+	return absent && r.sources.Existed(t.period())
 }
 
 // missing explains why the node lacks time that agent may have. agent is empty if it is unknown.

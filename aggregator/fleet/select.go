@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"slices"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
@@ -30,7 +31,7 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 	}
 	p, err := f.plan(ctx, known, g, selection{
 		node: q.Node, namespace: q.Namespace, pod: q.Pod, where: q.Where, from: q.From, to: q.To, older: true, latest: q.Latest,
-		anyDelay: q.AnyDelay,
+		anyDelay: q.AnyDelay, until: q.Until,
 	}, timeout)
 	var result *query.Result
 	switch {
@@ -41,6 +42,10 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 		result.Coverage.KnownSince = p.knownSince
 	case q.Latest:
 		result = latest(ctx, p, q)
+		if later := f.createdLater(result.Coverage.Missing, &q); len(later) > 0 {
+			nodes := slices.DeleteFunc(nodesOf(p.targets), func(node string) bool { return later[node] })
+			result.Coverage = p.view.Coverage(nodes)
+		}
 		result.Coverage.Lost = known.skewedAt(result.Slot, p.targets)
 	default:
 		if result, err = f.history(ctx, known, p, q); err != nil {
@@ -54,6 +59,25 @@ func (f *Fleet) read(ctx context.Context, g query.Grant, q query.Request) (*quer
 		f.addUnsupported(result)
 	}
 	return result, nil
+}
+
+// createdLater returns the missing nodes that did not exist yet at the time for which q reads the newest values.
+func (f *Fleet) createdLater(missing []coverage.Missing, q *query.Request) map[string]bool {
+	if len(missing) == 0 || q.Until < q.From {
+		return nil
+	}
+	known := f.expectedOnly()
+	if f.Inventory != nil {
+		known = f.current()
+	}
+	later := map[string]bool{}
+	p := periodOf(q.From, q.Until)
+	for _, m := range missing {
+		if n := known.sources(m.Node); n.Absent(p) || n.CreatedAfter(p) {
+			later[m.Node] = true
+		}
+	}
+	return later
 }
 
 // isKnown returns what the index contributes to [query.Result.Known]. A request for the newest values queries no node
@@ -110,6 +134,8 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 		older = older || reply.Known
 		if whole {
 			reply.Silence.Gaps = r.sources.Gaps(t.period(), f.Resolution, reply.Silence.Gaps)
+		} else {
+			reply.Silence = query.Silence{} // The node is already missing, or did not exist yet.
 		}
 		if whole || counted && hasSamples(&reply) {
 			usable = append(usable, reply)

@@ -82,6 +82,7 @@ func (op *seriesOperation) noteLeftOut(g query.Grant) {
 func seriesSelection(o *eval.Operation, subjects eval.Subjects, resolution time.Duration) selection {
 	slots := o.Slots(resolution)
 	s := selection{from: slots.From, to: slots.To - 1, anyDelay: o.Summary, namespace: o.Matchers.Required(model.NamespaceLabel)}
+	s.until = o.Period().To - 1
 	if s.namespace != "" {
 		s.pod = o.Matchers.Required(model.PodLabel)
 	}

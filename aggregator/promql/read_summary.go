@@ -41,7 +41,7 @@ func (q *querier) fetch(ctx context.Context, s catalog.Selection, hints *storage
 	if s.Family.Name == catalog.UpName {
 		return q.fetchUp(ctx, s, hints, set)
 	}
-	req := query.Request{Query: s.Query, ByNode: true, Timeout: q.session.opts.Timeout}
+	req := query.Request{Query: s.Query, ByNode: true, Until: hints.End / 1000, Timeout: q.session.opts.Timeout}
 	var earlier time.Duration
 	if q.measured && s.Family.Derived != nil && s.Family.Derived.Idle {
 		earlier = catalog.IdleHistory

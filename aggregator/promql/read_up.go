@@ -27,7 +27,7 @@ const longestOutage = 24 * 60 * 60
 // fetchUp adds the series of up to the set. It reports a missing node only if its values are
 // unknown at a time that the selector needs.
 func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *storage.SelectHints, set *seriesset.Set) error {
-	req := query.Request{Query: s.Query, Timeout: q.session.opts.Timeout}
+	req := query.Request{Query: s.Query, Until: hints.End / 1000, Timeout: q.session.opts.Timeout}
 	nodes, covered, err := q.measurements(ctx, set, func(use func(*query.Reader) error) error { return q.selectNewest(ctx, req, model.Measured, use) })
 	if err != nil {
 		return err

@@ -57,3 +57,39 @@ func TestReusedNameIsNotMissingBetweenItsNodes(t *testing.T) {
 		c.wantResponse(http.StatusOK, `"3"]]`, strictRangePath, "query", "count(node_memory_working_set_bytes)", "start", c.at(330), "end", c.at(960), "step", "30")
 	})
 }
+
+// PromQL reads slots after the time of a query, or the newest values.
+func TestNodeIsNotMissingJustBeforeItsCreation(t *testing.T) {
+	t.Parallel()
+	withSources(t, "", func(c *churn) {
+		queries := []string{
+			`node_memory_working_set_bytes`, `count(node_memory_working_set_bytes)`,
+			`container_network_receive_bytes_total`, `sum(rate(container_network_receive_bytes_total[2m]))`,
+		}
+		wantMissingOnlySinceCreation := func() {
+			t.Helper()
+			c.wantWholePast(402, "3")
+			for _, query := range queries {
+				c.wantResponse(http.StatusOK, "success", strictInstantPath, "query", query, "time", c.at(402))
+				c.wantResponse(http.StatusServiceUnavailable, "node-4", strictInstantPath, "query", query)
+			}
+		}
+		c.advance(403)
+		joining := c.join("node-4")
+		for _, second := range []int64{404, 410, 420} {
+			c.advance(second)
+			wantMissingOnlySinceCreation()
+		}
+
+		joining.failing(errDown)
+		joining.start()
+		c.advance(430)
+		wantMissingOnlySinceCreation()
+
+		joining.failing(nil)
+		c.advance(470)
+		c.powerOff("node-4")
+		c.advance(600)
+		wantMissingOnlySinceCreation()
+	})
+}

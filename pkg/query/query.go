@@ -35,6 +35,9 @@ type Request struct {
 	// AnyDelay reports a silent node as behind from its first missing slot, instead of after
 	// [model.StaleSlots] slots. A rate is too low as soon as one sample is missing.
 	AnyDelay bool
+	// Until, if not 0, is the last time that the caller evaluates, in Unix seconds. Later slots are read only
+	// for their earlier measurements, so a node that was created later is not missing.
+	Until int64
 	// Timeout limits querying and reading. It excludes the time that the client takes to
 	// receive the response.
 	Timeout time.Duration

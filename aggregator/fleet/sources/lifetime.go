@@ -69,8 +69,21 @@ func (n *Node) Absent(p period.Period) bool {
 	if len(unlisted) == 0 || !unlisted.Contains(period.Set{p}) {
 		return false
 	}
+	return n.lacksData(p)
+}
+
+func (n *Node) lacksData(p period.Period) bool {
 	return len(n.Needed(p))+len(n.Unsampled(p))+len(n.own.stored.Within(p)) == 0
 }
+
+// CreatedAfter reports whether the first Node in the register was created after p, and the node has no data of p.
+func (n *Node) CreatedAfter(p period.Period) bool {
+	r := n.registered()
+	return r != nil && len(r.Listed) > 0 && r.Listed[0].From >= p.To && n.lacksData(p)
+}
+
+// HasPeriods reports whether the register or the node's response shows when it has sampled.
+func (n *Node) HasPeriods() bool { return !n.opaque() || len(n.own.stored) > 0 }
 
 // Existed reports whether the node counts as a node of p. An expected node does, unless it is [Node.Absent] or
 // is known to have taken its first sample after p.

@@ -33,6 +33,7 @@ func (r Range) startAt(interval time.Duration) int64 {
 func (r Range) Read(h History, q query.Request, assumed time.Duration, use func(series *query.Reader, start int64) error) error {
 	columns := Columns(r.Metric)
 	q.Metrics = model.MetricsOf(columns...)
+	q.Until = r.End / 1000
 	for {
 		start := r.startAt(assumed)
 		q.From, q.To = Span(r.Metric, start, r.End, assumed)

@@ -320,6 +320,52 @@ func TestAgentlessClocks(t *testing.T) {
 	}
 }
 
+// A kubelet whose measurements are 25 s old repeats one of them.
+func TestAgentlessLateSlot(t *testing.T) {
+	const slot = 15 * time.Second
+	queries := []string{"node_memory_working_set_bytes", "sum(node_memory_working_set_bytes)", "sum(rate(node_cpu_usage_seconds_total[1m]))"}
+	for name, test := range map[string]struct {
+		lagAfter int64
+		hasGap   bool
+	}{
+		"the next measurement is 30 s later": {lagAfter: 25},
+		"the next measurement is 55 s later": {lagAfter: 0, hasGap: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := startAgentless(t, "a")
+				check := func(at time.Time, mayRefuse bool) {
+					t.Helper()
+					for _, query := range queries {
+						w := httptest.NewRecorder()
+						path := fmt.Sprintf("/strict/api/v1/query?time=%d&query=%s", at.Unix(), query)
+						c.api.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
+						hasValue := strings.Contains(w.Body.String(), `"value"`)
+						isExcused := mayRefuse && strings.Contains(w.Body.String(), "wrong_clock")
+						if !hasValue && !isExcused {
+							t.Fatalf("%s, %v later: %d %s", path, time.Since(at), w.Code, w.Body)
+						}
+					}
+				}
+				c.lag.Store(25)
+				late := time.Now().Add(3 * time.Minute).Truncate(slot)
+				time.Sleep(time.Until(late))
+				for _, lag := range []int64{40, test.lagAfter, test.lagAfter, test.lagAfter} {
+					c.lag.Store(lag)
+					for range slot / time.Second {
+						check(time.Now(), true)
+						check(late.Add(-slot), false)
+						time.Sleep(time.Second)
+					}
+				}
+				for at := late; at.Before(time.Now()); at = at.Add(time.Second) {
+					check(at, test.hasGap)
+				}
+			})
+		})
+	}
+}
+
 func TestAgentlessFirstValues(t *testing.T) {
 	for offset := time.Duration(0); offset < 15*time.Second; offset += 1400 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {

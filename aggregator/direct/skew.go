@@ -18,6 +18,29 @@ type skew struct {
 	slots period.Set
 	// ahead is how far the newest measurement was ahead in the last of these slots.
 	ahead time.Duration
+	// late holds the single late slots, which are not in slots. Copies of a skew share it.
+	late []lateSlot
+	// wasOff is set if the last measurement was too old or too new.
+	wasOff bool
+}
+
+// A lateSlot has an old measurement, unlike the slots around it. The kubelet was slow, so no sample is misplaced.
+type lateSlot struct {
+	period.Period
+	// expires is when its measurement leaves the lookback, in Unix seconds.
+	expires int64
+	// next and afterNext are the times of the two following measurements, in Unix seconds, or 0 until they are read.
+	next, afterNext int64
+}
+
+// affects reports whether a result may lack the node, if it reads the slots of p and evaluates them until a time.
+func (l lateSlot) affects(p period.Period, until int64) bool {
+	if p.To <= l.To { // The result lacks the next slot, as the newest values do.
+		return until >= l.expires
+	}
+	// A rate over the lookback needs two measurements. The previous one expires a slot earlier.
+	isOverdue := func(measured, due int64) bool { return until >= due && (measured == 0 || measured > due) }
+	return isOverdue(l.next, l.expires-(l.To-l.From)) || isOverdue(l.afterNext, l.expires)
 }
 
 // observe records the slot of a scrape if its newest measurement is in the future, or too old.
@@ -32,9 +55,36 @@ func (s *skew) observe(slot int64, resolution time.Duration, scrape *model.Scrap
 	replaced := time.Unix(slot, 0).Add(2 * resolution)
 	tooOld := replaced.Sub(measured) > summary.Lookback(resolution)
 	tooNew := ahead > 0 && query.ClockIsOff(ahead, resolution)
-	if tooOld || tooNew {
-		s.slots = s.slots.Union(period.Set{{From: slot, To: slot + int64(resolution/time.Second)}})
+	isOff := tooOld || tooNew
+	s.settleLate(newest, isOff)
+	during := period.Period{From: slot, To: slot + int64(resolution/time.Second)}
+	switch {
+	case tooOld && !s.wasOff:
+		expires := measured.Add(summary.Lookback(resolution)).Unix()
+		s.late = append(slices.Clip(s.late), lateSlot{Period: during, expires: expires})
 		s.ahead = ahead
+	case isOff:
+		s.slots = s.slots.Union(period.Set{during})
+		s.ahead = ahead
+	}
+	s.wasOff = isOff
+}
+
+// settleLate records a measurement that follows late slots. If the very next one is off too, the slot was not a single one.
+func (s *skew) settleLate(measured int64, isOff bool) {
+	last := len(s.late) - 1
+	if isOff && last >= 0 && s.late[last].next == 0 {
+		s.slots = s.slots.Union(period.Set{s.late[last].Period})
+		s.late = s.late[:last]
+	}
+	s.late = slices.Clone(s.late)
+	for i, l := range s.late {
+		switch {
+		case l.next == 0:
+			s.late[i].next = measured
+		case l.afterNext == 0 && measured > l.next:
+			s.late[i].afterNext = measured
+		}
 	}
 }
 
@@ -57,6 +107,7 @@ func newestMeasurement(scrape *model.Scrape) (newest int64) {
 // expire forgets the slots before a time, in Unix seconds.
 func (s *skew) expire(before int64) {
 	s.slots = slices.DeleteFunc(slices.Clone(s.slots), func(p period.Period) bool { return p.To <= before })
+	s.late = slices.DeleteFunc(slices.Clone(s.late), func(l lateSlot) bool { return l.To <= before })
 }
 
 // String describes the last offset.
@@ -68,14 +119,21 @@ func (s *skew) String() string {
 	return text
 }
 
-// Skewed returns the parts of p in which the measurements of a node are dated too far from their slots.
-func (r *Reader) Skewed(node string, p period.Period) (all []coverage.Absence) {
+// Skewed returns the parts of p in which the measurements of a node are dated too far from their slots. until is
+// the last time that the query evaluates, in Unix seconds.
+func (r *Reader) Skewed(node string, p period.Period, until int64) (all []coverage.Absence) {
 	n := r.current.Load().nodes[node]
 	if n == nil {
 		return nil
 	}
 	s := n.history.skewed()
-	for _, part := range s.slots.Within(p) {
+	slots := s.slots
+	for _, l := range s.late {
+		if l.affects(p, until) {
+			slots = slots.Union(period.Set{l.Period})
+		}
+	}
+	for _, part := range slots.Within(p) {
 		all = append(all, coverage.Absence{Node: node, From: part.From, To: part.To, Why: coverage.WrongClock, Err: s.String()})
 	}
 	return all

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
@@ -17,7 +18,8 @@ type Direct interface {
 	// Unkept returns the time in which a node had no agent, and of which no samples are in memory.
 	Unkept(node string) period.Set
 	// Skewed returns the parts of p in which a node's measurements are dated too far from their slots.
-	Skewed(node string, p period.Period) []coverage.Absence
+	// until is the last time that the query evaluates, in Unix seconds.
+	Skewed(node string, p period.Period, until int64) []coverage.Absence
 }
 
 // skewedAt returns the absences of the targets whose measurements of a slot are dated too far from it.
@@ -27,7 +29,7 @@ func (p topology) skewedAt(slot int64, targets []Target) (all []coverage.Absence
 	}
 	for _, t := range targets {
 		if t.dated {
-			all = append(all, p.direct.Skewed(t.Node, periodOf(slot, slot))...)
+			all = append(all, p.direct.Skewed(t.Node, periodOf(slot, slot), cmp.Or(t.until, time.Now().Unix()))...)
 		}
 	}
 	return all

@@ -37,7 +37,7 @@ func (r *nodeQuery) report(c *coverage.Coverage, t Target) (counted, whole bool)
 		skewed = r.sources.Skewed(p)
 	}
 	if t.dated && r.direct != nil {
-		skewed = append(skewed, r.direct.Skewed(r.node, t.period())...)
+		skewed = append(skewed, r.direct.Skewed(r.node, t.period(), t.evaluated().To-1)...)
 	}
 	hasLosses := len(unkept)+len(expired)+len(skewed) > 0
 	// An older agent lists no periods, so only its data shows that it has outlived an earlier Node.

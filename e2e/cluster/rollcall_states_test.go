@@ -126,8 +126,8 @@ func (s *story) play() {
 	s.shop("set", "resources", "deployment/leak", "--containers=hold", "--limits=memory=128Mi")
 	s.shop("wait", "--for=jsonpath={.status.containerStatuses[0].resources.limits.memory}=96Mi", "pod/db-0", "--timeout=2m")
 	s.shop("rollout", "status", "deployment/web", "--timeout=2m")
-	hasRate := time.Now().Add(4 * slot) // Two samples of the new pod may be 30 s apart.
 	s.shop("rollout", "status", "deployment/leak", "--timeout=2m")
+	changed := time.Now()
 
 	s.eventually("two runs of the CronJob", func(ctx context.Context) error {
 		r, err := queryAt(ctx, s.prometheus, `last_over_time(kube_pod_owner{owner_name=~"report-.*"}[1h])`, time.Now())
@@ -140,10 +140,26 @@ func (s *story) play() {
 	s.eventually("the CronJob has no pod", func(ctx context.Context) error {
 		return s.noPods(ctx, metav1.ListOptions{LabelSelector: "job-name,job-name notin (succeeds,fails)"})
 	})
-	s.sleepUntil(hasRate)
-	s.end = time.Now().Truncate(slot)
+	s.sleepUntil(changed.Add(slot)) // The story ends at the start of a slot, and must include the last rollout.
+	s.end = s.awaitWebRates()
 	// PromQL reads two slots beyond a period, because a kubelet's measurements arrive late.
 	s.sleepUntil(s.end.Add(3 * slot))
+}
+
+// awaitWebRates waits until the old and the new pod of web have each had a rate at the start of a slot. It returns the
+// start of the current slot.
+func (s *story) awaitWebRates() (end time.Time) {
+	server := "http://" + s.aggregator().Status.PodIP + ":8000"
+	s.eventually("both pods of web have had a rate", func(ctx context.Context) error {
+		end = time.Now().Truncate(slot)
+		query := fmt.Sprintf("count by (pod) (last_over_time(%s[%v:%v]))", webRates, end.Sub(s.start), slot)
+		r, err := queryAt(ctx, server, query, end)
+		if err == nil && len(r.Data.Result) < 2 {
+			err = fmt.Errorf("%d pods; warnings %q", len(r.Data.Result), r.Warnings)
+		}
+		return err
+	})
+	return end
 }
 
 // awaitNotReady waits until Kubernetes has reported that the doomed node is down, and returns the time of that report. The

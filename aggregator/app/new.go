@@ -130,7 +130,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	a.closers = []func(){client.Close, fan.Close, newest.Close, board.Close}
 
 	// The delivery of targets to agents, which is nil if scraping is off.
-	scraping, err := a.newSender(&cfg, kube)
+	scraping, err := a.newSender(&cfg, kube, recorder)
 	if err != nil {
 		return err
 	}

@@ -100,6 +100,9 @@ func (s *Sender) setStatuses(ctx context.Context, all []Target) {
 				statuses, err = s.statusesOf(ctx, ofNode[0].Node)
 				return err
 			})
+			if err != nil && s.cfg.IsDown(ofNode[0].Node) {
+				err = errNodeDown
+			}
 			for i := range ofNode {
 				ofNode[i].Status = statusOf(ofNode[i].ID(), statuses, err)
 			}
@@ -130,7 +133,12 @@ func (s *Sender) statusesOf(ctx context.Context, node string) ([]targets.Status,
 	return statuses, nil
 }
 
+var errNodeDown = errors.New("the pod's node is down: Kubernetes reports it as not ready")
+
 func statusOf(id string, statuses []targets.Status, failure error) targets.Status {
+	if errors.Is(failure, errNodeDown) { // Its up is 0.
+		return targets.Status{Health: targets.HealthDown, Error: failure.Error()}
+	}
 	unknown := targets.Status{Health: targets.HealthUnknown, Error: "the agent has not received the target yet"}
 	if failure != nil {
 		unknown.Error = failure.Error()

@@ -42,6 +42,8 @@ type Config struct {
 	Agents    Agents
 	// Members returns the live agents.
 	Members func() ([]roster.Member, <-chan struct{})
+	// IsDown reports whether Kubernetes reports a node as down.
+	IsDown func(node string) bool
 	// Token returns the token for the targets that need one. It may be nil.
 	Token func(context.Context) (targets.Token, error)
 }

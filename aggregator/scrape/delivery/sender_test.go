@@ -56,7 +56,8 @@ func withSender(t *testing.T, test func(f *fixture)) {
 
 		f := &fixture{t: t, nodes: map[string]*fakeAgent{"node-1": {}, "node-2": {}, "old": {tooOld: true}}}
 		token := func(context.Context) (targets.Token, error) { return targets.Token{Value: "token"}, nil }
-		f.Sender = New(Config{Discovery: d, Agents: f, Members: f.members, Token: token}, log)
+		isDown := func(node string) bool { return node == "dead" }
+		f.Sender = New(Config{Discovery: d, Agents: f, Members: f.members, IsDown: isDown, Token: token}, log)
 		noKeys := func(context.Context, monitor.KeyRef) (string, error) { return "", errors.New("no such Secret") }
 		var running sync.WaitGroup
 		running.Go(func() { d.Run(t.Context(), noKeys) })
@@ -206,7 +207,7 @@ func TestTokenGoesOnlyToNodesThatNeedIt(t *testing.T) {
 
 func TestReportExplainsUnknownTargets(t *testing.T) {
 	withSender(t, func(f *fixture) {
-		for _, node := range []string{"node-1", "node-2", "old", "windows"} {
+		for _, node := range []string{"dead", "node-1", "node-2", "old", "windows"} {
 			f.deploy(node, "shop", "on-"+node)
 		}
 		f.deploy("node-1", "monitoring", "hidden")
@@ -217,6 +218,7 @@ func TestReportExplainsUnknownTargets(t *testing.T) {
 			got = append(got, t.Pod.Name+" "+t.Status.Health+": "+t.Status.Error)
 		}
 		want := []string{
+			"on-dead down: the pod's node is down: Kubernetes reports it as not ready",
 			"on-node-1 up: ",
 			"on-node-2 unknown: the agent of the pod's node did not respond",
 			"on-old unknown: the agent of the pod's node is too old to scrape; update it",

@@ -230,7 +230,7 @@ func (n *node) had(o targets.Outline) bool {
 
 // updateRecords logs whether a node is down, and which of its targets are not scraped.
 func (h *History) updateRecords(n *node, now int64) {
-	downSince := h.downSince(n.name)
+	downSince := DownSince(h.cfg.Objects, n.name)
 	if downSince == 0 {
 		h.logger.end(&n.down)
 	} else if !n.down.exists() {
@@ -268,10 +268,10 @@ func (h *History) updateRecords(n *node, now int64) {
 	}
 }
 
-// downSince returns since when Kubernetes has reported a node as not ready, or 0. A node that has never been ready is
+// DownSince returns since when Kubernetes has reported a node as not ready, or 0. A node that has never been ready is
 // not down, because it is about to run its pods.
-func (h *History) downSince(name string) int64 {
-	_, o, exists := h.cfg.Objects.Current(state.KindNode, "", name)
+func DownSince(objects Objects, name string) int64 {
+	_, o, exists := objects.Current(state.KindNode, "", name)
 	if !exists {
 		return 0
 	}

@@ -27,6 +27,7 @@ const restartWithin = 20
 const (
 	whyNoAgent    = "no agent was scraping the node"
 	whyNoResponse = "the node's agent did not respond"
+	whyUnsaved    = "the node went down, and may have lost its last scrape"
 	whyOff        = "scraping was off; turn on the component scrape"
 	whyHidden     = "a target of another namespace, which may have series of yours, was not scraped"
 )
@@ -183,7 +184,7 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 		m.Target, why = coverage.AnyTarget(), whyHidden
 	}
 	a := coverage.Absence{Source: string(labelled.Scrape), Node: n.from.node, Target: m.Target, Why: why}
-	if missing := n.covered.Missing; why == whyNoResponse && len(missing) > 0 {
+	if missing := n.covered.Missing; why == whyNoResponse && len(missing) > 0 && !isOutage(missing[0].Outcome) {
 		a.Err = cmp.Or(missing[0].Err, string(missing[0].Outcome))
 	}
 	for _, p := range m.Lacking {
@@ -194,9 +195,19 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 	for _, p := range m.Slight.Subtract(m.Lacking) {
 		a.From, a.To = p.From, p.To
 		a.Slight = true
+		a.Why = why
+		if m.Why == "" && why != whyHidden && n.precedesDeath(p) {
+			a.Why = whyUnsaved
+		}
 		all = append(all, a)
 	}
 	return all
+}
+
+// precedesDeath reports whether a period lies in the last slot before the node went down.
+func (n *nodeScrapes) precedesDeath(p period.Period) bool {
+	slot := int64(labelled.ScrapeSlot / time.Second)
+	return slices.ContainsFunc(n.down, func(down period.Period) bool { return down.From-slot <= p.From && p.To <= down.From })
 }
 
 // whyUnscraped returns the reason for the node's gaps.

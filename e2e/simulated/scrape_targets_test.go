@@ -147,6 +147,20 @@ func TestTargetsAreDownWithTheirNode(t *testing.T) {
 	}, func(c *churn) { c.flags = append(c.flags, "--alert-rules="+rules, "--alert-builtin=false") })
 }
 
+func TestRateReportsTheScrapeThatWentWithItsNode(t *testing.T) {
+	t.Parallel()
+	withQueues(t, func(c *churn) {
+		c.monitor("cart", "often", `{"selector": {}, "podMetricsEndpoints": [{"port": "http", "interval": "15s"}]}`)
+		c.deploy("node-2", "cart", "a")
+		c.advance(520)
+		c.powerOff("node-2")
+		c.advance(570)
+		c.setReady("node-2", core.ConditionUnknown)
+		c.advance(580)
+		c.wantResponse(http.StatusOK, "may have lost its last scrape", strictInstantPath, "query", `sum(rate(http_requests_total{namespace="cart"}[2m]))`)
+	})
+}
+
 func TestTargetIsDownUntilItsPodIsDeleted(t *testing.T) {
 	t.Parallel()
 	withQueues(t, func(c *churn) {

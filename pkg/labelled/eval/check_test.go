@@ -231,7 +231,7 @@ func TestMissedScrapes(t *testing.T) {
 				n.outage.Targets = []DownTarget{{Period: n.period(0, 2400), Labels: webTarget, Interval: 30 * time.Second}}
 			},
 			[]query{
-				{"queue", 1799, "1"}, {"queue", 1802, "1 slight"}, {"queue", 1815, "none"}, {"rate(queue[2m])", 1850, "0"},
+				{"queue", 1799, "1"}, {"queue", 1802, "1 slight"}, {"queue", 1815, "none"}, {"rate(queue[2m])", 1850, "0 slight"},
 				{"up", 1815, "0"}, {"up", 2399, "0"}, {"up", 2400, "none"}, {"min_over_time(up[1m])", 2000, "0"}, {"queue", 3000, "none"},
 			},
 		},

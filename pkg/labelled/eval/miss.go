@@ -115,7 +115,7 @@ func (l *lapse) period() period.Period {
 func (l *lapse) effectOn(o *Operation) effect {
 	window := o.Window.Milliseconds()
 	switch {
-	case l.due >= l.until, l.died && o.isRate():
+	case l.due >= l.until:
 		return noEffect
 	case l.died:
 		return effectIf(o.hasStep(l.due, l.until+window), lacksSamples)

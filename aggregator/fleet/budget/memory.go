@@ -97,6 +97,9 @@ type Account struct {
 	used, reserved int64
 	peak           int64                   // of used, including refused bytes
 	abort          context.CancelCauseFunc // ends the current attempt of Do; nil outside Do
+	// whole and limit are set for the account of [Account.DoPart].
+	whole *Account
+	limit int64
 }
 
 // Open opens an account with an initial usage of n bytes. It waits at most patience for them,
@@ -174,13 +177,20 @@ func (m *Memory) busy() error {
 // room, it returns a [TooLargeError] or [query.TooManyRequests] and cancels the context of
 // [Account.Do]. The bytes count in either case.
 func (a *Account) Reserve(n int64) error {
+	a.memory.mu.Lock()
+	defer a.memory.mu.Unlock()
+	return a.reserve(n)
+}
+
+// reserve implements [Account.Reserve]. The caller holds the lock.
+func (a *Account) reserve(n int64) error {
 	m := a.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	a.used += n
 	a.peak = max(a.peak, a.used)
 	var err error
 	switch {
+	case a.whole != nil:
+		err = a.chargeWhole()
 	case n <= 0:
 	case a.used > m.perQuery:
 		err = &TooLargeError{m.perQuery}

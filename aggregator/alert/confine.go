@@ -21,7 +21,7 @@ const (
 
 // maxNamespaceCost is the [recording.Budget] of a namespace's rules, which are parsed at each
 // evaluation.
-const maxNamespaceCost = 128 << 20
+const maxNamespaceCost = 256 << 20
 
 var errNamespaceCost = errors.New("the expressions of this namespace are too large, if each recording rule is counted for each use")
 

@@ -126,11 +126,11 @@ func TestLimitOfNamespace(t *testing.T) {
 			t.Errorf("got\n%s\nwant\n%s", text, strings.Join(want, "\n"))
 		}
 	}
-	const full = ": the objects of this namespace exceed the limit of 200 rules, 512 KiB of text or 32 MiB for regular expressions"
-	const discarded, large = "shop/third" + full + "; make room, and then create this object again", "web/large: the rules exceed the limit of 200 rules, 512 KiB of text or 32 MiB for regular expressions"
+	const full = ": the objects of this namespace exceed the limit of 1500 rules, 2048 KiB of text or 32 MiB for regular expressions"
+	const discarded, large = "shop/third" + full + "; make room, and then create this object again", "web/large: the rules exceed the limit of 1500 rules, 2048 KiB of text or 32 MiB for regular expressions"
 	l.ReplaceObjects([]rule.Object{
-		object("shop", "third", 3, 150, "up"), object("shop", "second", 4, 150, "up"), object("shop", "first", 5, 150, "up"),
-		object("ops", "large", 2, 201, "up"), object("web", "large", 1, 201, "up"),
+		object("shop", "third", 3, 1000, "up"), object("shop", "second", 4, 1000, "up"), object("shop", "first", 5, 1000, "up"),
+		object("ops", "large", 2, 1501, "up"), object("web", "large", 1, 1501, "up"),
 	})
 	check("shop/first", "ops/large", "shop/second"+full, discarded, large)
 	l.DeleteObject(rule.Object{Namespace: "shop", Name: "first"})

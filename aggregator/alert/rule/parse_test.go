@@ -87,8 +87,8 @@ func TestParse(t *testing.T) {
 		{name: "long expression", content: one("{alert: A, expr: " + strings.Repeat("1+", 20_000) + "1}"), wantErr: "longer than 32 KiB"},
 		{name: "large file", content: strings.Repeat("#", rule.MaxFileBytes+1), wantErr: "larger than 4 MiB"},
 		{
-			name: "many aliases", wantErr: "exceed the limit of 5000 rules",
-			content: one("&r {record: a, expr: up, labels: {a: "+strings.Repeat("a", 100_000)+"}}") + strings.Repeat("  - *r\n", 100),
+			name: "many aliases", wantErr: "exceed the limit of 15000 rules",
+			content: one("&r {record: a, expr: up}") + strings.Repeat("  - *r\n", 15_000),
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -17,13 +17,14 @@ type size struct {
 }
 
 // trustedLimit applies to each file, and to all objects of a trusted namespace together.
-func trustedLimit() size { return size{5000, 8 << 20, 256 << 20} }
+func trustedLimit() size { return size{15_000, 24 << 20, 256 << 20} }
 
-// tenantLimit applies to all objects of any other namespace together.
-func tenantLimit() size { return size{200, 512 << 10, 32 << 20} }
+// tenantLimit applies to all objects of any other namespace together. Sloth and Pyrra write up to about 20 rules
+// and 25 KiB for an SLO. A namespace may have 50 of those besides its other rules, and a cluster 500.
+func tenantLimit() size { return size{1500, 2 << 20, 32 << 20} }
 
 // totalLimit applies to all files together, and to the objects of all untrusted namespaces together.
-func totalLimit() size { return size{10_000, 16 << 20, 512 << 20} }
+func totalLimit() size { return size{15_000, 24 << 20, 512 << 20} }
 
 func (s size) plus(other size) size {
 	return size{s.rules + other.rules, s.bytes + other.bytes, s.compilation + other.compilation}

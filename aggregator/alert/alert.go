@@ -109,7 +109,8 @@ type RuleStatus struct {
 	Missing []string
 	// Warning describes the data that the last evaluation lacked. It names no node.
 	Warning string
-	// Unreachable describes the selectors that can never match, if the rule is evaluated without them.
+	// Unreachable describes what the rule is evaluated without: selectors that can never match, metrics that no target has
+	// reported, and time beyond the retention.
 	Unreachable string
 	// State is the most advanced state of Alerts.
 	State State

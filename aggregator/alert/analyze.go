@@ -30,16 +30,22 @@ type analysis struct {
 }
 
 // update replaces the rules, and adds the namespaces that this affects to the waiting ones.
-func (a *analysis) update(groups []rule.Group) {
+func (a *analysis) update(cfg *Config, groups []rule.Group) {
 	if a.waits == nil {
 		a.waits = map[string]bool{}
 	}
 	before := a.rules
-	a.records, a.rules = recordingsOf(groups), map[string][]rule.Group{}
+	a.records = recording.NewSet(cfg.recordsIn(groups))
+	a.rules = map[string][]rule.Group{}
+	for namespace := range before { // The analysis of one that has lost its rules forgets its probes.
+		if len(before[namespace]) > 0 {
+			a.rules[namespace] = nil
+		}
+	}
 	for _, g := range groups {
 		a.rules[g.Namespace] = append(a.rules[g.Namespace], g)
 	}
-	all := !reflect.DeepEqual(recordsIn(before[""]), recordsIn(a.rules[""])) // Every namespace may use them.
+	all := !reflect.DeepEqual(cfg.recordsIn(before[""]), cfg.recordsIn(a.rules[""])) // Every namespace may use them.
 	for _, namespace := range slices.Sorted(maps.Keys(a.rules)) {
 		changed := all || !reflect.DeepEqual(before[namespace], a.rules[namespace])
 		if namespace != "" && changed && !a.waits[namespace] {
@@ -61,6 +67,7 @@ func (a *analysis) proceed(analyze func(namespace string)) {
 // analyze sets the needs of the rules of a namespace, or of the trusted rules if it is empty.
 func (m *Manager) analyze(namespace string) {
 	budget := recording.Budget(maxNamespaceCost)
+	probes := map[probe]bool{}
 	for _, g := range m.groups {
 		if g.Namespace != namespace {
 			continue
@@ -69,8 +76,12 @@ func (m *Manager) analyze(namespace string) {
 			if err := m.guard(&r.tracker, func() { r.analyze(m.analysis.records, &budget) }); err != nil {
 				r.needs = &needs{err: err}
 			}
+			for _, p := range r.needs.probes {
+				probes[p] = true
+			}
 		}
 	}
+	m.prober.keepOnly(namespace, probes)
 }
 
 // analyze sets the needs of a rule. The work for a confined one is deducted from budget.
@@ -80,7 +91,7 @@ func (r *scheduled) analyze(records *recording.Set, budget *recording.Budget) {
 		r.needs = &needs{err: errNamespaceCost}
 		return
 	}
-	r.needs = needsOf(r.rule, namespace, records)
+	r.needs = needsOf(r.rule, r.group, records)
 	if r.confined && r.needs.err == nil && r.rule.Alert != "" {
 		r.needs.err = checkTemplates(r.rule)
 	}

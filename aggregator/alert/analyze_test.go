@@ -22,7 +22,7 @@ func TestAnalysisTakesNamespacesInTurn(t *testing.T) {
 			group := func(namespace, expr string) rule.Group {
 				return rule.Group{Namespace: namespace, Rules: []rule.Rule{{Record: "x", Expr: expr}}}
 			}
-			a.update([]rule.Group{group("", step.trusted), group("a", step.first), group("b", "1"), group("c", "1"), group("d", "1")})
+			a.update(new(Config), []rule.Group{group("", step.trusted), group("a", step.first), group("b", "1"), group("c", "1"), group("d", "1")})
 			var analyzed []string
 			a.proceed(func(namespace string) {
 				time.Sleep(analysisTime / 2)

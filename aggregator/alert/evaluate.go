@@ -50,6 +50,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 		return
 	}
 	began := time.Now()
+	m.prober.run(ctx, jobs)
 	var queries []promql.Query
 	var queried []job
 	lookups := map[string]time.Duration{}
@@ -64,6 +65,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			m.finish(j, err)
 		case len(lacks) > 0:
 			j.unavailable(lacks)
+			m.prober.endDisproved(j)
 		case j.rule.Record != "":
 			m.finish(j, nil)
 		default:
@@ -115,7 +117,7 @@ func (m *Manager) lacksOf(ctx context.Context, j job, spent map[string]time.Dura
 	}
 	scope := reach.Scope{Namespace: j.group.Namespace, Recordings: m.analysis.records}
 	start := time.Now()
-	err = m.guard(&j.tracker, func() { lacks = j.needs.lacks(limited, m.env.Evaluator, scope) })
+	err = m.guard(&j.tracker, func() { lacks = j.needs.lacks(limited, m.env.Evaluator, scope, m.prober.hidden(j.needs.probes)) })
 	if j.confined {
 		took := time.Since(start)
 		spent[j.group.Namespace] += took
@@ -157,13 +159,18 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	x := &expander{ctx: expanding, cfg: &m.cfg, tracker: &j.tracker, at: j.at, run: func(ctx context.Context, text string) (prom.Vector, error) {
 		return vectorOf(m.batch(ctx, promql.Query{Text: text, Time: j.at, Namespace: j.group.Namespace})[0])
 	}}
-	found, err := j.entries(x, samples, m.room(j.scheduled))
+	room := 0
+	if len(samples) > 0 { // Most rules have none, and counting visits all rules.
+		room = m.room(j.scheduled)
+	}
+	found, err := j.entries(x, samples, room)
 	if err != nil {
 		m.finish(j, err)
 		return
 	}
 
 	h := &holder{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs, scraped: m.cfg.Rules.Scrapes && j.needs.scraped}
+	h.failedRules = result.Result.FailedRules
 	h.ownLabels = j.rule.Labels
 	j.outage.update(j.at, &h.holes)
 	h.outage = j.outage
@@ -188,12 +195,13 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		return h.held(e)
 	})
 	m.endOrphans(j)
+	caveat := j.needs.caveat(m.env.Evaluator)
 	for key, e := range j.alerts {
 		if found[key] != nil && err == nil {
 			m.annotate(x, e)
 		}
 		if err == nil && e.Held == "" && (e.active() || e.ResolvedAt.Equal(j.at)) {
-			e.note(h.note(e))
+			e.note(joinNonEmpty(" ", h.note(e), caveat))
 		}
 	}
 	m.finish(j, err)
@@ -223,9 +231,8 @@ func (m *Manager) room(r *scheduled) int {
 func (m *Manager) finish(j job, err error) {
 	before := j.status.Health
 	j.setStatus(OK)
-	j.unavailableSince = time.Time{}
 	if err == nil {
-		j.status.Unreachable = j.needs.warning()
+		j.status.Unreachable = j.needs.hints(m.env.Evaluator, j.group.Namespace)
 		return
 	}
 	j.status.Health, j.status.Error = Failing, err.Error()
@@ -235,20 +242,11 @@ func (m *Manager) finish(j job, err error) {
 	}
 }
 
-// unavailable records that a rule lacks metrics. It keeps its alerts for a while, because a watch or
-// a source may be about to start.
+// unavailable records that a rule lacks metrics. It keeps its alerts, because nothing shows that they have ended.
 func (j job) unavailable(lacks []promql.Lack) {
 	j.setStatus(Unavailable)
 	j.status.Missing, j.status.Error = reach.Describe(lacks)
-	if j.unavailableSince.IsZero() {
-		j.unavailableSince = j.at
-	}
-	const why = "its rule lacks a metric"
-	if j.at.Sub(j.unavailableSince) < maxHold {
-		j.holdAll(j.at, why)
-	} else {
-		j.endAll(j.at, why)
-	}
+	j.holdAll(j.at, "its rule lacks a metric")
 }
 
 func (j job) setStatus(h Health) {

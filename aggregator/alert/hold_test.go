@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -50,7 +51,7 @@ func TestHolding(t *testing.T) {
 		"no subject, 10 % missing":   {series: "x=y", coverage: dead, want: []string{"A 0-", "A 0-20"}, note: "1 of 10 nodes"},
 		"no subject, 1 % missing":    {series: "x=y", coverage: always(lacking(100, "a")), want: []string{"A 0-", "A 0-5"}},
 		"its node lacks a source":    {series: "node=a", coverage: uncollected(10), want: []string{"A 0-", "A 0-30"}},
-		"all nodes lack a source":    {series: "node=a", coverage: uncollected(1), want: []string{"A 0-", "A 0-20"}, note: "lacks a metric"},
+		"all nodes lack a source":    {series: "node=a", coverage: uncollected(1), want: []string{"A 0-", "A 0-30"}},
 		"its node is unwatched":      {series: "node=a", coverage: unwatched(coverage.Absence{Node: "a"}, 99), want: []string{"A 0-", "A 0-30"}},
 		"a kind is unwatched":        {series: "node=b", coverage: unwatched(coverage.Absence{Kind: "Pod"}, 99), want: []string{"A 0-", "A 0-30"}},
 		"an old hole does not count": {series: "node=b", coverage: unwatched(coverage.Absence{Kind: "Pod"}, 7), want: []string{"A 0-", "A 0-12"}},
@@ -110,9 +111,9 @@ func TestHolding(t *testing.T) {
 }
 
 func TestShortfallOfRecordedTotal(t *testing.T) {
-	records := recordingsOf(rulesOf(rule.Rule{Record: "pods:count", Expr: "count(kube_pod_created)"}).Groups())
+	records := recording.NewSet([]recording.Rule{{Name: "pods:count", Expr: "count(kube_pod_created)"}})
 	for expr, want := range map[string]bool{"pods:count < 3": true, "pods:count > 3": false, "kube_pod_created < 3": false} {
-		if n := needsOf(rule.Rule{Alert: "A", Expr: expr}, "", records); n.err != nil || n.shortfall != want {
+		if n := needsOf(rule.Rule{Alert: "A", Expr: expr}, new(rule.Group), records); n.err != nil || n.shortfall != want {
 			t.Errorf("%s: shortfall = %v, %v; want %v", expr, n.shortfall, n.err, want)
 		}
 	}

@@ -51,9 +51,9 @@ func (f evaluatorFunc) Batch(_ context.Context, queries []promql.Query) (results
 
 func (evaluatorFunc) Unavailable(context.Context, string) []promql.Lack { return nil }
 
-func (evaluatorFunc) Scrapable(_ string, _, unknown []string) (missing, awaited []string) {
-	return unknown, nil
-}
+func (evaluatorFunc) Scraped() promql.Scraped { return nil }
+
+func (evaluatorFunc) Retention() time.Duration { return 24 * time.Hour }
 
 func (evaluatorFunc) Unreachable(context.Context, string, reach.Scope) reach.Report {
 	return reach.Report{}
@@ -81,6 +81,7 @@ type fixedRules struct {
 	mu         sync.Mutex
 	groups     []rule.Group
 	incomplete bool
+	errors     []rule.Error
 }
 
 func rulesOf(rules ...rule.Rule) *fixedRules {
@@ -105,7 +106,19 @@ func (r *fixedRules) Complete() bool {
 	return !r.incomplete
 }
 
-func (*fixedRules) Errors() []rule.Error { return nil }
+// fail removes all rules, and sets the errors.
+func (r *fixedRules) fail(errors ...rule.Error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.groups = nil
+	r.errors = errors
+}
+
+func (r *fixedRules) Errors() []rule.Error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.errors)
+}
 
 // An inbox is a notifier that records each change of an alert. As in Alertmanager, the last
 // notification wins, so a stale one revives an alert that has ended.

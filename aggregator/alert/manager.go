@@ -74,6 +74,7 @@ type Manager struct {
 	loaded     []rule.Group
 	groups     []*group
 	analysis   analysis
+	prober     *prober
 	exceptions exceptionFilter
 	// rules holds the rules of groups by key, and the alerts of rules that are not loaded.
 	rules map[string]*scheduled
@@ -99,7 +100,6 @@ type scheduled struct {
 	// first is the first evaluation in this process. No evaluation precedes notBefore, which is usually
 	// the last one before the restart.
 	first, notBefore time.Time
-	unavailableSince time.Time
 	outage           outage
 	absent           absentTargets
 }
@@ -108,6 +108,7 @@ type scheduled struct {
 func New(cfg Config, env Env, log *slog.Logger, reg prometheus.Registerer) *Manager {
 	cfg.Interval = cmp.Or(cfg.Interval, DefaultInterval)
 	m := &Manager{cfg: cfg, env: env, log: log, rules: map[string]*scheduled{}}
+	m.prober = newProber(env.Evaluator, cfg.Rules.TrustedNamespaces)
 	m.reload(time.Now())
 	m.publish()
 	m.metrics = newMetrics(m, reg)
@@ -228,7 +229,7 @@ func (m *Manager) reload(now time.Time) bool {
 		return false
 	}
 	m.loaded, m.groups = loaded, nil
-	m.analysis.update(loaded)
+	m.analysis.update(&m.cfg, loaded)
 	keys, twins := map[string]bool{}, map[string]int{}
 	for _, definition := range loaded {
 		g := &group{Group: definition}
@@ -248,10 +249,11 @@ func (m *Manager) reload(now time.Time) bool {
 		m.groups = append(m.groups, g)
 	}
 	m.analyze("")
+	failing := failingSources(m.env.Rules.Errors())
 	for key, r := range m.rules {
 		if !keys[key] && r.needs != nil {
 			r.needs = nil
-			r.endAll(align(now, time.Second), whyRemoved)
+			r.unload(align(now, time.Second), failing)
 		}
 	}
 	return true
@@ -259,8 +261,6 @@ func (m *Manager) reload(now time.Time) bool {
 
 // maxNamespaceResolved limits the resolved alerts of an untrusted namespace.
 const maxNamespaceResolved = 2 * maxNamespaceAlerts
-
-const whyRemoved = "its rule was removed or changed"
 
 // ruleOf returns the rule with a key. If there is none, it adds one that is not loaded.
 func (m *Manager) ruleOf(key string) *scheduled {
@@ -288,6 +288,7 @@ func ruleKey(g *rule.Group, r rule.Rule, twins int) string {
 func (m *Manager) retire(now time.Time) {
 	now = align(now, time.Second)
 	gone := m.env.Rules.Complete() || now.Sub(m.started) > maxUnloaded
+	failing := failingSources(m.env.Rules.Errors())
 	for key, r := range m.rules {
 		r.prune(now, r.maxAlerts())
 		switch {
@@ -295,7 +296,7 @@ func (m *Manager) retire(now time.Time) {
 		case len(r.alerts) == 0:
 			delete(m.rules, key)
 		case gone && reflect.DeepEqual(m.currentGroups(), m.loaded): // A source may have loaded since the reload.
-			r.endAll(now, whyRemoved)
+			r.unload(now, failing)
 		}
 	}
 	m.limitResolved()

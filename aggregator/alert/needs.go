@@ -3,35 +3,42 @@ package alert
 import (
 	"context"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A Catalogue reports which selectors can have no series in this cluster. [promql.Evaluator] implements it.
 type Catalogue interface {
 	Unavailable(ctx context.Context, text string) []promql.Lack
 	Unreachable(ctx context.Context, text string, scope reach.Scope) reach.Report
-	Scrapable(namespace string, exprs, unknown []string) (missing, awaited []string)
+	Scraped() promql.Scraped
+	Retention() time.Duration
 }
 
 // needs describes what a rule reads, including what it reads through recording rules.
 type needs struct {
-	// exprs holds the rule's expression and those of its recording rules.
-	exprs []string
-	// unknown lists the metrics that Rollcall does not have.
-	unknown []string
-	// awaited lists those of them that a target could have, although none had them at the last call of [needs.lacks].
-	awaited []string
+	expr string
+	// ofOwnMetrics holds the expressions that select Rollcall's metrics, among the rule's and those of its recording rules.
+	ofOwnMetrics []string
+	// unknown and scrapable are as in [recording.Inputs].
+	unknown, scrapable []string
+	// jobs lists the parts of the control plane that the rule selects.
+	jobs []string
+	// probes has the selectors of a namespace's rule that may be about the targets of other namespaces.
+	probes []probe
+	// back is how far before its evaluation the rule reads. It is 0 for a built-in rule, which works with any retention.
+	back time.Duration
+	// needsWholeWindow is set if a history that is too short can start an alert.
+	needsWholeWindow bool
 	// absence is set if a series that is missing can add to the result.
 	absence bool
 	// shortfall is set if the rule matches a sum or count that is too low, as missing series make it.
@@ -44,31 +51,37 @@ type needs struct {
 	scraped bool
 	// rewritesLabels is set if the labels of its result may differ from those of the series that decide it.
 	rewritesLabels bool
-	// unreachable is nil until [needs.lacks] has checked the selectors, which it does once.
+	// unreachable is nil until [needs.lacks] has checked the selectors. It does so again only if hidden changes, which has
+	// those of probes whose series only other namespaces have.
 	unreachable *reach.Report
+	hidden      []probe
 	err         error
 }
 
-// needsOf analyzes a rule of a group with the given namespace.
-func needsOf(r rule.Rule, namespace string, records *recording.Set) *needs {
-	n := &needs{}
-	n.err = records.Check(r.Record, namespace)
-	if n.err != nil {
-		return n
+// needsOf analyzes a rule of a group.
+func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
+	if err := records.Check(recordOf(r, g)); err != nil {
+		return &needs{err: err}
 	}
-	n.exprs, n.unknown, n.err = records.For(namespace).Inputs(r.Expr)
-	var parsed []parser.Expr
-	for _, text := range n.exprs {
-		expr, err := expression.Parse(text)
-		if err != nil {
-			n.err = err
-			return n
+	in, err := records.For(g.Namespace).Inputs(r.Expr)
+	if err != nil {
+		return &needs{err: err}
+	}
+	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Stored)}
+	if g.Source != rule.FromBuiltin {
+		n.jobs = builtinJobsOf(in.Stored)
+		n.back = g.Offset + in.Back
+		n.needsWholeWindow = len(in.Exprs) > 1 || in.Foreign || !isUpperThreshold(in.Exprs[0].Expr)
+	}
+	n.scraped = in.Foreign
+	n.rewritesLabels = in.Foreign
+	isTotal := func(used recording.Input) bool { return hasTotal(used.Expr, false) }
+	recordsTotal := in.Foreign || slices.ContainsFunc(in.Exprs[1:], isTotal)
+	for _, input := range in.Exprs {
+		n.inspect(input.Expr, recordsTotal)
+		if input.ReadsOwnMetrics {
+			n.ofOwnMetrics = append(n.ofOwnMetrics, input.Text)
 		}
-		parsed = append(parsed, expr)
-	}
-	recordsTotal := len(parsed) > 1 && slices.ContainsFunc(parsed[1:], func(e parser.Expr) bool { return hasTotal(e, false) })
-	for _, expr := range parsed {
-		n.inspect(expr, recordsTotal)
 	}
 	return n
 }
@@ -109,21 +122,23 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 		case *parser.VectorSelector:
 			n.up = n.up || node.Name == "up"
 			n.journal = n.journal || journal.Help[node.Name] != ""
-			isRule := len(n.exprs) > 1 && strings.Contains(node.Name, ":") && !slices.Contains(n.unknown, node.Name)
+			isRule := recording.IsRuleName(node.Name) && !slices.Contains(n.scrapable, node.Name)
 			n.scraped = n.scraped || !isRule && catalog.MayBeScraped(node.LabelMatchers)
 		}
 		return nil
 	})
 }
 
-// lacks returns what the rule needs and cannot get at present.
-func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope) (all []promql.Lack) {
-	var missing []string
-	missing, n.awaited = c.Scrapable(scope.Namespace, n.exprs, n.unknown)
+// lacks returns what the rule needs and cannot get at present. hidden is like that field.
+func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidden []probe) (all []promql.Lack) {
+	missing := n.unknown
+	if c.Scraped() == nil {
+		missing = slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.unknown, n.scrapable))))
+	}
 	for _, name := range missing {
 		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
 	}
-	for _, text := range n.exprs {
+	for _, text := range n.ofOwnMetrics {
 		if ctx.Err() != nil {
 			break
 		}
@@ -136,27 +151,20 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope) (all 
 	if len(all) > 0 {
 		return all
 	}
-	if n.unreachable == nil {
-		report := c.Unreachable(ctx, n.exprs[0], scope)
+	if n.unreachable == nil || !slices.Equal(hidden, n.hidden) {
+		scope.Hidden = func(ms model.Matchers) bool {
+			p, ok := probeOf(scope.Namespace, ms)
+			return ok && slices.Contains(hidden, p)
+		}
+		report := c.Unreachable(ctx, n.expr, scope)
 		if ctx.Err() != nil {
 			return nil
 		}
 		n.unreachable = &report
+		n.hidden = hidden
 	}
 	if n.unreachable.Decisive {
 		return n.unreachable.Lacks
 	}
 	return nil
-}
-
-// warning describes the selectors that can never match, if the rule works without them, and the metrics that it awaits.
-func (n *needs) warning() string {
-	var all []string
-	if n.unreachable != nil && n.unreachable.Warning() != "" {
-		all = append(all, n.unreachable.Warning())
-	}
-	if len(n.awaited) > 0 {
-		all = append(all, "no target has reported "+obs.Some(n.awaited, len(n.awaited)))
-	}
-	return strings.Join(all, "; ")
 }

@@ -2,22 +2,24 @@ package alert
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 )
 
+// No recording rule may have the name of one of Rollcall's metrics, so none can feed a built-in alert.
 func TestBuiltinAlertsLackNoMetric(t *testing.T) {
-	for _, g := range rule.Builtin() {
+	for _, g := range slices.Concat(rule.Builtin(), rule.BuiltinOfScraping()) {
 		for _, r := range g.Rules {
-			if missing, err := recording.MissingMetrics(r.Expr); err != nil || len(missing) > 0 {
-				t.Errorf("%s lacks the metrics %v, or has the error %v", r.Alert, missing, err)
+			if n := needsOf(r, &g, nil); n.err != nil || len(n.unknown)+len(n.scrapable) > 0 {
+				t.Errorf("%s lacks the metrics %v and %v, or has the error %v", r.Alert, n.unknown, n.scrapable, n.err)
 			}
-			if report := reach.Check(t.Context(), r.Expr, reach.Scope{}); len(report.Lacks) > 0 {
+			if report := reach.Check(t.Context(), r.Expr, reach.Scope{Scrapes: strings.HasPrefix(r.Alert, "Scrape")}); len(report.Lacks) > 0 {
 				t.Errorf("%s can never see %v", r.Alert, report.Lacks)
 			}
 		}
@@ -53,4 +55,56 @@ func TestRulesWithUnreachableSeries(t *testing.T) {
 			t.Errorf("a tenant sees the warning %q of a file's rule", warning)
 		}
 	})
+}
+
+func TestAlertOutlastsASourceThatFailsToLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rules, in := rulesOf(rule.Rule{Alert: "A", Expr: "up"}), new(inbox)
+		start(t, Config{}, Env{Rules: rules, Evaluator: constant("x=y")}, in)
+		after(1)
+		rules.fail(rule.Error{Origin: "test"})
+		after(90)
+		in.expect(t, "A 0-")
+		rules.fail(rule.Error{Origin: "another"})
+		after(93)
+		if got := in.latest(); len(got) != 1 || got[0].State != Inactive {
+			t.Errorf("got %v, want the end of the alert", got)
+		}
+	})
+}
+
+func TestFailedRecordingHoldsOnlyItsNamespace(t *testing.T) {
+	for series, want := range map[string][]string{"namespace=blog": {"A 0-"}, "namespace=shop": {"A 0-", "A 0-2"}, "x=y": {"A 0-", "A 0-17"}} {
+		synctest.Test(t, func(t *testing.T) {
+			evaluator := evaluatorFunc(func(q promql.Query) promql.BatchResult {
+				if q.Time.Before(minute(2)) {
+					return answer(lacking(1), series)
+				}
+				empty := answer(lacking(1))
+				empty.Result.FailedRules = []string{"blog"}
+				return empty
+			})
+			in := new(inbox)
+			start(t, Config{}, Env{Rules: rulesOf(rule.Rule{Alert: "A", Expr: "up"}), Evaluator: evaluator}, in)
+			after(30)
+			in.expect(t, want...)
+		})
+	}
+}
+
+func TestRulesBeyondTheRetention(t *testing.T) {
+	for expr, want := range map[string]struct{ hint, caveat bool }{
+		"avg_over_time(up[1d]) < 1":            {},
+		"max_over_time(rate(up[5m])[1d:]) < 1": {},
+		"sum(changes(up[7d])) > 5":             {hint: true},
+		"sum(changes(up[7d])) < 5":             {hint: true, caveat: true},
+		"min_over_time(up[7d]) > 0":            {hint: true, caveat: true},
+		"up unless up offset 1w":               {hint: true, caveat: true},
+	} {
+		n, day := needsOf(rule.Rule{Alert: "A", Expr: expr}, new(rule.Group), nil), evaluatorFunc(nil)
+		hint, caveat := n.hints(day, ""), n.caveat(day)
+		if strings.Contains(hint, "--retention") != want.hint || (caveat != "") != want.caveat {
+			t.Errorf("%s has the hint %q and the note %q", expr, hint, caveat)
+		}
+	}
 }

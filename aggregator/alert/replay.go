@@ -105,7 +105,7 @@ func Replay(ctx context.Context, cfg Config, history History, groups []rule.Grou
 	if recordings > maxReplayedRecordings {
 		return nil, promql.Invalidf("there are %d recording rules, and a replay may have %d", recordings, maxReplayedRecordings)
 	}
-	records := recordingsOf(groups)
+	records := recording.NewSet(cfg.recordsIn(groups))
 	results := make([]Replayed, len(all))
 	for i, r := range all {
 		err := r.run(ctx, records, start, end)
@@ -135,13 +135,13 @@ type replay struct {
 }
 
 func (r *replay) run(ctx context.Context, records *recording.Set, start, end time.Time) error {
-	n := needsOf(r.rule, r.group.Namespace, records)
+	n := needsOf(r.rule, r.group, records)
 	if err := errors.Join(n.err, checkTemplates(r.rule)); err != nil {
 		return err
 	}
 	lookup, cancel := context.WithTimeout(ctx, replayTimeout)
 	defer cancel()
-	lacks := n.lacks(lookup, r.history, reach.Scope{Namespace: r.group.Namespace, Recordings: records})
+	lacks := n.lacks(lookup, r.history, reach.Scope{Namespace: r.group.Namespace, Recordings: records}, r.hidden(lookup, n.probes))
 	if lookup.Err() != nil {
 		return fmt.Errorf("find the metrics of the rule: %w", lookup.Err())
 	}
@@ -149,7 +149,7 @@ func (r *replay) run(ctx context.Context, records *recording.Set, start, end tim
 		r.unavailable(lacks)
 		return nil
 	}
-	warning := n.warning()
+	warning := n.hints(r.history, r.group.Namespace)
 	if warning != "" {
 		r.warn(warning)
 	}
@@ -189,6 +189,25 @@ func (r *replay) run(ctx context.Context, records *recording.Set, start, end tim
 		}
 	}
 	return nil
+}
+
+// hidden is like [prober.hidden], as far as the caller's rights can show it.
+func (r *replay) hidden(ctx context.Context, probes []probe) (found []probe) {
+	now := time.Now()
+	window := cmp.Or(r.history.Retention(), probeWindow)
+	for _, p := range probes {
+		if !p.exported {
+			continue
+		}
+		result, err := r.history.Range(ctx, p.expression(window), now, now, time.Second, promql.Options{MinShare: promql.AnyShare})
+		if err != nil {
+			continue // The replay reports its own errors.
+		}
+		if own, _ := result.Value.(prom.Matrix); len(own) == 0 {
+			found = append(found, p)
+		}
+	}
+	return found
 }
 
 // tooLarge reports whether a query may succeed with fewer steps.

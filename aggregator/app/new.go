@@ -142,8 +142,9 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	// PromQL and the alerts, whose manager is nil if they are off.
 	cfg.PromQL.Resolution, cfg.PromQL.Timeout, cfg.PromQL.Objects, cfg.PromQL.Memory = cfg.Resolution, cfg.Timeout, inv.Objects(kube.Objects), fan.Memory()
 	cfg.PromQL.Retention = a.fleet.Retention
+	cfg.PromQL.HistoryStart = a.fleet.HistoryStart
 	if rules != nil {
-		cfg.PromQL.Recordings, cfg.PromQL.Journal = alert.Recordings(rules), journal.New()
+		cfg.PromQL.Recordings, cfg.PromQL.Journal = alert.Recordings(cfg.Alerts, rules), journal.New()
 	}
 	evaluator := promql.New(cfg.PromQL, all, log)
 	a.evaluator = evaluator

@@ -20,6 +20,8 @@ type Query struct {
 	// Namespace, if set, confines the query; see [query.Within]. If the context has a caller, its
 	// rights apply instead.
 	Namespace string
+	// Unconfined lets a query read all namespaces, within the limits of its own.
+	Unconfined bool
 }
 
 // A BatchResult is the outcome of a [Query]. Exactly one of its fields is set.
@@ -73,7 +75,7 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (*Result, erro
 	own.cfg.Partial = "allow"
 	if q.Namespace != "" {
 		own.cfg.MaxSamples = max(1, e.cfg.MaxSamples/namespacePart)
-		if query.CallerOf(ctx) == nil {
+		if query.CallerOf(ctx) == nil && !q.Unconfined {
 			ctx = query.Within(ctx, q.Namespace)
 		}
 	}

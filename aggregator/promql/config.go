@@ -36,6 +36,8 @@ type Config struct {
 	Timeout time.Duration
 	// Retention returns that of the agents. If it is nil, no query counts as long.
 	Retention func() time.Duration
+	// HistoryStart returns the time before which recording rules have no samples. It may be nil.
+	HistoryStart func() time.Time
 	// Memory is the budget of all queries and of the result cache.
 	Memory *budget.Memory
 	// Objects provides the nodes for the series about hardware. It may be nil.

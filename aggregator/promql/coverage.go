@@ -119,6 +119,8 @@ func (s *Session) checkCoverage(c *coverage.Coverage, warnings *annotations.Anno
 	return nil
 }
 
-// Warning describes the nodes that lacked samples in any operation of the session so far. It is
-// empty if there are none. It is for protocols that have no place for the warnings of a query.
-func (s *Session) Warning() string { return strings.Join(s.covered.coverage().Sentences(), "; ") }
+// Warning describes the data that any operation of the session has lacked so far. It is
+// empty if there is none. It is for protocols that have no place for the warnings of a query.
+func (s *Session) Warning() string {
+	return strings.Join(append(s.covered.coverage().Sentences(), s.failures.sentences()...), "; ")
+}

@@ -107,7 +107,7 @@ func (e *Evaluator) OpenAccount(ctx context.Context, n int64) (*budget.Account, 
 // Options are the settings of one query or [Session]. The zero value selects the defaults.
 type Options struct {
 	// Timeout limits the duration, including any wait for memory. The default is [Config.Timeout], and
-	// at least [query.LongTimeout] if the session reads a long period.
+	// at least [query.LongTimeout] if the session reads a long period or many recording rules.
 	Timeout time.Duration
 	// Lookback is the engine's lookback delta. If it is not positive, it is one minute, or
 	// four sampling intervals if that is longer. The interval is the one with which a sample was stored.
@@ -129,13 +129,16 @@ type Options struct {
 type Session struct {
 	evaluator *Evaluator
 	opts      Options
-	covered   *sharedUnion // of all operations
+	covered   *sharedUnion  // of all operations
+	failures  *ruleFailures // of all operations
+	// inConcurrentRule is set within a recording rule that runs beside others. The rules that it uses run in turn.
+	inConcurrentRule bool
 	// defaultsLookback is set unless the caller chose the lookback.
 	defaultsLookback bool
 	// instant is set while an instant query runs. Lost samples then cause only a warning. Otherwise
 	// each node that leaves without a copy would stop autoscalers for the length of their window.
 	instant bool
-	// needsTime is set once the session has refused a long period. It is nil if the timeout is final.
+	// needsTime is set once the session has refused a long operation. It is nil if the timeout is final.
 	needsTime *atomic.Bool
 }
 
@@ -145,7 +148,7 @@ type Session struct {
 // and calls run again. It also starts again if run turns out to need the timeout of a long query. A run
 // that fails must therefore have no lasting effects.
 func (e *Evaluator) Do(ctx context.Context, opts Options, run func(context.Context, *Session) error) error {
-	if opts.Timeout == 0 && e.cfg.hasLongRetention() {
+	if opts.Timeout == 0 {
 		opts.Timeout = e.cfg.Timeout
 		var needsTime atomic.Bool
 		err := e.do(ctx, opts, &needsTime, run)
@@ -181,7 +184,7 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
 		own := *e
 		own.resolver.Recordings = rules
-		s := &Session{evaluator: &own, opts: opts, defaultsLookback: defaultsLookback, needsTime: needsTime}
+		s := &Session{evaluator: &own, opts: opts, failures: newRuleFailures(), defaultsLookback: defaultsLookback, needsTime: needsTime}
 		s.covered = s.newUnion()
 		return cmp.Or(run(ctx, s), failure())
 	})

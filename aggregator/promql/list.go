@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
@@ -90,6 +91,7 @@ func (s *Session) listing(p Period, by grouping) *listing {
 // warnings returns the warnings of everything that has been listed.
 func (l *listing) warnings() annotations.Annotations {
 	warnOfMissing(&l.set.Annotations, l.covered.coverage().Sentences())
+	l.session.failures.warn(&l.set.Annotations)
 	return l.set.Annotations
 }
 
@@ -131,8 +133,8 @@ func (l *listing) list(ctx context.Context, all []selector.Selector, each func(l
 				return err
 			}
 		}
-		for _, r := range m.Recorded {
-			if err := l.listRecorded(ctx, r, m.Matchers, each); err != nil {
+		for _, rules := range recording.ByName(m.Recorded) {
+			if err := l.listRecorded(ctx, rules, m, each); err != nil {
 				return err
 			}
 		}

@@ -75,17 +75,25 @@ func (l *listing) listComputed(ctx context.Context, r *catalog.Rule, ms model.Ma
 // listedSteps limits the steps at which a listing evaluates a recording rule.
 const listedSteps = 240
 
-var errSampledListing = fmt.Errorf("%w: the series of recording rules were searched at %d times of the period, so short ones may be missing", annotations.PromQLWarning, listedSteps)
+var errSampledListing = fmt.Errorf("%w: the series of recording rules were searched at up to %d times of the period, so short ones may be missing", annotations.PromQLWarning, listedSteps)
 
-// listRecorded lists the series of a user's rule. They can only be found by evaluating it.
-func (l *listing) listRecorded(ctx context.Context, r *recording.Entry, ms model.Matchers, each func(labels.Labels) error) error {
-	at := l.stepsOf(rangeHints(l.period.Start, l.period.End))
-	memory := l.newSet()
-	defer memory.Release()
-	if at.End < at.Start { // No slot begins in the period.
-		at.Start = at.End
+// listRecorded lists the series of users' rules of one name. They can only be found by evaluating them.
+func (l *listing) listRecorded(ctx context.Context, rules []*recording.Entry, m selector.Selector, each func(labels.Labels) error) error {
+	history := l.history()
+	read := recordedRead{querier: l.querier, matchers: m.Matchers, set: l.newSet(), besideOthers: m.Count() > len(rules)}
+	defer read.set.Release()
+	read.timing = func(r *recording.Entry) timing {
+		at := r.Between(r.Last(l.period.Start-r.Offset.Milliseconds()), l.period.End, history)
+		if at.Count() > listedSteps {
+			at.Every *= int64(at.Count()/listedSteps + 1)
+			at.Start += (at.End - at.Start) % at.Every
+			if !r.IsConstant() {
+				l.set.Annotations.Add(errSampledListing)
+			}
+		}
+		return allSamples(at)
 	}
-	found, err := l.evaluateRecording(ctx, r, ms, at, listedSteps, l.set, memory)
+	found, err := read.run(ctx, rules)
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,8 @@ type Result struct {
 	// Coverage is the union of the selectors' coverages. It is zero, and thus complete, if no
 	// node was queried. KnownSince is set together with the info.
 	Coverage coverage.Coverage
+	// FailedRules has the sorted namespaces of the recording rules whose series may be missing. That of trusted rules is empty.
+	FailedRules []string
 
 	evaluation *evaluation
 }
@@ -163,7 +165,8 @@ func (s *Session) evaluateOnce(ctx context.Context, text string, start, end time
 	if covered.KnownSince != 0 {
 		result.Warnings.Add(beforeHistory(covered.KnownSince))
 	}
-	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, evaluation: q}, nil
+	s.failures.warn(&result.Warnings)
+	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, FailedRules: s.failures.namespaces(), evaluation: q}, nil
 }
 
 // isEmpty reports whether a result has no series.

@@ -22,7 +22,15 @@ func (e *Evaluator) BulkTimeout() time.Duration { return max(time.Minute, e.cfg.
 
 // checkPeriod returns errNeedsTime if a period is long, and the session has the default timeout of a short one.
 func (s *Session) checkPeriod(p Period) error {
-	if s.needsTime == nil || !query.IsLong(period.Period{From: p.Start / 1000, To: p.End / 1000}) {
+	if !query.IsLong(period.Period{From: p.Start / 1000, To: p.End / 1000}) || !s.evaluator.cfg.hasLongRetention() {
+		return nil
+	}
+	return s.requestTime()
+}
+
+// requestTime returns errNeedsTime if the session has the default timeout of a short query.
+func (s *Session) requestTime() error {
+	if s.needsTime == nil {
 		return nil
 	}
 	s.needsTime.Store(true)

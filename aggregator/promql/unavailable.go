@@ -3,18 +3,14 @@ package promql
 import (
 	"context"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/expression"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // A Lack is a metric that a query needs and that has no series, with the reason.
@@ -29,7 +25,7 @@ func (e *Evaluator) Unreachable(ctx context.Context, text string, scope reach.Sc
 
 // Unavailable returns the metrics of an expression that Rollcall has, but that cannot have series: they
 // are selected for a job that Rollcall lacks, or their kind is not watched. It sends no request. See
-// [recording.MissingMetrics] for unknown metrics and invalid expressions.
+// [recording.Set.Inputs] for unknown metrics and invalid expressions.
 func (e *Evaluator) Unavailable(ctx context.Context, text string) (lacks []Lack) {
 	expr, err := e.parser.ParseExpr(text)
 	if err != nil {
@@ -47,9 +43,6 @@ func (e *Evaluator) Unavailable(ctx context.Context, text string) (lacks []Lack)
 		name := (&parser.VectorSelector{Name: v.Name, LabelMatchers: only(model.NameLabel)}).String()
 		m := e.resolver.Resolve(ctx, target)
 		switch {
-		case m.Scraped && e.lacksBuiltinJob(target):
-			name = (&parser.VectorSelector{Name: v.Name, LabelMatchers: target}).String()
-			why = "no pod of this job is scraped; see kubectl rollcall targets"
 		case m.Count() > 0:
 			why = e.resolver.WhyUnwatched(m)
 		case e.resolver.Resolve(ctx, only(model.NameLabel)).CountKnown() > 0:
@@ -63,47 +56,13 @@ func (e *Evaluator) Unavailable(ctx context.Context, text string) (lacks []Lack)
 	return lacks
 }
 
-// lacksBuiltinJob reports whether the matchers require a part of the control plane that has no target. In a managed
-// cluster, a rule such as absent(up{job="apiserver"}) would otherwise always fire.
-func (e *Evaluator) lacksBuiltinJob(ms model.Matchers) bool {
-	job := ms.Required(targets.JobLabel)
-	return slices.Contains(targets.BuiltinJobs(), job) && !e.cfg.Scraped.HasJob(job)
-}
+// Scraped returns [Config.Scraped], which is nil if scraping is off.
+func (e *Evaluator) Scraped() Scraped { return e.cfg.Scraped }
 
-// Scrapable divides the result of [recording.Set.Inputs] for some expressions. missing are the metrics that no target is
-// likely to have. awaited are the others that none has had recently for a namespace, which is empty for all. It sends no request.
-func (e *Evaluator) Scrapable(namespace string, exprs, unknown []string) (missing, awaited []string) {
-	if e.cfg.Scraped == nil || len(unknown) == 0 {
-		return unknown, nil
+// Retention returns that of the agents, or 0 if it is unknown.
+func (e *Evaluator) Retention() time.Duration {
+	if e.cfg.Retention == nil {
+		return 0
 	}
-	return Scrapable(exprs, unknown, func(metric string) bool { return e.cfg.Scraped.Has(namespace, metric) })
-}
-
-// Scrapable is like [Evaluator.Scrapable] with scraping on. reported returns whether a target has had a metric recently.
-func Scrapable(exprs, unknown []string, reported func(metric string) bool) (missing, awaited []string) {
-	scrapable := map[string]bool{}
-	for _, text := range exprs {
-		expr, err := expression.Parse(text)
-		if err != nil {
-			continue
-		}
-		for _, ms := range parser.ExtractSelectors(expr) {
-			for _, name := range recording.NamesIn(ms) {
-				scrapable[name] = scrapable[name] || catalog.MayBeScraped(ms)
-			}
-		}
-	}
-	for _, name := range unknown {
-		isPattern := strings.HasPrefix(name, model.NameLabel)
-		switch {
-		case !scrapable[name]:
-			missing = append(missing, name)
-		case isPattern || reported(name) || targets.IsScrapeMetric(name):
-		case strings.Contains(name, ":") || targets.IsReservedPrefix(name): // It is that of a recording rule, or of an exporter that is skipped.
-			missing = append(missing, name)
-		default:
-			awaited = append(awaited, name)
-		}
-	}
-	return missing, awaited
+	return e.cfg.Retention()
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
@@ -40,6 +41,14 @@ func within(h http.Handler, namespace string) http.Handler {
 	})
 }
 
+// withRecordings sets the rules, and an hour of history.
+func withRecordings(rules *recording.Set) func(*promql.Config) {
+	return func(c *promql.Config) {
+		c.Recordings = func() *recording.Set { return rules }
+		c.HistoryStart = func() time.Time { return time.Now().Add(-time.Hour) }
+	}
+}
+
 const podMemory = "sum by (namespace, pod) (" + workingSet + ")"
 
 func someRecordings() *recording.Set {
@@ -53,11 +62,9 @@ func someRecordings() *recording.Set {
 		{Name: "limit", Expr: `limit{kind="low"} * 2`, Labels: map[string]string{"kind": "high"}},
 		{Name: "collides", Expr: "pod:memory", Labels: map[string]string{"pod": "one"}},
 		{Name: "a", Expr: "b"}, {Name: "b", Expr: "a + 1"},
-		{Name: "needs:etcd", Expr: "pod:memory * etcd_up * ALERTS"},
 		{Name: "uses:tenant", Expr: "tenant:containers"},
 		{Name: "node_namespace_pod_container:container_memory_working_set_bytes", Expr: "vector(1)"},
 		{Name: "container_memory_working_set_bytes", Expr: "vector(1)", Namespace: "shop"},
-		{Name: "pod:memory", Expr: "vector(1)", Namespace: "shop"},
 		{Name: "tenant:containers", Expr: "count(" + workingSet + ")", Labels: map[string]string{"namespace": "batch"}, Namespace: "shop"},
 		{Name: "tenant:containers", Expr: "count(" + workingSet + ")", Namespace: "batch"},
 		{Name: "secret", Expr: "vector(1)", Namespace: "batch"},
@@ -76,8 +83,8 @@ func TestRecordings(t *testing.T) { still(t, testRecordings) }
 
 func testRecordings(t *testing.T) {
 	rules, f := someRecordings(), scopedFleet{newFleet(t, 2)}
-	h := handlerOf(f, func(c *promql.Config) { c.Recordings = func() *recording.Set { return rules } })
-	plain, shop, end := handlerOf(f), within(h, "shop"), time.Now().Unix()/15*15
+	h := handlerOf(f, withRecordings(rules))
+	plain, shop, end := handlerOf(f), within(h, "shop"), time.Now().Unix()/60*60
 	run := func(h http.Handler, text string) map[string]float64 {
 		return values(t, get(h, "/api/v1/query_range", "query", "("+text+") + 0", "start", fmt.Sprint(end-120), "end", fmt.Sprint(end), "step", "60"))
 	}
@@ -92,12 +99,13 @@ func testRecordings(t *testing.T) {
 		{h, `pod:share{namespace="shop"}`, podMemory + " / scalar(sum(" + workingSet + "))" + inShop},
 		{h, `pod:top{namespace="shop"}`, "topk(3, " + podMemory + ")" + inShop},
 		{h, `sum(pod:renamed{namespace="x-shop"})`, "sum(" + podMemory + inShop + ")"},
-		{h, "max_over_time(pod:memory[2m] offset 1m)", "max_over_time(" + podMemory + "[2m:15s] offset 1m)"},
+		{h, "max_over_time(pod:memory[2m] offset 1m)", "max_over_time(" + podMemory + "[2m:1m] offset 1m)"},
 		{h, "sum(limit)", "vector(18)"},
 		{h, "double3", "vector(8)"},
 		{h, "count(node_namespace_pod_container:container_memory_working_set_bytes)", "count(" + workingSet + ")"},
 		{h, "tenant:containers", containers},
-		{h, "absent(uses:tenant)", "vector(1)"},
+		{h, "uses:tenant", containers},
+		{shop, "uses:tenant", containers + inShop},
 		{shop, "tenant:containers or secret", containers + inShop},
 		{shop, "pod:memory", podMemory + inShop},
 	} {
@@ -134,7 +142,7 @@ func testRecordings(t *testing.T) {
 
 func TestRemoteReadLimitsMatching(t *testing.T) {
 	rules := someRecordings()
-	h := handlerOf(newFleet(t, 1), func(c *promql.Config) { c.Recordings = func() *recording.Set { return rules } })
+	h := handlerOf(newFleet(t, 1), withRecordings(rules))
 	w := remoteRead(t, h, "/api/v1/read", &prompb.ReadRequest{Queries: []*prompb.Query{{Matchers: []*prompb.LabelMatcher{
 		{Name: "__name__", Value: "long:labels"},
 		{Type: prompb.LabelMatcher_RE, Name: "p", Value: "(?:.*a){1000}[bc]"},
@@ -159,19 +167,42 @@ func TestBudgetCountsAllMatching(t *testing.T) {
 	}
 }
 
-func TestRecordingsAreChecked(t *testing.T) {
-	rules := someRecordings()
-	for text, want := range map[string][]string{"pod:share": nil, "needs:etcd > 1": {"etcd_up"}, "uses:tenant": {"tenant:containers"}, "secret + tenant:containers": {"secret"}} {
-		if _, got, err := rules.For("shop").Inputs(text); err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s lacks %v, %v; want %v", text, got, err, want)
-		}
-	}
-	for key, fails := range map[[2]string]bool{
-		{"pod:memory", ""}: false, {"limit", ""}: false, {"node_namespace_pod_container:container_memory_working_set_bytes", ""}: false,
-		{"a", ""}: true, {"b", ""}: true, {"pod:memory", "shop"}: true, {"container_memory_working_set_bytes", "shop"}: true,
+// The rule of a namespace takes no series from the others, however it fails.
+func TestFailingRecordings(t *testing.T) { still(t, testFailingRecordings) }
+
+func testFailingRecordings(t *testing.T) {
+	for cause, expr := range map[string]string{
+		"depend on itself": "slo:ratio",
+		"several series":   `vector(1) or label_replace(vector(2), "namespace", "other", "", "")`,
+		"of memory":        "sum_over_time(vector(1)[10d:1s])",
 	} {
-		if err := rules.Check(key[0], key[1]); (err != nil) != fails {
-			t.Errorf("%v: %v", key, err)
+		rules := recording.NewSet([]recording.Rule{
+			{Name: "slo:ratio", Expr: "vector(1)"},
+			{Name: "slo:ratio", Expr: expr, Namespace: "batch"},
+			{Name: "slo:ratio", Expr: "vector(2)", Namespace: "shop"},
+			{Name: "slo:total", Expr: "sum(slo:ratio)"},
+			{Name: "slo:joined", Expr: "vector(5) * on () slo:ratio"},
+		})
+		h := handlerOf(scopedFleet{newFleet(t, 1)}, withRecordings(rules), func(c *promql.Config) { c.Memory = budget.NewMemory(1<<30, 8<<20) })
+		for _, c := range []struct {
+			h                     http.Handler
+			query, value, warning string
+		}{
+			{h, "sum(slo:ratio)", "3", cause},
+			{h, "slo:total", "3", cause},
+			{h, "slo:joined", "5", "without the rules of untrusted namespaces"},
+			{h, `sum(slo:ratio{namespace!="batch"})`, "3", ""},
+			{within(h, "shop"), "sum(slo:ratio)", "3", ""},
+		} {
+			body := get(c.h, "/api/v1/query", "query", c.query, "partial", "deny").Body.String()
+			warns := strings.Contains(body, `"warnings"`)
+			if !strings.Contains(body, `"`+c.value+`"]`) || !strings.Contains(body, c.warning) || warns != (c.warning != "") {
+				t.Errorf("%s beside %s: %s", c.query, expr, body)
+			}
+		}
+		w := get(h, "/api/v1/query", "query", `slo:ratio{namespace="batch"}`, "partial", "deny")
+		if w.Code == http.StatusOK || !strings.Contains(w.Body.String(), cause) {
+			t.Errorf("%s in its own namespace: %d %s", expr, w.Code, w.Body)
 		}
 	}
 }

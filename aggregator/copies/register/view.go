@@ -110,9 +110,11 @@ type Count struct {
 // A View is the register at one time. It is immutable, and so is everything that it returns. The
 // zero View is empty.
 type View struct {
-	nodes     []*Node // sorted by name
-	bounds    []period.Period
-	since     int64
+	nodes  []*Node // sorted by name
+	bounds []period.Period
+	since  int64
+	// first is the earlier of since and the first data of any node.
+	first     int64
 	retention int64
 	// shortest and longest are the extremes of the retentions that agents have reported, in seconds. longest
 	// omits the nodes whose whole history has expired.
@@ -123,7 +125,7 @@ type View struct {
 // NewView returns a view of the nodes, which is known since the given time in Unix seconds. A node
 // without a Retention gets the default. The view owns the nodes.
 func NewView(since int64, nodes []*Node, unnamed ...Count) *View {
-	v := &View{nodes: nodes, since: since, unnamed: unnamed, bounds: make([]period.Period, len(nodes))}
+	v := &View{nodes: nodes, since: since, first: since, unnamed: unnamed, bounds: make([]period.Period, len(nodes))}
 	slices.SortFunc(nodes, func(a, b *Node) int { return byName(a, b.Name) })
 	for i, n := range nodes {
 		if n.Retention == 0 {
@@ -132,6 +134,9 @@ func NewView(since int64, nodes []*Node, unnamed ...Count) *View {
 		v.bounds[i], v.retention = n.Periods.Bounds(), max(v.retention, n.Retention)
 		if len(n.Unsampled) > 0 {
 			v.bounds[i] = n.Periods.Union(n.Unsampled).Bounds()
+		}
+		if !v.bounds[i].Empty() {
+			v.first = min(v.first, v.bounds[i].From)
 		}
 		if n.Unreported {
 			continue
@@ -185,6 +190,9 @@ func (v *View) Unnamed(p period.Period) []Count {
 // Since returns the time at which the register began, in Unix seconds. A node that departed before
 // that, or before the retention, may be absent.
 func (v *View) Since() int64 { return v.since }
+
+// Start returns the time before which no node has data, in Unix seconds.
+func (v *View) Start() int64 { return max(v.first, time.Now().Unix()-cmp.Or(v.longest, v.Retention())) }
 
 // KnownSince returns the time since which the view has all nodes, in Unix seconds, if that is after from. Otherwise it
 // returns 0. Running nodes may still have data of an earlier time.

@@ -33,7 +33,7 @@ func alertingAggregator(t *testing.T) string {
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := strings.TrimPrefix(r.URL.Path, "/api/v1/")
-		if groups, err := rule.Parse("", []byte(r.FormValue("rules"))); err == nil && len(groups) == 1 {
+		if groups, err := rule.Parse("", []byte(r.FormValue("rules"))); err == nil && len(groups) > 0 {
 			key = groups[0].Rules[0].Alert
 		}
 		switch r.FormValue("namespace") {
@@ -75,10 +75,17 @@ func TestRuleFileOfReplay(t *testing.T) {
 	}
 	all := found.rules
 	large := all[2]
-	got, err := rule.Parse(large.group.Origin, []byte(ruleFile(large.group, large.needs(all))))
+	groups, err := large.withRecordings(recordingsOf(all, large.namespace))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := rule.Parse(large.group.Origin, []byte(ruleFile(groups)))
 	want := large.group
-	want.Rules = []rule.Rule{large.Rule, all[0].Rule}
-	if err != nil || !reflect.DeepEqual(got, []rule.Group{want}) || large.namespace != "shop" {
-		t.Errorf("got %+v in %q, %v; want %+v in shop", got, large.namespace, err, want)
+	want.Rules = []rule.Rule{large.Rule}
+	if err != nil || len(got) != 2 || !reflect.DeepEqual(got[0], want) || large.namespace != "shop" {
+		t.Fatalf("got %+v in %q, %v; want %+v in shop, and one more group", got, large.namespace, err, want)
+	}
+	if used := got[1]; used.Rules[0].Expr != all[0].Expr || used.Interval != all[0].group.Interval {
+		t.Errorf("got %+v, want %+v", used, all[0])
 	}
 }

@@ -15,8 +15,10 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 const aboutCheck = `Check rule files, PrometheusRule manifests or directories of them, and replay
@@ -109,33 +111,46 @@ func (c *candidate) outcome(r alerts.ReplayedRule) checkedRule {
 
 // inspect adds the rules that lack a metric, or select series that they can never see.
 func (r *checkReport) inspect(ctx context.Context, all []candidate) error {
+	records := recordingsByNamespace(all)
 	for _, c := range all {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		needed := c.needs(all)
-		missing, err := missingMetrics(needed)
+		in, err := records[c.namespace].Inputs(c.Expr)
 		if err != nil {
 			return fmt.Errorf("%s: %s: %w", c.path, c.Name(), err)
 		}
-		unscrapable := withoutScrapable(needed, missing)
-		if r.scrapes {
-			missing = unscrapable
+		missing := in.Unknown
+		if !r.scrapes && len(in.Scrapable) > 0 {
+			missing = slices.Compact(slices.Sorted(slices.Values(slices.Concat(in.Unknown, in.Scrapable))))
+			r.needsScraping = true
 		}
-		r.needsScraping = r.needsScraping || len(missing) > len(unscrapable)
 		if len(missing) > 0 {
 			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Missing: missing, Error: "Rollcall does not have " + strings.Join(missing, ", ")}))
 			continue
 		}
-		report := unreachable(ctx, needed, reach.Scope{Namespace: c.namespace, Scrapes: r.scrapes})
+		report := reach.Check(ctx, c.Expr, reach.Scope{Namespace: c.namespace, Scrapes: r.scrapes, Recordings: records[c.namespace]})
 		if report.Decisive {
 			names, message := reach.Describe(report.Lacks)
 			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Missing: names, Error: message}))
-		} else if len(report.Lacks) > 0 {
-			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Warnings: []string{report.Warning()}}))
+		} else if warnings := offlineWarnings(report, in.Scrapable); len(warnings) > 0 {
+			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Warnings: warnings}))
 		}
 	}
 	return nil
+}
+
+// offlineWarnings returns those of a rule that is evaluated. scrapable lists the metrics that targets must supply.
+func offlineWarnings(report reach.Report, scrapable []string) (all []string) {
+	if len(report.Lacks) > 0 {
+		all = append(all, report.Warning())
+	}
+	for _, name := range scrapable {
+		if recording.IsRuleName(name) || targets.IsReservedPrefix(name) {
+			all = append(all, "neither Rollcall nor these files have "+name+", so a target or another rule must supply it")
+		}
+	}
+	return all
 }
 
 // replay adds the alerting rules. Each has a request of its own, and so its own timeout.
@@ -147,12 +162,19 @@ func (r *checkReport) replay(ctx context.Context, to *connection, all []candidat
 	defer stop()
 	r.End = p.until(r.now).Truncate(time.Second)
 	r.Start = r.End.Add(-p.since)
+	records := recordingsByNamespace(all)
 	for _, c := range all {
 		if c.Alert == "" {
 			continue
 		}
+		groups, err := c.withRecordings(records[c.namespace])
+		if err != nil {
+			r.Rules = append(r.Rules, c.outcome(alerts.ReplayedRule{Error: err.Error()}))
+			r.failed++
+			continue
+		}
 		result, leftOut, err := client.Prometheus[alerts.Replay](ctx, api, "rules/replay", url.Values{
-			"rules": {ruleFile(c.group, c.needs(all))}, "namespace": {c.namespace}, "start": {unix(r.Start.Unix())}, "end": {unix(r.End.Unix())},
+			"rules": {ruleFile(groups)}, "namespace": {c.namespace}, "start": {unix(r.Start.Unix())}, "end": {unix(r.End.Unix())},
 		})
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "timeout" {
 			result.Rules = []alerts.ReplayedRule{{Error: "the replay timed out; choose a shorter --since"}}

@@ -2,21 +2,16 @@ package kubectl
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/prometheus/common/model"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
-	"github.com/rollcall-metrics/rollcall/aggregator/expression"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
@@ -144,58 +139,49 @@ type candidate struct {
 	namespace string
 }
 
-// needs returns the rule, and then the recording rules among all that it may depend on. It stops
-// beyond the number that a rule can use.
-func (c *candidate) needs(all []candidate) []rule.Rule {
-	needed, taken := []rule.Rule{c.Rule}, make([]bool, len(all))
-	for next := 0; next < len(needed) && len(needed) <= 1+expression.MaxSelectors; next++ {
-		for i, other := range all {
-			if other.Record != "" && !taken[i] && strings.Contains(needed[next].Expr, other.Record) {
-				needed, taken[i] = append(needed, other.Rule), true
-			}
+// recordingsByNamespace returns [recordingsOf] the candidates for each of their namespaces.
+func recordingsByNamespace(all []candidate) map[string]*recording.Set {
+	sets := map[string]*recording.Set{}
+	for _, c := range all {
+		if sets[c.namespace] == nil {
+			sets[c.namespace] = recordingsOf(all, c.namespace)
 		}
 	}
-	return needed
+	return sets
 }
 
-// missingMetrics returns the metrics that some rules read, and that neither they nor Rollcall provide.
-func missingMetrics(rules []rule.Rule) (missing []string, err error) {
-	for _, r := range rules {
-		names, err := recording.MissingMetrics(r.Expr)
-		if err != nil {
-			return nil, err
-		}
-		missing = append(missing, names...)
-	}
-	missing = slices.DeleteFunc(missing, func(name string) bool {
-		return slices.ContainsFunc(rules, func(r rule.Rule) bool { return r.Record == name })
-	})
-	slices.Sort(missing)
-	return slices.Compact(missing), nil
-}
-
-// withoutScrapable returns those of the [missingMetrics] of some rules that no target is likely to have.
-func withoutScrapable(rules []rule.Rule, missing []string) []string {
-	var exprs []string
-	for _, r := range rules {
-		exprs = append(exprs, r.Expr)
-	}
-	missing, _ = promql.Scrapable(exprs, missing, func(string) bool { return false })
-	return missing
-}
-
-// unreachable returns what the first of some rules can never see. The others are its recording rules.
-func unreachable(ctx context.Context, rules []rule.Rule, scope reach.Scope) reach.Report {
+// recordingsOf returns the recording rules among some candidates, as the rules of a namespace.
+func recordingsOf(all []candidate, namespace string) *recording.Set {
 	var records []recording.Rule
-	for _, r := range rules[1:] {
-		records = append(records, recording.Rule{Name: r.Record, Expr: r.Expr, Labels: r.Labels, Namespace: scope.Namespace})
+	for _, c := range all {
+		if c.Record != "" {
+			schedule := recording.Schedule{Interval: c.group.Interval, Offset: c.group.Offset}
+			records = append(records, recording.Rule{Name: c.Record, Expr: c.Expr, Labels: c.Labels, Namespace: namespace, Schedule: schedule})
+		}
 	}
-	scope.Recordings = recording.NewSet(records)
-	return reach.Check(ctx, rules[0].Expr, scope)
+	return recording.NewSet(records).For(namespace)
 }
 
-// ruleFile returns a rule file in which a group has other rules.
-func ruleFile(g rule.Group, rules []rule.Rule) string {
+// withRecordings returns the rule in its group, and then a group for each recording rule that it uses.
+func (c *candidate) withRecordings(records *recording.Set) ([]rule.Group, error) {
+	in, err := records.Inputs(c.Expr)
+	if err != nil {
+		return nil, err
+	}
+	own := c.group
+	own.Rules = []rule.Rule{c.Rule}
+	groups := []rule.Group{own}
+	for i, input := range in.Exprs[1:] {
+		used := input.Rule
+		g := rule.Group{Name: fmt.Sprintf("%s/%d", own.Name, i), Interval: used.Interval, Offset: used.Offset}
+		g.Rules = []rule.Rule{{Record: used.Name, Expr: used.Expr, Labels: used.Labels}}
+		groups = append(groups, g)
+	}
+	return groups, nil
+}
+
+// ruleFile returns the text of a rule file.
+func ruleFile(groups []rule.Group) string {
 	type fileRule struct {
 		Alert         string            `json:"alert,omitempty"`
 		Record        string            `json:"record,omitempty"`
@@ -212,10 +198,14 @@ func ruleFile(g rule.Group, rules []rule.Rule) string {
 		Limit    int            `json:"limit,omitempty"`
 		Rules    []fileRule     `json:"rules"`
 	}
-	group := fileGroup{Name: g.Name, Interval: model.Duration(g.Interval), Offset: model.Duration(g.Offset), Limit: g.Limit}
-	for _, r := range rules {
-		group.Rules = append(group.Rules, fileRule{r.Alert, r.Record, r.Expr, model.Duration(r.For), model.Duration(r.KeepFiringFor), r.Labels, r.Annotations})
+	var all []fileGroup
+	for _, g := range groups {
+		group := fileGroup{Name: g.Name, Interval: model.Duration(g.Interval), Offset: model.Duration(g.Offset), Limit: g.Limit}
+		for _, r := range g.Rules {
+			group.Rules = append(group.Rules, fileRule{r.Alert, r.Record, r.Expr, model.Duration(r.For), model.Duration(r.KeepFiringFor), r.Labels, r.Annotations})
+		}
+		all = append(all, group)
 	}
-	text, _ := json.Marshal(map[string][]fileGroup{"groups": {group}}) // cannot fail for these types
+	text, _ := json.Marshal(map[string][]fileGroup{"groups": all}) // cannot fail for these types
 	return string(text)
 }

@@ -84,7 +84,7 @@ func TestCheckOfflineWithScraping(t *testing.T) {
 		t.Errorf("want the missing metric and a hint:\n%s", out)
 	}
 	out = call(t.Context(), false, "alerts", "check", "--offline", "--scrape", "rules.yaml")
-	if strings.Count(out, "Not evaluated") != 1 || !strings.Contains(out, "job:errors:rate5m") || strings.Contains(out, "add --scrape") {
-		t.Errorf("want only the rule that lacks a recording rule:\n%s", out)
+	if strings.Contains(out, "Not evaluated") || !strings.Contains(out, "job:errors:rate5m") || strings.Contains(out, "add --scrape") {
+		t.Errorf("want only a hint for the rule that lacks a recording rule:\n%s", out)
 	}
 }

@@ -3,12 +3,12 @@
 package limits
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 )
@@ -30,7 +30,7 @@ func addExpanded(ctx context.Context, resolver selector.Resolver, s *expression.
 	}
 	switch n := n.(type) {
 	case *parser.VectorSelector:
-		if err := addRecorded(ctx, resolver, s, n, depth); err != nil {
+		if err := addRecorded(resolver.Recordings, s, n); err != nil {
 			return err
 		}
 		if found := resolver.OnlyRules(ctx, n.LabelMatchers); found != nil {
@@ -62,20 +62,14 @@ func addExpanded(ctx context.Context, resolver selector.Resolver, s *expression.
 	return nil
 }
 
-// addRecorded adds the expansions of the users' rules that a selector matches to a text size.
-func addRecorded(ctx context.Context, resolver selector.Resolver, s *expression.Size, v *parser.VectorSelector, depth int) error {
-	if err := s.AddMatching(resolver.Recordings.MatchingWork(v.LabelMatchers)); err != nil {
+// addRecorded adds the selectors that the users' rules of a selector read at a time, beyond that one. The text of each
+// rule is checked when it is evaluated.
+func addRecorded(rules *recording.Set, s *expression.Size, v *parser.VectorSelector) error {
+	if err := s.AddMatching(rules.MatchingWork(v.LabelMatchers)); err != nil {
 		return err
 	}
-	for _, r := range resolver.Recordings.Matching(v.LabelMatchers) {
-		if err := cmp.Or(ctx.Err(), s.AddSelector(), s.AddLength(len(r.Expr))); err != nil {
-			return err
-		}
-		expr, err := r.Expansion(v.LabelMatchers)
-		if err != nil {
-			return err
-		}
-		if err := addExpanded(ctx, resolver.UsingRulesOf(r.Namespace), s, expr, depth+1); err != nil {
+	for range rules.Width(v.LabelMatchers) - 1 {
+		if err := s.AddSelector(); err != nil {
 			return err
 		}
 	}

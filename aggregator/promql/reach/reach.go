@@ -10,6 +10,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A Lack names series that a query needs and cannot get, with the reason and any remedy.
@@ -25,6 +26,8 @@ type Scope struct {
 	Scrapes bool
 	// Recordings holds the users' recording rules. It may be nil.
 	Recordings *recording.Set
+	// Hidden, if not nil, reports whether only other namespaces have the scraped series of a selector.
+	Hidden func(model.Matchers) bool
 }
 
 // A Report lists the selectors of an expression that are out of its reach.
@@ -36,7 +39,7 @@ type Report struct {
 }
 
 // Check returns the report for an expression and the recording rules that it uses. It ignores invalid
-// expressions and unknown metrics; see [recording.MissingMetrics]. The result is incomplete if ctx has ended.
+// expressions and unknown metrics; see [recording.Set.Inputs]. The result is incomplete if ctx has ended.
 func Check(ctx context.Context, text string, scope Scope) Report {
 	scope.Recordings = scope.Recordings.For(scope.Namespace)
 	c := &checker{scope: scope, recorded: map[*recording.Entry]outcome{}}
@@ -117,10 +120,7 @@ func (c *checker) rules(ctx context.Context, rules []*recording.Entry) outcome {
 		_, known := c.recorded[r]
 		if !known {
 			c.recorded[r] = varying // This ends a cycle.
-			outer := c.scope.Recordings
-			c.scope.Recordings = outer.For(r.Namespace)
 			c.recorded[r] = c.text(ctx, r.Expr)
-			c.scope.Recordings = outer
 		}
 		result = either(result, c.recorded[r])
 	}

@@ -55,7 +55,7 @@ func (s labelSearch) inRules(ctx context.Context, rules []*recording.Entry) bool
 }
 
 func (s labelSearch) inRule(ctx context.Context, r *recording.Entry) bool {
-	if !s.step(ctx) {
+	if !s.step(ctx) || s.recordings.IsForeign(r) {
 		return true
 	}
 	if s.visited[r] {
@@ -69,7 +69,6 @@ func (s labelSearch) inRule(ctx context.Context, r *recording.Entry) bool {
 	if err != nil {
 		return true
 	}
-	s.recordings = s.recordings.For(r.Namespace)
 	return s.inNode(ctx, expr)
 }
 

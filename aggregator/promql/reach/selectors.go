@@ -12,11 +12,13 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/selector"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 // WhyNoJob is the reason for a selector of a job or an endpoint that Rollcall lacks.
@@ -37,13 +39,11 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 	name := ms.Only(model.NameLabel)
 	known := resolve(ctx, name).Count() > 0
 	rules := c.scope.Recordings.Matching(ms)
-	scraped := c.scope.Scrapes && catalog.MayBeScraped(ms) && len(c.scope.Recordings.Matching(name)) == 0
 	switch {
-	case scraped && c.scope.Namespace != "" && !ms.Match(model.NamespaceLabel, c.scope.Namespace):
-		c.add(c.untrustedLack(v))
-		return empty
-	case scraped:
+	case slices.ContainsFunc(rules, c.scope.Recordings.IsForeign):
 		return varying
+	case len(rules) == 0 && c.scope.Scrapes && catalog.MayBeScraped(ms):
+		return c.scraped(v)
 	case len(rules) > 0 && known: // A pattern matches both kinds of metrics.
 		return varying
 	case len(rules) > 0 && c.mayMatchRecorded(ms):
@@ -60,6 +60,33 @@ func (c *checker) selector(ctx context.Context, v *parser.VectorSelector) outcom
 	}
 	return c.metrics(ctx, v)
 }
+
+// scraped returns the outcome of a selector that matches no rule, but may match scraped series.
+func (c *checker) scraped(v *parser.VectorSelector) outcome {
+	ms := model.Matchers(v.LabelMatchers)
+	namespace := c.scope.Namespace
+	ofOthers := !ms.Match(model.NamespaceLabel, namespace) || slices.Contains(targets.BuiltinJobs(), ms.Required(targets.JobLabel))
+	switch {
+	case namespace != "" && ofOthers:
+		c.add(c.untrustedLack(v))
+		return empty
+	case c.scope.Hidden != nil && c.scope.Hidden(ms):
+		c.add(Lack{describe(v, ms.Only(TargetLabels()...)...), fmt.Sprintf(whyHidden, namespace)})
+		return empty
+	case recording.IsRuleName(v.Name) && len(c.scope.Recordings.Matching(ms.Only(model.NameLabel))) > 0:
+		c.add(c.recordedLack(v))
+	}
+	return varying
+}
+
+// ExportedNamespace is the label that a series gets in place of its own label namespace, unless its monitor has honorLabels.
+const ExportedNamespace = "exported_namespace"
+
+// TargetLabels returns the labels by which a rule names the targets that it is about.
+func TargetLabels() []string { return []string{targets.JobLabel, "service", ExportedNamespace} }
+
+const whyHidden = "the rules of the namespace %[1]s see only its own series, and it has no such series; " +
+	"move the rule to one of alerts.trustedNamespaces, or select namespace=%[1]q, which a trusted exporter's series have with honorLabels"
 
 // mayMatchRecorded reports whether the matchers admit a namespace that a recorded series can have.
 func (c *checker) mayMatchRecorded(ms model.Matchers) bool {

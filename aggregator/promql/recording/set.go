@@ -1,124 +1,103 @@
-// Package recording checks users' recording rules, and finds those that a selector matches. Their results are
-// not stored, so a query expands each rule that it uses.
+// Package recording checks users' recording rules, finds those that a selector matches, and determines the times of
+// their samples. Their results are not stored, so a query evaluates each rule that it uses.
 package recording
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/expression"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 type ruleKey struct{ name, namespace string }
 
-// A Set holds the recording rules that queries expand. It is immutable. A nil *Set is empty.
+// A Set holds the recording rules that a reader may use. It is immutable. A nil *Set is empty.
 //
-// A selector matches a rule by its exact name or, if the rule has no namespace, by a pattern of names.
-// The rules of a namespace are invisible to all rules outside it.
+// A selector matches a rule by its exact name, or by a pattern if a trusted rule has that name. The rules of
+// a namespace are invisible to those of other untrusted namespaces.
 type Set struct {
-	byName  map[string][]*Entry
-	trusted []string // the sorted names of the rules without a namespace
-	// refused has the rules whose names are taken.
-	refused map[ruleKey]error
+	rules map[ruleKey][]*Entry
+	// namespaces has, by name, the sorted untrusted namespaces that record it.
+	namespaces map[string][]string
+	trusted    []string // the sorted names of the trusted rules
+	// problems has the reasons why rules are ignored or cannot be evaluated.
+	problems map[ruleID]error
+
 	// visible, if not nil, selects the namespaces whose rules are in the set.
 	visible func(namespace string) bool
+	// inRule is set if the reader is a rule, and owner is then its namespace.
+	inRule bool
+	owner  string
 }
 
-// NewSet returns the set of some rules. It omits those that have the name of one of Rollcall's
-// metrics, and those of a namespace that have the name of a rule without one.
+// NewSet returns the set of some rules. It omits those that have the name of one of Rollcall's metrics.
 func NewSet(all []Rule) *Set {
-	set := &Set{byName: map[string][]*Entry{}, refused: map[ruleKey]error{}}
-	known := catalog.MetadataWithJournal()
+	s := &Set{rules: map[ruleKey][]*Entry{}, namespaces: map[string][]string{}, problems: map[ruleID]error{}}
+	byNamespace := map[string][]Rule{}
 	for _, r := range all {
-		if _, taken := known[r.Name]; !taken && r.Namespace == "" {
-			set.trusted = append(set.trusted, r.Name)
+		switch {
+		case !isOwnMetric(r.Name):
+			byNamespace[r.Namespace] = append(byNamespace[r.Namespace], r)
+		case !IsRuleName(r.Name): // Otherwise Rollcall computes the same series.
+			s.problems[r.id()] = fmt.Errorf("the rule is ignored, because %s is a metric of Rollcall", r.Name)
 		}
 	}
-	slices.Sort(set.trusted)
-	set.trusted = slices.Compact(set.trusted)
-	selectors := map[*Entry][][]*labels.Matcher{}
-	var accepted []*Entry
-	for _, r := range all {
-		_, ours := known[r.Name]
-		_, trusted := slices.BinarySearch(set.trusted, r.Name)
-		switch key := (ruleKey{r.Name, r.Namespace}); {
-		case ours && strings.Contains(r.Name, ":"): // Rollcall computes the same series.
-		case ours:
-			set.refused[key] = fmt.Errorf("the rule is ignored, because %s is a metric of Rollcall", r.Name)
-		case trusted && r.Namespace != "":
-			set.refused[key] = fmt.Errorf("the rule is ignored, because a rule for the whole cluster records %s", r.Name)
+	var trustedReads map[*Entry][]read
+	for _, namespace := range slices.Sorted(maps.Keys(byNamespace)) { // The trusted rules come first.
+		g := newGraph(s, namespace, trustedReads)
+		entries := s.add(byNamespace[namespace])
+		g.check(entries)
+		for i, r := range byNamespace[namespace] {
+			if err := entries[i].err; err != nil {
+				s.problems[r.id()] = err
+			}
+		}
+		if namespace == "" {
+			trustedReads = g.reads
+		}
+	}
+	return s
+}
+
+// add adds the rules of one namespace, and returns their entries.
+func (s *Set) add(rules []Rule) (entries []*Entry) {
+	for _, r := range rules {
+		key := ruleKey{r.Name, r.Namespace}
+		switch {
+		case s.rules[key] != nil:
+		case r.Namespace == "":
+			s.trusted = append(s.trusted, r.Name)
 		default:
-			one := &Entry{Rule: r}
-			selectors[one], one.err = one.prepare()
-			set.byName[r.Name] = append(set.byName[r.Name], one)
-			accepted = append(accepted, one)
+			s.namespaces[r.Name] = append(s.namespaces[r.Name], r.Namespace)
 		}
+		e := &Entry{Rule: r}
+		s.rules[key] = append(s.rules[key], e)
+		entries = append(entries, e)
 	}
-	work := map[string]int64{} // by namespace
-	for _, r := range accepted {
-		own := set.For(r.Namespace).MatchingWork(selectors[r]...)
-		total := work[r.Namespace] + own
-		if total > expression.MaxMatching {
-			r.err = fmt.Errorf("recording rule %s: %w", r.Name, expression.ErrMatching)
-			delete(selectors, r)
-			continue
-		}
-		work[r.Namespace] = total
-		r.cost += own
-	}
-	for _, r := range accepted {
-		set.findCycles(r, selectors, nil)
-	}
-	return set
+	slices.Sort(s.trusted)
+	return entries
 }
 
-// findCycles sets the error of a rule that depends on a cycle, or on another rule with an error. path
-// holds the rules that lead to it. It removes the rules that it has checked from unchecked.
-func (s *Set) findCycles(r *Entry, unchecked map[*Entry][][]*labels.Matcher, path []*Entry) {
-	selectors := unchecked[r]
-	delete(unchecked, r)
-	path = append(path, r)
-	for _, ms := range selectors {
-		for _, used := range s.For(r.Namespace).Matching(ms) {
-			r.uses = append(r.uses, used)
-			if len(r.uses) > expression.MaxSelectors {
-				r.err = fmt.Errorf("recording rule %s: it uses more than %d recording rules", r.Name, expression.MaxSelectors)
-				return
-			}
-			if i := slices.Index(path, used); i >= 0 {
-				r.err = cycleError(path[i:])
-				return
-			}
-			s.findCycles(used, unchecked, path)
-			if used.err != nil {
-				r.err = used.err
-				return
-			}
-		}
-	}
-}
+// IsRuleName reports whether a metric name has a colon. By convention, only those of recording rules do.
+func IsRuleName(name string) bool { return strings.Contains(name, ":") }
 
-func cycleError(cycle []*Entry) error {
-	const listed = 8
-	var names []string
-	for _, r := range cycle[:min(len(cycle), listed)] {
-		names = append(names, r.Name)
-	}
-	if len(cycle) > listed {
-		names = append(names, "…")
-	}
-	return fmt.Errorf("a recording rule cannot depend on itself, because its results are not stored: %s → %s", strings.Join(names, " → "), cycle[0].Name)
-}
-
-// For returns the rules that a rule of a namespace may use: those of that namespace, and those
-// without one.
+// For returns the rules that a rule of a namespace may use: its own and the trusted ones. A trusted rule may use all that
+// its own reader may.
 func (s *Set) For(namespace string) *Set {
-	return s.Only(func(other string) bool { return other == namespace })
+	if s == nil {
+		return nil
+	}
+	other := *s
+	other.inRule = true
+	if s.owner == "" {
+		other.owner = namespace
+	}
+	return &other
 }
 
 // Only returns the set without the rules of the namespaces that are not visible.
@@ -131,51 +110,68 @@ func (s *Set) Only(visible func(namespace string) bool) *Set {
 	return &other
 }
 
+// Trusted returns the set without the rules of namespaces.
+func (s *Set) Trusted() *Set { return s.Only(func(string) bool { return false }) }
+
+// has reports whether the rules of an untrusted namespace are in the set.
 func (s *Set) has(namespace string) bool {
-	return namespace == "" || s.visible == nil || s.visible(namespace)
+	if s.owner != "" && namespace != s.owner {
+		return false
+	}
+	return s.visible == nil || s.visible(namespace)
 }
 
-// Check returns the reason why a rule of a namespace with that name is ignored or cannot be evaluated,
-// or nil. It is nil for the name of a metric that Rollcall computes in place of the rule.
-func (s *Set) Check(name, namespace string) error {
-	if s == nil {
+// Owns reports whether the reader is a rule of the same namespace as r.
+func (s *Set) Owns(r *Entry) bool { return s.inRule && r.Namespace == s.owner }
+
+// IsForeign reports whether r is neither trusted nor the reader's own. Nothing in it may then stop the reader.
+func (s *Set) IsForeign(r *Entry) bool { return r.Namespace != "" && r.Namespace != s.owner }
+
+// Check returns the reason why a rule is ignored or cannot be evaluated, or nil. It is nil for the name of a metric
+// that Rollcall computes in place of the rule.
+func (s *Set) Check(r Rule) error {
+	if s == nil || len(s.problems) == 0 {
 		return nil
 	}
-	for _, r := range s.byName[name] {
-		if r.Namespace == namespace && r.err != nil {
-			return r.err
-		}
-	}
-	return s.refused[ruleKey{name, namespace}]
+	return s.problems[r.id()]
 }
 
 // Names returns the sorted names of the rules.
-func (s *Set) Names() (all []string) {
+func (s *Set) Names() []string {
 	if s == nil {
 		return nil
 	}
-	for name, rules := range s.byName {
-		if slices.ContainsFunc(rules, func(r *Entry) bool { return s.has(r.Namespace) }) {
+	all := slices.Clone(s.trusted)
+	for name, namespaces := range s.namespaces {
+		if slices.ContainsFunc(namespaces, s.has) {
 			all = append(all, name)
 		}
 	}
 	slices.Sort(all)
-	return all
+	return slices.Compact(all)
 }
 
-// named returns the rules whose name a selector matches, sorted by name. A selector without a name
-// matches none, because each rule costs a query.
-func (s *Set) named(ms model.Matchers) []*Entry {
-	var found []*Entry
-	var name string
-	var matched bool
-	for _, r := range s.candidates(ms) {
-		if r.Name != name {
-			name = r.Name
-			matched = ms.Match(model.NameLabel, name)
+// Matching returns the rules whose name and own labels a selector matches, sorted by name and namespace.
+func (s *Set) Matching(ms model.Matchers) []*Entry {
+	return slices.DeleteFunc(s.named(ms), func(r *Entry) bool { return !r.admits(ms) })
+}
+
+// Width returns how many selectors are read at a time for the rules that a selector matches, apart from foreign ones.
+func (s *Set) Width(ms model.Matchers) (selectors int) {
+	for _, r := range s.Matching(ms) {
+		if r.err == nil && !s.IsForeign(r) {
+			selectors = max(selectors, r.extent.width)
 		}
-		if matched {
-			found = append(found, r)
+	}
+	return selectors
+}
+
+// named returns the rules whose name a selector matches. A selector without a name matches none, because each rule
+// costs a query.
+func (s *Set) named(ms model.Matchers) (found []*Entry) {
+	for _, rules := range ByName(s.candidates(ms)) {
+		if ms.Match(model.NameLabel, rules[0].Name) {
+			found = append(found, rules...)
 		}
 	}
 	return found
@@ -197,21 +193,21 @@ func (s *Set) candidates(ms model.Matchers) (found []*Entry) {
 		}
 	}
 	for _, name := range names {
-		for _, r := range s.byName[name] {
-			if s.has(r.Namespace) {
-				found = append(found, r)
+		found = append(found, s.rules[ruleKey{name: name}]...)
+		if isTrustedRule := s.inRule && s.owner == ""; isTrustedRule && isOfCluster(name, ms) {
+			continue
+		}
+		for _, namespace := range s.namespaces[name] {
+			if s.has(namespace) {
+				found = append(found, s.rules[ruleKey{name, namespace}]...)
 			}
 		}
 	}
 	return found
 }
 
-// Matching returns the rules whose name and own labels a selector matches, sorted by name.
-func (s *Set) Matching(ms model.Matchers) []*Entry {
-	return slices.DeleteFunc(s.named(ms), func(r *Entry) bool {
-		return slices.ContainsFunc(ms, func(m *labels.Matcher) bool {
-			value, own := r.Labels[m.Name]
-			return own && m.Name != model.NameLabel && !m.Matches(value)
-		})
-	})
+// isOfCluster reports whether a selector is about series that the targets of an untrusted namespace cannot supply. Its rules
+// must not supply them to trusted rules either.
+func isOfCluster(name string, ms model.Matchers) bool {
+	return !IsRuleName(name) && (targets.IsReservedPrefix(name) || targets.IsReservedJob(ms.Required(targets.JobLabel), true))
 }

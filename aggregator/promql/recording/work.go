@@ -9,15 +9,18 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
+// lookupWork is the work of comparing a matcher with a label of one rule.
+const lookupWork = 4
+
 // MatchingWork returns an upper bound for the work of [Set.Matching] on some selectors: the size of
-// each regular expression times the length of the text that it may be matched with.
+// each regular expression times the length of the text that it may be matched with, and the lookups.
 func (s *Set) MatchingWork(selectors ...[]*labels.Matcher) (work int64) {
 	for _, ms := range selectors {
 		candidates := s.candidates(ms)
+		work += int64(len(candidates) * len(ms) * lookupWork)
 		for _, m := range ms {
 			if len(candidates) == 0 || isLookup(m) {
 				continue
@@ -35,7 +38,7 @@ func (s *Set) MatchingWork(selectors ...[]*labels.Matcher) (work int64) {
 
 // namesLength returns the total length of the names of Rollcall's metrics.
 var namesLength = sync.OnceValue(func() (bytes int64) {
-	for name := range catalog.MetadataWithJournal() {
+	for _, name := range ownMetrics() {
 		bytes += int64(len(name))
 	}
 	return bytes

@@ -5,12 +5,10 @@ import (
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
-	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -71,12 +69,6 @@ func (r Resolver) suppliedMetrics(ms model.Matchers) (names []string) {
 	return names
 }
 
-// UsingRulesOf returns the resolver for the expression of a recording rule of a namespace.
-func (r Resolver) UsingRulesOf(namespace string) Resolver {
-	r.Recordings = r.Recordings.For(namespace)
-	return r
-}
-
 // Resolve returns the selector with the given matchers, in the resolver's view. The result is
 // incomplete if ctx has ended.
 func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
@@ -98,27 +90,10 @@ func (r Resolver) Resolve(ctx context.Context, ms model.Matchers) Selector {
 		m.Collected = append(catalog.MatchingCollected(ctx, ms), m.Approximated...)
 		slices.Sort(m.Collected)
 		m.Collected = slices.Compact(m.Collected)
-		m.Scraped = r.Scrapes && catalog.MayBeScraped(ms) && !m.namesRule()
+		m.Scraped = r.Scrapes && catalog.MayBeScraped(ms) && !m.namesRule(r.Recordings)
 		m.Shared = m.Scraped && m.collectsOnlyShared() && !catalog.NamesKubelets(ms)
 	}
 	return m
-}
-
-// StoredInput is like [syntax.RequiredInput], but follows users' rules to a selector of other metrics.
-func (r Resolver) StoredInput(expr parser.Expr) *parser.VectorSelector {
-	input, _ := syntax.RequiredInput(expr)
-	if input == nil {
-		return nil
-	}
-	rules := r.Recordings.Matching(input.LabelMatchers)
-	if len(rules) == 0 {
-		return input
-	}
-	inner, err := rules[0].Expansion(input.LabelMatchers)
-	if len(rules) > 1 || err != nil {
-		return nil
-	}
-	return r.UsingRulesOf(rules[0].Namespace).StoredInput(inner)
 }
 
 // Available returns the selector without the metrics of kinds that are not watched, if it also matches

@@ -3,7 +3,6 @@ package selector
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -67,11 +66,11 @@ func (m *Selector) collectsOnlyShared() bool {
 	return len(m.Collected) > 0 && !slices.ContainsFunc(m.Collected, isOwn)
 }
 
-// namesRule reports whether the selector names a recording rule of the whole cluster. By convention, only those have a
-// colon in their names, so such a selector skips the scraped series. A tenant's rule hides none.
-func (m *Selector) namesRule() bool {
-	isTrusted := func(r *recording.Entry) bool { return r.Namespace == "" }
-	return strings.Contains(m.Matchers.Required(model.NameLabel), ":") && slices.ContainsFunc(m.Recorded, isTrusted)
+// namesRule reports whether the selector names a recording rule in the conventional way, and so skips the scraped series.
+// The rule of a namespace hides them only from that namespace's rules.
+func (m *Selector) namesRule(in *recording.Set) bool {
+	hides := func(r *recording.Entry) bool { return !in.IsForeign(r) }
+	return recording.IsRuleName(m.Matchers.Required(model.NameLabel)) && slices.ContainsFunc(m.Recorded, hides)
 }
 
 // Count returns the number of selections, families and rules that match. All scraped metrics count as one.

@@ -16,16 +16,16 @@ type Steps struct{ Start, End, Every int64 }
 
 // AddComputed adds a series with the values of a query to the set.
 func (s *Set) AddComputed(l labels.Labels, values []promql.FPoint, at Steps) error {
-	points := recordedPoints(values, at)
+	points := RecordedPoints(values, at)
 	if err := s.Reserve(int64(cap(points)) * PointBytes); err != nil {
 		return err
 	}
 	return s.Add(Sampled(l, points))
 }
 
-// recordedPoints returns the points that Prometheus would record for a series of a rule's result:
+// RecordedPoints returns the points that Prometheus would record for a series of a rule's result:
 // its values, and a stale marker at each step where it ends.
-func recordedPoints(values []promql.FPoint, at Steps) []aggregate.Point {
+func RecordedPoints(values []promql.FPoint, at Steps) []aggregate.Point {
 	points := make([]aggregate.Point, 0, len(values)+1)
 	for i, p := range values {
 		points = append(points, aggregate.Point{T: p.T, V: p.F})

@@ -1,0 +1,107 @@
+package alert
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	prommodel "github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// hints describes why a rule that is evaluated may not work as its author expects. It is empty if there is no such reason.
+func (n *needs) hints(c Catalogue, namespace string) string {
+	var unreachable string
+	if n.unreachable != nil {
+		unreachable = n.unreachable.Warning()
+	}
+	return joinNonEmpty("; ", unreachable, n.unreportedHint(c.Scraped(), namespace), n.retentionHint(c))
+}
+
+// caveat returns the note for the alerts of a rule if the retention may have caused them, or else "".
+func (n *needs) caveat(c Catalogue) string {
+	hint := n.retentionHint(c)
+	if hint == "" || !n.needsWholeWindow {
+		return ""
+	}
+	return "The alert may be false, because " + hint + "."
+}
+
+// retentionHint reports a rule that reads beyond the retention.
+func (n *needs) retentionHint(c Catalogue) string {
+	retention := c.Retention()
+	tolerance := retention / 100 // for a day of rates over five minutes, with a day of retention
+	if retention == 0 || n.back <= retention+tolerance {
+		return ""
+	}
+	const text = "the rule reads %v into the past, but the retention is %v; raise the chart's value retention, or the agents' --retention"
+	return fmt.Sprintf(text, prommodel.Duration(n.back), prommodel.Duration(retention))
+}
+
+// unreportedHint lists the metrics and jobs that no target has had recently. The history may still have them. catalog may be nil.
+func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string {
+	if catalog == nil {
+		return ""
+	}
+	var unreported []string
+	for _, name := range n.scrapable {
+		isPattern := strings.HasPrefix(name, model.NameLabel)
+		if !isPattern && !targets.IsScrapeMetric(name) && !catalog.Has(namespace, name) {
+			unreported = append(unreported, name)
+		}
+	}
+	for _, job := range n.jobs {
+		if !catalog.HasJob(job) {
+			unreported = append(unreported, "the job "+job)
+		}
+	}
+	if len(unreported) == 0 {
+		return ""
+	}
+	hint := "no target has reported " + obs.Some(unreported, len(unreported))
+	if namespace != "" {
+		hint += " to this namespace; a rule that reads the targets of another must be in one of alerts.trustedNamespaces"
+	}
+	return hint
+}
+
+// builtinJobsOf returns the parts of the control plane that some selectors require.
+func builtinJobsOf(selectors []model.Matchers) []string {
+	return slices.DeleteFunc(targets.BuiltinJobs(), func(job string) bool {
+		return !slices.ContainsFunc(selectors, func(ms model.Matchers) bool { return ms.Required(targets.JobLabel) == job })
+	})
+}
+
+// isUpperThreshold reports whether an expression is like increase(a[7d]) > 5, which fewer samples cannot make true.
+func isUpperThreshold(expr parser.Expr) bool {
+	x, ok := syntax.Unwrap(expr).(*parser.BinaryExpr)
+	if !ok || x.Op != parser.GTR && x.Op != parser.GTE {
+		return false
+	}
+	_, isNumber := syntax.Unwrap(x.RHS).(*parser.NumberLiteral)
+	return isNumber && growsWithSamples(x.LHS)
+}
+
+// growsWithSamples reports whether more samples can only raise the value of an expression.
+func growsWithSamples(expr parser.Expr) bool {
+	switch x := syntax.Unwrap(expr).(type) {
+	case *parser.VectorSelector, *parser.MatrixSelector:
+		return true
+	case *parser.AggregateExpr:
+		return slices.Contains([]parser.ItemType{parser.SUM, parser.MAX, parser.COUNT}, x.Op) && growsWithSamples(x.Expr)
+	case *parser.Call:
+		growing := []string{"changes", "count_over_time", "increase", "max_over_time", "rate", "resets"}
+		return slices.Contains(growing, x.Func.Name) && growsWithSamples(x.Args[0])
+	}
+	return false
+}
+
+func joinNonEmpty(separator string, texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), separator)
+}

@@ -1,0 +1,202 @@
+package promql
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+)
+
+const (
+	// maxConcurrentRules is how many rules of a selector are evaluated at a time.
+	maxConcurrentRules = 4
+	// manyRules is the number of rules from which a selector gets the timeout of a long query.
+	manyRules = 16
+	// Beside other series, the rules of an untrusted namespace may use 1/namespaceMemoryPart of a query's memory. They leave
+	// 1/spareTimePart of its time.
+	namespaceMemoryPart, spareTimePart = 4, 5
+)
+
+var errRuleTime = errors.New("the query's time ran out before the rule was evaluated")
+
+// A recordedRead evaluates the users' rules that one selector matches. A rule that fails does not take the series of
+// other namespaces with it.
+type recordedRead struct {
+	*querier
+	matchers model.Matchers
+	timing   func(*recording.Entry) timing
+	// besideOthers is set if the selector also has series that no rule records.
+	besideOthers bool
+
+	mu sync.Mutex
+	// set accounts for the result, and gets the warnings.
+	set *seriesset.Set
+}
+
+// run returns the matching series of some rules, which are sorted by namespace.
+func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (recordedSeries, error) {
+	if len(rules) >= manyRules {
+		if err := r.session.requestTime(); err != nil {
+			return nil, err
+		}
+	}
+	runs := make([]ruleRun, len(rules))
+	for i, rule := range rules {
+		runs[i] = ruleRun{rule: rule, matchers: r.matchers, timing: r.timing(rule)}
+	}
+	if err := r.runUnits(ctx, unitsOf(runs)); err != nil {
+		return nil, err
+	}
+	all := recordedSeries{}
+	var failed []*ruleRun
+	for i := range runs {
+		all.merge(runs[i].series)
+		if runs[i].err != nil {
+			failed = append(failed, &runs[i])
+		}
+	}
+	nothingLeft := len(failed) == len(runs) && !r.besideOthers
+	for _, run := range failed {
+		if r.requires(run.rule, nothingLeft) {
+			return nil, run.err
+		}
+	}
+	for _, run := range failed {
+		r.session.failures.add(run.rule.Namespace, run.err)
+	}
+	return all, nil
+}
+
+// requires reports whether the selector fails with a rule. nothingLeft is set if it has no other series or rules.
+func (r *recordedRead) requires(rule *recording.Entry, nothingLeft bool) bool {
+	isMeant := rule.Namespace == "" || rule.Namespace == r.matchers.Required(model.NamespaceLabel)
+	switch {
+	case r.resolver.Recordings.Owns(rule):
+		return true
+	case r.isStrict():
+		return isMeant || nothingLeft // An autoscaler may take an empty result for 0.
+	}
+	return nothingLeft && (isMeant || recording.IsRuleName(rule.Name))
+}
+
+func (r *recordedRead) isStrict() bool { return r.session.opts.MinShare > 0 }
+
+// unitsOf splits runs into those of each untrusted namespace, and single trusted ones. The rules of a unit are evaluated
+// in turn, so one namespace cannot keep the others waiting.
+func unitsOf(runs []ruleRun) (units [][]ruleRun) {
+	for len(runs) > 0 {
+		namespace := runs[0].rule.Namespace
+		n := 1
+		for namespace != "" && n < len(runs) && runs[n].rule.Namespace == namespace {
+			n++
+		}
+		units = append(units, runs[:n])
+		runs = runs[n:]
+	}
+	return units
+}
+
+// runUnits sets the outcome of each run. It fails if the whole query must.
+func (r *recordedRead) runUnits(ctx context.Context, units [][]ruleRun) error {
+	workers := 1
+	if len(units) > 1 && !r.session.inConcurrentRule {
+		workers = maxConcurrentRules
+		r.querier = r.using(r.resolver)
+		r.session.inConcurrentRule = true
+	}
+	limits := r.limits(ctx, len(units) > 1 || r.besideOthers)
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	var started atomic.Int64
+	work := func() error {
+		for {
+			i := int(started.Add(1)) - 1
+			if i >= len(units) {
+				return nil
+			}
+			if err := r.runUnit(ctx, units[i], limits); err != nil {
+				return err
+			}
+		}
+	}
+	running := fleet.NewGroup(ctx, workers)
+	for range workers {
+		running.Go(func() {
+			if err := obs.Guard(r.log, work); err != nil {
+				abort(err)
+			}
+		})
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+// unitLimits are those of the rules of one unit.
+type unitLimits struct {
+	bytes int64
+	// deadline is zero if only that of the query applies.
+	deadline time.Time
+}
+
+// limits returns those of a unit. shared is set if it must leave room for others.
+func (r *recordedRead) limits(ctx context.Context, shared bool) unitLimits {
+	_, perQuery := r.cfg.Memory.Limits()
+	if !shared {
+		return unitLimits{bytes: perQuery}
+	}
+	limits := unitLimits{bytes: perQuery / namespaceMemoryPart}
+	if deadline, ok := ctx.Deadline(); ok && !r.isStrict() { // A slow cluster is no reason for a partial result.
+		limits.deadline = deadline.Add(-time.Until(deadline) / spareTimePart)
+	}
+	return limits
+}
+
+// runUnit is like runUnits for one unit, given the limits of an untrusted namespace.
+func (r *recordedRead) runUnit(ctx context.Context, unit []ruleRun, limits unitLimits) error {
+	if !r.resolver.Recordings.IsForeign(unit[0].rule) {
+		limits = r.limits(ctx, false)
+	}
+	limited := ctx
+	if !limits.deadline.IsZero() {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithDeadlineCause(ctx, limits.deadline, errRuleTime)
+		defer cancel()
+	}
+	for i := range unit {
+		run := &unit[i]
+		run.evaluate(limited, r.querier, limits.bytes)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if endsQuery(run.err) {
+			return run.err
+		}
+		limits.bytes -= run.bytes
+		if err := r.keep(run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keep accounts for the result of a run.
+func (r *recordedRead) keep(run *ruleRun) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.set.Annotations.Merge(run.warnings)
+	return r.set.Reserve(run.bytes)
+}
+
+// endsQuery reports whether the error of a rule is due to the cluster or to the query, and not to the rule.
+func endsQuery(err error) bool {
+	known, ok := errors.AsType[*query.Error](err)
+	return ok && known.Code != query.Invalid || errors.Is(err, errNeedsTime)
+}

@@ -1,0 +1,58 @@
+package promql
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+)
+
+// ruleFailures holds the errors of the recording rules without which a session has gone on. It is safe for concurrent use.
+type ruleFailures struct {
+	mu sync.Mutex
+	// first has one error for each namespace. That of trusted rules is empty.
+	first map[string]error
+}
+
+func newRuleFailures() *ruleFailures { return &ruleFailures{first: map[string]error{}} }
+
+func (f *ruleFailures) add(namespace string, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.first[namespace] == nil {
+		f.first[namespace] = err
+	}
+}
+
+// namespaces returns those of the failed rules, in order.
+func (f *ruleFailures) namespaces() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Sorted(maps.Keys(f.first))
+}
+
+// sentences describes the failures of trusted rules and those of all others, each with an example.
+func (f *ruleFailures) sentences() (all []string) {
+	namespaces := f.namespaces()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	// An error may quote the labels of series, so it is cut and escaped.
+	if len(namespaces) > 0 && namespaces[0] == "" {
+		all = append(all, fmt.Sprintf("recorded series may be missing, because a trusted rule fails: %.400q", f.first[""]))
+		namespaces = namespaces[1:]
+	}
+	if len(namespaces) > 0 {
+		const text = "recorded series of %s may be missing (%s), because a rule fails: %.400q"
+		all = append(all, fmt.Sprintf(text, obs.Count(len(namespaces), "namespace"), obs.Some(namespaces, len(namespaces)), f.first[namespaces[0]]))
+	}
+	return all
+}
+
+// warn adds a warning for each sentence.
+func (f *ruleFailures) warn(warnings *annotations.Annotations) {
+	warnOfMissing(warnings, f.sentences())
+}

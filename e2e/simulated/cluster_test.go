@@ -50,6 +50,9 @@ func (c cluster) Connect(env app.Env) (app.Connection, error) {
 	if f.scraping != nil {
 		found, podsConfig.Targets, discover = f.scraping.discover(env)
 	}
+	if env.Config.Alerts.Rules.Objects {
+		env.Rules.ReplaceObjects(f.ruleObjects)
+	}
 	running := pods.New(podsConfig, watches, env.Log, env.Registry)
 	watchNodes := func(ctx context.Context) {
 		nodes := watcher.New("nodes", func() string { return "" }, env.Log, watches)

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/rollcall-metrics/rollcall/agent/holder"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/placement"
 	expectednodes "github.com/rollcall-metrics/rollcall/aggregator/fleet/expected"
@@ -58,6 +59,8 @@ type fleet struct {
 	retention, stopTimeout time.Duration
 	// scraping is nil unless agents and aggregators scrape.
 	scraping *scraping
+	// ruleObjects are the PrometheusRules that aggregators find when they start.
+	ruleObjects []rule.Object
 	// bandwidth, if not 0, limits each transfer between agents, in bytes per second.
 	bandwidth atomic.Int64
 	// alertStates and notifications are the ConfigMaps with the states of alerts and of direct messages.

@@ -50,7 +50,9 @@ func (r *Recorder) Evicted(node string, from int64) bool {
 // charge adds to the size of a log's history.
 func (r *Recorder) charge(l *log, bytes int) {
 	l.bytes += bytes
-	r.bytes += bytes
+	if !l.ownBudget {
+		r.bytes += bytes
+	}
 	if l.node != "" && l.bytes > nodeBudget {
 		r.oversized = l
 	}
@@ -60,6 +62,7 @@ func (r *Recorder) charge(l *log, bytes int) {
 // equal claim, and so have all nodes together. What one does not use goes to the others. It frees a
 // tenth more than necessary, so that it rarely has work.
 func (r *Recorder) enforceBudget() {
+	r.enforceAlertBudget()
 	if l := r.oversized; l != nil {
 		r.oversized = nil
 		r.shrink(l, nodeBudget/10*9)
@@ -70,14 +73,19 @@ func (r *Recorder) enforceBudget() {
 	var kinds, nodes []int
 	ofNodes := r.bytes
 	for _, w := range r.kinds {
-		kinds, ofNodes = append(kinds, w.log.bytes), ofNodes-w.log.bytes
+		if !w.log.ownBudget {
+			kinds = append(kinds, w.log.bytes)
+			ofNodes -= w.log.bytes
+		}
 	}
 	for _, l := range r.nodes {
 		nodes = append(nodes, l.bytes)
 	}
 	share := fairShare(append(kinds, ofNodes), r.budget/10*9)
 	for _, w := range r.kinds {
-		r.shrink(w.log, share)
+		if !w.log.ownBudget {
+			r.shrink(w.log, share)
+		}
 	}
 	share = fairShare(nodes, share)
 	for _, l := range r.nodes {

@@ -47,7 +47,11 @@ func (r *Recorder) sweep(now, age int64) {
 	for _, w := range r.kinds {
 		w.log.restored = w.log.restored.Within(kept)
 		w.evictedEarlier = w.evictedEarlier.Within(kept)
-		if r.trim(w.log, now-age) {
+		before := r.expired
+		if r.cfg.Off && w.kind == state.KindAlert { // ALERTS does not depend on --record-states.
+			before = now - int64(DefaultRetention.Seconds())
+		}
+		if r.trim(w.log, before) {
 			w.log.tight = false
 		}
 	}

@@ -35,7 +35,7 @@ func (s *summary) kinds() []state.Kind {
 
 // listOf returns the map in which a kind belongs.
 func (s *summary) listOf(kind state.Kind) map[state.Kind]watchSummary {
-	if kind == state.KindUnscraped {
+	if kind == state.KindUnscraped || kind == state.KindAlert {
 		return s.Optional
 	}
 	return s.Watches

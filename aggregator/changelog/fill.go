@@ -15,6 +15,9 @@ func (r *Recorder) Fill(retention time.Duration) (now, expected float64) {
 		return 0, 0
 	}
 	for _, w := range r.kinds {
+		if w.log.ownBudget {
+			continue
+		}
 		share := float64(w.log.bytes) / float64(r.budget)
 		watched := w.log.watched(w.watched, period.Period{To: time.Now().Unix()}).Seconds()
 		now += share

@@ -23,6 +23,8 @@ type log struct {
 	bytes    int
 	oldest   int64
 	delivery delivery
+	// ownBudget is set for the log of alerts, whose bytes do not count towards those of the recorder.
+	ownBudget bool
 	// restored is the time that earlier aggregators have watched, and that the log has from the cluster log.
 	restored  period.Set
 	restoring bool // objects are being added for a further period

@@ -45,7 +45,7 @@ type Recorder struct {
 	nodes  map[string]*log
 	names  []string // the keys of nodes, sorted
 	quotas quotas
-	bytes  int // of all logs
+	bytes  int // of all logs but that of alerts
 	budget int // limits bytes
 	// oversized is the log of a node that has just exceeded nodeBudget, or nil.
 	oversized *log
@@ -180,7 +180,7 @@ func (r *Recorder) nodeLog(node string) *log {
 func (r *Recorder) watchOf(kind state.Kind) *watch {
 	w := r.kinds[kind]
 	if w == nil {
-		w = &watch{kind: kind, log: new(log), objects: map[name]*entry{}}
+		w = &watch{kind: kind, log: &log{ownBudget: kind == state.KindAlert}, objects: map[name]*entry{}}
 		r.kinds[kind] = w
 	}
 	return w

@@ -39,6 +39,9 @@ func objectSize(o *state.Object) int {
 			size += 48 + len(s.Metric) + labelsSize(s.Labels)
 		}
 	}
+	if a := o.Alert; a != nil {
+		size += 80 + 16*(len(a.Firing)+len(a.Silenced))
+	}
 	if u := o.Unscraped; u != nil {
 		size += 96 + len(u.Node) + len(u.Why)
 	}

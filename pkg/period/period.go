@@ -100,3 +100,17 @@ func (s Set) Seconds() (total int64) {
 	}
 	return total
 }
+
+// Bridge returns s with the breaks between its periods that last at most some seconds.
+func (s Set) Bridge(seconds int64) Set {
+	var joined Set
+	for _, p := range s {
+		last := len(joined) - 1
+		if last >= 0 && p.From-joined[last].To <= seconds {
+			joined[last].To = p.To
+		} else {
+			joined = append(joined, p)
+		}
+	}
+	return joined
+}

@@ -77,6 +77,8 @@ type Object struct {
 	Resource *Resource `json:"resource,omitempty"`
 	// Unscraped is set for [KindUnscraped].
 	Unscraped *Unscraped `json:"unscraped,omitempty"`
+	// Alert is set for [KindAlert].
+	Alert *Alert `json:"alert,omitempty"`
 }
 
 // An Owner is a controller in the namespace of its object.

@@ -217,12 +217,7 @@ func (h *History) Read(p period.Period) Records {
 
 // withoutBreaks joins the periods with a short break between them, and leaves a current one open.
 func withoutBreaks(watched period.Set) period.Set {
-	all := watched
-	for i, p := range watched {
-		if i+1 < len(watched) && watched[i+1].From-p.To <= shortBreak {
-			all = all.Union(period.Set{{From: p.To, To: watched[i+1].From}})
-		}
-	}
+	all := watched.Bridge(shortBreak)
 	if end := all.Bounds().To; end >= time.Now().Unix() {
 		all = all.Union(period.Set{{From: end, To: forever}})
 	}

@@ -5,7 +5,8 @@
 //
 //	manager.go   the schedule, and the set of rules
 //	evaluate.go  one evaluation of the rules that are due
-//	series.go    ALERTS and the recording rules, for PromQL
+//	series.go    the failing rules and the recording rules, for PromQL
+//	record.go    the alerts for the history, and incomplete.go whether some may be missing
 //	needs.go     the metrics that a rule needs, and analyze.go the limits on finding them
 //	tracker.go   the state machine of one rule
 //	hold.go      which alerts keep their state because data is missing
@@ -13,5 +14,5 @@
 //	sync.go      the exchange of states through a store, and format.go their encoding
 //	status.go    the view for callers, and page.go the debug page and the metrics
 //
-// Package rule loads the rules, and package notify delivers the alerts.
+// Package rule loads the rules, package notify delivers the alerts, and package history keeps their past.
 package alert

@@ -53,6 +53,8 @@ type Env struct {
 	// Store holds the states for all aggregators. Without it, alerts wait anew after a restart.
 	Store     shared.Store
 	Notifiers []Notifier
+	// Recorder keeps the history of alerts. It may be nil.
+	Recorder Recorder
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
 	// Delay is how long after its time an evaluation runs. All samples up to that time must have
@@ -69,6 +71,8 @@ type Manager struct {
 	metrics  metrics
 	view     atomic.Pointer[view]
 	restored atomic.Bool
+	// incomplete is the result of [Manager.Incomplete].
+	incomplete atomic.Bool
 
 	// Only Run uses the other fields.
 	loaded     []rule.Group
@@ -83,6 +87,8 @@ type Manager struct {
 	store   storeState
 	// sent holds the alerts of the last notification.
 	sent []Alert
+	// storedResolved holds the resolved alerts of the store, for the history. Only another aggregator may have seen them.
+	storedResolved []Alert
 }
 
 type group struct {
@@ -126,6 +132,8 @@ func (m *Manager) Run(ctx context.Context) {
 	m.reload(m.started)
 	m.load(ctx)
 	m.publish()
+	m.incomplete.Store(m.env.Store != nil && !m.store.restored)
+	m.record(m.started.Add(-m.env.Delay))
 	m.restored.Store(true)
 	m.backfill(ctx)
 	m.publish()
@@ -134,6 +142,9 @@ func (m *Manager) Run(ctx context.Context) {
 	for sleep.For(ctx, m.untilNext()) {
 		now := time.Now().Add(-m.env.Delay)
 		changed := m.reload(now)
+		if m.retryRestore(ctx) {
+			changed = true
+		}
 		due := m.due(now)
 		if len(due) == 0 && !changed && (len(m.rules) == 0 || time.Since(m.view.Load().at) < min(m.cfg.Interval, exchangeEvery)+pollEvery) {
 			continue
@@ -156,6 +167,8 @@ func (m *Manager) Run(ctx context.Context) {
 			m.publish()
 			m.notify()
 		}
+		m.checkComplete()
+		m.record(now)
 	}
 }
 
@@ -178,6 +191,7 @@ func (m *Manager) backfill(ctx context.Context) {
 	for left := backfillSteps; left >= 0; left-- {
 		m.evaluate(ctx, m.due(now.Add(-m.cfg.Backfill*time.Duration(left)/backfillSteps)))
 	}
+	m.record(now)
 }
 
 // align returns the last multiple of interval since the Unix epoch that is not after t.

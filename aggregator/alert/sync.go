@@ -80,6 +80,7 @@ func (m *Manager) load(ctx context.Context) bool {
 	} else if err != nil {
 		m.log.Warn("the stored states of alerts are damaged, and will be replaced", "err", err)
 	}
+	m.storedResolved = resolvedIn(d.Rules)
 	s.evaluated = 0
 	for key, stored := range d.Rules {
 		s.evaluated = max(s.evaluated, stored.Evaluated)

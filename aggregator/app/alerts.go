@@ -5,13 +5,16 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 // alertDelaySlots is how long after its time an evaluation runs. A measurement is read up to one slot
@@ -33,23 +36,27 @@ type alerting struct {
 	manager  *alert.Manager
 	notifier *notify.Notifier
 	silences *silence.Index
+	past     history.Reader
 	restored func() bool
 	pages    []obs.Page
 	work     []func(context.Context)
 }
 
-// source returns the rules and alerts of a port. history must enforce the policy.
-func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Policy, history alert.History, replays *alerts.ReplayLimit) *alerts.Source {
-	s := &alerts.Source{Policy: policy, Config: cfg, Manager: c.manager, Index: c.silences, History: history, Replays: replays}
+// source returns the rules and alerts of a port. evaluator must enforce the policy.
+func (c alerting) source(cfg alert.Config, rules *rule.Loader, policy query.Policy, evaluator alert.History, replays *alerts.ReplayLimit) *alerts.Source {
+	s := &alerts.Source{Policy: policy, Config: cfg, Manager: c.manager, Index: c.silences, History: evaluator, Replays: replays}
 	if rules != nil {
 		s.LoadErrors, s.AlertmanagerURLs = rules.Errors, c.notifier.Alertmanagers()
 		s.Restored = c.restored
+		s.Incomplete = c.manager.Incomplete
+		s.Past = c.past
 	}
 	return s
 }
 
 func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silence.Index, evaluator *promql.Evaluator, kube Connection, ready func() error) (alerting, error) {
 	if rules == nil {
+		a.fleet.Recorder.SetStatus(state.KindAlert, changelog.Status{Unwatched: "alerts are off"})
 		return alerting{}, nil
 	}
 	notifier, err := notify.New(cfg.Alerts, kube.Notifications, silences, a.log, a.registry)
@@ -58,7 +65,7 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 	}
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Ready: ready, Delay: alertDelaySlots * cfg.Resolution,
+		Recorder: history.NewWriter(a.fleet.Recorder, silences), Ready: ready, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	a.restored = manager.Restored
@@ -66,6 +73,7 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 		manager:  manager,
 		notifier: notifier,
 		silences: silences,
+		past:     history.Reader{Log: a.fleet.Recorder},
 		restored: func() bool { return a.restored() },
 		pages:    []obs.Page{manager.Page(), notifier.Page()},
 		work:     []func(context.Context){reload, manager.Run, notifier.Run},

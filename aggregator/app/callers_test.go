@@ -374,7 +374,7 @@ func allRequests(begin int64) []string {
 			prefix+"/api/v1/metadata", prefix+"/api/v1/rules", prefix+"/api/v1/alerts", prefix+"/api/v1/silences", prefix+"/api/v1/query_exemplars", prefix+"/api/v1/format_query?query=up",
 			prefix+"/api/v1/status/buildinfo", prefix+"/-/healthy")
 		for _, path := range []string{
-			"parse_query?query=up", "targets", "scrape_pools", "alertmanagers", "features", "status/config", "status/flags", "status/runtimeinfo", "status/tsdb?limit=1000",
+			"parse_query?query=up", "targets", "scrape_pools", "alertmanagers", "alerts/history?" + span, "features", "status/config", "status/flags", "status/runtimeinfo", "status/tsdb?limit=1000",
 			"labels?" + span, "label/__name__/values?" + span, "query?stats=all&time=" + at + "&query=sum(container_memory_working_set_bytes)",
 		} {
 			all = append(all, prefix+"/api/v1/"+path)

@@ -108,7 +108,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.Int64Var(&c.Agents.NodeBudget, "node-budget", agents.DefaultNodeBudget, "maximum size of one node's response, in bytes; for a query of more than 26 hours of history, per day; eight times as much for scraped series")
 	fs.Int64Var(&c.Fanout.QueryBudget, "query-budget", fanout.DefaultQueryBudget, "maximum total size of the responses to one query, and maximum memory of one PromQL query, in bytes")
 	fs.Int64Var(&c.Fanout.ProcessBudget, "process-budget", 0, "maximum total size of the responses to all concurrent queries, in bytes; 0 means 512 MiB or a quarter of the memory limit (GOMEMLIMIT, or the container's), whichever is less")
-	fs.IntVar(&c.StateBudget, "state-budget", 0, "maximum memory for the history of workloads and other objects without a node, in bytes; 0 means 64 MiB for each day of the agents' retention, up to 512 MiB or a fifth of GOMEMLIMIT, and at least 64 MiB")
+	fs.IntVar(&c.StateBudget, "state-budget", 0, "maximum memory for the history of workloads and other objects without a node, in bytes; the history of alerts takes up to an eighth more; 0 means 64 MiB for each day of the agents' retention, up to 512 MiB or a fifth of GOMEMLIMIT, and at least 64 MiB")
 	fs.Bool("net-http", false, "has no effect; accepted for compatibility")
 	if c.Cluster != nil {
 		c.Cluster.AddFlags(fs)

@@ -15,7 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
-// wireJournal supplies ALERTS and Rollcall's own health to PromQL. sink may be nil.
+// wireJournal supplies Rollcall's own health to PromQL. sink may be nil.
 func (a *Aggregator) wireJournal(j *journal.Journal, interval time.Duration, alerts alerting, rules *rule.Loader, sink *sqlsink.Sink, limits *forecast.Forecast) {
 	j.Begun = alerts.restored
 	j.Add(alerts.manager.Supply)

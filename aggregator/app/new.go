@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
@@ -144,7 +145,8 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	cfg.PromQL.Retention = a.fleet.Retention
 	cfg.PromQL.HistoryStart = a.fleet.HistoryStart
 	if rules != nil {
-		cfg.PromQL.Recordings, cfg.PromQL.Journal = alert.Recordings(cfg.Alerts, rules), journal.New()
+		cfg.PromQL.Recordings = alert.Recordings(cfg.Alerts, rules)
+		cfg.PromQL.Journal = journal.New(history.Reader{Log: recorder})
 	}
 	evaluator := promql.New(cfg.PromQL, all, log)
 	a.evaluator = evaluator

@@ -18,7 +18,7 @@ import (
 )
 
 // eachSupplied calls each with the selector's series in the journal. A selector of these metrics alone
-// gets a warning for the time before the journal. Any selector gets one for the time in which a matching
+// gets a warning for the time that was not recorded. Any selector gets one for the time in which a matching
 // series is [journal.Undecided].
 func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p period.Period, set *seriesset.Set, each spanFunc) error {
 	if len(m.Supplied) == 0 {
@@ -31,9 +31,13 @@ func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p perio
 	if err != nil {
 		return err
 	}
-	found, since := q.cfg.Journal.Spans(p, func(l labels.Labels) bool {
-		return ctx.Err() == nil && slices.Contains(m.Supplied, l.Get(model.NameLabel)) && visible(l.Get("namespace")) &&
-			m.Matchers.MatchSeries(l)
+	found, absent := q.cfg.Journal.Read(journal.Selection{
+		Period:  p,
+		Metrics: m.Supplied,
+		Namespace: func(name string) bool {
+			return ctx.Err() == nil && visible(name) && m.Matchers.Match("namespace", name)
+		},
+		Matches: m.Matchers.MatchSeries,
 	})
 	var covered coverage.Coverage
 	for _, l := range slices.SortedFunc(maps.Keys(found), labels.Compare) {
@@ -54,12 +58,8 @@ func (q *querier) eachSupplied(ctx context.Context, m selector.Selector, p perio
 			return err
 		}
 	}
-	if p.From < since && len(m.Supplied) == m.CountKnown() {
-		for _, name := range m.Supplied {
-			covered.Unwatched = append(covered.Unwatched, coverage.Absence{
-				Kind: name, From: p.From, To: min(p.To, since), Why: coverage.WhyOnlyInMemory,
-			})
-		}
+	if len(m.Supplied) == m.CountKnown() {
+		covered.Unwatched = append(covered.Unwatched, absent...)
 	}
 	return cmp.Or(ctx.Err(), q.reportMissing(&covered, set))
 }

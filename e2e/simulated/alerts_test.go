@@ -128,6 +128,16 @@ groups:
 		c.remove("node-1")
 		c.wait(2 * time.Minute)
 		want("after the node was deleted", append(changes, "stranded inactive since 00:03")...)
+
+		for _, restart := range []func(){func() {}, c.replaceAggregatorsInTurn, c.restartAggregators} {
+			restart()
+			c.wait(30 * time.Second)
+			c.wantAlertHistory("passing: pending 02-03, firing 03-10", "stranded: pending 02-03, firing 03-13", "unrecorded 06-09")
+			c.wantValue(`count(ALERTS{alertstate="pending"})`, 150, "2")
+			c.wantValue(`count(ALERTS{alertstate="firing"})`, 200, "2")
+			c.wantValue(`max(ALERTS_FOR_STATE)`, 200, c.at(120))
+			c.wantResponse(http.StatusOK, "no aggregator recorded", instantPath, "query", "ALERTS", "time", c.at(500))
+		}
 	}, func(c *churn) {
 		c.flags = append(c.flags, "--alert-builtin=false", "--alert-rules="+file)
 		receiver = c.startAlertmanager()

@@ -190,6 +190,17 @@ func TestSilenceOutlastsAggregatorsAndEndsOnTime(t *testing.T) {
 			c.t.Errorf("a minute after the silence, the webhook has %q", got)
 		}
 		c.wantResponse(http.StatusOK, `"silences":[]`, "/api/v1/silences")
+		const heard, silenced = "heard: pending 02-03, firing 03-", "silenced: silenced pending 02-03, silenced firing 03-10, firing 10-"
+		for _, restart := range []func(){c.all[0].restart, c.replaceAggregatorsInTurn, c.restartAggregators} {
+			restart()
+			c.wait(50 * time.Second)
+			c.wantAlertHistory(heard, silenced)
+		}
+		c.launch("node-1", ownedBy("late", "Deployment", "other"), "64Mi")
+		c.advance(850)
+		c.all[0].restart() // It skips the alert's first evaluation.
+		c.advance(1000)
+		c.wantAlertHistory(heard, "late: pending 14-15, firing 15-", silenced)
 	})
 }
 

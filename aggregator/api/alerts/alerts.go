@@ -52,6 +52,8 @@ type List struct {
 	Total int `json:"total,omitempty"`
 	// Enabled reports whether alerts are on.
 	Enabled bool `json:"enabled,omitempty"`
+	// Incomplete is set if alerts may be missing, because the aggregator has not read their stored states.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // Alerts returns the alerts of a namespace or, if that is empty, all that the caller may see. Firing
@@ -67,11 +69,12 @@ func (s *Source) Alerts(ctx context.Context, namespace string, limit int) (List,
 	if err := s.awaitAlerts(ctx); err != nil {
 		return List{}, err
 	}
+	incomplete := s.incomplete()
 	all := slices.SortedFunc(slices.Values(s.Manager.Alerts(visible)), func(a, b alert.Alert) int {
 		return cmp.Or(cmp.Compare(a.State, b.State), // "firing" precedes "pending"
 			cmp.Compare(rank(a.Labels), rank(b.Labels)), cmp.Compare(a.Name(), b.Name()), labels.Compare(a.Labels, b.Labels))
 	})
-	list := List{Alerts: newAlerts(all[:min(len(all), cmp.Or(limit, len(all)))]), Total: len(all), Enabled: true}
+	list := List{Alerts: newAlerts(all[:min(len(all), cmp.Or(limit, len(all)))]), Total: len(all), Enabled: true, Incomplete: incomplete}
 	return list, s.addSilences(ctx, list.Alerts)
 }
 
@@ -97,7 +100,8 @@ func rank(l labels.Labels) int {
 }
 
 // Problems returns the firing alerts that report a problem, and counts the alerts and the unusable rules.
-// The counts are nil if alerts are off. The error may be [problems.ErrAlertsNotRestored].
+// The counts are nil if alerts are off. The error may be [problems.ErrAlertsNotRestored], which comes with the
+// firing alerts that are known.
 func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Firing, *problems.Alerting, error) {
 	if !s.Config.Enabled() {
 		return nil, nil, nil
@@ -109,6 +113,7 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 	if s.awaitAlerts(ctx) != nil {
 		return nil, nil, problems.ErrAlertsNotRestored
 	}
+	incomplete := s.incomplete()
 	var firing []problems.Firing
 	counts := &problems.Alerting{LoadErrors: len(s.loadErrors(visible))}
 	for _, a := range s.Manager.Alerts(visible) {
@@ -134,6 +139,9 @@ func (s *Source) Problems(ctx context.Context, namespace string) ([]problems.Fir
 				counts.NotEvaluated++
 			}
 		}
+	}
+	if incomplete {
+		return firing, nil, problems.ErrAlertsNotRestored
 	}
 	return firing, counts, nil
 }

@@ -76,7 +76,7 @@ type ReplayedAlert struct {
 	Periods []Period `json:"periods"`
 }
 
-// A Period is the time in which an alert fired. To is zero if it still fired at the end.
+// A Period is a range of time, such as that in which an alert fired. To is zero if it has not ended.
 type Period struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to,omitzero"`

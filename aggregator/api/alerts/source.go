@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -28,8 +29,12 @@ type Source struct {
 	Manager Manager
 	// Index holds the silences. It is nil if alerts are off.
 	Index *silence.Index
-	// Restored, if not nil, reports whether Manager has the alerts from before the start.
+	// Restored, if not nil, reports whether Manager has tried to read the alerts from before the start.
 	Restored func() bool
+	// Incomplete, if not nil, is [alert.Manager.Incomplete].
+	Incomplete func() bool
+	// Past has the history of alerts. It is not used if they are off.
+	Past history.Reader
 	// LoadErrors, if not nil, returns the sources of rules that failed to load.
 	LoadErrors func() []rule.Error
 	// AlertmanagerURLs must not contain credentials.
@@ -51,6 +56,16 @@ func (s *Source) awaitAlerts(ctx context.Context) error {
 			return query.Errorf(query.Unavailable, "%v; try again, or see /readyz and /debug/roster", problems.ErrAlertsNotRestored)
 		}
 		time.Sleep(restorePoll)
+	}
+	return nil
+}
+
+func (s *Source) incomplete() bool { return s.Incomplete != nil && s.Incomplete() }
+
+// Warnings returns the reasons why the current alerts may be incomplete.
+func (s *Source) Warnings() []string {
+	if s.incomplete() {
+		return []string{problems.ErrAlertsNotRestored.Error()}
 	}
 	return nil
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
-// replayWindow is the default period of a replay, and the agents' default retention.
-const replayWindow = 24 * time.Hour
+// pastWindow is the default period of a replay and of the history, and the agents' default retention.
+const pastWindow = 24 * time.Hour
 
 // reply sends the data of a route about rules, unless err is set.
-func reply[T any](c *call, data T, err error) error {
+func reply[T any](c *call, data T, err error, warnings ...string) error {
 	if err == nil {
-		succeed(c.w, data, c.leftOut())
+		succeed(c.w, data, slices.Concat(warnings, c.leftOut()))
 	}
 	return err
 }
@@ -30,7 +30,27 @@ func (c *call) alerts(ctx context.Context, _ *promql.Session) error {
 		return err
 	}
 	list, err := c.handler.alerts.Alerts(ctx, c.r.FormValue("namespace"), limit)
-	return reply(c, list, err)
+	return reply(c, list, err, c.handler.alerts.Warnings()...)
+}
+
+// alertHistory serves /api/v1/alerts/history.
+func (c *call) alertHistory(ctx context.Context, s *promql.Session) (err error) {
+	q := alerts.HistoryRequest{Namespace: c.r.FormValue("namespace")}
+	if q.Start, q.End, err = c.parsePast(); err != nil {
+		return err
+	}
+	if q.Limit, err = c.limit(); err != nil {
+		return err
+	}
+	if q.Selectors, err = c.parseMatches(ctx, s); err != nil {
+		return err
+	}
+	fired := cmp.Or(c.r.FormValue("only_fired"), "false")
+	if q.OnlyFired, err = strconv.ParseBool(fired); err != nil {
+		return promql.Invalidf(`invalid parameter "only_fired": %q is neither true nor false`, fired)
+	}
+	list, err := c.handler.alerts.PastAlerts(ctx, q)
+	return reply(c, list, err, list.Warnings()...)
 }
 
 // silences serves /api/v1/silences.
@@ -58,7 +78,7 @@ func (c *call) rules(ctx context.Context, s *promql.Session) error {
 	if err != nil {
 		return err
 	}
-	succeed(c.w, list, slices.Concat(list.Warnings, c.leftOut()))
+	succeed(c.w, list, slices.Concat(list.Warnings, c.handler.alerts.Warnings(), c.leftOut()))
 	return nil
 }
 
@@ -89,15 +109,21 @@ func (c *call) parseFilter() (f alerts.Filter, err error) {
 	return f, nil
 }
 
-// replay serves /api/v1/rules/replay.
-func (c *call) replay(ctx context.Context, _ *promql.Session) error {
+// parsePast returns the parameters start and end of a period that ends now at the latest.
+func (c *call) parsePast() (start, end time.Time, err error) {
 	now := time.Now()
 	end, endErr := c.parseTime("end", now)
 	if end.After(now) { // The client's clock may be ahead.
 		end = now
 	}
-	start, startErr := c.parseTime("start", end.Add(-replayWindow))
-	if err := cmp.Or(endErr, startErr); err != nil {
+	start, startErr := c.parseTime("start", end.Add(-pastWindow))
+	return start, end, cmp.Or(endErr, startErr)
+}
+
+// replay serves /api/v1/rules/replay.
+func (c *call) replay(ctx context.Context, _ *promql.Session) error {
+	start, end, err := c.parsePast()
+	if err != nil {
 		return err
 	}
 	result, err := c.handler.alerts.Replay(ctx, alerts.ReplayRequest{

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
@@ -70,10 +71,11 @@ func withAlerts(t *testing.T, test func(t *testing.T, admin, tenant http.Handler
 	synctest.Test(t, func(t *testing.T) {
 		log, reg, cfg := slog.New(slog.DiscardHandler), prometheus.NewRegistry(), alert.Config{On: true}
 		e := promql.New(promql.Config{Resolution: resolution, Timeout: time.Minute, Memory: budget.NewMemory(1<<30, 1<<30)}, new(fakeFleet), log)
-		m := alert.New(cfg, alert.Env{Rules: rules, Evaluator: e}, log, reg)
+		recorder := changelog.New(changelog.Config{})
+		silences := silence.NewIndex(recorder)
+		m := alert.New(cfg, alert.Env{Rules: rules, Evaluator: e, Recorder: history.NewWriter(recorder, silences)}, log, reg)
 		go m.Run(t.Context())
 		time.Sleep(150 * time.Second)
-		silences := silence.NewIndex(changelog.New(changelog.Config{}))
 		for _, s := range []silence.Silence{
 			{ID: "own", Object: state.Ref{Kind: state.KindPod, Namespace: "shop", Name: "cart"}, Reason: "known"},
 			{ID: "secret", Object: state.Ref{Kind: state.KindNamespace, Name: "secret"}, Scope: silence.OfCluster, Alert: "Own", Reason: "secret"},
@@ -84,7 +86,7 @@ func withAlerts(t *testing.T, test func(t *testing.T, admin, tenant http.Handler
 		mux := http.NewServeMux()
 		New(e, &alerts.Source{
 			Policy: query.Policy{Anonymous: true}, Config: cfg, Manager: m, Index: silences, LoadErrors: rules.Errors, History: e, Replays: new(alerts.ReplayLimit),
-			AlertmanagerURLs: []string{"http://secret/api/v2/alerts"},
+			AlertmanagerURLs: []string{"http://secret/api/v2/alerts"}, Past: history.Reader{Log: recorder},
 		}, reg).AddTo(mux)
 		test(t, mux, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			mux.ServeHTTP(w, r.WithContext(query.WithCaller(r.Context(), query.NewCaller(shopRights{}))))
@@ -151,7 +153,7 @@ func TestRulesRoute(t *testing.T) {
 
 func TestAlertsOfTenant(t *testing.T) {
 	withAlerts(t, func(t *testing.T, admin, tenant http.Handler) {
-		for _, path := range []string{"/api/v1/rules", "/api/v1/alerts", "/api/v1/silences", "/api/v1/alertmanagers"} {
+		for _, path := range []string{"/api/v1/rules", "/api/v1/alerts", "/api/v1/alerts/history", "/api/v1/silences", "/api/v1/alertmanagers"} {
 			if w := get(tenant, path); w.Code != http.StatusOK || strings.Contains(w.Body.String(), "secret") || !strings.Contains(get(admin, path).Body.String(), "secret") {
 				t.Errorf("%s: the tenant gets %s\nand the administrator %s", path, w.Body, get(admin, path).Body)
 			}
@@ -173,12 +175,46 @@ func TestAlertsOfTenant(t *testing.T) {
 		if errs := decoded[alerts.Rules](t, get(tenant, "/api/v1/rules")).LoadErrors; len(errs) != 1 {
 			t.Errorf("the errors are %v", errs)
 		}
-		for _, path := range []string{"/api/v1/rules", "/api/v1/alerts", "/api/v1/silences", "/api/v1/rules/replay"} {
+		for _, path := range []string{"/api/v1/rules", "/api/v1/alerts", "/api/v1/alerts/history", "/api/v1/silences", "/api/v1/rules/replay"} {
 			if w := get(tenant, path, "namespace", "secret"); w.Code != http.StatusForbidden {
 				t.Errorf("%s of another namespace: %d %s", path, w.Code, w.Body)
 			}
 		}
 	})
+}
+
+func TestAlertHistoryRoute(t *testing.T) {
+	withAlerts(t, func(t *testing.T, _, tenant http.Handler) {
+		const path = "/api/v1/alerts/history"
+		for params, want := range map[string]int{"": 3, "only_fired true": 2, "limit 1": 1, `match[] {pod="cart"}`: 1, "end 100000": 0} {
+			list := decoded[alerts.History](t, get(tenant, path, strings.Fields(params)...))
+			if len(list.Alerts) != want || len(list.Unrecorded) != 1 {
+				t.Errorf("%s: %+v", params, list)
+			}
+		}
+		for _, bad := range []string{"start x", "start -1", "start 2 end 1", "start 1.1 end 1.2", "limit -1", "only_fired x", "match[] {"} {
+			if w := get(tenant, path, strings.Fields(bad)...); w.Code != http.StatusBadRequest {
+				t.Errorf("%s: %d %s", bad, w.Code, w.Body)
+			}
+		}
+	})
+}
+
+func TestUnreadAlertsAreReported(t *testing.T) {
+	e := promql.New(promql.Config{Resolution: resolution, Timeout: time.Minute, Memory: budget.NewMemory(1<<30, 1<<30)}, new(fakeFleet), slog.New(slog.DiscardHandler))
+	source := &alerts.Source{
+		Policy: query.Policy{Anonymous: true}, Config: alert.Config{On: true}, Manager: (*alert.Manager)(nil), Incomplete: func() bool { return true },
+	}
+	mux := http.NewServeMux()
+	New(e, source, prometheus.NewRegistry()).AddTo(mux)
+	for _, path := range []string{"/api/v1/alerts", "/api/v1/rules"} {
+		if w := get(mux, path); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "some may be missing") {
+			t.Errorf("%s: %d %s", path, w.Code, w.Body)
+		}
+	}
+	if _, _, err := source.Problems(t.Context(), ""); err == nil {
+		t.Error("the problems count as complete")
+	}
 }
 
 func TestReplayRoute(t *testing.T) {

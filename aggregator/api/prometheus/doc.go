@@ -9,7 +9,7 @@
 //	labels.go    /api/v1/series, labels, label values and metadata
 //	status.go    /api/v1/status
 //	targets.go   /api/v1/targets
-//	alerts.go    /api/v1/rules, alerts, silences, alertmanagers and rules/replay
+//	alerts.go    /api/v1/rules, alerts, alerts/history, silences, alertmanagers and rules/replay
 //	federate.go  /federate
 //	read.go      remote read
 //	write.go     JSON responses and error statuses

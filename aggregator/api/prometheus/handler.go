@@ -85,6 +85,7 @@ func (h *Handler) AddTo(mux obs.Mux) {
 			h.serve(w, r, promql.Options{Timeout: h.evaluator.BulkTimeout()}, (*call).replay)
 		})
 		on(get, "/api/v1/alerts", with((*call).alerts))
+		on(get, "/api/v1/alerts/history", with((*call).alertHistory))
 		on(get, "/api/v1/silences", with((*call).silences))
 		on(get, "/api/v1/alertmanagers", with((*call).alertmanagers))
 		on(get, "/api/v1/targets", with((*call).targets))

@@ -14,10 +14,14 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/prompb"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/alert/history"
+	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/journal"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/aggregator/silence"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -210,15 +214,19 @@ func testFailingRecordings(t *testing.T) {
 func TestJournal(t *testing.T) { still(t, testJournal) }
 
 func testJournal(t *testing.T) {
-	j, start := journal.New(), time.Now().Unix()
+	recorder := changelog.New(changelog.Config{})
+	writer := history.NewWriter(recorder, silence.NewIndex(recorder))
+	j := journal.New(history.Reader{Log: recorder})
+	start := time.Now().Unix()
 	j.Add(func(add func(labels.Labels, float64)) {
 		elapsed := time.Now().Unix() - start
 		add(labels.FromStrings("__name__", journal.RulesFailing), float64(elapsed/120))
-		if elapsed < 60 {
-			add(labels.FromStrings("__name__", journal.Alerts, "namespace", "batch"), 1)
-		} else {
-			add(labels.FromStrings("__name__", journal.Alerts, "namespace", "shop"), 1)
+		a := alert.Alert{Labels: labels.FromStrings("namespace", "batch"), State: alert.Pending, ActiveAt: time.Unix(start, 0)}
+		if elapsed >= 60 {
+			a.Labels = labels.FromStrings("namespace", "shop")
+			a.ActiveAt = time.Unix(start+60, 0)
 		}
+		writer.Record(time.Now(), []alert.Alert{a}, true)
 	})
 	ctx, stop := context.WithTimeout(t.Context(), 200*time.Second)
 	defer stop()
@@ -232,7 +240,8 @@ func testJournal(t *testing.T) {
 	}{
 		{h, "ALERTS", 200, "shop", "batch"},
 		{h, "ALERTS", 30, "batch", "warnings"},
-		{h, "ALERTS", -30, "only in memory", "namespace"},
+		{h, "ALERTS", -30, "no aggregator recorded", "namespace"},
+		{h, "rollcall_rules_failing", -30, "only in memory", "value"},
 		{h, "rollcall_rules_failing", 119, `"0"]`, "warnings"},
 		{h, "changes(rollcall_rules_failing[3m]) > 0", 200, `"1"]`, "warnings"},
 		{within(h, "shop"), "max_over_time(ALERTS[3m])", 200, "shop", "batch"},

@@ -1,4 +1,5 @@
-// Package journal keeps the recent values of the series that the aggregator supplies itself, such as ALERTS.
+// Package journal provides the series that the aggregator supplies itself. It keeps the recent values of those about
+// its own health, and reads ALERTS from the history of alerts.
 package journal
 
 import (
@@ -88,6 +89,8 @@ type Journal struct {
 	// missing. It must be set before the first use.
 	Begun func() bool
 
+	alerts AlertHistory
+
 	mu        sync.Mutex
 	suppliers []Supplier
 	// since is the start of the complete record, and read the time of the last reading, in Unix seconds.
@@ -105,7 +108,7 @@ type pastValue struct {
 func (v *pastValue) size() int { return pastBytes + int(v.labels.ByteSize()) }
 
 // New returns a journal without suppliers.
-func New() *Journal { return &Journal{} }
+func New(alerts AlertHistory) *Journal { return &Journal{alerts: alerts} }
 
 // Add adds a supplier. It must not block or run queries. Its calls do not overlap.
 func (j *Journal) Add(s Supplier) {
@@ -167,8 +170,8 @@ func (j *Journal) update() {
 	}
 }
 
-// Spans returns the wanted series in a period, and the time before which the journal has none.
-func (j *Journal) Spans(p period.Period, wanted func(labels.Labels) bool) (_ map[labels.Labels][]kubemetrics.Span, since int64) {
+// spans returns the wanted series of the suppliers in a period, and the time before which the journal has none.
+func (j *Journal) spans(p period.Period, wanted func(labels.Labels) bool) (_ Series, since int64) {
 	j.mu.Lock()
 	j.update()
 	values := slices.Clone(j.past)
@@ -178,7 +181,7 @@ func (j *Journal) Spans(p period.Period, wanted func(labels.Labels) bool) (_ map
 		values = append(values, pastValue{l, span})
 	}
 	j.mu.Unlock() // Matching can be slow.
-	found := map[labels.Labels][]kubemetrics.Span{}
+	found := Series{}
 	for _, v := range values {
 		v.From = max(v.From, p.From, since)
 		v.To = min(v.To, p.To)

@@ -83,7 +83,7 @@ type Problem struct {
 }
 
 // ErrAlertsNotRestored is the reason why a new aggregator cannot check alerts.
-var ErrAlertsNotRestored = errors.New("this aggregator has just started, and has not restored its alerts yet")
+var ErrAlertsNotRestored = errors.New("this aggregator has not restored its alerts since it started, so some may be missing")
 
 // An Unchecked names checks that could not be made, or only in part.
 type Unchecked struct {

@@ -25,10 +25,14 @@ const alertsOff = "Alerts are off. The aggregator's flag --alerts turns them on,
 func newAlerts(o *options) *cobra.Command {
 	var all bool
 	var limit uint
+	var p period
 	namespace := func() string { return o.selectedNamespace(all) }
 	c := &cobra.Command{Use: "alerts", Aliases: []string{"alert"}, Short: "List the firing and pending alerts", Args: cobra.NoArgs,
-		Long: "List the firing and pending alerts, and name the rules that are not evaluated.\nWithout -n, the list covers the cluster.",
+		Long: "List the firing and pending alerts, and name the rules that are not evaluated.\nWith --since or --at, list the alerts that fired in that period instead.\nWithout -n, the list covers the cluster.",
 		RunE: func(c *cobra.Command, _ []string) error {
+			if c.Flags().Changed("since") || c.Flags().Changed("at") {
+				return showAlertHistory(c.Context(), o, namespace, p, limit)
+			}
 			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
 				rules, err := readRules(ctx, c, namespace())
 				if err != nil {
@@ -42,6 +46,7 @@ func newAlerts(o *options) *cobra.Command {
 				return r, err
 			})
 		}}
+	p.addFlags(c, 24*time.Hour)
 	c.Flags().UintVar(&limit, "limit", 500, "the most alerts to list, or 0 for all")
 	c.PersistentFlags().BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster")
 	c.AddCommand(newCheck(o, &all), &cobra.Command{Use: "rules", Short: "List the rules, and whether they are evaluated", Args: cobra.NoArgs,
@@ -91,6 +96,8 @@ func (r *alertReport) remarks() (lines []string) {
 		return []string{alertsOff}
 	case r.Total > len(r.Alerts):
 		lines = append(lines, fmt.Sprintf("Only %d of %d alerts are listed; see --limit.", len(r.Alerts), r.Total))
+	case r.Incomplete:
+		lines = append(lines, "The list may be incomplete.")
 	case r.Total == 0:
 		lines = append(lines, "No alert is firing or pending in "+scope(r.namespace)+".")
 	}

@@ -23,6 +23,10 @@ func alertingAggregator(t *testing.T) string {
 		"alerts": `"enabled":true,"total":3,"alerts":[
 			{` + pod + `,` + since + `,"state":"firing","held":"its node is missing","silence":{"until":"2026-11-21T06:00:00Z","reason":"known"},"annotations":{"summary":"Red \u001b[31mtext\u009b.","action":"Look."}},
 			{"labels":{"alertname":"Slow\u001b]0;x\u0007","severity":"critical","queue":"mail"},` + since + `,"state":"pending"}]`,
+		"alerts/history": `"enabled":true,"total":2,"alerts":[{` + pod + `,"fired":1,"seconds":1800,"silencedSeconds":600,"periods":[
+			{"state":"pending","from":"2026-11-21T02:55:00Z","to":"2026-11-21T03:00:00Z"},
+			{"state":"firing","from":"2026-11-21T03:00:00Z","to":"2026-11-21T03:20:00Z"},
+			{"state":"firing","from":"2026-11-21T03:20:00Z","to":"2026-11-21T03:30:00Z","silenced":true}]}]`,
 		"rules": `"enabled":true,"loadErrors":[{"file":"b.yaml","error":"line 3: unknown field","stale":true}],"groups":[{"name":"g","file":"a.yaml","rules":[
 			{"type":"alerting","name":"Large","query":"a\n> 1","state":"firing","duration":300,"health":"ok","warning":"1 node is missing"},
 			{"type":"alerting","name":"NoLeader","query":"b","state":"inactive","health":"err","missing":["b"],"lastError":"Rollcall does not have b"},
@@ -56,7 +60,7 @@ func TestAlertsGolden(t *testing.T) {
 	for _, line := range []string{
 		"alerts", "alerts -o wide", "alerts -o csv", "alerts -n off", "alerts rules", "alerts rules -o csv", "alerts rules -n off",
 		check, check + " -A -o csv", check + " -n slow", check + " --offline", check + " testdata/invalid.yaml", check + " -w",
-		"alerts check testdata",
+		"alerts check testdata", "alerts --since 3d", "alerts --since 3d -o csv", "alerts --since 1h -n off", "alerts --since 1s",
 	} {
 		out := call(t.Context(), false, append(strings.Fields(line), "--server", server)...)
 		if strings.ContainsAny(out, "\x1b\a\u009b") {

@@ -1,0 +1,129 @@
+package kubectl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/alert"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
+)
+
+// showAlertHistory prints the alerts that fired in a period.
+func showAlertHistory(ctx context.Context, o *options, namespace func() string, p period, limit uint) error {
+	if err := p.parse(o.now()); err != nil {
+		return err
+	}
+	return o.show(ctx, func(ctx context.Context, c *client.Client) (report, error) {
+		now := o.now()
+		end := p.until(now)
+		list, warnings, err := client.Prometheus[alerts.History](ctx, c, "alerts/history", url.Values{
+			"namespace":  {namespace()},
+			"start":      {unix(end.Add(-p.since).Unix())},
+			"end":        {unix(end.Unix())},
+			"only_fired": {"true"},
+			"limit":      {fmt.Sprint(limit)},
+		})
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
+			return nil, fmt.Errorf("the aggregator may be too old to keep a history of alerts: %w", err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		r := &alertHistoryReport{History: list, warnings: warnings, namespace: namespace(), period: p, now: now}
+		if list.Enabled && list.Total == 0 {
+			return checkNamespace(ctx, c, namespace(), r), nil
+		}
+		return r, nil
+	})
+}
+
+// An alertHistoryReport lists the alerts that fired in a period.
+type alertHistoryReport struct {
+	alerts.History
+
+	warnings  []string
+	namespace string
+	period    period
+	now       time.Time
+}
+
+func (r *alertHistoryReport) tables() []table {
+	t := table{columns: []column{
+		{title: "ALERT"}, {title: "SEVERITY", rank: onlyWide}, {title: "NAMESPACE", rank: when(r.namespace == "", 1)}, {title: "OBJECT"},
+		{title: "FIRED", rank: 3}, {title: "TIME"}, {title: "SILENCED", rank: 2}, {title: "LAST START"}, {title: "LAST END", rank: 3},
+		{title: "LABELS", rank: onlyWide},
+	}}
+	for _, a := range r.Alerts {
+		last := lastFiring(a.Periods)
+		end := "firing"
+		if !last.To.IsZero() {
+			end = clock(last.To.Unix(), r.now)
+		}
+		silenced := "-"
+		if a.SilencedSeconds > 0 {
+			silenced = lasting(a.SilencedSeconds)
+		}
+		t.rows = append(t.rows, []string{
+			a.Labels.Get(labels.AlertName), cmp.Or(a.Labels.Get("severity"), "-"), cmp.Or(a.Object.Namespace, "-"), subject(a.Object, a.Labels),
+			strconv.Itoa(a.Fired), lasting(a.Seconds), silenced, clock(last.From.Unix(), r.now), end, a.Labels.String(),
+		})
+	}
+	return []table{t}
+}
+
+// lastFiring returns the last period in which an alert fired, whether or not it was silenced.
+func lastFiring(periods []alerts.StatePeriod) alerts.Period {
+	var last alerts.Period
+	for _, p := range periods {
+		switch {
+		case p.State != alert.Firing:
+		case p.From.Equal(last.To):
+			last.To = p.To
+		default:
+			last = p.Period
+		}
+	}
+	return last
+}
+
+func (r *alertHistoryReport) remarks() (lines []string) {
+	switch {
+	case !r.Enabled:
+		return []string{alertsOff}
+	case r.Total > len(r.Alerts):
+		lines = append(lines, fmt.Sprintf("Only %d of %d alerts are listed; see --limit.", len(r.Alerts), r.Total))
+	case r.Total == 0:
+		lines = append(lines, fmt.Sprintf("No firing alert was recorded in %s %s.", scope(r.namespace), r.period.text(r.now)))
+	}
+	for _, warning := range r.warnings {
+		lines = append(lines, "Warning: "+sentence(warning))
+	}
+	return lines
+}
+
+// records has a row for each period of each alert.
+func (r *alertHistoryReport) records() [][]string {
+	rows := [][]string{{"state", "severity", "alert", "namespace", "kind", "name", "from", "to", "labels", "silenced"}}
+	for _, a := range r.Alerts {
+		for _, p := range a.Periods {
+			to := ""
+			if !p.To.IsZero() {
+				to = unix(p.To.Unix())
+			}
+			rows = append(rows, []string{
+				string(p.State), a.Labels.Get("severity"), a.Labels.Get(labels.AlertName), a.Object.Namespace, string(a.Object.Kind), a.Object.Name,
+				unix(p.From.Unix()), to, a.Labels.String(), strconv.FormatBool(p.Silenced),
+			})
+		}
+	}
+	return rows
+}

@@ -122,6 +122,7 @@ func testAlerts(b *tab, s *story) {
 	b.shows("#alerts dl", "severity", "critical")
 	u.find("#alerts .legend", s.incident("crash_loop").Container)
 	b.shows("#alerts .command", "silence set pod/"+s.incident("crash_loop").Pod+" -n shop --alert=ContainerCrashLooping")
+	b.shows("#alert-history", "fired in this time range", "to now")
 	b.pictures("alerts")
 
 	// The demo's aggregator has just started, so it has no record of the night.

@@ -1,52 +1,92 @@
 // @ts-check
 // The alerts that fired in the page's time range.
 import { node as agent, now, ownFailure } from './api.js';
-import { h, replace, sentence } from './dom.js';
+import { h, replace } from './dom.js';
 import { fullName, pathOf } from './events.js';
-import { stepsOf } from './history.js';
-import { matchers, objectOf, plainWarning } from './promql.js';
+import { matchers, objectOf } from './promql.js';
 import { between, write } from './state.js';
 import { count, moment } from './units.js';
 
 /**
- * @typedef {{from: number, to: number}} Period in Unix seconds
+ * @typedef {{from: number, to: number, silenced?: boolean, ongoing?: boolean}} Period in Unix seconds
  * @typedef {{labels: Labels, periods: Period[]}} Fired
- * @typedef {{labels: Labels, periods: {from: string, to?: string}[]}} ReplayedAlert
- * @typedef {{name: string, error?: string, warnings?: string[], total: number, alerts: ReplayedAlert[]}} ReplayedRule
+ * @typedef {{from: string, to?: string, state?: 'pending' | 'firing', silenced?: boolean}} ListedPeriod
+ * @typedef {{labels: Labels, periods: ListedPeriod[]}} ListedAlert
+ * @typedef {{name: string, error?: string, warnings?: string[], total: number, alerts: ListedAlert[]}} ReplayedRule
  */
 
-/** The steps of the time range, and the most alerts that are fetched. */
-const points = 300;
+/**
+ * @typedef {object} Recorded The data of /api/v1/alerts/history.
+ * @property {ListedAlert[]} alerts
+ * @property {number} [total]
+ * @property {boolean} [enabled]
+ * @property {{from: string, to: string}[]} [unrecorded]
+ * @property {{namespace?: string, until: string}[]} [cut]
+ */
+
+/** The most alerts that are fetched. */
 const fetched = 500;
 
-const unrecorded =
-  'The record of past alerts is incomplete, because an aggregator keeps it only from its start, for up to a day.';
+/** The most gaps that a sentence names. */
+const namedGaps = 3;
 
 /** A link to an alert shows this many seconds before it fired. */
 const lead = 1800;
-
-/**
- * @param {Sample[]} samples each covers the step that it ends
- * @param {number} step
- */
-function periodsOf(samples, step) {
-  /** @type {Period[]} */
-  const periods = [];
-  for (const [time] of samples) {
-    const last = periods.at(-1);
-    if (last?.to === time - step) last.to = time;
-    else periods.push({ from: time - step, to: time });
-  }
-  return periods;
-}
 
 /** @param {string} text */
 const parseTime = text => Date.parse(text) / 1000;
 
 /**
- * AlertHistory lists what an aggregator has recorded, which is a day at most. For other times, it offers to replay the
- * built-in rules.
+ * @param {Time} time
+ * @returns {{start: number, end: number}} in Unix seconds
  */
+function rangeOf(time) {
+  const end = time.end ?? Math.floor(now());
+  return { start: end - time.seconds, end };
+}
+
+/**
+ * @param {ListedPeriod[]} periods
+ * @param {number} end of the time range
+ * @returns {Period[]}
+ */
+const firingPeriods = (periods, end) =>
+  periods
+    .filter(({ state }) => state !== 'pending')
+    .map(({ from, to, silenced }) => ({ from: parseTime(from), to: to ? parseTime(to) : end, silenced, ongoing: !to }));
+
+/** @param {string[]} gaps */
+function nameSome(gaps) {
+  const more = gaps.length > namedGaps ? ` and ${gaps.length - namedGaps} more` : '';
+  return gaps.slice(0, namedGaps).join(', ') + more;
+}
+
+/**
+ * @param {Recorded} recorded
+ * @returns {string[]} sentences on what it lacks
+ */
+function lacksOf({ alerts, total = 0, enabled, unrecorded, cut }) {
+  if (!enabled) return ['Alerts are off, so none are recorded.'];
+  const lacks = [];
+  if (unrecorded) {
+    const gaps = unrecorded.map(({ from, to }) => `from ${moment(parseTime(from))} to ${moment(parseTime(to))}`);
+    lacks.push(`The record of past alerts is incomplete ${nameSome(gaps)}.`);
+  }
+  if (cut) {
+    const gaps = cut.map(({ namespace, until }) => `${namespace ?? 'the cluster'} until ${moment(parseTime(until))}`);
+    lacks.push(`There were too many alerts to keep those of ${nameSome(gaps)}.`);
+  }
+  if (total > alerts.length) lacks.push(`Only the latest ${alerts.length} of ${total} alerts were read.`);
+  return lacks;
+}
+
+/** @param {Period[]} periods */
+function silenceNote(periods) {
+  const silenced = periods.filter(period => period.silenced).length;
+  return silenced > 0 && h('span', { class: 'soft' }, silenced < periods.length ? ', partly silenced' : ', silenced');
+}
+
+/** AlertHistory lists the recorded alerts. If the record is incomplete, it offers to replay the built-in rules. */
 export class AlertHistory {
   some = 8;
   /** @type {Fired[]} */
@@ -55,8 +95,6 @@ export class AlertHistory {
   lacks = /** @type {string[]} */ ([]);
   /** @type {'recorded' | 'replaying' | 'replayed'} */
   source = 'recorded';
-  /** The last step that was fetched. */
-  last = 0;
   element = h('section', { id: 'alert-history', hidden: true });
 
   /**
@@ -71,18 +109,16 @@ export class AlertHistory {
     this.belongs = belongs;
     this.subject = about ? `No alert about ${about}` : 'No alert';
     this.off = Boolean(agent) || !(always || page.state.time.end);
-    this.steps = stepsOf(page.state.time, points);
+    this.range = rangeOf(page.state.time);
   }
 
   async update() {
-    const steps = stepsOf(this.page.state.time, points);
     if (this.off) return;
     // The selection may have changed, even if the alerts have not.
-    if (this.source !== 'recorded' || steps.last === this.last) return this.draw();
-    this.steps = steps;
+    if (this.source !== 'recorded') return this.draw();
+    this.range = rangeOf(this.page.state.time);
     try {
       await this.fetch();
-      this.last = steps.last;
     } catch (error) {
       this.lacks = [`The query for past alerts failed: ${ownFailure(error).message}`];
     }
@@ -90,26 +126,24 @@ export class AlertHistory {
   }
 
   async fetch() {
-    const { page } = this;
-    const { first: start, last: end, step } = this.steps;
-    const { namespace } = this.labels;
-    /** @type {Prometheus<{enabled?: boolean}>} */
-    const current = await page.get('alerts', { limit: 1, ...(namespace && { namespace }) });
-    if (!current.data.enabled) {
-      this.lacks = ['Alerts are off, so none are recorded.'];
-      return;
-    }
-    const query = `max_over_time(ALERTS{alertstate="firing", ${matchers(this.labels)}}[${step}s])`;
-    /** @type {Prometheus<{result: Series[]}>} */
-    const { data, warnings = [] } = await page.get('query_range', { query, start, end, step, limit: fetched });
-    this.alerts = data.result.map(({ metric, values }) => ({ labels: metric, periods: periodsOf(values, step) }));
-    this.lacks = warnings.map(warning =>
-      warning.includes('metric ALERTS') ? unrecorded : sentence(plainWarning(warning)),
-    );
+    const { start, end } = this.range;
+    const { namespace, ...others } = this.labels;
+    const selector = matchers(others);
+    /** @type {Prometheus<Recorded>} */
+    const { data } = await this.page.get('alerts/history', {
+      start,
+      end,
+      only_fired: true,
+      limit: fetched,
+      ...(namespace && { namespace }),
+      ...(selector && { 'match[]': `{${selector}}` }),
+    });
+    this.alerts = data.alerts.map(({ labels, periods }) => ({ labels, periods: firingPeriods(periods, end) }));
+    this.lacks = lacksOf(data);
   }
 
   async replay() {
-    const { first: start, last: end } = this.steps;
+    const { start, end } = this.range;
     const { namespace } = this.labels;
     this.source = 'replaying';
     this.draw();
@@ -124,7 +158,7 @@ export class AlertHistory {
       this.alerts = data.rules.flatMap(({ name, alerts }) =>
         alerts.map(({ labels, periods }) => ({
           labels: { ...labels, alertname: name },
-          periods: periods.map(({ from, to }) => ({ from: parseTime(from), to: to ? parseTime(to) : end })),
+          periods: firingPeriods(periods, end),
         })),
       );
       const partial = data.rules.filter(rule => rule.error || rule.warnings || rule.total > rule.alerts.length);
@@ -177,26 +211,31 @@ export class AlertHistory {
   /** @param {Fired} alert */
   row({ labels, periods }) {
     const object = objectOf(labels);
-    const { from, to } = periods[periods.length - 1];
+    // A silence divides the time in which an alert fired.
+    const starts = periods.filter((period, i) => period.from !== periods[i - 1]?.to);
+    const { from } = starts[starts.length - 1];
+    const { to, ongoing } = periods[periods.length - 1];
     const time = between(from - lead, Math.min(now(), to + lead / 6));
     const href = write({ path: viewOf(object), time, options: { alert: labels.alertname } });
-    const earlier = periods.length > 1 ? `, and ${count(periods.length - 1, 'time')} before` : '';
+    const earlier = starts.length > 1 ? `, and ${count(starts.length - 1, 'time')} before` : '';
+    const when = ongoing ? `${moment(from)} to now` : `${moment(from)} to ${moment(to)}`;
+    const subject = object.name ? fullName(object) : (object.namespace ?? 'The cluster');
     return h(
       'li',
       { class: labels.severity === 'critical' ? 'critical' : 'warning' },
       h('span', { class: 'type' }, h('a', { href }, labels.alertname)),
-      h('div', {}, object.name ? fullName(object) : (object.namespace ?? 'The cluster'), this.strip(periods)),
-      h('span', { class: 'since' }, `${moment(from)} to ${moment(to)}${earlier}`),
+      h('div', {}, subject, silenceNote(periods), this.strip(periods)),
+      h('span', { class: 'since' }, when + earlier),
     );
   }
 
   /** @param {Period[]} periods */
   strip(periods) {
-    const { first, last } = this.steps;
+    const { start, end } = this.range;
     /** @param {number} time */
-    const share = time => 100 * Math.min(1, Math.max(0, (time - first) / (last - first)));
-    const bars = periods.map(({ from, to }) => {
-      const bar = h('i');
+    const share = time => 100 * Math.min(1, Math.max(0, (time - start) / (end - start)));
+    const bars = periods.map(({ from, to, silenced }) => {
+      const bar = h('i', silenced ? { class: 'silenced' } : {});
       bar.style.left = `${share(from)}%`;
       bar.style.width = `${share(to) - share(from)}%`;
       return bar;

@@ -33,6 +33,7 @@ import { count, duration, moment } from '../units.js';
  * @property {Pick<Silence, 'until' | 'reason'>} [silence]
  */
 
+/** @typedef {{alerts: Alert[], total?: number, enabled?: boolean, incomplete?: boolean}} AlertList */
 /** @typedef {Rule & {file: string, key: string}} ListedRule */
 
 /** The most alerts that are listed. */
@@ -114,7 +115,7 @@ export class AlertsView {
 
   async updateLists() {
     const { page, where } = this;
-    /** @type {Promise<Prometheus<{alerts: Alert[], total?: number, enabled?: boolean}>>} */
+    /** @type {Promise<Prometheus<AlertList>>} */
     const ofAlerts = page.get('alerts', { ...where, limit: fetched });
     /** @type {Promise<Prometheus<Rules>>} */
     const ofRules = page.get('rules', { ...where, exclude_alerts: true, charts: true });
@@ -137,7 +138,8 @@ export class AlertsView {
       own.map((rule, i) => ({ ...rule, file, key: JSON.stringify([file, name, i]) })),
     );
     this.showStatus(rules.loadErrors?.length ?? 0);
-    this.showAlerts(data.alerts, data.total ?? 0, silences);
+    if (data.incomplete) page.showStatus('Alerts may be missing', 'incomplete');
+    this.showAlerts(data, silences);
     this.showRules(rules.loadErrors ?? [], warnings);
     if (this.namespace && !data.total) await this.checkNamespace(this.namespace);
   }
@@ -183,11 +185,10 @@ export class AlertsView {
   }
 
   /**
-   * @param {Alert[]} alerts
-   * @param {number} total
+   * @param {AlertList} list
    * @param {{silences: Silence[], alertmanager?: boolean}} silences
    */
-  showAlerts(alerts, total, { silences, alertmanager }) {
+  showAlerts({ alerts, total = 0, incomplete }, { silences, alertmanager }) {
     const wanted = alerts.filter(({ labels }) => this.isFirst && labels.alertname === this.page.state.options.alert);
     for (const alert of wanted.slice(0, opened)) this.open.add(keyOf(alert));
     this.isFirst = false;
@@ -199,7 +200,7 @@ export class AlertsView {
     const rows = state => (byState.get(state) ?? []).map(alert => this.alert(alert));
     replace(
       this.lists,
-      !total && h('p', { class: 'soft' }, 'No alert is firing or pending.'),
+      !total && !incomplete && h('p', { class: 'soft' }, 'No alert is firing or pending.'),
       section('Firing now', rows('firing')),
       section('Pending', rows('pending')),
       section('Firing, but silenced', rows('silenced')),

@@ -5,9 +5,11 @@
 //
 //	manager.go   the schedule, and the set of rules
 //	evaluate.go  one evaluation of the rules that are due
-//	series.go    the failing rules and the recording rules, for PromQL
+//	series.go    the number of failing rules, and recordings.go the recording rules, for PromQL
 //	record.go    the alerts for the history, and incomplete.go whether some may be missing
 //	needs.go     the metrics that a rule needs, and analyze.go the limits on finding them
+//	probe.go     the series that a namespace's rule cannot see, and hints.go what else may mislead a rule
+//	unload.go    the alerts of a rule that is no longer loaded
 //	tracker.go   the state machine of one rule
 //	hold.go      which alerts keep their state because data is missing
 //	template.go  labels and annotations, and confine.go the limits of a namespace's templates

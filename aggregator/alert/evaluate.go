@@ -232,7 +232,7 @@ func (m *Manager) finish(j job, err error) {
 	before := j.status.Health
 	j.setStatus(OK)
 	if err == nil {
-		j.status.Unreachable = j.needs.hints(m.env.Evaluator, j.group.Namespace)
+		j.status.Unreachable = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace), m.prober.hint(j.needs.probes))
 		return
 	}
 	j.status.Health, j.status.Error = Failing, err.Error()

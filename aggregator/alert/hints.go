@@ -64,11 +64,7 @@ func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string 
 	if len(unreported) == 0 {
 		return ""
 	}
-	hint := "no target has reported " + obs.Some(unreported, len(unreported))
-	if namespace != "" {
-		hint += " to this namespace; a rule that reads the targets of another must be in one of alerts.trustedNamespaces"
-	}
-	return hint
+	return "no target has reported " + obs.Some(unreported, len(unreported))
 }
 
 // builtinJobsOf returns the parts of the control plane that some selectors require.

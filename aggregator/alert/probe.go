@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 const (
@@ -41,6 +42,10 @@ func probeOf(namespace string, ms model.Matchers) (probe, bool) {
 	if namespace == "" || namesNamespace || ms.Match(model.NameLabel, "") || !catalog.MayBeScraped(ms) {
 		return probe{}, false
 	}
+	exported := !ms.Match(reach.ExportedNamespace, "")
+	if !exported { // The outcome must not reveal the names of other namespaces.
+		ms = ms.Without(reach.ExportedNamespace)
+	}
 	var texts []string
 	for _, m := range ms.Only(append(reach.TargetLabels(), model.NameLabel)...) {
 		texts = append(texts, m.String())
@@ -49,7 +54,7 @@ func probeOf(namespace string, ms model.Matchers) (probe, bool) {
 		return probe{}, false
 	}
 	slices.Sort(texts)
-	return probe{namespace, strings.Join(texts, ","), !ms.Match(reach.ExportedNamespace, "")}, true
+	return probe{namespace, strings.Join(texts, ","), exported}, true
 }
 
 func probesOf(namespace string, selectors []model.Matchers) (all []probe) {
@@ -76,6 +81,8 @@ type finding struct {
 	searched bool
 	// queried is the last evaluation that ran the probe.
 	queried time.Time
+	// nextSearch is the earliest time for another search, if one has failed.
+	nextSearch time.Time
 }
 
 // A prober runs the probes of rules, until their namespace has had the series. It is not safe for concurrent use.
@@ -93,11 +100,29 @@ func newProber(evaluator Evaluator, trusted []string) *prober {
 // hidden returns those of some probes whose series only other namespaces have.
 func (p *prober) hidden(probes []probe) (found []probe) {
 	for _, one := range probes {
-		if f := p.findings[one]; f != nil && f.foreign && !f.own {
+		f := p.findings[one]
+		isElsewhere := f != nil && f.foreign && !f.own
+		if isElsewhere && (f.searched || one.exported) {
 			found = append(found, one)
 		}
 	}
 	return found
+}
+
+// hint names those of some probes whose series have been found nowhere. Another untrusted namespace may have them.
+func (p *prober) hint(probes []probe) string {
+	hidden := p.hidden(probes)
+	var selectors []string
+	for _, one := range probes {
+		if f := p.findings[one]; f != nil && !f.own && !slices.Contains(hidden, one) {
+			selectors = append(selectors, "{"+one.matchers+"}")
+		}
+	}
+	if len(selectors) == 0 {
+		return ""
+	}
+	const remedy = "; a rule that reads those of another namespace must be in one of alerts.trustedNamespaces"
+	return "the namespace has no recent series of " + obs.Some(selectors, len(selectors)) + remedy
 }
 
 // endDisproved ends the alerts that reported series as absent which have since appeared in another namespace. If the rule's
@@ -128,7 +153,15 @@ func (p *prober) run(ctx context.Context, jobs []job) {
 	p.query(ctx, open, at, probeWindow, p.shared)
 
 	// An application that is down has no current series.
-	unsearched := slices.DeleteFunc(p.hidden(open), func(one probe) bool { return p.findings[one].searched })
+	var unsearched []probe
+	for _, one := range open {
+		f := p.findings[one]
+		needsSearch := f.foreign && !f.own && !f.searched
+		if needsSearch && !at.Before(f.nextSearch) {
+			f.nextSearch = at.Add(probeWindow)
+			unsearched = append(unsearched, one)
+		}
+	}
 	for _, one := range p.query(ctx, unsearched, at, cmp.Or(p.evaluator.Retention(), probeWindow), nil) {
 		p.findings[one].searched = true
 	}

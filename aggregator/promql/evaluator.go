@@ -122,6 +122,9 @@ type Options struct {
 	Account *budget.Account
 	// Recordings, if not nil, replace those of [Config.Recordings].
 	Recordings *recording.Set
+
+	// inBatch is set for a query of [Evaluator.Batch].
+	inBatch bool
 }
 
 // A Session is a sequence of operations with one deadline and one memory account. It is valid

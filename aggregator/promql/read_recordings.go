@@ -60,8 +60,17 @@ func (q *querier) fetchRecorded(ctx context.Context, rules []*recording.Entry, m
 	if err != nil {
 		return err
 	}
-	for _, stored := range set.Series { // The engine fails if a selector has a series twice.
-		delete(all, stored.Labels())
+	for i, stored := range set.Series { // The engine fails if a selector has a series twice.
+		l := stored.Labels()
+		if all[l] == nil {
+			continue
+		}
+		points := make([]aggregate.Point, stored.Len)
+		for j := range points {
+			points[j] = stored.At(j)
+		}
+		set.Series[i] = seriesset.Sampled(l, mergePoints(points, all[l]))
+		delete(all, l)
 	}
 	for _, l := range slices.SortedFunc(maps.Keys(all), labels.Compare) {
 		if err := set.Add(seriesset.Sampled(l, all[l])); err != nil {

@@ -3,6 +3,7 @@ package promql
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ const (
 	// Beside other series, the rules of an untrusted namespace may use 1/namespaceMemoryPart of a query's memory. They leave
 	// 1/spareTimePart of its time.
 	namespaceMemoryPart, spareTimePart = 4, 5
+	// foreignTimeInBatch limits their time within a trusted alerting rule, for which all alerts wait.
+	foreignTimeInBatch = 15 * time.Second
 )
 
 var errRuleTime = errors.New("the query's time ran out before the rule was evaluated")
@@ -43,24 +46,22 @@ type recordedRead struct {
 
 // run returns the matching series of some rules, which are sorted by namespace.
 func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (recordedSeries, error) {
-	if len(rules) >= manyRules {
+	units := r.unitsOf(ctx, rules)
+	runs := slices.Concat(units...)
+	if len(runs) >= manyRules {
 		if err := r.session.requestTime(); err != nil {
 			return nil, err
 		}
 	}
-	runs := make([]ruleRun, len(rules))
-	for i, rule := range rules {
-		runs[i] = ruleRun{rule: rule, matchers: r.matchers, timing: r.timing(rule)}
-	}
-	if err := r.runUnits(ctx, unitsOf(runs)); err != nil {
+	if err := r.runUnits(ctx, units); err != nil {
 		return nil, err
 	}
 	all := recordedSeries{}
 	var failed []*ruleRun
-	for i := range runs {
-		all.merge(runs[i].series)
-		if runs[i].err != nil {
-			failed = append(failed, &runs[i])
+	for _, run := range runs {
+		all.merge(run.series)
+		if run.err != nil {
+			failed = append(failed, run)
 		}
 	}
 	nothingLeft := len(failed) == len(runs) && !r.besideOthers
@@ -81,6 +82,8 @@ func (r *recordedRead) requires(rule *recording.Entry, nothingLeft bool) bool {
 	switch {
 	case r.resolver.Recordings.Owns(rule):
 		return true
+	case r.session.opts.inBatch && r.resolver.Recordings.IsForeign(rule):
+		return false // The result names the namespace, whose alerts are held.
 	case r.isStrict():
 		return isMeant || nothingLeft // An autoscaler may take an empty result for 0.
 	}
@@ -89,30 +92,43 @@ func (r *recordedRead) requires(rule *recording.Entry, nothingLeft bool) bool {
 
 func (r *recordedRead) isStrict() bool { return r.session.opts.MinShare > 0 }
 
-// unitsOf splits runs into those of each untrusted namespace, and single trusted ones. The rules of a unit are evaluated
-// in turn, so one namespace cannot keep the others waiting.
-func unitsOf(runs []ruleRun) (units [][]ruleRun) {
-	for len(runs) > 0 {
-		namespace := runs[0].rule.Namespace
+// A unit has the runs of an untrusted namespace, or that of one trusted rule. They are evaluated in turn, so one namespace
+// cannot keep the others waiting.
+type unit []*ruleRun
+
+// unitsOf returns the runs of those rules that match. The result is incomplete if ctx has ended.
+func (r *recordedRead) unitsOf(ctx context.Context, rules []*recording.Entry) (units []unit) {
+	for len(rules) > 0 && ctx.Err() == nil {
+		namespace := rules[0].Namespace
 		n := 1
-		for namespace != "" && n < len(runs) && runs[n].rule.Namespace == namespace {
+		for namespace != "" && n < len(rules) && rules[n].Namespace == namespace {
 			n++
 		}
-		units = append(units, runs[:n])
-		runs = runs[n:]
+		admitted, err := recording.Admitted(rules[:n], r.matchers)
+		if err != nil {
+			err = &InvalidError{err}
+		}
+		var runs unit
+		for _, rule := range admitted {
+			runs = append(runs, &ruleRun{rule: rule, matchers: r.matchers, timing: r.timing(rule), err: err})
+		}
+		if len(runs) > 0 {
+			units = append(units, runs)
+		}
+		rules = rules[n:]
 	}
 	return units
 }
 
 // runUnits sets the outcome of each run. It fails if the whole query must.
-func (r *recordedRead) runUnits(ctx context.Context, units [][]ruleRun) error {
+func (r *recordedRead) runUnits(ctx context.Context, units []unit) error {
 	workers := 1
 	if len(units) > 1 && !r.session.inConcurrentRule {
 		workers = maxConcurrentRules
 		r.querier = r.using(r.resolver)
 		r.session.inConcurrentRule = true
 	}
-	limits := r.limits(ctx, len(units) > 1 || r.besideOthers)
+	limits := r.limits(ctx, len(units) > 1 || r.besideOthers || r.session.opts.inBatch)
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	var started atomic.Int64
@@ -154,14 +170,19 @@ func (r *recordedRead) limits(ctx context.Context, shared bool) unitLimits {
 	}
 	limits := unitLimits{bytes: perQuery / namespaceMemoryPart}
 	if deadline, ok := ctx.Deadline(); ok && !r.isStrict() { // A slow cluster is no reason for a partial result.
-		limits.deadline = deadline.Add(-time.Until(deadline) / spareTimePart)
+		left := time.Until(deadline)
+		left -= left / spareTimePart
+		if r.session.opts.inBatch {
+			left = min(left, foreignTimeInBatch)
+		}
+		limits.deadline = time.Now().Add(left)
 	}
 	return limits
 }
 
 // runUnit is like runUnits for one unit, given the limits of an untrusted namespace.
-func (r *recordedRead) runUnit(ctx context.Context, unit []ruleRun, limits unitLimits) error {
-	if !r.resolver.Recordings.IsForeign(unit[0].rule) {
+func (r *recordedRead) runUnit(ctx context.Context, runs unit, limits unitLimits) error {
+	if !r.resolver.Recordings.IsForeign(runs[0].rule) {
 		limits = r.limits(ctx, false)
 	}
 	limited := ctx
@@ -170,9 +191,10 @@ func (r *recordedRead) runUnit(ctx context.Context, unit []ruleRun, limits unitL
 		limited, cancel = context.WithDeadlineCause(ctx, limits.deadline, errRuleTime)
 		defer cancel()
 	}
-	for i := range unit {
-		run := &unit[i]
-		run.evaluate(limited, r.querier, limits.bytes)
+	for _, run := range runs {
+		if run.err == nil {
+			run.evaluate(limited, r.querier, limits.bytes)
+		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

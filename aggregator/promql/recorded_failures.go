@@ -5,10 +5,14 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/prometheus/prometheus/util/annotations"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 // ruleFailures holds the errors of the recording rules without which a session has gone on. It is safe for concurrent use.
@@ -55,4 +59,18 @@ func (f *ruleFailures) sentences() (all []string) {
 // warn adds a warning for each sentence.
 func (f *ruleFailures) warn(warnings *annotations.Annotations) {
 	warnOfMissing(warnings, f.sentences())
+}
+
+// addForeignCoverage adds the coverage of a namespace's rule to that of a trusted alerting rule. A kind or a source that it
+// lacks would hold the alerts of all namespaces, and so counts as a failure of the rule instead.
+func (q *querier) addForeignCoverage(r *recording.Entry, c *coverage.Coverage) {
+	recently := time.Now().Add(-labelled.ScrapedLifetime).Unix()
+	for _, a := range slices.Concat(c.Unwatched, c.Uncollected) {
+		if !a.OfTarget() && a.To > recently {
+			q.session.failures.add(r.Namespace, fmt.Errorf("recording rule %s: %s", r.Name, a.Why))
+		}
+	}
+	rest := coverage.Coverage{Expected: c.Expected, Answered: c.Answered, Missing: c.Missing, Behind: c.Behind, Gaps: c.Gaps, Lost: c.Lost}
+	rest.Uncollected = slices.DeleteFunc(c.Uncollected, func(a coverage.Absence) bool { return !a.OfTarget() })
+	q.covered.add(&rest)
 }

@@ -23,6 +23,8 @@ type ruleRun struct {
 	rule     *recording.Entry
 	matchers model.Matchers
 	timing   timing
+	// skipsCollisions is set if an earlier evaluation may fail alone; see [ruleValues].
+	skipsCollisions bool
 
 	// series is empty if err is set. bytes is its size, which no account counts yet.
 	series   recordedSeries
@@ -38,36 +40,53 @@ func (r *ruleRun) evaluate(ctx context.Context, q *querier, maxBytes int64) {
 		r.err = &InvalidError{err}
 		return
 	}
-	attempt := func(rules *recording.Set) error {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		return q.memory.DoPart(ctx, maxBytes, func(ctx context.Context, memory *budget.Account) error {
-			return r.compute(ctx, q.inRule(rules, memory), expr)
-		})
-	}
 	rules := q.resolver.Recordings.For(r.rule.Namespace)
-	err = attempt(rules)
+	foreign := foreignNamespaces(rules, expr)
+	r.skipsCollisions = len(foreign) == 0
+	err = r.attempt(ctx, q, rules, expr, maxBytes)
 	if err == nil {
 		return
 	}
-	// A namespace could otherwise stop a trusted rule, with series that make its joins ambiguous.
-	if !endsQuery(err) && mixesTrust(rules, expr) && attempt(rules.Trusted()) == nil {
-		q.session.failures.add("", fmt.Errorf("recording rule %s is evaluated without the rules of untrusted namespaces: %w", r.rule.Name, err))
+	r.err = fmt.Errorf("recording rule %s: %w", r.rule.Name, cmp.Or(context.Cause(ctx), err))
+	if len(foreign) == 0 || !isCollision(err) {
 		return
 	}
-	r.err = fmt.Errorf("recording rule %s: %w", r.rule.Name, cmp.Or(context.Cause(ctx), err))
+	// A namespace must not stop a trusted rule with series that make its joins ambiguous.
+	r.skipsCollisions = true
+	if r.attempt(ctx, q, rules.Trusted(), expr, maxBytes) == nil && len(r.series) > 0 {
+		for namespace := range foreign {
+			q.session.failures.add(namespace, r.err)
+		}
+		r.err = nil
+	}
 }
 
-// mixesTrust reports whether a selector of an expression matches both trusted and foreign rules.
-func mixesTrust(rules *recording.Set, expr parser.Expr) bool {
+// attempt sets the result, if an evaluation with some other rules succeeds.
+func (r *ruleRun) attempt(ctx context.Context, q *querier, rules *recording.Set, expr parser.Expr, maxBytes int64) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return q.memory.DoPart(ctx, maxBytes, func(ctx context.Context, memory *budget.Account) error {
+		inner := q.inRule(rules, memory)
+		if q.session.opts.inBatch && q.resolver.Recordings.IsForeign(r.rule) {
+			inner.covered = q.session.newUnion()
+			defer func() { q.addForeignCoverage(r.rule, inner.covered.coverage()) }()
+		}
+		return r.compute(ctx, inner, expr)
+	})
+}
+
+// foreignNamespaces returns those of the foreign rules that an expression selects.
+func foreignNamespaces(rules *recording.Set, expr parser.Expr) map[string]bool {
+	found := map[string]bool{}
 	for _, ms := range parser.ExtractSelectors(expr) {
-		matching := rules.Matching(ms)
-		if slices.ContainsFunc(matching, rules.IsForeign) && slices.ContainsFunc(matching, rules.Owns) {
-			return true
+		for _, r := range rules.Matching(ms) {
+			if rules.IsForeign(r) {
+				found[r.Namespace] = true
+			}
 		}
 	}
-	return false
+	return found
 }
 
 // inRule returns the querier for the expression of a user's rule. Its result must not depend on the caller's lookback.
@@ -120,48 +139,37 @@ func (r *ruleRun) values(ctx context.Context, q *querier, expr parser.Expr, set 
 			return nil, err
 		}
 	}
-	found := map[labels.Labels][]promql.FPoint{}
-	add := func(s promql.Series) error {
-		l, err := r.rule.LabelsOf(s.Metric)
-		if err != nil || len(s.Floats) == 0 || !r.matchers.MatchSeries(l) {
-			return err
-		}
-		joined := slices.Concat(found[l], s.Floats)
-		slices.SortFunc(joined, func(a, b promql.FPoint) int { return cmp.Compare(a.T, b.T) })
-		found[l] = slices.CompactFunc(joined, func(a, b promql.FPoint) bool { return a.T == b.T })
-		if len(found[l]) < len(joined) {
-			return fmt.Errorf("its result has several series with the labels %s", l)
-		}
-		return set.Reserve(seriesset.EntryBytes + int64(l.ByteSize()) + int64(len(s.Floats))*seriesset.PointBytes)
-	}
+	values := ruleValues{ruleRun: r, querier: q, expr: expr, set: set, found: map[labels.Labels][]promql.FPoint{}}
 	for _, at := range r.timing.evaluated {
-		if at.Start == at.End {
-			at.Every = 0 // An instant query has cheaper plans.
-		}
-		if err := q.evaluateRule(ctx, expr, at, set, add); err != nil {
+		if err := values.add(ctx, at); err != nil {
 			return nil, err
 		}
 	}
-	return found, nil
+	return values.found, nil
 }
 
 // recordedSeries holds the points of series, sorted by time.
 type recordedSeries map[labels.Labels][]aggregate.Point
 
-// merge adds the series of a later rule. If both have a point at some time, the first value wins.
+// merge adds the series of a later rule.
 func (all recordedSeries) merge(later recordedSeries) {
+	for l, points := range later {
+		all[l] = mergePoints(all[l], points)
+	}
+}
+
+// mergePoints returns the points of two parts of a series. If both have a point at some time, the first value wins.
+func mergePoints(first, second []aggregate.Point) []aggregate.Point {
+	if len(first) == 0 {
+		return second
+	}
 	staleLast := func(p aggregate.Point) int {
 		if p.IsStale() {
 			return 1
 		}
 		return 0
 	}
-	for l, points := range later {
-		if earlier := all[l]; earlier != nil {
-			points = slices.Concat(earlier, points)
-			slices.SortStableFunc(points, func(a, b aggregate.Point) int { return cmp.Or(cmp.Compare(a.T, b.T), staleLast(a)-staleLast(b)) })
-			points = slices.CompactFunc(points, func(a, b aggregate.Point) bool { return a.T == b.T })
-		}
-		all[l] = points
-	}
+	points := slices.Concat(first, second)
+	slices.SortStableFunc(points, func(a, b aggregate.Point) int { return cmp.Or(cmp.Compare(a.T, b.T), staleLast(a)-staleLast(b)) })
+	return slices.CompactFunc(points, func(a, b aggregate.Point) bool { return a.T == b.T })
 }

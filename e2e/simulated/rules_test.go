@@ -39,16 +39,22 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			{Alert: "OfTrustedJob", Expr: `absent(up{job="monitoring/ingress"})`},
 			{Alert: "OfControlPlane", Expr: `absent(up{job="coredns"})`},
 			{Alert: "OwnExported", Expr: `reconciles{exported_namespace="shop"} > 0`},
+			{Alert: "OfOtherTeam", Expr: `up{job="bank/db"} == 0`},
 			{Alert: "OwnAbsent", Expr: `absent(queue)`},
 			{Alert: "OtherValue", Expr: `queue{kind="tls"} > 0`},
 			{Record: "team:queue", Expr: "sum(queue)"},
 			{Record: "team:up", Expr: `max(up) or vector(0)`},
 		}})
-		c.addRules("blog", ruleGroup{Name: "broken", Rules: []ruleSpec{{Record: "reconciles", Expr: "sum(reconciles)"}}})
+		c.addRules("blog", ruleGroup{Name: "broken", Rules: []ruleSpec{
+			{Record: "reconciles", Expr: "sum(reconciles)"},
+			{Record: "blog:broken", Expr: "blog:broken"},
+			{Record: "blog:uncollected", Expr: "sum(container_cpu_cfs_periods_total)"},
+		}})
 		c.addRules(trustedNamespace, ruleGroup{Name: "trusted", Rules: []ruleSpec{
 			{Alert: "ModelDown", Expr: "absent(model:requests)"},
 			{Alert: "DNSDown", Expr: `absent(up{job="coredns"})`},
 			{Alert: "EitherMetric", Expr: "ingress_requests > 0 or never:served > 0"},
+			{Alert: "BesideBlog", Expr: "(team:queue or blog:broken) unless blog:uncollected"},
 			{Alert: "OfTeam", Expr: "team:queue > 0"},
 			{Alert: "LastWeek", Expr: "ingress_requests unless ingress_requests offset 1w"},
 		}})
@@ -66,6 +72,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			"OwnExported": "ok firing", "OwnAbsent": "ok inactive", "OtherValue": "ok inactive",
 			"ModelDown": "ok inactive", "DNSDown": "ok firing: the job coredns", "EitherMetric": "ok firing: never:served",
 			"OfTeam": "ok firing", "LastWeek": "ok firing: --retention",
+			"BesideBlog": "ok firing: 1 namespace fail", "OfOtherTeam": "ok inactive: alerts.trustedNamespaces",
 		})
 		c.wantResponse(http.StatusOK, "The alert may be false", "/api/v1/alerts")
 		c.wantResponse(http.StatusOK, `"7"]`, "/api/v1/query", "query", "count_over_time(team:up[1h])")
@@ -77,7 +84,8 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		c.restartAggregators()
 		c.wait(2 * time.Minute)
 		c.wantRules(map[string]string{
-			"Exported": hidden, "OwnAbsent": "ok firing", "OfTeam": "ok inactive", "ModelDown": "ok firing: no target has reported",
+			"Exported": hidden, "OwnAbsent": "ok firing", "OfTeam": "ok inactive",
+			"BesideBlog": "ok inactive: 1 namespace fail", "ModelDown": "ok firing: no target has reported",
 		})
 	}, prepare)
 }

@@ -72,6 +72,7 @@ func someRecordings() *recording.Set {
 		{Name: "tenant:containers", Expr: "count(" + workingSet + ")", Labels: map[string]string{"namespace": "batch"}, Namespace: "shop"},
 		{Name: "tenant:containers", Expr: "count(" + workingSet + ")", Namespace: "batch"},
 		{Name: "secret", Expr: "vector(1)", Namespace: "batch"},
+		{Name: "once", Expr: `vector(1) * on () (vector(1) or label_replace(minute() == 3, "a", "b", "", ""))`},
 		{Name: "double0", Expr: "vector(1)"},
 	}
 	for i := range 30 {
@@ -106,6 +107,9 @@ func testRecordings(t *testing.T) {
 		{h, "max_over_time(pod:memory[2m] offset 1m)", "max_over_time(" + podMemory + "[2m:1m] offset 1m)"},
 		{h, "sum(limit)", "vector(18)"},
 		{h, "double3", "vector(8)"},
+		{h, "count_over_time(once[30m])", "vector(29)"},
+		{h, `count(long:labels{namespace="shop", p=~"(?:.*a){1000}[bc]"}) or vector(1)`, "vector(1)"},
+		{h, `tenant:containers{namespace=~"s.*p"}`, containers + inShop},
 		{h, "count(node_namespace_pod_container:container_memory_working_set_bytes)", "count(" + workingSet + ")"},
 		{h, "tenant:containers", containers},
 		{h, "uses:tenant", containers},
@@ -194,7 +198,7 @@ func testFailingRecordings(t *testing.T) {
 		}{
 			{h, "sum(slo:ratio)", "3", cause},
 			{h, "slo:total", "3", cause},
-			{h, "slo:joined", "5", "without the rules of untrusted namespaces"},
+			{h, "slo:joined", "5", "2 namespaces"},
 			{h, `sum(slo:ratio{namespace!="batch"})`, "3", ""},
 			{within(h, "shop"), "sum(slo:ratio)", "3", ""},
 		} {

@@ -21,7 +21,7 @@ type extent struct {
 	width int
 	// depth is the longest chain of rules.
 	depth int
-	// back is how far before a sample's time it reads.
+	// back is how far before its evaluation it reads.
 	back time.Duration
 }
 
@@ -90,7 +90,7 @@ func (g *graph) measure(r *Entry) (extent, error) {
 		total.weight += 1 + used.weight
 		total.width += max(1, used.width)
 		total.depth = max(total.depth, 1+used.depth)
-		total.back = max(total.back, selector.back+used.back)
+		total.back = max(total.back, r.Offset+selector.back+used.back)
 		if err := g.checkLimits(r, total); err != nil {
 			return extent{}, err
 		}

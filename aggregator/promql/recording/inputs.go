@@ -78,14 +78,10 @@ func (s *inputSearch) add(of *Entry, text string) error {
 
 func (s *inputSearch) addRead(selector read) error {
 	s.found.Back = max(s.found.Back, selector.back)
-	named := s.set.named(selector.matchers)
-	if len(named) == 0 {
+	if len(s.set.named(selector.matchers)) == 0 {
 		s.addStored(selector.matchers)
 	}
-	for _, r := range named {
-		if !r.admits(selector.matchers) {
-			continue
-		}
+	for _, r := range s.set.Matching(selector.matchers) {
 		if r.err != nil && s.set.Owns(r) {
 			return r.err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -151,9 +152,28 @@ func (s *Set) Names() []string {
 	return slices.Compact(all)
 }
 
-// Matching returns the rules whose name and own labels a selector matches, sorted by name and namespace.
+// Matching returns the rules whose name and own labels a selector matches, sorted by name and namespace. It runs no regular
+// expression on the labels of foreign rules, whose length must not stop the reader; see [Admitted].
 func (s *Set) Matching(ms model.Matchers) []*Entry {
-	return slices.DeleteFunc(s.named(ms), func(r *Entry) bool { return !r.admits(ms) })
+	named := s.named(ms)
+	if len(named) == 0 {
+		return nil
+	}
+	lookups := slices.DeleteFunc(slices.Clone(ms), func(m *labels.Matcher) bool { return !isLookup(m) })
+	return slices.DeleteFunc(named, func(r *Entry) bool {
+		if s.IsForeign(r) {
+			return !r.admits(lookups)
+		}
+		return !r.admits(ms)
+	})
+}
+
+// Admitted completes [Set.Matching] for the rules of one namespace. If that takes too long, it returns all with an error.
+func Admitted(rules []*Entry, ms model.Matchers) ([]*Entry, error) {
+	if patternWork(rules, ms) > expression.MaxMatching {
+		return rules, expression.ErrMatching
+	}
+	return slices.DeleteFunc(slices.Clone(rules), func(r *Entry) bool { return !r.admits(ms) }), nil
 }
 
 // Width returns how many selectors are read at a time for the rules that a selector matches, apart from foreign ones.
@@ -209,5 +229,9 @@ func (s *Set) candidates(ms model.Matchers) (found []*Entry) {
 // isOfCluster reports whether a selector is about series that the targets of an untrusted namespace cannot supply. Its rules
 // must not supply them to trusted rules either.
 func isOfCluster(name string, ms model.Matchers) bool {
-	return !IsRuleName(name) && (targets.IsReservedPrefix(name) || targets.IsReservedJob(ms.Required(targets.JobLabel), true))
+	job := ms.Required(targets.JobLabel)
+	if IsRuleName(name) { // A rule may keep the job of Rollcall's own series.
+		return slices.Contains(targets.BuiltinJobs(), job)
+	}
+	return targets.IsReservedPrefix(name) || targets.IsReservedJob(job, true)
 }

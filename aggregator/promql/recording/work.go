@@ -2,6 +2,7 @@ package recording
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -21,16 +22,22 @@ func (s *Set) MatchingWork(selectors ...[]*labels.Matcher) (work int64) {
 	for _, ms := range selectors {
 		candidates := s.candidates(ms)
 		work += int64(len(candidates) * len(ms) * lookupWork)
-		for _, m := range ms {
-			if len(candidates) == 0 || isLookup(m) {
-				continue
-			}
-			size := int64(len(m.Value) + expression.RepeatedIn(m.Value))
-			values, bytes := textOf(candidates, m.Name)
-			work += size * values
-			if !listOfValues.MatchString(m.Value) { // A list has no loop, so each of its bytes is compared once.
-				work += size * bytes
-			}
+		work += patternWork(slices.DeleteFunc(candidates, s.IsForeign), ms)
+	}
+	return work
+}
+
+// patternWork returns the work of matching the regular expressions of a selector with some rules, which are sorted by name.
+func patternWork(rules []*Entry, ms model.Matchers) (work int64) {
+	for _, m := range ms {
+		if len(rules) == 0 || isLookup(m) {
+			continue
+		}
+		size := int64(len(m.Value) + expression.RepeatedIn(m.Value))
+		values, bytes := textOf(rules, m.Name)
+		work += size * values
+		if !listOfValues.MatchString(m.Value) { // A list has no loop, so each of its bytes is compared once.
+			work += size * bytes
 		}
 	}
 	return work

@@ -24,13 +24,24 @@ func (n *needs) hints(c Catalogue, namespace string) string {
 	return joinNonEmpty("; ", unreachable, n.unreportedHint(c.Scraped(), namespace), n.retentionHint(c))
 }
 
-// caveat returns the note for the alerts of a rule if the retention may have caused them, or else "".
+// caveat returns the note for the alerts of a rule if a limit of Rollcall may have caused them, or else "".
 func (n *needs) caveat(c Catalogue) string {
-	hint := n.retentionHint(c)
-	if hint == "" || !n.needsWholeWindow {
-		return ""
+	const text = "The alert may be false, because %s."
+	if hint := n.retentionHint(c); hint != "" && n.needsWholeWindow {
+		return fmt.Sprintf(text, hint)
 	}
-	return "The alert may be false, because " + hint + "."
+	if jobs := n.unscrapedJobs(c.Scraped()); len(jobs) > 0 && n.absence {
+		return fmt.Sprintf(text, "Rollcall has not scraped the job "+jobs[0]+" recently, and cannot unless it runs as pods")
+	}
+	return ""
+}
+
+// unscrapedJobs returns the rule's parts of the control plane that have had no target recently. catalog may be nil.
+func (n *needs) unscrapedJobs(catalog promql.Scraped) []string {
+	if catalog == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(n.jobs), catalog.HasJob)
 }
 
 // retentionHint reports a rule that reads beyond the retention.
@@ -56,10 +67,8 @@ func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string 
 			unreported = append(unreported, name)
 		}
 	}
-	for _, job := range n.jobs {
-		if !catalog.HasJob(job) {
-			unreported = append(unreported, "the job "+job)
-		}
+	for _, job := range n.unscrapedJobs(catalog) {
+		unreported = append(unreported, "the job "+job)
 	}
 	if len(unreported) == 0 {
 		return ""

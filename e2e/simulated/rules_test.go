@@ -74,7 +74,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			"OfTeam": "ok firing", "LastWeek": "ok firing: --retention",
 			"BesideBlog": "ok firing: 1 namespace fail", "OfOtherTeam": "ok inactive: alerts.trustedNamespaces",
 		})
-		c.wantResponse(http.StatusOK, "The alert may be false", "/api/v1/alerts")
+		c.wantResponse(http.StatusOK, "may be false, because the rule reads 1w", "/api/v1/alerts")
 		c.wantResponse(http.StatusOK, `"7"]`, "/api/v1/query", "query", "count_over_time(team:up[1h])")
 		c.wantValue(`sum(reconciles{job="shop/web"})`, 400, "7")
 		c.wantResponse(http.StatusOK, "may be missing (blog)", "/api/v1/query", "query", "reconciles")

@@ -285,8 +285,8 @@ func TestAlertAboutAScrapedSeriesHoldsWhileItsNodeIsMissing(t *testing.T) {
 	withScraping(t, func(c *churn) {
 		c.deploy("node-1", "shop", "a")
 		c.advance(300)
-		c.wantValue(`count(ALERTS{alertstate="firing"})`, 290, "1")
-		c.wantResponse(http.StatusOK, "no pod of this job is scraped", "/api/v1/rules")
+		c.wantValue(`count(ALERTS{alertstate="firing"})`, 290, "2")
+		c.wantResponse(http.StatusOK, "has not scraped the job apiserver", "/api/v1/alerts")
 		c.powerOff("node-1")
 		c.advance(900)
 		c.wantResponse(http.StatusOK, "its target is not scraped", "/api/v1/alerts")

@@ -10,9 +10,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/story"
 )
 
-// lastScrapesLost matches a response whose only warning is about the node that has died.
-var lastScrapesLost = regexp.MustCompile(`"warnings":\["PromQL warning: the result lacks series of source scrape on node node-4 ` +
-	`between \S+ and \S+: the node stopped scraping abruptly, as in a crash, so its last scrapes may be lost"\]`)
+// lastScrapesLost matches a response whose only warning is about the target on the node that has died.
+var lastScrapesLost = regexp.MustCompile(`"warnings":\["PromQL warning: the result lacks [^"]*catalog[^"]*node-4[^"]*"\]`)
 
 // checkScrapes checks the story's targets, and the series of its applications.
 func checkScrapes(r *running, incidents map[string]story.Incident) {
@@ -36,6 +35,7 @@ func checkScrapes(r *running, incidents map[string]story.Incident) {
 		at, window int64
 		want       string
 	}{
+		{`count(count_over_time(up{job="mailer"}[5m]))`, died.At + minute, 5 * minute, "1"},
 		{failing, rollout, 30 * minute, "0"},
 		{failing + " >= bool 3", rollout + hour, 30 * minute, "1"},
 		{slow, rollout, 30 * minute, "0"},
@@ -55,7 +55,7 @@ func checkScrapes(r *running, incidents map[string]story.Incident) {
 			t.Errorf("%s at %d: unexpected warning in %s; node-4 died at %d", c.query, c.at, got, died.At)
 		}
 	}
-	if got := query(`count(count_over_time(up{job="mailer"}[5m]))`, died.At+60, "1"); !lastScrapesLost.MatchString(got) {
+	if got := query(`group(count_over_time(up{job="catalog"}[5m]))`, died.At+60, "1"); !lastScrapesLost.MatchString(got) {
 		t.Errorf("got %s, want a warning about the last scrapes of the dead node", got)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -38,6 +39,7 @@ type BatchResult struct {
 // result names them. Queries with a namespace start last, and have lower limits on samples and time.
 func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 	outcomes := map[Query]*BatchResult{}
+	rules := e.Recordings()
 	var trusted, confined []fleet.Member
 	for _, q := range queries {
 		if outcomes[q] != nil {
@@ -47,7 +49,7 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 		outcomes[q] = outcome
 		m := fleet.Member{Run: func(ctx context.Context) {
 			outcome.Err = obs.Guard(e.log, func() (err error) {
-				outcome.Result, err = e.evaluateInBatch(ctx, q)
+				outcome.Result, err = e.evaluateInBatch(ctx, q, rules)
 				return err
 			})
 		}}
@@ -67,7 +69,7 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 	return results
 }
 
-func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (*Result, error) {
+func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recording.Set) (*Result, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -79,7 +81,7 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query) (*Result, erro
 			ctx = query.Within(ctx, q.Namespace)
 		}
 	}
-	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.BulkTimeout(), Recordings: e.Recordings().For(q.Namespace), inBatch: true})
+	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.BulkTimeout(), Recordings: rules.For(q.Namespace), inBatch: true})
 	cause := context.Cause(ctx)
 	if _, slow := errors.AsType[*fleet.SlowError](cause); slow || errors.Is(cause, fleet.ErrTenantTime) {
 		return nil, cause

@@ -3,6 +3,7 @@ package promql
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -14,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/limits"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -37,8 +39,10 @@ type evaluation struct {
 	selectors []*parser.VectorSelector // in the order in which the engine selects them
 	nested    map[parser.Expr]bool     // the selectors within subqueries
 	sets      map[parser.Expr]*seriesset.Set
-	reserved  int64 // bytes reserved for the engine
-	fetches   *fleet.Group
+	// fetchers has one function for all equal selectors of recorded series.
+	fetchers map[recordedSelection]fetchFunc
+	reserved int64 // bytes reserved for the engine
+	fetches  *fleet.Group
 	// abort stops the engine and the fetches with an error.
 	abort context.CancelCauseFunc
 }
@@ -51,6 +55,7 @@ func (e *evaluation) run(ctx context.Context) *promql.Result {
 	e.fetches = fleet.NewGroup(ctx, maxFetches)
 	e.statement, _ = e.query.Statement().(*parser.EvalStmt)
 	e.sets = map[parser.Expr]*seriesset.Set{}
+	e.fetchers = map[recordedSelection]fetchFunc{}
 	e.nested = map[parser.Expr]bool{}
 	parser.Inspect(e.statement.Expr, func(n parser.Node, path []parser.Node) error {
 		if v, ok := n.(*parser.VectorSelector); ok {
@@ -110,13 +115,9 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 	if hints.Range == 0 && hints.Step > 0 {
 		hints.End = e.lastStep(v, e.nested[v], hints)
 	}
+	fetch := e.fetcher(ctx, ms, hints, set)
 	e.fetches.Go(func() {
-		err := obs.Guard(e.log, func() error {
-			if p := e.planned(ms); p != nil {
-				return e.fetchPlan(ctx, p, set)
-			}
-			return e.fetchAll(ctx, ms, hints, set)
-		})
+		err := obs.Guard(e.log, func() error { return fetch(ctx, set) })
 		if err != nil && ctx.Err() == nil {
 			e.abort(err)
 		}
@@ -125,4 +126,33 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 		e.reserve(ctx)
 	}
 	return set
+}
+
+// A recordedSelection identifies a range selector of recorded series within an evaluation.
+type recordedSelection struct {
+	matchers   string
+	start, end int64
+}
+
+// fetcher returns the function that fills the set of a selector. Equal ranges of recorded series are computed once, because
+// Sloth divides the sum of a month of them by their count.
+func (e *evaluation) fetcher(ctx context.Context, ms model.Matchers, hints *storage.SelectHints, own *seriesset.Set) fetchFunc {
+	if p := e.planned(ms); p != nil {
+		return func(ctx context.Context, set *seriesset.Set) error { return e.fetchPlan(ctx, p, set) }
+	}
+	if hints.Range == 0 || !e.resolver.OnlyRecorded(ctx, ms) {
+		return func(ctx context.Context, set *seriesset.Set) error { return e.fetchAll(ctx, ms, hints, set) }
+	}
+	key := recordedSelection{fmt.Sprint([]*labels.Matcher(ms)), hints.Start, hints.End}
+	if e.fetchers[key] == nil {
+		fetched := fleet.Once(ctx, func() error { return e.fetchAll(ctx, ms, hints, own) })
+		e.fetchers[key] = func(_ context.Context, set *seriesset.Set) error {
+			err := fetched()
+			if err == nil && set != own {
+				set.Series = slices.Clone(own.Series)
+			}
+			return err
+		}
+	}
+	return e.fetchers[key]
 }

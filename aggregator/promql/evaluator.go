@@ -183,7 +183,10 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 	}
 	ctx, cancel := context.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
-	rules, failure := e.visibleRecordings(ctx, cmp.Or(opts.Recordings, e.Recordings()))
+	if opts.Recordings == nil {
+		opts.Recordings = e.Recordings()
+	}
+	rules, failure := e.visibleRecordings(ctx, opts.Recordings)
 	return opts.Account.Do(ctx, opts.Timeout/2, func(ctx context.Context) error {
 		own := *e
 		own.resolver.Recordings = rules

@@ -25,7 +25,7 @@ const (
 	// 1/spareTimePart of its time.
 	namespaceMemoryPart, spareTimePart = 4, 5
 	// foreignTimeInBatch limits their time within a trusted alerting rule, for which all alerts wait.
-	foreignTimeInBatch = 15 * time.Second
+	foreignTimeInBatch = 30 * time.Second
 )
 
 var errRuleTime = errors.New("the query's time ran out before the rule was evaluated")

@@ -41,6 +41,9 @@ func labelsOfCollected(metric string) []string {
 // MatchingCollected returns the collected metrics that can have matching series. The result is
 // incomplete if ctx has ended.
 func MatchingCollected(ctx context.Context, ms model.Matchers) (found []string) {
+	if name := ms.Required(model.NameLabel); name != "" && labelled.FamilyOf(name) == nil {
+		return nil
+	}
 	for _, f := range labelled.Families() {
 		target := TargetLabels[f.Source]
 		for _, metric := range f.Metrics() {

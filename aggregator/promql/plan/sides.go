@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 
@@ -34,7 +35,7 @@ func (p *planner) planSides(x *parser.BinaryExpr, at seriesset.Steps) bool {
 	if at.Every != 0 || x.Op == parser.LOR || x.RHS.Type() != parser.ValueTypeVector || !isFiltered(x.LHS) {
 		return false
 	}
-	if isFiltered(x.RHS) && !readsOnlyStates(x) {
+	if isFiltered(x.RHS) && !readsOnlyStates(x) && !p.readsRecorded(x.RHS) {
 		return false // Two filtered sides share one request to each node.
 	}
 	left := &Side{Text: x.LHS.String()}
@@ -42,6 +43,12 @@ func (p *planner) planSides(x *parser.BinaryExpr, at seriesset.Steps) bool {
 	x.LHS = p.placeholder(&Plan{Steps: at, Side: left})
 	x.RHS = p.placeholder(&Plan{Steps: at, Side: right})
 	return true
+}
+
+// readsRecorded reports whether an expression selects a user's recording rule, which is a query of its own. The alerts of an SLO
+// have their long windows on the right, and rarely need them.
+func (p *planner) readsRecorded(e parser.Expr) bool {
+	return slices.ContainsFunc(parser.ExtractSelectors(e), func(ms []*labels.Matcher) bool { return len(p.Resolver.Recordings.Matching(ms)) > 0 })
 }
 
 // readsOnlyStates reports whether each selector names a metric about Kubernetes objects. Their recent

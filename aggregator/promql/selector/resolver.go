@@ -58,6 +58,12 @@ func (r Resolver) OnlyRules(ctx context.Context, ms model.Matchers) []*catalog.R
 	return nil
 }
 
+// OnlyRecorded reports whether users' rules match, and no other metric does.
+func (r Resolver) OnlyRecorded(ctx context.Context, ms model.Matchers) bool {
+	n := len(r.Recordings.Matching(ms))
+	return n > 0 && n == r.Resolve(ctx, ms).Count()
+}
+
 // suppliedMetrics returns the sorted names of the supplied metrics that match.
 func (r Resolver) suppliedMetrics(ms model.Matchers) (names []string) {
 	for name := range journal.Help {

@@ -1,11 +1,13 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	prom "github.com/prometheus/prometheus/promql"
@@ -34,7 +36,10 @@ const (
 
 var (
 	errExpandTime = errors.New("the templates have used up their time in this evaluation")
-	errLookupTime = errors.New("the time for finding the metrics of rules is used up: this namespace or earlier ones have slow regular expressions")
+	errLookupTime = errors.New("the time for finding the metrics of rules is used up; if this lasts, simplify the patterns of metric names " +
+		"in this namespace or in earlier ones, or give the aggregators more CPU")
+	errBatchTime = fmt.Errorf("the rules that were due took more than %v together; give the aggregators and agents more CPU, "+
+		"or give groups with long windows a longer interval", batchTime)
 )
 
 func (r *tracker) maxAlerts() int {
@@ -51,6 +56,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 	}
 	began := time.Now()
 	m.prober.run(ctx, jobs)
+	slices.SortStableFunc(jobs, byUrgency)
 	var queries []promql.Query
 	var queried []job
 	lookups := map[string]time.Duration{}
@@ -61,6 +67,8 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			lacks, err = m.lacksOf(ctx, j, lookups)
 		}
 		switch {
+		case j.rule.Record != "" && errors.Is(err, errLookupTime): // Queries can use it all the same.
+			j.setStatus(Unknown)
 		case err != nil:
 			m.finish(j, err)
 		case len(lacks) > 0:
@@ -102,6 +110,18 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 	m.metrics.duration.Observe(took.Seconds())
 }
 
+// byUrgency orders the jobs of an evaluation, whose time may not suffice for all. Those that have waited longest for
+// it come first, and recording rules last.
+func byUrgency(a, b job) int {
+	urgency := func(j job) int {
+		if j.rule.Record != "" {
+			return -1
+		}
+		return j.postponed
+	}
+	return cmp.Compare(urgency(b), urgency(a))
+}
+
 // lacksOf returns the metrics that a rule lacks, or errLookupTime. It adds the time of a confined rule to
 // spent, under its namespace and under "", which holds the total.
 func (m *Manager) lacksOf(ctx context.Context, j job, spent map[string]time.Duration) (lacks []promql.Lack, err error) {
@@ -138,7 +158,7 @@ func (m *Manager) guard(r *tracker, work func()) error {
 }
 
 func (m *Manager) batch(ctx context.Context, queries ...promql.Query) []promql.BatchResult {
-	ctx, cancel := context.WithTimeout(ctx, batchTime)
+	ctx, cancel := context.WithTimeoutCause(ctx, batchTime, errBatchTime)
 	defer cancel()
 	return m.env.Evaluator.Batch(ctx, queries)
 }
@@ -229,6 +249,10 @@ func (m *Manager) room(r *scheduled) int {
 
 // finish records the outcome of an evaluation. A rule that fails keeps its alerts.
 func (m *Manager) finish(j job, err error) {
+	j.postponed++
+	if !errors.Is(err, errBatchTime) {
+		j.postponed = 0
+	}
 	before := j.status.Health
 	j.setStatus(OK)
 	if err == nil {

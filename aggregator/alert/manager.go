@@ -108,6 +108,8 @@ type scheduled struct {
 	first, notBefore time.Time
 	outage           outage
 	absent           absentTargets
+	// postponed counts its last evaluations that have failed with errBatchTime.
+	postponed int
 }
 
 // New returns a Manager. cfg must be valid.

@@ -161,6 +161,29 @@ func TestSlowLookupsFailOnlyTheirNamespace(t *testing.T) {
 	})
 }
 
+// An overloaded evaluator has time for only the first query of a batch.
+type overloaded struct{ Evaluator }
+
+func (o overloaded) Batch(ctx context.Context, queries []promql.Query) []promql.BatchResult {
+	<-ctx.Done()
+	results := slices.Repeat([]promql.BatchResult{{Err: context.Cause(ctx)}}, len(queries))
+	copy(results, o.Evaluator.Batch(ctx, queries[:1]))
+	return results
+}
+
+func TestRulesTakeTurnsUnderOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rules := rulesOf(rule.Rule{Alert: "A", Expr: "up"}, rule.Rule{Alert: "B", Expr: "up"}, rule.Rule{Alert: "C", Expr: "up"})
+		in := new(inbox)
+		m, _ := start(t, Config{}, Env{Rules: rules, Evaluator: overloaded{constant("x=y")}}, in)
+		after(3)
+		in.expect(t, "A 0-", "B 1-", "C 2-")
+		if got := m.Groups(nil)[0].Rules[0].Error; !strings.Contains(got, "more CPU") {
+			t.Errorf("got the error %q, want a remedy", got)
+		}
+	})
+}
+
 func TestReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rules, in := rulesOf(rule.Rule{Alert: "A", Expr: "up"}, rule.Rule{Alert: "B", Expr: "up"}), new(inbox)

@@ -1,8 +1,10 @@
 package promql
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
@@ -36,7 +38,7 @@ type BatchResult struct {
 // each node; see [fleet.RunBatch]. Equal queries are evaluated once.
 //
 // A query fails alone. Missing nodes never fail it, whatever [Config.Partial] is, and the coverage of its
-// result names them. Queries with a namespace start last, and have lower limits on samples and time.
+// result names them. Queries with a namespace start last, in turns by namespace, and have lower limits on samples and time.
 func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 	outcomes := map[Query]*BatchResult{}
 	rules := e.Recordings()
@@ -61,12 +63,27 @@ func (e *Evaluator) Batch(ctx context.Context, queries []Query) []BatchResult {
 			confined = append(confined, m)
 		}
 	}
-	fleet.RunBatch(ctx, append(trusted, confined...))
+	fleet.RunBatch(ctx, append(trusted, inTurns(confined)...))
 	results := make([]BatchResult, len(queries))
 	for i, q := range queries {
 		results[i] = *outcomes[q]
 	}
 	return results
+}
+
+// inTurns returns the first member of each tenant, then the second of each, and so on.
+func inTurns(members []fleet.Member) []fleet.Member {
+	var turns [][]fleet.Member
+	counts := map[string]int{}
+	for _, m := range members {
+		turn := counts[m.Tenant]
+		counts[m.Tenant]++
+		if turn == len(turns) {
+			turns = append(turns, nil)
+		}
+		turns[turn] = append(turns[turn], m)
+	}
+	return slices.Concat(turns...)
 }
 
 func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recording.Set) (*Result, error) {
@@ -87,7 +104,7 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recordi
 		return nil, cause
 	}
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(cause, err)
 	}
 	r.evaluation = nil // It holds the series of all selectors, which no account counts any more.
 	return r, nil

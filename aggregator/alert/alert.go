@@ -109,9 +109,9 @@ type RuleStatus struct {
 	Missing []string
 	// Warning describes the data that the last evaluation lacked. It names no node.
 	Warning string
-	// Unreachable describes what the rule is evaluated without: selectors that can never match, metrics that no target has
-	// reported, and time beyond the retention.
-	Unreachable string
+	// Hints describes what the rule is evaluated without: selectors that can never match, metrics that no target has
+	// reported, recording rules that fail, and time beyond the retention.
+	Hints string
 	// State is the most advanced state of Alerts.
 	State State
 	// Alerts holds the pending and firing alerts, sorted by labels.

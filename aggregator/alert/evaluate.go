@@ -59,6 +59,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 	slices.SortStableFunc(jobs, byUrgency)
 	var queries []promql.Query
 	var queried []job
+	recordings := m.env.Evaluator.Recordings()
 	lookups := map[string]time.Duration{}
 	for _, j := range jobs {
 		var lacks []promql.Lack
@@ -75,7 +76,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			j.unavailable(lacks)
 			m.prober.endDisproved(j)
 		case j.rule.Record != "":
-			m.finish(j, nil)
+			m.finish(j, recordings.RecentFailure(recordOf(j.rule, j.group)))
 		default:
 			queried = append(queried, j)
 			queries = append(queries, promql.Query{Text: j.rule.Expr, Time: j.at.Add(-j.group.Offset), Namespace: j.group.Namespace})
@@ -190,7 +191,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	}
 
 	h := &holder{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs, scraped: m.cfg.Rules.Scrapes && j.needs.scraped}
-	h.failedRules = result.Result.FailedRules
+	h.failedRules = newFailedRules(result.Result.FailedRules)
 	h.ownLabels = j.rule.Labels
 	j.outage.update(j.at, &h.holes)
 	h.outage = j.outage
@@ -219,6 +220,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	for key, e := range j.alerts {
 		if found[key] != nil && err == nil {
 			m.annotate(x, e)
+			e.seenWithout = h.failedRules.ids
 		}
 		if err == nil && e.Held == "" && (e.active() || e.ResolvedAt.Equal(j.at)) {
 			e.note(joinNonEmpty(" ", h.note(e), caveat))
@@ -226,6 +228,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	}
 	m.finish(j, err)
 	j.status.Warning = h.String()
+	j.status.Hints = joinNonEmpty("; ", h.failedRules.hint(), j.status.Hints)
 }
 
 // room returns how many alerts a rule may return.
@@ -256,7 +259,7 @@ func (m *Manager) finish(j job, err error) {
 	before := j.status.Health
 	j.setStatus(OK)
 	if err == nil {
-		j.status.Unreachable = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace), m.prober.hint(j.needs.probes))
+		j.status.Hints = joinNonEmpty("; ", j.needs.hints(m.env.Evaluator, j.group.Namespace), m.prober.hint(j.needs.probes))
 		return
 	}
 	j.status.Health, j.status.Error = Failing, err.Error()

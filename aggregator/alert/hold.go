@@ -42,9 +42,8 @@ type holes struct {
 	// kinds lists the kinds that were recently not watched, and the journal's metrics that were unknown.
 	kinds []string
 	// targets holds the targets whose recent scrapes are absent.
-	targets map[coverage.Target]bool
-	// failedRules is [promql.Result.FailedRules].
-	failedRules []string
+	targets     map[coverage.Target]bool
+	failedRules failedRules
 }
 
 // holesOf returns the holes of a query at time t.
@@ -98,8 +97,8 @@ func (h *holes) String() string {
 	if len(h.targets) > 0 {
 		parts = append(parts, "scrapes of "+obs.Count(len(h.targets), "target")+" are missing")
 	}
-	if len(h.failedRules) > 0 {
-		parts = append(parts, "recording rules of "+obs.Count(len(h.failedRules), "namespace")+" fail")
+	if n := len(h.failedRules.namespaces); n > 0 {
+		parts = append(parts, "recording rules of "+obs.Count(n, "namespace")+" fail")
 	}
 	return strings.Join(parts, ", and ")
 }
@@ -181,16 +180,10 @@ func (h *holder) held(e *entry) string {
 		return h.String()
 	case !known && h.widespread() && h.at.Sub(h.outage.grew) < maxHold && (e.Held == "" || h.at.Sub(e.heldSince) < maxHold):
 		return h.String()
-	case h.needsFailedRule(e) && (e.Namespace() != "" || e.Held == "" || h.at.Sub(e.heldSince) < maxHold):
+	case h.failedRules.concern(e.Namespace(), e.seenWithout) && (e.Namespace() != "" || e.Held == "" || h.at.Sub(e.heldSince) < maxHold):
 		return h.String() // A namespace must not hold an alert of the whole cluster for good.
 	}
 	return h.heldForTarget(e)
-}
-
-// needsFailedRule reports whether a recording rule has failed whose series may decide an alert.
-func (h *holder) needsFailedRule(e *entry) bool {
-	own := e.Namespace()
-	return slices.ContainsFunc(h.failedRules, func(namespace string) bool { return namespace == own || namespace == "" || own == "" })
 }
 
 // doubtful reports whether the evaluation may have returned an alert only because data is missing.
@@ -211,7 +204,7 @@ func (h *holder) doubtful(e *entry) bool {
 func (h *holder) note(e *entry) string {
 	_, known := h.nodeOf(e)
 	lacksNodes := !known && h.widespread()
-	lacksSeries := h.concernOf(e.Labels) != unconcerned || h.needsFailedRule(e)
+	lacksSeries := h.concernOf(e.Labels) != unconcerned || h.failedRules.concern(e.Namespace(), nil)
 	if len(h.kinds) > 0 || lacksNodes || lacksSeries {
 		return "The rule was evaluated although " + h.String() + "."
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -50,6 +51,8 @@ func (f evaluatorFunc) Batch(_ context.Context, queries []promql.Query) (results
 }
 
 func (evaluatorFunc) Unavailable(context.Context, string) []promql.Lack { return nil }
+
+func (evaluatorFunc) Recordings() *recording.Set { return nil }
 
 func (evaluatorFunc) Scraped() promql.Scraped { return nil }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
 	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
@@ -33,6 +34,7 @@ const (
 // An Evaluator runs the queries of rules. [promql.Evaluator] implements it.
 type Evaluator interface {
 	Catalogue
+	Recordings() *recording.Set
 	Batch(ctx context.Context, queries []promql.Query) []promql.BatchResult
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 )
 
 // No recording rule may have the name of one of Rollcall's metrics, so none can feed a built-in alert.
@@ -81,7 +82,7 @@ func TestFailedRecordingHoldsOnlyItsNamespace(t *testing.T) {
 					return answer(lacking(1), series)
 				}
 				empty := answer(lacking(1))
-				empty.Result.FailedRules = []string{"blog"}
+				empty.Result.FailedRules = map[recording.ID]bool{{Namespace: "blog"}: true}
 				return empty
 			})
 			in := new(inbox)
@@ -90,6 +91,23 @@ func TestFailedRecordingHoldsOnlyItsNamespace(t *testing.T) {
 			in.expect(t, want...)
 		})
 	}
+}
+
+func TestRecordingThatFailedAllAlongHoldsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		evaluator := evaluatorFunc(func(q promql.Query) promql.BatchResult {
+			result := answer(lacking(1))
+			if q.Time.Before(minute(2)) {
+				result = answer(lacking(1), "x=y")
+			}
+			result.Result.FailedRules = map[recording.ID]bool{{Namespace: "blog"}: true}
+			return result
+		})
+		in := new(inbox)
+		start(t, Config{}, Env{Rules: rulesOf(rule.Rule{Alert: "A", Expr: "up"}), Evaluator: evaluator}, in)
+		after(3)
+		in.expect(t, "A 0-", "A 0-2")
+	})
 }
 
 func TestRulesBeyondTheRetention(t *testing.T) {

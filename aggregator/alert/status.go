@@ -62,13 +62,8 @@ func (s *RuleStatus) setAlerts(alerts []Alert) {
 	}
 }
 
-// Warnings returns Warning and Unreachable as one text.
-func (s *RuleStatus) Warnings() string {
-	if s.Warning == "" || s.Unreachable == "" {
-		return s.Warning + s.Unreachable
-	}
-	return s.Warning + "; " + s.Unreachable
-}
+// Warnings returns Warning and Hints as one text.
+func (s *RuleStatus) Warnings() string { return joinNonEmpty("; ", s.Warning, s.Hints) }
 
 // count returns the number of alerts in a state.
 func (v *view) count(state State) (n int) {
@@ -128,7 +123,7 @@ func narrow(g GroupStatus, visible Visible) GroupStatus {
 		}
 		if !public {
 			r.Rule = rule.Rule{Alert: r.Alert, For: r.For, KeepFiringFor: r.KeepFiringFor}
-			r.Unreachable = "" // It quotes the expression.
+			r.Hints = "" // It quotes the expression.
 		}
 		if public || len(alerts) > 0 {
 			g.Rules = append(g.Rules, r)

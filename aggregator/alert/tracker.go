@@ -11,6 +11,7 @@ import (
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 )
 
 // resolvedRetention is how long a resolved alert is still sent, as in Prometheus.
@@ -29,6 +30,8 @@ type entry struct {
 	sample prom.Sample
 	// seen is the last evaluation that returned the alert.
 	seen time.Time
+	// seenWithout has the recording rules that failed then. The alert did not come from their series, so they do not hold it.
+	seenWithout map[recording.ID]bool
 	// heldSince is the first evaluation of the current hold, and nodeMissing the last one at which the
 	// alert's node was missing.
 	heldSince, nodeMissing time.Time

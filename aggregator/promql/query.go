@@ -13,6 +13,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/limits"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/plan"
+	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
@@ -29,8 +30,8 @@ type Result struct {
 	// Coverage is the union of the selectors' coverages. It is zero, and thus complete, if no
 	// node was queried. KnownSince is set together with the info.
 	Coverage coverage.Coverage
-	// FailedRules has the sorted namespaces of the recording rules whose series may be missing. That of trusted rules is empty.
-	FailedRules []string
+	// FailedRules has the recording rules whose series may be missing.
+	FailedRules map[recording.ID]bool
 
 	evaluation *evaluation
 }
@@ -60,7 +61,7 @@ func (r *Result) matrix() promql.Matrix {
 func (s *Session) Instant(ctx context.Context, text string, t time.Time) (*Result, error) {
 	s.instant = true
 	defer func() { s.instant = false }()
-	return s.evaluate(ctx, text, t, t, 0)
+	return s.withFailures(s.evaluate(ctx, text, t, t, 0))
 }
 
 // Range evaluates a query at each step from start to end. The range must pass [CheckRange].
@@ -68,7 +69,17 @@ func (s *Session) Range(ctx context.Context, text string, start, end time.Time, 
 	if err := CheckRange(start, end, step); err != nil {
 		return nil, err
 	}
-	return s.evaluate(ctx, text, start, end, step)
+	return s.withFailures(s.evaluate(ctx, text, start, end, step))
+}
+
+// withFailures adds the failed recording rules to the result of a query.
+func (s *Session) withFailures(r *Result, err error) (*Result, error) {
+	if err != nil {
+		return nil, err
+	}
+	s.failures.warn(&r.Warnings)
+	r.FailedRules = s.failures.failed()
+	return r, nil
 }
 
 // CheckRange returns an [InvalidError] if Prometheus would reject a range query with these times.
@@ -165,8 +176,7 @@ func (s *Session) evaluateOnce(ctx context.Context, text string, start, end time
 	if covered.KnownSince != 0 {
 		result.Warnings.Add(beforeHistory(covered.KnownSince))
 	}
-	s.failures.warn(&result.Warnings)
-	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, FailedRules: s.failures.namespaces(), evaluation: q}, nil
+	return &Result{Value: result.Value, Warnings: result.Warnings, Coverage: *covered, evaluation: q}, nil
 }
 
 // isEmpty reports whether a result has no series.

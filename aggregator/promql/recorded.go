@@ -71,7 +71,7 @@ func (r *recordedRead) run(ctx context.Context, rules []*recording.Entry) (recor
 		}
 	}
 	for _, run := range failed {
-		r.session.failures.add(run.rule.Namespace, run.err)
+		r.session.failures.add(run.rule, run.err)
 	}
 	return all, nil
 }

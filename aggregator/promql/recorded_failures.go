@@ -20,30 +20,34 @@ type ruleFailures struct {
 	mu sync.Mutex
 	// first has one error for each namespace. That of trusted rules is empty.
 	first map[string]error
+	rules map[recording.ID]bool
 }
 
-func newRuleFailures() *ruleFailures { return &ruleFailures{first: map[string]error{}} }
+func newRuleFailures() *ruleFailures {
+	return &ruleFailures{first: map[string]error{}, rules: map[recording.ID]bool{}}
+}
 
-func (f *ruleFailures) add(namespace string, err error) {
+func (f *ruleFailures) add(r *recording.Entry, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.first[namespace] == nil {
-		f.first[namespace] = err
+	f.rules[r.ID()] = true
+	if f.first[r.Namespace] == nil {
+		f.first[r.Namespace] = err
 	}
 }
 
-// namespaces returns those of the failed rules, in order.
-func (f *ruleFailures) namespaces() []string {
+// failed returns the rules.
+func (f *ruleFailures) failed() map[recording.ID]bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return slices.Sorted(maps.Keys(f.first))
+	return maps.Clone(f.rules)
 }
 
 // sentences describes the failures of trusted rules and those of all others, each with an example.
 func (f *ruleFailures) sentences() (all []string) {
-	namespaces := f.namespaces()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	namespaces := slices.Sorted(maps.Keys(f.first))
 	// An error may quote the labels of series, so it is cut and escaped.
 	if len(namespaces) > 0 && namespaces[0] == "" {
 		all = append(all, fmt.Sprintf("recorded series may be missing, because a trusted rule fails: %.400q", f.first[""]))
@@ -67,7 +71,7 @@ func (q *querier) addForeignCoverage(r *recording.Entry, c *coverage.Coverage) {
 	recently := time.Now().Add(-labelled.ScrapedLifetime).Unix()
 	for _, a := range slices.Concat(c.Unwatched, c.Uncollected) {
 		if !a.OfTarget() && a.To > recently {
-			q.session.failures.add(r.Namespace, fmt.Errorf("recording rule %s: %s", r.Name, a.Why))
+			q.session.failures.add(r, fmt.Errorf("recording rule %s: %s", r.Name, a.Why))
 		}
 	}
 	rest := coverage.Coverage{Expected: c.Expected, Answered: c.Answered, Missing: c.Missing, Behind: c.Behind, Gaps: c.Gaps, Lost: c.Lost}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
@@ -41,21 +42,26 @@ func (r *ruleRun) evaluate(ctx context.Context, q *querier, maxBytes int64) {
 		return
 	}
 	rules := q.resolver.Recordings.For(r.rule.Namespace)
-	foreign := foreignNamespaces(rules, expr)
+	foreign := foreignRules(rules, expr)
 	r.skipsCollisions = len(foreign) == 0
 	err = r.attempt(ctx, q, rules, expr, maxBytes)
 	if err == nil {
 		return
 	}
 	r.err = fmt.Errorf("recording rule %s: %w", r.rule.Name, cmp.Or(context.Cause(ctx), err))
-	if len(foreign) == 0 || !isCollision(err) {
+	if !isCollision(err) {
+		return
+	}
+	if len(foreign) == 0 {
+		last := r.timing.evaluated[len(r.timing.evaluated)-1]
+		r.rule.NoteFailure(time.UnixMilli(last.End), err)
 		return
 	}
 	// A namespace must not stop a trusted rule with series that make its joins ambiguous.
 	r.skipsCollisions = true
 	if r.attempt(ctx, q, rules.Trusted(), expr, maxBytes) == nil && len(r.series) > 0 {
-		for namespace := range foreign {
-			q.session.failures.add(namespace, r.err)
+		for _, omitted := range foreign {
+			q.session.failures.add(omitted, r.err)
 		}
 		r.err = nil
 	}
@@ -76,13 +82,12 @@ func (r *ruleRun) attempt(ctx context.Context, q *querier, rules *recording.Set,
 	})
 }
 
-// foreignNamespaces returns those of the foreign rules that an expression selects.
-func foreignNamespaces(rules *recording.Set, expr parser.Expr) map[string]bool {
-	found := map[string]bool{}
+// foreignRules returns those that an expression selects.
+func foreignRules(rules *recording.Set, expr parser.Expr) (found []*recording.Entry) {
 	for _, ms := range parser.ExtractSelectors(expr) {
 		for _, r := range rules.Matching(ms) {
 			if rules.IsForeign(r) {
-				found[r.Namespace] = true
+				found = append(found, r)
 			}
 		}
 	}

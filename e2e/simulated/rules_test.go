@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// wantRules checks the alerting rules of all aggregators. A value is the health and the state, and then a part of
+// wantRules checks the rules of all aggregators. A value is the health and any state, and then a part of
 // the rule's error or warning. Without such a part, it must have neither.
 func (c *churn) wantRules(want map[string]string) {
 	c.t.Helper()
 	for _, a := range c.all {
 		got := map[string][2]string{}
 		for _, r := range a.loadedRules() {
+			got[r.Name] = [2]string{string(r.Health), r.LastError + r.Warning}
 			if r.AlertingRule != nil {
 				got[r.Name] = [2]string{fmt.Sprint(r.Health, " ", r.State), r.LastError + r.Warning}
 			}
@@ -47,6 +48,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		}})
 		c.addRules("blog", ruleGroup{Name: "broken", Rules: []ruleSpec{
 			{Record: "reconciles", Expr: "sum(reconciles)"},
+			{Record: "blog:ambiguous", Expr: `vector(1) * on () (vector(1) or label_replace(vector(1), "a", "b", "", ""))`},
 			{Record: "blog:broken", Expr: "blog:broken"},
 			{Record: "blog:uncollected", Expr: "sum(container_cpu_cfs_periods_total)"},
 		}})
@@ -55,6 +57,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			{Alert: "DNSDown", Expr: `absent(up{job="coredns"})`},
 			{Alert: "EitherMetric", Expr: "ingress_requests > 0 or never:served > 0"},
 			{Alert: "BesideBlog", Expr: "(team:queue or blog:broken) unless blog:uncollected"},
+			{Alert: "OfAmbiguous", Expr: "blog:ambiguous"},
 			{Alert: "OfTeam", Expr: "team:queue > 0"},
 			{Alert: "LastWeek", Expr: "ingress_requests unless ingress_requests offset 1w"},
 		}})
@@ -71,6 +74,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			"Exported": hidden, "OfTrustedTarget": hidden, "OfControlPlane": hidden, "OfTrustedJob": hidden,
 			"OwnExported": "ok firing", "OwnAbsent": "ok inactive", "OtherValue": "ok inactive",
 			"ModelDown": "ok inactive", "DNSDown": "ok firing: the job coredns", "EitherMetric": "ok firing: never:served",
+			"OfAmbiguous": "ok inactive: blog:ambiguous in blog", "blog:ambiguous": "err: many-to-many", "team:queue": "ok",
 			"OfTeam": "ok firing", "LastWeek": "ok firing: --retention",
 			"BesideBlog": "ok firing: 1 namespace fail", "OfOtherTeam": "ok inactive: alerts.trustedNamespaces",
 		})

@@ -3,6 +3,7 @@ package recording
 import (
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -33,13 +34,15 @@ type Rule struct {
 	Schedule
 }
 
-// A ruleID is equal for rules that differ at most in their schedule.
-type ruleID struct {
-	name, namespace, expr string
-	labels                labels.Labels
+// An ID is equal for rules that differ at most in their schedule.
+type ID struct {
+	Name, Namespace string
+	expr            string
+	labels          labels.Labels
 }
 
-func (r Rule) id() ruleID { return ruleID{r.Name, r.Namespace, r.Expr, labels.FromMap(r.Labels)} }
+// ID identifies the rule as it was written.
+func (r Rule) ID() ID { return ID{r.Name, r.Namespace, r.Expr, labels.FromMap(r.Labels)} }
 
 // Validate returns the reason why the rule cannot be evaluated, whatever the other rules are, or nil.
 func (r Rule) Validate() error {
@@ -50,6 +53,9 @@ func (r Rule) Validate() error {
 // An Entry is a [Rule] in a set. Its Labels include the namespace, and its Expr is a vector.
 type Entry struct {
 	Rule
+	id ID
+	// failure is the last one at run time. It is the only field that changes.
+	failure atomic.Pointer[failure]
 	// err is the reason why the rule cannot be evaluated.
 	err error
 	// selectors counts those of its own expression.
@@ -60,6 +66,9 @@ type Entry struct {
 	cost   int64
 	extent extent
 }
+
+// ID identifies the rule as it was written.
+func (r *Entry) ID() ID { return r.id }
 
 // IsConstant reports whether the rule reads no series.
 func (r *Entry) IsConstant() bool { return r.selectors == 0 }

@@ -27,7 +27,7 @@ type Set struct {
 	namespaces map[string][]string
 	trusted    []string // the sorted names of the trusted rules
 	// problems has the reasons why rules are ignored or cannot be evaluated.
-	problems map[ruleID]error
+	problems map[ID]error
 
 	// visible, if not nil, selects the namespaces whose rules are in the set.
 	visible func(namespace string) bool
@@ -38,14 +38,14 @@ type Set struct {
 
 // NewSet returns the set of some rules. It omits those that have the name of one of Rollcall's metrics.
 func NewSet(all []Rule) *Set {
-	s := &Set{rules: map[ruleKey][]*Entry{}, namespaces: map[string][]string{}, problems: map[ruleID]error{}}
+	s := &Set{rules: map[ruleKey][]*Entry{}, namespaces: map[string][]string{}, problems: map[ID]error{}}
 	byNamespace := map[string][]Rule{}
 	for _, r := range all {
 		switch {
 		case !isOwnMetric(r.Name):
 			byNamespace[r.Namespace] = append(byNamespace[r.Namespace], r)
 		case !IsRuleName(r.Name): // Otherwise Rollcall computes the same series.
-			s.problems[r.id()] = fmt.Errorf("the rule is ignored, because %s is a metric of Rollcall", r.Name)
+			s.problems[r.ID()] = fmt.Errorf("the rule is ignored, because %s is a metric of Rollcall", r.Name)
 		}
 	}
 	var trustedReads map[*Entry][]read
@@ -55,7 +55,7 @@ func NewSet(all []Rule) *Set {
 		g.check(entries)
 		for i, r := range byNamespace[namespace] {
 			if err := entries[i].err; err != nil {
-				s.problems[r.id()] = err
+				s.problems[r.ID()] = err
 			}
 		}
 		if namespace == "" {
@@ -76,7 +76,7 @@ func (s *Set) add(rules []Rule) (entries []*Entry) {
 		default:
 			s.namespaces[r.Name] = append(s.namespaces[r.Name], r.Namespace)
 		}
-		e := &Entry{Rule: r}
+		e := &Entry{Rule: r, id: r.ID()}
 		s.rules[key] = append(s.rules[key], e)
 		entries = append(entries, e)
 	}
@@ -134,7 +134,7 @@ func (s *Set) Check(r Rule) error {
 	if s == nil || len(s.problems) == 0 {
 		return nil
 	}
-	return s.problems[r.id()]
+	return s.problems[r.ID()]
 }
 
 // Names returns the sorted names of the rules.

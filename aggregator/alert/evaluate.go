@@ -216,7 +216,7 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 		return h.held(e)
 	})
 	m.endOrphans(j)
-	caveat := j.needs.caveat(m.env.Evaluator)
+	caveat := joinNonEmpty(" ", j.needs.caveat(m.env.Evaluator), m.prober.caveat(j.needs))
 	for key, e := range j.alerts {
 		if found[key] != nil && err == nil {
 			m.annotate(x, e)

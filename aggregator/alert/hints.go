@@ -73,7 +73,11 @@ func (n *needs) unreportedHint(catalog promql.Scraped, namespace string) string 
 	if len(unreported) == 0 {
 		return ""
 	}
-	return "no target has reported " + obs.Some(unreported, len(unreported))
+	hint := "no target has reported " + obs.Some(unreported, len(unreported))
+	if namespace != "" {
+		hint += " for this namespace"
+	}
+	return hint
 }
 
 // builtinJobsOf returns the parts of the control plane that some selectors require.

@@ -24,6 +24,8 @@ const (
 	maxProbes = 200
 	// probeWindow is the time whose series count as current. It has a scrape of any usual interval.
 	probeWindow = 10 * time.Minute
+
+	trustRemedy = "; a rule that reads those of another namespace must be in one of alerts.trustedNamespaces"
 )
 
 // A probe finds out whether a selector of an untrusted namespace is about the targets of another namespace.
@@ -77,6 +79,8 @@ func (p probe) expression(window time.Duration, others ...string) string {
 type finding struct {
 	// own and foreign are set once the namespace, or another, has had such series.
 	own, foreign bool
+	// ofAbsence is set if a rule fires for lack of them.
+	ofAbsence bool
 	// searched is set once the whole history has been searched for the namespace's series.
 	searched bool
 	// queried is the last evaluation that ran the probe.
@@ -121,8 +125,19 @@ func (p *prober) hint(probes []probe) string {
 	if len(selectors) == 0 {
 		return ""
 	}
-	const remedy = "; a rule that reads those of another namespace must be in one of alerts.trustedNamespaces"
-	return "the namespace has no recent series of " + obs.Some(selectors, len(selectors)) + remedy
+	return "the namespace has no recent series of " + obs.Some(selectors, len(selectors)) + trustRemedy
+}
+
+// caveat returns the note for an alert about absent series that its namespace has never had, or else "".
+//
+// Such an alert fires even if another untrusted namespace has the series. That namespace could otherwise suppress it.
+func (p *prober) caveat(n *needs) string {
+	for _, one := range n.probes {
+		if f := p.findings[one]; n.absence && f != nil && f.searched && !f.own {
+			return fmt.Sprintf("The namespace has had no series of {%.200s} within the retention%s.", one.matchers, trustRemedy)
+		}
+	}
+	return ""
 }
 
 // endDisproved ends the alerts that reported series as absent which have since appeared in another namespace. If the rule's
@@ -156,7 +171,7 @@ func (p *prober) run(ctx context.Context, jobs []job) {
 	var unsearched []probe
 	for _, one := range open {
 		f := p.findings[one]
-		needsSearch := f.foreign && !f.own && !f.searched
+		needsSearch := (f.foreign || f.ofAbsence) && !f.own && !f.searched
 		if needsSearch && !at.Before(f.nextSearch) {
 			f.nextSearch = at.Add(probeWindow)
 			unsearched = append(unsearched, one)
@@ -174,6 +189,9 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 		for _, one := range j.needs.probes {
 			if p.findings[one] == nil {
 				p.findings[one] = &finding{foreign: one.exported}
+			}
+			if j.needs.absence && j.rule.Alert != "" {
+				p.findings[one].ofAbsence = true
 			}
 			if !p.findings[one].own {
 				undecided[one] = true

@@ -48,6 +48,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		}})
 		c.addRules("blog", ruleGroup{Name: "broken", Rules: []ruleSpec{
 			{Record: "reconciles", Expr: "sum(reconciles)"},
+			{Alert: "AbsentInOtherTeam", Expr: "absent(model:requests)"},
 			{Record: "blog:ambiguous", Expr: `vector(1) * on () (vector(1) or label_replace(vector(1), "a", "b", "", ""))`},
 			{Record: "blog:broken", Expr: "blog:broken"},
 			{Record: "blog:uncollected", Expr: "sum(container_cpu_cfs_periods_total)"},
@@ -80,6 +81,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		})
 		c.wantResponse(http.StatusOK, "may be false, because the rule reads 1w", "/api/v1/alerts")
 		c.wantResponse(http.StatusOK, `"7"]`, "/api/v1/query", "query", "count_over_time(team:up[1h])")
+		c.wantResponse(http.StatusOK, "within the retention; a rule that reads those of another namespace", "/api/v1/alerts")
 		c.wantValue(`sum(reconciles{job="shop/web"})`, 400, "7")
 		c.wantResponse(http.StatusOK, "may be missing (blog)", "/api/v1/query", "query", "reconciles")
 

@@ -120,9 +120,8 @@ func (r *checkReport) inspect(ctx context.Context, all []candidate) error {
 		if err != nil {
 			return fmt.Errorf("%s: %s: %w", c.path, c.Name(), err)
 		}
-		missing := in.Unknown
+		missing := in.Missing(r.scrapes)
 		if !r.scrapes && len(in.Scrapable) > 0 {
-			missing = slices.Compact(slices.Sorted(slices.Values(slices.Concat(in.Unknown, in.Scrapable))))
 			r.needsScraping = true
 		}
 		if len(missing) > 0 {

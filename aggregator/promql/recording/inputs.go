@@ -30,6 +30,14 @@ type Inputs struct {
 	Back time.Duration
 }
 
+// Missing returns the sorted names that can have no series, given whether targets are scraped.
+func (in *Inputs) Missing(scrapes bool) []string {
+	if scrapes {
+		return in.Unknown
+	}
+	return sortedSet(slices.Concat(in.Unknown, in.Scrapable))
+}
+
 // An Input is an expression with its text.
 type Input struct {
 	// Rule is nil for the reader's own expression.

@@ -70,7 +70,8 @@ func (r Reader) Read(p period.Period, selected func(namespace string) bool) Resu
 			result.Cut[h.Namespace] = period.Period{From: p.From, To: min(p.To, record.CutUntil)}
 		case max(active.From, p.From) < min(active.To, p.To):
 			l := labelsOf(h.Last().Labels)
-			episode := Episode{Period: active, Firing: record.Firing.Within(active), Silenced: record.Silenced.Within(active)}
+			silenced := begunBy(record.Silenced, now)
+			episode := Episode{Period: active, Firing: record.Firing.Within(active), Silenced: silenced.Within(active)}
 			result.Episodes[l] = append(result.Episodes[l], episode)
 		}
 	}
@@ -81,6 +82,11 @@ func (r Reader) Read(p period.Period, selected func(namespace string) bool) Resu
 	recorded := period.Of(evaluating...).Bridge(startTime).Intersect(result.running)
 	result.Unrecorded = period.Of(p).Subtract(recorded)
 	return result
+}
+
+// begunBy omits the periods that begin after now. The start of a silence may have been rounded up.
+func begunBy(s period.Set, now int64) period.Set {
+	return slices.DeleteFunc(slices.Clone(s), func(p period.Period) bool { return p.From > now })
 }
 
 func labelsOf(pairs state.Labels) labels.Labels {

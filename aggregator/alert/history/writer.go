@@ -21,6 +21,9 @@ const Ongoing = math.MaxInt64
 // maxPeriods limits the firing and the silenced periods of an episode, which has no other limit while it lasts.
 const maxPeriods = 64
 
+// promptEvaluation is how late an evaluation may begin and still count as simultaneous with those of other aggregators.
+const promptEvaluation = 5 * time.Second
+
 // Silences finds the silence of an alert, or nil. [silence.Index] implements it.
 type Silences interface {
 	Find(alertLabels, annotations labels.Labels) *silence.Silence
@@ -104,9 +107,9 @@ func (o observation) repeats(last observation) bool {
 
 // write brings the record of an episode up to date.
 func (w *Writer) write(ref state.Ref, o observation, now time.Time) {
-	at := lastMultiple(now, min(o.Interval, alert.DefaultInterval))
+	at := lastMultiple(now, o.step())
 	w.log.UpdateAlert(ref, state.LabelsOf(o.Labels.Map()), func(record *state.Alert) {
-		isNew := record.Active.Empty()
+		before := *record
 		record.Active = period.Period{From: o.ActiveAt.Unix(), To: Ongoing}
 		if o.FiredAt.IsZero() {
 			record.Firing = endAt(record.Firing, at)
@@ -116,14 +119,39 @@ func (w *Writer) write(ref state.Ref, o observation, now time.Time) {
 		switch {
 		case o.State == alert.Inactive:
 			record.Active.To = o.ResolvedAt.Unix()
-		case o.silenced && isNew && !o.Unconfirmed: // Another aggregator may have run its first evaluation.
-			record.Silenced = beginAt(nil, record.Active.From)
 		case o.silenced:
-			record.Silenced = beginAt(record.Silenced, at)
+			record.Silenced = beginAt(record.Silenced, o.silenceStart(before, now))
 		case !o.Unconfirmed: // Right after a start, the object with the silence may not have been listed.
 			record.Silenced = endAt(record.Silenced, at)
 		}
 	})
+}
+
+// step returns the precision of the times at which an alert is silenced.
+func (o observation) step() time.Duration {
+	return max(time.Second, min(o.Interval, alert.DefaultInterval))
+}
+
+// silenceStart returns the time from which a silenced alert is recorded as such. record lacks this observation.
+//
+// A silence has no start of its own, and the recorded one must not precede a message. Messages are sent by the wall
+// clock, which is ahead of now. The result is rounded so that aggregators agree, and may be in the future.
+func (o observation) silenceStart(record state.Alert, now time.Time) int64 {
+	if n := len(record.Silenced); n > 0 && record.Silenced[n-1].To == Ongoing {
+		return record.Silenced[n-1].From
+	}
+	isNew := record.Active.Empty()
+	firedEarlier := !o.FiredAt.IsZero() && now.Sub(o.FiredAt) >= promptEvaluation
+	maybeSent := firedEarlier || len(record.Firing) > 0 || o.Unconfirmed
+	switch {
+	case isNew && o.Unconfirmed: // A predecessor's record may be restored later, and applies until this moment.
+		return time.Now().Unix()
+	case maybeSent:
+		return lastMultiple(time.Now().Add(o.step()), o.step())
+	case isNew: // Another aggregator may have run its first evaluation.
+		return o.ActiveAt.Unix()
+	}
+	return lastMultiple(now, o.step())
 }
 
 // end ends the episode of an alert that is gone without having been resolved, as a pending one does.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -57,12 +58,21 @@ type alertHistoryReport struct {
 }
 
 func (r *alertHistoryReport) tables() []table {
+	// The aggregator sorts by the last change, which may be that of a silence.
+	sorted := slices.Clone(r.Alerts)
+	slices.SortStableFunc(sorted, func(a, b alerts.PastAlert) int {
+		return lastFiring(b.Periods).From.Compare(lastFiring(a.Periods).From)
+	})
+	var subjects []alertSubject
+	for _, a := range sorted {
+		subjects = append(subjects, alertSubject{a.Object, a.Labels})
+	}
 	t := table{columns: []column{
-		{title: "ALERT"}, {title: "SEVERITY", rank: onlyWide}, {title: "NAMESPACE", rank: when(r.namespace == "", 1)}, {title: "OBJECT"},
-		{title: "FIRED", rank: 3}, {title: "TIME"}, {title: "SILENCED", rank: 2}, {title: "LAST START"}, {title: "LAST END", rank: 3},
-		{title: "LABELS", rank: onlyWide},
+		{title: "ALERT"}, {title: "SEVERITY", rank: onlyWide}, {title: "NAMESPACE", rank: when(r.namespace == "", withHeader)}, objectColumn(subjects),
+		{title: "FIRED", rank: withHeader}, {title: "TIME"}, {title: "SILENCED", rank: withHeader}, {title: "LAST START"},
+		{title: "LAST END", rank: withHeader}, {title: "LABELS", rank: onlyWide},
 	}}
-	for _, a := range r.Alerts {
+	for _, a := range sorted {
 		last := lastFiring(a.Periods)
 		end := "firing"
 		if !last.To.IsZero() {

@@ -16,7 +16,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1/client"
-	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
 
 const alertsOff = "Alerts are off. The aggregator's flag --alerts turns them on, as do the chart's value alerts.enabled and the component alerts."
@@ -66,9 +65,13 @@ type alertReport struct {
 }
 
 func (r *alertReport) tables() []table {
+	var subjects []alertSubject
+	for _, a := range r.Alerts {
+		subjects = append(subjects, alertSubject{a.Object, a.Labels})
+	}
 	t := table{columns: []column{
-		{title: "STATE"}, {title: "SEVERITY", rank: withHeader}, {title: "ALERT"}, {title: "NAMESPACE", rank: when(r.namespace == "", 1)},
-		{title: "OBJECT"}, {title: "SINCE", rank: 3}, {title: "LABELS", rank: onlyWide}, {title: "DETAIL", text: true},
+		{title: "STATE"}, {title: "SEVERITY", rank: withHeader}, {title: "ALERT"}, {title: "NAMESPACE", rank: when(r.namespace == "", withHeader)},
+		objectColumn(subjects), {title: "SINCE", rank: 3}, {title: "LABELS", rank: onlyWide}, {title: "DETAIL", text: true},
 	}}
 	for _, a := range r.Alerts {
 		text := alerts.Text(a.Annotations) + " " + a.Annotations.Get("action")
@@ -137,16 +140,6 @@ func (r *alertReport) records() [][]string {
 		})
 	}
 	return rows
-}
-
-// subject names the object of an alert or, if it has none, the labels that distinguish it.
-func subject(object state.Ref, l labels.Labels) string {
-	if object.Name != "" {
-		return reference(object.Kind, object.Name)
-	}
-	var pairs []string
-	labels.NewBuilder(l).Del(labels.AlertName, "severity", "namespace").Labels().Range(func(l labels.Label) { pairs = append(pairs, l.Name+"="+l.Value) })
-	return cmp.Or(strings.Join(pairs, ","), "-")
 }
 
 // sentence ends a text with a full stop, unless it is empty.

@@ -35,6 +35,9 @@ type column struct {
 	rank int
 	// text is set for a last column of sentences, which are wrapped.
 	text bool
+	// shorter has ever shorter forms of the column, each with a cell for each row. They are used before
+	// another column is omitted.
+	shorter [][]string
 }
 
 // Ranks that do not depend on the room.
@@ -64,21 +67,17 @@ type layout struct {
 	bare bool
 }
 
-// lines returns the header and the rows of a table, with aligned columns. It never shortens a cell, so that
-// each name can be copied into a command.
+// lines returns the header and the rows of a table, with aligned columns. It never shortens a name, so that
+// each can be copied into a command.
 func (l layout) lines(t table) (header string, rows []string) {
 	if len(t.rows) == 0 {
 		return "", nil
 	}
-	titles, widths := make([]string, len(t.columns)), make([]int, len(t.columns))
+	t = l.shorten(t)
+	widths := l.widths(t)
+	titles := make([]string, len(t.columns))
 	for i, c := range t.columns {
 		titles[i] = c.title
-		if !l.bare {
-			widths[i] = length(c.title)
-		}
-		for _, row := range t.rows {
-			widths[i] = max(widths[i], length(row[i]))
-		}
 	}
 	last := len(t.columns) - 1
 	wrapped := t.columns[last].text && !l.wide && !l.bare
@@ -120,6 +119,48 @@ func (l layout) lines(t table) (header string, rows []string) {
 		}
 	}
 	return strings.TrimRight(header, " "), rows
+}
+
+// widths returns the width of each column.
+func (l layout) widths(t table) []int {
+	widths := make([]int, len(t.columns))
+	for i, c := range t.columns {
+		if !l.bare {
+			widths[i] = length(c.title)
+		}
+		for _, row := range t.rows {
+			widths[i] = max(widths[i], length(row[i]))
+		}
+	}
+	return widths
+}
+
+// shorten returns the table with the longest form of its columns that fits, or else with the shortest.
+func (l layout) shorten(t table) table {
+	if l.wide || l.bare {
+		return t
+	}
+	var wanted []int
+	for i, c := range t.columns {
+		hidden := c.rank == never || c.rank == onlyWide
+		if !hidden && !c.text {
+			wanted = append(wanted, i)
+		}
+	}
+	for i, c := range t.columns {
+		for _, cells := range c.shorter {
+			if span(wanted, l.widths(t)) <= l.width {
+				return t
+			}
+			rows := make([][]string, len(t.rows))
+			for j, row := range t.rows {
+				rows[j] = slices.Clone(row)
+				rows[j][i] = cells[j]
+			}
+			t.rows = rows
+		}
+	}
+	return t
 }
 
 // choose returns the indexes of the columns to show.

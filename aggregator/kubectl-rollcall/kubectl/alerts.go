@@ -50,7 +50,11 @@ func newAlerts(o *options) *cobra.Command {
 	c.PersistentFlags().BoolVarP(&all, "all-namespaces", "A", false, "cover the cluster")
 	c.AddCommand(newCheck(o, &all), &cobra.Command{Use: "rules", Short: "List the rules, and whether they are evaluated", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) { return readRules(ctx, c, namespace()) })
+			return o.show(c.Context(), func(ctx context.Context, c *client.Client) (report, error) {
+				r, err := readRules(ctx, c, namespace())
+				r.shareNotes = o.output == "" && !o.noHeaders
+				return r, err
+			})
 		}})
 	return c
 }
@@ -154,11 +158,13 @@ func sentence(text string) string {
 type ruleReport struct {
 	alerts.Rules
 	leftOut []string
+	// shareNotes moves the notes that many rules have below the table.
+	shareNotes bool
 }
 
 func readRules(ctx context.Context, c *client.Client, namespace string) (*ruleReport, error) {
 	rules, leftOut, err := client.Prometheus[alerts.Rules](ctx, c, "rules", url.Values{"namespace": {namespace}, "exclude_alerts": {"true"}})
-	return &ruleReport{rules, leftOut}, err
+	return &ruleReport{Rules: rules, leftOut: leftOut}, err
 }
 
 // ruleState returns one word for the health and the state of a rule.
@@ -177,9 +183,13 @@ func ruleState(r alerts.Rule) string {
 }
 
 func (r *ruleReport) tables() []table {
+	var shared sharedNotes
+	if r.shareNotes {
+		shared = findSharedNotes(r.Rules)
+	}
 	t := table{columns: []column{
 		{title: "RULE"}, {title: "STATE"}, {title: "FOR", rank: 2}, {title: "SOURCE"}, {title: "GROUP", rank: onlyWide},
-		{title: "QUERY", rank: onlyWide}, {title: "NOTE", text: true},
+		{title: "QUERY", rank: onlyWide}, {title: "SEE", rank: when(len(shared.paragraphs) > 0, 0)}, {title: "NOTE", text: true},
 	}}
 	for _, g := range r.Groups {
 		for _, rule := range g.Rules {
@@ -187,12 +197,17 @@ func (r *ruleReport) tables() []table {
 			if rule.AlertingRule != nil {
 				wait = lasting(int64(rule.Duration))
 			}
+			note := ruleNote(rule)
+			see := shared.references[note]
+			if see != "" {
+				note = ""
+			}
 			t.rows = append(t.rows, []string{
-				rule.Name, ruleState(rule), wait, g.File, g.Name, strings.Join(strings.Fields(rule.Query), " "), cmp.Or(rule.LastError, rule.Warning),
+				rule.Name, ruleState(rule), wait, g.File, g.Name, strings.Join(strings.Fields(rule.Query), " "), see, note,
 			})
 		}
 	}
-	return []table{t}
+	return append([]table{t}, shared.paragraphs...)
 }
 
 func (r *ruleReport) remarks() (lines []string) {

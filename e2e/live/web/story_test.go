@@ -29,6 +29,7 @@ func TestStory_Slow(t *testing.T) {
 		{"what is wrong now", testProblems},
 		{"which alerts are firing", testAlerts},
 		{"which alerts are silenced", testSilences},
+		{"which alerts do many SLOs have", testManySLOs},
 		{"links of alerts", testAlertLinks},
 		{"how full is the volume", testVolume},
 		{"when is the next kill", testLeak},

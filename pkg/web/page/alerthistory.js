@@ -1,5 +1,6 @@
 // @ts-check
 // The alerts that fired in the page's time range.
+import { distinguishingLabels } from './alertlabels.js';
 import { node as agent, now, ownFailure } from './api.js';
 import { h, replace } from './dom.js';
 import { fullName, pathOf } from './events.js';
@@ -76,7 +77,7 @@ function lacksOf({ alerts, total = 0, enabled, unrecorded, cut }) {
     const gaps = cut.map(({ namespace, until }) => `${namespace ?? 'the cluster'} until ${moment(parseTime(until))}`);
     lacks.push(`There were too many alerts to keep those of ${nameSome(gaps)}.`);
   }
-  if (total > alerts.length) lacks.push(`Only the latest ${alerts.length} of ${total} alerts were read.`);
+  if (total > alerts.length) lacks.push(`Only the latest ${alerts.length} of ${count(total, 'alert')} were read.`);
   return lacks;
 }
 
@@ -85,6 +86,17 @@ function silenceNote(periods) {
   const silenced = periods.filter(period => period.silenced).length;
   return silenced > 0 && h('span', { class: 'soft' }, silenced < periods.length ? ', partly silenced' : ', silenced');
 }
+
+/**
+ * A silence divides the time in which an alert fired, so not each period is a start.
+ * @param {Period[]} periods
+ * @returns {number[]} the times at which the alert began to fire, latest first
+ */
+const startsOf = periods =>
+  periods
+    .filter((period, i) => period.from !== periods[i - 1]?.to)
+    .map(({ from }) => from)
+    .reverse();
 
 /** AlertHistory lists the recorded alerts. If the record is incomplete, it offers to replay the built-in rules. */
 export class AlertHistory {
@@ -176,7 +188,8 @@ export class AlertHistory {
     const alerts = this.alerts
       .filter(({ labels }) => labels.severity !== 'none' && required.every(([name, value]) => labels[name] === value))
       .filter(({ labels }) => this.belongs(labels))
-      .sort((a, b) => b.periods[0].from - a.periods[0].from);
+      .sort((a, b) => startsOf(b.periods)[0] - startsOf(a.periods)[0]);
+    const labelTexts = distinguishingLabels(alerts);
     const fired = this.source === 'replayed' ? 'would have fired' : 'fired';
     const more = alerts.length - this.some;
     const showAll = () => {
@@ -193,7 +206,7 @@ export class AlertHistory {
         h(
           'ol',
           {},
-          alerts.slice(0, this.some).map(alert => this.row(alert)),
+          alerts.slice(0, this.some).map(alert => this.row(alert, labelTexts.get(alert.labels))),
         ),
       ],
       more > 0 && h('button', { type: 'button', class: 'more', onclick: showAll }, `Show ${more} more`),
@@ -208,12 +221,14 @@ export class AlertHistory {
     return h('button', { type: 'button', 'data-key': 'replay', onclick }, text);
   }
 
-  /** @param {Fired} alert */
-  row({ labels, periods }) {
+  /**
+   * @param {Fired} alert
+   * @param {string} [labelText]
+   */
+  row({ labels, periods }, labelText) {
     const object = objectOf(labels);
-    // A silence divides the time in which an alert fired.
-    const starts = periods.filter((period, i) => period.from !== periods[i - 1]?.to);
-    const { from } = starts[starts.length - 1];
+    const starts = startsOf(periods);
+    const [from] = starts;
     const { to, ongoing } = periods[periods.length - 1];
     const time = between(from - lead, Math.min(now(), to + lead / 6));
     const href = write({ path: viewOf(object), time, options: { alert: labels.alertname } });
@@ -224,7 +239,14 @@ export class AlertHistory {
       'li',
       { class: labels.severity === 'critical' ? 'critical' : 'warning' },
       h('span', { class: 'type' }, h('a', { href }, labels.alertname)),
-      h('div', {}, subject, silenceNote(periods), this.strip(periods)),
+      h(
+        'div',
+        {},
+        subject,
+        silenceNote(periods),
+        labelText && h('span', { class: 'message' }, labelText),
+        this.strip(periods),
+      ),
       h('span', { class: 'since' }, when + earlier),
     );
   }

@@ -1,6 +1,7 @@
 // @ts-check
 // The alerts of a namespace or the cluster, with their charts, history, silences and rules.
 import { AlertHistory } from '../alerthistory.js';
+import { distinguishingLabels } from '../alertlabels.js';
 import { APIError, ownFailure } from '../api.js';
 import { kubectl } from '../commands.js';
 import { h, replace, sentence } from '../dom.js';
@@ -42,6 +43,30 @@ const fetched = 500;
 /** The number of alerts whose charts the option alert opens. */
 const opened = 3;
 
+/** The number of rows that a list has until "Show more" is clicked. */
+const firstRows = 20;
+
+/** The same for the list of all rules, which has room for the built-in ones. */
+const firstRules = 100;
+
+/** If more rules than this have the same note, they share a row, which names this many. */
+const namedRules = 3;
+
+/** @param {number} number */
+const formatted = number => number.toLocaleString('en');
+
+/** @param {Rule} rule */
+const noteOf = ({ lastError, warning }) => lastError ?? warning ?? '';
+
+/**
+ * @param {Rule} rule
+ * @returns {string} the class of its row
+ */
+function toneOf(rule) {
+  if (rule.health === 'err' && !rule.missing) return 'critical';
+  return noteOf(rule) || rule.state === 'firing' ? 'warning' : 'quiet';
+}
+
 /** @param {Pick<Silence, 'until'>} silence */
 const lasting = ({ until }) => (until ? `until ${moment(Date.parse(until) / 1000)}` : 'permanently');
 
@@ -63,10 +88,10 @@ const pairs = all =>
 
 /**
  * @param {string} title
- * @param {HTMLElement[]} rows
+ * @param {number} total
+ * @param {HTMLElement} list
  */
-const section = (title, rows) =>
-  rows.length > 0 && [h('h2', {}, title, h('small', {}, rows.length)), h('ol', {}, rows)];
+const section = (title, total, list) => total > 0 && [h('h2', {}, title, h('small', {}, formatted(total))), list];
 
 /**
  * @param {Alert} alert
@@ -86,6 +111,8 @@ export class AlertsView {
   isFirst = true;
   /** @type {Set<string>} the keys of the expanded details */
   open = new Set();
+  /** @type {Set<string>} the keys of the lists that show all their rows */
+  unlimited = new Set();
   /** @type {Map<string, AlertChart>} the charts of the expanded alerts, by their keys */
   charts = new Map();
   /** @type {ListedRule[]} */
@@ -176,8 +203,8 @@ export class AlertsView {
     // A rule that lacks a metric is no fault, because some sources are off by default.
     const isFaulty = rules.some(rule => rule.health === 'err' && !rule.missing) || partial + loadErrors > 0;
     const parts = [
-      `${evaluated.length} of ${count(rules.length, 'rule')} evaluated`,
-      partial && `${partial} with incomplete data`,
+      `${formatted(evaluated.length)} of ${count(rules.length, 'rule')} evaluated`,
+      partial && `${formatted(partial)} with incomplete data`,
       loadErrors && `${count(loadErrors, 'source')} failed to load`,
     ];
     const verdict = evaluated.length === rules.length ? 'complete' : '';
@@ -196,20 +223,28 @@ export class AlertsView {
     for (const key of this.charts.keys()) if (!current.has(key)) this.charts.delete(key);
 
     const byState = Map.groupBy(alerts, ({ state, silence }) => (silence && state === 'firing' ? 'silenced' : state));
-    /** @param {'firing' | 'pending' | 'silenced'} state */
-    const rows = state => (byState.get(state) ?? []).map(alert => this.alert(alert));
+    const labelTexts = distinguishingLabels(alerts, ['severity']);
+    /**
+     * @param {string} title
+     * @param {'firing' | 'pending' | 'silenced'} state
+     */
+    const alertSection = (title, state) => {
+      const own = byState.get(state) ?? [];
+      const lastOpen = own.findLastIndex(alert => this.open.has(keyOf(alert)));
+      const limit = Math.max(firstRows, lastOpen + 1);
+      const list = this.list(state, own, alert => this.alert(alert, labelTexts.get(alert.labels)), limit);
+      return section(title, own.length, list);
+    };
+    const silenceList = this.list('silences', silences, silence => this.silence(silence));
     replace(
       this.lists,
       !total && !incomplete && h('p', { class: 'soft' }, 'No alert is firing or pending.'),
-      section('Firing now', rows('firing')),
-      section('Pending', rows('pending')),
-      section('Firing, but silenced', rows('silenced')),
+      alertSection('Firing now', 'firing'),
+      alertSection('Pending', 'pending'),
+      alertSection('Firing, but silenced', 'silenced'),
       total > alerts.length &&
         h('p', { class: 'soft' }, `Not shown: ${count(total - alerts.length, 'further alert')}.`),
-      section(
-        'Silences',
-        silences.map(silence => this.silence(silence)),
-      ),
+      section('Silences', silences.length, silenceList),
       silences.length > 0 && alertmanager && h('p', { class: 'soft' }, 'Alertmanager still gets silenced alerts.'),
     );
     if (wanted.length) this.lists.querySelector('details[open]')?.closest('li')?.scrollIntoView({ block: 'nearest' });
@@ -221,7 +256,7 @@ export class AlertsView {
    */
   showRules(loadErrors, warnings) {
     const { rules } = this;
-    const failed = loadErrors.map(({ file, error, stale }) => {
+    const failed = this.list('failed', loadErrors, ({ file, error, stale }) => {
       const text = h('div', {}, sentence(error), stale && ' The earlier rules are still in use.');
       return h('li', { class: 'critical' }, h('span', { class: 'type' }, file), text);
     });
@@ -229,23 +264,68 @@ export class AlertsView {
     const partial = rules.filter(rule => rule.health === 'ok' && rule.warning);
     replace(
       this.footer,
-      section('Failed to load', failed),
-      section(
-        'Cannot be evaluated',
-        broken.map(rule => this.rule(rule, 'broken')),
-      ),
-      section(
-        'Evaluated with incomplete data',
-        partial.map(rule => this.rule(rule, 'partial')),
-      ),
+      section('Failed to load', loadErrors.length, failed),
+      section('Cannot be evaluated', broken.length, this.rulesByNote(broken, 'broken')),
+      section('Evaluated with incomplete data', partial.length, this.rulesByNote(partial, 'partial')),
       this.details('rules', `All ${count(rules.length, 'rule')}`, () =>
-        h(
-          'ol',
-          {},
-          rules.map(rule => this.rule(rule, 'all')),
-        ),
+        this.list('all', rules, rule => this.rule(rule, 'all'), firstRules),
       ),
       warnings.map(warning => h('p', { class: 'soft' }, sentence(warning))),
+    );
+  }
+
+  /**
+   * @template Item
+   * @param {string} key
+   * @param {Item[]} items
+   * @param {(item: Item) => HTMLElement} row
+   * @param {number} [limit]
+   * @returns {HTMLElement} the first rows and a button for the others, which then stay across refreshes
+   */
+  list(key, items, row, limit = firstRows) {
+    const box = h('div');
+    const onclick = () => {
+      this.unlimited.add(key);
+      draw();
+    };
+    const draw = () => {
+      const shown = this.unlimited.has(key) ? items : items.slice(0, limit);
+      const more = items.length - shown.length;
+      const attributes = { type: 'button', class: 'more', 'data-key': `more ${key}`, onclick };
+      replace(box, h('ol', {}, shown.map(row)), more > 0 && h('button', attributes, `Show ${formatted(more)} more`));
+    };
+    draw();
+    return box;
+  }
+
+  /**
+   * @param {ListedRule[]} rules
+   * @param {string} list
+   * @returns {HTMLElement} a list that begins with the most frequent note
+   */
+  rulesByNote(rules, list) {
+    const groups = [...Map.groupBy(rules, noteOf).values()];
+    const rows = groups.flatMap(group => (group.length > namedRules ? [group] : group.map(rule => [rule])));
+    rows.sort((a, b) => b.length - a.length);
+    return this.list(list, rows, row => (row.length > 1 ? this.sharedNote(row, list) : this.rule(row[0], list)));
+  }
+
+  /**
+   * @param {ListedRule[]} rules have the same note
+   * @param {string} list
+   */
+  sharedNote(rules, list) {
+    const note = noteOf(rules[0]);
+    const key = `${list} ${note}`;
+    const examples = [...new Set(rules.map(rule => rule.name))].slice(0, namedRules);
+    const details = this.details(key, `Rules such as ${examples.join(', ')}`, () =>
+      this.list(key, rules, rule => this.rule(rule, list, '')),
+    );
+    return h(
+      'li',
+      { class: toneOf(rules[0]) },
+      h('span', { class: 'type' }, count(rules.length, 'rule')),
+      h('div', {}, sentence(note), details),
     );
   }
 
@@ -274,8 +354,11 @@ export class AlertsView {
     return box;
   }
 
-  /** @param {Alert} alert */
-  alert(alert) {
+  /**
+   * @param {Alert} alert
+   * @param {string} [labelText]
+   */
+  alert(alert, labelText) {
     const { labels, annotations, object = {}, activeAt, level = labels.severity, held, silence } = alert;
     const link = objectLink(this.page, object, this.namespace);
     const text = annotations.description ?? annotations.message ?? annotations.summary;
@@ -287,6 +370,7 @@ export class AlertsView {
       link,
       link && text && ': ',
       text,
+      message(labelText),
       message(annotations.action),
       silence && message(`Silenced ${lasting(silence)}${silence.reason ? `: ${silence.reason}` : '.'}`),
       message(held && `The alert keeps its state: ${held}`),
@@ -348,11 +432,10 @@ export class AlertsView {
   /**
    * @param {ListedRule} rule
    * @param {string} list distinguishes the lists in which it appears
+   * @param {string} [note]
    */
-  rule({ key, name, file, query, state = 'recording', health, missing, lastError, warning, duration: wait }, list) {
-    const note = lastError ?? warning;
-    let tone = note || state === 'firing' ? 'warning' : 'quiet';
-    if (health === 'err' && !missing) tone = 'critical';
+  rule(rule, list, note = noteOf(rule)) {
+    const { key, name, file, query, state = 'recording', health, missing, duration: wait } = rule;
     const status = missing ? 'lacks a metric' : { err: 'failing', unknown: 'not evaluated yet', ok: state }[health];
     const origin = file === 'builtin' ? 'Built-in rule' : `Rule from ${file}`;
     const href = write({ path: ['query'], time: this.page.state.time, options: { q: query } });
@@ -361,7 +444,7 @@ export class AlertsView {
     );
     return h(
       'li',
-      { class: tone },
+      { class: toneOf(rule) },
       h('span', { class: 'type' }, name),
       h('div', {}, note && sentence(note), details),
       h('span', { class: 'since' }, status),

@@ -132,7 +132,9 @@ type holder struct {
 	at     time.Time
 	outage outage
 	absent absentTargets
-	needs  *needs
+	// rulesFailSince is like [scheduled.rulesFailSince].
+	rulesFailSince time.Time
+	needs          *needs
 	// ownLabels are those that the rule sets. They say nothing about the series of an alert.
 	ownLabels map[string]string
 	// scraped is set if the rule may read scraped series, whose labels node and instance can have any meaning.
@@ -194,6 +196,8 @@ func (h *holder) doubtful(e *entry) bool {
 		return false
 	case len(h.kinds) > 0, h.doubtfulForTarget(e):
 		return true
+	case h.at.Sub(h.rulesFailSince) < maxHold && h.failedRules.concern(e.Namespace(), nil):
+		return true // The limit keeps a namespace from suppressing the alert.
 	case known: // A rule that reads up is meant to report missing nodes.
 		return node != "" && h.nodes[node] && !h.needs.up
 	}

@@ -93,6 +93,20 @@ func TestFailedRecordingHoldsOnlyItsNamespace(t *testing.T) {
 	}
 }
 
+func TestFailedRecordingDelaysAnAlertOfAbsence(t *testing.T) {
+	for series, want := range map[string]string{"namespace=blog": "A 15-", "namespace=shop": "A 0-"} {
+		synctest.Test(t, func(t *testing.T) {
+			result := answer(lacking(1), series)
+			result.Result.FailedRules = map[recording.ID]bool{{Namespace: "blog"}: true}
+			evaluator := evaluatorFunc(func(promql.Query) promql.BatchResult { return result })
+			in := new(inbox)
+			start(t, Config{}, Env{Rules: rulesOf(rule.Rule{Alert: "A", Expr: "absent(up)"}), Evaluator: evaluator}, in)
+			after(20)
+			in.expect(t, want)
+		})
+	}
+}
+
 func TestRecordingThatFailedAllAlongHoldsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		evaluator := evaluatorFunc(func(q promql.Query) promql.BatchResult {

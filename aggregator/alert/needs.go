@@ -41,6 +41,8 @@ type needs struct {
 	needsWholeWindow bool
 	// absence is set if a series that is missing can add to the result.
 	absence bool
+	// callsAbsent is set if that is the rule's purpose.
+	callsAbsent bool
 	// shortfall is set if the rule matches a sum or count that is too low, as missing series make it.
 	shortfall bool
 	// up is set if the rule reads the metric up.
@@ -107,7 +109,8 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 	parser.Inspect(expr, func(node parser.Node, _ []parser.Node) error {
 		switch node := node.(type) {
 		case *parser.Call: // vector is the default in "x or vector(0)".
-			n.absence = n.absence || slices.Contains([]string{"absent", "absent_over_time", "vector"}, node.Func.Name)
+			n.callsAbsent = n.callsAbsent || node.Func.Name == "absent" || node.Func.Name == "absent_over_time"
+			n.absence = n.absence || n.callsAbsent || node.Func.Name == "vector"
 			n.rewritesLabels = n.rewritesLabels || node.Func.Name == "label_replace" || node.Func.Name == "label_join"
 		case *parser.BinaryExpr:
 			n.absence = n.absence || node.Op == parser.LUNLESS

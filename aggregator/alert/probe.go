@@ -85,8 +85,9 @@ type finding struct {
 	searched bool
 	// queried is the last evaluation that ran the probe.
 	queried time.Time
-	// nextSearch is the earliest time for another search, if one has failed.
-	nextSearch time.Time
+	// nextSearch is the earliest time for another search, if one has failed. Each failure doubles searchPause.
+	nextSearch  time.Time
+	searchPause time.Duration
 }
 
 // A prober runs the probes of rules, until their namespace has had the series. It is not safe for concurrent use.
@@ -133,7 +134,7 @@ func (p *prober) hint(probes []probe) string {
 // Such an alert fires even if another untrusted namespace has the series. That namespace could otherwise suppress it.
 func (p *prober) caveat(n *needs) string {
 	for _, one := range n.probes {
-		if f := p.findings[one]; n.absence && f != nil && f.searched && !f.own {
+		if f := p.findings[one]; n.callsAbsent && f != nil && f.searched && !f.own {
 			return fmt.Sprintf("The namespace has had no series of {%.200s} within the retention%s.", one.matchers, trustRemedy)
 		}
 	}
@@ -173,7 +174,8 @@ func (p *prober) run(ctx context.Context, jobs []job) {
 		f := p.findings[one]
 		needsSearch := (f.foreign || f.ofAbsence) && !f.own && !f.searched
 		if needsSearch && !at.Before(f.nextSearch) {
-			f.nextSearch = at.Add(probeWindow)
+			f.searchPause = max(probeWindow, 2*f.searchPause)
+			f.nextSearch = at.Add(f.searchPause)
 			unsearched = append(unsearched, one)
 		}
 	}
@@ -190,7 +192,7 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 			if p.findings[one] == nil {
 				p.findings[one] = &finding{foreign: one.exported}
 			}
-			if j.needs.absence && j.rule.Alert != "" {
+			if j.needs.callsAbsent && j.rule.Alert != "" {
 				p.findings[one].ofAbsence = true
 			}
 			if !p.findings[one].own {

@@ -96,6 +96,14 @@ type timing struct {
 	points func([]promql.FPoint) []aggregate.Point
 }
 
+// last returns the time of the last evaluation, or zero.
+func (t timing) last() time.Time {
+	if len(t.evaluated) == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(t.evaluated[len(t.evaluated)-1].End)
+}
+
 // allSamples returns the timing of a range selector.
 func allSamples(at seriesset.Steps) timing {
 	points := func(values []promql.FPoint) []aggregate.Point { return seriesset.RecordedPoints(values, at) }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
@@ -46,6 +45,7 @@ func (r *ruleRun) evaluate(ctx context.Context, q *querier, maxBytes int64) {
 	r.skipsCollisions = len(foreign) == 0
 	err = r.attempt(ctx, q, rules, expr, maxBytes)
 	if err == nil {
+		r.rule.NoteSuccess(r.timing.last())
 		return
 	}
 	r.err = fmt.Errorf("recording rule %s: %w", r.rule.Name, cmp.Or(context.Cause(ctx), err))
@@ -53,8 +53,7 @@ func (r *ruleRun) evaluate(ctx context.Context, q *querier, maxBytes int64) {
 		return
 	}
 	if len(foreign) == 0 {
-		last := r.timing.evaluated[len(r.timing.evaluated)-1]
-		r.rule.NoteFailure(time.UnixMilli(last.End), err)
+		r.rule.NoteFailure(r.timing.last(), err)
 		return
 	}
 	// A namespace must not stop a trusted rule with series that make its joins ambiguous.

@@ -18,6 +18,13 @@ func (r *Entry) NoteFailure(at time.Time, err error) {
 	}
 }
 
+// NoteSuccess forgets the failure of an evaluation before a time. It is safe for concurrent use.
+func (r *Entry) NoteSuccess(at time.Time) {
+	if last := r.failure.Load(); last != nil && at.After(last.at) {
+		r.failure.CompareAndSwap(last, nil)
+	}
+}
+
 // RecentFailure returns the error that was noted for a recent evaluation of a rule, or nil.
 func (s *Set) RecentFailure(r Rule) error {
 	if s == nil {

@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	// alertBudgetDivisor gives the history of alerts an eighth of the budget, in addition to it. By default, that is
-	// about 8000 episodes a day.
+	// alertBudgetDivisor gives the history of alerts an eighth of the budget, in addition to it.
 	alertBudgetDivisor = 8
 	// cutName is the name of a namespace's record with [state.Alert.CutUntil].
 	cutName = "cut"

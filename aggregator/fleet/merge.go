@@ -38,6 +38,7 @@ type task struct {
 	Target
 	operation int        // an index
 	end       int64      // see [query.Result.Ended]; 0 unless the node is gone for good
+	vacancies period.Set // see [query.Result.Vacancies]
 	deleted   period.Set // when its Node had been deleted; set only for an operation with narrow
 }
 
@@ -85,7 +86,7 @@ func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duratio
 			}
 			r := &all[at]
 			r.period = span(r.period, t.period())
-			next := task{Target: t, operation: i, end: r.sources.End()}
+			next := task{Target: t, operation: i, end: r.sources.End(), vacancies: r.sources.Vacancies()}
 			if ops[i].narrow != nil {
 				next.deleted = r.sources.Deleted()
 			}

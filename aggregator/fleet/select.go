@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
@@ -127,6 +128,7 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 	}
 	covered, usable, older := p.coverage(), replies[:0], false
 	var ended map[string]int64
+	vacancies := map[string]period.Set{}
 	for i, reply := range replies {
 		r, t := &all[i], p.targets[i]
 		r.returnedSamples = !r.fromCopy() && hasSamples(&reply)
@@ -140,6 +142,9 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 		if whole || counted && hasSamples(&reply) {
 			usable = append(usable, reply)
 		}
+		if found := r.sources.Vacancies(); len(found) > 0 {
+			vacancies[t.Node] = found
+		}
 		if end := r.sources.End(); end != 0 {
 			if ended == nil {
 				ended = map[string]int64{}
@@ -148,6 +153,7 @@ func (f *Fleet) history(ctx context.Context, known topology, p plan, q query.Req
 		}
 	}
 	result := query.Collect(&q, usable, covered)
+	result.Vacancies = vacancies
 	result.Known, result.Ended, result.Done = result.Known || older, ended, release
 	return result, nil
 }

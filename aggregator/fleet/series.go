@@ -158,7 +158,7 @@ func (r *seriesRun) operationsOf(tasks []task) []eval.Operation {
 // request is a [recordsFunc].
 func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, reserve func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
 	node := tasks[0].Node
-	req := eval.Request{Operations: r.operationsOf(tasks), Ended: tasks[0].end}
+	req := eval.Request{Operations: r.operationsOf(tasks), Ended: tasks[0].end, Vacancies: tasks[0].vacancies}
 	if i := slices.IndexFunc(tasks, func(t task) bool { return r.sent[t.operation].Checked }); i >= 0 {
 		req.Outage, _ = r.scrapes.outage(node, tasks[i].deleted)
 	}

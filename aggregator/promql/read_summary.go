@@ -96,6 +96,11 @@ func (q *querier) add(ctx context.Context, s catalog.Selection, series *query.Re
 			points = summary.Points(points[:0], found, s.Family.Metric)
 			intervals = q.intervalsOf(intervals[:0], series, found)
 		}
+		for _, vacancy := range a.Vacancies[found.Node] {
+			if marksEnds {
+				points = aggregate.EndUntil(points, vacancy.From*1000, vacancy.To*1000)
+			}
+		}
 		if ended := a.Ended[found.Node]; ended != 0 && marksEnds {
 			points = aggregate.EndAt(points, ended*1000)
 		}

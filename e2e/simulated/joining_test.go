@@ -1,7 +1,9 @@
 package simulated
 
 import (
+	"encoding/json"
 	"net/http"
+	"net/url"
 	"testing"
 )
 
@@ -45,14 +47,30 @@ func TestReusedNameIsNotMissingBetweenItsNodes(t *testing.T) {
 		c.remove("node-1")
 		c.advance(800)
 		c.wantWholePast(700, "2")
+		ends := func() (all string) {
+			for _, query := range []string{"node_load1", "count(node_load1)", "node_memory_working_set_bytes", "count(container_memory_working_set_bytes)"} {
+				parameters := url.Values{"query": {query}, "start": {c.at(330)}, "end": {c.at(600)}, "step": {"15"}}
+				data, _ := dataOf[json.RawMessage](c.all[0], strictRangePath, parameters)
+				all += string(data) + "\n"
+			}
+			return all
+		}
+		before := ends()
+		wantTheSameEnds := func() {
+			if got := ends(); got != before {
+				c.t.Errorf("at %d s, got\n%swant\n%s", c.second(), got, before)
+			}
+		}
 		second := c.join("node-1")
 		c.advance(810)
+		wantTheSameEnds()
 		c.wantWholePast(330, "3")
 		c.wantWholePast(700, "2")
 
 		second.enableSources()
 		second.start()
 		c.advance(1000)
+		wantTheSameEnds()
 		c.wantWholePast(700, "2")
 		c.wantResponse(http.StatusOK, `"3"]]`, strictRangePath, "query", "count(node_memory_working_set_bytes)", "start", c.at(330), "end", c.at(960), "step", "30")
 	})

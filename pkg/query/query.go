@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -84,6 +85,8 @@ type Result struct {
 	// Ended holds the end of the last slot of each node that is gone for good, in Unix seconds. All
 	// series of the node end there.
 	Ended map[string]int64
+	// Vacancies has, for each name that was used again, the time from the last slot of one Node until the next was created.
+	Vacancies map[string]period.Set
 	// Done, if not nil, is called by Close.
 	Done func()
 

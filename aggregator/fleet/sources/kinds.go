@@ -54,6 +54,28 @@ func (n *Node) Deleted() period.Set {
 	return nil
 }
 
+// Vacancies returns the time from the last sample of each deleted Node until the creation of the next with its name. All series of
+// the earlier Node end where such a period begins, as they did before the name returned.
+func (n *Node) Vacancies() (found period.Set) {
+	r := n.registered()
+	if r == nil {
+		return nil
+	}
+	for _, deleted := range n.Deleted() {
+		var end int64
+		for _, sampled := range r.Periods {
+			// The next Node's first slot may begin just before its creation.
+			if sampled.From < deleted.From || sampled.To < deleted.To {
+				end = sampled.To
+			}
+		}
+		if end != 0 && deleted.To != register.Forever {
+			found = found.Union(period.Set{{From: end, To: deleted.To}})
+		}
+	}
+	return found
+}
+
 // Enabled returns the time in which the register has a source as on.
 func (n *Node) Enabled(source string) period.Set {
 	if r := n.registered(); r != nil {

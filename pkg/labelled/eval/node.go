@@ -43,6 +43,8 @@ type Node struct {
 	storedReach time.Duration
 	// collections are those of the request that is running.
 	collections []labelled.Collection
+	// vacancies are those of the request that is running.
+	vacancies period.Set
 	// origins are those of the operation that is running.
 	origins originSet
 	// amendment is that of the operation that is running, if it has [Operation.Checked].
@@ -57,6 +59,7 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 		return Report{}, err
 	}
 	n = n.withStoredReach(report.Collections)
+	n.vacancies = overlapping(bounded(r.Vacancies), r.Period(n.Resolution))
 	if err := n.beginChecks(ctx, r, &report); err != nil {
 		return Report{}, err
 	}
@@ -189,17 +192,12 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 	if reader == nil {
 		return nil
 	}
-	if o.Summary && !o.needsEnds() {
-		ended = 0 // The additional points of a rare metric outlast the node, as when the aggregator reads them.
-	}
-	if o.Checked {
-		ended = 0 // The outage ends the series at the node's last scrape, and up goes on until its pod is deleted.
-	}
+	absences := n.absences(o, ended)
 	input := o.input(max(Reach(n.Resolution), n.storedReach))
 	zeros := n.amendment.zerosFor(o)
 	amend := func(s *labelled.Series) error {
-		if ended != 0 {
-			s.Points = aggregate.EndAt(s.Points, n.endOf(s, ended)*1000)
+		for _, gone := range absences {
+			s.Points = aggregate.EndUntil(s.Points, n.endOf(s, gone)*1000, gone.To*1000)
 		}
 		if down, ok := zeros[s.Labels]; ok {
 			s.Points = down.addTo(s.Points, input.Start, input.End)
@@ -248,18 +246,36 @@ func (n *Node) scan(ctx context.Context, reader labelled.Reader, o *Operation, s
 	return nil
 }
 
-// endOf returns the end of a series whose node has taken its last sample before the time ended, in Unix seconds.
+// absences returns the periods without the node whose starts end the series of an operation. ended is [Request.Ended].
+func (n *Node) absences(o *Operation, ended int64) []period.Period {
+	switch {
+	case o.Summary && !o.needsEnds():
+		return nil // The additional points of a rare metric outlast the node, as when the aggregator reads them.
+	case o.Checked:
+		return nil // The outage ends the series at the node's last scrape, and up goes on until its pod is deleted.
+	case ended == 0:
+		return n.vacancies
+	}
+	return append(slices.Clip(n.vacancies), period.Period{From: ended, To: Forever})
+}
+
+// endOf returns the end of a series whose node has taken its last sample before it was gone, in Unix seconds.
 // A source may have been read for longer, as while the kubelet hung.
-func (n *Node) endOf(s *labelled.Series, ended int64) int64 {
+func (n *Node) endOf(s *labelled.Series, gone period.Period) int64 {
 	for _, c := range n.collections {
-		if stored := c.Stored.Bounds().To; c.Source == s.Source && stored-seconds(c.Interval) >= ended {
-			return stored
+		if c.Source != s.Source {
+			continue
+		}
+		for _, stored := range slices.Backward(c.Stored) {
+			if stored.To <= gone.To && stored.To-seconds(c.Interval) >= gone.From {
+				return stored.To
+			}
 		}
 	}
-	if last := len(s.Points) - 1; len(n.collections) > 0 && last >= 0 && s.Points[last].T >= ended*1000 {
+	if last := firstFrom(s.Points, gone.To*1000) - 1; len(n.collections) > 0 && last >= 0 && s.Points[last].T >= gone.From*1000 {
 		return s.Points[last].T/1000 + seconds(n.Resolution)
 	}
-	return ended
+	return gone.From
 }
 
 // pointsFor returns the points of a series for the operation's selector. It may overwrite *buffer.

@@ -38,6 +38,9 @@ type Request struct {
 	// Ended is the end of the last slot of a node that is gone for good, in Unix seconds, and otherwise 0.
 	// All its series end there.
 	Ended int64 `json:"ended,omitempty"`
+	// Vacancies has the time after the last slot of each earlier Node with this name, until the next was created. Series end
+	// where each period begins. Agents up to ddd9cfb ignore it.
+	Vacancies period.Set `json:"vacancies,omitempty"`
 	// Outage applies to the operations with [Operation.Checked].
 	Outage Outage `json:"outage,omitzero"`
 	// Tail has the changes that the node's log may lack, for a join. It must not be filtered by time.
@@ -72,7 +75,7 @@ func (r *Request) checkedPeriod() period.Period {
 
 // Key returns bytes that identify a request about a closed period, apart from its tail.
 func (r *Request) Key() ([]byte, error) {
-	key := Request{Operations: slices.Clone(r.Operations), Ended: r.Ended, Outage: r.Outage}
+	key := Request{Operations: slices.Clone(r.Operations), Ended: r.Ended, Vacancies: r.Vacancies, Outage: r.Outage}
 	for i := range key.Operations {
 		o := &key.Operations[i]
 		o.Join = o.Join.Timeless()

@@ -34,6 +34,15 @@ func EndAt(points []Point, t int64) []Point {
 	return points
 }
 
+// EndUntil is like [EndAt], but keeps the points from the time resumed on.
+func EndUntil(points []Point, t, resumed int64) []Point {
+	if t >= resumed {
+		return points
+	}
+	later := sort.Search(len(points), func(i int) bool { return points[i].T >= resumed })
+	return append(EndAt(points[:later:later], t), points[later:]...)
+}
+
 // Between returns the points from start through end, in Unix milliseconds.
 func Between(points []Point, start, end int64) []Point {
 	from := sort.Search(len(points), func(i int) bool { return points[i].T >= start })

@@ -82,15 +82,30 @@ func (s *scraping) play(calm time.Time) {
 	s.subtest("targets", s.compareTargets)
 
 	time.Sleep(time.Until(calm))
-	s.steady = lastStep().Add(rateWindow + queryStep)
-	time.Sleep(time.Until(s.steady.Add(monitorInterval)))
-	s.rollout = lastStep()
+	time.Sleep(time.Until(lastStep().Add(rateWindow + queryStep + monitorInterval)))
+	s.awaitWholeWindow()
 	s.shop("patch", "daemonset/checkout", "--patch", worseVersion)
 	s.shop("rollout", "status", "daemonset/checkout", "--timeout=2m")
 	s.subtest("Secret with a grant", s.checkSecretGranted)
 	s.subtest("tenants", s.checkTenants)
 	time.Sleep(time.Until(s.rollout.Add(3 * monitorInterval)))
 	s.rolledOut = lastStep()
+}
+
+// awaitWholeWindow sets the steady period to the latest in whose windows all scrapes of the control plane have succeeded. On a
+// busy machine, those of the API server can time out for only one of the two servers.
+func (s *scraping) awaitWholeWindow() {
+	failed := fmt.Sprintf(`min_over_time(up{job=~"apiserver|coredns"}[%v]) == 0`, rateWindow+monitorInterval)
+	s.eventually("a window without failed scrapes", func(context.Context) error {
+		s.rollout = lastStep()
+		s.steady = s.rollout.Add(-monitorInterval)
+		for _, server := range []string{s.url, s.prometheus} {
+			if targets, _ := s.evaluate(server, failed, s.rollout, s.rollout, queryStep); len(targets) > 0 {
+				return fmt.Errorf("%s has %v", server, targets)
+			}
+		}
+		return nil
+	})
 }
 
 // compareSteadyLoad compares the series and the queries before the rollout.

@@ -50,7 +50,7 @@ func (b *Builder) Body() []byte { return b.body }
 
 // AppendChunk appends the chunk so far, header and tuples, to dst.
 func (b *Builder) AppendChunk(dst []byte) []byte {
-	return append(b.header.append(dst), b.body...)
+	return append(b.header.append(dst, Rows), b.body...)
 }
 
 // Append adds the samples of one slot. There must be at least one sample, and

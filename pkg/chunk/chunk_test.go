@@ -268,7 +268,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Add(b.AppendChunk(nil))
 	f.Add([]byte{})
-	f.Add([]byte{version, 15, 2, 0, 0, 0, 3, 255, 31})
+	f.Add([]byte{byte(Rows), 15, 2, 0, 0, 0, 3, 255, 31})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := Parse(data)
 		if err != nil {

@@ -23,8 +23,8 @@ type Row struct {
 //	}
 //	if d.Err() != nil { … }
 //
-// Reset reuses the decoder's memory for the next chunk. A Decoder allocates for
-// entities, never for rows. It does not panic on any input.
+// Reset reuses the decoder's memory for the next chunk. A Decoder does not panic
+// on any input.
 type Decoder struct {
 	header Header
 	slots  int64 // of the block
@@ -41,6 +41,11 @@ type Decoder struct {
 	wants func(name string) bool
 
 	tables []Table
+
+	// The other fields are for chunks by column.
+	byColumn bool
+	columns  *columnReader
+	cursor   rowCursor
 }
 
 // Only restricts decoding, from the next Reset on, to the given metrics and to
@@ -62,12 +67,19 @@ func (d *Decoder) Reset(c Chunk) {
 	if len(c.body) > 0 { // the zero Chunk has no resolution
 		d.slots = c.slots()
 	}
+	d.byColumn = c.format == Columns
+	if d.byColumn {
+		d.err = d.resetColumns(c)
+	}
 }
 
 // Next advances to the next row. It returns false at the end or after an error.
 func (d *Decoder) Next() bool {
 	if d.err != nil {
 		return false
+	}
+	if d.byColumn {
+		return d.nextOfColumns()
 	}
 	if d.next == len(d.state.live) {
 		if d.at == len(d.body) {

@@ -9,8 +9,17 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// version is the first byte of every chunk.
-const version = 1
+// A Format is the first byte of a chunk.
+type Format uint8
+
+// The formats; see the package comment.
+const (
+	Rows    Format = 1
+	Columns Format = 2
+)
+
+// IsByColumn reports whether an encoded chunk has the format [Columns].
+func IsByColumn(b []byte) bool { return len(b) > 0 && Format(b[0]) == Columns }
 
 // A Header identifies the group and the block of a chunk.
 type Header struct {
@@ -30,8 +39,8 @@ func (h *Header) seconds() int64 { return int64(h.Resolution / time.Second) }
 // slot returns the start of the block's slot with that index, in Unix seconds.
 func (h *Header) slot(index int64) int64 { return h.Block + index*h.seconds() }
 
-func (h *Header) append(b []byte) []byte {
-	b = append(b, version)
+func (h *Header) append(b []byte, f Format) []byte {
+	b = append(b, byte(f))
 	b = binary.AppendUvarint(b, uint64(h.seconds()))
 	b = binary.AppendVarint(b, h.Block/model.BlockSeconds)
 	for _, s := range []string{h.Pod.Namespace, h.Pod.Name, h.Pod.UID} {
@@ -41,15 +50,18 @@ func (h *Header) append(b []byte) []byte {
 	return b
 }
 
-// A Chunk is a header and the tuples that follow it. It refers to the bytes
+// A Chunk is a header and the samples that follow it. It refers to the bytes
 // it was parsed from.
 type Chunk struct {
 	Header
-	body []byte
+	format Format // 0 stands for Rows
+	body   []byte
 }
 
 // Append appends the encoded chunk to dst, including any changes to its header.
-func (c *Chunk) Append(dst []byte) []byte { return append(c.append(dst), c.body...) }
+func (c *Chunk) Append(dst []byte) []byte {
+	return append(c.append(dst, cmp.Or(c.format, Rows)), c.body...)
+}
 
 // Clone returns a copy that shares no memory with c.
 func (c Chunk) Clone() Chunk {
@@ -112,7 +124,7 @@ func (n *Names) Compare(o *Names) int {
 }
 
 // First returns the slot of a chunk's first row, in Unix seconds, without
-// allocating. If there is no row, ok is false.
+// allocating. If there is no row, or the chunk is by column, ok is false.
 func First(b []byte) (slot int64, ok bool) {
 	c, _, err := parse(b)
 	if err != nil {
@@ -124,7 +136,7 @@ func First(b []byte) (slot int64, ok bool) {
 func (c *Chunk) first() (slot int64, ok bool) {
 	head, n := binary.Uvarint(c.body)
 	step := head >> 1
-	if n <= 0 || step == 0 || step > uint64(c.slots()) {
+	if c.format != Rows || n <= 0 || step == 0 || step > uint64(c.slots()) {
 		return 0, false
 	}
 	return c.slot(int64(step) - 1), true
@@ -136,8 +148,9 @@ func parse(b []byte) (c Chunk, n Names, err error) {
 	if len(b) == 0 {
 		return c, n, corrupt("empty")
 	}
-	if b[0] != version {
-		return c, n, corrupt("format version %d, this program reads %d", b[0], version)
+	c.format = Format(b[0])
+	if c.format != Rows && c.format != Columns {
+		return c, n, corrupt("format version %d, this program reads %d and %d", b[0], Rows, Columns)
 	}
 	// This repeats model.ValidateResolution, which would double the cost of
 	// parse.

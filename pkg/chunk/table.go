@@ -31,8 +31,11 @@ type Line struct {
 //
 // The columns must be among the metrics passed to [Decoder.Only]. Entities that
 // Only excludes have empty tables. An error wraps [ErrCorrupt], and the tables
-// then hold the rows before it.
+// then hold what was read before it.
 func (d *Decoder) Tables(c Chunk, columns []model.Metric, from, to int64) ([]Table, error) {
+	if c.format == Columns {
+		return d.columnTables(c, columns, from, to)
+	}
 	d.Reset(c)
 	d.tables = d.tables[:0]
 	for d.at < len(d.body) {
@@ -76,4 +79,35 @@ func (t *Table) add(slot int64, c *coder, columns []model.Metric) {
 		return
 	}
 	t.Lines = append(t.Lines, Line{slot, has})
+}
+
+// setColumn sets one of width columns, which is absent so far.
+func (t *Table) setColumn(column, width int, s *strip) {
+	lines := t.Lines[:len(s.values)]
+	values := t.Values
+	present := s.present
+	bit := uint32(1) << (column % 32)
+	for i, v := range s.values {
+		if present == nil || present.bit(i) != 0 {
+			lines[i].Has |= bit
+			values[i*width+column] = v
+		}
+	}
+}
+
+// keep removes the lines without values, and those outside the slots from..to.
+func (t *Table) keep(width int, from, to int64) {
+	kept := 0
+	for i, l := range t.Lines {
+		if l.Has == 0 || l.Slot < from || l.Slot > to {
+			continue
+		}
+		if kept < i {
+			t.Lines[kept] = l
+			copy(t.Values[kept*width:], t.Values[i*width:][:width])
+		}
+		kept++
+	}
+	t.Lines = t.Lines[:kept]
+	t.Values = t.Values[:kept*width]
 }

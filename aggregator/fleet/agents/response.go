@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -51,6 +52,10 @@ func read(node string, resp *Response, body *limitedBody, each func(wire.Item)) 
 		}
 		if err != nil {
 			return nil, err
+		}
+		// A few bytes of columns can stand for thousands of samples, so the limits on responses would not bound memory.
+		if chunk.IsByColumn(item.Chunk) || chunk.IsByColumn(item.Values) || chunk.IsByColumn(item.Weights) {
+			return nil, &Error{Node: node, Outcome: coverage.Truncated, Err: errors.New("it sent a corrupt chunk: the peer API has only format 1")}
 		}
 		each(item)
 	}

@@ -18,7 +18,7 @@ type Out interface {
 }
 
 // A Pushdown applies a query to a node's stored chunks. It removes unselected
-// containers, metrics and slots, and downsamples if the query has a step. A
+// containers, metrics and slots, and downsamples if the query has a step. Its output is by row. A
 // chunk that needs no change is passed on as it is.
 //
 // A Pushdown buffers at most the chunks of one block. It is not safe for
@@ -66,7 +66,7 @@ func (n *Pushdown) Add(b []byte) error {
 	switch {
 	case n.selection.Step > 0:
 		return n.hold(b, c)
-	case n.selection.all(&c):
+	case n.selection.all(&c) && !chunk.IsByColumn(b):
 		return n.send(b, nil)
 	}
 	return n.send(n.filter.narrow(c))

@@ -1,0 +1,195 @@
+package chunk
+
+import (
+	"iter"
+	"math/bits"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// maxColumnRows limits the rows of a chunk by column, which are decoded together and may take no space. It allows 512
+// containers at the default interval, and bounds the memory to about 9 MB.
+const maxColumnRows = 1 << 15
+
+// A ColumnID is the number of a metric, plus ownColumns for that of the pod itself.
+type ColumnID uint8
+
+const (
+	ownColumns = 32
+	// NumColumns exceeds all ColumnIDs.
+	NumColumns = 2 * ownColumns
+)
+
+// columnOf returns the column that has a metric of the entity with a name.
+func columnOf(m model.Metric, name string) ColumnID {
+	if name == "" {
+		return ColumnID(m) + ownColumns
+	}
+	return ColumnID(m)
+}
+
+// A ColumnSet has the bit of each of its ColumnIDs.
+type ColumnSet uint64
+
+// AllColumns is the set of all columns.
+const AllColumns = ^ColumnSet(0)
+
+// ColumnsOf returns the columns that a query needs.
+func ColumnsOf(q *model.Query) ColumnSet {
+	metrics := q.Metrics
+	if metrics == 0 {
+		metrics = model.AllMetrics
+	}
+	if metrics.Has(model.Usage) {
+		metrics |= 1 << model.WorkingSet
+	}
+	set := ColumnSet(metrics)
+	if q.Container == "" && q.Where.Match(model.ContainerLabel, "") {
+		set |= set << ownColumns
+	}
+	return set
+}
+
+// All yields the columns in ascending order.
+func (s ColumnSet) All() iter.Seq[ColumnID] {
+	return func(yield func(ColumnID) bool) {
+		for left := uint64(s); left != 0; left &= left - 1 {
+			if !yield(ColumnID(bits.TrailingZeros64(left))) {
+				return
+			}
+		}
+	}
+}
+
+// Len returns the number of columns.
+func (s ColumnSet) Len() int { return bits.OnesCount64(uint64(s)) }
+
+// A columnReader decodes a chunk by column, one entity at a time. Its memory is reused for the next chunk.
+type columnReader struct {
+	header   Header
+	entities input
+	has      ColumnSet
+	// unread has the rest of each column in has, and current the strip of the current entity.
+	unread  [NumColumns]input
+	current [NumColumns][]byte
+	rows    int
+
+	strip, workingSet strip
+}
+
+// open finds the columns of a chunk.
+func (r *columnReader) open(c Chunk) error {
+	in := input{rest: c.body}
+	r.header = c.Header
+	r.entities = input{rest: in.string()}
+	r.has = 0
+	r.rows = 0
+	for len(in.rest) > 0 {
+		id := in.byte()
+		if id >= NumColumns || r.has>>id != 0 {
+			return corrupt("order of the columns")
+		}
+		r.has |= 1 << id
+		r.unread[id] = input{rest: in.string()}
+	}
+	if in.failed {
+		return corrupt("length of a column")
+	}
+	return nil
+}
+
+// metrics returns those of the chunk's columns.
+func (r *columnReader) metrics() model.Metrics {
+	return model.Metrics(r.has|r.has>>ownColumns) & model.AllMetrics
+}
+
+// more reports whether another entity follows.
+func (r *columnReader) more() bool { return len(r.entities.rest) > 0 }
+
+// next advances to the next entity, and empties t for it. It returns the entity's slots.
+func (r *columnReader) next(t *Table) (slots bitmap, _ error) {
+	name := r.entities.string()
+	t.Start = r.header.Block + int64(unzigzag(r.entities.uvarint()))
+	slots = r.entities.string()
+	validSlots := len(slots) == 0 || len(slots) == bitmapBytes(int(r.header.slots()))
+	if r.entities.failed || len(name) > model.MaxName || !validSlots {
+		return nil, corrupt("definition of an entity")
+	}
+	if t.Name != string(name) {
+		t.Name = string(name)
+	}
+	t.Interval = int32(r.header.seconds())
+	t.Lines = t.Lines[:0]
+	t.Values = t.Values[:0]
+	ofKind := ColumnSet(model.AllMetrics) << columnOf(0, t.Name)
+	for id := range (r.has & ofKind).All() {
+		r.current[id] = r.unread[id].string()
+		if r.unread[id].failed {
+			return nil, corrupt("length of a strip of %q", name)
+		}
+	}
+	return slots, nil
+}
+
+// readLines gives t a line without values for each slot of the current entity.
+func (r *columnReader) readLines(t *Table, slots bitmap) error {
+	lines := t.Lines
+	slot := r.header.Block
+	for i := range int(r.header.slots()) {
+		if len(slots) == 0 || slots.bit(i) != 0 {
+			lines = append(lines, Line{Slot: slot})
+		}
+		slot += int64(t.Interval)
+	}
+	t.Lines = lines
+	r.rows += len(lines)
+	if r.rows > maxColumnRows {
+		return corrupt("more than %d rows", maxColumnRows)
+	}
+	return nil
+}
+
+// readValues adds some metrics of the current entity to the lines of t.
+func (r *columnReader) readValues(t *Table, columns []model.Metric) error {
+	size := len(t.Lines) * len(columns)
+	t.Values = slices.Grow(t.Values, size)[:size]
+	clear(t.Values)
+	for i, m := range columns {
+		if !r.decodeMetric(t, m) {
+			return corrupt("%v of %q in block %d", m, t.Name, r.header.Block)
+		}
+		t.setColumn(i, len(columns), &r.strip)
+	}
+	return nil
+}
+
+// decodeMetric sets r.strip to a metric of the current entity, and reports whether that is valid. Absent values are undefined.
+func (r *columnReader) decodeMetric(t *Table, m model.Metric) bool {
+	if !r.strip.decode(r.stripOf(m, t.Name), len(t.Lines)) {
+		return false
+	}
+	values := r.strip.values
+	switch {
+	case m == model.Measured:
+		for i, l := range t.Lines[:len(values)] {
+			values[i] += uint64(l.Slot)
+		}
+	case m == model.Usage && len(values) > 0:
+		if !r.workingSet.decode(r.stripOf(model.WorkingSet, t.Name), len(values)) {
+			return false
+		}
+		for i, v := range r.workingSet.values {
+			values[i] += v
+		}
+	}
+	return true
+}
+
+func (r *columnReader) stripOf(m model.Metric, name string) []byte {
+	id := columnOf(m, name)
+	if r.has&(1<<id) == 0 {
+		return nil
+	}
+	return r.current[id]
+}

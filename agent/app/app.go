@@ -99,7 +99,9 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	if a.kubelet, err = kubelet.New(cfg.Kubelet); err != nil {
 		return nil, errors.Join(err, member.Close(a.listeners))
 	}
-	a.ring = ring.Open(ring.Config{Dir: cfg.DataDir, Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, MaxDisk: cfg.MaxDisk}, log, a.reg)
+	a.ring = ring.Open(ring.Config{
+		Dir: cfg.DataDir, Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, MaxDisk: cfg.MaxDisk, Format: cfg.BlockFormat,
+	}, log, a.reg)
 	if a.mayInherit() {
 		a.inheritUntil = a.started.Add(handoverTimeout)
 	}

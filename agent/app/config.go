@@ -16,6 +16,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 	"github.com/rollcall-metrics/rollcall/agent/scraper"
 	"github.com/rollcall-metrics/rollcall/agent/series"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/kubelet"
 	"github.com/rollcall-metrics/rollcall/pkg/member/enrol"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
@@ -41,6 +42,8 @@ type Config struct {
 	// DataDir is the ring's directory. MaxDisk limits its size, in bytes.
 	DataDir string
 	MaxDisk int64
+	// BlockFormat is [ring.Config.Format].
+	BlockFormat chunk.Format
 	// MaxCopiesDisk limits the copies of other nodes' history in DataDir, in bytes. It is in addition
 	// to MaxDisk.
 	MaxCopiesDisk int64
@@ -90,6 +93,7 @@ func (c *Config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.DataDir, "data-dir", "/var/lib/rollcall", "directory of the history")
 	c.MaxDisk = ring.DefaultMaxDisk
 	fs.Var((*cli.Bytes)(&c.MaxDisk), "max-disk", "size limit of the node's samples; its change log may take a quarter of this in addition; the oldest history is deleted to stay within the limits")
+	fs.Uint8Var((*uint8)(&c.BlockFormat), "block-format", uint8(chunk.Columns), "format of the stored samples; 1 rewrites them at the start, for a rollback to ddd9cfb or earlier, and makes queries slower")
 	c.MaxCopiesDisk = holder.DefaultBudget
 	fs.Var((*cli.Bytes)(&c.MaxCopiesDisk), "max-copies-disk", "size limit of the copies of other nodes' history, in addition to --max-disk; copies are stored only if aggregators order them")
 	c.MaxSeriesDisk = series.DefaultBudget
@@ -138,6 +142,9 @@ func (c *Config) Validate() error {
 	}
 	if c.DataDir == "" {
 		errs = append(errs, errors.New("--data-dir is empty"))
+	}
+	if c.BlockFormat > chunk.Columns {
+		errs = append(errs, fmt.Errorf("--block-format %d is neither 1 nor 2", c.BlockFormat))
 	}
 	if c.MaxDisk < ring.MinMaxDisk {
 		errs = append(errs, fmt.Errorf("--max-disk %v is less than %v", cli.Bytes(c.MaxDisk), cli.Bytes(ring.MinMaxDisk)))

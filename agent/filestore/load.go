@@ -88,6 +88,9 @@ func (s *Store) readCopy(node string) (*nodeCopy, error) {
 		case isBlock:
 			f.ID = id
 			namespaces, err = s.inspect(f)
+			if err == nil && f.Kind == kindSamples && s.needsRows() {
+				err = s.rewriteAsRows(c, f)
+			}
 		case f.isLog():
 			n, _ := strconv.ParseUint(strings.TrimSuffix(name, logSuffix), 10, 32)
 			s.serial.Store(max(s.serial.Load(), n))

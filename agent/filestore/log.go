@@ -171,7 +171,7 @@ func (s *Store) closeLog(c *nodeCopy, log file) error {
 	if err != nil {
 		return err
 	}
-	frame := newFrame(log.ID, table)
+	frame := newFrame(log.ID, s.packed(log.Kind, table))
 	path, err := s.writeBlock(c, log.fileName(), frame)
 	if err != nil {
 		return err

@@ -9,7 +9,10 @@ import (
 	"io"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 )
 
 // Send writes the wanted part of a node's history to w, for [Store.Receive]. The history of the
@@ -44,6 +47,7 @@ type sender struct {
 	node               string
 	after, seriesAfter int64
 	kind               string
+	columns            bool           // see [Want.Columns]
 	has                map[ID]int64   // the end of each block that the holder has, by its ID without the end
 	follower           *ring.Follower // nil unless the holder follows
 	wake               <-chan struct{}
@@ -54,6 +58,7 @@ type sender struct {
 
 func (s *Store) newSender(w io.Writer, node string, want Want) *sender {
 	out := &sender{store: s, w: w, node: node, after: want.After, seriesAfter: want.SeriesAfter, kind: want.Kind, has: map[ID]int64{}, handled: map[*Store]uint64{}}
+	out.columns = want.Columns
 	for _, id := range want.Have {
 		out.sent(id)
 	}
@@ -119,7 +124,7 @@ func (o *sender) files(ctx context.Context, own []ID) error {
 		var err error
 		if slices.Contains(own, id) {
 			err = o.ringBlock(id)
-		} else if err = o.store.sendFile(o.w, c, id); errors.Is(err, errDeleted) && o.store.copyOf(o.node) == c {
+		} else if err = o.copiedBlock(c, id); errors.Is(err, errDeleted) && o.store.copyOf(o.node) == c {
 			continue // evicted, so it is no longer part of the copy
 		}
 		if err != nil {
@@ -171,10 +176,20 @@ func (o *sender) filesOf(own *Store) error {
 
 func (o *sender) ringBlock(id ID) error {
 	table, now, err := o.store.cfg.Ring.Export(id.BlockID)
+	if err == nil && !o.columns {
+		table, err = ring.ConvertTable(table, chunk.Rows)
+	}
 	if err == nil {
 		_, err = o.w.Write(newFrame(ID{kindSamples, now}, table))
 	}
 	return err
+}
+
+func (o *sender) copiedBlock(c *nodeCopy, id ID) error {
+	if id.Kind == kindSamples && !o.columns {
+		return o.store.sendAsRows(o.w, c, id)
+	}
+	return o.store.sendFile(o.w, c, id)
 }
 
 // records writes the samples that are new in the ring.
@@ -200,6 +215,11 @@ func (s *Store) sendFile(w io.Writer, c *nodeCopy, id ID) error {
 		return err
 	}
 	defer in.Close()
+	return s.sendOpened(w, c, in, f)
+}
+
+// sendOpened is like sendFile for the result of [Store.open].
+func (s *Store) sendOpened(w io.Writer, c *nodeCopy, in vfs.File, f file) error {
 	if f.isLog() {
 		table, err := s.seal(in, &f)
 		s.noteRead(c, f.path, err)

@@ -28,6 +28,8 @@ type Want struct {
 	// Entries is set if the holder accepts the entries of logs. Holders of 52dc209 get the whole open block
 	// with the next slot instead.
 	Entries bool `json:"entries,omitempty"`
+	// Columns is set if the holder accepts blocks of samples in format 2. Holders up to ddd9cfb do not.
+	Columns bool `json:"columns,omitempty"`
 }
 
 // ParseWant decodes a holder's [Want] from JSON. It first limits the number of values, because three
@@ -45,6 +47,7 @@ func ParseWant(text []byte) (w Want, err error) {
 // the blocks of the ring and of [Config.Own].
 func (s *Store) Want(node string) Want {
 	w := Want{Have: slices.Concat(s.ids(s.copyOf(node)), s.ringIDs(node), s.ownIDs(node)), Kind: s.cfg.Kind, Entries: len(s.cfg.Sealers) > 0}
+	w.Columns = !s.needsRows()
 	w.limit()
 	s.mu.Lock()
 	defer s.mu.Unlock()

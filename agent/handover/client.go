@@ -110,7 +110,7 @@ type predecessor struct {
 }
 
 func (p *predecessor) get(ctx context.Context, after uint64) (body io.ReadCloser, mark string, err error) {
-	url := "https://" + p.address + Path + "?after=" + strconv.FormatUint(after, 10)
+	url := "https://" + p.address + Path + "?after=" + strconv.FormatUint(after, 10) + "&" + columnsParam
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, "", err

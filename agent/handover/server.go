@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 )
 
@@ -13,6 +14,8 @@ const (
 	// Path is the route that serves an agent's history to its successor, in the format of
 	// [ring.Ring.Send]. The query parameter "after" is passed to Send.
 	Path = "/peer/v1/history"
+	// columnsParam is present if the successor reads blocks of format 2.
+	columnsParam = "columns"
 	// markHeader carries the position of remote write, if remote write is on.
 	markHeader = "Rollcall-Remote-Write"
 )
@@ -41,7 +44,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if mark := s.Mark(); mark != "" {
 		w.Header().Set(markHeader, mark)
 	}
-	if err := s.Ring.Send(r.Context(), w, after); err != nil {
+	format := chunk.Rows
+	if r.URL.Query().Has(columnsParam) {
+		format = chunk.Columns
+	}
+	if err := s.Ring.Send(r.Context(), w, after, format); err != nil {
 		s.Log.Warn("cannot send the whole history to the next agent", "remote", r.RemoteAddr, "err", err)
 		return
 	}

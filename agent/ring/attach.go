@@ -88,8 +88,13 @@ func (r *Ring) openDir(readOnly bool) (*store, contents, error) {
 	if err != nil || readOnly {
 		return st, loaded, err
 	}
+	_ = r.dir.dropRewritten() // A crash may have left it. On failure, it only takes space.
+	rewritten := r.prepareRewrite(st, loaded)
 	if err := st.close(); err != nil {
 		return nil, contents{}, fmt.Errorf("open the ring in %s: %w", r.cfg.Dir, err)
+	}
+	if rewritten {
+		return r.finishRewrite()
 	}
 	if err = r.dir.syncLogs(); err == nil {
 		st, err = openStore(r.cfg, r.dir.join(storeName), false, false, r.listener())

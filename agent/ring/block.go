@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -98,6 +99,9 @@ func (s *chunkSet) append(slot int64, g *model.PodSamples) error {
 		if len(name) > model.MaxName {
 			return fmt.Errorf("name of %d bytes", len(name))
 		}
+	}
+	if g.Pod.Namespace != "" && g.Pod.Namespace[0] == packLead {
+		return errors.New("invalid namespace")
 	}
 	n := len(s.groups)
 	err := s.group(g.Pod).Append(slot, g.Samples)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/filestore"
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -28,7 +29,7 @@ type source interface {
 	Periods() period.Set
 }
 
-// conforms checks that got returns the same bytes as want, for every kind of query.
+// conforms checks that got returns the same chunks as want, for every kind of query.
 func conforms(t *testing.T, name string, rng *rand.Rand, got, want source) {
 	t.Helper()
 	if !slices.Equal(got.Periods(), want.Periods()) {
@@ -36,7 +37,7 @@ func conforms(t *testing.T, name string, rng *rand.Rand, got, want source) {
 	}
 	results := func(s source, q model.Query) (all []string) {
 		for c, err := range s.Chunks(t.Context(), q) {
-			all = append(all, fmt.Sprint(string(c), err))
+			all = append(all, fmt.Sprint(asRows(t, c), err))
 		}
 		q.Volumes = false // Pods does not list volumes
 		pods, err := s.Pods(t.Context(), q)
@@ -58,6 +59,19 @@ func conforms(t *testing.T, name string, rng *rand.Rand, got, want source) {
 			t.Fatalf("%s: %+v returns %d results that differ from the expected %d", name, q, len(a), len(b))
 		}
 	}
+}
+
+// asRows returns a chunk in format 1.
+func asRows(t *testing.T, b []byte) string {
+	if !chunk.IsByColumn(b) {
+		return string(b)
+	}
+	c, _ := chunk.Parse(b)
+	rows, err := new(chunk.Converter).Rows(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(rows)
 }
 
 // An agent is a ring and a store of copies, on a disk of their own.
@@ -141,6 +155,7 @@ func TestCopiesConform(t *testing.T) {
 					restarted := pick(rng, []*agent{node, follower})
 					restarted.stop()
 					restarted.cfg.Resolution = seconds(pick(rng, []int64{30, 60}))
+					restarted.cfg.Format = pick(rng, []chunk.Format{chunk.Rows, chunk.Columns})
 					restarted.start()
 					conforms(t, "after a restart", rng, follower.history(), node.ring)
 					stop = follower.fetch(t, node)
@@ -173,6 +188,9 @@ func TestTableOfEqualsExport(t *testing.T) {
 			records = append(records, record)
 		}
 		got, err := ring.TableOf(records[:len(records)-1])
+		if err == nil {
+			got, err = ring.ConvertTable(got, chunk.Columns)
+		}
 		want, _, failed := r.Export(r.Blocks()[0])
 		if err != nil || failed != nil || !bytes.Equal(got, want) {
 			t.Errorf("the tables differ: %d bytes, %v; want %d bytes, %v", len(got), err, len(want), failed)

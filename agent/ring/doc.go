@@ -6,10 +6,11 @@
 // The history is divided into blocks of 15 minutes. The open block is held in
 // memory as one growing chunk per group (the node, each pod). After each slot,
 // the new bytes are written as one synced record. When a block closes, its chunks
-// are written in one batch, and the next block's records overwrite its records.
+// are written in one batch, those of pods by column. The next block's records overwrite its records.
 // Old blocks are deleted by range, in the order of writing. The keys are:
 //
 //	c <sequence number> <namespace>\0<pod>\0<UID>  a chunk; the node's has empty names
+//	c <sequence number> \xff…                      a part of a pack of chunks; see pack.go
 //	d <sequence number>                            a closed block: BlockInfo as JSON
 //	h <index of the slot in its block>             a record of the open block
 //	m                                              the schema version

@@ -6,6 +6,8 @@ const (
 	// chunkOverhead is the disk space of a chunk in addition to its body, in bytes: names, key and
 	// its share of a table's index.
 	chunkOverhead = 200
+	// entryOverhead is the same for an entry of a packed block, whose value has the names.
+	entryOverhead = 48
 	// overhead is the disk space of the store in addition to the blocks, in bytes: up to three
 	// logs, and four tables of records, which exist twice during a compaction. TestMaxDisk checks
 	// that it suffices.
@@ -13,7 +15,12 @@ const (
 )
 
 // size estimates the block's size on disk, in bytes.
-func (b *BlockInfo) size() int64 { return b.Bytes + int64(b.Groups)*chunkOverhead }
+func (b *BlockInfo) size() int64 {
+	if b.isPacked() {
+		return b.Bytes + int64(b.Entries)*entryOverhead
+	}
+	return b.Bytes + int64(b.Groups)*chunkOverhead
+}
 
 // budget returns the bytes available for blocks. A compaction may rewrite all blocks before it
 // deletes the old tables, so it is half of the space.

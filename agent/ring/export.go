@@ -1,11 +1,13 @@
 package ring
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
@@ -99,16 +101,16 @@ func (r *Ring) Reserve() int64 {
 	return MinFree + max(0, r.cfg.MaxDisk-r.disk)
 }
 
+// Format returns the format in which the agent stores closed blocks.
+func (r *Ring) Format() chunk.Format { return cmp.Or(r.cfg.Format, chunk.Columns) }
+
 // Export returns a block of [Ring.Blocks] as an encoded [Table], and its ID, because the open
 // block may have grown since.
 func (r *Ring) Export(id BlockID) ([]byte, BlockID, error) {
 	r.mu.Lock()
 	for _, b := range r.inMemory() {
 		if now := b.id(); now.Covers(id) {
-			var chunks []entry
-			for _, g := range b.allGroups() {
-				chunks = append(chunks, entry{chunkKey(0, g.Header().Pod), g.AppendChunk(nil)})
-			}
+			chunks := b.closed().entries
 			r.mu.Unlock()
 			return encodeTable(b.resolution, chunks), now, nil
 		}
@@ -126,14 +128,11 @@ func (r *Ring) Export(id BlockID) ([]byte, BlockID, error) {
 		return nil, id, err
 	}
 	defer v.close()
-	var chunks []entry
-	for e, err := range v.scan(piece{start: info.Start}, nil, chunkPrefix(info.Seq), func([]byte) bool { return true }) {
-		if err != nil {
-			return nil, id, err
-		}
-		chunks = append(chunks, entry{slices.Clone(e.key), slices.Clone(e.value)})
+	chunks, err := readAll(storedBlock{v.store, v.it, info.Seq})
+	if err != nil {
+		return nil, id, fmt.Errorf("read the block of %d: %w", info.Start, err)
 	}
-	if len(chunks) != info.Groups {
+	if len(chunks) != info.entries() {
 		return nil, id, fmt.Errorf("the block of %d has just expired", id.From)
 	}
 	return encodeTable(time.Duration(info.Resolution)*time.Second, chunks), info.id(), nil

@@ -23,7 +23,7 @@ func TestWriteAfterFreezing(t *testing.T) {
 	if err := st.writeRecord(0, b.record(b.stored)); err == nil {
 		t.Error("a record that went nowhere is taken for written")
 	}
-	if err := st.writeBlock(b); err == nil {
+	if err := st.writeBlock(new(b.closed())); err == nil {
 		t.Error("a block that went nowhere is taken for written")
 	}
 	if err := st.deleteBlocks(3); err == nil {
@@ -38,7 +38,7 @@ func TestWriteAfterFreezing(t *testing.T) {
 // nowhere, and to read that table: it gives up.
 func TestDeletionAfterFreezing(t *testing.T) {
 	st, b := someStore(t), someBlock()
-	if err := st.writeBlock(b); err != nil {
+	if err := st.writeBlock(new(b.closed())); err != nil {
 		t.Fatal(err)
 	}
 	st.guard.freeze(syscall.EIO)

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 )
 
 // TestCrashesInAHandOver crashes a ring at every change of its disk while it takes over
@@ -47,7 +48,7 @@ func TestCrashesInAHandOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(old.Send(t.Context(), &data, 0), h.Receive(&data), h.Commit()); err != nil {
+	if err := errors.Join(old.Send(t.Context(), &data, 0, chunk.Columns), h.Receive(&data), h.Commit()); err != nil {
 		t.Fatal(err)
 	}
 	if err := theirs.checkAll(r); err != nil {
@@ -67,6 +68,41 @@ func TestCrashesInAHandOver(t *testing.T) {
 	t.Logf("after %d of %d crashes it had the other's history", kept, len(crashes))
 	if kept == 0 || kept == len(crashes) {
 		t.Error("there were no crashes before, or none after it was kept")
+	}
+}
+
+// TestCrashesInARewrite crashes a ring at every change of its disk while it converts its blocks to format 1.
+func TestCrashesInARewrite(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	trap := newTrap(vfs.NewCrashableMem(), rng)
+	cfg := ring.Config{Dir: "node/ring", Node: "node-1", FS: trap.fs, Resolution: seconds(300), Retention: seconds(24 * 3600), Tune: small}
+	r := quiet(cfg)
+	load := newWorkload(rng, 4)
+	h := &history{retention: cfg.Retention}
+	for slot := int64(base); slot < base+11*300; slot += 300 {
+		w := write{slot, 300, load.next(slot)}
+		h.writes = append(h.writes, w)
+		if err := trap.append(r, w); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	trap.when = func(int) bool { return true }
+	cfg.Format = chunk.Rows
+	if err := quiet(cfg).Close(); err != nil {
+		t.Fatal(err)
+	}
+	crashes := trap.caught()
+	if len(crashes) == 0 {
+		t.Fatal("the disk did not change")
+	}
+	for _, c := range crashes {
+		if _, err := whose(c, cfg, h); err != nil {
+			t.Errorf("%s: %v", c.what, err)
+		}
 	}
 }
 

@@ -10,13 +10,15 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 )
 
 // sent is what a ring sends.
 func sent(t *testing.T, r *Ring, after uint64) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	if err := r.Send(t.Context(), &b, after); err != nil {
+	if err := r.Send(t.Context(), &b, after, chunk.Columns); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()

@@ -49,26 +49,23 @@ func matches(q *model.Query, pod model.PodRef) bool {
 	return (q.Namespace == "" || q.Namespace == pod.Namespace) && (q.Pod == "" || q.Pod == pod.Name)
 }
 
-// prefix returns the key prefix of the chunks that q selects in block seq.
-func prefix(q *model.Query, seq uint64) []byte {
-	k := chunkPrefix(seq)
-	if !q.Pods {
-		return append(k, 0, 0)
+// prefix returns the prefix of the names of the chunks that q selects.
+func prefix(q *model.Query) []byte {
+	switch {
+	case !q.Pods:
+		return []byte{0, 0}
+	case q.Namespace == "":
+		return nil
+	case q.Pod == "":
+		return []byte(q.Namespace + "\x00")
 	}
-	if q.Namespace == "" {
-		return k
-	}
-	k = append(append(k, q.Namespace...), 0)
-	if q.Pod == "" {
-		return k
-	}
-	return append(append(k, q.Pod...), 0)
+	return []byte(q.Namespace + "\x00" + q.Pod + "\x00")
 }
 
 // Chunks yields the encoded chunks that match the query. Blocks are ordered by time, and blocks that
 // overlap in the order of writing. Within a block, chunks are ordered by namespace, name and
 // UID. The bytes are valid until the next iteration. Metrics of [model.Extended] are included only
-// if the query names them.
+// if the query names them. The chunks of pods may be by column, and then lack what the query does not select.
 //
 // An error is yielded last, and means that the result is incomplete. An unreadable block lacks its
 // remaining chunks. If the store is unusable, only the blocks in memory are yielded. If ctx is
@@ -130,7 +127,7 @@ func (r Reader) Pods(ctx context.Context, q model.Query) ([]model.PodRef, error)
 				failed = errors.Join(failed, err)
 				break
 			}
-			names[string(e.key[len(chunkPrefix(0)):])] = struct{}{}
+			names[string(e.name())] = struct{}{}
 		}
 	}
 	pods := make([]model.PodRef, 0, len(names))

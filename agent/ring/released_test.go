@@ -6,10 +6,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/released"
 )
 
-// A released agent can go on with the ring that this one wrote, as after a rollback:
+// A released agent can go on with the ring that this one wrote and rewrote, as after a rollback:
 // what it knows of is there as it would have written it itself, and keys of other
 // kinds it passes over.
 func TestReleasedAgentReadsThis(t *testing.T) { released.Each(t, testReleasedAgentReadsThis) }
@@ -23,6 +24,11 @@ func testReleasedAgentReadsThis(t *testing.T, version released.Version) {
 		}
 	}
 	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	rollback := config(mem)
+	rollback.Format = chunk.Rows
+	if err := open(t, rollback).Close(); err != nil {
 		t.Fatal(err)
 	}
 	got, err := released.Contents(mem, "data/ring")

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -65,6 +66,9 @@ type Config struct {
 	// MaxDisk limits the directory's size, in bytes. Zero means DefaultMaxDisk. The oldest blocks
 	// are deleted to stay within it.
 	MaxDisk int64
+	// Format is that of closed blocks. Zero means [chunk.Columns], which leaves earlier blocks as they are. With
+	// [chunk.Rows], the ring rewrites all others when it opens, so that agents up to ddd9cfb can read them.
+	Format chunk.Format
 	// DiskTimeout is how long Append waits for the disk. Zero means 2 s. Open and Close wait at
 	// least as long. Tests raise it so that a busy machine does not fail them.
 	DiskTimeout time.Duration

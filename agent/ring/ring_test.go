@@ -679,9 +679,10 @@ func TestDirectoryInUse(t *testing.T) {
 // Reads that the disk fails are told, the rest is answered, and when the disk is
 // well again so is the ring.
 func TestReadErrors(t *testing.T) {
+	const n = 20*60 + 40 // The data must fill several of Pebble's blocks, because opening the store reads the last.
 	mem := vfs.NewMem()
 	r := open(t, config(mem))
-	mustAppend(t, r, slots(t0, 400)...)
+	mustAppend(t, r, slots(t0, n)...)
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -700,8 +701,8 @@ func TestReadErrors(t *testing.T) {
 	if len(got) < 40*6 { // the open block's 40 slots are in memory
 		t.Fatalf("%d samples", len(got))
 	}
-	all := slots(t0, 401)
-	if err := r.Append(all[400], at(all[400], 3)); !errors.Is(err, ErrNotStored) {
+	all := slots(t0, n+1)
+	if err := r.Append(all[n], at(all[n], 3)); !errors.Is(err, ErrNotStored) {
 		t.Fatalf("append: %v", err)
 	}
 	if s := r.Status(); s.State != InMemory || !strings.Contains(s.Error, "input/output error") {

@@ -1,13 +1,11 @@
 package ring
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/record"
@@ -27,9 +25,7 @@ type salvage struct {
 	into   *store
 	batch  *pebble.Batch
 	infos  map[uint64]BlockInfo // from the block keys
-	found  map[uint64]*block    // from the chunks: slots only, no groups
-	groups map[uint64]int
-	bytes  map[uint64]int64
+	found  map[uint64]*remains
 	heads  map[int]versioned // records by slot index
 	node   string            // the store's node name; "" if none was found
 	lost   []string          // files that could not be read in full
@@ -48,8 +44,7 @@ const salvageBatch = 256 << 10
 func newSalvage(fs vfs.FS, dir string, into *store) *salvage {
 	return &salvage{
 		fs: fs, dir: dir, into: into, batch: into.db.NewBatch(),
-		infos: map[uint64]BlockInfo{}, found: map[uint64]*block{},
-		groups: map[uint64]int{}, bytes: map[uint64]int64{}, heads: map[int]versioned{},
+		infos: map[uint64]BlockInfo{}, found: map[uint64]*remains{}, heads: map[int]versioned{},
 	}
 }
 
@@ -134,39 +129,18 @@ func (s *salvage) add(k, v []byte, at uint64) {
 			s.infos[seq] = info
 		}
 	case k[0] == keyChunk:
-		s.addChunk(seq, k, v)
+		s.addEntry(seq, k, v)
 	}
 }
 
-// addChunk copies a chunk if it decodes completely.
-func (s *salvage) addChunk(seq uint64, k, v []byte) {
-	c, err := chunk.Parse(v)
-	if err != nil || !bytes.Equal(k, chunkKey(seq, c.Pod)) {
-		return
-	}
+// addEntry copies an entry of a block if it is valid.
+func (s *salvage) addEntry(seq uint64, k, v []byte) {
 	b := s.found[seq]
 	if b == nil {
-		b = newBlock(seq, c.Block, c.Resolution)
+		b = newRemains(seq)
 	}
-	if b.start != c.Block || b.resolution != c.Resolution {
+	if !b.add(entry{k, v}, &s.decode) {
 		return
-	}
-	var indexes []int
-	for s.decode.Reset(c); s.decode.Next(); {
-		if i, ok := b.slotIndex(s.decode.Row().Slot); ok {
-			indexes = append(indexes, i)
-		}
-	}
-	if s.decode.Err() != nil {
-		return
-	}
-	for _, i := range indexes {
-		b.sampled[i] = true
-	}
-	if _, again := b.index[c.Pod]; !again { // a table and a log may both have it
-		b.index[c.Pod] = 0
-		s.groups[seq]++
-		s.bytes[seq] += int64(len(v))
 	}
 	s.found[seq] = b
 	_ = s.batch.Set(k, v, nil) // fails only at 4 GiB
@@ -184,21 +158,19 @@ func (s *salvage) commit(o *pebble.WriteOptions) {
 
 // finish lists the blocks and copies the records of the open one.
 func (s *salvage) finish() error {
-	for seq, info := range s.infos {
+	for seq := range s.infos {
 		if s.found[seq] == nil { // the whole block is lost, which must be reported
-			s.found[seq] = newBlock(seq, info.Start, time.Duration(info.Resolution)*time.Second)
+			s.found[seq] = newRemains(seq)
 		}
 	}
 	for seq, b := range s.found {
-		info, listed := s.infos[seq]
-		if n := s.groups[seq]; !listed || n != info.Groups {
-			if !listed {
-				info = b.info(len(b.sampled))
-			}
-			info.Lost += max(0, info.Groups-n)
-			info.Groups, info.Bytes = n, s.bytes[seq]
+		var err error
+		if info, known := b.describe(s.infos[seq]); known {
+			err = s.batch.Set(blockKey(seq), info.encode(), nil)
+		} else {
+			err = s.batch.DeleteRange(chunkPrefix(seq), chunkPrefix(seq+1), nil)
 		}
-		if err := s.batch.Set(blockKey(seq), info.encode(), nil); err != nil {
+		if err != nil {
 			return err
 		}
 	}

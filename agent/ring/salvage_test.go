@@ -17,6 +17,11 @@ func FuzzKeys(f *testing.F) {
 	f.Add(chunkKey(1<<63, b.groups[1].Header().Pod), b.groups[1].AppendChunk(nil))
 	f.Add(blockKey(7), []byte(`{"seq":7,"start":1795230000,"resolution":15,"slots":60,"groups":3}`))
 	f.Add(blockKey(7), []byte(`{"seq":7,"start":-1,"resolution":0,"slots":-60,"groups":-3}`))
+	packed := b.closed()
+	packed.pack()
+	for _, e := range packed.withInfo() {
+		f.Add(e.key, e.value)
+	}
 	f.Add([]byte{keySchema}, []byte{9})
 	f.Add([]byte{}, []byte{})
 	f.Fuzz(func(t *testing.T, k, v []byte) {

@@ -5,22 +5,21 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math"
+	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 )
 
 // Send writes the ring's history to w, for an [Inheritance] of another ring of this node. It writes
 // the open block and the closed blocks with sequence numbers above after, including those that are
-// only in memory.
+// only in memory. newest is the newest format that the other ring reads.
 //
 // The stream holds the keys and values of a store, in no particular order, each preceded by its
 // length. It ends with a length of 0 and the CRC-32C of all preceding bytes.
-func (r *Ring) Send(ctx context.Context, w io.Writer, after uint64) error {
+func (r *Ring) Send(ctx context.Context, w io.Writer, after uint64, newest chunk.Format) error {
 	r.mu.Lock()
 	if r.closed || r.store == nil {
 		defer r.mu.Unlock()
@@ -35,14 +34,15 @@ func (r *Ring) Send(ctx context.Context, w io.Writer, after uint64) error {
 	defer st.readers.Done()
 
 	s := sender{w: bufio.NewWriterSize(w, sendBuffer)}
-	first, err := s.chunks(ctx, st, after)
+	wanted := slices.DeleteFunc(slices.Clone(stored), func(b BlockInfo) bool { return b.Seq <= after })
+	err := st.eachBlock(wanted, newest, func(b *closedBlock) error {
+		for _, e := range b.withInfo() {
+			s.entry(e.key, e.value)
+		}
+		return ctx.Err()
+	})
 	if err != nil {
 		return fmt.Errorf("send the ring: %w", err)
-	}
-	for i := range stored {
-		if b := &stored[i]; b.Seq >= first { // earlier ones have just expired
-			s.entry(blockKey(b.Seq), b.encode())
-		}
 	}
 	for _, e := range memory {
 		s.entry(e.key, e.value)
@@ -58,7 +58,8 @@ func (r *Ring) Send(ctx context.Context, w io.Writer, after uint64) error {
 func (r *Ring) memoryEntries() []entry {
 	var all []entry
 	for _, b := range r.waiting {
-		all = append(all, b.closedEntries()...)
+		closed := b.closed()
+		all = append(all, closed.withInfo()...)
 	}
 	if r.open != nil {
 		all = append(all, entry{recordKey(r.open.last), r.open.record(extent{})})
@@ -89,30 +90,6 @@ func (s *sender) entry(key, value []byte) {
 func (s *sender) write(b []byte) {
 	s.sum = crc32.Update(s.sum, castagnoli, b)
 	_, _ = s.w.Write(b) // end returns the error
-}
-
-// chunks writes the stored chunks of the blocks with sequence numbers above after, and returns the
-// lowest of these numbers.
-func (s *sender) chunks(ctx context.Context, st *store, after uint64) (first uint64, err error) {
-	it, err := st.db.NewIter(&pebble.IterOptions{LowerBound: chunkPrefix(after + 1), UpperBound: []byte{keyChunk + 1}})
-	if err != nil {
-		return 0, err
-	}
-	first = math.MaxUint64
-	for it.First(); it.Valid() && ctx.Err() == nil && !st.closing.Load(); it.Next() {
-		v, err := it.ValueAndErr()
-		if err != nil {
-			break // it.Close returns the error
-		}
-		if seq, ok := keySeq(it.Key()); ok {
-			first = min(first, seq)
-		}
-		s.entry(it.Key(), v)
-	}
-	if st.closing.Load() {
-		err = errClosed
-	}
-	return first, errors.Join(it.Close(), ctx.Err(), err)
 }
 
 func (s *sender) end() error {

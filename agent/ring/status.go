@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -26,7 +27,9 @@ type BlockInfo struct {
 	// Extensions is the number of extension chunks.
 	Groups     int `json:"groups"`
 	Extensions int `json:"beside,omitempty"`
-	// Bytes is the size of the chunks' bodies.
+	// Entries is the number of keys of a block in format 2, and otherwise 0.
+	Entries int `json:"entries,omitempty"`
+	// Bytes is the size of the chunks' bodies or, in format 2, of the values.
 	Bytes int64 `json:"bytes"`
 	// Lost is a lower bound on the chunks lost to a damaged store.
 	Lost int `json:"lost,omitempty"`
@@ -34,12 +37,33 @@ type BlockInfo struct {
 	Gaps []Gap `json:"gaps,omitempty"`
 }
 
+func (b *BlockInfo) isPacked() bool { return b.Entries > 0 }
+
+// entries returns the number of the block's keys, without that of its description.
+func (b *BlockInfo) entries() int { return cmp.Or(b.Entries, b.Groups) }
+
+// A storedInfo is the stored form of a [BlockInfo].
+//
+// To agents up to ddd9cfb, it describes a packed block as one without samples that has a chunk for each key. They then
+// report or restore its time, and delete it when it expires. The other fields have the true numbers.
+type storedInfo struct {
+	BlockInfo
+	PackedSlots  int `json:"packedSlots,omitempty"`
+	PackedGroups int `json:"packedGroups,omitempty"`
+}
+
 // decodeBlockInfo is the inverse of encode. It rejects values that a ring cannot have written.
 func decodeBlockInfo(text []byte) (b BlockInfo, err error) {
-	if err := json.Unmarshal(text, &b); err != nil {
+	var stored storedInfo
+	if err := json.Unmarshal(text, &stored); err != nil {
 		return b, err
 	}
-	if b.Groups < 0 || b.Slots < 0 || b.Lost < 0 || b.Bytes < 0 || b.Start%model.BlockSeconds != 0 || b.Resolution > model.BlockSeconds {
+	b = stored.BlockInfo
+	if b.isPacked() {
+		b.Slots = stored.PackedSlots
+		b.Groups = stored.PackedGroups
+	}
+	if b.Entries < 0 || b.Groups < 0 || b.Slots < 0 || b.Lost < 0 || b.Bytes < 0 || b.Start%model.BlockSeconds != 0 || b.Resolution > model.BlockSeconds {
 		return b, fmt.Errorf("block %d is invalid", b.Seq)
 	}
 	return b, model.ValidateResolution(time.Duration(b.Resolution) * time.Second)
@@ -47,7 +71,14 @@ func decodeBlockInfo(text []byte) (b BlockInfo, err error) {
 
 // encode returns the stored form of b. Marshalling numbers and strings cannot fail.
 func (b *BlockInfo) encode() []byte {
-	text, _ := json.Marshal(b)
+	stored := storedInfo{BlockInfo: *b}
+	if b.isPacked() {
+		stored.PackedSlots = b.Slots
+		stored.PackedGroups = b.Groups
+		stored.Slots = 0
+		stored.Groups = b.Entries
+	}
+	text, _ := json.Marshal(stored)
 	return text
 }
 

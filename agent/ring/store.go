@@ -12,10 +12,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// schemaVersion is the version of the format of keys and values.
+// schemaVersion is the version of the store. Blocks have formats of their own, which earlier agents tolerate; see [storedInfo].
 const schemaVersion = 1
 
 // The first byte of a key is its type; see the package comment. Chunk keys sort first, with the
@@ -147,9 +148,9 @@ func (s *store) writeRecord(index int, record []byte) error {
 }
 
 // writeBlock writes a closed block and syncs it.
-func (s *store) writeBlock(b *block) error {
+func (s *store) writeBlock(b *closedBlock) error {
 	batch := s.db.NewBatch()
-	for _, e := range b.closedEntries() {
+	for _, e := range b.withInfo() {
 		if err := batch.Set(e.key, e.value, nil); err != nil {
 			return errors.Join(err, batch.Close())
 		}
@@ -157,13 +158,31 @@ func (s *store) writeBlock(b *block) error {
 	return errors.Join(batch.Commit(pebble.Sync), batch.Close(), s.broken())
 }
 
-// closedEntries returns the keys and values that store a closed block.
-func (b *block) closedEntries() (all []entry) {
-	for _, g := range b.allGroups() {
-		all = append(all, entry{chunkKey(b.seq, g.Header().Pod), g.AppendChunk(nil)})
+// eachBlock calls visit with some closed blocks, apart from those that have expired. If newest is [chunk.Rows], it
+// converts them to that format.
+func (s *store) eachBlock(blocks []BlockInfo, newest chunk.Format, visit func(*closedBlock) error) error {
+	it, err := s.db.NewIter(nil)
+	if err != nil {
+		return err
 	}
-	info := b.info(len(b.sampled))
-	return append(all, entry{blockKey(b.seq), info.encode()})
+	defer it.Close() // It only repeats the read error.
+	for _, info := range blocks {
+		entries, err := readAll(storedBlock{s, it, info.Seq})
+		if err != nil {
+			return err
+		}
+		if len(entries) != info.entries() {
+			continue
+		}
+		b := closedBlock{info, entries}
+		if newest == chunk.Rows {
+			b.unpack()
+		}
+		if err := visit(&b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // deleteBlocks deletes the blocks before seq. It excises the chunks instead of writing tombstones,
@@ -254,10 +273,10 @@ func (l *contents) check(chunks map[uint64]int) error {
 	listed := 0
 	for i := range l.blocks {
 		b := &l.blocks[i]
-		if n := chunks[b.Seq]; n != b.Groups {
-			return fmt.Errorf("the block of %d has %d of its %d chunks", b.Start, n, b.Groups)
+		if n := chunks[b.Seq]; n != b.entries() {
+			return fmt.Errorf("the block of %d has %d of its %d chunks", b.Start, n, b.entries())
 		}
-		if b.Groups > 0 {
+		if b.entries() > 0 {
 			listed++
 		}
 	}

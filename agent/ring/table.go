@@ -14,15 +14,15 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
-// A Table holds the chunks of one block, sorted by name. Each part has its own checksum, so a
-// query reads only the index and the chunks that it selects.
+// A Table holds the entries of one block, sorted by name. Each part has its own checksum, so a
+// query reads only the index and the entries that it selects.
 //
-//	table = uint32(length of index) uint32(CRC-32C of index) index chunk…
-//	index = uvarint(resolution in s), then for each chunk:
-//	        uvarint(len) name uvarint(length of chunk) uint32(CRC-32C of chunk)
-//	name  = <namespace>\0<pod>\0<UID>, as in the ring's keys
+//	table = uint32(packed << 31 | length of index) uint32(CRC-32C of index) index value…
+//	index = uvarint(resolution in s), then for each entry:
+//	        uvarint(len) name uvarint(length of value) uint32(CRC-32C of value)
 //
-// A uint32 is big-endian.
+// A uint32 is big-endian, and the names are those in the ring's keys. packed marks a block of format 2. Agents up to
+// ddd9cfb take such a table for cut short, and fetch the block again.
 type Table struct {
 	Data io.ReaderAt
 	Size int64 // in bytes
@@ -30,7 +30,8 @@ type Table struct {
 
 const (
 	// tableHead is the length of the two numbers before the index, in bytes.
-	tableHead = 8
+	tableHead   = 8
+	packedTable = 1 << 31
 	// readAhead is the number of bytes read at a time if a query selects that many.
 	readAhead = 64 << 10
 	// maxGroups limits the chunks of a copied block, and with them the memory for reading it. A
@@ -42,37 +43,27 @@ const (
 var ErrDamaged = errors.New("damaged")
 
 // encodeTable sorts the chunks and returns their table.
-func encodeTable(resolution time.Duration, chunks []entry) []byte {
-	slices.SortStableFunc(chunks, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
+func encodeTable(resolution time.Duration, chunks entryList) []byte {
+	sortEntries(chunks)
 	b, size := binary.AppendUvarint(make([]byte, tableHead), uint64(resolution/time.Second)), 0
 	for _, e := range chunks {
-		name := e.key[len(chunkPrefix(0)):]
+		name := e.name()
 		b = append(binary.AppendUvarint(b, uint64(len(name))), name...)
 		b = binary.AppendUvarint(b, uint64(len(e.value)))
 		b = binary.BigEndian.AppendUint32(b, crc32.Checksum(e.value, castagnoli))
 		size += len(e.value)
 	}
-	binary.BigEndian.PutUint32(b, uint32(len(b)-tableHead))
+	head := uint32(len(b) - tableHead)
+	if chunks.isPacked() {
+		head |= packedTable
+	}
+	binary.BigEndian.PutUint32(b, head)
 	binary.BigEndian.PutUint32(b[4:], crc32.Checksum(b[tableHead:], castagnoli))
 	b = slices.Grow(b, size)
 	for _, e := range chunks {
 		b = append(b, e.value...)
 	}
 	return b
-}
-
-// A tableBuffer holds the memory for reading tables, one after the other.
-type tableBuffer struct {
-	index, window, key []byte
-	selected           []indexEntry
-	resolution         int64 // of the last table, in seconds
-}
-
-// An indexEntry locates a chunk in a table.
-type indexEntry struct {
-	name     []byte
-	from, to int64
-	sum      uint32
 }
 
 // read reads the bytes [from, to) into b, or into a larger slice.
@@ -91,94 +82,113 @@ func (t *Table) read(b []byte, from, to int64) ([]byte, error) {
 	return b, err
 }
 
-// selectChunks sets buf.selected to the chunks whose names have the prefix.
-func (t *Table) selectChunks(buf *tableBuffer, prefix []byte) (err error) {
-	if buf.index, err = t.read(buf.index, 0, tableHead); err != nil {
-		return err
-	}
-	at, sum := tableHead+int64(binary.BigEndian.Uint32(buf.index)), binary.BigEndian.Uint32(buf.index[4:])
-	if buf.index, err = t.read(buf.index, tableHead, at); err != nil {
-		return err
-	}
-	if crc32.Checksum(buf.index, castagnoli) != sum {
-		return fmt.Errorf("%w: the checksum of the index is wrong", ErrDamaged)
-	}
-	r := reader{b: buf.index}
-	buf.selected, buf.resolution = buf.selected[:0], int64(r.uvarint(model.BlockSeconds))
-	for n := 0; len(r.b) > 0; n++ {
-		name, size, sum := r.bytes(r.uvarint(maxKey)), int64(r.uvarint(maxValue)), r.bytes(4)
-		if r.failed || len(name) < 2 || n == maxGroups {
-			return fmt.Errorf("%w: the index is invalid", ErrDamaged)
-		}
-		if bytes.HasPrefix(name, prefix) {
-			buf.selected = append(buf.selected, indexEntry{name, at, at + size, binary.BigEndian.Uint32(sum)})
-		} else if bytes.Compare(name, prefix) > 0 {
-			return nil // the names are sorted
-		}
-		at += size
-	}
-	if at != t.Size {
-		return fmt.Errorf("%w: the table has %d bytes instead of %d", ErrDamaged, t.Size, at)
-	}
-	return nil
-}
-
-// scan calls visit for each chunk whose name has the prefix, until it returns false. The entry is
-// valid during the call, and its key has the sequence number 0.
-func (t *Table) scan(buf *tableBuffer, prefix []byte, keysOnly bool, visit func(entry) bool) (err error) {
-	if err := t.selectChunks(buf, prefix); err != nil {
-		return err
-	}
-	var from, to int64 // the bytes in buf.window
-	for _, c := range buf.selected {
-		buf.key = append(append(buf.key[:0], chunkPrefix(0)...), c.name...)
-		e := entry{key: buf.key}
-		if !keysOnly {
-			if c.to > to {
-				from, to = c.from, max(c.to, min(c.from+readAhead, buf.selected[len(buf.selected)-1].to))
-				if buf.window, err = t.read(buf.window, from, to); err != nil {
-					return err
-				}
-			}
-			e.value = buf.window[c.from-from : c.to-from]
-			if crc32.Checksum(e.value, castagnoli) != c.sum {
-				return fmt.Errorf("%w: the checksum of a chunk is wrong", ErrDamaged)
-			}
-		}
-		if !visit(e) {
-			break
-		}
-	}
-	return nil
-}
-
 // Check reads the whole table. It returns an error unless the chunks are sorted, have the names
-// that the index lists, and belong to the block id. Their tuples are checked when they are decoded.
+// that the index lists, and belong to the block id. Their samples are checked when they are decoded.
 func (t *Table) Check(id BlockID) error {
+	var r tableReader
+	if err := r.open(t); err != nil {
+		return err
+	}
 	start := model.BlockOf(id.From)
 	valid := !id.Empty() && id.To <= start+model.BlockSeconds
 	var previous []byte
-	err := t.scan(&tableBuffer{}, nil, false, func(e entry) bool {
-		c, err := chunk.Parse(e.value)
-		valid = valid && err == nil && c.Block == start && bytes.Equal(e.key, chunkKey(0, c.Pod)) && bytes.Compare(previous, e.key) <= 0
-		previous = append(previous[:0], e.key...)
+	follows := func(b []byte) bool {
+		c, err := chunk.Parse(b)
+		key := chunkKey(0, c.Pod)
+		valid = valid && err == nil && c.Block == start && bytes.Compare(previous, key) <= 0
+		previous = key
+		return valid
+	}
+	err := r.scan(nameRange{}, func(e entry) bool {
+		if r.packed && e.isOfPod() {
+			_, _, ofPack := parsePackName(e.name())
+			valid = valid && ofPack
+		} else {
+			valid = follows(e.value) && bytes.Equal(e.key, previous) && !e.isOfPack() && !chunk.IsByColumn(e.value)
+		}
 		return valid
 	})
+	if err == nil && valid {
+		var size packedSize
+		err = new(packScan).run(&r, &model.Query{}, chunk.AllColumns, func(b []byte) bool {
+			valid = follows(b) && size.add(b)
+			return valid
+		})
+	}
 	if err == nil && !valid {
 		err = fmt.Errorf("%w: the table does not match the block of %d", ErrDamaged, id.From)
 	}
 	return err
 }
 
+// A packedSize measures the chunks in the packs of a table. Their rows may take no space, so the table's size does not bound
+// the memory of a query.
+type packedSize struct {
+	chunks, rows int
+	decoder      chunk.Decoder
+}
+
+// add adds a chunk with a valid header, and reports whether the table is still within the limits of format 1.
+func (s *packedSize) add(b []byte) bool {
+	c, _ := chunk.Parse(b)
+	s.chunks++
+	s.decoder.Only(0, nil)
+	for s.decoder.Reset(c); s.decoder.Next(); {
+		s.rows++
+	}
+	return s.chunks <= maxGroups && s.rows <= maxValue
+}
+
 // Namespaces returns the namespaces that have samples in the table, in any order and possibly twice.
-func (t *Table) Namespaces() (all []string, err error) {
-	err = t.scan(&tableBuffer{}, nil, true, func(e entry) bool {
-		namespace, rest, _ := bytes.Cut(e.key[len(chunkPrefix(0)):], []byte{0})
-		name, _, _ := bytes.Cut(rest, []byte{0})
-		all = appendNamespace(all, model.PodRef{Namespace: string(namespace), Name: string(name)})
+func (t *Table) Namespaces() (all []string, _ error) {
+	var r tableReader
+	if err := r.open(t); err != nil {
+		return nil, err
+	}
+	for _, e := range r.entries {
+		if e.name[0] != packLead {
+			namespace, rest, _ := bytes.Cut(e.name, []byte{0})
+			name, _, _ := bytes.Cut(rest, []byte{0})
+			all = appendNamespace(all, model.PodRef{Namespace: string(namespace), Name: string(name)})
+		}
+	}
+	err := new(packScan).run(&r, &model.Query{}, 0, func(b []byte) bool {
+		c, _ := chunk.Parse(b) // Its header is valid.
+		all = appendNamespace(all, c.Pod)
 		return true
 	})
 	return all, err
+}
+
+// Convert returns the encoded table in a format, or nil if it needs no change.
+func (t *Table) Convert(to chunk.Format) ([]byte, error) {
+	var r tableReader
+	if err := r.open(t); err != nil || r.packed == (to == chunk.Columns) {
+		return nil, err
+	}
+	all, err := readAll(&r)
+	if err != nil {
+		return nil, err
+	}
+	resolution := time.Duration(r.resolution) * time.Second
+	if to == chunk.Columns {
+		return encodeTable(resolution, all.packed()), nil
+	}
+	all, err = all.unpacked()
+	if err != nil {
+		return nil, err
+	}
+	return encodeTable(resolution, all), nil
+}
+
+// ConvertTable is like [Table.Convert] for a table in memory, which it returns if it needs no change.
+func ConvertTable(encoded []byte, to chunk.Format) ([]byte, error) {
+	t := Table{Data: bytes.NewReader(encoded), Size: int64(len(encoded))}
+	converted, err := t.Convert(to)
+	if converted == nil && err == nil {
+		return encoded, nil
+	}
+	return converted, err
 }
 
 // appendNamespace appends the namespace of a regular chunk or an extension chunk, if it has one

@@ -62,8 +62,8 @@ func (t Tail) add(record []byte, groups, extensions *rawGroups) (Tail, error) {
 	return t, nil
 }
 
-// TableOf returns the encoded [Table] of the block that has these records. It equals the result of
-// [Ring.Export] for that block. Errors wrap [ErrDamaged].
+// TableOf returns the encoded [Table] of the block that has these records. It has format 1.
+// Errors wrap [ErrDamaged].
 func TableOf(records [][]byte) ([]byte, error) {
 	var t Tail
 	groups, extensions := &rawGroups{keep: true}, &rawGroups{keep: true}

@@ -21,6 +21,7 @@ type piece struct {
 	seq        uint64
 	id         BlockID
 	lost       int // see BlockInfo.Lost
+	packed     bool
 	copied     *CopiedBlock
 	chunks     []entry // nil unless the block is in memory
 	extensions []entry // only if the query needs them
@@ -34,27 +35,57 @@ type view struct {
 	store      *store           // nil if no stored block is among the pieces
 	it         *pebble.Iterator // of the store
 	incomplete error            // the reason why stored data is missing from the pieces
-	buffer     tableBuffer
+	table      tableReader
+	packs      packScan
 }
 
-// An entry is a chunk and its key.
-type entry struct{ key, value []byte }
-
-// entries yields the chunks of the node or pods in a piece, as scan does.
+// entries yields the chunks of the node or pods in a piece. They have keys only if keysOnly is set. An error is yielded last.
 func (v *view) entries(p piece) iter.Seq2[entry, error] {
-	return v.scan(p, p.chunks, prefix(&v.query, p.seq), func(name []byte) bool {
-		return !v.query.Pods || name[0] != 0 // otherwise it is the node's chunk or an extension chunk
+	return v.scan(p, p.chunks, func(from entryReader, packed bool, visit func(entry) bool) error {
+		if packed && v.query.Pods {
+			return v.scanPacks(from, visit)
+		}
+		return v.scanChunks(from, visit)
+	})
+}
+
+func (v *view) scanChunks(from entryReader, visit func(entry) bool) error {
+	q := &v.query
+	selected := nameRange{prefix: prefix(q), keysOnly: v.keysOnly}
+	if !q.Pods {
+		return from.scan(selected, visit)
+	}
+	selected.from = []byte{1} // after the node's chunk and the extension chunks
+	if q.Span == (model.PodSpan{}) {
+		return from.scan(selected, visit)
+	}
+	selected.from = chunkKey(0, q.Span.First)[prefixSize:]
+	last := chunkKey(0, q.Span.Last)[prefixSize:]
+	return from.scan(selected, func(e entry) bool {
+		inSpan := bytes.Compare(e.name(), last) < 0 || bytes.HasPrefix(e.name(), last)
+		return inSpan && visit(e)
+	})
+}
+
+func (v *view) scanPacks(from entryReader, visit func(entry) bool) error {
+	if !v.keysOnly {
+		return v.packs.run(from, &v.query, chunk.ColumnsOf(&v.query), func(b []byte) bool { return visit(entry{value: b}) })
+	}
+	return v.packs.run(from, &v.query, 0, func(b []byte) bool {
+		c, _ := chunk.Parse(b) // Its header is valid.
+		return visit(entry{key: chunkKey(0, c.Pod)})
 	})
 }
 
 // extensions yields the extension chunks of a piece, or an error for each unreadable one.
 func (v *view) extensions(p piece) iter.Seq2[chunk.Chunk, error] {
-	want := append(chunkPrefix(p.seq), 0)
+	selected := nameRange{prefix: []byte{0}, from: []byte{0, 1}} // after the node's chunk
 	if v.query.Namespace != "" {
-		want = append(append(want, v.query.Namespace...), 0)
+		selected.prefix = []byte("\x00" + v.query.Namespace + "\x00")
 	}
+	read := func(from entryReader, _ bool, visit func(entry) bool) error { return from.scan(selected, visit) }
 	return func(yield func(chunk.Chunk, error) bool) {
-		for e, err := range v.scan(p, p.extensions, want, func(name []byte) bool { return name[1] != 0 }) {
+		for e, err := range v.scan(p, p.extensions, read) {
 			var c chunk.Chunk
 			if err == nil {
 				c, err = chunk.Parse(e.value)
@@ -66,67 +97,45 @@ func (v *view) extensions(p piece) iter.Seq2[chunk.Chunk, error] {
 	}
 }
 
-// scan yields inMemory if the piece is in memory. Otherwise it yields the stored entries whose keys
-// have the prefix want and whose names satisfy match. A read error ends the sequence and marks the
-// store as broken, so that the writer checks it and sets it aside if necessary.
-func (v *view) scan(p piece, inMemory []entry, want []byte, match func(name []byte) bool) iter.Seq2[entry, error] {
+// A readFunc calls visit for some chunks of a block, until it returns false.
+type readFunc func(from entryReader, packed bool, visit func(entry) bool) error
+
+// scan yields the result of read for a piece, and then any error. inMemory has the entries if the piece is in memory.
+func (v *view) scan(p piece, inMemory entryList, read readFunc) iter.Seq2[entry, error] {
 	return func(yield func(entry, error) bool) {
-		if p.copied != nil {
-			v.scanCopy(p, want, match, yield)
-			return
+		more := true
+		visit := func(e entry) bool {
+			more = yield(e, nil)
+			return more
 		}
-		if p.chunks != nil {
-			for _, c := range inMemory {
-				if !yield(c, nil) {
-					return
-				}
-			}
-			return
+		what := "block"
+		var err error
+		switch {
+		case p.copied != nil:
+			what = "copied block"
+			err = v.readCopy(p, read, visit)
+		case p.chunks != nil:
+			err = read(inMemory, false, visit)
+		default:
+			err = read(storedBlock{v.store, v.it, p.seq}, p.packed, visit)
 		}
-		for v.it.SeekGE(want); v.it.Valid() && bytes.HasPrefix(v.it.Key(), want); v.it.Next() {
-			if v.store.closing.Load() {
-				yield(entry{}, fmt.Errorf("read the block of %d: %w", p.start, cmp.Or(v.store.broken(), errClosed)))
-				return
-			}
-			e := entry{key: v.it.Key()}
-			if !match(e.key[len(chunkPrefix(0)):]) {
-				continue
-			}
-			if !v.keysOnly {
-				e.value, _ = v.it.ValueAndErr() // the iterator keeps the error
-			}
-			if v.it.Error() != nil || !yield(e, nil) {
-				break
-			}
-		}
-		if err := v.it.Error(); err != nil {
-			err = fmt.Errorf("read the block of %d: %w", p.start, err)
-			v.store.fail(err)
-			yield(entry{}, err)
+		if err != nil && more {
+			yield(entry{}, fmt.Errorf("read the %s of %d: %w", what, p.start, err))
 		}
 	}
 }
 
-// scanCopy implements scan for a block of a copy.
-func (v *view) scanCopy(p piece, want []byte, match func(name []byte) bool, yield func(entry, error) bool) {
+func (v *view) readCopy(p piece, read readFunc, visit func(entry) bool) error {
 	t, done, err := p.copied.Open()
-	if t != nil {
-		stopped := false
-		err = t.scan(&v.buffer, want[len(chunkPrefix(0)):], v.keysOnly, func(e entry) bool {
-			if p.id.To-v.buffer.resolution < v.query.From {
-				return false // the query begins within the last slot
-			}
-			stopped = match(e.key[len(chunkPrefix(0)):]) && !yield(e, nil)
-			return !stopped
-		})
-		done(err)
-		if stopped {
-			return
-		}
+	if t == nil {
+		return err
 	}
-	if err != nil {
-		yield(entry{}, fmt.Errorf("read the copied block of %d: %w", p.start, err))
+	err = v.table.open(t)
+	if lastSlot := p.id.To - v.table.resolution; err == nil && lastSlot >= v.query.From {
+		err = read(&v.table, v.table.packed, visit)
 	}
+	done(err)
+	return err
 }
 
 // close releases the view.
@@ -227,7 +236,7 @@ func (r *Ring) selectPieces(v *view) error {
 	if r.store != nil {
 		for i := range r.stored {
 			if b := &r.stored[i]; b.overlaps(q.From, q.To) {
-				v.pieces = append(v.pieces, piece{start: b.Start, seq: b.Seq, id: b.id(), lost: b.Lost})
+				v.pieces = append(v.pieces, piece{start: b.Start, seq: b.Seq, id: b.id(), lost: b.Lost, packed: b.isPacked()})
 			}
 		}
 		if len(v.pieces) > 0 {
@@ -268,7 +277,7 @@ func (s *chunkSet) entries(seq uint64, keysOnly bool, match func(model.PodRef) b
 		}
 		all = append(all, e)
 	}
-	slices.SortFunc(all, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
+	sortEntries(all)
 	return all
 }
 

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 )
 
 // ExitStore is the process's exit code when Pebble reports a fatal error. No disk failure should
@@ -124,11 +126,15 @@ func (r *Ring) flush() error {
 		return r.failed(errGone)
 	}
 	for _, b := range waiting {
-		if err := st.writeBlock(b); err != nil {
+		closed := b.closed()
+		if r.Format() == chunk.Columns {
+			closed.pack()
+		}
+		if err := st.writeBlock(&closed); err != nil {
 			return r.failed(fmt.Errorf("write the block of %d: %w", b.start, err))
 		}
 		r.mu.Lock()
-		r.stored = append(r.stored, b.info(len(b.sampled)))
+		r.stored = append(r.stored, closed.info)
 		r.waiting = slices.DeleteFunc(r.waiting, func(w *block) bool { return w == b })
 		r.mu.Unlock()
 	}

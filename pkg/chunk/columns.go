@@ -62,9 +62,6 @@ func (s ColumnSet) All() iter.Seq[ColumnID] {
 	}
 }
 
-// Len returns the number of columns.
-func (s ColumnSet) Len() int { return bits.OnesCount64(uint64(s)) }
-
 // A columnReader decodes a chunk by column, one entity at a time. Its memory is reused for the next chunk.
 type columnReader struct {
 	header   Header

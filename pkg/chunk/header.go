@@ -63,6 +63,9 @@ func (c *Chunk) Append(dst []byte) []byte {
 	return append(c.append(dst, cmp.Or(c.format, Rows)), c.body...)
 }
 
+// BodySize returns the size of the chunk without its header, in bytes.
+func (c *Chunk) BodySize() int { return len(c.body) }
+
 // Clone returns a copy that shares no memory with c.
 func (c Chunk) Clone() Chunk {
 	c.body = bytes.Clone(c.body)

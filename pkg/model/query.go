@@ -18,6 +18,8 @@ type Query struct {
 	Namespace, Pod, Container string
 	// Where further restricts the result to the entities that it matches.
 	Where *Selector
+	// Span lets a store skip other pods. It is not sent to other members.
+	Span PodSpan
 	// NoOwn omits a pod's own samples and keeps those of its containers. If a
 	// pod has no other samples, its own are kept to show that it existed.
 	NoOwn bool
@@ -34,6 +36,16 @@ type Query struct {
 	// using Agg.
 	Step int64
 	Agg  Aggregate
+}
+
+// A PodSpan is a range of pods in the order of their namespaces and names, with both ends. They have no UID. The zero
+// PodSpan has all pods.
+type PodSpan struct{ First, Last PodRef }
+
+// Has reports whether a pod lies in the span.
+func (s PodSpan) Has(namespace, name string) bool {
+	pod := PodRef{Namespace: namespace, Name: name}
+	return s == PodSpan{} || s.First.Compare(pod) <= 0 && pod.Compare(s.Last) <= 0
 }
 
 // FirstStep returns the start of the step that contains From, or From if there

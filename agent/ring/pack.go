@@ -1,0 +1,193 @@
+package ring
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/chunk"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+)
+
+// In a closed block of format 2, the chunks of pods are in packs, in the order of their names; see [chunk.Pack]. The chunk of
+// the node and the extension chunks are few, and stay as they are. The names of a pack's entries are:
+//
+//	\xff d <uint16 number of the pack>             its directory
+//	\xff v <uint16 number of the pack> <ColumnID>  a column
+//
+// The directories are adjacent, because each query of pods reads them all.
+const (
+	packLead                      = 0xff
+	directoryPrefix, columnPrefix = "\xffd", "\xffv"
+)
+
+func directoryName(pack uint16) []byte {
+	return binary.BigEndian.AppendUint16([]byte(directoryPrefix), pack)
+}
+
+func columnName(pack uint16, id chunk.ColumnID) []byte {
+	return append(binary.BigEndian.AppendUint16([]byte(columnPrefix), pack), byte(id))
+}
+
+// parsePackName is the inverse of directoryName and columnName. column is empty for a directory.
+func parsePackName(name []byte) (pack uint16, column chunk.ColumnSet, ok bool) {
+	if rest, found := bytes.CutPrefix(name, []byte(directoryPrefix)); found && len(rest) == 2 {
+		return binary.BigEndian.Uint16(rest), 0, true
+	}
+	if rest, found := bytes.CutPrefix(name, []byte(columnPrefix)); found && len(rest) == 3 && rest[2] < chunk.NumColumns {
+		return binary.BigEndian.Uint16(rest), 1 << rest[2], true
+	}
+	return 0, 0, false
+}
+
+func (e entry) isOfPack() bool { return len(e.key) > prefixSize && e.key[prefixSize] == packLead }
+
+// isOfPod is false for the node's chunk and for extension chunks, which come first.
+func (e entry) isOfPod() bool { return e.name()[0] != 0 }
+
+func (all entryList) isPacked() bool { return len(all) > 0 && all[len(all)-1].isOfPack() }
+
+// packed returns the entries of a block in format 2. They stay as they are if that cannot hold them.
+func (all entryList) packed() entryList {
+	firstPod := slices.IndexFunc(all, entry.isOfPod)
+	if firstPod < 0 || all.isPacked() || len(all) > maxGroups/4 { // A pack has up to twice as many entries as chunks.
+		return all
+	}
+	prefix := all[0].key[:prefixSize]
+	result := slices.Clone(all[:firstPod])
+	var converter chunk.Converter
+	var number uint16
+	for pods := range slices.Chunk(all[firstPod:], chunk.PackSize) {
+		p, err := packOf(&converter, pods)
+		if err != nil {
+			return all
+		}
+		result = append(result, entry{slices.Concat(prefix, directoryName(number)), p.Directory})
+		for id, column := range p.Columns {
+			if column != nil {
+				result = append(result, entry{slices.Concat(prefix, columnName(number, chunk.ColumnID(id))), column})
+			}
+		}
+		number++
+	}
+	sortEntries(result)
+	return result
+}
+
+func packOf(converter *chunk.Converter, pods entryList) (_ *chunk.Pack, err error) {
+	chunks := make([]chunk.Chunk, len(pods))
+	for i, e := range pods {
+		chunks[i], err = chunk.Parse(e.value)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return converter.Pack(chunks)
+}
+
+// unpacked returns the entries of a block in format 1. With an error, which wraps [ErrDamaged], some chunks are missing.
+func (all entryList) unpacked() (result entryList, failed error) {
+	if !all.isPacked() {
+		return all, nil
+	}
+	seq, _ := keySeq(all[0].key)
+	result = slices.DeleteFunc(slices.Clone(all), entry.isOfPack)
+	var converter chunk.Converter
+	size := 0
+	err := new(packScan).run(all, &model.Query{}, chunk.AllColumns, func(b []byte) bool {
+		c, _ := chunk.Parse(b) // Its header is valid.
+		rows, err := converter.Rows(c)
+		size += len(rows)
+		switch {
+		case err != nil:
+			failed = fmt.Errorf("%w: %w", ErrDamaged, err)
+		case size > maxValue:
+			failed = fmt.Errorf("%w: the block is too large", ErrDamaged)
+		default:
+			result = append(result, entry{chunkKey(seq, c.Pod), rows})
+		}
+		return size <= maxValue
+	})
+	return result, cmp.Or(failed, err)
+}
+
+// A packScan reads the packs of blocks, and reuses its memory.
+type packScan struct {
+	directories []packDirectory
+	reader      chunk.PackReader
+}
+
+type packDirectory struct {
+	number uint16
+	value  []byte
+}
+
+// run calls visit with the chunk of each pod that a query selects, until it returns false. The chunk has only some columns,
+// and is valid during the call. If a pack is unreadable, run reads the others and then returns its error.
+func (s *packScan) run(from entryReader, q *model.Query, columns chunk.ColumnSet, visit func([]byte) bool) error {
+	failed := s.readDirectories(from)
+	selects := podFilter(q)
+	for _, d := range s.directories {
+		if err := s.readPack(from, d, selects, columns); err != nil {
+			failed = cmp.Or(failed, err)
+			continue
+		}
+		for b := range s.reader.Chunks() {
+			if !visit(b) {
+				return failed
+			}
+		}
+	}
+	return failed
+}
+
+func (s *packScan) readDirectories(from entryReader) error {
+	s.directories = s.directories[:0]
+	return from.scan(nameRange{prefix: []byte(directoryPrefix)}, func(e entry) bool {
+		n := len(s.directories)
+		s.directories = slices.Grow(s.directories, 1)[:n+1]
+		d := &s.directories[n]
+		d.number, _, _ = parsePackName(e.name())
+		d.value = append(d.value[:0], e.value...)
+		return true
+	})
+}
+
+// readPack passes a pack to s.reader.
+func (s *packScan) readPack(from entryReader, d packDirectory, selects func(chunk.Names) bool, wanted chunk.ColumnSet) error {
+	has, err := s.reader.Open(d.value, selects)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	for id := range (has & wanted).All() {
+		valid := false
+		err := from.scan(nameRange{prefix: columnName(d.number, id)}, func(e entry) bool {
+			valid = s.reader.Add(id, e.value) == nil
+			return false
+		})
+		if err != nil {
+			return err
+		}
+		if !valid {
+			return fmt.Errorf("%w: column %d of pack %d is lost or invalid", ErrDamaged, id, d.number)
+		}
+	}
+	return nil
+}
+
+// podFilter returns a function that reports whether a query selects a pod.
+func podFilter(q *model.Query) func(chunk.Names) bool {
+	needsStrings := q.Span != model.PodSpan{} || q.Where.Constrains(model.NamespaceLabel) || q.Where.Constrains(model.PodLabel)
+	return func(n chunk.Names) bool {
+		if q.Namespace != "" && q.Namespace != string(n.Namespace) || q.Pod != "" && q.Pod != string(n.Name) {
+			return false
+		}
+		if !needsStrings {
+			return true
+		}
+		namespace, name := string(n.Namespace), string(n.Name)
+		return q.Span.Has(namespace, name) && q.Where.Pod(namespace, name)
+	}
+}

@@ -17,6 +17,9 @@ import (
 // maxHeld limits the chunks that [Stored.Read] holds for several pods, in bytes.
 const maxHeld = 8 << 20
 
+// heldOverhead is the memory that it takes to list and sort a chunk, in bytes.
+const heldOverhead = 150
+
 // Stored is the history of one node, on the machine that stores it.
 type Stored struct {
 	Node string
@@ -28,7 +31,7 @@ type Stored struct {
 }
 
 // Read calls use with a reader of the whole series that match a request. The reader's series can be
-// iterated once. Read holds the chunks of all pods only if they are few, and otherwise reads one pod at a time.
+// iterated once. If the chunks of all pods are too large to hold, Read reads them again in parts.
 //
 // After an error, the series that use has seen are incomplete.
 func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error) error {
@@ -83,14 +86,25 @@ type scan struct {
 	// chunks holds all selected chunks, unless tooLarge is set.
 	chunks   [][]byte
 	tooLarge bool
-	// blocks has the first and the last block of each pod. Its keys have no UID.
-	blocks map[model.PodRef]blockRange
+	// pods describes the chunks of each pod. Its keys have no UID.
+	pods map[model.PodRef]extent
 }
 
-type blockRange struct{ first, last int64 }
+// An extent describes some chunks: their first and last block, and their size.
+type extent struct {
+	first, last int64
+	bytes       int
+}
+
+func (e extent) plus(o extent) extent {
+	if e.bytes == 0 {
+		return o
+	}
+	return extent{min(e.first, o.first), max(e.last, o.last), e.bytes + o.bytes}
+}
 
 func (s Stored) scan(q model.Query) (scan, error) {
-	found := scan{blocks: map[model.PodRef]blockRange{}}
+	found := scan{pods: map[model.PodRef]extent{}}
 	held := 0
 	for b, err := range s.Chunks(q) {
 		var c chunk.Chunk
@@ -102,19 +116,15 @@ func (s Stored) scan(q model.Query) (scan, error) {
 		}
 		found.any = true
 		found.longestInterval = max(found.longestInterval, c.Resolution)
-		if !selectsPod(&q, &c.Pod) {
+		if !selectsPod(&q, &c.Pod) || !q.Span.Has(c.Pod.Namespace, c.Pod.Name) {
 			continue
 		}
 		pod := model.PodRef{Namespace: c.Pod.Namespace, Name: c.Pod.Name}
-		blocks, seen := found.blocks[pod]
-		if !seen {
-			blocks.first = c.Block
-		}
-		blocks.last = c.Block
-		found.blocks[pod] = blocks
+		size := len(b) + heldOverhead
+		found.pods[pod] = found.pods[pod].plus(extent{c.Block, c.Block, size})
 
-		held += len(b)
-		if held > maxHeld && len(found.blocks) > 1 {
+		held += size
+		if held > maxHeld && len(found.pods) > 1 && q.Span == (model.PodSpan{}) {
 			found.chunks, found.tooLarge = nil, true
 		} else {
 			found.chunks = append(found.chunks, bytes.Clone(b))
@@ -123,21 +133,41 @@ func (s Stored) scan(q model.Query) (scan, error) {
 	return found, nil
 }
 
-// groups yields the chunks of a scan, or else those of each pod in order.
+// groups yields the chunks of a scan, or else those of consecutive spans of its pods.
 func (s Stored) groups(q model.Query, found *scan) iter.Seq2[[][]byte, error] {
 	return func(yield func([][]byte, error) bool) {
 		if !found.tooLarge {
 			yield(found.chunks, nil)
 			return
 		}
-		for _, pod := range slices.SortedFunc(maps.Keys(found.blocks), model.PodRef.Compare) {
-			blocks, one := found.blocks[pod], q
-			one.Namespace, one.Pod = pod.Namespace, pod.Name
-			one.From, one.To = max(q.From, blocks.first), min(q.To, blocks.last+model.BlockSeconds-1)
-			of, err := s.scan(one)
+		for span, size := range found.spans() {
+			part := q
+			part.Span = span
+			part.From = max(q.From, size.first)
+			part.To = min(q.To, size.last+model.BlockSeconds-1)
+			of, err := s.scan(part)
 			if !yield(of.chunks, err) {
 				return
 			}
+		}
+	}
+}
+
+// spans divides the pods into spans whose chunks can be held together, and yields them in order.
+func (found *scan) spans() iter.Seq2[model.PodSpan, extent] {
+	return func(yield func(model.PodSpan, extent) bool) {
+		pods := slices.SortedFunc(maps.Keys(found.pods), model.PodRef.Compare)
+		for len(pods) > 0 {
+			size := found.pods[pods[0]]
+			n := 1
+			for n < len(pods) && size.bytes+found.pods[pods[n]].bytes <= maxHeld {
+				size = size.plus(found.pods[pods[n]])
+				n++
+			}
+			if !yield(model.PodSpan{First: pods[0], Last: pods[n-1]}, size) {
+				return
+			}
+			pods = pods[n:]
 		}
 	}
 }

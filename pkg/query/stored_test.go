@@ -45,7 +45,7 @@ func storedChunks(t *testing.T) (all []chunk.Chunk, encoded [][]byte) {
 	return all, encoded
 }
 
-func TestStoredReadsOnePodAtATime(t *testing.T) {
+func TestStoredReadsLargeSelectionsInParts(t *testing.T) {
 	all, encoded := storedChunks(t)
 	errDisk := errors.New("disk")
 	var reads int
@@ -58,7 +58,7 @@ func TestStoredReadsOnePodAtATime(t *testing.T) {
 					return
 				}
 			}
-			if unreadable != "" && q.Pod == unreadable {
+			if unreadable != "" && q.Span.First.Name == unreadable {
 				yield(nil, errDisk)
 			}
 		}
@@ -75,7 +75,7 @@ func TestStoredReadsOnePodAtATime(t *testing.T) {
 		return series, err
 	}
 
-	for blocks, wantReads := range map[int]int{100: 1, storedBlocks: 1 + storedPods} {
+	for blocks, wantReads := range map[int]int{100: 1, storedBlocks: 4} {
 		var want []string
 		for pod := range storedPods {
 			want = append(want, fmt.Sprint(fmt.Sprint("ns-", pod%2), fmt.Sprintf("web-%02d", pod), (blocks-pod)*slotsPerBlock))
@@ -87,7 +87,7 @@ func TestStoredReadsOnePodAtATime(t *testing.T) {
 		}
 	}
 
-	unreadable = "web-04"
+	unreadable = "web-00"
 	if _, err := read(1 << 40); !errors.Is(err, errDisk) {
 		t.Errorf("error %v, want %v", err, errDisk)
 	}

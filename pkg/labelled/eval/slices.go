@@ -1,10 +1,6 @@
 package eval
 
-import (
-	"time"
-
-	"github.com/rollcall-metrics/rollcall/pkg/query"
-)
+import "time"
 
 const (
 	// sliceLength is the time for which the chunks of a full node fit into the memory of [query.Stored].
@@ -17,11 +13,10 @@ const (
 
 // stepsPerSlice returns how many steps of an aggregate a node computes at a time.
 //
-// The ring is ordered by time, and weeks of it exceed an agent's page cache. Reading one pod at a time is then
-// so slow that a dashboard would time out.
+// The node then reads its blocks once and in order, and its memory does not depend on the period.
 func (o *Operation) stepsPerSlice() int {
 	overlap := max(o.Window, o.Lookback) - o.Step
-	if !o.Summary || o.Steps() == 1 || overlap > maxOverlap || !query.IsLong(o.Period()) {
+	if !o.Summary || o.Steps() == 1 || overlap > maxOverlap {
 		return o.Steps()
 	}
 	return max(int(sliceLength/o.Step), o.Steps()/maxSlices+1)

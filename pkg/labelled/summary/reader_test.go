@@ -27,7 +27,7 @@ const (
 // A fakeHistory returns all chunks of the kind that a query selects, so the reader must filter them.
 type fakeHistory struct {
 	node, pods, volumes [][]byte
-	// podReads lists the pods that were read on their own.
+	// podReads lists the first pod of each span that was read.
 	podReads []string
 	err      error
 }
@@ -40,8 +40,8 @@ func (h *fakeHistory) chunks(q model.Query) iter.Seq2[[]byte, error] {
 	case q.Pods:
 		chunks = h.pods
 	}
-	if q.Pod != "" {
-		h.podReads = append(h.podReads, path.Join(q.Namespace, q.Pod))
+	if first := q.Span.First; first.Name != "" {
+		h.podReads = append(h.podReads, path.Join(first.Namespace, first.Name))
 	}
 	return func(yield func([]byte, error) bool) {
 		for _, b := range chunks {
@@ -179,7 +179,7 @@ func TestReaderReturnsErrorOnce(t *testing.T) {
 }
 
 // The history exceeds the 8 MiB that [query.Stored] holds at once.
-func TestReaderReadsLargeHistoryByPod(t *testing.T) {
+func TestReaderReadsLargeHistoryInSpans(t *testing.T) {
 	const end = 100 * model.BlockSeconds
 	pods := []string{"bank/db", "bank/web", "shop/web"}
 	var containers []string
@@ -213,7 +213,7 @@ func TestReaderReadsLargeHistoryByPod(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got series %v, want %v", got, want)
 	}
-	if !slices.Equal(h.podReads, pods) {
-		t.Errorf("got separate reads of %v, want %v", h.podReads, pods)
+	if len(h.podReads) < 2 {
+		t.Errorf("got spans from %v, want several", h.podReads)
 	}
 }

@@ -89,12 +89,27 @@ func (r *reader) read(ctx context.Context, at location, f func(contents) error) 
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if at.open != nil {
+		r.store.mu.RLock()
+		defer r.store.mu.RUnlock()
+		return f(at.open)
+	}
+	if outline := r.store.outlines.get(outlineKey{r.node, at.id}); outline != nil {
+		return f(outlinedBlock{outline, r, at})
+	}
+	return r.readEncoded(at, block.Open, f)
+}
+
+// readEncoded is like read for a block that is not open.
+func (r *reader) readEncoded(at location, open func(io.ReaderAt, int64) (*block.Block, error), f func(contents) error) error {
 	decode := func(in io.ReaderAt, size int64) error {
-		b, err := block.Open(in, size)
+		b, err := open(in, size)
 		if err == nil {
 			err = f(b)
 		}
 		switch {
+		case err == nil:
+			r.store.outlines.put(outlineKey{r.node, at.id}, b.Outline)
 		case errors.Is(err, block.ErrFormat):
 			r.store.metrics.invalid.Inc()
 			return nil
@@ -104,26 +119,23 @@ func (r *reader) read(ctx context.Context, at location, f func(contents) error) 
 		}
 		return err
 	}
-	switch {
-	case at.files != nil:
+	if at.files != nil {
 		return at.files.Read(r.node, at.id, decode)
-	case at.open == nil:
-		return decode(bytes.NewReader(at.payload), int64(len(at.payload)))
 	}
-	r.store.mu.RLock()
-	defer r.store.mu.RUnlock()
-	return f(at.open)
+	return decode(bytes.NewReader(at.payload), int64(len(at.payload)))
 }
 
 // A record is that of one source in one block.
 type record struct {
-	block.Record
+	*block.Record
 	id filestore.ID
 	// hidden is the part of Stored that a later block has too. It is set by hideOverlaps.
 	hidden period.Set
 	// keptBefore is the first reading of the blocks that hide this one, in Unix milliseconds. Earlier points
 	// remain visible, so that an update of the agent does not change the past.
 	keptBefore int64
+	// lastFound is the last decoded series that the block has.
+	lastFound *gathered
 }
 
 // records holds the records that a query has read.
@@ -137,11 +149,10 @@ func (rs *records) add(id filestore.ID, c contents) (added []*record, err error)
 	if rs.bySource == nil {
 		rs.bySource = map[labelled.Source][]*record{}
 	}
-	for _, r := range c.Records() {
-		rs.periods += len(r.Enabled) + len(r.Stored) + len(r.Final) + len(r.Dropped)
-		for _, set := range r.Dropped {
-			rs.periods += len(set)
-		}
+	all := c.Records()
+	for i := range all {
+		r := &all[i]
+		rs.periods += r.Periods()
 		added = append(added, &record{Record: r, id: id})
 		rs.bySource[r.Source] = append(rs.bySource[r.Source], added[len(added)-1])
 	}
@@ -156,6 +167,9 @@ func (rs *records) add(id filestore.ID, c contents) (added []*record, err error)
 func (rs *records) hideOverlaps() {
 	for _, all := range rs.bySource {
 		slices.SortStableFunc(all, func(a, b *record) int { return cmp.Compare(b.id.Seq, a.id.Seq) })
+		if areDisjoint(all) {
+			continue
+		}
 		var later period.Set
 		for i, r := range all {
 			r.hidden = r.Stored.Intersect(later)
@@ -165,6 +179,22 @@ func (rs *records) hideOverlaps() {
 			}
 		}
 	}
+}
+
+// areDisjoint reports whether each record ends before the previous one begins, as they usually do.
+func areDisjoint(all []*record) bool {
+	limit := int64(math.MaxInt64)
+	for _, r := range all {
+		if len(r.Stored) == 0 {
+			continue
+		}
+		stored := r.Stored.Bounds()
+		if stored.To > limit {
+			return false
+		}
+		limit = stored.From
+	}
+	return true
 }
 
 // firstReading returns the earliest first reading of the records that overlap a period or end at its start.
@@ -212,11 +242,12 @@ func (r *reader) Collections(ctx context.Context, p period.Period) (all []labell
 // collection merges the records of a source. Blocks that end before horizon have expired, and are not lost.
 func collection(all []*record, p period.Period, horizon int64) labelled.Collection {
 	c := labelled.Collection{Source: all[0].Source}
-	var running period.Set
+	var stored, final, enabled []period.Period
 	for _, r := range all {
-		c.Stored = c.Stored.Union(r.Stored.Within(p))
-		c.Final = c.Final.Union(r.Final.Within(p))
-		running = running.Union(r.Enabled).Union(period.Set{{From: max(r.Since, horizon), To: r.Enabled.Bounds().To}})
+		stored = append(stored, r.Stored...)
+		final = append(final, r.Final...)
+		enabled = append(enabled, r.Enabled...)
+		enabled = append(enabled, period.Period{From: max(r.Since, horizon), To: r.Enabled.Bounds().To})
 		if len(r.Enabled.Within(p)) > 0 {
 			c.Interval = max(c.Interval, r.Interval)
 		}
@@ -231,6 +262,9 @@ func collection(all []*record, p period.Period, horizon int64) labelled.Collecti
 			c.Dropped[metric] = c.Dropped[metric].Union(set)
 		}
 	}
+	c.Stored = period.Of(stored...).Within(p)
+	c.Final = period.Of(final...).Within(p)
+	running := period.Of(enabled...)
 	var pauses period.Set
 	for i := 1; i < len(running); i++ {
 		if pause := (period.Period{From: running[i-1].To, To: running[i].From}); pause.To-pause.From <= maxPause {

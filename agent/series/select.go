@@ -23,7 +23,7 @@ const (
 	// the index of every block, which dominates once a pass has fewer series than a section.
 	maxGathered = 4 << 20
 	// seriesOverhead and chunkOverhead estimate the memory besides labels and points, in bytes.
-	seriesOverhead, chunkOverhead = 160, 48
+	seriesOverhead, chunkOverhead = 160, 20
 	// maxPoints limits one series of a query. It is half a year of slots, and takes 16 MiB.
 	maxPoints = 1 << 20
 )
@@ -57,6 +57,7 @@ type pass struct {
 	series    map[labels.Labels]*gathered
 	bytes     int
 	maxSeries int
+	decoder   block.PointDecoder
 }
 
 func (r *reader) newPass(start, end int64, f block.Filter) *pass {
@@ -95,7 +96,13 @@ func (p *pass) run(ctx context.Context, yield func(labelled.Series) bool) error 
 type gathered struct {
 	block.Key
 	chunks []chunk // newest first
-	bytes  int
+	// encoded has the points of all chunks.
+	encoded []byte
+}
+
+// bytes estimates the memory of the series.
+func (g *gathered) bytes() int {
+	return seriesOverhead + int(g.Labels.ByteSize()) + cap(g.encoded) + len(g.chunks)*chunkOverhead
 }
 
 // intervals returns the intervals of the series' blocks, or nil if they are all the same.
@@ -111,9 +118,10 @@ func (g *gathered) intervals() (all aggregate.Intervals) {
 	return all
 }
 
+// A chunk is the part of a series in one block.
 type chunk struct {
-	block.Chunk
-	of *record
+	from, to int32 // in [gathered.encoded]
+	of       *record
 }
 
 // gather reads the blocks of the period, newest first. If a block's first reading lies in the period, it also
@@ -163,18 +171,19 @@ func (p *pass) keep(s block.Series, records []*record) {
 	if i < 0 {
 		return
 	}
-	size := len(s.Chunk) + chunkOverhead
 	g := p.series[s.Labels]
 	if g == nil {
 		g = &gathered{Key: s.Key}
 		p.series[s.Labels] = g
-		size += int(s.Labels.ByteSize()) + seriesOverhead
+		p.bytes += g.bytes()
 	} else if g.chunks[len(g.chunks)-1].of.id == records[i].id {
 		return // The block repeats the series.
 	}
-	g.chunks = append(g.chunks, chunk{slices.Clone(s.Chunk), records[i]})
-	g.bytes += size
-	p.bytes += size
+	before := g.bytes()
+	from := len(g.encoded)
+	g.encoded = append(g.encoded, s.Chunk...)
+	g.chunks = append(g.chunks, chunk{int32(from), int32(len(g.encoded)), records[i]})
+	p.bytes += g.bytes() - before
 	if len(p.series) > 1 && (p.bytes > p.maxGathered || len(p.series) > p.maxSeries) {
 		p.halve()
 	}
@@ -186,7 +195,7 @@ func (p *pass) halve() {
 	p.filter.Until = new(rest[0].Key)
 	for _, g := range rest {
 		delete(p.series, g.Labels)
-		p.bytes -= g.bytes
+		p.bytes -= g.bytes()
 	}
 }
 
@@ -196,26 +205,25 @@ func (p *pass) sorted() []*gathered {
 
 // points decodes and merges the chunks of a series into an empty slice, and returns the points of the period.
 func (p *pass) points(g *gathered, points []aggregate.Point) (_ []aggregate.Point, err error) {
-	has := make(map[*record]bool, len(g.chunks))
 	for _, c := range slices.Backward(g.chunks) {
 		n := len(points)
-		points, err = c.AppendPoints(points)
+		points, err = p.decoder.Append(points, g.encoded[c.from:c.to])
 		if err != nil {
 			return nil, err
 		}
-		visible := slices.DeleteFunc(points[n:], c.of.hides)
-		points = points[:n+len(visible)]
+		if len(c.of.hidden) > 0 {
+			visible := slices.DeleteFunc(points[n:], c.of.hides)
+			points = points[:n+len(visible)]
+		}
 		if len(points) > maxPoints {
 			return nil, errTooLong
 		}
-		has[c.of] = true
+		c.of.lastFound = g
 	}
-	for _, r := range p.bySource[g.chunks[0].of.Source] {
-		if t, ok := r.EndOf(g.Metric); ok && !has[r] && !r.hides(aggregate.Stale(t)) {
-			points = append(points, aggregate.Stale(t))
-		}
+	points = p.appendEnds(points, g)
+	if !isSorted(points) {
+		slices.SortStableFunc(points, func(a, b aggregate.Point) int { return cmp.Compare(a.T, b.T) })
 	}
-	slices.SortStableFunc(points, func(a, b aggregate.Point) int { return cmp.Compare(a.T, b.T) })
 
 	// A block repeats the last point of the previous one if the source does. A marker must end something.
 	selected, previous := points[:0], aggregate.Stale(-1)
@@ -232,6 +240,36 @@ func (p *pass) points(g *gathered, points []aggregate.Point) (_ []aggregate.Poin
 		}
 	}
 	return selected, nil
+}
+
+// appendEnds appends a stale marker for each block that lacks a series, unless no point precedes it.
+func (p *pass) appendEnds(points []aggregate.Point, g *gathered) []aggregate.Point {
+	source := g.chunks[0].of.Source
+	if source == labelled.Scrape {
+		return points
+	}
+	first := int64(math.MaxInt64)
+	for _, point := range points {
+		first = min(first, point.T)
+	}
+	for _, r := range slices.Backward(p.bySource[source]) {
+		if r.lastFound == g {
+			continue
+		}
+		if t, ok := r.EndOf(g.Metric); ok && t > first && !r.hides(aggregate.Stale(t)) {
+			points = append(points, aggregate.Stale(t))
+		}
+	}
+	return points
+}
+
+func isSorted(points []aggregate.Point) bool {
+	for i := 1; i < len(points); i++ {
+		if points[i].T < points[i-1].T {
+			return false
+		}
+	}
+	return true
 }
 
 // hides reports whether a point of the record's block belongs to an interval that a later block has too.

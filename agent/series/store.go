@@ -48,10 +48,11 @@ type Config struct {
 // A Store appends to the series of the agent's node, and reads those of any node. It is safe for concurrent
 // use. It has a goroutine only while it writes.
 type Store struct {
-	cfg     Config
-	log     *slog.Logger
-	metrics metrics
-	disk    *obs.TransitionLog
+	cfg      Config
+	log      *slog.Logger
+	metrics  metrics
+	disk     *obs.TransitionLog
+	outlines outlines
 
 	mu      sync.RWMutex
 	open    *openBlock    // nil until the first batch
@@ -234,6 +235,7 @@ func (s *Store) write() {
 	s.mu.Unlock()
 
 	s.cfg.Own.Expire(horizon)
+	s.outlines.expire()
 	var failed error
 	for _, b := range blocks {
 		if err := s.put(b); failed == nil {

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/snappy"
-	"github.com/prometheus/prometheus/model/labels"
 )
 
 var (
@@ -25,15 +24,16 @@ func invalid(why string) error { return fmt.Errorf("%w: %s", ErrInvalid, why) }
 // A Block reads an encoded block, which it does not trust. It verifies each part that it reads. Errors other
 // than those of its input wrap [ErrFormat] or [ErrInvalid].
 type Block struct {
-	in      io.ReaderAt
-	size    int64
-	records []Record
-	index   int64 // the offset of the index
+	// Outline is complete after the first call of Select.
+	Outline
+	in io.ReaderAt
+	// raw and contents are buffers for the last part.
+	raw, contents []byte
 }
 
 // Open reads the head of a block of that size, in bytes.
 func Open(in io.ReaderAt, size int64) (*Block, error) {
-	b := &Block{in: in, size: size}
+	b := &Block{in: in, Outline: Outline{size: size}}
 	first, err := b.read(0, 1)
 	if err != nil {
 		return nil, err
@@ -58,14 +58,13 @@ func Open(in io.ReaderAt, size int64) (*Block, error) {
 	return b, nil
 }
 
-// Records returns the records, which the caller may modify.
-func (b *Block) Records() []Record { return b.records }
-
+// read returns bytes that are valid until the next call.
 func (b *Block) read(at, length int64) ([]byte, error) {
 	if at+length > b.size {
 		return nil, invalid("it is cut short")
 	}
-	buf := make([]byte, length)
+	buf := slices.Grow(b.raw[:0], int(length))[:length]
+	b.raw = buf
 	switch n, err := b.in.ReadAt(buf, at); {
 	case n == len(buf):
 		return buf, nil
@@ -76,27 +75,28 @@ func (b *Block) read(at, length int64) ([]byte, error) {
 	}
 }
 
-// part returns the contents of the part at an offset, and the offset of its end.
+// part returns the contents of the part at an offset, which are valid until the next call, and the offset of its end.
 func (b *Block) part(at int64, limit int) (contents []byte, end int64, err error) {
 	header, err := b.read(at, partHeaderSize)
 	if err != nil {
 		return nil, 0, err
 	}
 	length := int64(binary.BigEndian.Uint32(header))
+	sum := binary.BigEndian.Uint32(header[4:])
 	compressed, err := b.read(at+partHeaderSize, length)
 	if err != nil {
 		return nil, 0, err
 	}
-	if crc32.Checksum(compressed, castagnoli) != binary.BigEndian.Uint32(header[4:]) {
+	if crc32.Checksum(compressed, castagnoli) != sum {
 		return nil, 0, invalid("a checksum is wrong")
 	}
 	if n, err := snappy.DecodedLen(compressed); err != nil || n > limit {
 		return nil, 0, invalid("a part is too large")
 	}
-	if contents, err = snappy.Decode(nil, compressed); err != nil {
+	if b.contents, err = snappy.Decode(b.contents[:cap(b.contents)], compressed); err != nil {
 		return nil, 0, invalid("a part cannot be decompressed")
 	}
-	return contents, at + partHeaderSize + length, nil
+	return b.contents, at + partHeaderSize + length, nil
 }
 
 // A decoder reads a part. After a failure, it is empty and returns zero values.
@@ -139,37 +139,21 @@ func (d *decoder) symbol() string {
 
 func (d *decoder) readSymbols() {
 	d.symbols = make([]string, d.number(min(maxSymbols, len(d.rest))))
+	text := string(d.rest) // one allocation for all
 	for i := range d.symbols {
-		d.symbols[i] = string(d.bytes())
+		length := len(d.bytes())
+		end := len(text) - len(d.rest)
+		d.symbols[i] = text[end-length : end]
 	}
 }
 
-// series reads the labels and the chunk of a series of a metric. It overwrites buffer.
-func (d *decoder) series(metric string, buffer labelList) (labelList, Chunk) {
-	all := buffer[:0]
-	size, previous := 0, ""
+// series reads the labels and the chunk of a series. It overwrites buffer.
+func (d *decoder) series(buffer []symbolPair) ([]symbolPair, Chunk) {
+	pairs := buffer[:0]
 	for range d.number(MaxLabelBytes) {
-		l := labels.Label{Name: d.symbol(), Value: d.symbol()}
-		size += len(l.Name) + len(l.Value)
-		if size > MaxLabelBytes || l.Name <= previous {
-			d.fail()
-			break
-		}
-		all = append(all, l)
-		previous = l.Name
+		name := d.number(len(d.symbols) - 1)
+		value := d.number(len(d.symbols) - 1)
+		pairs = append(pairs, symbolPair{name, value})
 	}
-	if all.get(metricLabel) != metric {
-		d.fail()
-	}
-	return all, d.bytes()
-}
-
-// A labelList holds labels that need not be copied to be matched.
-type labelList []labels.Label
-
-func (all labelList) get(name string) string {
-	if i := slices.IndexFunc(all, func(l labels.Label) bool { return l.Name == name }); i >= 0 {
-		return all[i].Value
-	}
-	return ""
+	return pairs, d.bytes()
 }

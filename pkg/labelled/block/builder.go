@@ -160,6 +160,9 @@ func (b *Builder) newSeries(key sectionKey, ls labels.Labels) *openSeries {
 	s := &openSeries{labels: ls, source: key.source, chunk: chunkenc.NewXORChunk(), last: math.MinInt64}
 	s.appender, _ = s.chunk.Appender() // cannot fail for an empty chunk
 	b.sections[key][ls] = s
+	if key.source == labelled.Scrape {
+		b.text.Add(ls)
+	}
 	b.all = append(b.all, s)
 	return s
 }
@@ -206,8 +209,9 @@ func (b *Builder) Records() []Record {
 // call. The error is always nil.
 func (b *Builder) Select(f *Filter, yield func(Series)) error {
 	var list []labels.Label
+	mayBeScraped := mayMatch(f.Matchers, b.text.Has)
 	for key, section := range b.sections {
-		if !f.matchesMetric(key.metric) {
+		if key.source == labelled.Scrape && !mayBeScraped || !f.matchesMetric(key.metric) {
 			continue
 		}
 		for ls, s := range section {

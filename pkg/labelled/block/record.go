@@ -50,6 +50,15 @@ func (r *Record) EndOf(metric string) (t int64, ok bool) {
 	return r.First + (complete[0].From-r.Stored[0].From)*1000, true
 }
 
+// Periods counts the periods and the dropped metrics of the record, as a measure of its size.
+func (r *Record) Periods() int {
+	n := len(r.Enabled) + len(r.Stored) + len(r.Final) + len(r.Dropped)
+	for _, set := range r.Dropped {
+		n += len(set)
+	}
+	return n
+}
+
 // normalize repairs the sets of a decoded record, and reports whether the rest is valid.
 func (r *Record) normalize() bool {
 	r.Enabled = period.Of(r.Enabled...).Within(period.Period{To: math.MaxUint32})
@@ -76,13 +85,25 @@ type Chunk []byte
 
 // AppendPoints decodes the chunk. The error wraps [ErrInvalid].
 func (c Chunk) AppendPoints(points []aggregate.Point) ([]aggregate.Point, error) {
-	var xor chunkenc.XORChunk
+	return new(PointDecoder).Append(points, c)
+}
+
+// A PointDecoder decodes many chunks without allocating for each.
+type PointDecoder struct {
+	xor chunkenc.XORChunk
+	it  chunkenc.Iterator
+}
+
+// Append is like [Chunk.AppendPoints].
+func (d *PointDecoder) Append(points []aggregate.Point, c Chunk) ([]aggregate.Point, error) {
+	xor := &d.xor
 	xor.Reset(c)
 	if len(c) < countSize || xor.NumSamples() > maxPoints {
 		return points, invalid("a chunk is too short or has too many points")
 	}
 	points = slices.Grow(points, xor.NumSamples())
-	it := xor.Iterator(nil)
+	it := xor.Iterator(d.it)
+	d.it = it
 	for last := int64(math.MinInt64); it.Next() != chunkenc.ValNone; {
 		t, v := it.At()
 		if t <= last {

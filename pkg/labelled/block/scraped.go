@@ -73,7 +73,6 @@ func (b *Builder) AddScraped(samples []labelled.Sample, last period.Period, sinc
 		s := b.sections[key][sample.Labels]
 		if s == nil {
 			s = b.newSeries(key, sample.Labels)
-			b.text.Add(sample.Labels)
 			b.labelBytes += int(sample.Labels.ByteSize())
 			b.chunkBytes += symbolBytes * sample.Labels.Len()
 		}

@@ -2,7 +2,9 @@ package block
 
 import (
 	"cmp"
+	"slices"
 	"sort"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -18,6 +20,12 @@ type run struct {
 	metric   string
 	source   labelled.Source
 	sections []extent
+	matchers []symbolMatcher // nil until a section is read
+
+	// These are buffers for one series.
+	pairs   []symbolPair
+	list    []labels.Label
+	builder labels.ScratchBuilder
 }
 
 // An extent is the position of a part in a block, in bytes.
@@ -31,6 +39,13 @@ func (b *Block) Select(f *Filter, yield func(Series)) error {
 	}
 	d := decoder{rest: index}
 	d.readSymbols()
+	d.rest = slices.Clone(d.rest) // The sections overwrite the buffer.
+	if b.symbols == nil && !d.failed {
+		b.symbols = filterOf(d.symbols)
+	}
+	if !b.MayMatch(f.Matchers) {
+		return nil
+	}
 	r := run{block: b, symbols: d.symbols}
 	for len(d.rest) > 0 {
 		metric := d.symbol()
@@ -58,6 +73,12 @@ func (b *Block) Select(f *Filter, yield func(Series)) error {
 func (r *run) selectSeries(f *Filter, yield func(Series)) error {
 	if len(r.sections) == 0 || !f.matchesMetric(r.metric) {
 		return nil
+	}
+	// Callers keep these names, which must not keep all symbols in memory.
+	r.metric = strings.Clone(r.metric)
+	r.source = labelled.Source(strings.Clone(string(r.source)))
+	if r.matchers == nil {
+		r.matchers = symbolMatchers(f.Matchers, r.symbols)
 	}
 	first, err := r.find(f.From)
 	if err != nil {
@@ -91,11 +112,36 @@ func (r *run) firstKey(section extent) (Key, error) {
 	if err != nil {
 		return Key{}, err
 	}
-	all, _ := d.series(r.metric, nil)
-	if d.failed {
+	r.pairs, _ = d.series(r.pairs)
+	if d.failed || !r.resolve() {
 		return Key{}, errSection
 	}
-	return Key{r.metric, labels.New(all...)}, nil
+	return r.key(), nil
+}
+
+// resolve sets r.list to the labels in r.pairs, and reports whether they are valid.
+func (r *run) resolve() (valid bool) {
+	r.list, valid = appendLabels(r.list[:0], r.pairs, r.symbols, r.metric)
+	return valid
+}
+
+// key returns that of r.list.
+func (r *run) key() Key {
+	r.builder.Reset()
+	for _, l := range r.list {
+		r.builder.Add(l.Name, l.Value)
+	}
+	return Key{r.metric, r.builder.Labels()}
+}
+
+// matches reports whether r.pairs satisfies the matchers.
+func (r *run) matches() bool {
+	for i := range r.matchers {
+		if !r.matchers[i].matches(r.pairs) {
+			return false
+		}
+	}
+	return true
 }
 
 // read yields the selected series of a section, and returns the key of its last series.
@@ -104,22 +150,30 @@ func (r *run) read(section extent, f *Filter, yield func(Series)) (last Key, _ e
 	if err != nil {
 		return Key{}, err
 	}
-	s := Series{Key: Key{Metric: r.metric}, Source: r.source}
-	var all labelList
+	s := Series{Source: r.source}
 	for count := 0; len(d.rest) > 0; count++ {
-		all, s.Chunk = d.series(r.metric, all)
+		r.pairs, s.Chunk = d.series(r.pairs)
 		if d.failed || count == maxSeries {
 			return Key{}, errSection
 		}
-		if !f.matches(all.get) || f.Skip != nil && f.Skip(r.source, all) {
+		if !r.matches() {
 			continue
 		}
-		s.Labels = labels.New(all...)
+		if !r.resolve() {
+			return Key{}, errSection
+		}
+		if f.Skip != nil && f.Skip(r.source, r.list) {
+			continue
+		}
+		s.Key = r.key()
 		if f.spans(s.Key) {
 			yield(s)
 		}
 	}
-	return Key{r.metric, labels.New(all...)}, nil
+	if !r.resolve() {
+		return Key{}, errSection
+	}
+	return r.key(), nil
 }
 
 func (r *run) open(section extent) (decoder, error) {

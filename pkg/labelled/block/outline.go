@@ -1,0 +1,76 @@
+package block
+
+import (
+	"io"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/bloom"
+)
+
+// recordBytes is the memory of a [Record] without its periods and texts, and periodBytes that of a period.
+const recordBytes, periodBytes = 200, 16
+
+// An Outline is what is worth remembering of a [Block]: most queries need no more of it. It is immutable.
+type Outline struct {
+	size    int64
+	records []Record
+	index   int64 // the offset of the index
+	// symbols has the names and values of all labels. It is nil if the index has not been read.
+	symbols bloom.Filter
+}
+
+// Records returns the records, which the caller must not modify.
+func (o *Outline) Records() []Record { return o.records }
+
+// Open is like the function [Open], but does not read the head again. in may also have a longer version of the block.
+func (o *Outline) Open(in io.ReaderAt, size int64) (*Block, error) {
+	if size != o.size {
+		return Open(in, size)
+	}
+	return &Block{in: in, Outline: *o}, nil
+}
+
+// MayMatch reports whether the block may have a series that satisfies some matchers.
+func (o *Outline) MayMatch(ms []*labels.Matcher) bool {
+	return o.symbols == nil || mayMatch(ms, func(value string) bool { return o.symbols.Has(bloom.KeyOf(value)) })
+}
+
+// mayMatch reports whether each matcher that lists its values has one that exists.
+func mayMatch(ms []*labels.Matcher, exists func(value string) bool) bool {
+	for _, m := range ms {
+		var values []string
+		switch m.Type {
+		case labels.MatchEqual:
+			values = []string{m.Value}
+		case labels.MatchRegexp:
+			values = m.SetMatches()
+		}
+		if len(values) > 0 && !slices.ContainsFunc(values, exists) && !m.Matches("") {
+			return false
+		}
+	}
+	return true
+}
+
+// Bytes estimates the memory of the outline.
+func (o *Outline) Bytes() int {
+	bytes := recordBytes + len(o.symbols)
+	for i := range o.records {
+		r := &o.records[i]
+		bytes += recordBytes + len(r.Why) + r.Periods()*periodBytes
+		for metric := range r.Dropped {
+			bytes += len(metric)
+		}
+	}
+	return bytes
+}
+
+func filterOf(symbols []string) bloom.Filter {
+	f := make(bloom.Filter, len(symbols))
+	for _, s := range symbols {
+		f.Add(bloom.KeyOf(s))
+	}
+	return f
+}

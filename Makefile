@@ -132,7 +132,7 @@ test-simulated: ## run the other short tests of e2e/simulated
 PRODUCT    := ./agent ./aggregator ./pkg
 CONCURRENT  = $(call packages_of, grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go \w|\.Go\b|AfterFunc' $(PRODUCT))
 # These tests of such packages mostly compute, and would double the time.
-COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|DigestAfterAnOutage_Slow|EncodingIsKubernetes|EveryMetricInEveryForm|FullMailboxDelaysNoOtherRecipient_Slow|HostileBodies|MaxDisk|Metamorphic|RefusedMessagesDelayNoOtherGroup_Slow|StaleMarkers|WebhookGetsTheStartAndEndOfEachAlert)
+COMPUTING  := Test(BackfillRate|CallersSeeTheirOwn|CopiesConform|CrashesInAHandOver|DigestAfterAnOutage_Slow|EncodingIsKubernetes|EveryMetricInEveryForm|FormatsGiveTheSameResults|FullMailboxDelaysNoOtherRecipient_Slow|HostileBodies|MaxDisk|Metamorphic|RefusedMessagesDelayNoOtherGroup_Slow|StaleMarkers|WebhookGetsTheStartAndEndOfEachAlert)
 RACE_TEST  := CGO_ENABLED=1 $(BUSY_TEST) -race
 CHANGED     = $(addprefix ./, $(shell git diff --no-renames --name-only $(SINCE) && git ls-files --others --exclude-standard || echo go.mod))
 # All packages count as changed if a library has, or if git fails.

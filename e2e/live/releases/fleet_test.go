@@ -44,6 +44,20 @@ type node struct {
 
 // startFleet starts a fleet on the network 127.84.index.0/24, and kills it when the test ends.
 func startFleet(t *testing.T, index int, agents, aggregator *version) *fleet {
+	f := newFleet(t, index, aggregator)
+	f.startAggregator()
+	for _, n := range f.nodes {
+		if aggregator.isRelease {
+			f.startAgent(n, agents, beforeRollback)
+		} else {
+			f.startAgent(n, agents)
+		}
+	}
+	return f
+}
+
+// newFleet is like startFleet, but starts only the kubelets.
+func newFleet(t *testing.T, index int, aggregator *version) *fleet {
 	f := &fleet{t: t, dir: t.TempDir(), network: fmt.Sprintf("127.84.%d.", index), token: rand.Text(), aggregator: aggregator}
 	var err error
 	f.authority, err = identitytest.New(f.dir)
@@ -70,10 +84,6 @@ func startFleet(t *testing.T, index int, agents, aggregator *version) *fleet {
 		fmt.Fprintln(&expected, n.Name, host)
 	}
 	f.write("expected-nodes", expected.String())
-	f.startAggregator()
-	for _, n := range f.nodes {
-		f.startAgent(n, agents)
-	}
 	return f
 }
 
@@ -96,7 +106,7 @@ func (f *fleet) startAggregator() {
 }
 
 // startAgent starts the agent of a node. It continues with the data of the node's previous agent.
-func (f *fleet) startAgent(n *node, v *version) {
+func (f *fleet) startAgent(n *node, v *version, flags ...string) {
 	args := []string{
 		"--node-name=" + n.name, "--data-dir=" + f.path(n.name+"-data"), "--peer-listen=" + n.host + ":9810", "--local-listen=" + n.host + ":9811",
 		"--kubelet-address=" + n.host, "--kubelet-certificate-authority=" + f.authority.CA(), "--kubelet-token-file=" + f.path("token"),
@@ -108,7 +118,7 @@ func (f *fleet) startAgent(n *node, v *version) {
 		args = append(args, "--sources=proc", "--proc-dir="+f.path(proc), "--sys-dir="+f.path(proc))
 	}
 	n.version = v
-	n.agent = f.start(identity.Peer{Role: identity.Agent, Name: n.name}, n.host, v.name, v.agent, args)
+	n.agent = f.start(identity.Peer{Role: identity.Agent, Name: n.name}, n.host, v.name, v.agent, append(args, flags...))
 }
 
 // start starts a member of the fleet. If the test fails, it prints the member's log.

@@ -45,7 +45,9 @@ func TestOlderReleases_Release(t *testing.T) {
 func testReleases(t *testing.T, versions []released.Version) {
 	var releases []*version
 	for _, v := range versions {
-		releases = append(releases, buildRelease(t, v))
+		release := buildRelease(t, v)
+		release.isRelease = true
+		releases = append(releases, release)
 	}
 	today := build(t, "today", root, lacks{})
 
@@ -58,6 +60,11 @@ func testReleases(t *testing.T, versions []released.Version) {
 		fleets.Go(func() {
 			t.Run("aggregator of "+release.name, func(t *testing.T) { testFleet(t, 2*i+1, today, release) })
 		})
+		if !release.lacks.copies {
+			fleets.Go(func() {
+				t.Run("closed blocks and "+release.name, func(t *testing.T) { testClosedBlocks(t, 2*len(releases)+i, today, release) })
+			})
+		}
 	}
 	fleets.Wait()
 }

@@ -20,6 +20,7 @@ type version struct {
 	name              string
 	agent, aggregator string // paths
 	lacks             lacks
+	isRelease         bool
 }
 
 // lacks lists the features that came after a release.

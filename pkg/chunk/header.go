@@ -121,6 +121,12 @@ func NamesOf(b []byte) (Names, error) {
 	return n, err
 }
 
+// Peek is like [NamesOf], and also returns the rest of the header. Its Pod is empty.
+func Peek(b []byte) (Header, Names, error) {
+	c, n, err := parse(b)
+	return c.Header, n, err
+}
+
 // Compare orders as [model.PodRef.Compare] does.
 func (n *Names) Compare(o *Names) int {
 	return cmp.Or(bytes.Compare(n.Namespace, o.Namespace), bytes.Compare(n.Name, o.Name), bytes.Compare(n.UID, o.UID))

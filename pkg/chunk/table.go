@@ -87,8 +87,15 @@ func (t *Table) setColumn(column, width int, s *strip) {
 	values := t.Values
 	present := s.present
 	bit := uint32(1) << (column % 32)
+	if present == nil {
+		for i, v := range s.values {
+			lines[i].Has |= bit
+			values[i*width+column] = v
+		}
+		return
+	}
 	for i, v := range s.values {
-		if present == nil || present.bit(i) != 0 {
+		if present.bit(i) != 0 {
 			lines[i].Has |= bit
 			values[i*width+column] = v
 		}

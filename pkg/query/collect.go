@@ -81,7 +81,7 @@ type encodedPart struct {
 
 // collect appends a chunk to parts if it is valid.
 func (a *Result) collect(q *Request, parts []encodedPart, node string, b []byte, steps *Steps) []encodedPart {
-	c, err := Parse(b, q.Pods)
+	c, err := peek(b, q.Pods)
 	if err == nil && (c.Block > q.To || c.Block+model.BlockSeconds <= q.FirstStep()) {
 		// The node's clock is wrong, or its agent misread the request.
 		err = fmt.Errorf("samples of %v instead of the requested time range", time.Unix(c.Block, 0).UTC().Format(time.RFC3339))
@@ -127,14 +127,25 @@ func parseInOrder(order []int, parts []encodedPart) iter.Seq2[*Part, error] {
 	}
 }
 
+var errOtherKind = errors.New("chunk of a pod in a query for nodes, or of a node in a query for pods")
+
 // Parse parses a chunk. It fails unless the chunk belongs to a pod (if ofPod is set) or to a
 // node (if it is not).
 func Parse(b []byte, ofPod bool) (chunk.Chunk, error) {
 	c, err := chunk.Parse(b)
 	if err == nil && ofPod == (c.Pod == model.PodRef{}) {
-		err = errors.New("chunk of a pod in a query for nodes, or of a node in a query for pods")
+		err = errOtherKind
 	}
 	return c, err
+}
+
+// peek is like [Parse] for a header without its names, and does not allocate.
+func peek(b []byte, ofPod bool) (chunk.Header, error) {
+	h, n, err := chunk.Peek(b)
+	if ofNode := len(n.Namespace)+len(n.Name)+len(n.UID) == 0; err == nil && ofPod == ofNode {
+		err = errOtherKind
+	}
+	return h, err
 }
 
 // markUnreadable marks a node as missing if err is not nil.

@@ -66,6 +66,9 @@ func Measurements(dst []aggregate.Point, s *query.Series, m model.Metric) []aggr
 			// once. A counter waits for the next measurement, because a wrong time distorts rates.
 			dst = append(dst, aggregate.Point{T: dst[n-1].T + 1, V: next.V})
 		}
+		if continues := i+1 < len(samples) && samples[i+1].Slot == p.Slot+int64(p.Interval); continues {
+			continue
+		}
 		slot, ok := s.Timeline.After(p.Slot)
 		if !ok || i+1 < len(samples) && samples[i+1].Slot <= slot || sparse && !timed {
 			continue

@@ -81,8 +81,16 @@ func (s *Series) AddTable(t *chunk.Table) {
 		s.values = append(s.values, values[:width]...)
 		s.add(Point{lines[0].Slot, lines[0].Has, t.Interval, t.Start, len(s.values) - width})
 	}
+	n := s.Len()
+	s.points = slices.Grow(s.points, len(lines))[:n+len(lines)]
+	added := s.points[n:]
 	for i, l := range lines { // these all follow the last point
-		s.points = append(s.points, Point{l.Slot, l.Has, t.Interval, t.Start, len(s.values) + i*width})
+		p := &added[i]
+		p.Slot = l.Slot
+		p.Has = l.Has
+		p.Interval = t.Interval
+		p.start = t.Start
+		p.at = len(s.values) + i*width
 	}
 	s.values = append(s.values, values...)
 }

@@ -1,6 +1,7 @@
 package columnar
 
 import (
+	"math/bits"
 	"sort"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -17,23 +18,33 @@ func (s *Series) merge(o *Series, onlyAbsent bool) {
 	if o.Len() == 0 {
 		return
 	}
+	if s.Len() == 0 {
+		s.points = append(s.points, o.points...)
+		s.values = append(s.values[:0], o.values...)
+		return
+	}
 	added := make([]Point, 0, model.BlockSeconds/15) // a block at the default interval needs no allocation
 	i := sort.Search(s.Len(), func(i int) bool { return s.points[i].Slot >= o.points[0].Slot })
-	for _, p := range o.points {
+	for j := range o.points {
+		p := &o.points[j]
 		for i < s.Len() && s.points[i].Slot < p.Slot {
 			i++
 		}
 		if i == s.Len() || s.points[i].Slot != p.Slot {
 			added = append(added, Point{p.Slot, p.Has, p.Interval, p.start, len(s.values)})
-			s.values = append(s.values, o.Values(&p)...)
+			s.values = append(s.values, o.Values(p)...)
 			continue
 		}
 		sum := &s.points[i]
-		for col, v := range o.Values(&p) {
-			if !onlyAbsent || sum.Has&(1<<col) == 0 {
-				s.values[sum.at+col] += v
-			}
+		adds := p.Has
+		if onlyAbsent {
+			adds &^= sum.Has
 		}
+		for ; adds != 0; adds &= adds - 1 {
+			col := bits.TrailingZeros32(adds)
+			s.values[sum.at+col] += o.values[p.at+col]
+		}
+		i++
 		sum.Has, sum.start = sum.Has|p.Has, max(sum.start, p.start)
 	}
 	// Merge the new points from the end, so that each old point moves once.

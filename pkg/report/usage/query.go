@@ -19,9 +19,5 @@ func Query(namespace string, from, to int64) model.Query {
 // Read calls visit with the CPU and memory of each container in each block. It works like
 // [query.ReadBlocks]. q must be a result of [Query].
 func Read(q model.Query, chunks iter.Seq2[[]byte, error], visit func(*query.Series)) (known bool, failed error) {
-	return query.ReadBlocks(q, chunks, columns, func(s *query.Series) {
-		if s.Container != "" { // the pod's own series would count its containers twice
-			visit(s)
-		}
-	})
+	return query.ReadBlocks(q, chunks, columns, visit)
 }

@@ -158,3 +158,19 @@ func FuzzPackReader(f *testing.F) {
 		}
 	})
 }
+
+// The working set is encoded relative to the usage.
+func TestWorkingSetWithoutUsage(t *testing.T) {
+	b := chunk.NewBuilder(chunk.Header{Resolution: 15 * time.Second})
+	b.Without = model.MetricsOf(model.Usage)
+	var s model.Sample
+	s.Set(model.Usage, 9000)
+	s.Set(model.WorkingSet, 5000)
+	if err := b.Append(0, []model.Sample{s}); err != nil {
+		t.Fatal(err)
+	}
+	tables, err := new(chunk.Decoder).Tables(mustParse(t, b.AppendChunk(nil)), []model.Metric{model.WorkingSet}, 0, 0)
+	if err != nil || tables[0].Values[0] != 5000 {
+		t.Errorf("got %v, %v; want 5000", tables, err)
+	}
+}

@@ -151,7 +151,7 @@ func skipUvarint(b []byte, i int) int {
 func (e *entity) appendRow(b []byte, v *model.Values, without model.Metrics, slot int64) []byte {
 	present := v.Present() &^ uint32(without)
 	usage, ok := v.Get(model.Usage)
-	if !ok {
+	if !ok || without.Has(model.Usage) {
 		usage = e.coded[model.Usage]
 	}
 	var changed uint32

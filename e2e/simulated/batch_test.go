@@ -101,7 +101,7 @@ func TestBatchSharesOneRequestPerNode(t *testing.T) {
 				throttledRate, busyCores, throttledRate,
 				`sum by (pod) (container_memory_working_set_bytes{container="app"}) / on (pod) sum by (pod) (container_cpu_cfs_periods_total)`,
 				`sum by (pod) (changes(kube_pod_container_status_restarts_total[8m]))`,
-				`quantile_over_time(0.5, container_memory_working_set_bytes{container="app"}[2m])`,
+				`stddev_over_time(container_memory_working_set_bytes{container="app"}[2m])`,
 				`node_load1`, `kube_pod_info`, `vector(1)`, `syntax(`, `kube_pod_info * on () kube_pod_info`,
 			} {
 				queries = append(queries, promql.Query{Text: text, Time: time.Unix(c.epoch+570, 0), Namespace: namespace})

@@ -130,8 +130,31 @@ func TestScrapedSeriesMovesBetweenNodes(t *testing.T) {
 		c.wantValue(`connections`, 400, "30")
 		c.wantValue(`changes(connections[8m]) > 0`, 590, "1")
 		c.wantValue(`sum(max_over_time(connections[8m]))`, 590, "30")
+		c.wantValue(`sum(quantile_over_time(0.1, connections[8m]))`, 590, "10")
+		c.wantValue(`quantile_over_time(0.9, connections[8m])`, 590, "30")
 		c.wantValue(`min_over_time(connections[8m]) > 20`, 590, "")
 		c.wantValue(`max_over_time(connections[8m]) - min_over_time(connections[8m])`, 590, "20")
+	})
+}
+
+func TestQuantilesWithAnOlderAgent(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.nodes["node-1"].lacks = roster.CanComputeQuantiles
+		c.nodes["node-1"].restart(true)
+		for _, node := range []string{"node-1", "node-2"} {
+			c.deploy(node, "shop", "on-"+node).serves(func(age time.Duration) string {
+				if age < 5*time.Minute {
+					return "connections 10\n"
+				}
+				return "connections 30\n"
+			})
+		}
+		c.advance(600)
+		c.wantValue(`sum(quantile_over_time(0.1, connections[7m]))`, 590, "20")
+		c.wantValue(`sum(quantile_over_time(0.9, connections[7m]))`, 590, "60")
+		c.wantValue(`count(quantile_over_time(0.9, node_memory_working_set_bytes[7m]))`, 590, "3")
+		c.wantValue(`sum(quantile_over_time(0.9, kube_node_info[7m]))`, 590, "3")
 	})
 }
 

@@ -25,7 +25,7 @@ import (
 
 // Capabilities are the optional parts of the peer API that [Handler] serves. An agent
 // announces them in the roster.
-const Capabilities = roster.CanSelectExtended | roster.CanFilter | roster.CanBundle | roster.CanSum | roster.CanEvaluate
+const Capabilities = roster.CanSelectExtended | roster.CanFilter | roster.CanBundle | roster.CanSum | roster.CanEvaluate | roster.CanComputeQuantiles
 
 // A History provides the stored samples of one node. It must be safe for concurrent use.
 type History interface {

@@ -44,6 +44,7 @@ func TestCapabilities(t *testing.T) {
 	full := selects(model.Query{Pods: true, Where: where, Metrics: model.MetricsOf(model.CPU, model.NetworkRxErrors)})
 	volumes := selects(model.Query{Pods: true, Volumes: true})
 	rate := aggregates("container_cpu_usage_seconds_total", "rate")
+	quantile := aggregates("container_memory_working_set_bytes", aggregate.Quantile)
 	sums := func(c *Client) error {
 		_, err := c.Sum(t.Context(), node, model.Query{Pods: true, Sum: true, Metrics: model.MetricsOf(model.CPU)}, nil, nil)
 		return err
@@ -63,6 +64,8 @@ func TestCapabilities(t *testing.T) {
 
 		"aggregate":                 {all, all, rate, "series"},
 		"aggregate, unknown metric": {all, all &^ roster.CanEvaluate, rate, "series! chunks+where"},
+		"quantile":                  {all, all, quantile, "series"},
+		"quantile, not computed":    {all &^ roster.CanComputeQuantiles, all, quantile, "chunks+where"},
 		"sums":                      {all, all, sums, "sums"},
 		"sums, not served":          {all &^ roster.CanSum, all, sums, "chunks"},
 

@@ -82,6 +82,9 @@ func (c *Client) canRun(node string, r *eval.Request) bool {
 	if r.ReadsScraped() {
 		need |= roster.CanServeScraped
 	}
+	if r.ComputesQuantiles() {
+		need |= roster.CanComputeQuantiles
+	}
 	if r.ReadsSummary() {
 		need |= roster.CanEvaluate
 	}

@@ -12,11 +12,11 @@ import (
 // An operand is an expression that nodes can compute for each series. The fields are those of
 // [eval.Operation].
 type operand struct {
-	selector         *parser.VectorSelector
-	function         aggregate.Function
-	window, lookback time.Duration
-	horizon          float64
-	compare          aggregate.Comparison
+	selector          *parser.VectorSelector
+	function          aggregate.Function
+	window, lookback  time.Duration
+	horizon, quantile float64
+	compare           aggregate.Comparison
 }
 
 // operandOf parses a selector x, f(x[w]) or "f(x[w]) and x", which may be compared with a number.
@@ -31,7 +31,11 @@ func (p *planner) operandOf(e parser.Expr) (o operand, ok bool) {
 			return o, false
 		}
 		o.function = function
-		m, ok := syntax.Unwrap(call.Args[0]).(*parser.MatrixSelector)
+		matrix := call.Args[0]
+		if function == aggregate.Quantile {
+			matrix = call.Args[1]
+		}
+		m, ok := syntax.Unwrap(matrix).(*parser.MatrixSelector)
 		if !ok || m.RangeExpr != nil {
 			return o, false
 		}
@@ -42,7 +46,10 @@ func (p *planner) operandOf(e parser.Expr) (o operand, ok bool) {
 	if !ok || !syntax.IsPlain(o.selector) {
 		return o, false
 	}
-	if o.function == "predict_linear" {
+	switch o.function {
+	case aggregate.Quantile: // One outside 0 to 1 makes the operation invalid, so the engine computes it and warns.
+		o.quantile, ok = syntax.ConstantOf(call.Args[0])
+	case "predict_linear":
 		o.horizon, ok = syntax.ConstantOf(call.Args[1])
 		o.horizon += o.selector.OriginalOffset.Seconds() // The prediction starts at the step, not at the window's end.
 	}

@@ -14,6 +14,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
+// maxQuantilePoints limits the points in all windows of one series, because a node neither reports progress nor
+// stops within a series. The engine has the same limit, but counts only the points that exist.
+const maxQuantilePoints = 10_000_000
+
 // A Pushdown is an aggregation over one metric of the summary or of a source, which nodes compute.
 type Pushdown struct {
 	// Op may have more steps than nodes accept; see [Split].
@@ -32,6 +36,7 @@ func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Se
 		return nil
 	}
 	op.Function, op.Horizon, op.Compare = o.function, o.horizon, o.compare
+	op.Quantile = o.quantile
 	op.Window, op.Lookback = o.window, o.lookback
 	if op.Function == "" {
 		op.Window, op.Lookback = 0, o.window
@@ -44,10 +49,15 @@ func (p *planner) planPushdown(a *parser.AggregateExpr, o operand, m selector.Se
 	op.Operator = aggregate.Operator(a.Op.String())
 	op.Grouping = a.Grouping
 	op.Without = a.Without
-	if !isValid(op) {
+	if !isValid(op) || p.isCostlyQuantile(&op) {
 		return nil
 	}
 	return &Plan{Steps: at, Pushdown: &Pushdown{Op: op, Text: a.String()}}
+}
+
+// isCostlyQuantile reports whether a valid aggregate may exceed [maxQuantilePoints].
+func (p *planner) isCostlyQuantile(op *eval.Operation) bool {
+	return op.Function == aggregate.Quantile && int64(op.Steps())*int64(op.Window/p.Resolution) > maxQuantilePoints
 }
 
 // selectionFor returns an aggregate that only selects the series of m. It fails unless nodes have all of

@@ -126,7 +126,7 @@ func (a *aggregation) evaluate(s *labelled.Series) {
 	values := a.series.Values
 	step := a.Step.Milliseconds()
 	length := cmp.Or(a.Window, a.Lookback).Milliseconds()
-	a.Function.StepsOr(Absent(), values, pointsFor(&a.points, a.Operation, s), a.Start, step, length, a.Horizon)
+	a.Function.StepsOr(Absent(), values, pointsFor(&a.points, a.Operation, s), a.Start, step, length, a.argument())
 	if a.plain != nil {
 		aggregate.Function("").StepsOr(Absent(), a.plain, held(&a.points, a.Operation, s), a.Start, step, a.Lookback.Milliseconds(), 0)
 		for i, v := range a.plain {

@@ -75,10 +75,10 @@ func TestAggregateEqualsTheEngine(t *testing.T) {
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Hour, LookbackDelta: lookback, Parser: parser.NewParser(parser.Options{})})
 	functions := []aggregate.Function{
 		"", "rate", "increase", "delta", "irate", "avg_over_time", "sum_over_time", "min_over_time", "max_over_time",
-		"count_over_time", "present_over_time", "last_over_time", "changes", "resets", "deriv", "predict_linear",
+		"count_over_time", "present_over_time", "last_over_time", "changes", "resets", "deriv", "predict_linear", aggregate.Quantile,
 	}
 	compared := 0
-	for seed := range 288 {
+	for seed := range 20 * len(functions) {
 		r := rand.New(rand.NewPCG(uint64(seed), 1))
 		nodes := []*Node{randomNode(r, "a"), randomNode(r, "b")}
 		o := Operation{
@@ -92,6 +92,10 @@ func TestAggregateEqualsTheEngine(t *testing.T) {
 			o.Window = []time.Duration{30 * time.Second, time.Minute, 5 * time.Minute}[r.IntN(3)]
 			if expr = fmt.Sprintf("%s(%s[%ds])", o.Function, counter, seconds(o.Window)); o.Function == "predict_linear" {
 				o.Horizon, expr = 600, strings.TrimSuffix(expr, ")")+", 600)"
+			}
+			if o.Function == aggregate.Quantile {
+				o.Quantile = []float64{0, 0.1, 0.5, 0.95, 1}[seed%5]
+				expr = strings.Replace(expr, "(", fmt.Sprintf("(%v, ", o.Quantile), 1)
 			}
 			if r.IntN(4) == 0 {
 				o.Lookback, expr = lookback, expr+" and "+counter

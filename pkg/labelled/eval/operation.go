@@ -3,6 +3,7 @@ package eval
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -79,6 +80,8 @@ type Operation struct {
 	Function aggregate.Function `json:"function,omitempty"`
 	// Horizon is the second argument of predict_linear, in seconds.
 	Horizon float64 `json:"horizon,omitempty"`
+	// Quantile is the first argument of quantile_over_time, from 0 to 1.
+	Quantile float64 `json:"quantile,omitempty"`
 	// Compare is applied to each series at each step, before the operator.
 	Compare aggregate.Comparison `json:"compare,omitzero"`
 	// Join, if not nil, is applied after Compare. It needs an operator.
@@ -141,6 +144,8 @@ func (o *Operation) Validate() error {
 		return errors.New("an aggregate needs a function with a window, or only a lookback")
 	case o.Operator != "" && !slices.Contains(aggregate.Operators, o.Operator):
 		return fmt.Errorf("the operator %.32q is not one of %s", o.Operator, aggregate.Operators)
+	case o.Quantile < 0 || o.Quantile > 1 || math.IsNaN(o.Quantile):
+		return errors.New("the quantile is not between 0 and 1")
 	case o.Top < -MaxTop || o.Top > MaxTop:
 		return fmt.Errorf("top exceeds %d in magnitude", MaxTop)
 	}
@@ -159,6 +164,14 @@ func (o *Operation) Steps() int {
 		return 1
 	}
 	return int((o.End-o.Start)/o.Step.Milliseconds()) + 1
+}
+
+// argument returns the number that the function takes besides its window.
+func (o *Operation) argument() float64 {
+	if o.Function == aggregate.Quantile {
+		return o.Quantile
+	}
+	return o.Horizon
 }
 
 // bounds returns the times of the first and the last point that the operation uses.

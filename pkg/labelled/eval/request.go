@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
 )
@@ -60,6 +61,11 @@ func (r *Request) ReadsSources() bool {
 // ReadsScraped reports whether any operation reads scraped series.
 func (r *Request) ReadsScraped() bool {
 	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Scraped })
+}
+
+// ComputesQuantiles reports whether any operation applies [aggregate.Quantile].
+func (r *Request) ComputesQuantiles() bool {
+	return slices.ContainsFunc(r.Operations, func(o Operation) bool { return o.Kind == Aggregate && o.Function == aggregate.Quantile })
 }
 
 // checkedPeriod returns the time of the operations with [Operation.Checked]. It is empty if there are none.

@@ -40,6 +40,8 @@ const (
 	// CanServeScraped means that the agent runs operations on scraped series, including those of its copies. It may
 	// not scrape itself.
 	CanServeScraped
+	// CanComputeQuantiles means that the agent applies quantile_over_time in the operations of package eval.
+	CanComputeQuantiles
 )
 
 // Has reports whether c includes every capability in want.

@@ -17,8 +17,10 @@ type window struct {
 	from, to int64
 	// rising reports that the series never decreases.
 	rising bool
-	// horizon is how far predict_linear looks beyond to, in seconds.
-	horizon float64
+	// argument is that of [Function.Steps].
+	argument float64
+	// values is a buffer for quantile.
+	values []float64
 }
 
 // functions lists the functions that nodes compute.
@@ -39,6 +41,7 @@ var functions = map[Function]func(*window) (float64, bool){
 	"resets":            resets,
 	"deriv":             deriv,
 	"predict_linear":    predictLinear,
+	Quantile:            quantile,
 }
 
 // ParseFunction returns the function of that name, or an error if nodes cannot compute it.
@@ -57,20 +60,20 @@ func (f Function) Estimates() bool {
 
 // Steps sets the value of each step, or NaN if there is none. Step i is at t = start + i*step, and
 // its window is (t-length, t]. All times are in milliseconds. The points must be sorted by time.
-// A stale marker ends the value of a plain selector, and the other functions ignore it. horizon is the
-// second argument of predict_linear, in seconds.
-func (f Function) Steps(values []float64, points []Point, start, step, length int64, horizon float64) {
-	f.StepsOr(math.NaN(), values, points, start, step, length, horizon)
+// A stale marker ends the value of a plain selector, and the other functions ignore it. argument is the
+// horizon of predict_linear in seconds, or the quantile of [Quantile], which must be from 0 to 1.
+func (f Function) Steps(values []float64, points []Point, start, step, length int64, argument float64) {
+	f.StepsOr(math.NaN(), values, points, start, step, length, argument)
 }
 
 // StepsOr is like [Function.Steps], but sets a step without a value to none. It is for series in which
 // NaN is a value.
-func (f Function) StepsOr(none float64, values []float64, points []Point, start, step, length int64, horizon float64) {
+func (f Function) StepsOr(none float64, values []float64, points []Point, start, step, length int64, argument float64) {
 	value := functions[f]
 	if f != "" && slices.ContainsFunc(points, Point.IsStale) {
 		points = slices.DeleteFunc(slices.Clone(points), Point.IsStale)
 	}
-	w := &window{rising: true, horizon: horizon}
+	w := &window{rising: true, argument: argument}
 	for i := 1; i < len(points) && w.rising; i++ {
 		w.rising = points[i-1].V <= points[i].V
 	}

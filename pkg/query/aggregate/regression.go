@@ -9,7 +9,7 @@ func deriv(w *window) (float64, bool) {
 
 func predictLinear(w *window) (float64, bool) {
 	slope, atEnd := w.fit(w.to)
-	return atEnd + slope*w.horizon, len(w.points) > 1
+	return atEnd + slope*w.argument, len(w.points) > 1
 }
 
 // fit returns the least-squares line through the points: its slope per second, and its value at the

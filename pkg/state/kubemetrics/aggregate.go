@@ -65,6 +65,8 @@ func (a *Aggregate) lookup() ([]*Family, error) {
 		return nil, err
 	}
 	switch {
+	case a.Function == aggregate.Quantile:
+		return nil, errors.New("nodes cannot compute quantiles of states")
 	case a.Operator != PerSeries && !slices.Contains(aggregate.Operators, a.Operator):
 		return nil, fmt.Errorf("the operator %.100q is not one of %s", a.Operator, aggregate.Operators)
 	case a.Start < -maxTime || a.End < a.Start || a.End > maxTime:

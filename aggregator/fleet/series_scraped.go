@@ -12,6 +12,9 @@ import (
 // narrowScraped implements [operation.narrow] for an operation with [eval.Operation.Checked]. add receives the records
 // of a node that is down and that no agent has delivered.
 func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverage.Coverage, from *nodeQuery, add func([][]byte) error) error {
+	if len(c.Missing) > 0 {
+		r.operations[operation].outcome.Provisional = true
+	}
 	n := nodeScrapes{scrapes: r.scrapes, operation: &r.operations[operation].whole, from: from, covered: c}
 	reply := r.delivered(from)
 	outage, omitted := r.scrapes.outage(from.node, from.sources.Deleted())

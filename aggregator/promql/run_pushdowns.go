@@ -246,14 +246,10 @@ func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 func (p *pushdown) writeCache(q *querier) {
 	// The groups lack the nodes that were skipped, and [pushdown.fetch] will add to them. A copy may also
 	// report a source as disabled only because its series have not arrived yet.
-	if slices.ContainsFunc(p.parts, func(p *part) bool { return len(p.outcome.Disabled) > 0 }) {
+	if slices.ContainsFunc(p.parts, func(p *part) bool { return len(p.outcome.Disabled) > 0 || p.outcome.Provisional }) {
 		return
 	}
-	settledAfter := query.SettledAfter
-	if !p.Op.Summary { // A point stands for its series until the next reading arrives.
-		settledAfter += eval.Reach(q.cfg.Resolution)
-	}
-	q.writeCache(&p.cached, p.groups, p.coverage(), settledAfter)
+	q.writeCache(&p.cached, p.groups, p.coverage(), p.Op.SettledAfter(q.cfg.Resolution))
 }
 
 // fetch adds the groups to the set. The result must have been computed.

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/shared"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // A graph is a range query that a dashboard repeats at the first aggregator.
@@ -112,6 +113,49 @@ func TestRefreshAfterLateRestore(t *testing.T) {
 			g.load("refreshed")
 		}
 		g.refreshFor(3 * time.Minute)
+		g.wantAsCold()
+	})
+}
+
+// Traffic is read in every fourth slot, and is extrapolated until the next reading.
+func TestRefreshAfterExtrapolatedTraffic(t *testing.T) {
+	t.Parallel()
+	inFleet(t, []string{"node-1"}, func(f *fleet) {
+		n := f.node()
+		n.every = time.Minute
+		f.run(n, "shop/web/web", "app")
+		n.add("shop/web/web", "", schedule{10, 0}).saying(func(s *model.Sample) {
+			measured, _ := s.Get(model.Measured)
+			age := measured - uint64(f.epoch)
+			if minute := age / 60; minute%4 == 0 {
+				s.Set(model.NetworkRx, age*age)
+			}
+		})
+		f.begin()
+		f.all[0].every = time.Minute
+		f.all[0].restart()
+		g := graph{&churn{replay: &replay{fleet: f}}, `sum by (%s) (container_network_receive_bytes_total)`}
+		for second := int64(900); second < 1500; second += 30 {
+			f.until(second)
+			g.wantAsCold()
+		}
+	})
+}
+
+// The targets of a node that is not ready count as down, until its scrapes show that it was only cut off.
+func TestRefreshAfterPartition(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		g := graph{c, `sum by (%s) (up{job="shop/web"})`}
+		c.deploy("node-1", "shop", "a")
+		g.refreshFor(5 * time.Minute)
+		sides := [][]string{{"node-2", "node-3"}, {"node-1"}}
+		c.partition(sides, true)
+		c.setReady("node-1", core.ConditionUnknown)
+		g.refreshFor(8 * time.Minute)
+		c.partition(sides, false)
+		c.setReady("node-1", core.ConditionTrue)
+		g.refreshFor(2 * time.Minute)
 		g.wantAsCold()
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/summary"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -207,6 +208,16 @@ func (o *Operation) Slots(resolution time.Duration) period.Period {
 		p.From -= seconds(2 * resolution)
 	}
 	return p
+}
+
+// SettledAfter returns the age at which a step of an aggregate no longer changes.
+func (o *Operation) SettledAfter(resolution time.Duration) time.Duration {
+	if !o.Summary { // A point stands for its series until the next reading arrives.
+		return query.SettledAfter + Reach(resolution)
+	}
+	// A step depends on later slots, whose samples may be late.
+	ahead := time.Duration(o.Slots(resolution).To-o.Period().To) * time.Second
+	return max(query.SettledAfter, ahead+model.StaleSlots*resolution)
 }
 
 // Inputs returns the operations that select the measurements from which a node computes o.

@@ -59,6 +59,9 @@ type Outcome struct {
 	Skipped []string
 	// Moved is set if two nodes may have the same origin. The caller must then compute the result from the points.
 	Moved bool
+	// Provisional is set if scraped series were computed without a node that may return. The coverage omits such a node
+	// while Kubernetes reports it as down, but it may have gone on scraping.
+	Provisional bool
 }
 
 // Bytes estimates the memory of the outcome.

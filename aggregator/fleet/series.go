@@ -133,6 +133,9 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merge
 	for i, o := range r.operations {
 		o.outcome.Coverage = covered[i]
 		o.outcome.Coverage.Unwatched = coverage.Merge(covered[i].Unwatched)
+		if !o.sent.Scraped {
+			o.outcome.Holes.Lost = covered[i].NamedLost()
+		}
 		if len(o.leftOut) > 0 {
 			o.outcome.Coverage.LeftOut = o.leftOut
 		}
@@ -183,6 +186,7 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	o := &r.operations[operation]
 	unsampled := reportUnsampled(c, from, &o.sent)
 	reply := r.delivered(from)
+	o.addHoles(from.node, silence.Gaps, reply)
 	if reply == nil {
 		return
 	}

@@ -32,6 +32,8 @@ type Fleet interface {
 	Policy() query.Policy
 	// Series runs operations on the series of the summary and of the sources.
 	Series(ctx context.Context, mergers []*eval.Merger, timeout time.Duration) ([]eval.Outcome, error)
+	// CachedCoverage returns the coverage of an aggregate's cached steps, or nil if their holes are outdated.
+	CachedCoverage(ctx context.Context, o eval.Operation, holes coverage.Holes, timeout time.Duration) (*coverage.Coverage, error)
 	// States runs a query on the change logs. Unrecorded returns why a kind is not watched, or nil.
 	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
 	Unrecorded(kind state.Kind) error

@@ -31,6 +31,10 @@ func (twoNodes) Revision() uint64 { return 0 }
 
 func (twoNodes) StatesRevision() uint64 { return 0 }
 
+func (twoNodes) CachedCoverage(context.Context, eval.Operation, coverage.Holes, time.Duration) (*coverage.Coverage, error) {
+	return new(coverage.Coverage), nil
+}
+
 func (twoNodes) KnownSince(int64) int64 { return 0 }
 
 func (twoNodes) Unrecorded(state.Kind) error { return errors.New("there is no API server") }

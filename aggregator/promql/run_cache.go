@@ -68,6 +68,14 @@ func (c *cacheLookup) whole() cache.Groups {
 	return maps.Collect(c.entry.Between(c.at.Start, c.steps))
 }
 
+// keep limits the lookup to its first steps.
+func (c *cacheLookup) keep(steps int) {
+	c.steps = steps
+	if steps == 0 {
+		c.entry = nil
+	}
+}
+
 // length returns the time from the first step to the first one that is not cached, in milliseconds.
 func (c *cacheLookup) length() int64 { return int64(c.steps) * c.at.Every }
 
@@ -108,17 +116,17 @@ func (c *concatenation) put(group labels.Labels, first int, values []float64) er
 	return nil
 }
 
-// writeCache stores the steps of a complete result that had the age settledAfter at the time of the lookup.
-func (q *querier) writeCache(c *cacheLookup, groups cache.Groups, covered *coverage.Coverage, settledAfter time.Duration) {
+// writeCache stores the steps of a result that had the age settledAfter at the time of the lookup.
+func (q *querier) writeCache(c *cacheLookup, groups cache.Groups, holes coverage.Holes, settledAfter time.Duration) {
 	at := c.at
 	settled := c.time.Add(-settledAfter).UnixMilli()
-	if c.key == "" || at.Start > settled || !covered.Complete() || len(covered.Lacking()) > 0 {
+	if c.key == "" || at.Start > settled {
 		return
 	}
 	n := min(at.Count(), int((settled-at.Start)/at.Every)+1)
 	entry := &cache.Entry{
 		Start: at.Start, End: at.At(n - 1), Step: at.Every, Groups: make(cache.Groups, len(groups)),
-		Used: c.time, Span: at.End - at.Start, SpanAt: c.time,
+		Holes: holes, Used: c.time, Span: at.End - at.Start, SpanAt: c.time,
 	}
 	switch {
 	case c.entry != nil:

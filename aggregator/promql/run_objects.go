@@ -48,7 +48,9 @@ func (q *querier) aggregateObjects(ctx context.Context, p *plan.Objects, at seri
 			return err
 		}
 	}
-	q.writeCache(&cached, joined.groups, &covered, query.SettledAfter)
+	if covered.Whole() {
+		q.writeCache(&cached, joined.groups, coverage.Holes{}, query.SettledAfter)
+	}
 	if err := addGroups(set, joined.groups, at); err != nil {
 		return err
 	}

@@ -31,6 +31,8 @@ type pushdown struct {
 	parts  []*part
 	memory *seriesset.Set // accounts for the groups
 	cached cacheLookup
+	// cachedCoverage is that of the cached steps, or nil if there are none.
+	cachedCoverage *coverage.Coverage
 }
 
 // A part is one operation of a pushdown; see [plan.Split].
@@ -208,48 +210,19 @@ func (p *pushdown) release() {
 	}
 }
 
-// coverage returns that of the steps that were not cached.
+// coverage returns that of all steps.
 func (p *pushdown) coverage() *coverage.Coverage {
-	if len(p.parts) == 1 {
+	if len(p.parts) == 1 && p.cachedCoverage == nil {
 		return &p.parts[0].outcome.Coverage
 	}
-	all := coverage.Union{OfParts: true}
+	all := coverage.Union{OfParts: len(p.parts) > 1}
+	if p.cachedCoverage != nil {
+		all.Add(p.cachedCoverage)
+	}
 	for _, part := range p.parts {
 		all.Add(&part.outcome.Coverage)
 	}
 	return new(all.Coverage())
-}
-
-// readCache looks up the first steps of the pushdown. It sets the groups if all steps are cached.
-func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
-	op := p.Op
-	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
-	if at.Every == 0 {
-		return nil
-	}
-	var subjects []query.Subject
-	selected := op.Subjects()
-	if selected.Pods {
-		subjects = append(subjects, query.Subject{Pods: true, Namespace: op.Matchers.Required(model.NamespaceLabel)})
-	}
-	if selected.Nodes {
-		subjects = append(subjects, query.Subject{})
-	}
-	op.Start, op.End = 0, 0
-	op.Join = op.Join.Timeless()
-	p.cached, err = q.readCache(ctx, []any{op, op.Optional}, op.Join != nil, subjects, at, p.memory)
-	p.groups = p.cached.whole()
-	return err
-}
-
-// writeCache stores the settled steps of the result.
-func (p *pushdown) writeCache(q *querier) {
-	// The groups lack the nodes that were skipped, and [pushdown.fetch] will add to them. A copy may also
-	// report a source as disabled only because its series have not arrived yet.
-	if slices.ContainsFunc(p.parts, func(p *part) bool { return len(p.outcome.Disabled) > 0 || p.outcome.Provisional }) {
-		return
-	}
-	q.writeCache(&p.cached, p.groups, p.coverage(), p.Op.SettledAfter(q.cfg.Resolution))
 }
 
 // fetch adds the groups to the set. The result must have been computed.

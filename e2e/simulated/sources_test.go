@@ -65,7 +65,7 @@ func (s source) Read(_ context.Context, out *collect.Samples) error {
 
 // withSources runs a test at second 400 of a fleet with three nodes and two copies. Each node has a pod
 // in shop and one in vault. The agent of the node named without reads no source.
-func withSources(t *testing.T, without string, test func(c *churn)) {
+func withSources(t *testing.T, without string, test func(c *churn), prepare ...func(*churn)) {
 	withChurn(t, 0, 1, func(c *churn) {
 		for _, name := range c.expected.Nodes() {
 			c.run(c.nodes[name], "shop/web-"+name+"/web-"+name, "app")
@@ -74,6 +74,9 @@ func withSources(t *testing.T, without string, test func(c *churn)) {
 		c.advance(400)
 		test(c)
 	}, func(c *churn) {
+		for _, p := range prepare {
+			p(c)
+		}
 		for _, name := range []string{"node-1", "node-2", "node-3"} {
 			n := c.join(name)
 			if name != without {

@@ -50,6 +50,10 @@ func (*fakeFleet) Revision() uint64 { return 0 }
 
 func (*fakeFleet) StatesRevision() uint64 { return 0 }
 
+func (*fakeFleet) CachedCoverage(context.Context, eval.Operation, coverage.Holes, time.Duration) (*coverage.Coverage, error) {
+	return new(coverage.Coverage), nil
+}
+
 func (*fakeFleet) KnownSince(int64) int64 { return 0 }
 
 func (*fakeFleet) Policy() query.Policy { return query.Policy{Anonymous: true} }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
 const (
@@ -45,7 +46,9 @@ type Groups map[labels.Labels][]float64
 type Entry struct {
 	Start, End, Step int64
 	Groups           Groups
-	Used             time.Time
+	// Holes has the data that the steps lack.
+	Holes coverage.Holes
+	Used  time.Time
 	// Span is the longest range of recent queries, in milliseconds. SpanAt is when it was queried.
 	Span   int64
 	SpanAt time.Time
@@ -58,12 +61,13 @@ type Entry struct {
 // extend returns e with the older cached steps prepended, as far back as the longest recent query
 // needs them. Panels for an hour and for a day may send the same query in turn.
 func (e *Entry) extend(cached *Entry) *Entry {
-	if cached == nil || cached.Span <= e.Span || e.Used.Sub(cached.SpanAt) > spanRetention || e.Start < cached.Start || e.Start > cached.End+e.Step {
+	if cached == nil || cached.Span <= e.Span || e.Used.Sub(cached.SpanAt) > spanRetention || e.Start < cached.Start || e.Start > cached.End {
 		return e
 	}
 	both := *e
 	both.Span, both.SpanAt = cached.Span, cached.SpanAt
 	both.Expires = cached.Expires
+	both.Holes = cached.Holes.Union(e.Holes)
 	both.Start = max(cached.Start, e.Start-(e.Start-(e.End-cached.Span))/e.Step*e.Step)
 	both.Groups = make(Groups, len(e.Groups))
 	before := int((e.Start - both.Start) / e.Step)
@@ -101,7 +105,7 @@ func (e *Entry) Size() int64 {
 	for key, values := range e.Groups {
 		n += seriesset.EntryBytes + int(key.ByteSize()) + cap(values)*seriesset.ValueBytes
 	}
-	return int64(n)
+	return int64(n) + e.Holes.Bytes()
 }
 
 // Get returns the entry for a key if it contains the step at start, and otherwise nil.
@@ -145,6 +149,15 @@ func (c *Cache) Put(key string, e *Entry) {
 	e.place = c.keys.PushBack(key)
 	c.entries[key] = e
 	c.bytes += size
+}
+
+// Delete removes the entry of a key, if there is one.
+func (c *Cache) Delete(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries[key] != nil {
+		c.remove(key)
+	}
 }
 
 // remove removes an existing entry. c.mu must be held.

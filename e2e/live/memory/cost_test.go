@@ -141,7 +141,6 @@ func (f *fleet) compareQueries(t *testing.T) {
 		{"`/api/v1/top/workloads`", "top/workloads?step=1h&timeout=2m&", f.To},
 		{"`/api/v1/workload`", "workload?", f.To},
 		{"`/api/v1/event`", "event?", f.To},
-		// These have the gap before the agents' start, so the aggregator does not cache them.
 		{"PromQL: CPU by namespace", graph(cpuByNamespace), time.Now().Unix()},
 		{"PromQL: memory by workload", graph(memoryByWorkload), time.Now().Unix()},
 	} {

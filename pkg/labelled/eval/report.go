@@ -52,6 +52,8 @@ type Report struct {
 // An Outcome describes how the nodes have run an operation.
 type Outcome struct {
 	Coverage coverage.Coverage
+	// Holes lets a cache restore the coverage of some steps. It is empty for scraped series.
+	Holes coverage.Holes
 	// Disabled has the result of [Report.Disabled] for each node that has responded, unless it is empty.
 	// It names nodes even if the caller may not see them, and so does Skipped.
 	Disabled map[string]map[labelled.Source]period.Set
@@ -67,7 +69,7 @@ type Outcome struct {
 // Bytes estimates the memory of the outcome.
 func (o *Outcome) Bytes() int64 {
 	const disabledBytes, skippedBytes = 448, 16 // for each node
-	return o.Coverage.Bytes() + int64(len(o.Disabled)*disabledBytes+cap(o.Skipped)*skippedBytes)
+	return o.Coverage.Bytes() + o.Holes.Bytes() + int64(len(o.Disabled)*disabledBytes+cap(o.Skipped)*skippedBytes)
 }
 
 // ParseReport decodes and validates a report from the network.
@@ -206,6 +208,14 @@ func (r *Report) Complete(o *Operation) bool {
 		due.From = min(due.From, due.To-1)
 		return !c.Stored.Contains(period.Of(due))
 	})
+}
+
+// Unstored returns the time of an operation in which any of its sources is not stored.
+func (r *Report) Unstored(o *Operation) (all period.Set) {
+	for _, source := range o.Sources {
+		all = all.Union(period.Of(o.Period()).Subtract(r.collection(source).Stored))
+	}
+	return all
 }
 
 // Uncollected returns the periods within served for which an operation lacks series of a node, and the time of

@@ -11,6 +11,9 @@ import (
 // maxDescribed is how many absences a sentence names.
 const maxDescribed = 3
 
+// absenceBytes is the size of an [Absence].
+const absenceBytes = 176
+
 // An Absence is a period for which a result lacks data: see [Coverage.Lost], [Coverage.Unwatched] and
 // [Coverage.Uncollected]. Unlike the samples of a [Missing] node, this data is usually gone for good.
 type Absence struct {

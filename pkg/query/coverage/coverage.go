@@ -139,7 +139,7 @@ type Coverage struct {
 
 // Bytes estimates the memory of the coverage. It omits the strings.
 func (c *Coverage) Bytes() int64 {
-	const nodeBytes, missingBytes, absenceBytes = 16, 88, 176
+	const nodeBytes, missingBytes = 16, 88
 	missing := cap(c.Missing) + cap(c.Behind) + cap(c.Gaps)
 	absences := cap(c.Lost) + cap(c.Unwatched) + cap(c.Uncollected)
 	bytes := int64(cap(c.Nodes)*nodeBytes + missing*missingBytes + absences*absenceBytes)
@@ -201,6 +201,16 @@ func (c *Coverage) Complete() bool {
 	return len(c.Missing) == 0 && len(c.Lost)+len(c.Unwatched)+len(c.Uncollected) == 0 && c.Answered >= c.Expected
 }
 
+// Whole reports whether the coverage is complete, and no node lacks samples.
+func (c *Coverage) Whole() bool { return c.Complete() && len(c.Behind)+len(c.Gaps) == 0 }
+
+// LacksOnlyHoles reports whether [Holes] describes all that the result lacks. Other data may appear as soon as
+// an agent responds.
+func (c *Coverage) LacksOnlyHoles() bool {
+	others := len(c.Missing) + len(c.Behind) + len(c.Unwatched) + len(c.Uncollected)
+	return others == 0 && c.Answered >= c.Expected && !c.Misplaced()
+}
+
 // Share returns the share of the expected nodes that responded and have no lost,
 // unwatched or uncollected period, from 0 to 1.
 func (c *Coverage) Share() float64 {
@@ -235,7 +245,7 @@ func (c *Coverage) AppendJSON(b []byte) []byte {
 	missing, rest := listed(c.Missing, limit)
 	behind, more := listed(c.Behind, limit)
 	gaps, moreGaps := listed(c.Gaps, limit)
-	lost := Merge(cmp.Or(c.named, c).Lost)
+	lost := c.NamedLost()
 	lostListed := min(len(lost), limit)
 	unwatched := Merge(c.Unwatched)
 	unwatchedListed := min(len(unwatched), MaxListed)

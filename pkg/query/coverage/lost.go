@@ -38,6 +38,9 @@ var causeTexts = map[string]string{
 // LostNodes returns the number of nodes that have a lost period, also after [Coverage.HideNodes].
 func (c *Coverage) LostNodes() int { return len(c.lostNodes()) }
 
+// NamedLost returns the merged lost periods with their nodes, also after [Coverage.HideNodes].
+func (c *Coverage) NamedLost() []Absence { return Merge(cmp.Or(c.named, c).Lost) }
+
 // OnlyUnkept reports whether there are lost periods, and all have the cause [NoAgent]. Nothing has
 // failed then, so messages avoid the word "lost".
 func OnlyUnkept(all []Absence) bool {
@@ -101,7 +104,7 @@ func (c *Coverage) Covered() int {
 
 // lostSentences describes the lost periods of each cause.
 func (c *Coverage) lostSentences() (sentences []string) {
-	for _, group := range byCause(Merge(cmp.Or(c.named, c).Lost), func(a Absence) string { return a.Why }) {
+	for _, group := range byCause(c.NamedLost(), func(a Absence) string { return a.Why }) {
 		sentences = append(sentences, c.lostSentence(group))
 	}
 	return sentences

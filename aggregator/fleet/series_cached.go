@@ -1,0 +1,101 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// CachedCoverage returns the coverage that [Scoped.Series] would report for an aggregate whose steps are cached, if
+// all agents responded. holes are those of the outcomes from which the steps came. The operation is planned again,
+// because the nodes that count depend on its period, but it is not sent.
+//
+// The result is nil if the holes are outdated, as after lost samples were restored. The steps must then be computed again.
+func (s *Scoped) CachedCoverage(ctx context.Context, o eval.Operation, holes coverage.Holes, timeout time.Duration) (*coverage.Coverage, error) {
+	op, err := s.scopeSeries(ctx, o, 1)
+	if err != nil {
+		return nil, err
+	}
+	if op.grant.Empty() {
+		return new(coverage.Coverage), nil
+	}
+	known, timeout, err := s.fleet.topology(ctx, timeout)
+	if err != nil {
+		return nil, err
+	}
+	if !o.Summary {
+		known.kinds = []copies.Kind{copies.Series}
+	}
+	p, err := s.fleet.plan(ctx, known, op.grant, op.selection, timeout)
+	if err != nil {
+		return nil, err
+	}
+	holes = holes.Within(op.period())
+	c := s.fleet.assumeCoverage(known, &p, &o, holes)
+	if o.Scraped { // Its steps are cached only if no loss concerns their targets.
+		c.Lost = nil
+	}
+	if !slices.Equal(c.NamedLost(), coverage.Merge(holes.Lost)) || slices.ContainsFunc(holes.Unsampled, known.hasExpired) {
+		return nil, nil
+	}
+	op.grant.Redact(&c)
+	return &c, nil
+}
+
+// assumeCoverage returns the coverage of a plan whose agents deliver all that they may have, and report the gaps of holes.
+func (f *Fleet) assumeCoverage(known topology, p *plan, o *eval.Operation, holes coverage.Holes) coverage.Coverage {
+	gaps := map[string][]query.Gap{}
+	for _, a := range holes.Unsampled {
+		gaps[a.Node] = append(gaps[a.Node], query.Gap{From: a.From, To: a.To - 1})
+	}
+	lacksSource := map[string]bool{}
+	for _, a := range holes.Within(o.Period()).Unstored {
+		lacksSource[a.Node] = true
+	}
+	c := p.coverage()
+	for _, t := range p.targets {
+		from := known.nodeQuery(t)
+		from.pieces = from.sources.Choose(from.period)
+		from.exempt = from.sources.Rest(from.period, nil).Missing
+		_, whole := from.report(&c, t)
+		gapsMatter := o.Summary || lacksSource[t.Node] // Sources may go on while the kubelet is down.
+		if whole && gapsMatter {
+			silence := query.Silence{Gaps: from.sources.Gaps(from.period, f.Resolution, gaps[t.Node])}
+			silence.Record(&c, t.Node, &query.Request{Query: model.Query{From: t.From, To: t.To}})
+		}
+	}
+	return c
+}
+
+// hasExpired reports whether a gap has ended before the retention of its node, so that agents may no longer report it.
+func (p topology) hasExpired(gap coverage.Absence) bool {
+	n := p.registered(gap.Node)
+	return n != nil && gap.To < time.Now().Unix()-n.Retention
+}
+
+// addHoles adds the gaps of a node to the outcome. reply is nil if no agent has delivered.
+func (o *seriesOperation) addHoles(node string, gaps []query.Gap, reply *seriesReply) {
+	if len(gaps) == 0 || o.sent.Scraped {
+		return
+	}
+	holes := &o.outcome.Holes
+	for _, g := range gaps {
+		holes.Unsampled = append(holes.Unsampled, coverage.Absence{Node: node, From: g.From, To: g.To + 1})
+	}
+	if o.sent.Summary {
+		return
+	}
+	var report eval.Report
+	if reply != nil {
+		report = reply.Report
+	}
+	for _, p := range report.Unstored(&o.sent) {
+		holes.Unstored = append(holes.Unstored, coverage.Absence{Node: node, From: p.From, To: p.To})
+	}
+}

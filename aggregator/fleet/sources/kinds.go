@@ -62,15 +62,17 @@ func (n *Node) Vacancies() (found period.Set) {
 		return nil
 	}
 	for _, deleted := range n.Deleted() {
-		var end int64
+		vacancy := period.Period{To: deleted.To}
 		for _, sampled := range r.Periods {
-			// The next Node's first slot may begin just before its creation.
+			// The next Node's first slot may begin before its creation.
 			if sampled.From < deleted.From || sampled.To < deleted.To {
-				end = sampled.To
+				vacancy.From = sampled.To
+			} else {
+				vacancy.To = min(vacancy.To, sampled.From)
 			}
 		}
-		if end != 0 && deleted.To != register.Forever {
-			found = found.Union(period.Set{{From: end, To: deleted.To}})
+		if vacancy.From != 0 && deleted.To != register.Forever {
+			found = found.Union(period.Set{vacancy})
 		}
 	}
 	return found

@@ -267,6 +267,9 @@ func (n *Node) endOf(s *labelled.Series, gone period.Period) int64 {
 			continue
 		}
 		for _, stored := range slices.Backward(c.Stored) {
+			if stored.From+seconds(c.Interval) < gone.To && gone.To < stored.To {
+				return gone.To // The source was read until the node was back.
+			}
 			if stored.To <= gone.To && stored.To-seconds(c.Interval) >= gone.From {
 				return stored.To
 			}

@@ -51,6 +51,23 @@ func (d *Distribution) AddTimes(v uint64, n uint32) {
 	d.Highest = max(d.Highest, v)
 }
 
+// AddAll adds each of some values n times.
+func (d *Distribution) AddAll(values []uint64, n uint32) {
+	if n == 0 {
+		return
+	}
+	highest := d.Highest
+	for _, v := range values {
+		b := bucketOf(v)
+		if b < d.first || b >= d.first+len(d.counts) {
+			d.span(b, b+1)
+		}
+		d.count(b, n)
+		highest = max(highest, v)
+	}
+	d.Highest = highest
+}
+
 // Repeat multiplies the count of each value by n, which must not be 0.
 func (d *Distribution) Repeat(n uint32) {
 	for i, c := range d.counts {

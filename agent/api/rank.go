@@ -43,13 +43,13 @@ func (l Rankings) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*to
 	began, r := time.Now(), &reading{ctx: ctx, ring: l.Ring, left: q.Timeout}
 	source := state.Source{Node: l.Node, Resolution: l.Resolution, Chunks: r.chunks}
 	var unreadable error
-	ranking, err := top.Rank(q.Request, func(o *top.Operation, nodes []string, add func(string, []byte) error) error {
-		// A piece for exact peaks must not time out, because the whole result would then be truncated.
-		if nodes != nil && q.Of == top.Namespaces && r.left < q.Timeout/2 {
-			return top.ErrNoTime
-		}
+	ranking, err := top.Rank(q.Request, func(o *top.Operation, _ []string, add func(string, []byte) error) error {
 		run := states.Query{Filter: state.Filter{Period: q.Period, Namespace: q.Namespace, Where: g.Narrow(nil)}, Top: o}
-		unreadable = cmp.Or(unreadable, run.Run(&source, func(record []byte) error { return add(l.Node, record) }))
+		failure := run.Run(&source, func(record []byte) error { return add(l.Node, record) })
+		if failure != nil && len(o.Probes) > 0 {
+			return top.ErrIncomplete
+		}
+		unreadable = cmp.Or(unreadable, failure)
 		return nil
 	}, func(int64) error { return nil })
 	if err != nil {

@@ -223,6 +223,18 @@ components:
       name: namespace
       schema:
         type: string
+    top-p95:
+      description: What the [percentile of a namespace or workload](../api.md#peaks-of-sums)
+        is computed from.
+      example: slots
+      in: query
+      name: p95
+      schema:
+        default: means
+        enum:
+        - means
+        - slots
+        type: string
     top-sort:
       description: Sort by this metric, the highest first, or by name.
       example: memory
@@ -1239,6 +1251,8 @@ components:
                   peakAt:
                     format: int64
                     type: integer
+                  peakAtMost:
+                    type: number
                   points:
                     items:
                       nullable: true
@@ -1276,6 +1290,8 @@ components:
                   peakAt:
                     format: int64
                     type: integer
+                  peakAtMost:
+                    type: number
                   points:
                     items:
                       nullable: true
@@ -1317,6 +1333,9 @@ components:
             - name
             type: object
           type: array
+        p95Step:
+          format: int64
+          type: integer
         peakStep:
           format: int64
           type: integer
@@ -2379,6 +2398,7 @@ paths:
       - $ref: '#/components/parameters/top-namespace'
       - $ref: '#/components/parameters/top-sort'
       - $ref: '#/components/parameters/top-by'
+      - $ref: '#/components/parameters/top-p95'
       - $ref: '#/components/parameters/top-limit'
       - $ref: '#/components/parameters/top-agg'
       responses:

@@ -40,7 +40,7 @@ type TopRequest struct {
 
 // topParameters lists the valid parameters of the top route.
 var topParameters = []string{
-	"window", "start", "end", "namespace", "node", "workload", "labelSelector", "q", "sort", "by", "limit", "step", "agg", "exact", "partial", "timeout",
+	"window", "start", "end", "namespace", "node", "workload", "labelSelector", "q", "sort", "by", "p95", "limit", "step", "agg", "exact", "partial", "timeout",
 }
 
 // top serves a ranking.
@@ -98,11 +98,12 @@ func parseTop(of top.Level, v url.Values, cfg Config) (q TopRequest, p params, e
 	}
 	q.Of, q.Namespace = of, v.Get("namespace")
 	q.Sort, q.By = cmp.Or(top.Sort(v.Get("sort")), top.CPU), cmp.Or(top.Statistic(v.Get("by")), top.Last)
+	q.P95OfSlots = v.Get("p95") == "slots"
 	all := v.Get("limit") == "0"
 	if all {
 		v.Del("limit")
 	}
-	for _, name := range []string{"namespace", "sort", "by"} {
+	for _, name := range []string{"namespace", "sort", "by", "p95"} {
 		v.Del(name)
 	}
 	if !v.Has("window") && (!v.Has("start") || !v.Has("end")) {
@@ -133,7 +134,7 @@ func checkTop(of top.Level, v url.Values) error {
 	if !of.Valid() {
 		return query.Errorf(query.NotFound, "%.300q is not one of nodes, namespaces, workloads, pods, containers", of)
 	}
-	choices := map[string][]string{"sort": {"cpu", "memory", "name"}, "by": {"last", "mean", "peak", "change"}, "agg": {"mean", "max"}}
+	choices := map[string][]string{"sort": {"cpu", "memory", "name"}, "by": {"last", "mean", "peak", "change"}, "agg": {"mean", "max"}, "p95": {"means", "slots"}}
 	for name, values := range v {
 		switch value := values[0]; {
 		case !slices.Contains(topParameters, name):

@@ -162,12 +162,15 @@ func (f *fleet) compareQueries(t *testing.T) {
 	reportTable(t, "| CPU of a query, ms | 1 day | 14 days | 14 days, repeated |", rows...)
 }
 
-// checkExactPeaks fails the test if a response has the peaks of means, which cost less than those of slots.
+// checkExactPeaks fails the test if a response has peaks of means or with bounds, which cost less than exact ones.
 func checkExactPeaks(t *testing.T, address string, body []byte) {
 	var response struct{ PeakStep int64 }
 	must(t, json.Unmarshal(body, &response))
 	if response.PeakStep > slot {
 		t.Errorf("%s has the peaks of means over %d s", address, response.PeakStep)
+	}
+	if bytes.Contains(body, []byte(`"peakAtMost"`)) {
+		t.Errorf("%s has peaks that may not be the highest", address)
 	}
 }
 

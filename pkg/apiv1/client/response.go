@@ -32,9 +32,10 @@ type Response struct {
 	// Containers has those whose memory grows.
 	Containers []growth.Container
 
-	// Items, PeakStep and StatesError are those of [top.Result].
+	// Items, PeakStep, P95Step and StatesError are those of [top.Result].
 	Items       []top.Item
 	PeakStep    int64
+	P95Step     int64
 	StatesError string
 
 	// Events is sorted by time, newest first.

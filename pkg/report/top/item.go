@@ -22,15 +22,6 @@ func (r *Request) settle(s *summary) {
 		s.tracks[memory].p95 = float64(s.use.Memory.Quantile(percentile))
 		s.use = nil
 	}
-	if r.Of.grouped() {
-		r.summarizeBuckets(&s.tracks[cpu])
-		r.summarizeBuckets(&s.tracks[memory])
-	}
-	if s.slots != nil {
-		s.slots.refine(cpu, &s.tracks[cpu])
-		s.slots.refine(memory, &s.tracks[memory])
-		s.slots = nil
-	}
 	s.score = r.score(s)
 }
 
@@ -55,15 +46,10 @@ func (r *Request) summarizeBuckets(t *track) {
 }
 
 func (r *Request) score(s *summary) float64 {
-	m := cpu
-	switch r.Sort {
-	case Name:
+	if r.Sort == Name {
 		return 0
-	case Memory:
-		m = memory
-	case CPU:
 	}
-	switch stats := r.stats(s, m); {
+	switch stats := r.stats(s, r.Sort.metric()); {
 	case stats == nil:
 		return -2
 	case r.By == Mean:
@@ -106,12 +92,15 @@ func (r *Request) stats(s *summary, m int) *Stats {
 		return nil
 	}
 	low := t.low
-	if s.current == 0 || len(s.absent) > 0 {
+	if s.wasAbsent() {
 		low = 0
 	}
 	stats := &Stats{
 		Mean: convert(m, t.total/float64(t.sampled.Seconds())),
 		P95:  convert(m, max(t.low, min(t.p95, t.peak))), Peak: convert(m, t.peak), PeakAt: t.peakAt, Change: convert(m, t.peak-low),
+	}
+	if bound := convert(m, t.peakAtMost); bound > stats.Peak {
+		stats.PeakAtMost = bound
 	}
 	if t.hasLast {
 		stats.Last = new(convert(m, t.last))

@@ -2,15 +2,11 @@ package top
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 	"strings"
 
-	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/workload"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -23,6 +19,10 @@ type Operation struct {
 	Curves bool `json:"curves,omitempty"`
 	// Only, if not empty, is the sorted list of the pods to read, as namespace/name.
 	Only []string `json:"only,omitempty"`
+	// Bounds requests the bounds of the groups' buckets. Agents of 52dc209 and ddd9cfb ignore it.
+	Bounds bool `json:"bounds,omitempty"`
+	// Probes, if not empty, requests the sums of single slots instead of summaries.
+	Probes []Probe `json:"probes,omitempty"`
 }
 
 // Run yields the records for [Rank]: the node's best items, those of which other nodes may have parts,
@@ -31,12 +31,22 @@ func (o *Operation) Run(s *state.Source, f *state.Filter, yield func([]byte) err
 	if err := o.validate(); err != nil {
 		return err
 	}
-	n := node{Operation: o, name: s.Node, buckets: o.buckets(), workloads: map[key]state.Owner{}, parts: map[key]*part{}, groups: map[key]*summary{}}
+	if err := o.validateProbes(); err != nil {
+		return err
+	}
+	n := node{Operation: o, name: s.Node, buckets: o.buckets(), workloads: map[key]state.Owner{}, parts: map[key]*part{}, groups: map[key]*group{}}
 	if err := n.readLog(s); err != nil {
 		return err
 	}
+	mayHaveSamples := s.Node != "" && o.From <= o.End && (o.Selection == nil || len(n.selected) > 0)
+	if len(o.Probes) > 0 {
+		if !mayHaveSamples {
+			return nil
+		}
+		return n.runProbes(s, f, yield)
+	}
 	var unreadable error
-	if s.Node != "" && o.From <= o.End && (o.Selection == nil || len(n.selected) > 0) {
+	if mayHaveSamples {
 		unreadable = n.readSamples(s, f)
 	}
 	var b []byte
@@ -62,15 +72,17 @@ type node struct {
 	// newest is the last of those slots.
 	newest period.Period
 	parts  map[key]*part
-	groups map[key]*summary
+	groups map[key]*group
 	sum    summary
+	// scratch has room for the values of one stretch.
+	scratch []uint64
 }
 
 // A part is the node itself, a pod or a container.
 type part struct {
 	summary
 	// group is the namespace or workload that the pod counts for, if those are ranked.
-	group *summary
+	group *group
 	// unborn holds the slots before the first sample, if that is of something that started in the period.
 	unborn period.Period
 }
@@ -112,12 +124,15 @@ func (n *node) part(pod key, container string) *part {
 		p.use = new(usage.Use)
 		return p
 	}
-	of := n.keyOf(pod)
-	if n.groups[of] == nil {
-		n.groups[of] = &summary{key: of}
-	}
-	p.group = n.groups[of]
+	p.group = n.group(n.keyOf(pod))
 	return p
+}
+
+func (n *node) group(k key) *group {
+	if n.groups[k] == nil {
+		n.groups[k] = newGroup(k, n.buckets, n.End)
+	}
+	return n.groups[k]
 }
 
 // readLog selects the pods, and counts their restarts.
@@ -155,108 +170,6 @@ func (n *node) readLog(s *state.Source) error {
 		}
 	}
 	return nil
-}
-
-// readSamples reads the node's own samples before those of its pods. Otherwise a slot that is stored in
-// between would end every pod.
-func (n *node) readSamples(s *state.Source, f *state.Filter) error {
-	columns := []model.Metric{cpu: model.CPU, memory: model.WorkingSet}
-	q := model.Query{From: n.From, To: n.End, Metrics: model.MetricsOf(columns...)}
-	if n.Of == Nodes && !strings.Contains(n.name, n.Text) {
-		return nil
-	}
-	var slots track
-	_, ownErr := query.ReadBlocks(q, s.Chunks(q), columns, func(own *query.Series) {
-		for _, point := range own.Points() {
-			if slot := n.slotOf(&point); slot.From >= n.From && slots.follows(slot) {
-				n.newest = slot
-				slots.add(slot, 0)
-			}
-		}
-		if n.Of == Nodes {
-			n.add(n.part(key{name: n.name}, ""), own)
-		}
-	})
-	n.timeline = slots.sampled
-	if n.Of == Nodes {
-		return ownErr
-	}
-	q.Pods, q.Namespace, q.Where = true, f.Namespace, f.Where.Without(model.NodeLabel)
-	q.Sum, q.NoOwn = n.Of != Containers, n.Of == Containers
-	stored := q
-	stored.Sum = false // a source that is another agent would add up the containers itself
-	_, err := query.ReadBlocks(q, n.wanted(s.Chunks(stored)), columns, func(of *query.Series) {
-		if q.Sum || of.Container != "" {
-			n.add(n.part(key{namespace: of.Namespace, name: of.Pod}, of.Container), of)
-		}
-	})
-	return cmp.Or(ownErr, err)
-}
-
-// wanted drops the chunks of other pods before they are decoded.
-func (n *node) wanted(chunks iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		for b, err := range chunks {
-			c, invalid := chunk.Parse(b)
-			if (err != nil || invalid != nil || n.wants(key{namespace: c.Pod.Namespace, name: c.Pod.Name})) && !yield(b, err) {
-				return
-			}
-		}
-	}
-}
-
-// slotOf returns the slot of a point. Unless the request is weighted, that is the caller's slot which
-// contains the point, and it may begin before the period.
-func (n *node) slotOf(p *columnar.Point) period.Period {
-	if n.Weighted {
-		return period.Period{From: p.Slot, To: p.Slot + int64(p.Interval)}
-	}
-	from := p.Slot - p.Slot%n.Resolution
-	return period.Period{From: from, To: from + n.Resolution}
-}
-
-// add adds the samples of a part in one block.
-func (n *node) add(p *part, s *query.Series) {
-	points := s.Points()
-	if len(points) > 0 && p.until() == 0 && points[0].Start() > n.From {
-		first := n.slotOf(&points[0])
-		interval := first.To - first.From
-		p.unborn = period.Period{From: (n.From + interval - 1) / interval * interval, To: first.From}
-	}
-	for i := range points {
-		point := &points[i]
-		slot := n.slotOf(point)
-		for m, value := range s.Values(point) {
-			t, v := &p.tracks[m], float64(value)
-			if point.Has&(1<<m) == 0 || slot.From < n.From || !t.follows(slot) {
-				continue
-			}
-			own := t.add(slot, v)
-			weight := uint32(1)
-			if n.Weighted {
-				weight = uint32(own.To - own.From)
-			}
-			if n.Step > 0 {
-				n.sum.tracks[m].curve.addSample(n.buckets, own, v)
-			}
-			switch {
-			case p.group != nil:
-				p.group.tracks[m].curve.addSample(n.buckets, own, v)
-				continue
-			case m == cpu:
-				p.use.CPU.AddTimes((value+nanocores/2)/nanocores, weight)
-			default:
-				p.use.Memory.AddTimes(value, weight)
-			}
-			switch {
-			case !n.Curves || n.Step == 0:
-			case n.Max:
-				t.curve.addPeak(n.buckets, slot, v)
-			default:
-				t.curve.addSample(n.buckets, own, v)
-			}
-		}
-	}
 }
 
 // finish determines when a part did not exist. A slot in which the whole node has no sample says nothing
@@ -303,7 +216,16 @@ func (n *node) summaries() (all []*summary) {
 		}
 	}
 	for _, g := range n.groups {
-		all = append(all, g)
+		g.finish(n.Bounds)
+		all = append(all, &g.summary)
+		if n.Step > 0 {
+			for m := range g.tracks {
+				n.sum.tracks[m].curve.merge(&g.tracks[m].curve, false)
+			}
+		}
+	}
+	if n.Bounds {
+		limitBounds(n.groups)
 	}
 	best, others := n.best(own)
 	n.sum.current = len(others)

@@ -3,143 +3,222 @@ package top
 import (
 	"errors"
 	"maps"
-	"math"
 	"slices"
-
-	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
 )
 
-// The peak of a group is that of a sum over nodes, so no node can compute it. The first run has the sums of long
-// buckets. Further runs fetch the sums of single slots, for one piece of the period at a time.
+// The peak of a group is that of a sum over nodes, so no node can compute it. The first run returns bounds for
+// each bucket. Further runs probe the buckets with the highest bounds, until no bound exceeds the highest sum.
 
 const (
-	// pieceSeconds is the length of a piece. It is a multiple of a block, so that no slot lies in two pieces, and it has fewer
-	// than [MaxSteps] slots.
-	pieceSeconds = 8 * 3600
-	// maxSlotValues limits the values that nodes send for all pieces, at about three bytes each. It allows a day of 1700
-	// pairs of a node and a group.
-	maxSlotValues = 20_000_000
-	// maxPieceValues limits the sums of one piece in memory, at 8 bytes each. It allows 1000 groups.
-	maxPieceValues = 4_000_000
+	// probeBudget limits the values that nodes send for the probes of a ranking. It allows all slots of
+	// both metrics for two weeks of about 250 pairs of a node and a group.
+	probeBudget = 40_000_000
+	// requestCost is the number of values that a request to a node counts as. It keeps the largest clusters
+	// from further runs, however few slots those have.
+	requestCost = 10_000
+	// maxProbedPeriods limits the size of an operation, which each node receives whole.
+	maxProbedPeriods = 2000
 )
 
-// ErrNoTime is the error of a [Runner] that has too little time left for a piece. The ranking then has the peaks of buckets.
-var ErrNoTime = errors.New("no time is left for another run")
+// ErrIncomplete is the error of a [Runner] that lacked the time or a node for an operation with probes. The
+// ranking then has the peaks that were found so far, with their bounds.
+var ErrIncomplete = errors.New("not all nodes have run the probes")
 
-// slotStats holds the statistics of a group's sums in single slots.
-type slotStats struct {
-	tracks [2]struct {
-		low, peak float64
-		peakAt    int64
-	}
-	use usage.Use
+// A peakFinder schedules the searches of a ranking's groups.
+type peakFinder struct {
+	*Request
+	run     Runner
+	reserve func(bytes int64) error
+	// budget is the rest of [probeBudget].
+	budget   int64
+	groups   []*summary
+	searches map[*summary][]*search
 }
 
-// slotStep returns the step of a piece. If possible, it does not depend on the current resolution, so that the past stays
-// the same. A slot of 20 s would not fill a bucket of 15 s, and an agent of 52dc209 needs a multiple of its resolution.
-func (m *merger) slotStep() int64 {
-	if !m.hasReleased && (m.Resolution < minBucket || m.Resolution%minBucket == 0) {
-		return minBucket
-	}
-	return ((minBucket-1)/m.Resolution + 1) * m.Resolution
+// A task is the next probe of a search.
+type task struct {
+	search *search
+	probe  Probe
 }
 
-// findPeaks replaces the statistics of the groups' buckets with those of their slots, and reports whether it has.
-func (m *merger) findPeaks(run Runner) (bool, error) {
-	pieceValues := 2 * int64(len(m.open)) * min(m.End-m.From, pieceSeconds) / minBucket
-	if m.buckets().width <= m.slotStep() || len(m.senders) == 0 || m.slotValues > maxSlotValues || pieceValues > maxPieceValues {
-		return false, nil
-	}
-	nodes, all := slices.Sorted(maps.Keys(m.senders)), map[key]*slotStats{}
-	for _, p := range m.pieces() {
-		piece := *m.Request
-		piece.Period, piece.End = p, p.To-1
-		piece.Step, piece.Max = m.slotStep(), false
-		if piece.Step%piece.Resolution != 0 {
-			piece.Resolution = piece.Step // Only agents of 52dc209 use it.
-		}
-		parts := merger{Request: &piece, reserve: m.reserve, open: map[key]*summary{}}
-		err := run(&Operation{Request: piece}, nodes, parts.add)
-		if errors.Is(err, ErrNoTime) {
-			return false, nil
-		}
-		if err != nil {
-			return false, err
-		}
-		if err := parts.addSlots(all); err != nil {
-			return false, err
+// find sets the extremes and the percentiles of the groups, and their steps in the result.
+func (f *peakFinder) find(result *Result) error {
+	f.searches = map[*summary][]*search{}
+	for _, g := range f.groups {
+		for m := range g.tracks {
+			if len(g.tracks[m].sampled) > 0 {
+				f.searches[g] = append(f.searches[g], newSearch(f.Request, g, m))
+			}
 		}
 	}
-	for k, s := range m.open {
-		s.slots = all[k]
+	if err := f.probeAll(); err != nil && !errors.Is(err, ErrIncomplete) {
+		return err
 	}
-	return true, nil
+	listed, _ := f.candidates()
+	width := f.buckets().width
+	slotStep := gcd(minBucket, width)
+	for _, s := range listed {
+		s.finish()
+		slotStep = gcd(slotStep, s.interval)
+	}
+	result.PeakStep = slotStep
+	if slices.ContainsFunc(listed, func(s *search) bool { return !s.occurred }) {
+		result.PeakStep = width
+	}
+	if width > result.PeakStep && slices.ContainsFunc(listed, func(s *search) bool { return !s.hasAllSlots() }) {
+		result.P95Step = width
+	}
+	return nil
 }
 
-// pieces returns the pieces in which any group has samples.
-func (m *merger) pieces() (all []period.Period) {
-	sampled := m.sum.sampled()
-	for bounds := sampled.Bounds(); !bounds.Empty(); bounds = sampled.Bounds() {
-		start := bounds.From - bounds.From%pieceSeconds
-		if p := (period.Period{From: max(start, m.From), To: min(start+pieceSeconds, m.End+1)}); !p.Empty() {
-			all = append(all, p)
+func (f *peakFinder) probeAll() error {
+	for tasks := f.next(); len(tasks) > 0; tasks = f.next() {
+		f.budget -= costOf(tasks)
+		for _, batch := range batchesOf(tasks) {
+			if err := f.probe(batch); err != nil {
+				return err
+			}
 		}
-		sampled = sampled.Subtract(period.Set{{From: start, To: start + pieceSeconds}})
 	}
-	return all
+	return nil
 }
 
-// addSlots adds the sums of a piece to the statistics of its groups, and releases the memory of the sums.
-func (m *merger) addSlots(all map[key]*slotStats) error {
-	g, grown := m.buckets(), int64(0)
-	for k, s := range m.open {
-		if all[k] == nil {
-			all[k] = new(slotStats)
+// next returns the most important tasks that the budget allows. The first probe of a listed item is always
+// allowed, because its peak must be a sum that occurred.
+func (f *peakFinder) next() []task {
+	listed, rivals := f.candidates()
+	if tasks := tasksOf(listed, (*search).estimatedBucket); len(tasks) > 0 {
+		if more := tasksOf(listed, (*search).nextBuckets); costOf(more) <= f.budget {
+			return more
 		}
-		stats := all[k]
-		before := stats.use.Size()
-		for metric := range s.tracks {
-			stats.add(metric, &s.tracks[metric], g)
-		}
-		grown += int64(stats.use.Size()-before) - s.size()
+		return tasks
 	}
-	return m.reserve(grown)
+	peaks := tasksOf(listed, (*search).peakBuckets)
+	lows := tasksOf(listed, (*search).lowBuckets)
+	if f.By == Change {
+		lows = append(lows, tasksOf(rivals, (*search).lowBuckets)...)
+	}
+	var rest []task
+	if f.P95OfSlots {
+		rest = tasksOf(listed, (*search).pendingBuckets)
+	}
+	allPeaks := slices.Concat(peaks, tasksOf(rivals, (*search).peakBuckets))
+	for _, tasks := range [][]task{allPeaks, peaks, rest, lows} {
+		if len(tasks) > 0 && costOf(tasks) <= f.budget {
+			return tasks
+		}
+	}
+	return nil
 }
 
-// add adds the sums of one metric in the slots of a grid.
-func (s *slotStats) add(metric int, t *track, g grid) {
-	into, values, unit := &s.tracks[metric], &s.use.Memory, 1.0
-	if metric == cpu {
-		values, unit = &s.use.CPU, nanocores
+// candidates returns the searches of the groups within the limit, and those that may bring another group there.
+func (f *peakFinder) candidates() (listed, rivals []*search) {
+	for _, g := range f.groups {
+		g.score = f.score(g)
 	}
-	for i, seconds := range g.seconds(t.sampled) {
-		if seconds == 0 {
-			continue
-		}
-		v, isFirst := t.curve.at(i)/float64(seconds), into.peakAt == 0
-		if isFirst || v < into.low {
-			into.low = v
-		}
-		if isFirst || v > into.peak {
-			into.peak, into.peakAt = v, max(g.start+int64(i)*g.width, t.sampled[0].From)
-		}
-		values.AddTimes(uint64(math.Round(v/unit)), uint32(seconds))
+	best, others := f.best(f.groups)
+	for _, g := range best {
+		listed = append(listed, f.searches[g]...)
 	}
+	for _, g := range others {
+		for _, s := range f.searches[g] {
+			if f.mayReach(s, best[len(best)-1].score) {
+				rivals = append(rivals, s)
+			}
+		}
+	}
+	return listed, rivals
 }
 
-// refine replaces the statistics of a metric's buckets. It keeps a higher peak, because a piece may have lacked nodes.
-func (s *slotStats) refine(metric int, t *track) {
-	exact := &s.tracks[metric]
-	if exact.peakAt == 0 {
-		return
+// mayReach reports whether a search may raise the score of its group to some score.
+func (f *peakFinder) mayReach(s *search, score float64) bool {
+	byExtremes := f.Sort != Name && (f.By == Peak || f.By == Change)
+	if !byExtremes || s.metric != f.Sort.metric() {
+		return false
 	}
-	t.low = exact.low
-	if exact.peak >= t.peak {
-		t.peak, t.peakAt = exact.peak, exact.peakAt
+	low, high := s.limits()
+	if f.By == Change && !s.group.wasAbsent() {
+		high -= low
 	}
-	t.p95 = float64(s.use.Memory.Quantile(percentile))
-	if metric == cpu {
-		t.p95 = nanocores * float64(s.use.CPU.Quantile(percentile))
+	return convert(s.metric, high) >= score
+}
+
+// probe runs some tasks as one operation.
+func (f *peakFinder) probe(tasks []task) error {
+	o := &Operation{Request: *f.Request}
+	var bytes int64
+	for _, t := range tasks {
+		o.Probes = append(o.Probes, t.probe)
+		bytes += 8 * t.probe.slots()
 	}
+	if err := f.reserve(bytes); err != nil {
+		return err
+	}
+	sums := make([][]float64, len(tasks))
+	for i, t := range tasks {
+		sums[i] = make([]float64, t.probe.slots())
+	}
+	failure := f.run(o, nodesOf(tasks), func(_ string, record []byte) error { return addProbed(sums, record) })
+	complete := true
+	for i, t := range tasks {
+		if !t.search.addProbed(&t.probe, sums[i]) {
+			complete = false
+		}
+	}
+	if err := f.reserve(-bytes); err != nil {
+		return err
+	}
+	if complete && errors.Is(failure, ErrIncomplete) {
+		return nil // A node that is down counts as missing even if its copy has these slots.
+	}
+	return failure
+}
+
+// tasksOf returns a task for each search for which choose returns buckets.
+func tasksOf(searches []*search, choose func(*search) []int) (tasks []task) {
+	for _, s := range searches {
+		if buckets := choose(s); len(buckets) > 0 {
+			tasks = append(tasks, task{s, s.probe(buckets)})
+		}
+	}
+	return tasks
+}
+
+// batchesOf divides tasks into operations.
+func batchesOf(tasks []task) (batches [][]task) {
+	var slots int64
+	var first, periods int
+	for i, t := range tasks {
+		slots += t.probe.slots()
+		periods += len(t.probe.Periods)
+		isFull := slots > maxProbedSlots || periods > maxProbedPeriods
+		if isFull && i > first {
+			batches = append(batches, tasks[first:i])
+			first = i
+			slots = t.probe.slots()
+			periods = len(t.probe.Periods)
+		}
+	}
+	return append(batches, tasks[first:])
+}
+
+// costOf returns the share of [probeBudget] that some tasks take.
+func costOf(tasks []task) (values int64) {
+	for _, batch := range batchesOf(tasks) {
+		values += requestCost * int64(len(nodesOf(batch)))
+	}
+	for _, t := range tasks {
+		values += t.probe.slots() * int64(len(t.search.group.nodes))
+	}
+	return values
+}
+
+func nodesOf(tasks []task) []string {
+	nodes := map[string]bool{}
+	for _, t := range tasks {
+		for _, node := range t.search.group.nodes {
+			nodes[node] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(nodes))
 }

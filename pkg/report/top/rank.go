@@ -39,13 +39,16 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 		return nil, err
 	}
 	r.Weighted = true
-	m := merger{Request: &r, reserve: reserve, open: map[key]*summary{}, senders: map[string]bool{}}
-	if err := run(&Operation{Request: r, Curves: r.Limit == 0}, nil, m.add); err != nil {
+	m := merger{Request: &r, reserve: reserve, open: map[key]*summary{}}
+	first := &Operation{Request: r, Curves: r.Limit == 0, Bounds: r.Of.grouped() && !r.MeansOnly}
+	if err := run(first, nil, m.add); err != nil {
 		return nil, err
 	}
-	exact, err := m.findPeaks(run)
-	if err != nil {
-		return nil, err
+	ranking := &Ranking{request: &r}
+	if r.Of.grouped() {
+		if err := m.findPeaks(run, &ranking.Result); err != nil {
+			return nil, err
+		}
 	}
 	for k, s := range m.open {
 		delete(m.open, k)
@@ -53,13 +56,8 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 			return nil, err
 		}
 	}
-	ranking := &Ranking{Result: Result{Total: m.total}, request: &r}
+	ranking.Total = m.total
 	ranking.best, _ = r.best(m.ranked)
-	if exact {
-		ranking.PeakStep = m.slotStep()
-	} else if r.Of.grouped() {
-		ranking.PeakStep = r.buckets().width
-	}
 	if r.Step == 0 {
 		return ranking, nil
 	}
@@ -84,11 +82,8 @@ type merger struct {
 	ranked []*summary
 	total  int
 	sum    summary
-	// senders has the nodes that have samples of groups, unless it is nil. slotValues counts their values in single slots.
-	senders    map[string]bool
-	slotValues int64
-	// hasReleased is set if an agent of 52dc209 has sent a record.
-	hasReleased bool
+	// lacksBounds is set if a node has sent samples of a group without bounds.
+	lacksBounds bool
 }
 
 func (m *merger) add(node string, record []byte) error {
@@ -96,7 +91,6 @@ func (m *merger) add(node string, record []byte) error {
 	if err != nil {
 		return err
 	}
-	m.hasReleased = m.hasReleased || !(&decoder{rest: record}).skip(weightedMark)
 	if s.name == "" {
 		m.total += s.current
 		m.sum.merge(s, false)
@@ -104,9 +98,9 @@ func (m *merger) add(node string, record []byte) error {
 	}
 	if !m.Of.grouped() {
 		s.nodes = []string{node}
-	} else if seconds := s.sampled().Seconds(); seconds > 0 && m.senders != nil {
-		m.senders[node] = true
-		m.slotValues += int64(len(s.tracks)) * seconds / minBucket
+	} else if s.until() > 0 {
+		s.nodes = []string{node}
+		m.lacksBounds = m.lacksBounds || s.tracks[cpu].bounds == nil
 	}
 	if !m.Of.spansNodes(s.key, node) {
 		return m.complete(s, 0)
@@ -119,6 +113,22 @@ func (m *merger) add(node string, record []byte) error {
 	before := into.size()
 	into.merge(s, m.maxima())
 	return m.reserve(into.size() - before)
+}
+
+// findPeaks sets the extremes and the percentiles of the groups, and their steps in the result.
+func (m *merger) findPeaks(run Runner, result *Result) error {
+	groups := slices.Collect(maps.Values(m.open))
+	groups = slices.DeleteFunc(groups, func(s *summary) bool { return !m.listed(s) })
+	if !m.lacksBounds {
+		finder := peakFinder{Request: m.Request, run: run, reserve: m.reserve, budget: probeBudget, groups: groups}
+		return finder.find(result)
+	}
+	for _, s := range groups {
+		m.summarizeBuckets(&s.tracks[cpu])
+		m.summarizeBuckets(&s.tracks[memory])
+	}
+	result.PeakStep = m.buckets().width
+	return nil
 }
 
 // complete ranks an item that has all its parts. taken is the memory that has been counted for it.

@@ -71,7 +71,7 @@ func rank(t testing.TB, r Request, sent [][]byte, nodes int) (_ *Ranking, peak i
 	var used int64
 	ranking, err := Rank(r, func(_ *Operation, only []string, add func(string, []byte) error) error {
 		if only != nil && r.Of.grouped() {
-			return ErrNoTime
+			return ErrIncomplete
 		}
 		for i := range nodes {
 			node := fmt.Sprint("node-", i)
@@ -118,7 +118,7 @@ func TestAbsence(t *testing.T) {
 	}
 }
 
-// Without time for further runs, the peak of a group over two hours is that of means of two slots.
+// Without bounds, as from a released agent, the peak of a group over two hours is that of means of two slots.
 func TestPeakAndPercentile(t *testing.T) {
 	s := source(t, 7200, 1, func(_ int, slot int64) uint64 { return 1 + uint64(slot%100) })
 	for of, want := range map[Level][3]float64{Pods: {100, 94, 0}, Namespaces: {99.5, 93.5, 30}} {
@@ -148,7 +148,7 @@ func TestDamagedRecords(t *testing.T) {
 	for _, of := range []Level{Pods, Namespaces} {
 		r, rejected := request(of, 120, 0), 0
 		r.Step = 30
-		for _, b := range records(t, &Operation{Request: r, Curves: true}, s) {
+		for _, b := range records(t, &Operation{Request: r, Curves: true, Bounds: true}, s) {
 			for i := range b {
 				for _, damaged := range [][]byte{b[:i], slices.Concat(b[:i], []byte{b[i] + 2}, b[i+1:]), slices.Concat(b[:i], []byte{0xff}, b[i:])} {
 					ranking, err := Rank(r, func(_ *Operation, _ []string, add func(string, []byte) error) error { return add("node", damaged) }, func(int64) error { return nil })
@@ -183,10 +183,10 @@ func BenchmarkDay(b *testing.B) {
 	const day = 24 * 3600
 	s := source(b, day, 30, func(pod int, _ int64) uint64 { return uint64(100+10*pod) + rand.Uint64N(50) })
 	for _, r := range []Request{request(Pods, day, 100), request(Pods, day, 0), request(Namespaces, day, 100)} {
-		name, sent := fmt.Sprintf("%s/limit=%d", r.Of, r.Limit), records(b, &Operation{Request: r}, s)
+		name, sent := fmt.Sprintf("%s/limit=%d", r.Of, r.Limit), records(b, &Operation{Request: r, Bounds: true}, s)
 		b.Run(name+"/node", func(b *testing.B) {
 			for b.Loop() {
-				b.ReportMetric(float64(len(slices.Concat(records(b, &Operation{Request: r}, s)...))), "sent-B")
+				b.ReportMetric(float64(len(slices.Concat(records(b, &Operation{Request: r, Bounds: true}, s)...))), "sent-B")
 			}
 		})
 		b.Run(name+"/aggregator", func(b *testing.B) {
@@ -242,7 +242,7 @@ func TestStoredIntervals(t *testing.T) {
 		for _, of := range []Level{Nodes, Namespaces, Pods} {
 			r := request(of, 120, 0)
 			r.End = r.To - 1
-			ranking, _ := rank(t, r, records(t, &Operation{Request: r}, sourceOf(t, c.runs...)), 1)
+			ranking, _ := rank(t, r, records(t, &Operation{Request: r, Bounds: true}, sourceOf(t, c.runs...)), 1)
 			item := slices.Collect(ranking.All())[0]
 			if item.CPU.Mean != c.mean || item.CPU.Peak != c.peak || item.Last != t0+c.last || item.Gone {
 				t.Errorf("%s, %s: got %+v with %+v", name, of, item, item.CPU)

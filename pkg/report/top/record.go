@@ -22,11 +22,20 @@ const maxCount = math.MaxInt32
 // track. A record of 52dc209 begins with the length of a name, and its unit is [Request.Resolution].
 const weightedMark = -1
 
+// boundsMark precedes the record of a group that has the bounds of each track after its curve.
+const boundsMark = -2
+
+// probedMark begins the record of a probe. It is followed by the probe's index, and the sum in each of its slots.
+const probedMark = -3
+
 var errCorrupt = errors.New("corrupt summary of a ranking")
 
 // appendRecord appends the record of a summary.
 func (r *Request) appendRecord(b []byte, s *summary) []byte {
 	units := [2]int64{r.Resolution, r.Resolution}
+	if s.tracks[cpu].bounds != nil {
+		b = appendNumbers(b, boundsMark)
+	}
 	if r.Weighted {
 		b = appendNumbers(b, weightedMark)
 		for m := range s.tracks {
@@ -41,15 +50,14 @@ func (r *Request) appendRecord(b []byte, s *summary) []byte {
 	for m := range s.tracks {
 		t, unit := &s.tracks[m], float64(units[m])
 		b = appendNumbers(appendSet(b, t.sampled), whole(t.total/unit), whole(t.last), flag(t.hasLast), whole(t.low), whole(t.peak), t.peakAt)
-		b = appendNumbers(b, int64(t.curve.first), int64(len(t.curve.values)))
 		if r.hasMaxima(s) {
 			unit = 1
 		}
-		var before int64
-		for _, v := range t.curve.values {
-			next := whole(v / unit)
-			b = binary.AppendVarint(b, next-before)
-			before = next
+		b = appendCurve(b, &t.curve, unit)
+		if t.bounds != nil {
+			b = appendNumbers(b, t.bounds.interval)
+			b = appendCurve(b, &t.bounds.above, unit)
+			b = appendCurve(b, &t.bounds.below, unit)
 		}
 	}
 	if s.use != nil {
@@ -58,12 +66,57 @@ func (r *Request) appendRecord(b []byte, s *summary) []byte {
 	return b
 }
 
+func appendCurve(b []byte, c *curve, unit float64) []byte {
+	b = appendNumbers(b, int64(c.first), int64(len(c.values)))
+	return appendValues(b, c.values, unit)
+}
+
+// appendValues appends each value as its difference from the previous one.
+func appendValues(b []byte, values []float64, unit float64) []byte {
+	var before int64
+	for _, v := range values {
+		next := whole(v / unit)
+		b = binary.AppendVarint(b, next-before)
+		before = next
+	}
+	return b
+}
+
+// appendProbed appends the record of a probe.
+func appendProbed(b []byte, index int, sums []float64) []byte {
+	b = appendNumbers(b, probedMark, int64(index))
+	return appendValues(b, sums, 1)
+}
+
+// addProbed adds a record to the sums of its probe. It adds nothing if the record is corrupt. It ignores other
+// records, which an older agent sends if it has replaced that of the first run.
+func addProbed(sums [][]float64, record []byte) error {
+	d := decoder{rest: record}
+	if !d.skip(probedMark) {
+		return nil
+	}
+	into := sums[d.number(0, int64(len(sums)-1))]
+	values := d.values(int64(len(into)), 1)
+	if d.failed || len(d.rest) > 0 {
+		return errCorrupt
+	}
+	for i, v := range values {
+		into[i] += v
+	}
+	return nil
+}
+
 // unit returns the seconds by which a record divides the sums of a track, so that they fit in 62 bits. It
 // is 1 up to a terabyte for seven weeks.
 func (t *track) unit() int64 {
 	largest := t.total
 	for _, v := range t.curve.values {
 		largest = max(largest, v)
+	}
+	if t.bounds != nil {
+		for _, v := range t.bounds.above.values {
+			largest = max(largest, v)
+		}
 	}
 	return whole(largest/(1<<62)) + 1
 }
@@ -99,6 +152,7 @@ func appendSet(b []byte, s period.Set) []byte {
 // read decodes a record. It does not panic on any input, and does not retain b.
 func (r *Request) read(b []byte) (*summary, error) {
 	d, s := decoder{rest: b}, new(summary)
+	hasBounds := d.skip(boundsMark)
 	sent := *r // the request as the node has run it
 	sent.Weighted = d.skip(weightedMark)
 	buckets := int64(sent.buckets().n)
@@ -119,15 +173,14 @@ func (r *Request) read(b []byte) (*summary, error) {
 		t.total = d.value() * unit
 		t.last, t.hasLast = d.value(), d.number(0, 1) == 1
 		t.low, t.peak, t.peakAt = d.value(), d.value(), d.number(0, r.End)
-		first := d.number(0, buckets)
-		t.curve = curve{int(first), make([]float64, d.number(0, buckets-first))}
 		if r.hasMaxima(s) {
 			unit = 1
 		}
-		var v int64
-		for i := range t.curve.values {
-			v += d.number(-v, math.MaxInt64-v)
-			t.curve.values[i] = float64(v) * unit
+		t.curve = d.curve(buckets, unit)
+		if hasBounds {
+			t.bounds = &bounds{interval: d.number(flag(len(t.sampled) > 0), model.BlockSeconds)}
+			t.bounds.above = d.curve(buckets, unit)
+			t.bounds.below = d.curve(buckets, unit)
 		}
 	}
 	if d.failed {
@@ -172,6 +225,32 @@ func (d *decoder) skip(n int64) bool {
 }
 
 func (d *decoder) value() float64 { return float64(d.number(0, math.MaxInt64)) }
+
+// values reads the output of [appendValues]. It avoids [decoder.number], because they are most of a record.
+func (d *decoder) values(n int64, unit float64) []float64 {
+	values := make([]float64, n)
+	rest := d.rest
+	var v int64
+	for i := range values {
+		difference, size := binary.Varint(rest)
+		v += difference
+		if size <= 0 || v < 0 { // An overflow is negative too.
+			d.rest, d.failed = nil, true
+			return nil
+		}
+		rest = rest[size:]
+		values[i] = float64(v) * unit
+	}
+	d.rest = rest
+	return values
+}
+
+// curve reads a curve on a grid of some buckets.
+func (d *decoder) curve(buckets int64, unit float64) curve {
+	first := d.number(0, buckets)
+	n := d.number(0, buckets-first)
+	return curve{first: int(first), values: d.values(n, unit)}
+}
 
 func (d *decoder) name() string {
 	n := d.number(0, int64(len(d.rest)))

@@ -27,7 +27,9 @@ func (t *track) regridded(from, to grid) (c curve) {
 		start := p.From
 		for bucket, seconds := range from.overlaps(p) {
 			mean := t.curve.at(bucket) / float64(sampled[bucket])
-			c.addSample(to, period.Period{From: start, To: start + seconds}, mean)
+			for into, shared := range to.overlaps(period.Period{From: start, To: start + seconds}) {
+				c.add(into, mean*float64(shared))
+			}
 			start += seconds
 		}
 	}

@@ -44,6 +44,14 @@ const (
 	Name   Sort = "name"
 )
 
+// metric returns the index of the metric that orders the items, unless their name does.
+func (s Sort) metric() int {
+	if s == Memory {
+		return memory
+	}
+	return cpu
+}
+
 // A Statistic is the field of [Stats] that orders the items.
 type Statistic string
 
@@ -90,6 +98,10 @@ type Request struct {
 	// Step, if not 0, requests points. Max makes those of items maxima.
 	Step int64 `json:"step,omitempty"`
 	Max  bool  `json:"max,omitempty"`
+	// P95OfSlots requests the percentiles of groups from all their slots, instead of the means of their buckets.
+	P95OfSlots bool `json:"-"`
+	// MeansOnly takes the extremes of groups from those means too. It keeps one value for a bucket instead of three.
+	MeansOnly bool `json:"-"`
 }
 
 // NeedsStates reports whether the values depend on the change log.
@@ -123,11 +135,16 @@ func (r *Request) grid(width int64) grid {
 
 func (g grid) index(t int64) int { return int((t - g.start) / g.width) }
 
+func (g grid) bucket(i int) period.Period {
+	from := g.start + int64(i)*g.width
+	return period.Period{From: from, To: from + g.width}
+}
+
 // overlaps yields each bucket that a period overlaps, with the seconds that they share.
 func (g grid) overlaps(p period.Period) iter.Seq2[int, int64] {
 	return func(yield func(int, int64) bool) {
 		for i := g.index(p.From); p.From < p.To && i < g.n; i++ {
-			end := min(p.To, g.start+int64(i+1)*g.width)
+			end := min(p.To, g.bucket(i).To)
 			if !yield(i, end-p.From) {
 				return
 			}

@@ -13,8 +13,11 @@ type Result struct {
 	Start int64 `json:"start,omitempty"`
 	Step  int64 `json:"step,omitempty"`
 	Sum   Sum   `json:"sum,omitzero"`
-	// PeakStep is set if peak, p95 and change are those of means over that many seconds, not of slots.
+	// PeakStep is set for namespaces and workloads. If it exceeds the sampling interval, peak, p95 and change
+	// may be those of means over that many seconds, not of slots.
 	PeakStep int64 `json:"peakStep,omitempty"`
+	// P95Step replaces PeakStep for p95, unless it is 0.
+	P95Step int64 `json:"p95Step,omitempty"`
 	// StatesError explains why workloads, restarts and pods without samples may be absent.
 	StatesError string `json:"statesError,omitempty"`
 }
@@ -72,6 +75,8 @@ type Stats struct {
 	P95    float64 `json:"p95"`
 	Peak   float64 `json:"peak"`
 	PeakAt int64   `json:"peakAt"`
+	// PeakAtMost is set if a slot may exceed Peak. None exceeds PeakAtMost.
+	PeakAtMost float64 `json:"peakAtMost,omitempty"`
 	// Change is the peak minus the lowest value. Time in which the item did not exist counts as 0.
 	Change float64    `json:"change"`
 	Points []*float64 `json:"points,omitempty"`

@@ -58,10 +58,8 @@ type summary struct {
 	tracks [2]track
 	// use has the distributions of the slots. It is nil for a group, and after [Request.settle].
 	use *usage.Use
-	// slots has the statistics of a group in single slots, if they were fetched. It is nil after [Request.settle].
-	slots *slotStats
 
-	// nodes lists the nodes of the parts. The first has the newest sample. It is empty for a group.
+	// nodes lists the nodes of the parts. The first has the newest sample. A group has only those with samples.
 	nodes []string
 	// score orders the items. It is negative if the item lacks the statistic.
 	score float64
@@ -79,6 +77,9 @@ type track struct {
 	low, p95, peak float64
 	peakAt         int64
 	curve          curve
+	// bounds is nil except for a group. peakAtMost is 0 unless a slot may exceed its peak.
+	bounds     *bounds
+	peakAtMost float64
 }
 
 // follows reports whether a slot is later than those of all samples.
@@ -86,27 +87,40 @@ func (t *track) follows(slot period.Period) bool {
 	return len(t.sampled) == 0 || slot.From > t.lastSlot
 }
 
-// add adds a sample that follows all others, and returns the time that it stands for. That is less than its
-// slot if a longer slot overlaps it, just after a change of the interval.
-func (t *track) add(slot period.Period, v float64) period.Period {
-	n := len(t.sampled)
-	if n == 0 || v < t.low {
-		t.low = v
+// cover adds a period to the sampled time, and returns the part of it that is new.
+func (t *track) cover(p period.Period) period.Period {
+	last := len(t.sampled) - 1
+	if last < 0 || t.sampled[last].To < p.From {
+		t.sampled = append(t.sampled, p)
+		return p
 	}
-	if n == 0 || v > t.peak {
-		t.peak, t.peakAt = v, slot.From
+	p.From = t.sampled[last].To
+	p.To = max(p.From, p.To)
+	t.sampled[last].To = p.To
+	return p
+}
+
+// add adds samples that follow all others, and returns them with the time that they stand for. That is less
+// than a slot if a longer slot overlaps it, just after a change of the interval. Such a sample must be added alone.
+func (t *track) add(s stretch) stretch {
+	low, high := s.extremes()
+	isFirst := len(t.sampled) == 0
+	if isFirst || float64(low) < t.low {
+		t.low = float64(low)
 	}
-	own := slot
-	if n > 0 && t.sampled[n-1].To >= slot.From {
-		own.From = t.sampled[n-1].To
-		own.To = max(own.From, own.To)
-		t.sampled[n-1].To = own.To
-	} else {
-		t.sampled = append(t.sampled, own)
+	if isFirst || float64(high) > t.peak {
+		t.peak = float64(high)
+		t.peakAt = s.slot(slices.Index(s.values, high))
 	}
-	t.total += v * float64(own.To-own.From)
-	t.last, t.lastSlot = v, slot.From
-	return own
+	last := len(s.values) - 1
+	t.last = float64(s.values[last])
+	t.lastSlot = s.slot(last)
+	if own := t.cover(period.Period{From: s.from, To: s.end()}); own.From > s.from {
+		s.from = own.From
+		s.interval = own.To - own.From
+	}
+	t.total += s.total()
+	return s
 }
 
 // merge adds another part. The extremes are then those of the parts, not of their sum.
@@ -126,57 +140,15 @@ func (t *track) merge(o *track, maxima bool) {
 		t.last, t.hasLast = t.last+o.last, true
 	}
 	t.curve.merge(&o.curve, maxima)
-}
-
-// A curve has the weighted sum or the maximum of the samples in the buckets from first on.
-type curve struct {
-	first  int
-	values []float64
-}
-
-func (c *curve) add(bucket int, v float64, maxima bool) {
-	if len(c.values) == 0 {
-		c.first = bucket
-	}
-	if more := c.first - bucket; more > 0 {
-		c.first, c.values = bucket, slices.Concat(make([]float64, more), c.values)
-	}
-	if more := bucket - c.first + 1 - len(c.values); more > 0 {
-		c.values = append(c.values, make([]float64, more)...)
-	}
-	if at := &c.values[bucket-c.first]; maxima {
-		*at = max(*at, v)
-	} else {
-		*at += v
+	if t.bounds == nil {
+		t.bounds = o.bounds
+	} else if o.bounds != nil {
+		t.bounds.merge(o.bounds)
 	}
 }
 
-// addSample adds a value that stands for a period to the sums of the buckets that the period overlaps.
-func (c *curve) addSample(g grid, p period.Period, v float64) {
-	for bucket, seconds := range g.overlaps(p) {
-		c.add(bucket, v*float64(seconds), false)
-	}
-}
-
-// addPeak is like addSample, for a curve of maxima.
-func (c *curve) addPeak(g grid, p period.Period, v float64) {
-	for bucket := range g.overlaps(p) {
-		c.add(bucket, v, true)
-	}
-}
-
-func (c *curve) merge(o *curve, maxima bool) {
-	for i, v := range o.values {
-		c.add(o.first+i, v, maxima)
-	}
-}
-
-func (c *curve) at(bucket int) float64 {
-	if i := bucket - c.first; i >= 0 && i < len(c.values) {
-		return c.values[i]
-	}
-	return 0
-}
+// wasAbsent reports whether the item did not exist at some time. Its lowest value then counts as 0.
+func (s *summary) wasAbsent() bool { return s.current == 0 || len(s.absent) > 0 }
 
 // sampled returns the slots in which any metric has a sample.
 func (s *summary) sampled() period.Set { return s.tracks[cpu].sampled.Union(s.tracks[memory].sampled) }
@@ -207,13 +179,13 @@ func (s *summary) merge(o *summary, maxima bool) {
 }
 
 // summaryBytes is the memory of a summary with its entry in a map, without what it refers to.
-const summaryBytes = 504
+const summaryBytes = 528
 
 // size returns the approximate memory of s, in bytes.
 func (s *summary) size() int64 {
 	n := summaryBytes + len(s.namespace) + len(s.name) + len(s.container) + len(s.workload.Name) + 16*(cap(s.absent)+cap(s.nodes))
 	for m := range s.tracks {
-		n += 16*cap(s.tracks[m].sampled) + 8*cap(s.tracks[m].curve.values)
+		n += 16*cap(s.tracks[m].sampled) + 8*cap(s.tracks[m].curve.values) + s.tracks[m].bounds.size()
 	}
 	if s.use != nil {
 		n += s.use.Size()

@@ -32,20 +32,33 @@ func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top
 		}
 	}
 	deadline := time.Now().Add(q.Timeout)
-	account, err := s.Memory.Open(ctx, 0, q.Timeout/2)
+	err = s.rank(ctx, q, deadline, respond)
+	_, isTooLarge := errors.AsType[*budget.TooLargeError](err)
+	hasBounds := q.Of == top.Namespaces || q.Of == top.Workloads
+	if isTooLarge && hasBounds {
+		q.MeansOnly = true
+		err = s.rank(ctx, q, deadline, respond)
+	}
+	if large, ok := errors.AsType[*budget.TooLargeError](err); ok {
+		return query.Errorf(query.Invalid, "the ranking needs more than %s of memory, the budget of one query: use a lower limit, a longer step or a namespace", obs.Bytes(large.Limit))
+	}
+	return err
+}
+
+// rank computes a ranking within the memory budget.
+func (s *Source) rank(ctx context.Context, q apiv1.TopRequest, deadline time.Time, respond func(*top.Ranking, *coverage.Coverage)) error {
+	account, err := s.Memory.Open(ctx, 0, time.Until(deadline)/2)
 	if err != nil {
 		return err
 	}
 	defer account.Close()
 	var ranking *top.Ranking
 	var covered coverage.Coverage
-	err = account.Do(ctx, q.Timeout/2, func(ctx context.Context) (err error) {
+	err = account.Do(ctx, time.Until(deadline)/2, func(ctx context.Context) (err error) {
 		ranking, err = top.Rank(q.Request, s.runner(ctx, &q, deadline, &covered), account.Reserve)
 		return cmp.Or(err, ctx.Err())
 	})
-	if large, ok := errors.AsType[*budget.TooLargeError](err); ok {
-		return query.Errorf(query.Invalid, "the ranking needs more than %s of memory, the budget of one query: use a lower limit, a longer step or a namespace", obs.Bytes(large.Limit))
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	if !q.NeedsStates() {
@@ -58,10 +71,21 @@ func (s *Source) Rank(ctx context.Context, q apiv1.TopRequest, respond func(*top
 	return nil
 }
 
+// probe runs an operation with probes. A failure does not change the coverage, because the first run has
+// counted all samples, and the ranking reports the peaks that remain uncertain.
+func (s *Source) probe(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) error {
+	if timeout <= 0 {
+		return top.ErrIncomplete
+	}
+	covered, err := s.Fleet.States(ctx, q, timeout, add)
+	if err != nil || len(covered.Missing) > 0 {
+		return top.ErrIncomplete
+	}
+	return nil
+}
+
 // runner returns a runner for the fleet that keeps the coverage of its runs in covered.
 func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.Time, covered *coverage.Coverage) top.Runner {
-	began := time.Now()
-	var first time.Duration // how long the first run took
 	return func(o *top.Operation, nodes []string, add func(string, []byte) error) (err error) {
 		f := state.Filter{Period: q.Period, Kinds: []state.Kind{state.KindPod}, Namespace: q.Namespace}
 		if q.Of == top.Nodes {
@@ -75,14 +99,13 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 		}
 		if nodes == nil { // A quarter of the time is left for a second run.
 			*covered, err = s.Fleet.States(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)*3/4, add)
-			first = time.Since(began)
 			return err
 		}
-		// A piece must not time out, because its nodes would then count as missing.
-		if (q.Of == top.Namespaces || q.Of == top.Workloads) && time.Until(deadline) < max(2*first, q.Timeout/4) {
-			return top.ErrNoTime
-		}
 		f.Where = f.Where.And(model.NodeLabel, nodes)
+		if len(o.Probes) > 0 {
+			// An eighth of the time is left for the response.
+			return s.probe(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)-q.Timeout/8, add)
+		}
 		second, err := s.Fleet.States(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline), add)
 		if len(second.Missing) > 0 {
 			var both coverage.Union

@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/apiv1"
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/report/top"
 )
 
@@ -111,6 +114,41 @@ func TestRank(t *testing.T) {
 	}
 }
 
+// noProbes is a fleet whose nodes time out in all probes.
+type noProbes struct{ Fleet }
+
+func (f noProbes) States(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+	if len(q.Top.Probes) > 0 {
+		return coverage.Coverage{Expected: 1, Missing: []coverage.Missing{{Node: "node-1", Outcome: coverage.Timeout}}}, nil
+	}
+	return f.Fleet.States(ctx, q, timeout, add)
+}
+
+func TestRankPeaksOfADay(t *testing.T) {
+	failing := incident(t).source()
+	failing.Fleet = noProbes{failing.Fleet}
+	small := incident(t).source()
+	small.Memory = budget.NewMemory(1<<20, 800)
+	for name, c := range map[string]struct {
+		source    *Source
+		path      string
+		want, not string
+	}{
+		"namespace":            {incident(t).source(), "namespaces?", `"peak":165,`, "peakAtMost"},
+		"workload":             {incident(t).source(), "workloads?q=cart", `"peak":105,`, "peakAtMost"},
+		"p95 of slots":         {incident(t).source(), "namespaces?p95=slots", `"p95":165,`, "p95Step"},
+		"failed probes":        {failing, "namespaces?", `"peakAtMost":`, "timeout"},
+		"no memory for bounds": {small, "namespaces?", `"peakStep":360`, "peakAtMost"},
+	} {
+		w := httptest.NewRecorder()
+		target := fmt.Sprintf("/api/v1/top/%s&window=24h&end=%d", c.path, t0+239)
+		apiv1.New(apiv1.Config{Resolution: time.Minute, Rankings: c.source}, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil))
+		if got := w.Body.String(); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+			t.Errorf("%s: want %s and no %s in %s", name, c.want, c.not, got)
+		}
+	}
+}
+
 func TestRankPodThatWaitsIsNotGone(t *testing.T) {
 	f := incident(t)
 	f.start(t0-hour, "mailer", "").uses(t, "app", t0, 1, 8).change(t0+30, terminates(t0+30, "Error", "Running"))
@@ -137,6 +175,7 @@ func TestRankWithoutStatesOrMemory(t *testing.T) {
 		{small, "pods?limit=0", http.StatusBadRequest, "use a lower limit"},
 		{small, "pods?labelSelector=a%20b", http.StatusBadRequest, "labelSelector"},
 		{small, "pods?by=p95", http.StatusBadRequest, "last, mean, peak, change"},
+		{small, "namespaces?p95=all", http.StatusBadRequest, "means, slots"},
 		{small, "pods?limit=-1", http.StatusBadRequest, "limit"},
 		{small, "nodes?namespace=shop", http.StatusBadRequest, "not for nodes"},
 		{small, "volumes?limit=1", http.StatusNotFound, "is not one of nodes"},

@@ -214,7 +214,14 @@ func (o *options) rank(ctx context.Context, c *client.Client, of top.Level, p pe
 		q.Set("agg", "max")
 		q.Set("exact", "true")
 	}
+	if of == top.Namespaces || of == top.Workloads {
+		q.Set("p95", "slots")
+	}
 	resp, err := c.Get(ctx, "top/"+string(of), q)
+	if e, ok := errors.AsType[*client.Error](err); ok && strings.HasPrefix(e.Message, `parameter "p95"`) {
+		q.Del("p95") // Aggregators of 52dc209 and ddd9cfb lack it.
+		resp, err = c.Get(ctx, "top/"+string(of), q)
+	}
 	for _, unit := range []time.Duration{time.Minute, coarse} {
 		if e, ok := errors.AsType[*client.Error](err); ok && strings.HasPrefix(e.Message, `parameter "step"`) {
 			q.Set("step", seconds(p.step(unit))) // the step was not a multiple of the sampling interval
@@ -227,7 +234,7 @@ func (o *options) rank(ctx context.Context, c *client.Client, of top.Level, p pe
 	now := o.now()
 	list := &usages{
 		At: p.until(now).UTC().Format(time.RFC3339), Since: obs.Duration(p.since), Items: make([]entity, len(resp.Items)),
-		PeakStep: resp.PeakStep, StatesError: resp.StatesError, of: of, period: p, order: by, now: now,
+		PeakStep: resp.PeakStep, P95Step: resp.P95Step, StatesError: resp.StatesError, of: of, period: p, order: by, now: now,
 	}
 	for i, item := range resp.Items {
 		list.Items[i] = newEntity(item)

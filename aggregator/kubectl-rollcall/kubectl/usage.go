@@ -16,6 +16,8 @@ type usage struct {
 	Mean    *int64 `json:"mean"`
 	P95     *int64 `json:"p95"`
 	Highest *int64 `json:"highest"`
+	// HighestAtMost is set if the usage may have exceeded Highest.
+	HighestAtMost *int64 `json:"highestAtMost,omitempty"`
 	// HighestAt is in Unix seconds.
 	HighestAt int64 `json:"highestAt,omitempty"`
 	// Change is the highest value minus the lowest. It counts time in which the entity did not exist as 0.
@@ -71,6 +73,9 @@ func newUsage(s *top.Stats, allocatable uint64) usage {
 	u := usage{
 		Mean: round(s.Mean), P95: round(s.P95), Highest: round(s.Peak), HighestAt: s.PeakAt, Change: round(s.Change),
 		Allocatable: allocatable, graph: graph(s.Points),
+	}
+	if s.PeakAtMost > 0 {
+		u.HighestAtMost = round(s.PeakAtMost)
 	}
 	if s.Last != nil {
 		u.Now = round(*s.Last)

@@ -19,8 +19,9 @@ type usages struct {
 	Since string `json:"since"`
 	// Items have CPU in millicores and memory in bytes.
 	Items []entity `json:"items"`
-	// PeakStep and StatesError are those of [top.Result].
+	// PeakStep, P95Step and StatesError are those of [top.Result].
 	PeakStep    int64  `json:"peakStep,omitempty"`
+	P95Step     int64  `json:"p95Step,omitempty"`
 	StatesError string `json:"statesError,omitempty"`
 	verdict
 
@@ -105,12 +106,28 @@ func (u *usages) remarks() (lines []string) {
 		lines = append(lines, u.coverage.empty(selection, u.period.text(u.now)))
 	}
 	if step := time.Duration(u.PeakStep) * time.Second; step > watchEvery {
-		lines = append(lines, fmt.Sprintf("P95, HIGHEST and CHANGE are those of means over %s.", obs.Duration(step)))
+		lines = append(lines, fmt.Sprintf("P95, HIGHEST and CHANGE may be those of means over %s.", obs.Duration(step)))
+	}
+	if step := time.Duration(u.P95Step) * time.Second; step > watchEvery {
+		lines = append(lines, fmt.Sprintf("P95 is that of means over %s.", obs.Duration(step)))
+	}
+	if u.hasBound(top.CPU) || u.hasBound(top.Memory) {
+		lines = append(lines, "The highest usage lies between HIGHEST and AT MOST. A shorter period or one namespace narrows that.")
 	}
 	if u.StatesError != "" {
 		lines = append(lines, "Restarts and OOM kills may be missing: "+u.StatesError)
 	}
 	return append(lines, u.coverage.remarks(u.now.Location())...)
+}
+
+// hasBound reports whether some item may have exceeded its highest known value of a metric.
+func (u *usages) hasBound(metric top.Sort) bool {
+	return slices.ContainsFunc(u.Items, func(e entity) bool {
+		if metric == top.Memory {
+			return e.Memory.HighestAtMost != nil
+		}
+		return e.CPU.HighestAtMost != nil
+	})
 }
 
 // The ranks of the optional columns of usage.
@@ -188,6 +205,7 @@ func (u *usages) columns(metric top.Sort) []column {
 		{title: "MEAN", rank: rank(top.Mean, rankMean)},
 		{title: "P95", rank: rankP95},
 		{title: "HIGHEST", rank: rank(top.Peak, highest)},
+		{title: "AT MOST", rank: when(u.hasBound(metric), cmp.Or(rank(top.Peak, highest), rankHighest))},
 		{title: "CHANGE", rank: rank(top.Change, never)},
 		{title: "PEAK AT", rank: when(sorted && peaks, rankPeakTime)},
 		{title: name + ", " + u.Since, rank: graph},
@@ -195,13 +213,17 @@ func (u *usages) columns(metric top.Sort) []column {
 }
 
 func (u *usages) cells(v usage, format func(*int64) string) []string {
-	return []string{format(v.Now), percent(v.Percent), format(v.Mean), format(v.P95), format(v.Highest), format(v.Change), clock(v.HighestAt, u.now), v.graph}
+	return []string{
+		format(v.Now), percent(v.Percent), format(v.Mean), format(v.P95), format(v.Highest), format(v.HighestAtMost),
+		format(v.Change), clock(v.HighestAt, u.now), v.graph,
+	}
 }
 
 func (u *usages) records() [][]string {
 	rows := [][]string{{
 		"namespace", "name", "cpu", "cpuMean", "cpuP95", "cpuHighest", "memory", "memoryMean", "memoryP95", "memoryHighest",
 		"cpuChange", "cpuHighestAt", "cpuPercent", "memoryChange", "memoryHighestAt", "memoryPercent", "kind", "pod", "node", "lastSeen", "restarts", "oomKills",
+		"cpuHighestAtMost", "memoryHighestAtMost",
 	}}
 	for _, e := range u.Items {
 		row := []string{e.Namespace, e.Name}
@@ -211,7 +233,9 @@ func (u *usages) records() [][]string {
 		for _, v := range []usage{e.CPU, e.Memory} {
 			row = append(row, plain(v.Change), unix(v.HighestAt), plain(v.Percent))
 		}
-		rows = append(rows, append(row, string(e.Kind), e.Pod, e.Node, unix(e.LastSeen), u.incidents(e.Restarts), u.incidents(e.OOMKills)))
+		row = append(row, string(e.Kind), e.Pod, e.Node, unix(e.LastSeen), u.incidents(e.Restarts), u.incidents(e.OOMKills))
+		row = append(row, plain(e.CPU.HighestAtMost), plain(e.Memory.HighestAtMost))
+		rows = append(rows, row)
 	}
 	return rows
 }

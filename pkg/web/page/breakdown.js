@@ -168,7 +168,7 @@ export class Breakdown {
     const note = [
       rows.length < found.total && `The table has the first ${rows.length} by ${order(list.sort).sort === 'name' ? 'name' : 'the sorted column'}.`,
       time.start && `The change is the peak minus the lowest value. A ${noun} that started or ended counts from 0.`,
-      peakStep > resolution && `Peaks are those of means over ${duration(peakStep)}.`,
+      peakStep > resolution && `Peaks may be those of means over ${duration(peakStep)}.`,
       !time.start && this.pace.slots > 1 && `The values are from ${moment(this.asOf)}.`,
       this.growth && !this.growth.off && rows.length > maxPods && `Only the first ${maxPods} are checked for growing memory.`,
       statesError && `Workloads and restarts may be absent: ${statesError}`,

@@ -40,8 +40,9 @@ export const curve = (points = []) => Float64Array.from(points, value => value ?
 export function toRow(item) {
   const row = { ...item, key: [item.namespace, item.kind, item.name, item.container].join('/') };
   for (const metric of Object.keys(metrics)) {
-    const { last = NaN, mean = NaN, peak = NaN, change = NaN, peakAt, points } = item[metric] ?? {};
+    const { last = NaN, mean = NaN, peak = NaN, change = NaN, peakAt, peakAtMost, points } = item[metric] ?? {};
     Object.assign(row, { [metric]: last, [`${metric}Mean`]: mean, [`${metric}Peak`]: peak, [`${metric}PeakAt`]: peakAt, [`${metric}Change`]: change, [`${metric}Past`]: curve(points) });
+    row[`${metric}PeakAtMost`] = peakAtMost;
   }
   return row;
 }
@@ -65,12 +66,28 @@ export function statColumns(time, rows, sorted, share = () => NaN) {
     const columns = {
       last: usage({ key: metric, title, unit, rows, share: row => share(row, metric) }),
       mean: column('Mean'),
-      peak: column('Peak', row => h('span', { title: row[`${metric}PeakAt`] && `at ${moment(row[`${metric}PeakAt`], true)}` }, brief(unit, row[`${metric}Peak`]))),
+      peak: column('Peak', row => peakCell(row, metric)),
       change: time.start ? column('Change', row => [brief(unit, row[`${metric}Change`]), spark(past(row), `${title} over time`), growth(row)])
         : { ...column('Change', row => [trend(past(row), unit), growth(row)]), title: `over ${duration(time.seconds)}`, class: 'trend' },
     };
     return Object.entries(columns).map(([name, one]) => ({ ...one, class: one.class ?? (name === 'peak' || name === second ? 'stat' : 'stat minor') }));
   });
+}
+
+// peakCell shows a peak, and its bound if that is visibly higher.
+/**
+ * @param {Record<string, any>} row
+ * @param {string} metric
+ */
+function peakCell(row, metric) {
+  const { unit } = metrics[metric];
+  const at = row[`${metric}PeakAt`];
+  const peak = brief(unit, row[`${metric}Peak`]);
+  const bound = brief(unit, row[`${metric}PeakAtMost`] ?? row[`${metric}Peak`]);
+  return [
+    h('span', { title: at && `at ${moment(at, true)}` }, peak),
+    bound !== peak && h('small', { class: 'below', title: 'Not all samples were compared. A shorter time range narrows this bound.' }, `at most ${bound}`),
+  ];
 }
 
 // trend returns a sparkline, unless no value is known.

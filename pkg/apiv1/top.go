@@ -98,7 +98,7 @@ func parseTop(of top.Level, v url.Values, cfg Config) (q TopRequest, p params, e
 	}
 	q.Of, q.Namespace = of, v.Get("namespace")
 	q.Sort, q.By = cmp.Or(top.Sort(v.Get("sort")), top.CPU), cmp.Or(top.Statistic(v.Get("by")), top.Last)
-	q.P95OfSlots = v.Get("p95") == "slots"
+	q.P95OfSlots = v.Get("p95") != "means"
 	all := v.Get("limit") == "0"
 	if all {
 		v.Del("limit")

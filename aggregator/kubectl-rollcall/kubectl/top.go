@@ -214,14 +214,7 @@ func (o *options) rank(ctx context.Context, c *client.Client, of top.Level, p pe
 		q.Set("agg", "max")
 		q.Set("exact", "true")
 	}
-	if of == top.Namespaces || of == top.Workloads {
-		q.Set("p95", "slots")
-	}
 	resp, err := c.Get(ctx, "top/"+string(of), q)
-	if e, ok := errors.AsType[*client.Error](err); ok && strings.HasPrefix(e.Message, `parameter "p95"`) {
-		q.Del("p95") // Aggregators of 52dc209 and ddd9cfb lack it.
-		resp, err = c.Get(ctx, "top/"+string(of), q)
-	}
 	for _, unit := range []time.Duration{time.Minute, coarse} {
 		if e, ok := errors.AsType[*client.Error](err); ok && strings.HasPrefix(e.Message, `parameter "step"`) {
 			q.Set("step", seconds(p.step(unit))) // the step was not a multiple of the sampling interval

@@ -8,14 +8,8 @@ import (
 	"testing"
 )
 
-// The server also rejects the parameter p95, as released aggregators do.
 func TestBoundOfAPeak(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Has("p95") {
-			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprint(w, `{"error":{"code":"invalid","message":"parameter \"p95\" is not for rankings"}}`)
-			return
-		}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"items":[{"name":"shop","cpu":{"last":7,"peak":200,"peakAtMost":230}}],"p95Step":360,"coverage":{"complete":true}}`)
 	}))
 	defer server.Close()

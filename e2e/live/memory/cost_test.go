@@ -138,7 +138,7 @@ func (f *fleet) compareQueries(t *testing.T) {
 	}{
 		{"`/api/v1/namespace`", "namespace?step=1h&", f.To},
 		// All agents share this machine's cores. With the default timeout of a day, the aggregator might omit the exact peaks.
-		{"`/api/v1/top/workloads`", "top/workloads?step=1h&timeout=2m&", f.To},
+		{"`/api/v1/top/workloads`", "top/workloads?step=1h&p95=means&timeout=2m&", f.To},
 		{"`/api/v1/workload`", "workload?", f.To},
 		{"`/api/v1/event`", "event?", f.To},
 		{"PromQL: CPU by namespace", graph(cpuByNamespace), time.Now().Unix()},

@@ -54,7 +54,7 @@ func (f *peakFinder) find(result *Result) error {
 	if err := f.probeAll(); err != nil && !errors.Is(err, ErrIncomplete) {
 		return err
 	}
-	listed, _ := f.candidates()
+	listed, rivals := f.candidates()
 	width := f.buckets().width
 	slotStep := gcd(minBucket, width)
 	for _, s := range listed {
@@ -62,13 +62,28 @@ func (f *peakFinder) find(result *Result) error {
 		slotStep = gcd(slotStep, s.interval)
 	}
 	result.PeakStep = slotStep
-	if slices.ContainsFunc(listed, func(s *search) bool { return !s.occurred }) {
+	if slices.ContainsFunc(listed, f.isInexact) || slices.ContainsFunc(rivals, f.mayRise) {
 		result.PeakStep = width
 	}
 	if width > result.PeakStep && slices.ContainsFunc(listed, func(s *search) bool { return !s.hasAllSlots() }) {
 		result.P95Step = width
 	}
 	return nil
+}
+
+// isInexact reports whether a finished search has a statistic whose uncertainty only [Result.PeakStep] can show. Clients
+// up to ddd9cfb read no other field, and request the percentiles of slots.
+func (f *peakFinder) isInexact(s *search) bool {
+	if !s.occurred || f.P95OfSlots && !s.hasAllSlots() {
+		return true
+	}
+	return s.peakAtMost == 0 && s.mayBeLower()
+}
+
+// mayRise reports whether the score of an unlisted group is still uncertain.
+func (f *peakFinder) mayRise(s *search) bool {
+	_, high := s.limits()
+	return exceeds(high, s.peak) || f.By == Change && s.mayBeLower()
 }
 
 func (f *peakFinder) probeAll() error {

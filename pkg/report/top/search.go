@@ -150,6 +150,12 @@ func (s *search) limits() (low, high float64) {
 	return low, high
 }
 
+// mayBeLower reports whether the group's change may be too low, because its lowest sum is not known.
+func (s *search) mayBeLower() bool {
+	low, _ := s.limits()
+	return !s.group.wasAbsent() && exceeds(s.low, low)
+}
+
 // pendingBuckets returns all buckets that can still be probed.
 func (s *search) pendingBuckets() (buckets []int) {
 	for bucket, state := range s.states {

@@ -93,7 +93,9 @@ export class Breakdown {
   // forced is set if the user has changed the table.
   async load(forced = false) {
     const { page } = this, { time } = page.state, wanted = order(this.list.sort), mine = this.loading = {};
-    const get = parameters => page.get(`top/${this.of}`, { ...this.filter, step: stepFor(time.seconds, points), ...parameters });
+    const rank = parameters => page.get(`top/${this.of}`, { ...this.filter, step: stepFor(time.seconds, points), ...parameters });
+    // The page shows no percentile. During an update, an aggregator of ddd9cfb may reject the parameter.
+    const get = parameters => rank({ ...parameters, p95: 'means' }).catch(error => error.status === 400 ? rank(parameters) : Promise.reject(error));
     const ranked = await get({ ...period(time), ...wanted, limit: maxRows });
     // The largest parts of a chart may be beyond the table's limit.
     const by = time.start ? 'change' : 'peak';

@@ -136,7 +136,8 @@ func TestRankPeaksOfADay(t *testing.T) {
 	}{
 		"namespace":            {incident(t).source(), "namespaces?", `"peak":165,`, "peakAtMost"},
 		"workload":             {incident(t).source(), "workloads?q=cart", `"peak":105,`, "peakAtMost"},
-		"p95 of slots":         {incident(t).source(), "namespaces?p95=slots", `"p95":165,`, "p95Step"},
+		"p95 of slots":         {incident(t).source(), "namespaces?", `"p95":165,`, "p95Step"},
+		"p95 of means":         {incident(t).source(), "namespaces?p95=means", `"p95Step":360`, "peakAtMost"},
 		"failed probes":        {failing, "namespaces?", `"peakAtMost":`, "timeout"},
 		"no memory for bounds": {small, "namespaces?", `"peakStep":360`, "peakAtMost"},
 	} {

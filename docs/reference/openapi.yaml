@@ -226,14 +226,14 @@ components:
     top-p95:
       description: What the [percentile of a namespace or workload](../api.md#peaks-of-sums)
         is computed from.
-      example: slots
+      example: means
       in: query
       name: p95
       schema:
-        default: means
+        default: slots
         enum:
-        - means
         - slots
+        - means
         type: string
     top-sort:
       description: Sort by this metric, the highest first, or by name.

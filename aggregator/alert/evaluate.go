@@ -191,12 +191,8 @@ func (m *Manager) apply(ctx, expanding context.Context, j job, result promql.Bat
 	}
 
 	h := &holder{holes: holesOf(covered, queryTime), at: j.at, needs: j.needs, scraped: m.cfg.Rules.Scrapes && j.needs.scraped}
-	h.failedRules = newFailedRules(result.Result.FailedRules)
-	j.rulesFailSince = cmp.Or(j.rulesFailSince, j.at)
-	if len(h.failedRules.ids) == 0 {
-		j.rulesFailSince = time.Time{}
-	}
-	h.rulesFailSince = j.rulesFailSince
+	j.failedRules = j.failedRules.next(j.at, result.Result.FailedRules)
+	h.failedRules = j.failedRules
 	h.ownLabels = j.rule.Labels
 	j.outage.update(j.at, &h.holes)
 	h.outage = j.outage

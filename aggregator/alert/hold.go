@@ -132,9 +132,7 @@ type holder struct {
 	at     time.Time
 	outage outage
 	absent absentTargets
-	// rulesFailSince is like [scheduled.rulesFailSince].
-	rulesFailSince time.Time
-	needs          *needs
+	needs  *needs
 	// ownLabels are those that the rule sets. They say nothing about the series of an alert.
 	ownLabels map[string]string
 	// scraped is set if the rule may read scraped series, whose labels node and instance can have any meaning.
@@ -196,7 +194,7 @@ func (h *holder) doubtful(e *entry) bool {
 		return false
 	case len(h.kinds) > 0, h.doubtfulForTarget(e):
 		return true
-	case h.at.Sub(h.rulesFailSince) < maxHold && h.failedRules.concern(e.Namespace(), nil):
+	case h.failedRules.beganAfter(e.Namespace(), h.at.Add(-maxHold)):
 		return true // The limit keeps a namespace from suppressing the alert.
 	case known: // A rule that reads up is meant to report missing nodes.
 		return node != "" && h.nodes[node] && !h.needs.up

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
@@ -14,14 +15,36 @@ type failedRules struct {
 	ids map[recording.ID]bool
 	// namespaces has the same rules by their namespace, which is empty for trusted ones.
 	namespaces map[string][]recording.ID
+	// since has, by namespace, the first of the evaluations in a row in which any of its rules has failed.
+	since map[string]time.Time
 }
 
-func newFailedRules(ids map[recording.ID]bool) failedRules {
-	f := failedRules{ids: ids, namespaces: map[string][]recording.ID{}}
-	for id := range ids {
-		f.namespaces[id.Namespace] = append(f.namespaces[id.Namespace], id)
+// next returns the failures of the following evaluation.
+func (f *failedRules) next(at time.Time, ids map[recording.ID]bool) failedRules {
+	if len(ids) == 0 {
+		return failedRules{}
 	}
-	return f
+	next := failedRules{ids: ids, namespaces: map[string][]recording.ID{}, since: map[string]time.Time{}}
+	for id := range ids {
+		next.namespaces[id.Namespace] = append(next.namespaces[id.Namespace], id)
+		next.since[id.Namespace] = cmp.Or(f.since[id.Namespace], at)
+	}
+	return next
+}
+
+// mayDecide reports whether the rules of an owner may decide an alert of a namespace. Both may be empty.
+func mayDecide(owner, namespace string) bool {
+	return owner == namespace || owner == "" || namespace == ""
+}
+
+// beganAfter reports whether rules that may decide an alert of a namespace have begun to fail after a time.
+func (f *failedRules) beganAfter(namespace string, t time.Time) bool {
+	for owner, since := range f.since {
+		if mayDecide(owner, namespace) && since.After(t) {
+			return true
+		}
+	}
+	return false
 }
 
 // concern reports whether the series of a failed rule may decide an alert of a namespace, which may be empty. It ignores
@@ -29,8 +52,7 @@ func newFailedRules(ids map[recording.ID]bool) failedRules {
 func (f *failedRules) concern(namespace string, ignored map[recording.ID]bool) bool {
 	counts := func(id recording.ID) bool { return !ignored[id] }
 	for owner, ids := range f.namespaces {
-		mayDecide := owner == namespace || owner == "" || namespace == ""
-		if mayDecide && slices.ContainsFunc(ids, counts) {
+		if mayDecide(owner, namespace) && slices.ContainsFunc(ids, counts) {
 			return true
 		}
 	}

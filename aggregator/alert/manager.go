@@ -110,8 +110,8 @@ type scheduled struct {
 	first, notBefore time.Time
 	outage           outage
 	absent           absentTargets
-	// rulesFailSince is the first of its last evaluations in which recording rules have failed, or zero.
-	rulesFailSince time.Time
+	// failedRules are those of its last evaluation.
+	failedRules failedRules
 	// postponed counts its last evaluations that have failed with errBatchTime.
 	postponed int
 }

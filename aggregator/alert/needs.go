@@ -29,8 +29,8 @@ type needs struct {
 	expr string
 	// ofOwnMetrics holds the expressions that select Rollcall's metrics, among the rule's and those of its recording rules.
 	ofOwnMetrics []string
-	// unknown and scrapable are as in [recording.Inputs], and notOwn has both.
-	unknown, scrapable, notOwn []string
+	// unknown and scrapable are as in [recording.Inputs].
+	unknown, scrapable []string
 	// jobs lists the parts of the control plane that the rule selects.
 	jobs []string
 	// probes has the selectors of a namespace's rule that may be about the targets of other namespaces.
@@ -69,7 +69,7 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	if err != nil {
 		return &needs{err: err}
 	}
-	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, notOwn: in.Missing(false), probes: probesOf(g.Namespace, in.Stored)}
+	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Stored...)}
 	if g.Source != rule.FromBuiltin {
 		n.jobs = builtinJobsOf(in.Stored)
 		n.back = g.Offset + in.Back
@@ -136,7 +136,9 @@ func (n *needs) inspect(expr parser.Expr, recordsTotal bool) {
 func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidden []probe) (all []promql.Lack) {
 	missing := n.unknown
 	if c.Scraped() == nil {
-		missing = n.notOwn
+		missing = slices.Concat(n.unknown, n.scrapable)
+		slices.Sort(missing)
+		missing = slices.Compact(missing)
 	}
 	for _, name := range missing {
 		all = append(all, promql.Lack{Name: name, Why: "Rollcall does not have this metric"})
@@ -156,8 +158,7 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 	}
 	if n.unreachable == nil || !slices.Equal(hidden, n.hidden) {
 		scope.Hidden = func(ms model.Matchers) bool {
-			p, ok := probeOf(scope.Namespace, ms)
-			return ok && slices.Contains(hidden, p)
+			return slices.ContainsFunc(probesOf(scope.Namespace, ms), func(p probe) bool { return slices.Contains(hidden, p) })
 		}
 		report := c.Unreachable(ctx, n.expr, scope)
 		if ctx.Err() != nil {

@@ -107,6 +107,25 @@ func TestFailedRecordingDelaysAnAlertOfAbsence(t *testing.T) {
 	}
 }
 
+func TestLastingFailureOfOneTeamLeavesTheDelayOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		evaluator := evaluatorFunc(func(q promql.Query) promql.BatchResult {
+			result := answer(lacking(1))
+			failed := map[recording.ID]bool{{Namespace: "blog"}: true}
+			if !q.Time.Before(minute(20)) {
+				result = answer(lacking(1), "namespace=shop")
+				failed[recording.ID{Namespace: "shop"}] = true
+			}
+			result.Result.FailedRules = failed
+			return result
+		})
+		in := new(inbox)
+		start(t, Config{}, Env{Rules: rulesOf(rule.Rule{Alert: "A", Expr: "absent(up)"}), Evaluator: evaluator}, in)
+		after(40)
+		in.expect(t, "A 35-")
+	})
+}
+
 func TestRecordingThatFailedAllAlongHoldsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		evaluator := evaluatorFunc(func(q promql.Query) promql.BatchResult {

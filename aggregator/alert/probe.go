@@ -1,242 +1,80 @@
 package alert
 
 import (
-	"cmp"
-	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	prommodel "github.com/prometheus/common/model"
-	prom "github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/model/labels"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/catalog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/reach"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
-const (
-	// maxProbes limits the probes of a rule, and those that run for a namespace in one evaluation.
-	maxProbes = 200
-	// probeWindow is the time whose series count as current. It has a scrape of any usual interval.
-	probeWindow = 10 * time.Minute
+// maxProbes limits the probes of a rule, and those that run for a namespace in one evaluation.
+const maxProbes = 200
 
-	trustRemedy = "; a rule that reads those of another namespace must be in one of alerts.trustedNamespaces"
-)
-
-// A probe finds out whether a selector of an untrusted namespace is about the targets of another namespace.
+// A probe finds out whether a selector of an untrusted namespace is about the series of another namespace.
 //
-// The rule's author learns the outcome. A probe therefore has only the metric's name and [reach.TargetLabels], and does not
-// look at other untrusted namespaces.
+// The rule's author learns the outcome. A probe therefore has only the metric's name and [reach.TargetLabels].
 type probe struct {
 	namespace, matchers string
+	// metric is set if all matchers are equalities. Only then does the probe look at other teams, because
+	// patterns could spell out the names of their jobs.
+	metric string
 	// exported is set if it needs [reach.ExportedNamespace]. It is then about others unless the namespace has such series.
 	exported bool
 }
 
-// probeOf returns the probe of a selector, if it needs one.
-func probeOf(namespace string, ms model.Matchers) (probe, bool) {
-	namesNamespace := !ms.Match(model.NamespaceLabel, "") && !ms.Match(model.NamespaceLabel, "kube-system")
-	if namespace == "" || namesNamespace || ms.Match(model.NameLabel, "") || !catalog.MayBeScraped(ms) {
-		return probe{}, false
-	}
-	exported := !ms.Match(reach.ExportedNamespace, "")
-	if !exported { // The outcome must not reveal the names of other namespaces.
-		ms = ms.Without(reach.ExportedNamespace)
-	}
-	var texts []string
-	for _, m := range ms.Only(append(reach.TargetLabels(), model.NameLabel)...) {
-		texts = append(texts, m.String())
-	}
-	if len(texts) == 1 && ms.Required(model.NameLabel) == catalog.UpName { // Any target has it.
-		return probe{}, false
-	}
-	slices.Sort(texts)
-	return probe{namespace, strings.Join(texts, ","), exported}, true
-}
-
-func probesOf(namespace string, selectors []model.Matchers) (all []probe) {
-	for _, ms := range selectors {
-		p, ok := probeOf(namespace, ms)
+// probesOf returns the probes of some selectors.
+func probesOf(namespace string, selectors ...model.Matchers) (all []probe) {
+	add := func(ms model.Matchers) {
+		p, ok := newProbe(namespace, ms)
 		if ok && len(all) < maxProbes && !slices.Contains(all, p) {
 			all = append(all, p)
 		}
 	}
+	for _, ms := range selectors {
+		namesNamespace := !ms.Match(model.NamespaceLabel, "") && !ms.Match(model.NamespaceLabel, "kube-system")
+		if namespace == "" || namesNamespace || !catalog.MayBeScraped(ms) {
+			continue
+		}
+		ms = ms.Only(append(reach.TargetLabels(), model.NameLabel)...)
+		if !ms.Match(reach.ExportedNamespace, "") {
+			add(ms)
+			continue
+		}
+		ms = ms.Without(reach.ExportedNamespace) // The outcome must not reveal the names of other namespaces.
+		add(ms)
+		add(slices.DeleteFunc(slices.Clone(ms), isInexact))
+	}
 	return all
 }
 
-// expression returns a query with one series for the probe's namespace, and for each of some others, if it has series.
-func (p probe) expression(window time.Duration, others ...string) string {
-	namespaces := model.OneOf(model.NamespaceLabel, slices.Concat(others, []string{p.namespace}))
+func isInexact(m *labels.Matcher) bool { return m.Type != labels.MatchEqual }
+
+// newProbe returns false if any target would match.
+func newProbe(namespace string, ms model.Matchers) (probe, bool) {
+	metric := ms.Required(model.NameLabel)
+	if ms.Match(model.NameLabel, "") || len(ms) == 1 && metric == catalog.UpName {
+		return probe{}, false
+	}
+	var texts []string
+	for _, m := range ms {
+		texts = append(texts, m.String())
+	}
+	slices.Sort(texts)
+	p := probe{namespace: namespace, matchers: strings.Join(texts, ","), exported: !ms.Match(reach.ExportedNamespace, "")}
+	if !slices.ContainsFunc(ms, isInexact) {
+		p.metric = metric
+	}
+	return p, true
+}
+
+// expression returns a query with one series for each of some namespaces that has the probe's series.
+func (p probe) expression(window time.Duration, namespaces *labels.Matcher) string {
 	return fmt.Sprintf("group by (namespace) (last_over_time({%s,%s}[%v]))", p.matchers, namespaces, prommodel.Duration(window))
-}
-
-// A finding is what the queries of a probe have shown so far.
-type finding struct {
-	// own and foreign are set once the namespace, or another, has had such series.
-	own, foreign bool
-	// ofAbsence is set if a rule fires for lack of them.
-	ofAbsence bool
-	// searched is set once the whole history has been searched for the namespace's series.
-	searched bool
-	// queried is the last evaluation that ran the probe.
-	queried time.Time
-	// nextSearch is the earliest time for another search, if one has failed. Each failure doubles searchPause.
-	nextSearch  time.Time
-	searchPause time.Duration
-}
-
-// A prober runs the probes of rules, until their namespace has had the series. It is not safe for concurrent use.
-type prober struct {
-	evaluator Evaluator
-	// shared lists the namespaces whose targets serve the whole cluster.
-	shared   []string
-	findings map[probe]*finding
-}
-
-func newProber(evaluator Evaluator, trusted []string) *prober {
-	return &prober{evaluator: evaluator, shared: slices.Concat(trusted, []string{"kube-system"}), findings: map[probe]*finding{}}
-}
-
-// hidden returns those of some probes whose series only other namespaces have.
-func (p *prober) hidden(probes []probe) (found []probe) {
-	for _, one := range probes {
-		f := p.findings[one]
-		isElsewhere := f != nil && f.foreign && !f.own
-		if isElsewhere && (f.searched || one.exported) {
-			found = append(found, one)
-		}
-	}
-	return found
-}
-
-// hint names those of some probes whose series have been found nowhere. Another untrusted namespace may have them.
-func (p *prober) hint(probes []probe) string {
-	hidden := p.hidden(probes)
-	var selectors []string
-	for _, one := range probes {
-		if f := p.findings[one]; f != nil && !f.own && !slices.Contains(hidden, one) {
-			selectors = append(selectors, "{"+one.matchers+"}")
-		}
-	}
-	if len(selectors) == 0 {
-		return ""
-	}
-	return "the namespace has no recent series of " + obs.Some(selectors, len(selectors)) + trustRemedy
-}
-
-// caveat returns the note for an alert about absent series that its namespace has never had, or else "".
-//
-// Such an alert fires even if another untrusted namespace has the series. That namespace could otherwise suppress it.
-func (p *prober) caveat(n *needs) string {
-	for _, one := range n.probes {
-		if f := p.findings[one]; n.callsAbsent && f != nil && f.searched && !f.own {
-			return fmt.Sprintf("The namespace has had no series of {%.200s} within the retention%s.", one.matchers, trustRemedy)
-		}
-	}
-	return ""
-}
-
-// endDisproved ends the alerts that reported series as absent which have since appeared in another namespace. If the rule's
-// own namespace had ever had them, the history would still show that, unless the alert is about as old as the retention.
-func (p *prober) endDisproved(j job) {
-	hidden := p.hidden(j.needs.probes)
-	isUnsearched := func(one probe) bool { return !p.findings[one].searched }
-	if !j.needs.absence || len(hidden) == 0 || slices.ContainsFunc(hidden, isUnsearched) {
-		return
-	}
-	for key, e := range j.alerts {
-		if e.active() && j.at.Sub(e.ActiveAt) < p.evaluator.Retention()/2 {
-			e.note("The alert ended because its rule is about the series of another namespace.")
-			j.end(j.at, key)
-		}
-	}
-}
-
-// run updates the findings for some jobs.
-func (p *prober) run(ctx context.Context, jobs []job) {
-	if p.evaluator.Scraped() == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	at := slices.MaxFunc(jobs, func(a, b job) int { return a.at.Compare(b.at) }).at
-	open := p.open(jobs, at)
-	p.query(ctx, open, at, probeWindow, p.shared)
-
-	// An application that is down has no current series.
-	var unsearched []probe
-	for _, one := range open {
-		f := p.findings[one]
-		needsSearch := (f.foreign || f.ofAbsence) && !f.own && !f.searched
-		if needsSearch && !at.Before(f.nextSearch) {
-			f.searchPause = max(probeWindow, 2*f.searchPause)
-			f.nextSearch = at.Add(f.searchPause)
-			unsearched = append(unsearched, one)
-		}
-	}
-	for _, one := range p.query(ctx, unsearched, at, cmp.Or(p.evaluator.Retention(), probeWindow), nil) {
-		p.findings[one].searched = true
-	}
-}
-
-// open returns the probes to run for some jobs. If a namespace has too many, they take turns.
-func (p *prober) open(jobs []job, at time.Time) (open []probe) {
-	undecided := map[probe]bool{}
-	for _, j := range jobs {
-		for _, one := range j.needs.probes {
-			if p.findings[one] == nil {
-				p.findings[one] = &finding{foreign: one.exported}
-			}
-			if j.needs.callsAbsent && j.rule.Alert != "" {
-				p.findings[one].ofAbsence = true
-			}
-			if !p.findings[one].own {
-				undecided[one] = true
-			}
-		}
-	}
-	longestWaitFirst := func(a, b probe) int { return p.findings[a].queried.Compare(p.findings[b].queried) }
-	counts := map[string]int{}
-	for _, one := range slices.SortedFunc(maps.Keys(undecided), longestWaitFirst) {
-		counts[one.namespace]++
-		if counts[one.namespace] <= maxProbes {
-			p.findings[one].queried = at
-			open = append(open, one)
-		}
-	}
-	return open
-}
-
-// query notes which namespaces have the series of some probes in a window. It returns those for which all nodes responded.
-func (p *prober) query(ctx context.Context, probes []probe, at time.Time, window time.Duration, others []string) (complete []probe) {
-	if len(probes) == 0 {
-		return nil
-	}
-	var queries []promql.Query
-	for _, one := range probes {
-		queries = append(queries, promql.Query{Text: one.expression(window, others...), Time: at, Namespace: one.namespace, Unconfined: true})
-	}
-	for i, result := range p.evaluator.Batch(ctx, queries) {
-		namespaces, err := vectorOf(result)
-		if err != nil {
-			continue // The next evaluation tries again.
-		}
-		f := p.findings[probes[i]]
-		f.own = slices.ContainsFunc(namespaces, func(s prom.Sample) bool { return s.Metric.Get(namespaceLabel) == probes[i].namespace })
-		f.foreign = f.foreign || len(namespaces) > 0
-		if len(result.Result.Coverage.Missing) == 0 {
-			complete = append(complete, probes[i])
-		}
-	}
-	return complete
-}
-
-// keepOnly forgets the findings of a namespace that are not among some probes.
-func (p *prober) keepOnly(namespace string, used map[probe]bool) {
-	maps.DeleteFunc(p.findings, func(one probe, _ *finding) bool { return one.namespace == namespace && !used[one] })
 }

@@ -49,6 +49,12 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		c.addRules("blog", ruleGroup{Name: "broken", Rules: []ruleSpec{
 			{Record: "reconciles", Expr: "sum(reconciles)"},
 			{Alert: "AbsentInOtherTeam", Expr: "absent(model:requests)"},
+			{Alert: "PatternInOtherTeam", Expr: `absent(model:requests{job=~".*web"})`},
+			{Alert: "JobOfOtherTeam", Expr: `absent(up{job="shop/web"})`},
+			{Alert: "RecordedByOtherTeam", Expr: "absent(team:queue)"},
+			{Alert: "OwnJobAbsent", Expr: `absent(model:requests{job="blog/web"})`},
+			{Alert: "OwnNamespaceAbsent", Expr: `absent(model:requests{namespace="blog"})`},
+			{Alert: "GuessOfJob", Expr: `up{job=~"s.*"} == 0`},
 			{Record: "blog:ambiguous", Expr: `vector(1) * on () (vector(1) or label_replace(vector(1), "a", "b", "", ""))`},
 			{Record: "blog:broken", Expr: "blog:broken"},
 			{Record: "blog:uncollected", Expr: "sum(container_cpu_cfs_periods_total)"},
@@ -76,7 +82,10 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			"OwnExported": "ok firing", "OwnAbsent": "ok inactive", "OtherValue": "ok inactive",
 			"ModelDown": "ok inactive", "DNSDown": "ok firing: the job coredns", "EitherMetric": "ok firing: never:served",
 			"OfAmbiguous": "ok inactive: blog:ambiguous in blog", "blog:ambiguous": "err: many-to-many", "team:queue": "ok",
-			"OfTeam": "ok firing", "LastWeek": "ok firing: --retention",
+			"AbsentInOtherTeam": hidden, "PatternInOtherTeam": hidden, "JobOfOtherTeam": hidden, "RecordedByOtherTeam": hidden,
+			"OwnJobAbsent": "ok firing: no recent series", "OwnNamespaceAbsent": "ok firing: no target has reported",
+			"GuessOfJob": "ok inactive: alerts.trustedNamespaces",
+			"OfTeam":     "ok firing", "LastWeek": "ok firing: --retention",
 			"BesideBlog": "ok firing: 1 namespace fail", "OfOtherTeam": "ok inactive: alerts.trustedNamespaces",
 		})
 		c.wantResponse(http.StatusOK, "may be false, because the rule reads 1w", "/api/v1/alerts")

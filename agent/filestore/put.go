@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 // Put stores a closed block of the agent's own node, and deletes its earlier versions. Unlike a received
@@ -112,7 +114,23 @@ func syncFile(f vfs.File, err error) error {
 
 // Blocks lists a node's blocks of one kind, sorted by their start. It never waits for the disk.
 func (s *Store) Blocks(node, kind string) []ID {
-	return slices.DeleteFunc(s.ids(s.copyOf(node)), func(id ID) bool { return id.Kind != kind })
+	return s.BlocksIn(node, kind, period.Period{To: math.MaxInt64})
+}
+
+// BlocksIn is like [Store.Blocks] for those that overlap a period.
+func (s *Store) BlocksIn(node, kind string, p period.Period) (ids []ID) {
+	c := s.copyOf(node)
+	if c == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range c.files {
+		if f.To > p.From && f.From < p.To && f.Kind == kind {
+			ids = append(ids, f.ID)
+		}
+	}
+	return ids
 }
 
 // Read calls read with the contents of a block, or of a later version of it, unless the block has expired.

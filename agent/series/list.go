@@ -13,13 +13,11 @@ import (
 
 // List implements [labelled.Lister].
 func (r *reader) List(ctx context.Context, l *labelled.Listing) error {
-	for _, at := range r.blocks() {
-		if (at.id.From-margin)*1000 > l.End || (at.id.To+margin)*1000 < l.Start {
-			continue
-		}
+	scanner := &block.Scanner{Filter: block.Filter{Matchers: l.Matchers, Skip: l.Skip}}
+	for _, at := range r.blocks(around(l.Start, l.End)) {
 		var found []labels.Labels
 		err := r.read(ctx, at, func(c contents) (err error) {
-			found, err = listBlock(c, l)
+			found, err = listBlock(c, scanner, l)
 			return err
 		})
 		if err != nil {
@@ -36,9 +34,9 @@ func (r *reader) List(ctx context.Context, l *labelled.Listing) error {
 }
 
 // listBlock returns the series of a block that a listing finds.
-func listBlock(c contents, l *labelled.Listing) (found []labels.Labels, failed error) {
+func listBlock(c contents, scanner *block.Scanner, l *labelled.Listing) (found []labels.Labels, failed error) {
 	var points []aggregate.Point
-	err := c.Select(&block.Filter{Matchers: l.Matchers, Skip: l.Skip}, func(s block.Series) {
+	err := c.Select(scanner, func(s block.Series) {
 		var err error
 		points, err = s.Chunk.AppendPoints(points[:0])
 		if err != nil {

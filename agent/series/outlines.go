@@ -71,9 +71,9 @@ type outlinedBlock struct {
 	at     location
 }
 
-func (b outlinedBlock) Select(f *block.Filter, yield func(block.Series)) error {
-	if !b.MayMatch(f.Matchers) {
+func (b outlinedBlock) Select(s *block.Scanner, yield func(block.Series)) error {
+	if !b.MayMatch(s.Matchers) {
 		return nil
 	}
-	return b.reader.readEncoded(b.at, b.Open, func(c contents) error { return c.Select(f, yield) })
+	return b.reader.readEncoded(b.at, b.Open, func(c contents) error { return c.Select(s, yield) })
 }

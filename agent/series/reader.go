@@ -54,11 +54,17 @@ type location struct {
 // contents is an open or an encoded block.
 type contents interface {
 	Records() []block.Record
-	Select(*block.Filter, func(block.Series)) error
+	Select(*block.Scanner, func(block.Series)) error
 }
 
-// blocks lists the longest version of each block, sorted by start.
-func (r *reader) blocks() (all []location) {
+// around returns the period that the ID of a block overlaps if it has points from start through end, in Unix milliseconds.
+func around(start, end int64) period.Period {
+	return period.Period{From: start/1000 - margin - 1, To: end/1000 + margin + 1}
+}
+
+// blocks lists the longest version of each block that overlaps a period, sorted by start.
+func (r *reader) blocks(p period.Period) []location {
+	var all []location
 	s, stores := r.store, []*filestore.Store{r.store.cfg.Copies}
 	if r.node == s.cfg.Node { // Other nodes in the own store came with the disk.
 		stores = []*filestore.Store{s.cfg.Own, s.cfg.Copies}
@@ -70,9 +76,12 @@ func (r *reader) blocks() (all []location) {
 			all = append(all, location{id: b.id, payload: b.payload})
 		}
 		s.mu.RUnlock()
+		all = slices.DeleteFunc(all, func(at location) bool { return at.id.To <= p.From || at.id.From >= p.To })
 	}
 	for _, files := range stores {
-		for _, id := range files.Blocks(r.node, filestore.KindSeries) {
+		ids := files.BlocksIn(r.node, filestore.KindSeries, p)
+		all = slices.Grow(all, len(ids))
+		for _, id := range ids {
 			all = append(all, location{id: id, files: files})
 		}
 	}
@@ -211,10 +220,7 @@ func firstReading(all []*record, p period.Period) int64 {
 // Collections implements [labelled.Reader].
 func (r *reader) Collections(ctx context.Context, p period.Period) (all []labelled.Collection, err error) {
 	var rs records
-	for _, at := range r.blocks() {
-		if at.id.To+margin+maxPause <= p.From {
-			continue
-		}
+	for _, at := range r.blocks(period.Period{From: p.From - margin - maxPause, To: math.MaxInt64}) {
 		err := r.read(ctx, at, func(c contents) error {
 			_, err := rs.add(at.id, c)
 			return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -53,7 +54,7 @@ type pass struct {
 	records
 	start, end int64
 	// filter has the keys of the pass. Its upper limit falls whenever the pass is too large.
-	filter    block.Filter
+	filter    block.Scanner
 	series    map[labels.Labels]*gathered
 	bytes     int
 	maxSeries int
@@ -61,7 +62,7 @@ type pass struct {
 }
 
 func (r *reader) newPass(start, end int64, f block.Filter) *pass {
-	return &pass{reader: r, start: start, end: end, filter: f, series: map[labels.Labels]*gathered{}, maxSeries: math.MaxInt}
+	return &pass{reader: r, start: start, end: end, filter: block.Scanner{Filter: f}, series: map[labels.Labels]*gathered{}, maxSeries: math.MaxInt}
 }
 
 // next returns the pass for the series after those of p. It limits their number, because it would otherwise
@@ -128,41 +129,52 @@ type chunk struct {
 // reads the previous block with that source, whose series may end there.
 func (p *pass) gather(ctx context.Context) error {
 	needPrevious := map[labelled.Source]bool{}
-	for _, at := range slices.Backward(p.blocks()) {
-		before := (at.id.To+margin)*1000 < p.start
-		if (at.id.From-margin)*1000 > p.end || before && len(needPrevious) == 0 {
-			continue
-		}
-		err := p.read(ctx, at, func(c contents) error {
-			added, err := p.add(at.id, c)
-			needed := !before
-			for _, r := range added {
-				if len(r.Stored) == 0 {
-					continue
-				}
-				needed = needed || needPrevious[r.Source]
-				delete(needPrevious, r.Source)
-				if r.First >= p.start && r.Source != labelled.Scrape {
-					needPrevious[r.Source] = true
-				}
-			}
-			if err != nil || !needed {
-				return err
-			}
-			if err := c.Select(&p.filter, func(s block.Series) { p.keep(s, added) }); err != nil {
-				return err
-			}
-			if p.bytes > maxPoints*16 { // Only a single series can exceed maxGathered.
-				return errTooLong
-			}
-			return nil
-		})
-		if err != nil {
+	within := around(p.start, p.end)
+	for _, at := range slices.Backward(p.blocks(within)) {
+		if err := p.gatherBlock(ctx, at, true, needPrevious); err != nil {
 			return err
+		}
+	}
+	if len(needPrevious) > 0 {
+		for _, at := range slices.Backward(p.blocks(period.Period{To: within.From})) {
+			if len(needPrevious) == 0 || at.id.To > within.From {
+				continue
+			}
+			if err := p.gatherBlock(ctx, at, false, needPrevious); err != nil {
+				return err
+			}
 		}
 	}
 	p.hideOverlaps()
 	return nil
+}
+
+// gatherBlock reads the records of a block, and updates needPrevious. It also reads the series if they are needed, or if the
+// block has a source in needPrevious.
+func (p *pass) gatherBlock(ctx context.Context, at location, needed bool, needPrevious map[labelled.Source]bool) error {
+	return p.read(ctx, at, func(c contents) error {
+		added, err := p.add(at.id, c)
+		for _, r := range added {
+			if len(r.Stored) == 0 {
+				continue
+			}
+			needed = needed || needPrevious[r.Source]
+			delete(needPrevious, r.Source)
+			if r.First >= p.start && r.Source != labelled.Scrape {
+				needPrevious[r.Source] = true
+			}
+		}
+		if err != nil || !needed {
+			return err
+		}
+		if err := c.Select(&p.filter, func(s block.Series) { p.keep(s, added) }); err != nil {
+			return err
+		}
+		if p.bytes > maxPoints*16 { // Only a single series can exceed maxGathered.
+			return errTooLong
+		}
+		return nil
+	})
 }
 
 // keep adds the chunk of a series, given the records of its block.

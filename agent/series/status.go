@@ -2,11 +2,13 @@ package series
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/filestore"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
@@ -58,7 +60,7 @@ type BlockStatus struct {
 func (s *Store) Status() Status {
 	used, evictedBefore := s.cfg.Own.Series(s.cfg.Node)
 	st := Status{Problems: obs.Problems{}, BudgetBytes: s.cfg.Own.Budget(), UsedBytes: used, Blocks: []BlockStatus{}}
-	for _, at := range (&reader{store: s, node: s.cfg.Node}).blocks() {
+	for _, at := range (&reader{store: s, node: s.cfg.Node}).blocks(period.Period{To: math.MaxInt64}) {
 		st.Blocks = append(st.Blocks, BlockStatus{
 			From: time.Unix(at.id.From, 0).UTC(), To: time.Unix(at.id.To, 0).UTC(), InMemory: at.files == nil, Restored: at.files == s.cfg.Copies,
 		})

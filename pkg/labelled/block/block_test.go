@@ -47,7 +47,7 @@ func describe(encoded []byte) (text string, failed error) {
 	for _, r := range b.Records() {
 		text += fmt.Sprintln(r.Collection, r.First, r.Since)
 	}
-	err = b.Select(&Filter{}, func(s Series) {
+	err = b.Select(new(Scanner), func(s Series) {
 		points, err := s.Chunk.AppendPoints(nil)
 		text, failed = text+fmt.Sprintln(s.Source, s.Labels, points), errors.Join(failed, err)
 	})
@@ -129,7 +129,7 @@ func TestSelectReadsOnlyItsSections(t *testing.T) {
 		}
 		f := Filter{From: Key{"m", samples[from].Labels}, Until: &Key{"m", samples[from+200].Labels}}
 		var got []Key
-		if err := b.Select(&f, func(s Series) { got = append(got, s.Key) }); err != nil {
+		if err := b.Select(&Scanner{Filter: f}, func(s Series) { got = append(got, s.Key) }); err != nil {
 			t.Fatal(err)
 		}
 		if len(got) != 200 || got[0].Compare(f.From) != 0 || in.count > len(encoded)/5 {
@@ -186,7 +186,7 @@ func TestLimits(t *testing.T) {
 // FuzzDecode also varies the parts behind correct checksums, which random bytes would never pass.
 func FuzzDecode(f *testing.F) {
 	f.Add(encode(f, example()), validHead, validSymbols, validSeries)
-	_ = example().Select(&Filter{}, func(s Series) {
+	_ = example().Select(new(Scanner), func(s Series) {
 		f.Add([]byte{format}, validHead, validSymbols, string(appendString([]byte("\x02\x02\x00\x03\x03"), s.Chunk)))
 	})
 	f.Fuzz(func(t *testing.T, raw []byte, head, symbols, section string) {

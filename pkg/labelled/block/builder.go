@@ -205,9 +205,10 @@ func (b *Builder) Records() []Record {
 	return records
 }
 
-// Select calls yield for each series that f selects, in no particular order. The chunk is valid during the
+// Select calls yield for each series that a scanner selects, in no particular order. The chunk is valid during the
 // call. The error is always nil.
-func (b *Builder) Select(f *Filter, yield func(Series)) error {
+func (b *Builder) Select(scanner *Scanner, yield func(Series)) error {
+	f := &scanner.Filter
 	var list []labels.Label
 	mayBeScraped := mayMatch(f.Matchers, b.text.Has)
 	for key, section := range b.sections {

@@ -37,7 +37,7 @@ var (
 // Encode returns the block in its stored form.
 func (b *Builder) Encode() ([]byte, error) {
 	all := make([]Series, 0, len(b.all))
-	_ = b.Select(&Filter{}, func(s Series) { all = append(all, s) }) // never fails
+	_ = b.Select(new(Scanner), func(s Series) { all = append(all, s) }) // never fails
 	return encodeBlock(b.records, all)
 }
 

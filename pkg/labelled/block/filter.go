@@ -34,15 +34,12 @@ type Filter struct {
 }
 
 func (f *Filter) matchesMetric(name string) bool {
-	if name < f.From.Metric || f.Until != nil && name > f.Until.Metric {
-		return false
-	}
 	for _, m := range f.Matchers {
 		if m.Name == metricLabel && !m.Matches(name) {
 			return false
 		}
 	}
-	return true
+	return name >= f.From.Metric && (f.Until == nil || name <= f.Until.Metric)
 }
 
 // matches checks the labels other than the metric's name. get returns the value of a label.

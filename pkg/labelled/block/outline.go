@@ -67,10 +67,10 @@ func (o *Outline) Bytes() int {
 	return bytes
 }
 
-func filterOf(symbols []string) bloom.Filter {
-	f := make(bloom.Filter, len(symbols))
-	for _, s := range symbols {
-		f.Add(bloom.KeyOf(s))
+func filterOf(symbols *symbolTable) bloom.Filter {
+	f := make(bloom.Filter, symbols.len())
+	for i := range symbols.len() {
+		f.Add(bloom.KeyOf(symbols.at(i)))
 	}
 	return f
 }

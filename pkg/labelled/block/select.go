@@ -2,7 +2,6 @@ package block
 
 import (
 	"cmp"
-	"slices"
 	"sort"
 	"strings"
 
@@ -11,175 +10,218 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 )
 
-var errSection = invalid("a section is malformed")
+var (
+	errIndex   = invalid("the index is malformed")
+	errSection = invalid("a section is malformed")
+)
 
-// A run is the adjacent sections of one metric and source. Their series are sorted.
-type run struct {
-	block    *Block
-	symbols  []string
-	metric   string
-	source   labelled.Source
-	sections []extent
-	matchers []symbolMatcher // nil until a section is read
+// maxKnownKeys limits the keys that a [Scanner] remembers.
+const maxKnownKeys = 2048
+
+// A Scanner applies a filter to one block after another. It keeps its buffers, and what it has derived from their symbols.
+// Its matchers must not change.
+type Scanner struct {
+	Filter
+
+	index, sections partReader
+	symbols         symbolTable
+	// matchers and known are valid for symbols. known has the keys of selected series by their encoded labels.
+	matchers []symbolMatcher
+	known    map[string]Key
+	run      run
 
 	// These are buffers for one series.
-	pairs   []symbolPair
+	series  symbolLabels
 	list    []labels.Label
 	builder labels.ScratchBuilder
 }
 
-// An extent is the position of a part in a block, in bytes.
-type extent struct{ at, end int64 }
+// A run is the adjacent sections of one metric and source. Their series are sorted.
+type run struct {
+	metric   string
+	source   labelled.Source
+	sections []extent
+}
 
-// Select calls yield for each series that f selects. The chunk is valid during the call.
-func (b *Block) Select(f *Filter, yield func(Series)) error {
-	index, at, err := b.part(b.index, maxIndex)
+// Select calls yield for each series that a scanner selects. The chunk is valid during the call.
+func (b *Block) Select(s *Scanner, yield func(Series)) error {
+	s.index.in, s.index.size = b.in, b.size
+	s.sections.in, s.sections.size = b.in, b.size
+	index, end, err := s.index.part(b.index, maxIndex)
 	if err != nil {
 		return err
 	}
 	d := decoder{rest: index}
-	d.readSymbols()
-	d.rest = slices.Clone(d.rest) // The sections overwrite the buffer.
-	if b.symbols == nil && !d.failed {
-		b.symbols = filterOf(d.symbols)
-	}
-	if !b.MayMatch(f.Matchers) {
-		return nil
-	}
-	r := run{block: b, symbols: d.symbols}
-	for len(d.rest) > 0 {
-		metric := d.symbol()
-		source := sourceOf(d.symbol())
-		end := at + int64(d.number(int(b.size)))
-		if metric != r.metric || source != r.source {
-			if err := r.selectSeries(f, yield); err != nil {
-				return err
-			}
-			r.metric, r.source, r.sections = metric, source, r.sections[:0]
-		}
-		r.sections = append(r.sections, extent{at, end})
-		at = end
-		if len(r.sections) > maxSeries {
-			d.fail()
-		}
+	if changed := s.symbols.read(&d); changed {
+		s.matchers = symbolMatchers(s.Matchers, &s.symbols)
+		s.known = map[string]Key{}
 	}
 	if d.failed {
-		return invalid("the index is malformed")
+		return errIndex
 	}
-	return r.selectSeries(f, yield)
-}
-
-// selectSeries reads only the sections that can have series within the filter's limits.
-func (r *run) selectSeries(f *Filter, yield func(Series)) error {
-	if len(r.sections) == 0 || !f.matchesMetric(r.metric) {
+	if b.symbols == nil {
+		b.symbols = filterOf(&s.symbols)
+	}
+	if !b.MayMatch(s.Matchers) {
 		return nil
 	}
-	// Callers keep these names, which must not keep all symbols in memory.
-	r.metric = strings.Clone(r.metric)
-	r.source = labelled.Source(strings.Clone(string(r.source)))
-	if r.matchers == nil {
-		r.matchers = symbolMatchers(f.Matchers, r.symbols)
+	return s.selectEntries(d, end, yield)
+}
+
+// selectEntries reads the sections of the matching metrics, given the entries of the index and the offset of the first section.
+func (s *Scanner) selectEntries(entries decoder, at int64, yield func(Series)) error {
+	r := &s.run
+	r.sections = r.sections[:0]
+	for len(entries.rest) > 0 {
+		metric := entries.number(s.symbols.len() - 1)
+		source := entries.number(s.symbols.len() - 1)
+		section := extent{at, at + int64(entries.number(int(s.sections.size)))}
+		at = section.end
+		if entries.failed || len(r.sections) > maxSeries {
+			return errIndex
+		}
+		if !s.matchesMetric(s.symbols.at(metric)) {
+			continue
+		}
+		if s.symbols.at(metric) != r.metric || sourceOf(s.symbols.at(source)) != r.source {
+			if err := s.selectRun(yield); err != nil {
+				return err
+			}
+			// Callers keep these names, which must not keep all symbols in memory.
+			r.metric = strings.Clone(s.symbols.at(metric))
+			r.source = sourceOf(strings.Clone(s.symbols.at(source)))
+			r.sections = r.sections[:0]
+		}
+		r.sections = append(r.sections, section)
 	}
-	first, err := r.find(f.From)
+	return s.selectRun(yield)
+}
+
+// selectRun reads only the sections that can have series within the filter's limits.
+func (s *Scanner) selectRun(yield func(Series)) error {
+	if len(s.run.sections) == 0 {
+		return nil
+	}
+	first, err := s.firstSection()
 	if err != nil {
 		return err
 	}
-	for _, section := range r.sections[first:] {
-		last, err := r.read(section, f, yield)
-		if err != nil || f.endsBefore(last) {
+	for _, section := range s.run.sections[first:] {
+		if err := s.selectSection(section, yield); err != nil {
+			return err
+		}
+		if s.Until == nil {
+			continue
+		}
+		last, err := s.key()
+		if err != nil || s.endsBefore(last) {
 			return err
 		}
 	}
 	return nil
 }
 
-// find returns the index of the section in which the series from a key on begin.
-func (r *run) find(from Key) (i int, failed error) {
-	if from.Metric != r.metric {
+// firstSection returns the index of the run's section in which the filter begins.
+func (s *Scanner) firstSection() (i int, failed error) {
+	if s.From.Metric != s.run.metric {
 		return 0, nil
 	}
-	later := r.sections[1:]
+	later := s.run.sections[1:]
 	i = sort.Search(len(later), func(i int) bool {
-		first, err := r.firstKey(later[i])
+		first, err := s.firstKey(later[i])
 		failed = cmp.Or(failed, err)
-		return first.Compare(from) > 0
+		return first.Compare(s.From) > 0
 	})
 	return i, failed
 }
 
-func (r *run) firstKey(section extent) (Key, error) {
-	d, err := r.open(section)
+func (s *Scanner) firstKey(section extent) (Key, error) {
+	contents, err := s.sections.partAt(section, maxSection)
 	if err != nil {
 		return Key{}, err
 	}
-	r.pairs, _ = d.series(r.pairs)
-	if d.failed || !r.resolve() {
+	d := decoder{rest: contents}
+	s.readLabels(&d)
+	if d.failed {
 		return Key{}, errSection
 	}
-	return r.key(), nil
+	return s.key()
 }
 
-// resolve sets r.list to the labels in r.pairs, and reports whether they are valid.
-func (r *run) resolve() (valid bool) {
-	r.list, valid = appendLabels(r.list[:0], r.pairs, r.symbols, r.metric)
-	return valid
-}
-
-// key returns that of r.list.
-func (r *run) key() Key {
-	r.builder.Reset()
-	for _, l := range r.list {
-		r.builder.Add(l.Name, l.Value)
+// selectSection yields the selected series of a section. s.series is then its last one.
+func (s *Scanner) selectSection(section extent, yield func(Series)) error {
+	contents, err := s.sections.partAt(section, maxSection)
+	if err != nil {
+		return err
 	}
-	return Key{r.metric, r.builder.Labels()}
+	d := decoder{rest: contents}
+	for count := 0; count == 0 || len(d.rest) > 0; count++ {
+		encoded := s.readLabels(&d)
+		chunk := d.bytes()
+		if d.failed || count == maxSeries {
+			return errSection
+		}
+		if !s.matchesSeries() {
+			continue
+		}
+		if s.Skip != nil && s.resolve() && s.Skip(s.run.source, s.list) {
+			continue
+		}
+		key, err := s.rememberedKey(encoded)
+		if err != nil {
+			return err
+		}
+		if s.spans(key) {
+			yield(Series{Key: key, Source: s.run.source, Chunk: chunk})
+		}
+	}
+	return nil
 }
 
-// matches reports whether r.pairs satisfies the matchers.
-func (r *run) matches() bool {
-	for i := range r.matchers {
-		if !r.matchers[i].matches(r.pairs) {
+// readLabels sets s.series, and returns its encoded form.
+func (s *Scanner) readLabels(d *decoder) []byte {
+	before := d.rest
+	count := d.number(MaxLabelBytes)
+	s.series = d.numbers(s.series[:0], 2*count, s.symbols.len()-1)
+	return before[:len(before)-len(d.rest)]
+}
+
+// matchesSeries reports whether s.series satisfies the matchers.
+func (s *Scanner) matchesSeries() bool {
+	for i := range s.matchers {
+		if !s.matchers[i].matches(s.series) {
 			return false
 		}
 	}
 	return true
 }
 
-// read yields the selected series of a section, and returns the key of its last series.
-func (r *run) read(section extent, f *Filter, yield func(Series)) (last Key, _ error) {
-	d, err := r.open(section)
-	if err != nil {
-		return Key{}, err
-	}
-	s := Series{Source: r.source}
-	for count := 0; len(d.rest) > 0; count++ {
-		r.pairs, s.Chunk = d.series(r.pairs)
-		if d.failed || count == maxSeries {
-			return Key{}, errSection
-		}
-		if !r.matches() {
-			continue
-		}
-		if !r.resolve() {
-			return Key{}, errSection
-		}
-		if f.Skip != nil && f.Skip(r.source, r.list) {
-			continue
-		}
-		s.Key = r.key()
-		if f.spans(s.Key) {
-			yield(s)
-		}
-	}
-	if !r.resolve() {
-		return Key{}, errSection
-	}
-	return r.key(), nil
+// resolve sets s.list to the labels of s.series, and reports whether they are valid.
+func (s *Scanner) resolve() (valid bool) {
+	s.list, valid = appendLabels(s.list[:0], s.series, &s.symbols, s.run.metric)
+	return valid
 }
 
-func (r *run) open(section extent) (decoder, error) {
-	contents, end, err := r.block.part(section.at, maxSection)
-	if err == nil && end != section.end {
-		err = errSection
+// key returns that of s.series.
+func (s *Scanner) key() (Key, error) {
+	if !s.resolve() {
+		return Key{}, errSection
 	}
-	return decoder{rest: contents, symbols: r.symbols}, err
+	s.builder.Reset()
+	for _, l := range s.list {
+		s.builder.Add(l.Name, l.Value)
+	}
+	return Key{s.run.metric, s.builder.Labels()}, nil
+}
+
+// rememberedKey is like key, given the encoded form of s.series.
+func (s *Scanner) rememberedKey(encoded []byte) (Key, error) {
+	if key, ok := s.known[string(encoded)]; ok && key.Metric == s.run.metric {
+		return key, nil
+	}
+	key, err := s.key()
+	if err == nil && len(s.known) < maxKnownKeys {
+		s.known[string(encoded)] = key
+	}
+	return key, err
 }

@@ -17,6 +17,8 @@ type failedRules struct {
 	namespaces map[string][]recording.ID
 	// since has, by namespace, the first of the evaluations in a row in which any of its rules has failed.
 	since map[string]time.Time
+	// anySince is the same for all rules.
+	anySince time.Time
 }
 
 // next returns the failures of the following evaluation.
@@ -25,6 +27,7 @@ func (f *failedRules) next(at time.Time, ids map[recording.ID]bool) failedRules 
 		return failedRules{}
 	}
 	next := failedRules{ids: ids, namespaces: map[string][]recording.ID{}, since: map[string]time.Time{}}
+	next.anySince = cmp.Or(f.anySince, at)
 	for id := range ids {
 		next.namespaces[id.Namespace] = append(next.namespaces[id.Namespace], id)
 		next.since[id.Namespace] = cmp.Or(f.since[id.Namespace], at)
@@ -32,19 +35,12 @@ func (f *failedRules) next(at time.Time, ids map[recording.ID]bool) failedRules 
 	return next
 }
 
-// mayDecide reports whether the rules of an owner may decide an alert of a namespace. Both may be empty.
-func mayDecide(owner, namespace string) bool {
-	return owner == namespace || owner == "" || namespace == ""
-}
-
 // beganAfter reports whether rules that may decide an alert of a namespace have begun to fail after a time.
 func (f *failedRules) beganAfter(namespace string, t time.Time) bool {
-	for owner, since := range f.since {
-		if mayDecide(owner, namespace) && since.After(t) {
-			return true
-		}
+	if namespace == "" { // Teams that fail in turn must not delay the alert for good.
+		return f.anySince.After(t)
 	}
-	return false
+	return f.since[namespace].After(t) || f.since[""].After(t)
 }
 
 // concern reports whether the series of a failed rule may decide an alert of a namespace, which may be empty. It ignores
@@ -52,7 +48,8 @@ func (f *failedRules) beganAfter(namespace string, t time.Time) bool {
 func (f *failedRules) concern(namespace string, ignored map[recording.ID]bool) bool {
 	counts := func(id recording.ID) bool { return !ignored[id] }
 	for owner, ids := range f.namespaces {
-		if mayDecide(owner, namespace) && slices.ContainsFunc(ids, counts) {
+		mayDecide := owner == namespace || owner == "" || namespace == ""
+		if mayDecide && slices.ContainsFunc(ids, counts) {
 			return true
 		}
 	}

@@ -69,7 +69,7 @@ func needsOf(r rule.Rule, g *rule.Group, records *recording.Set) *needs {
 	if err != nil {
 		return &needs{err: err}
 	}
-	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Stored...)}
+	n := &needs{expr: r.Expr, unknown: in.Unknown, scrapable: in.Scrapable, probes: probesOf(g.Namespace, in.Stored)}
 	if g.Source != rule.FromBuiltin {
 		n.jobs = builtinJobsOf(in.Stored)
 		n.back = g.Offset + in.Back
@@ -158,7 +158,8 @@ func (n *needs) lacks(ctx context.Context, c Catalogue, scope reach.Scope, hidde
 	}
 	if n.unreachable == nil || !slices.Equal(hidden, n.hidden) {
 		scope.Hidden = func(ms model.Matchers) bool {
-			return slices.ContainsFunc(probesOf(scope.Namespace, ms), func(p probe) bool { return slices.Contains(hidden, p) })
+			p, ok := probeOf(scope.Namespace, ms)
+			return ok && slices.Contains(hidden, p)
 		}
 		report := c.Unreachable(ctx, n.expr, scope)
 		if ctx.Err() != nil {

@@ -22,59 +22,57 @@ const maxProbes = 200
 // The rule's author learns the outcome. A probe therefore has only the metric's name and [reach.TargetLabels].
 type probe struct {
 	namespace, matchers string
-	// metric is set if all matchers are equalities. Only then does the probe look at other teams, because
-	// patterns could spell out the names of their jobs.
+	// exact is set if the selector has no other labels and no patterns. Only then does the probe look at other teams. It
+	// would otherwise refuse a rule that their series do not match, or let its author spell out their labels.
+	exact bool
+	// metric is set if the selector is only that name.
 	metric string
 	// exported is set if it needs [reach.ExportedNamespace]. It is then about others unless the namespace has such series.
 	exported bool
 }
 
-// probesOf returns the probes of some selectors.
-func probesOf(namespace string, selectors ...model.Matchers) (all []probe) {
-	add := func(ms model.Matchers) {
-		p, ok := newProbe(namespace, ms)
+// probeOf returns the probe of a selector, if it needs one.
+func probeOf(namespace string, ms model.Matchers) (probe, bool) {
+	namesNamespace := !ms.Match(model.NamespaceLabel, "") && !ms.Match(model.NamespaceLabel, "kube-system")
+	if namespace == "" || namesNamespace || ms.Match(model.NameLabel, "") || !catalog.MayBeScraped(ms) {
+		return probe{}, false
+	}
+	p := probe{namespace: namespace, exported: !ms.Match(reach.ExportedNamespace, "")}
+	kept := ms.Only(append(reach.TargetLabels(), model.NameLabel)...)
+	if !p.exported { // The outcome must not reveal the names of other namespaces.
+		kept = kept.Without(reach.ExportedNamespace)
+	}
+	if len(kept) == 1 && ms.Required(model.NameLabel) == catalog.UpName { // Any target has it.
+		return probe{}, false
+	}
+	var texts []string
+	for _, m := range kept {
+		texts = append(texts, m.String())
+	}
+	slices.Sort(texts)
+	p.matchers = strings.Join(texts, ",")
+	isInexact := func(m *labels.Matcher) bool { return m.Type != labels.MatchEqual }
+	p.exact = len(kept) == len(ms) && !slices.ContainsFunc(ms, isInexact)
+	if len(ms) == 1 {
+		p.metric = ms.Required(model.NameLabel)
+	}
+	return p, true
+}
+
+func probesOf(namespace string, selectors []model.Matchers) (all []probe) {
+	for _, ms := range selectors {
+		p, ok := probeOf(namespace, ms)
 		if ok && len(all) < maxProbes && !slices.Contains(all, p) {
 			all = append(all, p)
 		}
 	}
-	for _, ms := range selectors {
-		namesNamespace := !ms.Match(model.NamespaceLabel, "") && !ms.Match(model.NamespaceLabel, "kube-system")
-		if namespace == "" || namesNamespace || !catalog.MayBeScraped(ms) {
-			continue
-		}
-		ms = ms.Only(append(reach.TargetLabels(), model.NameLabel)...)
-		if !ms.Match(reach.ExportedNamespace, "") {
-			add(ms)
-			continue
-		}
-		ms = ms.Without(reach.ExportedNamespace) // The outcome must not reveal the names of other namespaces.
-		add(ms)
-		add(slices.DeleteFunc(slices.Clone(ms), isInexact))
-	}
 	return all
-}
-
-func isInexact(m *labels.Matcher) bool { return m.Type != labels.MatchEqual }
-
-// newProbe returns false if any target would match.
-func newProbe(namespace string, ms model.Matchers) (probe, bool) {
-	metric := ms.Required(model.NameLabel)
-	if ms.Match(model.NameLabel, "") || len(ms) == 1 && metric == catalog.UpName {
-		return probe{}, false
-	}
-	var texts []string
-	for _, m := range ms {
-		texts = append(texts, m.String())
-	}
-	slices.Sort(texts)
-	p := probe{namespace: namespace, matchers: strings.Join(texts, ","), exported: !ms.Match(reach.ExportedNamespace, "")}
-	if !slices.ContainsFunc(ms, isInexact) {
-		p.metric = metric
-	}
-	return p, true
 }
 
 // expression returns a query with one series for each of some namespaces that has the probe's series.
 func (p probe) expression(window time.Duration, namespaces *labels.Matcher) string {
 	return fmt.Sprintf("group by (namespace) (last_over_time({%s,%s}[%v]))", p.matchers, namespaces, prommodel.Duration(window))
 }
+
+// own selects the probe's namespace.
+func (p probe) own() *labels.Matcher { return model.Equal(model.NamespaceLabel, p.namespace) }

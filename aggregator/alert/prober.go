@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
@@ -26,14 +25,17 @@ const (
 
 // A finding is what the queries of a probe have shown so far.
 type finding struct {
-	// own and foreign are set once the namespace, or another, has had such series.
+	// own and foreign are set once the namespace, or a shared one, has had such series.
 	own, foreign bool
+	// ofTeam is set while another team has them. The next look at other teams is not before nextLook.
+	ofTeam   bool
+	nextLook time.Time
 	// ofAbsence is set if a rule fires for lack of them.
 	ofAbsence bool
 	// searched is set once the whole history has been searched for the namespace's series.
 	searched bool
-	// queried is the last evaluation that ran the probe.
-	queried time.Time
+	// queried is the last evaluation that ran the probe, and answered the last at which it had a result.
+	queried, answered time.Time
 	// nextSearch is the earliest time for another search, if one has failed. Each failure doubles searchPause.
 	nextSearch  time.Time
 	searchPause time.Duration
@@ -55,7 +57,7 @@ func newProber(evaluator Evaluator, trusted []string) *prober {
 func (p *prober) hidden(probes []probe) (found []probe) {
 	for _, one := range probes {
 		f := p.findings[one]
-		isElsewhere := f != nil && f.foreign && !f.own
+		isElsewhere := f != nil && (f.foreign || f.ofTeam) && !f.own
 		if isElsewhere && (f.searched || one.exported) {
 			found = append(found, one)
 		}
@@ -63,7 +65,7 @@ func (p *prober) hidden(probes []probe) (found []probe) {
 	return found
 }
 
-// hint names those of some probes whose series have been found nowhere. Another team may have those of a pattern.
+// hint names those of some probes whose series have been found nowhere. Another team may have those of an inexact one.
 func (p *prober) hint(probes []probe) string {
 	hidden := p.hidden(probes)
 	var selectors []string
@@ -75,6 +77,8 @@ func (p *prober) hint(probes []probe) string {
 	if len(selectors) == 0 {
 		return ""
 	}
+	slices.Sort(selectors)
+	selectors = slices.Compact(selectors)
 	return "the namespace has no recent series of " + obs.Some(selectors, len(selectors)) + trustRemedy
 }
 
@@ -113,22 +117,76 @@ func (p *prober) run(ctx context.Context, jobs []job) {
 	defer cancel()
 	at := slices.MaxFunc(jobs, func(a, b job) int { return a.at.Compare(b.at) }).at
 	open := p.open(jobs, at)
-	p.noteRecorded(open)
-	p.query(ctx, open, at, probeWindow, p.candidates)
+	p.lookNearby(ctx, open, at)
+	p.lookAtTeams(ctx, open, at)
+	p.searchHistory(ctx, open, at)
+}
 
-	// An application that is down has no current series.
-	var unsearched []probe
-	for _, one := range open {
+// lookNearby looks for recent series in the probes' own namespaces and in the shared ones.
+func (p *prober) lookNearby(ctx context.Context, probes []probe, at time.Time) {
+	text := func(one probe) string {
+		window := probeWindow
+		if last := p.findings[one].answered; !last.IsZero() { // A group may have a longer interval.
+			window = max(window, at.Sub(last))
+		}
+		return one.expression(window, model.OneOf(model.NamespaceLabel, slices.Concat(p.shared, []string{one.namespace})))
+	}
+	for one, seen := range p.query(ctx, probes, at, text) {
 		f := p.findings[one]
-		needsSearch := (f.foreign || f.ofAbsence) && !f.own && !f.searched
-		if needsSearch && !at.Before(f.nextSearch) {
-			f.searchPause = max(probeWindow, 2*f.searchPause)
-			f.nextSearch = at.Add(f.searchPause)
-			unsearched = append(unsearched, one)
+		f.own = seen.own
+		f.foreign = f.foreign || seen.any
+		f.answered = at
+	}
+}
+
+// lookAtTeams looks in all namespaces for the series that lookNearby has not found. That is costly unless there are none.
+func (p *prober) lookAtTeams(ctx context.Context, probes []probe, at time.Time) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime/2)
+	defer cancel()
+	var due []probe
+	for _, one := range probes {
+		f := p.findings[one]
+		switch {
+		case !one.exact || f.own || f.foreign || at.Before(f.nextLook):
+		case p.isRecorded(one.metric):
+			f.ofTeam = true
+		default:
+			f.nextLook = at.Add(probeWindow)
+			due = append(due, one)
 		}
 	}
-	for _, one := range p.query(ctx, unsearched, at, cmp.Or(p.evaluator.Retention(), probeWindow), ownNamespace) {
-		p.findings[one].searched = true
+	text := func(one probe) string { return one.expression(probeWindow, model.Present(model.NamespaceLabel)) }
+	for one, seen := range p.query(ctx, due, at, text) {
+		f := p.findings[one]
+		f.ofTeam = seen.any || f.ofTeam && !seen.complete
+		if !seen.any {
+			f.nextLook = at
+		}
+	}
+}
+
+// isRecorded reports whether any rule records a metric. The query of a probe cannot use those of other teams.
+func (p *prober) isRecorded(metric string) bool {
+	name := model.Matchers{model.Equal(model.NameLabel, metric)}
+	return recording.IsRuleName(metric) && len(p.evaluator.Recordings().Matching(name)) > 0
+}
+
+// searchHistory looks for the earlier series of the probes' own namespaces. An application that is down has no recent ones.
+func (p *prober) searchHistory(ctx context.Context, probes []probe, at time.Time) {
+	var due []probe
+	for _, one := range probes {
+		f := p.findings[one]
+		matters := f.foreign || f.ofTeam || f.ofAbsence
+		if matters && !f.own && !f.searched && !at.Before(f.nextSearch) {
+			f.searchPause = max(probeWindow, 2*f.searchPause)
+			f.nextSearch = at.Add(f.searchPause)
+			due = append(due, one)
+		}
+	}
+	text := func(one probe) string { return one.expression(cmp.Or(p.evaluator.Retention(), probeWindow), one.own()) }
+	for one, seen := range p.query(ctx, due, at, text) {
+		p.findings[one].own = seen.own
+		p.findings[one].searched = seen.complete
 	}
 }
 
@@ -160,52 +218,37 @@ func (p *prober) open(jobs []job, at time.Time) (open []probe) {
 	return open
 }
 
-// noteRecorded notes the probes whose metric another team records. Their queries cannot use its rules.
-func (p *prober) noteRecorded(probes []probe) {
-	rules := p.evaluator.Recordings()
-	for _, one := range probes {
-		name := model.Matchers{model.Equal(model.NameLabel, one.metric)}
-		if recording.IsRuleName(one.metric) && len(rules.Matching(name)) > 0 {
-			p.findings[one].foreign = true
-		}
-	}
+// A sighting is the result of a probe's query.
+type sighting struct {
+	// own and any are set if the probe's namespace, or any, has such series.
+	own, any bool
+	// complete is set if all nodes have responded.
+	complete bool
 }
 
-// candidates selects the namespaces in which a probe looks for current series.
-func (p *prober) candidates(one probe) *labels.Matcher {
-	switch {
-	case p.findings[one].foreign:
-		return ownNamespace(one)
-	case one.metric != "":
-		return model.Present(model.NamespaceLabel)
-	}
-	return model.OneOf(model.NamespaceLabel, slices.Concat(p.shared, []string{one.namespace}))
-}
-
-func ownNamespace(one probe) *labels.Matcher { return model.Equal(model.NamespaceLabel, one.namespace) }
-
-// query notes which namespaces have the series of some probes in a window. It returns those for which all nodes responded.
-func (p *prober) query(ctx context.Context, probes []probe, at time.Time, window time.Duration, where func(probe) *labels.Matcher) (complete []probe) {
+// query runs a query for each of some probes. It omits those that fail.
+func (p *prober) query(ctx context.Context, probes []probe, at time.Time, text func(probe) string) map[probe]sighting {
 	if len(probes) == 0 {
 		return nil
 	}
 	var queries []promql.Query
 	for _, one := range probes {
-		queries = append(queries, promql.Query{Text: one.expression(window, where(one)), Time: at, Namespace: one.namespace, Unconfined: true})
+		queries = append(queries, promql.Query{Text: text(one), Time: at, Namespace: one.namespace, Unconfined: true})
 	}
+	all := map[probe]sighting{}
 	for i, result := range p.evaluator.Batch(ctx, queries) {
 		namespaces, err := vectorOf(result)
 		if err != nil {
-			continue // The next evaluation tries again.
+			continue
 		}
-		f := p.findings[probes[i]]
-		f.own = slices.ContainsFunc(namespaces, func(s prom.Sample) bool { return s.Metric.Get(namespaceLabel) == probes[i].namespace })
-		f.foreign = f.foreign || len(namespaces) > 0
-		if len(result.Result.Coverage.Missing) == 0 {
-			complete = append(complete, probes[i])
+		isOwn := func(s prom.Sample) bool { return s.Metric.Get(namespaceLabel) == probes[i].namespace }
+		all[probes[i]] = sighting{
+			own:      slices.ContainsFunc(namespaces, isOwn),
+			any:      len(namespaces) > 0,
+			complete: len(result.Result.Coverage.Missing) == 0,
 		}
 	}
-	return complete
+	return all
 }
 
 // keepOnly forgets the findings of a namespace that are not among some probes.

@@ -199,7 +199,7 @@ func (r *replay) hidden(ctx context.Context, probes []probe) (found []probe) {
 		if !p.exported {
 			continue
 		}
-		result, err := r.history.Range(ctx, p.expression(window, ownNamespace(p)), now, now, time.Second, promql.Options{MinShare: promql.AnyShare})
+		result, err := r.history.Range(ctx, p.expression(window, p.own()), now, now, time.Second, promql.Options{MinShare: promql.AnyShare})
 		if err != nil {
 			continue // The replay reports its own errors.
 		}

@@ -49,7 +49,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		c.addRules("blog", ruleGroup{Name: "broken", Rules: []ruleSpec{
 			{Record: "reconciles", Expr: "sum(reconciles)"},
 			{Alert: "AbsentInOtherTeam", Expr: "absent(model:requests)"},
-			{Alert: "PatternInOtherTeam", Expr: `absent(model:requests{job=~".*web"})`},
+			{Alert: "OwnPatternAbsent", Expr: `absent(model:requests{job=~"blog.*"})`},
 			{Alert: "JobOfOtherTeam", Expr: `absent(up{job="shop/web"})`},
 			{Alert: "RecordedByOtherTeam", Expr: "absent(team:queue)"},
 			{Alert: "OwnJobAbsent", Expr: `absent(model:requests{job="blog/web"})`},
@@ -82,9 +82,9 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			"OwnExported": "ok firing", "OwnAbsent": "ok inactive", "OtherValue": "ok inactive",
 			"ModelDown": "ok inactive", "DNSDown": "ok firing: the job coredns", "EitherMetric": "ok firing: never:served",
 			"OfAmbiguous": "ok inactive: blog:ambiguous in blog", "blog:ambiguous": "err: many-to-many", "team:queue": "ok",
-			"AbsentInOtherTeam": hidden, "PatternInOtherTeam": hidden, "JobOfOtherTeam": hidden, "RecordedByOtherTeam": hidden,
+			"AbsentInOtherTeam": hidden, "JobOfOtherTeam": hidden, "RecordedByOtherTeam": hidden,
 			"OwnJobAbsent": "ok firing: no recent series", "OwnNamespaceAbsent": "ok firing: no target has reported",
-			"GuessOfJob": "ok inactive: alerts.trustedNamespaces",
+			"OwnPatternAbsent": "ok firing: alerts.trustedNamespaces", "GuessOfJob": "ok inactive: alerts.trustedNamespaces",
 			"OfTeam":     "ok firing", "LastWeek": "ok firing: --retention",
 			"BesideBlog": "ok firing: 1 namespace fail", "OfOtherTeam": "ok inactive: alerts.trustedNamespaces",
 		})
@@ -95,7 +95,8 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 		c.wantResponse(http.StatusOK, "may be missing (blog)", "/api/v1/query", "query", "reconciles")
 
 		c.undeploy(web)
-		c.wait(12 * time.Minute)
+		c.wait(22 * time.Minute)
+		c.wantRules(map[string]string{"JobOfOtherTeam": "ok firing: no recent series"})
 		c.restartAggregators()
 		c.wait(2 * time.Minute)
 		c.wantRules(map[string]string{

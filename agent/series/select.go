@@ -79,6 +79,7 @@ func (p *pass) run(ctx context.Context, yield func(labelled.Series) bool) error 
 	if err := p.gather(ctx); err != nil {
 		return err
 	}
+	p.filter = block.Scanner{Filter: p.filter.Filter} // A slow client must not hold its buffers.
 	var points []aggregate.Point
 	for _, g := range p.sorted() {
 		var err error

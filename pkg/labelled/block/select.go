@@ -15,8 +15,8 @@ var (
 	errSection = invalid("a section is malformed")
 )
 
-// maxKnownKeys limits the keys that a [Scanner] remembers.
-const maxKnownKeys = 2048
+// maxKnownBytes limits the keys that a [Scanner] remembers. Each counts as keyOverhead more than its labels.
+const maxKnownBytes, keyOverhead = 1 << 20, 100
 
 // A Scanner applies a filter to one block after another. It keeps its buffers, and what it has derived from their symbols.
 // Its matchers must not change.
@@ -26,9 +26,10 @@ type Scanner struct {
 	index, sections partReader
 	symbols         symbolTable
 	// matchers and known are valid for symbols. known has the keys of selected series by their encoded labels.
-	matchers []symbolMatcher
-	known    map[string]Key
-	run      run
+	matchers   []symbolMatcher
+	known      map[string]Key
+	knownBytes uint64
+	run        run
 
 	// These are buffers for one series.
 	series  symbolLabels
@@ -55,6 +56,7 @@ func (b *Block) Select(s *Scanner, yield func(Series)) error {
 	if changed := s.symbols.read(&d); changed {
 		s.matchers = symbolMatchers(s.Matchers, &s.symbols)
 		s.known = map[string]Key{}
+		s.knownBytes = 0
 	}
 	if d.failed {
 		return errIndex
@@ -72,6 +74,8 @@ func (b *Block) Select(s *Scanner, yield func(Series)) error {
 func (s *Scanner) selectEntries(entries decoder, at int64, yield func(Series)) error {
 	r := &s.run
 	r.sections = r.sections[:0]
+	previous := -1
+	matches := false
 	for len(entries.rest) > 0 {
 		metric := entries.number(s.symbols.len() - 1)
 		source := entries.number(s.symbols.len() - 1)
@@ -80,7 +84,11 @@ func (s *Scanner) selectEntries(entries decoder, at int64, yield func(Series)) e
 		if entries.failed || len(r.sections) > maxSeries {
 			return errIndex
 		}
-		if !s.matchesMetric(s.symbols.at(metric)) {
+		if metric != previous {
+			matches = s.matchesMetric(s.symbols.at(metric))
+			previous = metric
+		}
+		if !matches {
 			continue
 		}
 		if s.symbols.at(metric) != r.metric || sourceOf(s.symbols.at(source)) != r.source {
@@ -220,7 +228,8 @@ func (s *Scanner) rememberedKey(encoded []byte) (Key, error) {
 		return key, nil
 	}
 	key, err := s.key()
-	if err == nil && len(s.known) < maxKnownKeys {
+	if err == nil && s.knownBytes < maxKnownBytes {
+		s.knownBytes += key.Labels.ByteSize() + keyOverhead
 		s.known[string(encoded)] = key
 	}
 	return key, err

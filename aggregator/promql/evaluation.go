@@ -130,8 +130,9 @@ func (e *evaluation) Select(ctx context.Context, _ bool, hints *storage.SelectHi
 
 // A recordedSelection identifies a range selector of recorded series within an evaluation.
 type recordedSelection struct {
-	matchers   string
-	start, end int64
+	matchers           string
+	start, end, window int64
+	onlyTotals         bool
 }
 
 // fetcher returns the function that fills the set of a selector. Equal ranges of recorded series are computed once, because
@@ -143,7 +144,7 @@ func (e *evaluation) fetcher(ctx context.Context, ms model.Matchers, hints *stor
 	if hints.Range == 0 || !e.resolver.OnlyRecorded(ctx, ms) {
 		return func(ctx context.Context, set *seriesset.Set) error { return e.fetchAll(ctx, ms, hints, set) }
 	}
-	key := recordedSelection{fmt.Sprint([]*labels.Matcher(ms)), hints.Start, hints.End}
+	key := recordedSelection{fmt.Sprint([]*labels.Matcher(ms)), hints.Start, hints.End, hints.Range, needsOnlyTotals(hints)}
 	if e.fetchers[key] == nil {
 		fetched := fleet.Once(ctx, func() error { return e.fetchAll(ctx, ms, hints, own) })
 		e.fetchers[key] = func(_ context.Context, set *seriesset.Set) error {

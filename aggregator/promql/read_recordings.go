@@ -51,10 +51,17 @@ func (q *querier) fetchRecorded(ctx context.Context, rules []*recording.Entry, m
 	history := q.history()
 	read := recordedRead{querier: q, matchers: ms, set: set, besideOthers: len(set.Series) > 0}
 	read.timing = func(r *recording.Entry) timing {
-		if hints.Range > 0 {
-			return allSamples(r.Between(hints.Start, hints.End, history))
+		if hints.Range == 0 {
+			return q.lastSamples(r.Schedule, q.stepsOf(hints), history)
 		}
-		return q.lastSamples(r.Schedule, q.stepsOf(hints), history)
+		at := r.Between(hints.Start, hints.End, history)
+		all := allSamples(at)
+		isOnlySource := len(rules) == 1 && !read.besideOthers // Otherwise series are merged by the times of their samples.
+		if isOnlySource && needsOnlyTotals(hints) {
+			all.spans = spansOf(at, hints)
+			all.window = hints.Range
+		}
+		return all
 	}
 	all, err := read.run(ctx, rules)
 	if err != nil {
@@ -94,6 +101,9 @@ type timing struct {
 	evaluated []seriesset.Steps
 	// points converts the values of a series, which are not empty, to the points that the selector reads.
 	points func([]promql.FPoint) []aggregate.Point
+	// spans, if not nil, are the evaluations of which the selector needs only the subtotals. window is then its range, in milliseconds.
+	spans  *recording.Spans
+	window int64
 }
 
 // last returns the time of the last evaluation, or zero.
@@ -107,7 +117,7 @@ func (t timing) last() time.Time {
 // allSamples returns the timing of a range selector.
 func allSamples(at seriesset.Steps) timing {
 	points := func(values []promql.FPoint) []aggregate.Point { return seriesset.RecordedPoints(values, at) }
-	return timing{[]seriesset.Steps{at}, points}
+	return timing{evaluated: []seriesset.Steps{at}, points: points}
 }
 
 // lastSamples returns the timing of a plain selector.
@@ -120,5 +130,5 @@ func (q *querier) lastSamples(s recording.Schedule, steps seriesset.Steps, histo
 	if q.measured {
 		l.Lookback = l.Lifetime
 	}
-	return timing{l.Evaluated, l.Points}
+	return timing{evaluated: l.Evaluated, points: l.Points}
 }

@@ -144,6 +144,12 @@ func (r *ruleRun) values(ctx context.Context, q *querier, expr parser.Expr, set 
 		}
 	}
 	values := ruleValues{ruleRun: r, querier: q, expr: expr, set: set, found: map[labels.Labels][]promql.FPoint{}}
+	if spans := r.timing.spans; spans != nil {
+		if back, ok := q.resolver.Recordings.ReadsOnlyScrapedPast(expr); ok {
+			read := subtotalRead{ruleValues: &values, spans: *spans, back: back}
+			return values.found, read.run(ctx, r.timing.evaluated[0])
+		}
+	}
 	for _, at := range r.timing.evaluated {
 		if err := values.add(ctx, at); err != nil {
 			return nil, err

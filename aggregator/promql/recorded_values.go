@@ -52,16 +52,19 @@ func (v *ruleValues) addHalves(ctx context.Context, at seriesset.Steps) error {
 	first, second := at, at
 	second.Start = at.At(at.Count() / 2)
 	first.End = second.Start - at.Every
-	for _, half := range []seriesset.Steps{first, second} {
-		err := v.addAll(ctx, half)
-		if isCollision(err) && v.splits < maxSplits {
-			err = v.addHalves(ctx, half)
-		}
-		if err != nil {
-			return err
-		}
+	if err := v.addPast(ctx, first); err != nil {
+		return err
 	}
-	return nil
+	return v.addPast(ctx, second)
+}
+
+// addPast is like add, but any evaluation may have a collision.
+func (v *ruleValues) addPast(ctx context.Context, at seriesset.Steps) error {
+	err := v.addAll(ctx, at)
+	if isCollision(err) && v.splits < maxSplits {
+		return v.addHalves(ctx, at)
+	}
+	return err
 }
 
 // addAll adds the values of all times, or none.

@@ -28,8 +28,8 @@ type cacheLookup struct {
 	time  time.Time       // precedes the requests to nodes
 	entry *cache.Entry    // may be nil
 	steps int             // the number of first steps that entry has
-	// ofStates is set if the result depends on states.
-	ofStates bool
+	// maxAge is how long the result may be cached, or 0 if it is final.
+	maxAge time.Duration
 }
 
 // readCache looks up the first steps of an aggregation, as a caller sees its subjects. The JSON of op must
@@ -51,7 +51,10 @@ func (q *querier) readCache(ctx context.Context, op any, ofStates bool, subjects
 		key = fmt.Appendln(key, grant.Key())
 	}
 	// The key is a hash, because conditions can be long.
-	c := cacheLookup{key: fmt.Sprintf("%x", sha256.Sum256(key)), at: at, time: time.Now(), ofStates: ofStates}
+	c := cacheLookup{key: fmt.Sprintf("%x", sha256.Sum256(key)), at: at, time: time.Now()}
+	if ofStates {
+		c.maxAge = statesMaxAge
+	}
 	c.entry = q.cache.Get(c.key, at.Start)
 	if c.entry == nil {
 		return c, nil
@@ -129,10 +132,10 @@ func (q *querier) writeCache(c *cacheLookup, groups cache.Groups, holes coverage
 		Holes: holes, Used: c.time, Span: at.End - at.Start, SpanAt: c.time,
 	}
 	switch {
-	case c.entry != nil:
+	case c.entry != nil && !c.entry.Expires.IsZero():
 		entry.Expires = c.entry.Expires
-	case c.ofStates:
-		entry.Expires = c.time.Add(statesMaxAge)
+	case c.maxAge > 0:
+		entry.Expires = c.time.Add(c.maxAge)
 	}
 	for l, values := range groups {
 		entry.Groups[l] = values[:n]

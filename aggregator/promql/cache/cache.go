@@ -2,6 +2,7 @@
 package cache
 
 import (
+	"cmp"
 	"container/list"
 	"iter"
 	"sync"
@@ -66,7 +67,7 @@ func (e *Entry) extend(cached *Entry) *Entry {
 	}
 	both := *e
 	both.Span, both.SpanAt = cached.Span, cached.SpanAt
-	both.Expires = cached.Expires
+	both.Expires = cmp.Or(cached.Expires, e.Expires)
 	both.Holes = cached.Holes.Union(e.Holes)
 	both.Start = max(cached.Start, e.Start-(e.Start-(e.End-cached.Span))/e.Step*e.Step)
 	both.Groups = make(Groups, len(e.Groups))

@@ -15,25 +15,33 @@ type Holes struct {
 	Unsampled []Absence
 	// Unstored has the time in which the nodes of Unsampled lack a source that the query reads.
 	Unstored []Absence
+	// Uncollected has the periods of [Coverage.Uncollected].
+	Uncollected []Absence
 }
 
 // Union returns the holes of two results.
 func (h Holes) Union(other Holes) Holes {
 	return Holes{
-		Lost:      Merge(slices.Concat(h.Lost, other.Lost)),
-		Unsampled: Merge(slices.Concat(h.Unsampled, other.Unsampled)),
-		Unstored:  Merge(slices.Concat(h.Unstored, other.Unstored)),
+		Lost:        Merge(slices.Concat(h.Lost, other.Lost)),
+		Unsampled:   Merge(slices.Concat(h.Unsampled, other.Unsampled)),
+		Unstored:    Merge(slices.Concat(h.Unstored, other.Unstored)),
+		Uncollected: Merge(slices.Concat(h.Uncollected, other.Uncollected)),
 	}
 }
 
 // Within returns the holes of a period. Gaps stay whole, because a coverage reports their true bounds.
 func (h Holes) Within(p period.Period) Holes {
-	return Holes{Lost: clipped(h.Lost, p), Unsampled: overlapping(h.Unsampled, p), Unstored: clipped(h.Unstored, p)}
+	return Holes{
+		Lost:        clipped(h.Lost, p),
+		Unsampled:   overlapping(h.Unsampled, p),
+		Unstored:    clipped(h.Unstored, p),
+		Uncollected: clipped(h.Uncollected, p),
+	}
 }
 
 // Bytes estimates the memory of the holes. It omits the strings.
 func (h Holes) Bytes() int64 {
-	return int64(cap(h.Lost)+cap(h.Unsampled)+cap(h.Unstored)) * absenceBytes
+	return int64(cap(h.Lost)+cap(h.Unsampled)+cap(h.Unstored)+cap(h.Uncollected)) * absenceBytes
 }
 
 func overlapping(all []Absence, p period.Period) (some []Absence) {

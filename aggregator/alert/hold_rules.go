@@ -38,7 +38,7 @@ func (f *failedRules) next(at time.Time, ids map[recording.ID]bool) failedRules 
 // beganAfter reports whether rules that may decide an alert of a namespace have begun to fail after a time.
 func (f *failedRules) beganAfter(namespace string, t time.Time) bool {
 	if namespace == "" { // Teams that fail in turn must not delay the alert for good.
-		return f.anySince.After(t)
+		return f.anySince.After(t) || f.since[""].After(t)
 	}
 	return f.since[namespace].After(t) || f.since[""].After(t)
 }

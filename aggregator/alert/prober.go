@@ -27,9 +27,11 @@ const (
 type finding struct {
 	// own and foreign are set once the namespace, or a shared one, has had such series.
 	own, foreign bool
-	// ofTeam is set while another team has them. The next look at other teams is not before nextLook.
-	ofTeam   bool
-	nextLook time.Time
+	// ofTeam is set while another team has them. The next look at other teams is not before nextLook. Each look that
+	// fails or finds series doubles lookPause.
+	ofTeam    bool
+	nextLook  time.Time
+	lookPause time.Duration
 	// ofAbsence is set if a rule fires for lack of them.
 	ofAbsence bool
 	// searched is set once the whole history has been searched for the namespace's series.
@@ -151,7 +153,8 @@ func (p *prober) lookAtTeams(ctx context.Context, probes []probe, at time.Time) 
 		case p.isRecorded(one.metric):
 			f.ofTeam = true
 		default:
-			f.nextLook = at.Add(probeWindow)
+			f.nextLook = at.Add(f.lookPause)
+			f.lookPause = min(probeWindow, max(time.Minute, 2*f.lookPause))
 			due = append(due, one)
 		}
 	}
@@ -161,6 +164,7 @@ func (p *prober) lookAtTeams(ctx context.Context, probes []probe, at time.Time) 
 		f.ofTeam = seen.any || f.ofTeam && !seen.complete
 		if !seen.any {
 			f.nextLook = at
+			f.lookPause = 0
 		}
 	}
 }

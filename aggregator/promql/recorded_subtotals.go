@@ -3,6 +3,7 @@ package promql
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -13,6 +14,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -34,7 +36,8 @@ func needsOnlyTotals(hints *storage.SelectHints) bool {
 func spansOf(at seriesset.Steps, hints *storage.SelectHints) *recording.Spans {
 	settled := time.Now().Add(-subtotalsAfter).UnixMilli()
 	spans, ok := recording.SpansOf(at, hints.End-hints.Range+1, min(hints.Start+hints.Range-1, settled))
-	if !ok {
+	// The cache of steps serves a graph better if its windows have little in common.
+	if movesFar := hints.End-hints.Start-hints.Range > (spans.End-spans.Start)/4; !ok || movesFar {
 		return nil
 	}
 	return &spans
@@ -48,6 +51,18 @@ type subtotalRead struct {
 	// back is how far before an evaluation the rule reads.
 	back    time.Duration
 	covered *sharedUnion
+}
+
+// subtotalInputs describes the operations of a part of a [subtotalRead].
+type subtotalInputs struct {
+	// provisional is set if any has lacked a node that may still return with its samples.
+	provisional atomic.Bool
+}
+
+func (in *subtotalInputs) note(all []eval.Outcome) {
+	if slices.ContainsFunc(all, func(o eval.Outcome) bool { return o.Provisional }) {
+		in.provisional.Store(true)
+	}
 }
 
 // run is like [ruleValues.add].
@@ -76,13 +91,13 @@ func (r *subtotalRead) run(ctx context.Context, at seriesset.Steps) error {
 	return r.querier.reportMissing(r.covered.coverage(), r.set)
 }
 
-// part returns a collector with a coverage of its own. Its steps are not cached, because they would evict the subtotals.
+// part returns a collector with a coverage of its own.
 func (r *subtotalRead) part(found map[labels.Labels][]promql.FPoint) *ruleValues {
 	part := *r.ruleValues
 	part.found = found
 	part.querier = r.querier.using(r.querier.resolver)
 	part.querier.covered = r.querier.session.newUnion()
-	part.querier.session.uncached = true
+	part.querier.session.subtotals = new(subtotalInputs)
 	return &part
 }
 
@@ -108,7 +123,8 @@ func (r *subtotalRead) subtotals(ctx context.Context) (cache.Groups, error) {
 	if err := cached.addTo(&all); err != nil {
 		return nil, err
 	}
-	computed, covered, err := r.compute(ctx, r.spans.From(cached.steps))
+	rest := r.part(map[labels.Labels][]promql.FPoint{})
+	computed, err := r.compute(ctx, rest, r.spans.From(cached.steps))
 	if err != nil {
 		return nil, err
 	}
@@ -117,8 +133,9 @@ func (r *subtotalRead) subtotals(ctx context.Context) (cache.Groups, error) {
 			return nil, err
 		}
 	}
+	covered := rest.querier.covered.coverage()
 	r.covered.add(covered)
-	if len(covered.Lacking())+len(covered.Unwatched) > 0 {
+	if len(covered.Lacking()) > 0 || rest.querier.session.subtotals.provisional.Load() {
 		return all.groups, nil
 	}
 	holes = holes.Union(coverage.Holes{Lost: covered.NamedLost(), Uncollected: covered.NamedUncollected()})
@@ -130,15 +147,18 @@ func (r *subtotalRead) subtotals(ctx context.Context) (cache.Groups, error) {
 	return all.groups, nil
 }
 
-// compute evaluates the rule in some spans.
-func (r *subtotalRead) compute(ctx context.Context, spans recording.Spans) (recording.Subtotals, *coverage.Coverage, error) {
-	part := r.part(map[labels.Labels][]promql.FPoint{})
+// compute evaluates the rule in some spans, with an empty collector.
+func (r *subtotalRead) compute(ctx context.Context, part *ruleValues, spans recording.Spans) (recording.Subtotals, error) {
 	part.set = r.querier.newSet()
 	defer part.set.Release()
 	if err := part.addPast(ctx, spans.Evaluations()); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return spans.Subtotals(part.found), part.querier.covered.coverage(), nil
+	sumsAndCounts := 2 * len(part.found) * spans.Count()
+	if err := r.set.Reserve(int64(sumsAndCounts) * seriesset.ValueBytes); err != nil {
+		return nil, err
+	}
+	return spans.Subtotals(part.found), nil
 }
 
 // period returns the time of the samples from which the spans are computed.

@@ -14,7 +14,7 @@ import (
 func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 	op := p.Op
 	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}
-	if at.Every == 0 || q.session.uncached {
+	if at.Every == 0 || q.session.subtotals != nil {
 		return nil
 	}
 	var subjects []query.Subject

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	prommodel "github.com/prometheus/common/model"
+	core "k8s.io/api/core/v1"
 )
 
 // wantTotals compares the totals of a range selector, which may come from the cache, with its samples. It returns their warnings.
@@ -63,6 +64,15 @@ func TestTotalsOfRecordedSeriesAreIncremental(t *testing.T) {
 		if warnings := c.wantTotals("pod:orders:rate[40m]"); warnings != "[]" {
 			c.t.Errorf("got the warnings %s after the gap has left the window", warnings)
 		}
+
+		c.cutOff("node-1", true)
+		c.setReady("node-1", core.ConditionUnknown)
+		c.wait(20 * time.Minute)
+		c.vectorAt("sum_over_time(pod:orders:rate[30d])", c.second())
+		c.cutOff("node-1", false)
+		c.setReady("node-1", core.ConditionTrue)
+		c.wait(2 * time.Minute)
+		c.wantTotals("pod:orders:rate[30d]")
 
 		c.powerOff("node-1", "node-2", "node-3")
 		cached, warnings := c.vectorAt(`count_over_time(pod:orders:rate[30d]) > 100`, c.second())

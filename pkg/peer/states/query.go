@@ -125,6 +125,9 @@ func (q *Query) Run(s *state.Source, yield func([]byte) error) error {
 // restrict returns a source without the chunks of the pods that the filter excludes. The filter carries
 // the caller's namespaces, and an older agent ignores the selector of a query.
 func (q *Query) restrict(s state.Source) *state.Source {
+	if q.Namespace == "" && q.Name == "" && q.Where == nil {
+		return &s
+	}
 	all := s.Chunks
 	s.Chunks = func(of model.Query) iter.Seq2[[]byte, error] {
 		return func(yield func([]byte, error) bool) {

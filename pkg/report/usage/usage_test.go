@@ -115,9 +115,7 @@ func read(t testing.TB, q model.Query, chunks iter.Seq2[[]byte, error]) (map[Con
 		if all[container] == nil {
 			all[container] = &Use{}
 		}
-		for _, p := range s.Points() {
-			all[container].Add(&q, p.Slot, p.Has, s.Values(&p))
-		}
+		all[container].Add(&q, s.Series, s.Points())
 	})
 	for container, u := range all {
 		decoded := &Use{}

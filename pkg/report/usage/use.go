@@ -7,6 +7,7 @@ import (
 	"math/bits"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 )
 
 // A Container identifies a container across its restarts.
@@ -45,19 +46,39 @@ func (u *Use) Covered(q *model.Query) float64 {
 // buckets.
 const nanocores = 1_000_000
 
-// Add adds a point of a series that [Read] visits. It returns the millicores and the bytes that it
-// added, or 0 for an absent value.
-func (u *Use) Add(q *model.Query, slot int64, has uint32, values []uint64) (cpu, memory uint64) {
-	u.seen |= 1 << ((slot - q.From) * parts(q) / (q.To - q.From + 1))
-	if has&1 != 0 {
-		cpu = (values[0] + nanocores/2) / nanocores
-		u.CPU.Add(cpu)
+// Add adds consecutive points of a series that [Read] visits. It returns the sums of their millicores and bytes.
+func (u *Use) Add(q *model.Query, s *columnar.Series, points []columnar.Point) (cpu, memory float64) {
+	u.see(q, points)
+	const usual = model.BlockSeconds / 15 // points in a block
+	millicores := make([]uint64, 0, usual)
+	bytes := make([]uint64, 0, usual)
+	for i := range points {
+		p := &points[i]
+		values := s.Values(p)
+		if p.Has&1 != 0 {
+			rounded := (values[0] + nanocores/2) / nanocores
+			millicores = append(millicores, rounded)
+			cpu += float64(rounded)
+		}
+		if p.Has&2 != 0 {
+			bytes = append(bytes, values[1])
+			memory += float64(values[1])
+		}
 	}
-	if has&2 != 0 {
-		memory = values[1]
-		u.Memory.Add(memory)
-	}
+	u.CPU.AddAll(millicores, 1)
+	u.Memory.AddAll(bytes, 1)
 	return cpu, memory
+}
+
+// see notes the parts of the time range in which some points lie. There must be one.
+func (u *Use) see(q *model.Query, points []columnar.Point) {
+	partOf := func(p columnar.Point) int64 { return (p.Slot - q.From) * parts(q) / (q.To - q.From + 1) }
+	if partOf(points[0]) == partOf(points[len(points)-1]) {
+		points = points[:1]
+	}
+	for _, p := range points {
+		u.seen |= 1 << partOf(p)
+	}
 }
 
 // Size returns the memory that the distributions hold, in bytes.

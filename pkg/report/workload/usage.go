@@ -12,6 +12,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/columnar"
 	"github.com/rollcall-metrics/rollcall/pkg/report/usage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 )
@@ -212,22 +213,23 @@ func (n *namesakes) startedAt(start int64) *pod {
 // addSeries adds the samples of one container in one block.
 func (j *join) addSeries(s *query.Series) {
 	n := j.named(PodName{s.Namespace, s.Pod})
-	var (
-		owner *pod
-		r     *Record
-		c     *Container
-	)
-	for i := range s.Points() {
-		point := &s.Points()[i]
-		if p := n.startedAt(cmp.Or(point.Start(), point.Slot)); r == nil || p != owner {
-			owner, r = p, j.recordOf(p, n, s)
-			c = r.container(s.Container)
+	ownerOf := func(p *columnar.Point) *pod { return n.startedAt(cmp.Or(p.Start(), p.Slot)) }
+	for points := s.Points(); len(points) > 0; {
+		start := points[0].Start()
+		owner := ownerOf(&points[0])
+		count := 1
+		for count < len(points) && (start != 0 && points[count].Start() == start || ownerOf(&points[count]) == owner) {
+			count++
 		}
-		cpu, memory := c.Use.Add(&j.query, point.Slot, point.Has, s.Values(point))
-		c.CPUSum += float64(cpu)
-		c.MemorySum += float64(memory)
-		slot := period.Period{From: point.Slot, To: point.Slot + 1}
-		c.Sampled, r.Existed = span(c.Sampled, slot), span(r.Existed, slot)
+		r := j.recordOf(owner, n, s)
+		c := r.container(s.Container)
+		cpu, memory := c.Use.Add(&j.query, s.Series, points[:count])
+		c.CPUSum += cpu
+		c.MemorySum += memory
+		sampled := period.Period{From: points[0].Slot, To: points[count-1].Slot + 1}
+		c.Sampled = span(c.Sampled, sampled)
+		r.Existed = span(r.Existed, sampled)
+		points = points[count:]
 	}
 }
 

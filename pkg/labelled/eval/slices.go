@@ -16,7 +16,9 @@ const (
 // The node then reads its blocks once and in order, and its memory does not depend on the period.
 func (o *Operation) stepsPerSlice() int {
 	overlap := max(o.Window, o.Lookback) - o.Step
-	if !o.Summary || o.Steps() == 1 || overlap > maxOverlap {
+	// Without an operator, a node sends each series of a source at once, and need not hold thousands of them.
+	streams := !o.Summary && o.Operator == ""
+	if streams || o.Steps() == 1 || overlap > maxOverlap {
 		return o.Steps()
 	}
 	return max(int(sliceLength/o.Step), o.Steps()/maxSlices+1)

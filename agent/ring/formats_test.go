@@ -92,7 +92,7 @@ func transcriptOf(t *testing.T, from ring.Reader, q model.Query) (r transcript) 
 	chunks := func(q model.Query) iter.Seq2[[]byte, error] { return from.Chunks(t.Context(), q) }
 	_, err := query.ReadBlocks(q, chunks(q), q.Metrics.List(), r.addSeries)
 	check(err)
-	check(query.Stored{Chunks: chunks}.Read(query.Request{Query: q}, q.Metrics.List(), func(series *query.Reader) error {
+	check(new(query.Stored{Chunks: chunks}).Read(query.Request{Query: q}, q.Metrics.List(), func(series *query.Reader) error {
 		for s := range series.Series() {
 			r.addSeries(s)
 		}

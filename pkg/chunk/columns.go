@@ -65,6 +65,7 @@ func (s ColumnSet) All() iter.Seq[ColumnID] {
 // A columnReader decodes a chunk by column, one entity at a time. Its memory is reused for the next chunk.
 type columnReader struct {
 	header   Header
+	slots    int // of the block
 	entities input
 	has      ColumnSet
 	// unread has the rest of each column in has, and current the strip of the current entity.
@@ -79,6 +80,7 @@ type columnReader struct {
 func (r *columnReader) open(c Chunk) error {
 	in := input{rest: c.body}
 	r.header = c.Header
+	r.slots = int(c.slots())
 	r.entities = input{rest: in.string()}
 	r.has = 0
 	r.rows = 0
@@ -109,7 +111,7 @@ func (r *columnReader) next(t *Table) (slots bitmap, _ error) {
 	name := r.entities.string()
 	t.Start = r.header.Block + int64(unzigzag(r.entities.uvarint()))
 	slots = r.entities.string()
-	validSlots := len(slots) == 0 || len(slots) == bitmapBytes(int(r.header.slots()))
+	validSlots := len(slots) == 0 || len(slots) == bitmapBytes(r.slots)
 	if r.entities.failed || len(name) > model.MaxName || !validSlots {
 		return nil, corrupt("definition of an entity")
 	}
@@ -131,13 +133,20 @@ func (r *columnReader) next(t *Table) (slots bitmap, _ error) {
 
 // readLines gives t a line without values for each slot of the current entity.
 func (r *columnReader) readLines(t *Table, slots bitmap) error {
-	lines := t.Lines
+	lines := slices.Grow(t.Lines, r.slots)[:r.slots]
 	slot := r.header.Block
-	for i := range int(r.header.slots()) {
-		if len(slots) == 0 || slots.bit(i) != 0 {
-			lines = append(lines, Line{Slot: slot})
+	interval := int64(t.Interval)
+	for i := range lines {
+		lines[i] = Line{Slot: slot}
+		slot += interval
+	}
+	if len(slots) > 0 {
+		n := 0
+		for i, l := range lines {
+			lines[n] = l
+			n += slots.bit(i)
 		}
-		slot += int64(t.Interval)
+		lines = lines[:n]
 	}
 	t.Lines = lines
 	r.rows += len(lines)

@@ -164,7 +164,7 @@ func parse(b []byte) (c Chunk, n Names, err error) {
 	// This repeats model.ValidateResolution, which would double the cost of
 	// parse.
 	seconds, m := binary.Uvarint(b[1:])
-	if m <= 0 || seconds == 0 || model.BlockSeconds%seconds != 0 {
+	if m <= 0 || seconds == 0 || seconds > model.BlockSeconds || model.BlockSeconds%uint32(seconds) != 0 {
 		return c, n, corrupt("resolution of %d s", seconds)
 	}
 	b = b[1+m:]
@@ -176,11 +176,11 @@ func parse(b []byte) (c Chunk, n Names, err error) {
 	}
 	b = b[m:]
 	c.Block = block * model.BlockSeconds
-	for _, name := range []*[]byte{&n.Namespace, &n.Name, &n.UID} {
-		*name, b = readName(b)
-		if b == nil {
-			return c, n, corrupt("name of the pod")
-		}
+	n.Namespace, b = readName(b)
+	n.Name, b = readName(b)
+	n.UID, b = readName(b)
+	if b == nil {
+		return c, n, corrupt("name of the pod")
 	}
 	c.body = b
 	return c, n, nil

@@ -104,6 +104,11 @@ func (t *Table) setColumn(column, width int, s *strip) {
 
 // keep removes the lines without values, and those outside the slots from..to.
 func (t *Table) keep(width int, from, to int64) {
+	isEmpty := func(l Line) bool { return l.Has == 0 }
+	n := len(t.Lines)
+	if n == 0 || from <= t.Lines[0].Slot && t.Lines[n-1].Slot <= to && !slices.ContainsFunc(t.Lines, isEmpty) {
+		return
+	}
 	kept := 0
 	for i, l := range t.Lines {
 		if l.Has == 0 || l.Slot < from || l.Slot > to {

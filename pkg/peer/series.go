@@ -63,7 +63,7 @@ func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req
 	n := eval.Node{
 		Name: s.node, Resolution: s.resolution, Sampled: s.periods, Copy: s.node != p.cfg.Node,
 		Progress: func() { _ = progress() }, // Run checks ctx.
-		Summary: query.Stored{
+		Summary: &query.Stored{
 			Node: s.node, Progress: progress,
 			Chunks: func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
 		},

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
-	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -81,11 +79,7 @@ type encodedPart struct {
 
 // collect appends a chunk to parts if it is valid.
 func (a *Result) collect(q *Request, parts []encodedPart, node string, b []byte, steps *Steps) []encodedPart {
-	c, err := peek(b, q.Pods)
-	if err == nil && (c.Block > q.To || c.Block+model.BlockSeconds <= q.FirstStep()) {
-		// The node's clock is wrong, or its agent misread the request.
-		err = fmt.Errorf("samples of %v instead of the requested time range", time.Unix(c.Block, 0).UTC().Format(time.RFC3339))
-	}
+	c, _, err := q.peek(b)
 	if err != nil {
 		a.markUnreadable(node, err)
 		return parts
@@ -137,15 +131,6 @@ func Parse(b []byte, ofPod bool) (chunk.Chunk, error) {
 		err = errOtherKind
 	}
 	return c, err
-}
-
-// peek is like [Parse] for a header without its names, and does not allocate.
-func peek(b []byte, ofPod bool) (chunk.Header, error) {
-	h, n, err := chunk.Peek(b)
-	if ofNode := len(n.Namespace)+len(n.Name)+len(n.UID) == 0; err == nil && ofPod == ofNode {
-		err = errOtherKind
-	}
-	return h, err
 }
 
 // markUnreadable marks a node as missing if err is not nil.

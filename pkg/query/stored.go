@@ -1,7 +1,6 @@
 package query
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"iter"
@@ -9,66 +8,52 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// maxHeld limits the chunks that [Stored.Read] holds for several pods, in bytes.
-const maxHeld = 8 << 20
+const (
+	// maxHeld limits the chunks that [Stored.Read] holds for several pods, in bytes.
+	maxHeld = 8 << 20
+	// progressEvery is the number of chunks that are decoded between two calls of [Stored.Progress].
+	progressEvery = 16
+)
 
-// heldOverhead is the memory that it takes to list and sort a chunk, in bytes.
-const heldOverhead = 150
-
-// Stored is the history of one node, on the machine that stores it.
+// Stored is the history of one node, on the machine that stores it. It is not safe for concurrent use.
 type Stored struct {
 	Node string
 	// Chunks yields the chunks that match a query, in time order. The bytes are valid until the next
 	// iteration, and an error is yielded last.
 	Chunks func(model.Query) iter.Seq2[[]byte, error]
-	// Progress, if not nil, is called before each chunk is decoded. Its error ends the reading.
+	// Progress, if not nil, is called while chunks are decoded. Its error ends the reading.
 	Progress func() error
+
+	// idle has the memory of the last call of Read.
+	idle *scan
 }
 
 // Read calls use with a reader of the whole series that match a request. The reader's series can be
 // iterated once. If the chunks of all pods are too large to hold, Read reads them again in parts.
 //
 // After an error, the series that use has seen are incomplete.
-func (s Stored) Read(q Request, columns []model.Metric, use func(*Reader) error) error {
+func (s *Stored) Read(q Request, columns []model.Metric, use func(*Reader) error) error {
 	var timeline Timeline
 	var timelineErr error
 	if q.Ends { // A slot that is sampled after the pods were read would end every series.
 		timeline, timelineErr = timelineOf(q.Query, s.Chunks(timelineQuery(q.Query)))
 	}
-	found, err := s.scan(q.Query)
-	if err != nil {
+	w := window{Stored: s, scan: cmp.Or(s.idle, new(scan))}
+	s.idle = nil // use may call Read.
+	defer func() { s.idle = w.scan }()
+	if err := w.fill(q); err != nil {
 		return err
 	}
-	if found.any && timelineErr != nil {
+	if w.any && timelineErr != nil {
 		return timelineErr
 	}
-
-	var failed error
-	result := &Result{timelines: map[string]Timeline{s.Node: timeline}, longestInterval: found.longestInterval}
-	result.Parts = func(yield func(*Part, error) bool) {
-		for chunks, err := range s.groups(q.Query, &found) {
-			group := Collect(&q, []Reply{{Node: s.Node, Chunks: chunks}}, coverage.Coverage{})
-			failed = cmp.Or(err, group.firstError())
-			if failed != nil {
-				return
-			}
-			for part := range group.Parts {
-				if s.Progress != nil {
-					failed = s.Progress()
-				}
-				if failed != nil || !yield(part, nil) {
-					return
-				}
-			}
-		}
-	}
-	err = use(NewReader(q, result, columns))
-	return cmp.Or(err, failed, result.firstError())
+	result := &Result{Parts: w.parts(q), timelines: map[string]Timeline{s.Node: timeline}, longestInterval: w.longestInterval}
+	w.reader.Reset(q, result, columns)
+	err := use(&w.reader)
+	return cmp.Or(err, w.failed, result.firstError())
 }
 
 // firstError returns the error of the first missing node, or nil.
@@ -79,15 +64,16 @@ func (a *Result) firstError() error {
 	return errors.New(a.Coverage.Missing[0].Err)
 }
 
-// A scan is the result of one pass over the chunks of a query.
-type scan struct {
+// A window is a scan that holds all blocks of a request.
+type window struct {
+	*Stored
+	*scan
+	// any is set if there was a chunk, whether it is selected or not.
 	any             bool
 	longestInterval time.Duration
-	// chunks holds all selected chunks, unless tooLarge is set.
-	chunks   [][]byte
-	tooLarge bool
-	// pods describes the chunks of each pod. Its keys have no UID.
-	pods map[model.PodRef]extent
+	// extents describes the chunks of each pod if they are too large to hold. Otherwise it is nil.
+	extents map[model.PodRef]extent
+	failed  error
 }
 
 // An extent describes some chunks: their first and last block, and their size.
@@ -103,65 +89,83 @@ func (e extent) plus(o extent) extent {
 	return extent{min(e.first, o.first), max(e.last, o.last), e.bytes + o.bytes}
 }
 
-func (s Stored) scan(q model.Query) (scan, error) {
-	found := scan{pods: map[model.PodRef]extent{}}
-	held := 0
-	for b, err := range s.Chunks(q) {
-		var c chunk.Chunk
-		if err == nil {
-			c, err = Parse(b, q.Pods)
+// fill holds the chunks of a request, or else measures them.
+func (w *window) fill(q Request) error {
+	w.begin(q)
+	isSpan := q.Span != model.PodSpan{}
+	for b, err := range w.Chunks(q.Query) {
+		header, names, invalid := q.peek(b)
+		if err != nil || invalid != nil {
+			return cmp.Or(err, invalid)
 		}
-		if err != nil {
-			return found, err
+		w.any = true
+		w.longestInterval = max(w.longestInterval, header.Resolution)
+		if p := w.podOf(names); p.selected {
+			w.hold(p, b)
 		}
-		found.any = true
-		found.longestInterval = max(found.longestInterval, c.Resolution)
-		if !selectsPod(&q, &c.Pod) || !q.Span.Has(c.Pod.Namespace, c.Pod.Name) {
-			continue
-		}
-		pod := model.PodRef{Namespace: c.Pod.Namespace, Name: c.Pod.Name}
-		size := len(b) + heldOverhead
-		found.pods[pod] = found.pods[pod].plus(extent{c.Block, c.Block, size})
-
-		held += size
-		if held > maxHeld && len(found.pods) > 1 && q.Span == (model.PodSpan{}) {
-			found.chunks, found.tooLarge = nil, true
-		} else {
-			found.chunks = append(found.chunks, bytes.Clone(b))
+		if w.bytes > maxHeld && len(w.held) > 1 && !isSpan {
+			w.measure()
 		}
 	}
-	return found, nil
+	if w.extents != nil && !isSpan {
+		w.measure()
+	}
+	return nil
 }
 
-// groups yields the chunks of a scan, or else those of consecutive spans of its pods.
-func (s Stored) groups(q model.Query, found *scan) iter.Seq2[[][]byte, error] {
-	return func(yield func([][]byte, error) bool) {
-		if !found.tooLarge {
-			yield(found.chunks, nil)
+// measure replaces the chunks by their extents.
+func (w *window) measure() {
+	if w.extents == nil {
+		w.extents = map[model.PodRef]extent{}
+	}
+	for _, p := range w.held {
+		e := w.extents[p.PodRef]
+		for _, b := range p.chunks {
+			header, _, _ := w.request.peek(b) // It is valid.
+			e = e.plus(extent{header.Block, header.Block, len(b) + heldOverhead})
+		}
+		w.extents[p.PodRef] = e
+	}
+	w.drop()
+}
+
+// parts yields the chunks of the request with which the window was filled. It sets w.failed if it stops early.
+func (w *window) parts(q Request) iter.Seq2[*Part, error] {
+	return func(yield func(*Part, error) bool) {
+		count := 0
+		withProgress := func(p *Part, err error) bool {
+			if w.Progress != nil && count%progressEvery == 0 {
+				w.failed = w.Progress()
+			}
+			count++
+			return w.failed == nil && yield(p, err)
+		}
+		if w.extents == nil {
+			w.yieldParts(w.Node, withProgress)
 			return
 		}
-		for span, size := range found.spans() {
+		for span, size := range spansOf(w.extents) {
 			part := q
 			part.Span = span
 			part.From = max(q.From, size.first)
 			part.To = min(q.To, size.last+model.BlockSeconds-1)
-			of, err := s.scan(part)
-			if !yield(of.chunks, err) {
+			w.failed = w.fill(part)
+			if w.failed != nil || !w.yieldParts(w.Node, withProgress) {
 				return
 			}
 		}
 	}
 }
 
-// spans divides the pods into spans whose chunks can be held together, and yields them in order.
-func (found *scan) spans() iter.Seq2[model.PodSpan, extent] {
+// spansOf divides pods into spans whose chunks can be held together, and yields them in order.
+func spansOf(extents map[model.PodRef]extent) iter.Seq2[model.PodSpan, extent] {
 	return func(yield func(model.PodSpan, extent) bool) {
-		pods := slices.SortedFunc(maps.Keys(found.pods), model.PodRef.Compare)
+		pods := slices.SortedFunc(maps.Keys(extents), model.PodRef.Compare)
 		for len(pods) > 0 {
-			size := found.pods[pods[0]]
+			size := extents[pods[0]]
 			n := 1
-			for n < len(pods) && size.bytes+found.pods[pods[n]].bytes <= maxHeld {
-				size = size.plus(found.pods[pods[n]])
+			for n < len(pods) && size.bytes+extents[pods[n]].bytes <= maxHeld {
+				size = size.plus(extents[pods[n]])
 				n++
 			}
 			if !yield(model.PodSpan{First: pods[0], Last: pods[n-1]}, size) {

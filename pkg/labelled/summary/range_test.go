@@ -49,7 +49,7 @@ func TestReaderUsesStoredInterval(t *testing.T) {
 				// read returns the value that a plain selector finds, and the number of queries.
 				read := func(current time.Duration) (float64, int) {
 					h := &steadyHistory{t: t, interval: stored}
-					r := &Reader{History: query.Stored{Chunks: h.chunks}, Resolution: current, Lookback: Lookback(current)}
+					r := &Reader{History: &query.Stored{Chunks: h.chunks}, Resolution: current, Lookback: Lookback(current)}
 					all := readSeries(t, r, end-int64(r.Lookback/time.Second)+1, end, matchers)
 					if len(all) != 1 {
 						t.Fatalf("%s at %d, stored at %v and read at %v: %d series", name, end, stored, current, len(all))

@@ -56,7 +56,7 @@ func (h *fakeHistory) chunks(q model.Query) iter.Seq2[[]byte, error] {
 }
 
 func (h *fakeHistory) reader() *Reader {
-	return &Reader{History: query.Stored{Node: "node-1", Chunks: h.chunks}, Node: "node-1", Resolution: 15 * time.Second}
+	return &Reader{History: &query.Stored{Node: "node-1", Chunks: h.chunks}, Node: "node-1", Resolution: 15 * time.Second}
 }
 
 // chunkOf returns a chunk with the slots from first to last. The value of each metric is the square of the slot.

@@ -44,7 +44,7 @@ func (w *Workloads) Run(s *state.Source, yield func([]byte) error) error {
 	}
 	n := eval.Node{
 		Name: s.Node, Log: s.Log, Resolution: s.Resolution,
-		Summary: query.Stored{Node: s.Node, Chunks: s.Chunks, Progress: s.Progress},
+		Summary: &query.Stored{Node: s.Node, Chunks: s.Chunks, Progress: s.Progress},
 	}
 	names := []string{model.NamespaceLabel, model.PodLabel, model.ContainerLabel}
 	if slices.ContainsFunc(o.Grouping, func(name string) bool { return slices.Contains(eval.WorkloadLabels(), name) }) {

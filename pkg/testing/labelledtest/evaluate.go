@@ -35,8 +35,8 @@ func Evaluate(ctx context.Context, n *eval.Node, r *eval.Request) ([][][]byte, e
 }
 
 // Summary returns the history of a node whose chunks a function selects.
-func Summary(node string, chunks func(model.Query) [][]byte) query.Stored {
-	return query.Stored{Node: node, Chunks: func(q model.Query) iter.Seq2[[]byte, error] {
+func Summary(node string, chunks func(model.Query) [][]byte) *query.Stored {
+	return &query.Stored{Node: node, Chunks: func(q model.Query) iter.Seq2[[]byte, error] {
 		return func(yield func([]byte, error) bool) {
 			for _, b := range chunks(q) {
 				if !yield(b, nil) {

@@ -46,6 +46,9 @@ func (s *Series) Reset(name string, metrics []model.Metric) {
 	s.points, s.values, s.counts, s.unsorted = s.points[:0], s.values[:0], s.counts[:0], false
 }
 
+// Metrics returns the columns, which the caller must not modify.
+func (s *Series) Metrics() []model.Metric { return s.metrics }
+
 // Len returns the number of points.
 func (s *Series) Len() int { return len(s.points) }
 

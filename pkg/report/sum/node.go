@@ -41,7 +41,7 @@ func Node(q model.Query, chunks iter.Seq2[[]byte, error], yield func([]byte)) (k
 	flush := func() {
 		var b []byte
 		for name, n := range all {
-			if q.Step > 0 && q.Agg == model.Mean {
+			if isForMeans(&q) {
 				concentrate(&n.total, q.Step)
 			}
 			b = appendRecord(b[:0], name, n.pods, &n.total, len(columns))
@@ -70,6 +70,8 @@ func Node(q model.Query, chunks iter.Seq2[[]byte, error], yield func([]byte)) (k
 	flush()
 	return known, failed
 }
+
+func isForMeans(q *model.Query) bool { return q.Step > 0 && q.Agg == model.Mean }
 
 // concentrate moves the sum of each step to its first slot, and sets the other
 // slots to 0. That changes neither the mean of the step, nor that of a sum with

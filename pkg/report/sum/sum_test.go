@@ -1,6 +1,7 @@
 package sum
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -37,8 +38,7 @@ func meansOfADay() model.Query {
 	return model.Query{Pods: true, Sum: true, From: t0, To: t0 + day - 1, Metrics: model.MetricsOf(model.CPU), Step: 300, Agg: model.Mean}
 }
 
-// The size of a record for means depends on the steps, and the memory of the totals does not
-// depend on the nodes.
+// For means, the size of a record and the memory of the totals depend only on the steps.
 func TestDayOfManyNodes(t *testing.T) {
 	const nodes, steps = 20, day / 300
 	q := meansOfADay()
@@ -50,7 +50,7 @@ func TestDayOfManyNodes(t *testing.T) {
 		totals := NewTotals(q)
 		for node := range nodes {
 			for _, record := range sent {
-				if grown, err := totals.Add(record); err != nil || (grown > 0) != (node == 0) {
+				if grown, err := totals.Add(record); err != nil || (grown > 0) != (node == 0) || grown > 50*steps {
 					t.Fatalf("node %d added %d bytes: %v", node, grown, err)
 				}
 			}
@@ -58,11 +58,34 @@ func TestDayOfManyNodes(t *testing.T) {
 		var bins columnar.Bins
 		var means columnar.Series
 		bins.Reset("", q.Step, q.Agg, q.Metrics.List())
-		bins.AddSeries(&totals.Sorted()[0].Slots)
+		bins.AddSeries(totals.Sorted()[0].Slots(new(columnar.Series)))
 		bins.Points(&means)
 		if means.Len() != steps || slices.ContainsFunc(means.Points(), func(p columnar.Point) bool { return means.Values(&p)[0] != nodes*1e9 }) {
 			t.Errorf("at %d s: %d steps, want %d with one core per node", resolution, means.Len(), steps)
 		}
+	}
+}
+
+func TestPresenceHasExactlyItsSlots(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	present := presence{}
+	want := map[int64]uint32{}
+	for _, every := range []int64{15, 15, 10, 60} {
+		var lines []chunk.Line
+		for slot := int64(t0); slot < t0+day/10; slot += every {
+			if has := min(3, random.Uint32N(12)); has != 0 {
+				lines = append(lines, chunk.Line{Slot: slot, Has: has})
+				want[slot] |= has
+			}
+		}
+		present.add(lines, 2)
+	}
+	var series columnar.Series
+	series.Reset("", []model.Metric{model.CPU, model.WorkingSet})
+	present.addZeros(&series)
+	differs := func(p columnar.Point) bool { return p.Has != want[p.Slot] }
+	if series.Len() != len(want) || slices.ContainsFunc(series.Points(), differs) {
+		t.Errorf("the %d slots are not the %d that were added", series.Len(), len(want))
 	}
 }
 
@@ -78,7 +101,7 @@ func FuzzAdd(f *testing.F) {
 			t.Errorf("a record with the error %v was added", err)
 		}
 		for _, total := range totals.Sorted() {
-			if slices.ContainsFunc(total.Slots.Points(), func(p columnar.Point) bool { return p.Slot < q.From || p.Slot > q.To }) {
+			if slices.ContainsFunc(total.Slots(new(columnar.Series)).Points(), func(p columnar.Point) bool { return p.Slot < q.From || p.Slot > q.To }) {
 				t.Error("a slot is outside the range")
 			}
 		}

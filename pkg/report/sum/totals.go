@@ -16,10 +16,22 @@ type Total struct {
 	Namespace string
 	// Pods is the number of distinct pod names.
 	Pods int
-	// Slots has the sum in each slot. Its columns are the query's metrics, in
-	// ascending order. If the query is for means of steps, only those means are
-	// meaningful, not the single slots.
-	Slots columnar.Series
+
+	// points may omit those of present whose values are all 0. For means, that leaves about one for each step.
+	points  columnar.Series
+	present presence
+}
+
+// Slots returns the sum in each slot. Its columns are the query's metrics, in ascending order. If the query is for means
+// of steps, only those means are meaningful, not the single slots. It may overwrite buffer.
+func (t *Total) Slots(buffer *columnar.Series) *columnar.Series {
+	if len(t.present) == 0 {
+		return &t.points
+	}
+	buffer.Reset("", t.points.Metrics())
+	buffer.Sum(&t.points)
+	t.present.addZeros(buffer)
+	return buffer
 }
 
 // Read adds up the series of a reader whose request has Sum set and no step. It
@@ -37,7 +49,7 @@ func Read(r *query.Reader, columns []model.Metric, newest int64) iter.Seq[*Total
 					return
 				}
 				t.Namespace, t.Pods = s.Namespace, 0
-				t.Slots.Reset("", columns)
+				t.points.Reset("", columns)
 			}
 			if t.Pods == 0 || s.Pod != pod {
 				t.Pods, pod = t.Pods+1, s.Pod
@@ -45,7 +57,7 @@ func Read(r *query.Reader, columns []model.Metric, newest int64) iter.Seq[*Total
 			if newest != 0 {
 				s.Points()[0].Slot = newest
 			}
-			t.Slots.Sum(s.Series)
+			t.points.Sum(s.Series)
 		}
 		if t.Pods > 0 {
 			yield(&t)
@@ -88,8 +100,8 @@ func (t *Totals) Add(record []byte) (grown int, err error) {
 	}
 	total := t.byName[namespace]
 	if total == nil {
-		total = &Total{Namespace: namespace}
-		total.Slots.Reset("", t.columns)
+		total = &Total{Namespace: namespace, present: presence{}}
+		total.points.Reset("", t.columns)
 		t.byName[namespace] = total
 		grown += entryBytes + len(namespace)
 	}
@@ -100,11 +112,29 @@ func (t *Totals) Add(record []byte) (grown int, err error) {
 			grown += entryBytes + len(pod)
 		}
 	}
-	before := total.Slots.Len()
+	if isForMeans(&t.query) {
+		grown += total.present.add(t.table.Lines, len(t.columns))
+		dropZeros(&t.table, len(t.columns))
+	}
+	before := total.points.Len()
 	t.record.Reset("", t.columns)
 	t.record.AddTable(&t.table)
-	total.Slots.Sum(&t.record)
-	return grown + (total.Slots.Len()-before)*(pointBytes+valueBytes*len(t.columns)), nil
+	total.points.Sum(&t.record)
+	return grown + (total.points.Len()-before)*(pointBytes+valueBytes*len(t.columns)), nil
+}
+
+// dropZeros removes the lines whose values are all 0.
+func dropZeros(t *chunk.Table, width int) {
+	lines := t.Lines[:0]
+	values := t.Values[:0]
+	for i, l := range t.Lines {
+		if row := t.Values[i*width:][:width]; slices.Max(row) > 0 {
+			lines = append(lines, l)
+			values = append(values, row...)
+		}
+	}
+	t.Lines = lines
+	t.Values = values
 }
 
 // Sorted returns the totals, sorted by namespace.

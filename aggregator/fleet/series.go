@@ -133,9 +133,7 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merge
 	for i, o := range r.operations {
 		o.outcome.Coverage = covered[i]
 		o.outcome.Coverage.Unwatched = coverage.Merge(covered[i].Unwatched)
-		if !o.sent.Scraped {
-			o.outcome.Holes.Lost = covered[i].NamedLost()
-		}
+		o.outcome.Holes = o.outcome.Holes.Union(covered[i].Holes())
 		if len(o.leftOut) > 0 {
 			o.outcome.Coverage.LeftOut = o.leftOut
 		}

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 
 // CachedCoverage returns the coverage that [Scoped.Series] would report for an aggregate whose steps are cached, if
 // all agents responded. holes are those of the outcomes from which the steps came. The operation is planned again,
-// because the nodes that count depend on its period, but it is not sent.
+// because the nodes that count depend on its period, but it is not sent. The uncollected periods must be those of the whole query.
 //
 // The result is nil if the holes are outdated, as after lost samples were restored. The steps must then be computed again.
 func (s *Scoped) CachedCoverage(ctx context.Context, o eval.Operation, holes coverage.Holes, timeout time.Duration) (*coverage.Coverage, error) {
@@ -36,10 +37,18 @@ func (s *Scoped) CachedCoverage(ctx context.Context, o eval.Operation, holes cov
 	if err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(holes.Uncollected, o.NeedsCheck) {
+		return nil, nil
+	}
+	c := s.fleet.assumeCoverage(known, &p, &o, holes.Within(op.period()))
+	c.Uncollected = holes.Uncollected
 	holes = holes.Within(op.period())
-	c := s.fleet.assumeCoverage(known, &p, &o, holes)
-	if o.Scraped { // Its steps are cached only if no loss concerns their targets.
-		c.Lost = nil
+	exact := holes.Within(o.Period())
+	c.Unwatched = exact.Unwatched
+	if o.Scraped { // A loss counts only if it concerns the targets, which the plan does not show.
+		holes.Lost = exact.Lost
+		c.Lost = exact.Lost
+		countUnplanned(&c)
 	}
 	if !slices.Equal(c.NamedLost(), coverage.Merge(holes.Lost)) || slices.ContainsFunc(holes.Unsampled, known.hasExpired) {
 		return nil, nil
@@ -71,6 +80,18 @@ func (f *Fleet) assumeCoverage(known topology, p *plan, o *eval.Operation, holes
 		}
 	}
 	return c
+}
+
+// countUnplanned counts the nodes without an agent whose targets are absent.
+func countUnplanned(c *coverage.Coverage) {
+	unplanned := map[string]bool{}
+	for _, a := range c.Uncollected {
+		unplanned[a.Node] = true
+	}
+	for _, node := range c.Nodes {
+		delete(unplanned, node)
+	}
+	c.Add(&coverage.Coverage{Expected: len(unplanned), Answered: len(unplanned), Nodes: slices.Collect(maps.Keys(unplanned))})
 }
 
 // hasExpired reports whether a gap has ended before the retention of its node, so that agents may no longer report it.

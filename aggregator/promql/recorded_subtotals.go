@@ -138,7 +138,7 @@ func (r *subtotalRead) subtotals(ctx context.Context) (cache.Groups, error) {
 	if len(covered.Lacking()) > 0 || rest.querier.session.subtotals.provisional.Load() {
 		return all.groups, nil
 	}
-	holes = holes.Union(coverage.Holes{Lost: covered.NamedLost(), Uncollected: covered.NamedUncollected()})
+	holes = holes.Union(covered.Holes())
 	isOfNode := func(a coverage.Absence) bool { return !a.OfTarget() && a.Why != coverage.Expired }
 	if slices.ContainsFunc(slices.Concat(holes.Lost, holes.Uncollected), isOfNode) {
 		cached.maxAge = lossMaxAge

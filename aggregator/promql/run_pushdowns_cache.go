@@ -50,7 +50,9 @@ func (p *pushdown) readCachedCoverage(ctx context.Context, q *querier) (err erro
 	}
 	op := p.Op
 	op.End = p.cached.at.At(p.cached.steps - 1)
-	p.cachedCoverage, err = q.fleet.CachedCoverage(ctx, op, p.cached.entry.Holes, q.session.opts.Timeout)
+	holes := p.cached.entry.Holes
+	holes.Uncollected = holes.Within(p.Op.Period()).Uncollected
+	p.cachedCoverage, err = q.fleet.CachedCoverage(ctx, op, holes, q.session.opts.Timeout)
 	if err != nil {
 		return err
 	}
@@ -80,7 +82,14 @@ func (p *pushdown) writeCache(q *querier) {
 	settledAfter := p.Op.SettledAfter(q.cfg.Resolution)
 	settled := p.Op
 	settled.End = min(settled.End, p.cached.time.Add(-settledAfter).UnixMilli())
+	uncollected := holes.Within(p.Op.Period()).Uncollected
 	holes = holes.Within(settled.Slots(q.cfg.Resolution))
+	// Later steps may not report the rest of a missed scrape, so it is kept whole.
+	holes.Uncollected = slices.DeleteFunc(uncollected, func(a coverage.Absence) bool { return a.From >= settled.Period().To })
+	unverifiable := len(holes.Uncollected)+len(holes.Unwatched) > 0 || p.Op.Scraped && len(holes.Lost) > 0
+	if unverifiable { // The register does not show when such data is restored.
+		p.cached.maxAge = statesMaxAge
+	}
 	// A copy may still fill a recent gap, and [Fleet.Revision] covers only settled time.
 	isRecent := func(gap coverage.Absence) bool { return gap.To > p.cached.time.Add(-query.SettledAfter).Unix() }
 	if !slices.ContainsFunc(holes.Unsampled, isRecent) {
@@ -95,8 +104,8 @@ func (p *part) isCacheable() bool {
 		// The groups lack the nodes that were skipped, and [pushdown.fetch] will add to them. A copy may also
 		// report a source as disabled only because its series have not arrived yet.
 		return false
-	case p.op.Scraped: // Whether a missed scrape is reported depends on each step.
-		return p.outcome.Coverage.Whole() && !p.outcome.Provisional
+	case p.op.Scraped && (p.outcome.Provisional || len(p.outcome.Coverage.Gaps) > 0):
+		return false
 	}
 	return p.outcome.Coverage.LacksOnlyHoles()
 }

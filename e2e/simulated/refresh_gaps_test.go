@@ -96,6 +96,35 @@ func TestRefreshOverGaps(t *testing.T) {
 	}
 }
 
+// The range moves over a short and a long pause of an agent.
+func TestRefreshOverMissedScrapes(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a")
+		c.deploy("node-2", "shop", "b")
+		for _, pause := range []time.Duration{40 * time.Second, 3 * time.Minute} {
+			c.wait(5 * time.Minute)
+			c.terminate("node-1")
+			c.wait(pause)
+			c.nodes["node-1"].restart(true)
+		}
+		panels := []panel{
+			{c, `count by (%s) (http_requests_total)`, 30},
+			{c, `count by (%s) (rate(http_requests_total[2m]))`, 30},
+			{c, `count by (%s) (rate(http_requests_total[5m]))`, 300},
+		}
+		for second := int64(840); second < 3000; second += 60 {
+			c.advance(second)
+			for _, p := range panels {
+				p.wantAsCold(max(0, second-1620), second)
+				if second == 1620 {
+					p.wantCached(0, 1260)
+				}
+			}
+		}
+	})
+}
+
 func TestRefreshAfterLostSamplesReturn(t *testing.T) {
 	t.Parallel()
 	withChurn(t, 3, 1, func(c *churn) {

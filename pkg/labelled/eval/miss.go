@@ -183,6 +183,20 @@ func (o *Operation) hasStep(from, until int64) bool {
 	return step < until && step <= o.End
 }
 
+// NeedsCheck reports whether only nodes can tell the effect of an absence on an aggregate. It must come from the same aggregate
+// with more steps. A missed scrape has its effects at the steps around it, so they may differ near the ends.
+func (o *Operation) NeedsCheck(a coverage.Absence) bool {
+	if !a.OfTarget() {
+		return false
+	}
+	first := a.From * 1000
+	last := a.To*1000 + (max(o.Window, o.Lookback, labelled.ScrapedLifetime) + resumeWithin).Milliseconds()
+	isOutside := last < o.Start || o.End < first
+	isInside := o.Start <= first && last <= o.End
+	lacksAtStep := !a.Slight && o.hasStep(first+(Grace+time.Second).Milliseconds(), (a.To-1)*1000)
+	return !isOutside && !isInside && !lacksAtStep
+}
+
 // IsListing reports whether the operation returns series without their values.
 func (o *Operation) IsListing() bool { return o.Kind != Select && o.Kind != Aggregate }
 

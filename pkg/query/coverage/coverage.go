@@ -207,8 +207,7 @@ func (c *Coverage) Whole() bool { return c.Complete() && len(c.Behind)+len(c.Gap
 // LacksOnlyHoles reports whether [Holes] describes all that the result lacks. Other data may appear as soon as
 // an agent responds.
 func (c *Coverage) LacksOnlyHoles() bool {
-	others := len(c.Missing) + len(c.Behind) + len(c.Unwatched) + len(c.Uncollected)
-	return others == 0 && c.Answered >= c.Expected && !c.Misplaced()
+	return len(c.Missing)+len(c.Behind) == 0 && c.Answered >= c.Expected && !c.Misplaced()
 }
 
 // Share returns the share of the expected nodes that responded and have no lost,

@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -15,8 +16,14 @@ type Holes struct {
 	Unsampled []Absence
 	// Unstored has the time in which the nodes of Unsampled lack a source that the query reads.
 	Unstored []Absence
-	// Uncollected has the periods of [Coverage.Uncollected].
-	Uncollected []Absence
+	// Uncollected and Unwatched are as in a [Coverage].
+	Uncollected, Unwatched []Absence
+}
+
+// Holes returns the lost, uncollected and unwatched periods.
+func (c *Coverage) Holes() Holes {
+	named := cmp.Or(c.named, c)
+	return Holes{Lost: Merge(named.Lost), Uncollected: Merge(named.Uncollected), Unwatched: Merge(named.Unwatched)}
 }
 
 // Union returns the holes of two results.
@@ -26,6 +33,7 @@ func (h Holes) Union(other Holes) Holes {
 		Unsampled:   Merge(slices.Concat(h.Unsampled, other.Unsampled)),
 		Unstored:    Merge(slices.Concat(h.Unstored, other.Unstored)),
 		Uncollected: Merge(slices.Concat(h.Uncollected, other.Uncollected)),
+		Unwatched:   Merge(slices.Concat(h.Unwatched, other.Unwatched)),
 	}
 }
 
@@ -36,12 +44,13 @@ func (h Holes) Within(p period.Period) Holes {
 		Unsampled:   overlapping(h.Unsampled, p),
 		Unstored:    clipped(h.Unstored, p),
 		Uncollected: clipped(h.Uncollected, p),
+		Unwatched:   clipped(h.Unwatched, p),
 	}
 }
 
 // Bytes estimates the memory of the holes. It omits the strings.
 func (h Holes) Bytes() int64 {
-	return int64(cap(h.Lost)+cap(h.Unsampled)+cap(h.Unstored)+cap(h.Uncollected)) * absenceBytes
+	return int64(cap(h.Lost)+cap(h.Unsampled)+cap(h.Unstored)+cap(h.Uncollected)+cap(h.Unwatched)) * absenceBytes
 }
 
 func overlapping(all []Absence, p period.Period) (some []Absence) {

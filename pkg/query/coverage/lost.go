@@ -41,9 +41,6 @@ func (c *Coverage) LostNodes() int { return len(c.lostNodes()) }
 // NamedLost returns the merged lost periods with their nodes, also after [Coverage.HideNodes].
 func (c *Coverage) NamedLost() []Absence { return Merge(cmp.Or(c.named, c).Lost) }
 
-// NamedUncollected is like [Coverage.NamedLost] for the uncollected periods.
-func (c *Coverage) NamedUncollected() []Absence { return Merge(cmp.Or(c.named, c).Uncollected) }
-
 // OnlyUnkept reports whether there are lost periods, and all have the cause [NoAgent]. Nothing has
 // failed then, so messages avoid the word "lost".
 func OnlyUnkept(all []Absence) bool {

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -18,7 +17,6 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
-	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -93,18 +91,14 @@ func (p *pushdown) split(q *querier) {
 	rest := p.Op
 	rest.Start += p.cached.length()
 	first := p.cached.steps
-	ops := []eval.Operation{rest}
-	if rest.Steps() > aggregate.MaxSteps || q.cfg.hasLongRetention() && plan.HasMiddle(rest, time.Now()) {
-		ops = plan.Split(rest, time.Now())
-	}
-	for _, op := range ops {
+	for _, op := range plan.Split(rest) {
 		p.parts = append(p.parts, &part{op: op, first: first, memory: q.newSet(), outcomeMemory: q.newSet()})
 		first += op.Steps()
 	}
 }
 
 // batchesOf returns the parts that share a request to each node. Those of one pushdown never do, because
-// agents cache whole requests.
+// the response would have all its steps at once.
 func batchesOf(all []*pushdown) (batches [][]*part) {
 	for i := 0; ; i++ {
 		// Older agents can compute the sources, but only in requests without the summary or scraped series.

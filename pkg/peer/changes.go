@@ -101,25 +101,19 @@ func (s *source) states(ctx context.Context, out *wire.Writer, changes Changes, 
 	if err := out.Group(watched); err != nil {
 		return err
 	}
-	run := func() (bool, error) {
-		source := state.Source{
-			Node: s.node, Log: log, Resolution: s.resolution, Progress: progress,
-			Chunks: func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
+	source := state.Source{
+		Node: s.node, Log: log, Resolution: s.resolution, Progress: progress,
+		Chunks: func(q model.Query) iter.Seq2[[]byte, error] { return s.read(ctx, out, q) },
+	}
+	err = q.Run(&source, func(record []byte) error {
+		if err := progress(); err != nil {
+			return err
 		}
-		return true, q.Run(&source, func(record []byte) error {
-			if err := progress(); err != nil {
-				return err
-			}
-			return out.Group(record)
-		})
+		return out.Group(record)
+	})
+	if q.NeedsSamples() {
+		s.reportSilence(ctx, out, model.Query{From: q.From, To: q.To - 1})
 	}
-	if !q.NeedsSamples() { // Reading the log was most of the work.
-		_, err = run()
-		return err
-	}
-	in := input{path: states.QueryPath, period: q.Period, log: log, request: func() ([]byte, error) { return json.Marshal(q) }}
-	_, err = s.cached(ctx, out, in, run)
-	s.reportSilence(ctx, out, model.Query{From: q.From, To: q.To - 1})
 	return err
 }
 

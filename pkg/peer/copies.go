@@ -55,13 +55,12 @@ func (p *server) cutNode(u *url.URL) (node, rest string, err error) {
 // copySource returns the source for another node. Without a copy, it has no periods and its
 // operations fail.
 func (p *server) copySource(ctx context.Context, node string) *source {
-	s := &source{node: node, resolution: p.cfg.Resolution, hasPeriods: true, cache: p.cache}
+	s := &source{node: node, resolution: p.cfg.Resolution, hasPeriods: true}
 	c, ok := p.cfg.Copy(node)
 	if !ok {
 		return s
 	}
 	s.history, s.periods = c, c.Periods()
-	s.stored = c.Periods
 	if resolution := c.Resolution(ctx); resolution > 0 {
 		s.resolution = resolution
 	}

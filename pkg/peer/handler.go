@@ -65,7 +65,6 @@ type server struct {
 	gaps                gaps // of the ring
 	copyGaps            copyGaps
 	short, medium, long queue
-	cache               *cache // may be nil
 	reading             *obs.TransitionLog
 	responses           *prometheus.CounterVec // nil in process, as is seconds
 	seconds             prometheus.Histogram
@@ -100,7 +99,6 @@ type Config struct {
 func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prometheus.Registerer) http.Handler {
 	p := newServer(cfg, r, log)
 	p.short.heapShare, p.medium.heapShare, p.long.heapShare = shortHeapShare, mediumHeapShare, longHeapShare
-	p.cache = newCache(cfg.Retention)
 	p.responses = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "rollcall_peer_answers_total",
 		Help: "Responses to aggregators by result: ok, invalid, failed (the ring could not be read, or the query needed too much memory), broken (the aggregator disconnected).",
@@ -126,7 +124,7 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 	return mux
 }
 
-// InProcess is like [Handler], but has no metrics, no bundles, no cache and no debug pages, and takes little memory.
+// InProcess is like [Handler], but has no metrics, no bundles and no debug pages, and takes little memory.
 // It does not watch the heap, because an aggregator has its own memory budgets.
 func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 	p := newServer(cfg, r, log)
@@ -257,7 +255,7 @@ func (p *server) source(ctx context.Context, node string) *source {
 	if node != p.cfg.Node {
 		return p.copySource(ctx, node)
 	}
-	s := &source{node: node, history: p.ring, resolution: p.cfg.Resolution, silence: p.cfg.Silence, stored: p.cfg.Periods, cache: p.cache}
+	s := &source{node: node, history: p.ring, resolution: p.cfg.Resolution, silence: p.cfg.Silence}
 	if p.cfg.Periods != nil {
 		s.periods, s.hasPeriods = p.cfg.Periods(), true
 	}

@@ -57,7 +57,7 @@ func (p *server) parseSeries(w http.ResponseWriter, r *http.Request) (node strin
 	return node, req, validateLog(&req.Tail.Log, node)
 }
 
-// runSeries runs a request, or replays its cached result.
+// runSeries runs a request, and writes its result.
 func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req *eval.Request) error {
 	progress := func() error { return s.progress(ctx, out) }
 	n := eval.Node{
@@ -81,16 +81,11 @@ func (p *server) runSeries(ctx context.Context, out *wire.Writer, s *source, req
 		}
 		n.Log = log
 	}
-	in := input{path: eval.Path, period: req.Period(s.resolution), log: n.Log, request: req.Key}
-	if req.ReadsSources() {
-		in.sources = n.Sources
-	}
-	reading := labelled.WithProgress(ctx, n.Progress)
-	_, err := s.cached(reading, out, in, func() (bool, error) { return true, writeSeries(reading, out, &n, req) })
-	if err != nil {
+	if err := writeSeries(labelled.WithProgress(ctx, n.Progress), out, &n, req); err != nil {
 		return err
 	}
-	s.reportSilence(ctx, out, model.Query{From: in.period.From, To: in.period.To - 1})
+	read := req.Period(s.resolution)
+	s.reportSilence(ctx, out, model.Query{From: read.From, To: read.To - 1})
 	return nil
 }
 

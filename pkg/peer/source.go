@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"math"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -22,8 +21,6 @@ type source struct {
 	resolution time.Duration
 	periods    period.Set
 	hasPeriods bool
-	stored     func() period.Set // returns the current periods; may be nil
-	cache      *cache            // may be nil
 	silence    Silence
 	gaps       *gaps                   // nil if gaps are not reported
 	expired    int64                   // gaps that ended before this time are dropped; Unix seconds
@@ -98,8 +95,7 @@ func (s *source) reportSilence(ctx context.Context, out *wire.Writer, q model.Qu
 
 // chunks serves [wire.ChunksPath].
 func (s *source) chunks(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	in := inputOf(wire.ChunksPath, q)
-	known, failed = s.cached(ctx, out, in, func() (bool, error) { return s.writeChunks(ctx, out, q) })
+	known, failed = s.writeChunks(ctx, out, q)
 	if errors.Is(failed, wire.ErrBroken) {
 		return known, failed
 	}
@@ -133,21 +129,8 @@ func (s *source) writeChunks(ctx context.Context, out *wire.Writer, q model.Quer
 
 // sums writes the sum of each namespace.
 func (s *source) sums(ctx context.Context, out *wire.Writer, q model.Query) (known bool, failed error) {
-	in := inputOf(sum.Path, q)
-	known, failed = s.cached(ctx, out, in, func() (bool, error) {
-		var gone error
-		known, err := sum.Node(q, s.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
-		return known, cmp.Or(gone, err)
-	})
+	var gone error
+	known, failed = sum.Node(q, s.read(ctx, out, q), func(b []byte) { gone = cmp.Or(gone, out.Group(b)) })
 	s.reportSilence(ctx, out, q)
-	return known, failed
-}
-
-// inputOf returns the input of a query of samples.
-func inputOf(path string, q model.Query) input {
-	return input{
-		path:    path,
-		period:  period.Period{From: q.From, To: min(q.To, math.MaxInt64-1) + 1}, // with its last second
-		request: func() ([]byte, error) { return []byte(wire.Values(q).Encode()), nil },
-	}
+	return known, cmp.Or(gone, failed)
 }

@@ -63,10 +63,9 @@ type Writer struct {
 	chunks     uint64
 	flushed    bool
 	failed     error
-	progressAt time.Time  // when the next progress frame is due; zero: never
-	onProgress func()     // may be nil
-	recording  *Recording // nil unless Record is running, and has room
-	binned     []byte     // the buffer of Binned
+	progressAt time.Time // when the next progress frame is due; zero: never
+	onProgress func()    // may be nil
+	binned     []byte    // the buffer of Binned
 
 	unlisted error
 	silent   error
@@ -90,10 +89,8 @@ func (w *Writer) Group(b []byte) error { return w.bytes(fieldGroup, b) }
 
 func (w *Writer) bytes(field protowire.Number, b []byte) error {
 	w.chunks++
-	start := len(w.buf)
 	w.head(field, protowire.SizeBytes(len(b)))
 	w.buf = protowire.AppendBytes(w.buf, b)
-	w.record(w.buf[start:])
 	return w.flush(false)
 }
 

@@ -19,11 +19,10 @@ func twoWeeks(c *promql.Config) {
 	c.Retention = func() time.Duration { return 14 * 24 * time.Hour }
 }
 
-func TestSplitKeepsResults(t *testing.T) { still(t, testSplitKeepsResults) }
+func TestLongRangesKeepResults(t *testing.T) { still(t, testLongRangesKeepResults) }
 
-// The samples lie around midnight, where a long range is split. Each range has another start and step, so that
-// the slices of nodes end at different samples.
-func testSplitKeepsResults(t *testing.T) {
+// Each range has another start and step, so that the slices of nodes end at different samples.
+func testLongRangesKeepResults(t *testing.T) {
 	time.Sleep(10 * time.Minute)
 	f := mixedFleet(t)
 	pushing := handlerOf(f, twoWeeks)
@@ -77,7 +76,7 @@ func TestSplitQueryNamesMissingNodes(t *testing.T) {
 	still(t, func(t *testing.T) {
 		f := newFleet(t, 1)
 		f.missing = []coverage.Missing{{Node: "node-2", Outcome: coverage.Timeout}}
-		w := get(handlerOf(f, twoWeeks), "/api/v1/query", "query", "max_over_time(sum(container_memory_working_set_bytes)[14d:1h])")
+		w := get(handlerOf(f, twoWeeks), "/api/v1/query", "query", "max_over_time(sum(container_memory_working_set_bytes)[14d:1m])")
 		if want := "1 of 2 nodes lack samples of the queried period (node-2: timeout)"; !strings.Contains(w.Body.String(), want) {
 			t.Errorf("got %s, want the warning %q", w.Body, want)
 		}

@@ -24,16 +24,13 @@ func TestSplit(t *testing.T) {
 		"instant":           {until(now, 0, 0, 14*day), []int{1}},
 		"a day":             {until(now, day, time.Minute, time.Minute), []int{1441}},
 		"a day, many steps": {until(now, day, 5*time.Second, time.Minute), []int{2500, 2500, 2500, 2500, 2500, 2500, 2281}},
-		"two weeks":         {until(now, 14*day, time.Hour, time.Hour), []int{2, 333, 2}},
-		"KRR":               {until(now, 14*day, 75*time.Second, 75*time.Second), []int{96, 2500, 2500, 2500, 2500, 2500, 2500, 984, 49}},
-		"long windows":      {until(now, 14*day, time.Hour, 7*day), []int{337}},
-		"long steps":        {until(now, 14*day, 14*day, time.Hour), []int{1, 1}},
-		"the future":        {until(now.Add(13*day), 14*day, time.Hour, time.Hour), []int{337}},
+		"two weeks":         {until(now, 14*day, time.Hour, time.Hour), []int{337}},
+		"KRR":               {until(now, 14*day, 75*time.Second, 75*time.Second), []int{2500, 2500, 2500, 2500, 2500, 2500, 1129}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var steps []int
 			next := tt.op.Start
-			for _, part := range Split(tt.op, now) {
+			for _, part := range Split(tt.op) {
 				if part.Start != next {
 					t.Errorf("a part starts at %d, want %d", part.Start, next)
 				}
@@ -44,16 +41,5 @@ func TestSplit(t *testing.T) {
 				t.Errorf("the parts have %v steps, want %v", steps, tt.steps)
 			}
 		})
-	}
-}
-
-func TestMiddleStaysWhileRangeMoves(t *testing.T) {
-	middleAt := func(hour, minute int) [2]int64 {
-		now := time.Date(2027, 1, 15, hour, minute, 0, 0, time.UTC)
-		middle := Split(until(now, 14*day, 10*time.Minute, time.Hour), now)[1]
-		return [2]int64{middle.Start, middle.End}
-	}
-	if first, later := middleAt(12, 10), middleAt(14, 50); first != later {
-		t.Errorf("the middle has moved from %v to %v", first, later)
 	}
 }

@@ -156,10 +156,9 @@ func (f *fleet) compareQueries(t *testing.T) {
 		}
 		oneDay := cpu(1)
 		twoWeeks := cpu(14)
-		repeated := cpu(14)
-		rows = append(rows, fmt.Sprintf("| %s | %.0f | %.0f | %.0f |", q.name, oneDay, twoWeeks, repeated))
+		rows = append(rows, fmt.Sprintf("| %s | %.0f | %.0f |", q.name, oneDay, twoWeeks))
 	}
-	reportTable(t, "| CPU of a query, ms | 1 day | 14 days | 14 days, repeated |", rows...)
+	reportTable(t, "| CPU of a query, ms | 1 day | 14 days |", rows...)
 }
 
 // checkExactPeaks fails the test if a response has peaks of means or with bounds, which cost less than exact ones.

@@ -79,16 +79,6 @@ func (r *Request) checkedPeriod() period.Period {
 	return period.Of(all...).Bounds()
 }
 
-// Key returns bytes that identify a request about a closed period, apart from its tail.
-func (r *Request) Key() ([]byte, error) {
-	key := Request{Operations: slices.Clone(r.Operations), Ended: r.Ended, Vacancies: r.Vacancies, Outage: r.Outage}
-	for i := range key.Operations {
-		o := &key.Operations[i]
-		o.Join = o.Join.Timeless()
-	}
-	return json.Marshal(key)
-}
-
 // LogFilter returns the filter for the change log that a valid request reads, or nil if it reads none.
 func (r *Request) LogFilter() *state.Filter {
 	if r.Operations[0].Join == nil {

@@ -3,6 +3,7 @@ package plan
 import (
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
@@ -16,7 +17,7 @@ const (
 // Split divides the steps of an aggregate among operations that nodes accept. They are in the order of time.
 func Split(op eval.Operation) (parts []eval.Operation) {
 	steps := op.Steps()
-	if steps <= aggregate.MaxSteps {
+	if steps <= partSteps || steps <= aggregate.MaxSteps && !query.IsLong(op.Period()) {
 		return []eval.Operation{op}
 	}
 	at := seriesset.Steps{Start: op.Start, End: op.End, Every: op.Step.Milliseconds()}

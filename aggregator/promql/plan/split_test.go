@@ -16,7 +16,7 @@ func until(end time.Time, length, step, window time.Duration) eval.Operation {
 }
 
 func TestSplit(t *testing.T) {
-	now := time.Date(2027, 1, 15, 13, 0, 0, 0, time.UTC)
+	now := time.Date(2026, 1, 15, 13, 0, 0, 0, time.UTC)
 	for name, tt := range map[string]struct {
 		op    eval.Operation
 		steps []int
@@ -25,6 +25,7 @@ func TestSplit(t *testing.T) {
 		"a day":             {until(now, day, time.Minute, time.Minute), []int{1441}},
 		"a day, many steps": {until(now, day, 5*time.Second, time.Minute), []int{2500, 2500, 2500, 2500, 2500, 2500, 2281}},
 		"two weeks":         {until(now, 14*day, time.Hour, time.Hour), []int{337}},
+		"a week of minutes": {until(now, 7*day, time.Minute, time.Minute), []int{2500, 2500, 2500, 2500, 81}},
 		"KRR":               {until(now, 14*day, 75*time.Second, 75*time.Second), []int{2500, 2500, 2500, 2500, 2500, 2500, 1129}},
 	} {
 		t.Run(name, func(t *testing.T) {

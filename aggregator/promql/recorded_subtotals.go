@@ -23,6 +23,8 @@ import (
 const (
 	// subtotalsAfter is the age from which the samples of a rule are added up. By then, a node that was down is known.
 	subtotalsAfter = 10 * time.Minute
+	// pieceSpans is how many spans are computed at a time. It is a day at the default interval.
+	pieceSpans = 24
 	// lossMaxAge is how long subtotals are cached that lack the data of a whole node. A holder may return with it.
 	lossMaxAge = 6 * time.Hour
 )
@@ -115,36 +117,44 @@ func (r *subtotalRead) subtotals(ctx context.Context) (cache.Groups, error) {
 		holes = cached.entry.Holes.Within(r.period())
 		r.covered.add(coverageOf(holes))
 	}
-	if whole := cached.whole(); whole != nil {
-		return whole, nil
-	}
-
 	all := concatenation{groups: cache.Groups{}, steps: r.spans.Count(), memory: r.set}
 	if err := cached.addTo(&all); err != nil {
 		return nil, err
 	}
-	rest := r.part(map[labels.Labels][]promql.FPoint{})
-	computed, err := r.compute(ctx, rest, r.spans.From(cached.steps))
-	if err != nil {
-		return nil, err
-	}
-	for l, values := range computed {
-		if err := all.put(l, cached.steps, values); err != nil {
+	// Each piece is cached at once. It then outlasts a timeout, and needs no node that went down later.
+	isFinal := true
+	for first := cached.steps; first < r.spans.Count(); first += pieceSpans {
+		spans := r.spans.Piece(first, pieceSpans)
+		piece := r.part(map[labels.Labels][]promql.FPoint{})
+		computed, err := r.compute(ctx, piece, spans)
+		if err != nil {
 			return nil, err
 		}
+		for l, values := range computed {
+			if err := all.put(l, first, values); err != nil {
+				return nil, err
+			}
+		}
+		covered := piece.querier.covered.coverage()
+		r.covered.add(covered)
+		isFinal = isFinal && len(covered.Lacking()) == 0 && !piece.querier.session.subtotals.provisional.Load()
+		if isFinal {
+			holes = holes.Union(covered.Holes())
+			cached.at.End = spans.End
+			cached.maxAge = maxAgeWith(holes)
+			q.writeCache(&cached, all.groups, holes, subtotalsAfter)
+		}
 	}
-	covered := rest.querier.covered.coverage()
-	r.covered.add(covered)
-	if len(covered.Lacking()) > 0 || rest.querier.session.subtotals.provisional.Load() {
-		return all.groups, nil
-	}
-	holes = holes.Union(covered.Holes())
+	return all.groups, nil
+}
+
+// maxAgeWith returns how long subtotals with some holes may be cached, or 0 if they are final.
+func maxAgeWith(holes coverage.Holes) time.Duration {
 	isOfNode := func(a coverage.Absence) bool { return !a.OfTarget() && a.Why != coverage.Expired }
 	if slices.ContainsFunc(slices.Concat(holes.Lost, holes.Uncollected), isOfNode) {
-		cached.maxAge = lossMaxAge
+		return lossMaxAge
 	}
-	q.writeCache(&cached, all.groups, holes, subtotalsAfter)
-	return all.groups, nil
+	return 0
 }
 
 // compute evaluates the rule in some spans, with an empty collector.

@@ -33,9 +33,10 @@ func SpansOf(at seriesset.Steps, from, to int64) (_ Spans, ok bool) {
 	return Spans{seriesset.Steps{Start: first, End: first + (count-1)*length, Every: length}}, count > 0
 }
 
-// From returns the spans from the one with an index on.
-func (s Spans) From(i int) Spans {
-	s.Start = s.At(i)
+// Piece returns at most n spans, from the one with the index first on.
+func (s Spans) Piece(first, n int) Spans {
+	s.End = min(s.End, s.At(first+n-1))
+	s.Start = s.At(first)
 	return s
 }
 

@@ -15,9 +15,11 @@ import (
 
 // CachedCoverage returns the coverage that [Scoped.Series] would report for an aggregate whose steps are cached, if
 // all agents responded. holes are those of the outcomes from which the steps came. The operation is planned again,
-// because the nodes that count depend on its period, but it is not sent. The uncollected periods must be those of the whole query.
+// because the nodes that count depend on its period, but it is not sent.
+// The uncollected periods are reported as they are, because a missed scrape may reach beyond the cached steps.
 //
-// The result is nil if the holes are outdated, as after lost samples were restored. The steps must then be computed again.
+// The result is nil if the holes are outdated, as after lost samples were restored. The steps must then be computed again. That
+// is not noticed for lost scrapes.
 func (s *Scoped) CachedCoverage(ctx context.Context, o eval.Operation, holes coverage.Holes, timeout time.Duration) (*coverage.Coverage, error) {
 	op, err := s.scopeSeries(ctx, o, 1)
 	if err != nil {
@@ -36,9 +38,6 @@ func (s *Scoped) CachedCoverage(ctx context.Context, o eval.Operation, holes cov
 	p, err := s.fleet.plan(ctx, known, op.grant, op.selection, timeout)
 	if err != nil {
 		return nil, err
-	}
-	if slices.ContainsFunc(holes.Uncollected, o.NeedsCheck) {
-		return nil, nil
 	}
 	c := s.fleet.assumeCoverage(known, &p, &o, holes.Within(op.period()))
 	c.Uncollected = holes.Uncollected

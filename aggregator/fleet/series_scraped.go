@@ -35,7 +35,11 @@ func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverag
 		n.report = reply.Scrapes
 		n.gaps = reply.Scrapes.Gaps
 		n.down = reply.Scrapes.Down
-		n.narrow(reply.Scrapes.Misses[reply.indexOf(operation)])
+		misses := reply.Scrapes.Misses[reply.indexOf(operation)]
+		n.narrow(misses)
+		if slices.ContainsFunc(misses, func(m eval.Miss) bool { return m.Coarse }) {
+			r.operations[operation].outcome.Coarse = true
+		}
 	}
 	return nil
 }

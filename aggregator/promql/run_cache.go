@@ -17,9 +17,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// statesMaxAge is how long a result that depends on states is cached. Another aggregator may correct an agent's log
-// unnoticed, for example if this one's watch has stalled.
-const statesMaxAge = 10 * time.Minute
+// uncertainMaxAge is how long a result is cached that may change unnoticed. For example, another aggregator may correct
+// an agent's log if this one's watch has stalled.
+const uncertainMaxAge = 10 * time.Minute
 
 // A cacheLookup is what the result cache has of an aggregation. The zero value bypasses the cache.
 type cacheLookup struct {
@@ -53,7 +53,7 @@ func (q *querier) readCache(ctx context.Context, op any, ofStates bool, subjects
 	// The key is a hash, because conditions can be long.
 	c := cacheLookup{key: fmt.Sprintf("%x", sha256.Sum256(key)), at: at, time: time.Now()}
 	if ofStates {
-		c.maxAge = statesMaxAge
+		c.maxAge = uncertainMaxAge
 	}
 	c.entry = q.cache.Get(c.key, at.Start)
 	if c.entry == nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -45,13 +46,13 @@ func (p *pushdown) readCache(ctx context.Context, q *querier) (err error) {
 
 // readCachedCoverage sets the coverage of the cached steps, or drops them if they are outdated.
 func (p *pushdown) readCachedCoverage(ctx context.Context, q *querier) (err error) {
+	p.dropUncertainSteps()
 	if p.cached.entry == nil {
 		return nil
 	}
-	op := p.Op
-	op.End = p.cached.at.At(p.cached.steps - 1)
+	op := p.cachedOperation()
 	holes := p.cached.entry.Holes
-	holes.Uncollected = holes.Within(p.Op.Period()).Uncollected
+	holes.Uncollected = p.uncollectedOf(&op, holes)
 	p.cachedCoverage, err = q.fleet.CachedCoverage(ctx, op, holes, q.session.opts.Timeout)
 	if err != nil {
 		return err
@@ -62,6 +63,33 @@ func (p *pushdown) readCachedCoverage(ctx context.Context, q *querier) (err erro
 		return nil
 	}
 	return p.memory.Reserve(p.cachedCoverage.Bytes())
+}
+
+// cachedOperation returns that of the cached steps.
+func (p *pushdown) cachedOperation() eval.Operation {
+	op := p.Op
+	op.End = p.cached.at.At(p.cached.steps - 1)
+	return op
+}
+
+// dropUncertainSteps ends the cached steps before any missed scrape whose effect on them is unknown.
+func (p *pushdown) dropUncertainSteps() {
+	for p.cached.entry != nil {
+		op := p.cachedOperation()
+		missed := p.cached.entry.Holes.Uncollected
+		i := slices.IndexFunc(missed, op.NeedsCheck)
+		if i < 0 {
+			return
+		}
+		p.cached.keep(p.cached.at.Before(missed[i].From * 1000))
+	}
+}
+
+// uncollectedOf returns the uncollected periods of the pushdown's first steps. They may end after those, because later steps need
+// not report the rest of a missed scrape.
+func (p *pushdown) uncollectedOf(first *eval.Operation, holes coverage.Holes) []coverage.Absence {
+	isLater := func(a coverage.Absence) bool { return a.From >= first.Period().To }
+	return slices.DeleteFunc(holes.Within(p.Op.Period()).Uncollected, isLater)
 }
 
 // writeCache stores the settled steps of the result, with their holes.
@@ -82,13 +110,12 @@ func (p *pushdown) writeCache(q *querier) {
 	settledAfter := p.Op.SettledAfter(q.cfg.Resolution)
 	settled := p.Op
 	settled.End = min(settled.End, p.cached.time.Add(-settledAfter).UnixMilli())
-	uncollected := holes.Within(p.Op.Period()).Uncollected
+	uncollected := p.uncollectedOf(&settled, holes)
 	holes = holes.Within(settled.Slots(q.cfg.Resolution))
-	// Later steps may not report the rest of a missed scrape, so it is kept whole.
-	holes.Uncollected = slices.DeleteFunc(uncollected, func(a coverage.Absence) bool { return a.From >= settled.Period().To })
+	holes.Uncollected = uncollected
 	unverifiable := len(holes.Uncollected)+len(holes.Unwatched) > 0 || p.Op.Scraped && len(holes.Lost) > 0
 	if unverifiable { // The register does not show when such data is restored.
-		p.cached.maxAge = statesMaxAge
+		p.cached.maxAge = uncertainMaxAge
 	}
 	// A copy may still fill a recent gap, and [Fleet.Revision] covers only settled time.
 	isRecent := func(gap coverage.Absence) bool { return gap.To > p.cached.time.Add(-query.SettledAfter).Unix() }
@@ -104,7 +131,7 @@ func (p *part) isCacheable() bool {
 		// The groups lack the nodes that were skipped, and [pushdown.fetch] will add to them. A copy may also
 		// report a source as disabled only because its series have not arrived yet.
 		return false
-	case p.op.Scraped && (p.outcome.Provisional || len(p.outcome.Coverage.Gaps) > 0):
+	case p.outcome.Provisional, p.outcome.Coarse, p.op.Scraped && len(p.outcome.Coverage.Gaps) > 0:
 		return false
 	}
 	return p.outcome.Coverage.LacksOnlyHoles()

@@ -125,6 +125,26 @@ func TestRefreshOverMissedScrapes(t *testing.T) {
 	})
 }
 
+// A node reports many missed scrapes of a target as one period.
+func TestCleanRangeBetweenManyMissedScrapes(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		c.deploy("node-1", "shop", "a")
+		for i := range 18 {
+			c.wait(time.Minute)
+			if i == 1 {
+				c.advance(1200)
+			}
+			c.terminate("node-1")
+			c.wait(80 * time.Second)
+			c.nodes["node-1"].restart(true)
+		}
+		p := panel{c, `count by (%s) (http_requests_total)`, 30}
+		p.wantAsCold(0, c.second())
+		p.wantAsCold(900, 1110)
+	})
+}
+
 func TestRefreshAfterLostSamplesReturn(t *testing.T) {
 	t.Parallel()
 	withChurn(t, 3, 1, func(c *churn) {

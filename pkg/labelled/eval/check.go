@@ -58,6 +58,7 @@ func (c *check) run(ctx context.Context, scrapes *labelled.Collection) error {
 		for _, set := range []*period.Set{&m.Lacking, &m.Slight, &m.Presumed} {
 			if len(*set) > maxMissPeriods {
 				*set = period.Set{set.Bounds()}
+				m.Coarse = true
 			}
 		}
 	}

@@ -28,6 +28,8 @@ type Miss struct {
 	Slight  period.Set `json:"slight,omitempty"`
 	// Presumed is the time in a long gap for which the stored series do not show whether the target existed.
 	Presumed period.Set `json:"presumed,omitempty"`
+	// Coarse is set if many periods were replaced by their bounds.
+	Coarse bool `json:"coarse,omitempty"`
 }
 
 // MissOf returns a miss without periods for a target, and whether the operation may select any of its series.

@@ -52,7 +52,7 @@ type Report struct {
 // An Outcome describes how the nodes have run an operation.
 type Outcome struct {
 	Coverage coverage.Coverage
-	// Holes lets a cache restore the coverage of some steps. It is empty for scraped series.
+	// Holes lets a cache restore the coverage of some steps.
 	Holes coverage.Holes
 	// Disabled has the result of [Report.Disabled] for each node that has responded, unless it is empty.
 	// It names nodes even if the caller may not see them, and so does Skipped.
@@ -64,6 +64,8 @@ type Outcome struct {
 	// Provisional is set if scraped series were computed without a node that may return. The coverage omits such a node
 	// while Kubernetes reports it as down, but it may have gone on scraping.
 	Provisional bool
+	// Coarse is set if any [Miss] is. The holes then cannot be narrowed.
+	Coarse bool
 }
 
 // Bytes estimates the memory of the outcome.

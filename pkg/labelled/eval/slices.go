@@ -3,7 +3,8 @@ package eval
 import "time"
 
 const (
-	// sliceLength is the time for which the chunks of a full node fit into the memory of [query.Stored].
+	// sliceLength is the time for which the chunks of a full node fit into the memory of [query.Stored]. For labelled
+	// series, it limits the blocks that each pass reads again.
 	sliceLength = 4 * time.Hour
 	// maxOverlap limits the time that two successive slices both read.
 	maxOverlap = time.Hour

@@ -85,7 +85,7 @@ func TestRulesAreEvaluatedOrSayWhyNot(t *testing.T) {
 			"AbsentInOtherTeam": hidden, "JobOfOtherTeam": hidden, "RecordedByOtherTeam": hidden,
 			"OwnJobAbsent": "ok firing: no recent series", "OwnNamespaceAbsent": "ok firing: no target has reported",
 			"OwnPatternAbsent": "ok firing: alerts.trustedNamespaces", "GuessOfJob": "ok inactive: alerts.trustedNamespaces",
-			"OfTeam":     "ok firing", "LastWeek": "ok firing: --retention",
+			"OfTeam": "ok firing", "LastWeek": "ok firing: --retention",
 			"BesideBlog": "ok firing: 1 namespace fail", "OfOtherTeam": "ok inactive: alerts.trustedNamespaces",
 		})
 		c.wantResponse(http.StatusOK, "may be false, because the rule reads 1w", "/api/v1/alerts")

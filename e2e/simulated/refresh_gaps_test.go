@@ -116,8 +116,8 @@ func TestRefreshOverMissedScrapes(t *testing.T) {
 		for second := int64(840); second < 3000; second += 60 {
 			c.advance(second)
 			for _, p := range panels {
-				p.wantAsCold(max(0, second-1620), second)
-				if second == 1620 {
+				p.wantAsCold(max(0, second-1740), second)
+				if second == 1740 {
 					p.wantCached(0, 1260)
 				}
 			}

@@ -44,6 +44,7 @@ func newSeriesCheck(c *check, s *labelled.Series, gaps period.Set) *seriesCheck 
 	// Intervals have whole seconds. A scrape outside the schedule is closer to the next one.
 	onlyCatchUp := len(distances) == 1 && distances[0]%1000 != 0 && distances[0] < one.interval
 	if len(distances) > 0 && !onlyCatchUp {
+		// If the interval was changed during a gap, this is that of either side.
 		slices.Sort(distances)
 		one.interval = distances[len(distances)/2]
 		one.measured = true

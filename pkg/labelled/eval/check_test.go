@@ -104,6 +104,15 @@ func (n *scrapedNode) query(t *testing.T, text string, at int64) string {
 	return result
 }
 
+func TestStepSettlesAfterTheScrapesThatItsCheckReads(t *testing.T) {
+	const resolution = 15 * time.Second
+	o := Operation{Kind: Aggregate, Scraped: true, Checked: true, Lookback: time.Minute}
+	ahead := time.Duration(o.Inputs(resolution)[0].End-o.End) * time.Millisecond
+	if got := o.SettledAfter(resolution); got <= ahead {
+		t.Errorf("a step settles after %v, but depends on the next %v", got, ahead)
+	}
+}
+
 func TestMissedScrapes(t *testing.T) {
 	type query struct {
 		text string

@@ -212,6 +212,9 @@ func (o *Operation) Slots(resolution time.Duration) period.Period {
 
 // SettledAfter returns the age at which a step of an aggregate no longer changes.
 func (o *Operation) SettledAfter(resolution time.Duration) time.Duration {
+	if o.Scraped { // The effect of a gap depends on the scrapes after it.
+		return query.SettledAfter + max(afterGap, Reach(resolution))
+	}
 	if !o.Summary { // A point stands for its series until the next reading arrives.
 		return query.SettledAfter + Reach(resolution)
 	}

@@ -86,7 +86,8 @@ function peakCell(row, metric) {
   const bound = brief(unit, row[`${metric}PeakAtMost`] ?? row[`${metric}Peak`]);
   return [
     h('span', { title: at && `at ${moment(at, true)}` }, peak),
-    bound !== peak && h('small', { class: 'below', title: 'Not all samples were compared. A shorter time range narrows this bound.' }, `at most ${bound}`),
+    bound !== peak && h('small', { class: 'below bound', title: 'Not all samples were compared. A shorter time range narrows this bound.' },
+      'at most ', h('span', { class: 'short' }, bound)),
   ];
 }
 

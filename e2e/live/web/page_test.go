@@ -47,6 +47,7 @@ func TestPage_Slow(t *testing.T) {
 		{"agent", testAgent},
 		{"tenant", testTenant},
 		{"coverage", testCoverage},
+		{"bounds", testPeakBounds},
 		{"pictures", testPictures},
 		{"missing node", testMissing}, // last, as the node stays away
 	} {

@@ -253,6 +253,19 @@ func TestAnnotationYieldsToAMonitorThatWorks(t *testing.T) {
 	})
 }
 
+func TestAnnotationDoesNotTakeOverAPodThatIsBeingDeleted(t *testing.T) {
+	withDiscovery(t, func(f *fixture) {
+		pod := newPod("shop", "a", "web", "node-1")
+		pod.Annotations = monitor.MapOf(map[string]string{"prometheus.io/scrape": "true"})
+		pod.Leaving = true
+		f.SetPod(pod)
+		f.SetService(newService("shop", "web", "web"))
+		f.want("node-1", "a")
+		f.SetMonitor(newMonitor("shop", "m", "web", "", ""))
+		f.want("node-1")
+	})
+}
+
 func TestSecrets(t *testing.T) {
 	withDiscovery(t, func(f *fixture) {
 		const pool = "serviceMonitor/shop/m/0"

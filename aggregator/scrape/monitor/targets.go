@@ -54,7 +54,7 @@ type Binding struct {
 func (b Binding) Selects(p *Pod) bool {
 	m := b.Pool.Monitor
 	if b.Service != nil {
-		return b.Service.Selects(p) && !p.Leaving // A Service drops a pod that is being deleted.
+		return b.Service.Selects(p)
 	}
 	return m.Covers(p.Namespace) && m.selects(p.Labels, p.Annotations) && (m.Kind != Annotation || p.Phase != "Pending")
 }
@@ -82,6 +82,7 @@ func (p *Pool) Outline(t *targets.Target) targets.Outline { return t.Outline(&p.
 // TargetsOf returns the results of the bindings that select a pod.
 func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 	untrusted := 0
+	var withdrawn []string // the locations that Services have dropped
 	for _, b := range bindings {
 		if !b.Selects(pod) {
 			continue
@@ -93,13 +94,17 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 		if untrusted > MaxCandidates {
 			return append(all, Result{Pool: b.Pool, Err: errCandidates})
 		}
+		if b.Service != nil && pod.Leaving { // A Service drops a pod that is being deleted.
+			withdrawn = append(withdrawn, b.Pool.locations(candidates)...)
+			continue
+		}
 		if err != nil {
 			all = append(all, Result{Pool: b.Pool, Err: err, NoPort: b.Pool.Monitor.Kind != Annotation})
 		}
 		for i := range candidates {
 			r := Result{Pool: b.Pool}
 			r.Target, r.Err = b.Pool.target(&candidates[i])
-			if !slices.ContainsFunc(all, r.repeats) {
+			if !slices.ContainsFunc(all, r.repeats) && !r.yieldsTo(withdrawn) {
 				all = append(all, r)
 			}
 		}
@@ -116,6 +121,22 @@ func TargetsOf(pod *Pod, bindings []Binding) (all []Result) {
 func (r Result) repeats(other Result) bool {
 	a, b := r.Target, other.Target
 	return r.Pool == other.Pool && a != nil && b != nil && a.URL == b.URL && a.Labels == b.Labels
+}
+
+// yieldsTo reports whether a result gives way to targets at some locations. It does so even after they are withdrawn: each
+// pod would otherwise get a second set of series while it stops.
+func (r Result) yieldsTo(locations []string) bool {
+	return r.Target != nil && r.Pool.Monitor.Yields() && slices.Contains(locations, Location(r.Target))
+}
+
+// locations returns those of the valid targets of some candidates.
+func (p *Pool) locations(candidates []candidate) (all []string) {
+	for i := range candidates {
+		if t, err := p.target(&candidates[i]); err == nil {
+			all = append(all, Location(t))
+		}
+	}
+	return all
 }
 
 // Location returns the address and the path of a target.

@@ -150,6 +150,15 @@ func TestRecords(t *testing.T) {
 			func(c *cluster) { c.ready = state.Condition{Type: "Ready", Status: "Unknown", Since: c.epoch + 99} },
 			[]string{"down 99-", "web-0 10- "},
 		},
+		"a new aggregator, just after a target has begun": {
+			func(c *cluster) {
+				c.ready = state.Condition{Type: "Ready", Status: "Unknown", Since: c.epoch + 99}
+				c.runs("", "web-1")
+				c.until(105)
+				c.history = New(c.history.cfg)
+			},
+			[]string{"down 99-", "web-1 100- ", "web-1 100- "},
+		},
 		"a node that has never been ready": {events: func(c *cluster) { c.ready = state.Condition{Type: "Ready", Status: "False", Since: c.epoch} }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -177,6 +177,7 @@ func (h *History) Read(p period.Period) Records {
 		Complete: withoutBreaks(log.Watched),
 	}
 	var b labels.ScratchBuilder
+	first := beginnings{}
 	for i := range log.Histories {
 		o := log.Histories[i].Last()
 		u := o.Unscraped
@@ -198,7 +199,7 @@ func (h *History) Read(p period.Period) Records {
 		if u.Down && u.Since < p.To+eval.NoticeTime { // It applies from the node's last scrape on.
 			all.Down[u.Node] = all.Down[u.Node].Union(period.Of(during))
 		}
-		if u.Down || u.Since >= p.To {
+		if u.Down {
 			continue
 		}
 		b.Reset()
@@ -207,12 +208,45 @@ func (h *History) Read(p period.Period) Records {
 		}
 		outline := targets.Outline{Labels: b.Labels(), Fixed: targets.Fixed(u.Fixed)}
 		t := Target{Period: during, Outline: outline, Interval: interval, FirstScrape: u.FirstScrape, Refused: u.Refused, Why: u.Why}
-		all.Targets[u.Node] = append(all.Targets[u.Node], t)
+		first.note(u.Node, t, log.Histories[i].Versions[0].At)
+		if t.From < p.To {
+			all.Targets[u.Node] = append(all.Targets[u.Node], t)
+		}
 	}
+	first.apply(all.Targets)
 	for _, changes := range all.Changes {
 		slices.SortStableFunc(changes, func(a, b eval.TargetChange) int { return cmp.Compare(a.At, b.At) })
 	}
 	return all
+}
+
+// beginnings has the beginning of each target, according to its first record. An aggregator that has just started assumes
+// that each target is overdue, and must not add to a past that another has seen.
+type beginnings map[targetOfNode]beginning
+
+type targetOfNode struct {
+	node   string
+	labels labels.Labels
+}
+
+type beginning struct{ written, from int64 }
+
+// note adds a record.
+func (b beginnings) note(node string, t Target, written int64) {
+	key := targetOfNode{node, t.Labels}
+	if other, ok := b[key]; !ok || written < other.written {
+		b[key] = beginning{written, t.From}
+	}
+}
+
+// apply corrects the records of each node.
+func (b beginnings) apply(byNode map[string][]Target) {
+	for node, all := range byNode {
+		for i := range all {
+			t := &all[i]
+			t.From = max(t.From, b[targetOfNode{node, t.Labels}].from)
+		}
+	}
 }
 
 // withoutBreaks joins the periods with a short break between them, and leaves a current one open.

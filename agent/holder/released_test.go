@@ -75,13 +75,10 @@ func (s *successor) expectResponses(queries []released.Call, match func(*release
 		s.t.Fatal("no recorded query matches")
 	}
 	for _, c := range queries {
-		const withdrawn = "/peer/v1/aggregate" // The release calls it only on agents that announce it.
-		if strings.HasPrefix(c.URL, withdrawn) {
+		// The release calls these only on agents that announce them.
+		if isWithdrawn := strings.HasPrefix(c.URL, "/peer/v1/aggregate") || c.URL == "/peer/v1/bundle"; isWithdrawn {
 			c.Status = http.StatusNotFound
 			s.repeat(&c)
-			continue
-		}
-		if bytes.Contains(c.Body, []byte(withdrawn)) { // a bundle
 			continue
 		}
 		if difference := c.Differs(s.t, s.repeat(&c)); difference != "" {

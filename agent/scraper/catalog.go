@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -18,6 +19,9 @@ const (
 	maxSpareNames, maxTargetNames = 8 << 20, 1 << 20
 	// metricOverhead is the memory of a description without its texts, in bytes.
 	metricOverhead = 128
+	// A metric that a target no longer serves stays in its catalog for lingerFor, so that each aggregator sees it. Queries
+	// may omit the nodes of a job that has never had their metric. maxLingering limits such metrics, in bytes.
+	lingerFor, maxLingering = 2 * targets.ConfirmEvery, 16 << 10
 	// maxLargest is the length of [targets.Status.Largest].
 	maxLargest = 10
 )
@@ -60,7 +64,11 @@ type catalog struct {
 	metrics []targets.Metric
 	// spareBytes is its part of [maxSpareNames]. It is 0 if the metrics are those of the cache.
 	spareBytes int
+	// expires is zero unless some metrics only linger.
+	expires time.Time
 }
+
+func (c *catalog) hasExpired() bool { return !c.expires.IsZero() && time.Now().After(c.expires) }
 
 func newCatalog(t *targets.Target, metrics []targets.Metric) *catalog {
 	c := &catalog{metrics: metrics}
@@ -85,8 +93,31 @@ func (l *loop) setCatalog(c *catalog) {
 
 // catalogCache reports the metrics of the cache.
 func (l *loop) catalogCache(t *targets.Target) {
-	l.setCatalog(newCatalog(t, l.cache.metrics.sorted()))
+	lingering := l.lingering()
+	metrics := append(l.cache.metrics.sorted(), lingering...)
+	slices.SortFunc(metrics, func(a, b targets.Metric) int { return cmp.Compare(a.Name, b.Name) })
+	c := newCatalog(t, metrics)
+	if len(lingering) > 0 {
+		c.expires = time.Now().Add(lingerFor)
+	}
+	l.setCatalog(c)
 	l.cache.metricsChanged = false
+}
+
+// lingering returns the metrics of the catalog that the cache has just lost.
+func (l *loop) lingering() (all []targets.Metric) {
+	c := l.catalog.Load()
+	if c == nil || c.spareBytes > 0 || !l.cache.metricsChanged {
+		return nil
+	}
+	room := maxLingering
+	for _, m := range c.metrics {
+		if l.cache.metrics[m.Name] == nil && metricBytes(m) <= room {
+			room -= metricBytes(m)
+			all = append(all, m)
+		}
+	}
+	return all
 }
 
 // catalogUnstored reports the metrics of a target whose series are not stored. Aggregators conclude from a catalog that a

@@ -54,7 +54,7 @@ func (l *loop) accept(samples []labelled.Sample, s *settings, r *reading, status
 	status.Largest = l.cache.metrics.largest()
 	status.Notes = r.notes()
 	c := l.catalog.Load()
-	describesCache := c != nil && c.spareBytes == 0 && !l.cache.metricsChanged
+	describesCache := c != nil && c.spareBytes == 0 && !l.cache.metricsChanged && !c.hasExpired()
 	if !describesCache {
 		l.catalogCache(s.target)
 	}

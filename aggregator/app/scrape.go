@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/monitor"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
@@ -73,9 +74,13 @@ func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, 
 		agent, presence := a.members.gossip.lookup(identity.Agent, node)
 		return sender.CheckAgent(agent.Member, presence)
 	}
-	h := history.New(history.Config{Discovery: kube.Discovery, Objects: recorder, Log: unscrapedLog{recorder}, Agent: checkAgent, Searching: a.members.search.err})
+	h := history.New(history.Config{
+		Discovery: kube.Discovery, Objects: recorder, Log: unscrapedLog{recorder},
+		Agent: checkAgent, Undelivered: sender.Undelivered, Searching: a.members.search.err,
+	})
 	a.fleet.Targets = h
 	a.fleet.Jobs = sender.Jobs()
+	a.fleet.Router = routing.New(routing.Config{Groups: h.Groups(), Jobs: sender.Jobs(), Uncataloged: sender.Uncataloged, Retention: a.fleet.Retention})
 	return h
 }
 

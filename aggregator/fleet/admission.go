@@ -38,7 +38,7 @@ type runFunc func(all []nodeQuery, attempt attemptFunc) (release func(), _ error
 func (f *Fleet) admit(ctx context.Context, begin admission, nodes int, timeout time.Duration) (runFunc, error) {
 	if m := memberOf(ctx); m != nil && nodes > 0 { // Batches have their own shares.
 		return func(all []nodeQuery, attempt attemptFunc) (func(), error) {
-			return f.runInBatch(ctx, m, all, indexes(all), attempt)
+			return f.runInBatch(ctx, m, all, attempt)
 		}, nil
 	}
 	q, err := begin(ctx, nodes, timeout)
@@ -46,7 +46,7 @@ func (f *Fleet) admit(ctx context.Context, begin admission, nodes int, timeout t
 		return nil, err
 	}
 	return func(all []nodeQuery, attempt attemptFunc) (func(), error) {
-		f.runPending(ctx, q, all, indexes(all), attempt)
+		f.runAdmitted(ctx, q, all, attempt)
 		return q.End, nil
 	}, nil
 }

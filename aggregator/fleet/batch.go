@@ -13,11 +13,12 @@ const (
 	// tenantTime is how long the other queries of a batch wait for those of one tenant, in all.
 	tenantTime = 5 * time.Second
 	// maxGathering limits how long an operation waits for others to join its round.
-	maxGathering = 10 * time.Second
-	// maxTargets bounds the memory of plans, which take about 600 bytes per target. No further query starts
-	// while the unfinished operations have this many. Each counts as at least leastTargets, so that
-	// a round fits in a bundle.
-	maxTargets, leastTargets = 128 << 10, 256
+	maxGathering = 5 * time.Second
+	// maxTargets bounds the memory of plans, which take about 120 bytes per target. No further query starts
+	// while the unfinished operations have this many. A node of an operation outside a round counts as nodeTargets.
+	maxTargets, nodeTargets = 512 << 10, 5
+	// maxWaiting is the same limit for the operations themselves.
+	maxWaiting = 512
 )
 
 // A Member is a query in a batch.
@@ -45,11 +46,11 @@ func (e *SlowError) Error() string {
 // RunBatch runs queries so that their operations share requests, and returns when all have ended. They
 // must all query the same [Fleet].
 //
-// The queries start in order, and take turns, so a batch uses one processor. An operation that needs
-// agents waits until no query can go on. All waiting operations then form a round, which sends one request
+// The queries start in order, and take turns, so a batch uses one processor. An operation on series
+// waits until no query can go on. All waiting operations then form a [round], which sends one request
 // to each node. An operation that depends on the result of another joins the next round.
 func RunBatch(ctx context.Context, members []Member) {
-	b := &batch{ctx: ctx, unstarted: members, used: map[string]time.Duration{}}
+	b := &batch{ctx: context.WithValue(ctx, batchKey{}, true), unstarted: members, used: map[string]time.Duration{}}
 	b.goroutines.Add(len(members))
 	b.mu.Lock()
 	b.advance()
@@ -66,10 +67,10 @@ type batch struct {
 	unstarted []Member
 	ready     []turn
 	running   *member // has the turn; may be nil
-	gathered  []*job  // for the next round
+	gathered  []*call // for the next round
 	overdue   *time.Timer
-	away      int                      // jobs that have entered a round and have not ended
-	targets   int                      // of the jobs that are gathered or away
+	waiting   int                      // operations that are gathered, or wait for agents
+	targets   int                      // of these operations
 	used      map[string]time.Duration // by tenant, in earlier turns
 }
 
@@ -92,7 +93,12 @@ type turn struct {
 	wake   chan struct{}
 }
 
-type memberKey struct{}
+type (
+	batchKey  struct{}
+	memberKey struct{}
+)
+
+func isInBatch(ctx context.Context) bool { return ctx.Value(batchKey{}) != nil }
 
 // memberOf returns the member that ctx belongs to, or nil.
 func memberOf(ctx context.Context) *member {
@@ -111,12 +117,12 @@ func (b *batch) advance() {
 			b.ready = b.ready[1:]
 			next.member.beginTurn()
 			close(next.wake)
-		case len(b.unstarted) > 0 && b.targets < maxTargets:
+		case len(b.unstarted) > 0 && b.targets < maxTargets && b.waiting < maxWaiting:
 			b.start(b.unstarted[0])
 			b.unstarted = b.unstarted[1:]
 		default:
-			if b.away == 0 {
-				b.startRound()
+			if b.waiting <= len(b.gathered) {
+				b.startRounds()
 			}
 			return
 		}
@@ -172,46 +178,4 @@ func (m *member) demote() {
 	if m.timeout > 0 {
 		m.timer = time.AfterFunc(m.timeout, func() { m.cancel(&SlowError{slowAfter + m.timeout}) })
 	}
-}
-
-// join locks the batch, and waits until a round has run the job. The caller must call resume when it has
-// sent all further requests. That waits for the member's turn.
-func (m *member) join(j *job) (resume func()) {
-	b, targets := m.batch, max(len(j.all), leastTargets)
-	b.mu.Lock()
-	b.gathered, b.targets = append(b.gathered, j), b.targets+targets
-	if len(b.gathered) == 1 {
-		b.overdue = time.AfterFunc(maxGathering, func() {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			b.startRound()
-		})
-	}
-	m.endTurn()
-	b.mu.Unlock()
-	<-j.done
-	return func() {
-		next := m.newTurn()
-		b.mu.Lock()
-		b.away, b.targets, b.ready = b.away-1, b.targets-targets, append(b.ready, next)
-		b.advance()
-		b.mu.Unlock()
-		<-next.wake
-	}
-}
-
-// startRound runs the gathered jobs, if there are any.
-func (b *batch) startRound() {
-	jobs := b.gathered
-	if len(jobs) == 0 {
-		return
-	}
-	b.overdue.Stop()
-	b.gathered, b.away = nil, b.away+len(jobs)
-	b.goroutines.Go(func() {
-		jobs[0].fleet.runRound(b.ctx, jobs)
-		for _, j := range jobs {
-			close(j.done)
-		}
-	})
 }

@@ -10,7 +10,8 @@
 // chooses the agents that serve each target: its own, the holder of a copy, or several. If one fails,
 // the fan-out runs again with the next choice. The newest values never come from a copy.
 //
-// The queries of a batch share one request to each node; see [RunBatch].
+// The operations on series of several queries share one request to each node, if they are in a batch or arrive together;
+// see [RunBatch] and [Sharing].
 //
 // A query of states reads the change logs of objects. It goes only to the nodes for which it needs
 // samples, or changes that are no longer in memory.
@@ -26,6 +27,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
@@ -101,17 +103,18 @@ type Fleet struct {
 	// [agents.Client.Via]. Without them, only the expected nodes are queried, each at its own agent.
 	Inventory Inventory
 	Via       func(agents.Route) Agents
-	// Bundles lets the queries of a batch share requests. It may be nil, and needs Via.
-	Bundles Bundles
 	// Direct may be nil.
 	Direct Direct
 	// Targets and Jobs must be set together. Without them, a result of scraped series needs all of every node.
 	Targets Targets
-	Jobs    Jobs
+	Jobs    routing.Jobs
+	// Router may be nil, and needs Targets. Without it, an operation on scraped series goes to all nodes.
+	Router *routing.Router
 
 	lastIndexGaps atomic.Pointer[indexGapCache]
 	revision      revision
 	batchShares   batchShares
+	lobby         lobby
 }
 
 // Scoped is the fleet as one port serves it. Each query is limited to the scope of its request.

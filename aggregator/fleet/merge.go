@@ -3,10 +3,9 @@ package fleet
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -24,9 +23,9 @@ type operation struct {
 	kinds []copies.Kind
 	// unwatched is the time that all nodes lack of the change logs.
 	unwatched []coverage.Absence
-	// report, if not nil, adds to the coverage of each counted node before its name is redacted. It may
-	// remove the parts of the silence that do not concern the operation.
-	report func(*coverage.Coverage, *nodeQuery, *query.Silence)
+	// report, if not nil, adds to the coverage of each counted node before its name is redacted. It returns the
+	// part of the silence that concerns the operation.
+	report func(*coverage.Coverage, *nodeQuery, query.Silence) query.Silence
 	// narrow, if not nil, then corrects the coverage of each node, which it receives alone. It is also called for
 	// the nodes that are not counted, and for those of unplanned, which is sorted, that are no targets.
 	narrow    func(*coverage.Coverage, *nodeQuery) error
@@ -35,168 +34,178 @@ type operation struct {
 
 // A task is the part of an operation that concerns one node.
 type task struct {
-	Target
-	operation int        // an index
-	end       int64      // see [query.Result.Ended]; 0 unless the node is gone for good
-	vacancies period.Set // see [query.Result.Vacancies]
-	deleted   period.Set // when its Node had been deleted; set only for an operation with narrow
+	*Target
+	operation int // an index
 }
 
-// A recordsFunc sends the tasks of one node to via, and passes the records of each task to each,
-// with its index. It returns the silence that the node reports. It must call each only
-// once the response is whole.
-type recordsFunc func(ctx context.Context, via Agents, tasks []task, reserve func(bytes int) bool, each agents.RecordsFunc) (query.Silence, error)
+// A tasksFunc sends the tasks of one node to via, and adds their records to the results. It returns the silence that the
+// node reports. It must add records only once the response is whole, and then set [nodeQuery.merged]. It is called concurrently.
+type tasksFunc func(ctx context.Context, via Agents, from *nodeQuery, tasks []task, reserve func(bytes int) bool) (query.Silence, error)
 
-// merge runs operations in one fan-out, and returns the coverage of each. All operations of a node
-// have the same sources. merge passes the records of each task to add, and serializes these calls. Only responses
-// in transit count against the budget.
-func (f *Fleet) merge(ctx context.Context, ops []operation, timeout time.Duration, request recordsFunc, add func(task, [][]byte) error) ([]coverage.Coverage, error) {
-	known, timeout, err := f.topology(ctx, timeout)
+// A merging runs some operations in one fan-out. All operations of a node have the same sources.
+type merging struct {
+	fleet *Fleet
+	known topology
+	// ops, plans and covered are parallel. A plan has the targets that are not in the coverage yet.
+	ops     []operation
+	plans   []plan
+	covered []coverage.Coverage
+	timeout time.Duration
+	// failures has, by node, the agents that have already failed.
+	failures map[string]map[string]fanout.Result
+	ofNode   coverage.Coverage // a buffer
+}
+
+// planMerging plans some operations.
+func (f *Fleet) planMerging(ctx context.Context, ops []operation, timeout time.Duration) (_ *merging, err error) {
+	m := &merging{fleet: f, ops: ops, plans: make([]plan, len(ops)), covered: make([]coverage.Coverage, len(ops))}
+	m.known, m.timeout, err = f.topology(ctx, timeout)
 	if err != nil {
 		return nil, err
 	}
 	for _, op := range ops {
-		known.kinds = append(known.kinds, op.kinds...)
+		m.known = m.known.withKinds(op.kinds)
 	}
-	known.kinds = slices.Compact(slices.Sorted(slices.Values(known.kinds)))
-	plans := make([]plan, len(ops))
-	for i, op := range ops {
+	for i := range ops {
+		op, p := &ops[i], &m.plans[i]
 		if op.grant.Empty() {
+			op.unplanned = nil
 			continue
 		}
-		if plans[i], err = f.plan(ctx, known, op.grant, op.selection, timeout); err != nil {
+		*p, err = f.plan(ctx, m.known, op.grant, op.selection, m.timeout)
+		if err != nil {
 			return nil, err
 		}
-		plans[i].shareTargets(plans[:i])
-		timeout = plans[i].timeout
+		p.shareTargets(m.plans[:i])
+		m.timeout = p.timeout
+		op.unplanned = withoutTargets(op.unplanned, p.targets)
 	}
-	index := numberNodes(plans)
-	begin := f.admissionFor(ctx, nodePeriods(plans, index)...)
-	run, err := f.admit(ctx, begin, len(index), timeout)
+	return m, nil
+}
+
+// withoutTargets returns those of some sorted nodes that have no target.
+func withoutTargets(nodes []string, targets []Target) (rest []string) {
+	planned := make([]bool, len(nodes))
+	for _, t := range targets {
+		if i, ok := slices.BinarySearch(nodes, t.Node); ok {
+			planned[i] = true
+		}
+	}
+	for i, node := range nodes {
+		if !planned[i] {
+			rest = append(rest, node)
+		}
+	}
+	return rest
+}
+
+// run sends the remaining targets, and returns the coverage of each operation. Only responses in transit count against the budget.
+func (m *merging) run(ctx context.Context, send tasksFunc) ([]coverage.Coverage, error) {
+	index := numberNodes(m.plans)
+	begin := m.fleet.admissionFor(ctx, nodePeriods(m.plans, index)...)
+	run, err := m.fleet.admit(ctx, begin, len(index), m.timeout)
 	if err != nil {
 		return nil, err
 	}
-	all := make([]nodeQuery, len(index))
-	tasks := make([][]task, len(index)) // of each node
-	for i := range plans {
-		for _, t := range plans[i].targets {
-			at := index[t.Node]
-			if tasks[at] == nil {
-				all[at] = known.nodeQuery(t)
-			}
-			r := &all[at]
-			r.period = span(r.period, t.period())
-			next := task{Target: t, operation: i, end: r.sources.End(), vacancies: r.sources.Vacancies()}
-			if ops[i].narrow != nil {
-				next.deleted = r.sources.Deleted()
-			}
-			tasks[at] = append(tasks[at], next)
-		}
-	}
-	var mu sync.Mutex
+	all, tasks := m.tasks(index)
 	silences := make([]query.Silence, len(all))
-	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
-		held := 0
-		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
-		defer func() { reserve(-held) }()
-		silence, err := request(ctx, via, tasks[i], count, func(j int, records [][]byte) error {
-			t := tasks[i][j]
-			if !ops[t.operation].where.Match(model.NodeLabel, t.Node) { // see [query.Grant.Routing]
-				return nil
-			}
-			all[i].merged = true
-			mu.Lock()
-			defer mu.Unlock()
-			return add(t, records)
-		})
+	release, err := run(all, inTransit(func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
+		silence, err := send(ctx, via, &all[i], tasks[i], reserve)
 		if err == nil {
 			silences[i] = silence
 		}
 		return err
-	})
+	}))
 	if err != nil {
 		return nil, err
 	}
 	release()
-	covered := make([]coverage.Coverage, len(ops))
-	results := nodeResults{fleet: f, known: known, index: index, all: all, silences: silences}
-	for i := range plans {
-		covered[i], err = results.coverage(&ops[i], &plans[i])
-		if err != nil {
+	for i := range all {
+		for _, t := range tasks[i] {
+			if err := m.report(t, &all[i], silences[i]); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for i := range m.ops {
+		if err := m.finish(i); err != nil {
 			return nil, err
 		}
 	}
-	return covered, nil
+	return m.covered, nil
 }
 
-// nodeResults holds the state of each node after the fan-out of [Fleet.merge].
-type nodeResults struct {
-	fleet    *Fleet
-	known    topology
-	index    map[string]int // into all and silences
-	all      []nodeQuery
-	silences []query.Silence
+// inTransit returns an attempt that releases its bytes when it ends.
+func inTransit(attempt attemptFunc) attemptFunc {
+	return func(ctx context.Context, i int, via Agents, reserve func(int) bool) error {
+		held := 0
+		defer func() { reserve(-held) }()
+		return attempt(ctx, i, via, func(bytes int) bool {
+			held += bytes
+			return reserve(bytes)
+		})
+	}
 }
 
-// coverage returns the coverage of an operation.
-func (r *nodeResults) coverage(op *operation, p *plan) (coverage.Coverage, error) {
-	c := p.coverage()
-	c.Unwatched = op.unwatched
-	if op.narrow == nil {
-		for _, t := range p.targets {
-			r.report(&c, op, t)
+// tasks returns the state and the tasks of each node. index is the result of [numberNodes].
+func (m *merging) tasks(index map[string]int) (all []nodeQuery, tasks [][]task) {
+	all = make([]nodeQuery, len(index))
+	tasks = make([][]task, len(index))
+	for i, p := range m.plans {
+		for j, t := range p.targets {
+			at := index[t.Node]
+			if tasks[at] == nil {
+				all[at] = m.known.nodeQuery(t)
+				for agent, result := range m.failures[t.Node] {
+					all[at].fail(agent, result)
+				}
+			}
+			all[at].period = span(all[at].period, t.period())
+			tasks[at] = append(tasks[at], task{&p.targets[j], i})
 		}
-	} else if err := r.reportNarrowed(&c, op, p); err != nil {
-		return c, err
 	}
-	if !op.idle {
-		op.grant.Redact(&c)
-	}
-	return c, nil
+	return all, tasks
 }
 
-// report adds a target to a coverage.
-func (r *nodeResults) report(c *coverage.Coverage, op *operation, t Target) {
-	at := r.index[t.Node]
-	counted, whole := r.all[at].report(c, t)
-	silence := r.silences[at]
-	silence.Gaps = r.all[at].sources.Gaps(t.period(), r.fleet.Resolution, silence.Gaps)
+// report adds a task that has run to the coverage of its operation.
+func (m *merging) report(t task, from *nodeQuery, silence query.Silence) error {
+	op := &m.ops[t.operation]
+	c := &m.ofNode
+	*c = coverage.Coverage{Nodes: c.Nodes[:0]}
+	counted, whole := from.report(c, *t.Target)
+	silence.Gaps = from.sources.Gaps(t.period(), m.fleet.Resolution, silence.Gaps)
 	if counted && op.report != nil {
-		op.report(c, &r.all[at], &silence)
+		silence = op.report(c, from, silence)
 	}
 	if whole {
 		silence.Record(c, t.Node, &query.Request{Query: model.Query{From: t.From, To: t.To}, AnyDelay: op.anyDelay})
 	}
+	if op.narrow != nil {
+		if err := op.narrow(c, from); err != nil {
+			return err
+		}
+	}
+	m.covered[t.operation].Add(c)
+	return nil
 }
 
-// reportNarrowed adds the targets and the unplanned nodes of an operation with narrow to a coverage.
-func (r *nodeResults) reportNarrowed(c *coverage.Coverage, op *operation, p *plan) error {
-	if op.grant.Empty() {
-		return nil
-	}
-	planned := make([]bool, len(op.unplanned))
-	var ofNode coverage.Coverage
-	for _, t := range p.targets {
-		if i, ok := slices.BinarySearch(op.unplanned, t.Node); ok {
-			planned[i] = true
-		}
-		ofNode = coverage.Coverage{Nodes: ofNode.Nodes[:0]}
-		r.report(&ofNode, op, t)
-		if err := op.narrow(&ofNode, &r.all[r.index[t.Node]]); err != nil {
+// finish adds what does not depend on targets to the coverage of an operation, and redacts it.
+func (m *merging) finish(operation int) error {
+	op := &m.ops[operation]
+	c := m.plans[operation].coverage()
+	c.Unwatched = op.unwatched
+	c.Add(&m.covered[operation])
+	for _, node := range op.unplanned {
+		var ofNode coverage.Coverage
+		if err := op.narrow(&ofNode, new(m.known.nodeQuery(Target{Node: node}))); err != nil {
 			return err
 		}
 		c.Add(&ofNode)
 	}
-	for i, node := range op.unplanned {
-		if planned[i] {
-			continue
-		}
-		ofNode = coverage.Coverage{}
-		if err := op.narrow(&ofNode, new(r.known.nodeQuery(Target{Node: node}))); err != nil {
-			return err
-		}
-		c.Add(&ofNode)
+	if !op.idle {
+		op.grant.Redact(&c)
 	}
+	m.covered[operation] = c
 	return nil
 }
 

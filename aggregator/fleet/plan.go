@@ -7,6 +7,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/register"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/snapshot"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -63,6 +64,8 @@ type selection struct {
 	latest bool
 	// everywhere is set if the namespaces of the grant rule out no node.
 	everywhere bool
+	// route limits the nodes of scraped series.
+	route routing.Route
 	// sources, if not empty, limits the targets to the nodes that may have read any of them.
 	sources []labelled.Source
 }
@@ -88,6 +91,8 @@ type plan struct {
 	absent bool
 	// ruledOut counts the nodes that are no targets because of the placements.
 	ruledOut int
+	// offRoute counts the expected nodes that the route omits. They count as if they had responded without series.
+	offRoute int
 	// timeout is the part of the query's timeout that remains after planning.
 	timeout time.Duration
 	// knownSince is that of the coverage. unnamed are the lost nodes that the register only counts.
@@ -104,6 +109,9 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	nodes, err := f.nodes(known, s.node)
 	if err != nil {
 		return plan{}, err
+	}
+	if s.route.Limited {
+		return known.planRoute(ctx, &s, timeout)
 	}
 	p := plan{timeout: timeout}
 	indexed := s.namespace != "" && s.node == ""
@@ -154,6 +162,27 @@ func (f *Fleet) plan(ctx context.Context, known topology, g query.Grant, s selec
 	p.targets, err = s.targets(ctx, nodes)
 	p.targets = append(p.targets, probes...)
 	return p, err
+}
+
+// planRoute returns the plan of a selection with a limited route. Its cost does not depend on the other nodes.
+func (p topology) planRoute(ctx context.Context, s *selection, timeout time.Duration) (planned plan, err error) {
+	planned = plan{timeout: timeout, offRoute: len(p.expected)}
+	var nodes []string
+	for _, node := range s.route.Nodes {
+		isExpected := p.expects(node)
+		if isExpected {
+			planned.offRoute--
+		}
+		if isExpected || p.registered(node) != nil {
+			nodes = append(nodes, node)
+		}
+	}
+	if p.inventory != nil {
+		planned.knownSince = p.inventory.Register.KnownSince(s.period().From)
+		planned.describe(p.inventory.Register, s.period())
+	}
+	planned.targets, err = s.targets(ctx, nodes)
+	return planned, err
 }
 
 // shareTargets replaces the targets with equal ones of another plan, if there are any. A list of label

@@ -11,7 +11,7 @@ import (
 
 // coverage returns the part of a plan's coverage that does not depend on its targets.
 func (p *plan) coverage() coverage.Coverage {
-	c := coverage.Coverage{Nodes: make([]string, 0, len(p.targets)), KnownSince: p.knownSince}
+	c := coverage.Coverage{Expected: p.offRoute, Answered: p.offRoute, Nodes: make([]string, 0, len(p.targets)), KnownSince: p.knownSince}
 	for _, u := range p.unnamed {
 		c.Expected, c.Answered = c.Expected+1, c.Answered+1
 		c.Lost = append(c.Lost, coverage.Absence{Node: obs.Count(u.Nodes, "unnamed node"), From: u.From, To: u.To, Why: coverage.NoRoom})

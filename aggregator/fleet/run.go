@@ -40,6 +40,8 @@ type nodeQuery struct {
 	asked bool
 	// returnedSamples is set by a select if the node's own agent has returned samples.
 	returnedSamples bool
+	// series is the last reply to operations on series, or nil.
+	series *seriesReply
 	// ahead is the offset of the clock of the node's agent, if that is off.
 	ahead time.Duration
 	// timeless is set if the result does not depend on the node's clock.
@@ -71,8 +73,9 @@ func indexes(all []nodeQuery) []int {
 	return pending
 }
 
-// runPending is like a [runFunc] for some of the nodes of an admitted query. It overwrites pending.
-func (f *Fleet) runPending(ctx context.Context, q *fanout.Query, all []nodeQuery, pending []int, attempt attemptFunc) {
+// runAdmitted is like a [runFunc] for an admitted query.
+func (f *Fleet) runAdmitted(ctx context.Context, q *fanout.Query, all []nodeQuery, attempt attemptFunc) {
+	pending := indexes(all)
 	for {
 		order, own := chooseAll(all, pending)
 		if len(order) == 0 {
@@ -83,7 +86,7 @@ func (f *Fleet) runPending(ctx context.Context, q *fanout.Query, all []nodeQuery
 			to[j] = all[i].addressee()
 		}
 		results := q.DoWithCopies(ctx, to, own, func(ctx context.Context, j int, reserve func(int) bool) error {
-			return f.try(ctx, order[j], &all[order[j]], nil, attempt, reserve)
+			return f.try(ctx, order[j], &all[order[j]], attempt, reserve)
 		})
 		pending = nil
 		for j, i := range order {
@@ -150,8 +153,7 @@ func (r *nodeQuery) agents() []string {
 func (r *nodeQuery) fromCopy() bool { return r.addressee() != r.node }
 
 // try makes one attempt. A response that overturns the choice of sources is no failure of its agent.
-// part may be nil.
-func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part, attempt attemptFunc, reserve func(int) bool) error {
+func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, attempt attemptFunc, reserve func(int) bool) error {
 	if f.Via == nil {
 		return attempt(ctx, i, f.Agents, reserve)
 	}
@@ -161,7 +163,7 @@ func (f *Fleet) try(ctx context.Context, i int, r *nodeQuery, part *agents.Part,
 			r.ahead = ahead
 		}
 	}
-	route := agents.Route{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Part: part}
+	route := agents.Route{Pieces: r.pieces, Also: r.also, Retention: f.Retention(), Clock: clock, Check: r.check, Urgent: isInBatch(ctx)}
 	err := attempt(ctx, i, f.Via(route), func(bytes int) bool { held += bytes; return reserve(bytes) })
 	if r.corrected {
 		reserve(-held)
@@ -199,12 +201,18 @@ func (r *nodeQuery) settle(result *fanout.Result) (again bool) {
 		if e, ok := errors.AsType[*agents.Error](result.Err); ok && slices.Contains(r.agents(), e.Node) {
 			agent = e.Node
 		}
-		if r.failures == nil {
-			r.failures = map[string]fanout.Result{}
-		}
-		r.failures[agent] = *result
-		r.sources.Fail(agent)
+		r.fail(agent, *result)
 	}
 	r.pieces, r.also = nil, nil
 	return r.abandoned == nil
+}
+
+// fail records that an agent has not delivered. It is not chosen again.
+func (r *nodeQuery) fail(agent string, result fanout.Result) {
+	if r.failures == nil {
+		r.failures = map[string]fanout.Result{}
+	}
+	r.failures[agent] = result
+	r.asked = r.asked || result.Asked
+	r.sources.Fail(agent)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -23,12 +24,6 @@ const maxOutageBytes = 128 << 10
 type Targets interface {
 	Recent(node string) (all []history.Target, known period.Period)
 	Read(period.Period) history.Records
-}
-
-// Jobs reports which metrics the targets of a job serve. *delivery.Jobs implements it.
-type Jobs interface {
-	MayServe(namespace, job, pod string, selector model.Matchers) bool
-	IsEmpty(namespace, job, pod string) bool
 }
 
 // scrapes holds what one call of [Scoped.Series] knows about targets, apart from the responses of nodes.
@@ -47,7 +42,7 @@ type servedKey struct {
 }
 
 // readScrapes returns the records for some operations, or nil if none is checked.
-func (f *Fleet) readScrapes(all []seriesOperation) *scrapes {
+func (f *Fleet) readScrapes(all []*seriesOperation) *scrapes {
 	s := &scrapes{fleet: f, served: map[servedKey]bool{}}
 	var periods []period.Period
 	for i := range all {
@@ -66,8 +61,18 @@ func (f *Fleet) readScrapes(all []seriesOperation) *scrapes {
 	return s
 }
 
-// nodes returns the sorted nodes that have records of targets. They need not have an agent.
-func (s *scrapes) nodes() []string { return slices.Sorted(maps.Keys(s.Targets)) }
+// nodesOn returns the sorted nodes of a route that have records of targets. They need not have an agent.
+func (s *scrapes) nodesOn(route *routing.Route) (nodes []string) {
+	if !route.Limited {
+		return slices.Sorted(maps.Keys(s.Targets))
+	}
+	for _, node := range slices.Compact(append([]string{history.AnyNode}, route.Nodes...)) {
+		if len(s.Targets[node]) > 0 {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
 
 // mayHaveSeries reports whether the target of a miss may serve a metric that an operation selects. It is not safe for
 // concurrent use.
@@ -84,6 +89,15 @@ func (s *scrapes) mayHaveSeries(o *eval.Operation, m *eval.Miss) bool {
 		s.served[key] = may
 	}
 	return may
+}
+
+// concerns reports whether a node has the record of a target whose series an operation may select.
+func (s *scrapes) concerns(o *eval.Operation, node string) bool {
+	return slices.ContainsFunc(s.Targets[node], func(t history.Target) bool {
+		m, selected := o.MissOf(t.Outline)
+		m.Why = t.Why
+		return selected && s.mayHaveSeries(o, &m)
+	})
 }
 
 // outage returns the outage of a node, given the time in which its Node had been deleted. omitted has the selected

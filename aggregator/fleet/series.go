@@ -3,17 +3,15 @@ package fleet
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
-	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
@@ -28,19 +26,19 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 	if len(mergers) == 0 {
 		return nil, nil
 	}
-	run := seriesRun{replies: map[string]*seriesReply{}}
+	var run seriesRun
 	var whole eval.Request
 	for _, m := range mergers {
 		o, err := s.scopeSeries(ctx, m.Operation(), len(mergers))
 		if err != nil {
 			return nil, err
 		}
-		run.operations = append(run.operations, o)
+		o.merger = m
+		run.operations = append(run.operations, &o)
 		whole.Operations = append(whole.Operations, o.sent)
 	}
-	run.sent = whole.Operations
 	run.scrapes = s.fleet.readScrapes(run.operations)
-	if err := whole.Validate(); err != nil {
+	if err := cmp.Or(whole.Validate(), run.encode()); err != nil {
 		return nil, query.Errorf(query.Invalid, "nodes cannot run the query: %v", err)
 	}
 	if filter := whole.LogFilter(); filter != nil && !run.operations[0].grant.Empty() {
@@ -50,18 +48,16 @@ func (s *Scoped) Series(ctx context.Context, mergers []*eval.Merger, timeout tim
 			return nil, err
 		}
 	}
-	return run.execute(ctx, s.fleet, mergers, timeout)
+	return run.execute(ctx, s.fleet, timeout)
 }
 
 // A seriesRun is one call of [Scoped.Series].
 type seriesRun struct {
-	operations []seriesOperation
-	sent       []eval.Operation // of all operations
-	logs       *statesRun       // nil without a join
-	scrapes    *scrapes         // nil unless an operation is checked
-
-	mu      sync.Mutex
-	replies map[string]*seriesReply // by node
+	operations []*seriesOperation
+	logs       *statesRun // nil without a join
+	scrapes    *scrapes   // nil unless an operation is checked
+	// stop ends the run after a merger has failed.
+	stop context.CancelFunc
 }
 
 // A seriesOperation is an operation within the scope of a request.
@@ -69,68 +65,77 @@ type seriesOperation struct {
 	operation
 	// whole is the operation within the scope. Nodes apply sent, and the aggregator applies filter.
 	whole, sent eval.Operation
+	encoded     []byte // the JSON of sent
 	filter      eval.Filter
+	merger      *eval.Merger
 	// leftOut describes what the caller may not see.
 	leftOut []string
 	outcome eval.Outcome
 	// origins are those that nodes have reported; see [eval.Report.Origins].
 	origins map[uint64]bool
+	// concerned has the nodes that may have or lack its scraped series.
+	concerned []string
 }
 
-// A seriesReply is the reply of a node to its tasks.
+// appendTo adds the operation to a request, and returns its index there.
+func (o *seriesOperation) appendTo(r *eval.Request) int {
+	r.Operations = append(r.Operations, o.sent)
+	r.Encoded = append(r.Encoded, o.encoded)
+	return len(r.Operations) - 1
+}
+
+// A seriesReply is the reply of a node.
 type seriesReply struct {
-	agents.SeriesReply
-	tasks []task
-}
-
-// indexOf returns the index that an operation had in the request.
-func (r *seriesReply) indexOf(operation int) int {
-	return slices.IndexFunc(r.tasks, func(t task) bool { return t.operation == operation })
+	*agents.SeriesReply
+	// indexes has the index that each operation of the run had in the request, if it was sent.
+	indexes []int
 }
 
 // delivered returns the reply of a node whose records are in the result, or nil.
-func (r *seriesRun) delivered(from *nodeQuery) *seriesReply {
-	if len(from.pieces) == 0 {
+func (r *nodeQuery) delivered() *seriesReply {
+	if len(r.pieces) == 0 {
 		return nil
 	}
-	return r.replies[from.node]
+	return r.series
 }
 
-func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merger, timeout time.Duration) ([]eval.Outcome, error) {
-	ops := make([]operation, len(mergers))
-	for i := range ops {
-		ops[i] = r.operations[i].operation
-		if !r.operations[i].sent.Summary {
-			ops[i].kinds = []copies.Kind{copies.Series}
-		}
-		ops[i].report = func(c *coverage.Coverage, from *nodeQuery, silence *query.Silence) { r.report(i, c, from, silence) }
-		if r.operations[i].sent.Checked {
-			add := func(records [][]byte) error { return mergers[i].Add(r.operations[i].filter.Apply(records)...) }
-			ops[i].narrow = func(c *coverage.Coverage, from *nodeQuery) error { return r.narrowScraped(ctx, i, c, from, add) }
-			ops[i].unplanned = r.scrapes.nodes()
+// newRequest returns a request for the node's series, with room for some operations.
+func (r *nodeQuery) newRequest(operations int) *eval.Request {
+	return &eval.Request{
+		Operations: make([]eval.Operation, 0, operations), Encoded: make([][]byte, 0, operations),
+		Ended: r.sources.End(), Vacancies: r.sources.Vacancies(),
+	}
+}
+
+func (r *seriesRun) encode() (err error) {
+	for _, o := range r.operations {
+		o.encoded, err = json.Marshal(o.sent)
+		if err != nil {
+			return err
 		}
 	}
-	if r.logs != nil {
-		ops[0].unwatched = r.logs.covered.Unwatched
-		ops[0].kinds = append(ops[0].kinds, copies.States)
-	}
-	var fatal error
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	covered, err := f.merge(ctx, ops, timeout, r.request, func(t task, records [][]byte) error {
-		m := mergers[t.operation]
-		err := m.Add(r.operations[t.operation].filter.Apply(records)...)
-		fatal = cmp.Or(fatal, m.Err())
-		if fatal != nil {
-			stop()
-		}
-		return err
-	})
-	if err = cmp.Or(err, fatal); err != nil {
+	return nil
+}
+
+func (r *seriesRun) execute(ctx context.Context, f *Fleet, timeout time.Duration) ([]eval.Outcome, error) {
+	ctx, r.stop = context.WithCancel(ctx)
+	defer r.stop()
+	m, err := f.planMerging(ctx, r.merged(ctx), timeout)
+	if err != nil {
 		return nil, err
 	}
-	outcomes := make([]eval.Outcome, len(ops))
+	covered, err := f.runSeries(ctx, r, m)
+	for _, o := range r.operations {
+		err = cmp.Or(o.merger.Err(), err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	outcomes := make([]eval.Outcome, len(covered))
 	for i, o := range r.operations {
+		if ctx.Err() == nil {
+			o.route.Learn(o.concerned)
+		}
 		o.outcome.Coverage = covered[i]
 		o.outcome.Coverage.Unwatched = coverage.Merge(covered[i].Unwatched)
 		o.outcome.Holes = o.outcome.Holes.Union(covered[i].Holes())
@@ -143,134 +148,67 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, mergers []*eval.Merge
 	return outcomes, nil
 }
 
-// operationsOf returns the operations of a node's tasks, which must not be modified. Most nodes share one
-// slice, so [agents.Encodings] need not compare its elements.
-func (r *seriesRun) operationsOf(tasks []task) []eval.Operation {
-	if len(tasks) == len(r.sent) {
-		return r.sent
+// merged returns the operations of the run's [merging].
+func (r *seriesRun) merged(ctx context.Context) []operation {
+	ops := make([]operation, len(r.operations))
+	for i, o := range r.operations {
+		op := &ops[i]
+		*op = o.operation
+		if !o.sent.Summary {
+			op.kinds = []copies.Kind{copies.Series}
+		}
+		op.report = func(c *coverage.Coverage, from *nodeQuery, s query.Silence) query.Silence {
+			return r.report(i, c, from, s)
+		}
+		if o.sent.Checked {
+			op.narrow = func(c *coverage.Coverage, from *nodeQuery) error { return r.narrowScraped(ctx, i, c, from) }
+			op.unplanned = r.scrapes.nodesOn(&o.route)
+		}
 	}
-	some := make([]eval.Operation, len(tasks))
-	for i, t := range tasks {
-		some[i] = r.sent[t.operation]
+	if r.logs != nil {
+		ops[0].unwatched = r.logs.covered.Unwatched
+		ops[0].kinds = append(ops[0].kinds, copies.States)
 	}
-	return some
+	return ops
 }
 
-// request is a [recordsFunc].
-func (r *seriesRun) request(ctx context.Context, via Agents, tasks []task, reserve func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
-	node := tasks[0].Node
-	req := eval.Request{Operations: r.operationsOf(tasks), Ended: tasks[0].end, Vacancies: tasks[0].vacancies}
-	if i := slices.IndexFunc(tasks, func(t task) bool { return r.sent[t.operation].Checked }); i >= 0 {
-		req.Outage, _ = r.scrapes.outage(node, tasks[i].deleted)
+// send is a [tasksFunc].
+func (r *seriesRun) send(ctx context.Context, via Agents, from *nodeQuery, tasks []task, reserve func(int) bool) (query.Silence, error) {
+	req := from.newRequest(len(tasks))
+	indexes := make([]int, len(r.operations))
+	for _, t := range tasks {
+		indexes[t.operation] = r.operations[t.operation].appendTo(req)
+	}
+	if r.scrapes != nil && req.ReadsScraped() {
+		req.Outage, _ = r.scrapes.outage(from.node, from.sources.Deleted())
 	}
 	var tail agents.Tail
 	if r.logs != nil {
-		tail = r.logs.tailOf(node)
+		tail = r.logs.tailOf(from.node)
 	}
-	reply, err := via.Series(ctx, node, &req, tail, reserve, each)
+	reply, err := via.Series(ctx, from.node, req, tail, reserve, func(i int, records [][]byte) error {
+		return r.add(tasks[i].operation, from, records)
+	})
 	if err != nil {
 		return query.Silence{}, err
 	}
 	reply.Ended = req.Ended
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.replies[node] = &seriesReply{reply, tasks}
+	from.series = &seriesReply{&reply, indexes}
 	return reply.Silence, nil
 }
 
-// report adds the input of a node to the outcome of an operation. The coverage also describes the
-// nodes that the operation's conditions exclude; see [query.Grant.Routing].
-func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery, silence *query.Silence) {
-	o := &r.operations[operation]
-	unsampled := reportUnsampled(c, from, &o.sent)
-	reply := r.delivered(from)
-	o.addHoles(from.node, silence.Gaps, reply)
-	if reply == nil {
-		return
-	}
-	if r.logs != nil {
-		c.Unwatched = append(c.Unwatched, r.logs.unwatched(from, true, reply.Watched, reply.Outdated)...)
-	}
-	if o.sent.Summary {
-		return
-	}
-	// The series of /proc and of targets go on while the kubelet is down.
-	if reply.Complete(&o.sent) || o.sent.Checked && reply.Scrapes != nil {
-		*silence = query.Silence{}
-	}
-	// Sampled time that was not served is already reported as missing or lost.
-	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
-	reply.Enabled = make(map[labelled.Source]period.Set, len(o.sent.Sources))
-	for _, source := range o.sent.Sources {
-		reply.Enabled[source] = from.sources.Enabled(string(source))
-	}
-	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
-	if len(unsampled) > 0 && !o.sent.Optional {
-		for _, source := range o.sent.Sources {
-			off := unsampled.Intersect(from.sources.Disabled(string(source)))
-			c.Uncollected = append(c.Uncollected, reply.Off(source, from.node, off)...)
-		}
-	}
-	if !o.where.Match(model.NodeLabel, from.node) {
-		return
-	}
-	if disabled := reply.Disabled(&o.sent); len(disabled) > 0 {
-		if o.outcome.Disabled == nil {
-			o.outcome.Disabled = map[string]map[labelled.Source]period.Set{}
-		}
-		o.outcome.Disabled[from.node] = disabled
-	}
-	sentAs := reply.indexOf(operation)
-	if slices.Contains(reply.Skipped, sentAs) {
-		o.outcome.Skipped = append(o.outcome.Skipped, from.node)
-	}
-	o.addOrigins(reply.Origins[sentAs])
-}
-
-// maxOrigins limits the origins of an operation to about 40 MiB. 150,000 pods that are replaced ten times a day stay below it.
-const maxOrigins = 2 << 20
-
-// addOrigins adds the distinct origins of one node. If they are too many to compare, any series may have moved.
-func (o *seriesOperation) addOrigins(hashes []uint64) {
-	if len(hashes) >= eval.MaxOrigins || len(o.origins)+len(hashes) > maxOrigins {
-		o.outcome.Moved = true
-		return
-	}
-	if o.origins == nil && len(hashes) > 0 {
-		o.origins = map[uint64]bool{}
-	}
-	for _, hash := range hashes {
-		o.outcome.Moved = o.outcome.Moved || o.origins[hash]
-		o.origins[hash] = true
-	}
-}
-
-// whyUnserved is the reason for the time that [reportUnsampled] reports.
-const whyUnserved = "the node had no samples, and no agent that responded has its series; the source was off, or the series were lost or exceeded --max-series-disk"
-
-// reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
-// returns the rest of that time.
-//
-// A source that the register records as off is reported too, because an unseen agent may have read it. An
-// optional operation omits it: otherwise, a node that leaves without a copy could stop the autoscalers that
-// read approximated series.
-func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
-	unsampled := from.sources.Unsampled(o.Period())
-	if len(unsampled) == 0 {
+// add merges a node's records of an operation. It may modify the slice, and is safe for concurrent use.
+func (r *seriesRun) add(operation int, from *nodeQuery, records [][]byte) error {
+	o := r.operations[operation]
+	if !o.where.Match(model.NodeLabel, from.node) { // see [query.Grant.Routing]
 		return nil
 	}
-	has := from.sources.Has(copies.Series, from.agents())
-	unserved := unsampled.Subtract(has)
-	for _, source := range o.Sources {
-		absent := unserved
-		if o.Optional {
-			absent = unserved.Subtract(from.sources.Disabled(string(source)))
-		}
-		for _, p := range absent {
-			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})
-		}
+	from.merged = true
+	err := o.merger.Add(o.filter.Apply(records)...)
+	if o.merger.Err() != nil {
+		r.stop()
 	}
-	return unsampled.Intersect(has)
+	return err
 }
 
 // joinedLogs returns a run over the logs that a join reads, and the rest of the timeout. The run provides

@@ -53,9 +53,16 @@ func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations i
 			o.Scope.Nodes = !nodes.Empty()
 		}
 	}
-	if o.Scraped { // A trusted target may give its series any namespace and pod, so the labels rule out no node.
+	if o.Scraped { // A trusted target may give its series any namespace and pod, so the pod index rules out no node.
 		op.namespace, op.pod, op.where, op.everywhere = "", "", nil, true
 		o.Checked = s.fleet.Targets != nil
+	}
+	if router := s.fleet.Router; router != nil && o.Checked && !op.grant.Empty() {
+		var err error
+		op.route, err = router.Route(ctx, &o, len(s.fleet.Expected.Nodes()))
+		if err != nil {
+			return op, err
+		}
 	}
 	if _, routing := op.grant.Routing("", op.where); routing.Constrains(model.NodeLabel) {
 		o.Matchers = o.Matchers.Without(o.NodeLabels()...) // Only the nodes that match are queried.

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"context"
+	"sync"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -26,20 +27,26 @@ func (s *Scoped) Sum(ctx context.Context, q query.Request, add func([]byte) erro
 	if narrowed := g.Narrow(q.Where); len(narrowed.String()) <= agents.MaxWhere {
 		q.Where = narrowed
 	}
-	covered, err := s.fleet.merge(ctx, []operation{{grant: g, selection: sel}}, q.Timeout,
-		func(ctx context.Context, via Agents, tasks []task, reserve func(int) bool, each agents.RecordsFunc) (query.Silence, error) {
-			sent := q.Query
-			sent.From, sent.To = tasks[0].From, tasks[0].To
-			return via.Sum(ctx, tasks[0].Node, sent, reserve, func(record []byte) error { return each(0, [][]byte{record}) })
-		},
-		func(_ task, records [][]byte) error {
-			record := records[0] // They are passed one by one.
+	m, err := s.fleet.planMerging(ctx, []operation{{grant: g, selection: sel}}, q.Timeout)
+	if err != nil {
+		return coverage.Coverage{}, err
+	}
+	var mu sync.Mutex
+	covered, err := m.run(ctx, func(ctx context.Context, via Agents, from *nodeQuery, _ []task, reserve func(int) bool) (query.Silence, error) {
+		return via.Sum(ctx, from.node, q.Query, reserve, func(record []byte) error {
+			if !sel.where.Match(model.NodeLabel, from.node) {
+				return nil
+			}
+			from.merged = true
 			// add rejects a record without a namespace as corrupt.
 			if of := sum.Namespace(record); of != "" && (!g.Has(of) || q.Namespace != "" && of != q.Namespace) {
 				return nil
 			}
+			mu.Lock()
+			defer mu.Unlock()
 			return add(record)
 		})
+	})
 	if err != nil {
 		return coverage.Coverage{}, err
 	}

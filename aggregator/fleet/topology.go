@@ -72,6 +72,14 @@ func (f *Fleet) topology(ctx context.Context, timeout time.Duration) (topology, 
 	return f.current(), timeout, nil
 }
 
+// withKinds returns the topology for a query that also reads some further kinds.
+func (p topology) withKinds(more []copies.Kind) topology {
+	p.kinds = slices.Concat(p.kinds, more)
+	slices.Sort(p.kinds)
+	p.kinds = slices.Compact(p.kinds)
+	return p
+}
+
 func (p topology) expects(node string) bool {
 	_, found := slices.BinarySearch(p.expected, node)
 	return found

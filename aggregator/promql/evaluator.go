@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/util/features"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/budget"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/cache"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/recording"
@@ -187,6 +188,9 @@ func (e *Evaluator) do(ctx context.Context, opts Options, needsTime *atomic.Bool
 	}
 	ctx, cancel := context.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
+	if !opts.Strict { // An autoscaler must not wait for the other queries of a round.
+		ctx = fleet.Sharing(ctx)
+	}
 	if opts.Recordings == nil {
 		opts.Recordings = e.Recordings()
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -91,12 +92,18 @@ func (l *listing) send(ctx context.Context, probes []probe, start int64) error {
 	if len(probes) == 0 {
 		return nil
 	}
+	var mu sync.Mutex // The mergers run concurrently.
+	reserve := func(bytes int64) error {
+		mu.Lock()
+		defer mu.Unlock()
+		return l.set.Reserve(bytes)
+	}
 	mergers := make([]*eval.Merger, len(probes))
 	for i, p := range probes {
 		p.op.Start, p.op.End = l.period.End, l.period.End
 		p.op.Window = time.Duration(l.period.End-start+1) * time.Millisecond // A window excludes its start.
 		mergers[i] = eval.NewMerger(p.op, l.cfg.MaxSamples)
-		mergers[i].Charge(l.set.Reserve)
+		mergers[i].Charge(reserve)
 	}
 	outcomes, err := l.runSeries(ctx, mergers...)
 	if err != nil {

@@ -32,7 +32,7 @@ func (f *fleet) requestsDuring(do func()) map[string][]string {
 		}
 		handler := n.handler
 		n.answering(func(w http.ResponseWriter, r *http.Request) {
-			if slices.Contains([]string{wire.BundlePath, wire.ChunksPath, eval.Path, states.QueryPath}, r.URL.Path) {
+			if slices.Contains([]string{wire.ChunksPath, eval.Path, states.QueryPath}, r.URL.Path) {
 				mu.Lock()
 				paths[name] = append(paths[name], r.URL.Path)
 				mu.Unlock()
@@ -81,11 +81,12 @@ func (f *fleet) wantBatch(queries []promql.Query) (results []promql.BatchResult,
 	return results, requests
 }
 
-func (f *fleet) wantOneBundleEach(requests map[string][]string) {
+// wantRequestsForSeries checks how many requests with operations on series each node has received.
+func (f *fleet) wantRequestsForSeries(requests map[string][]string, want int) {
 	f.t.Helper()
 	for name := range f.nodes {
-		if !slices.Equal(requests[name], []string{wire.BundlePath}) {
-			f.t.Errorf("%s received %q, want one bundle", name, requests[name])
+		if got := strings.Count(fmt.Sprint(requests[name]), eval.Path); got != want {
+			f.t.Errorf("%s received %q, want %d for series", name, requests[name], want)
 		}
 	}
 }
@@ -108,7 +109,7 @@ func TestBatchSharesOneRequestPerNode(t *testing.T) {
 			}
 		}
 		results, requests := c.wantBatch(queries)
-		c.wantOneBundleEach(requests)
+		c.wantRequestsForSeries(requests, 1)
 		for i, r := range results {
 			got := describeResult(r.Result, r.Err)
 			if i == 0 && !strings.Contains(got, "=> 48 @") || queries[i].Namespace != "" && r.Err == nil && strings.Contains(got, "secret") {
@@ -129,14 +130,6 @@ func TestBatchSharesOneRequestPerNode(t *testing.T) {
 			if got != want {
 				t.Errorf("%s in %q: got %s, want %s", queries[i].Text, queries[i].Namespace, got, want)
 			}
-		}
-
-		c.log("an agent without bundles", "node-2")
-		c.nodes["node-2"].lacks = roster.CanBundle
-		c.nodes["node-2"].restart(true)
-		c.wait(30 * time.Second)
-		if _, requests = c.wantBatch(queries); len(requests["node-1"]) != 1 || slices.Contains(requests["node-2"], wire.BundlePath) {
-			t.Errorf("requests: %q", requests)
 		}
 
 		c.log("an agent that hangs", "node-3")
@@ -160,11 +153,9 @@ func TestBatchSendsLargeQueriesAlone(t *testing.T) {
 	t.Parallel()
 	withSources(t, "", func(c *churn) {
 		at := time.Unix(c.epoch+370, 0)
-		long := fmt.Sprintf(`sum(node_load1{mode!=%q})`, strings.Repeat("x", wire.MaxPart))
-		_, requests := c.wantBatch([]promql.Query{{Text: long, Time: at}, {Text: busyCores, Time: at}})
-		if want := []string{wire.BundlePath, eval.Path}; !slices.Equal(requests["node-1"], want) {
-			t.Errorf("requests: %q, want %q", requests["node-1"], want)
-		}
+		long := fmt.Sprintf(`sum(node_load1{mode!=%q})`, strings.Repeat("x", eval.MaxPatternSize/2))
+		_, requests := c.wantBatch([]promql.Query{{Text: long, Time: at}, {Text: busyCores, Time: at}, {Text: throttledRate, Time: at}})
+		c.wantRequestsForSeries(requests, 2)
 	})
 }
 
@@ -186,11 +177,7 @@ func TestBuiltinAlertsShareRequests_Slow(t *testing.T) {
 		c.advance(2000) // beyond the longest window
 		results, requests := c.wantBatch(builtinQueries())
 		// The source host is off, and its approximations need a second round.
-		for name := range c.nodes {
-			if !slices.Equal(requests[name], []string{wire.BundlePath, wire.BundlePath}) {
-				t.Errorf("%s received %q, want two bundles", name, requests[name])
-			}
-		}
+		c.wantRequestsForSeries(requests, 2)
 		for _, r := range results {
 			if r.Err != nil {
 				t.Error(r.Err)

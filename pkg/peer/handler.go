@@ -25,7 +25,7 @@ import (
 
 // Capabilities are the optional parts of the peer API that [Handler] serves. An agent
 // announces them in the roster.
-const Capabilities = roster.CanSelectExtended | roster.CanFilter | roster.CanBundle | roster.CanSum | roster.CanEvaluate | roster.CanComputeQuantiles
+const Capabilities = roster.CanSelectExtended | roster.CanFilter | roster.CanSum | roster.CanEvaluate | roster.CanComputeQuantiles
 
 // A History provides the stored samples of one node. It must be safe for concurrent use.
 type History interface {
@@ -114,7 +114,6 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { handle(p, w, r) })
 		}
 	}
-	mux.HandleFunc("POST "+wire.BundlePath, p.bundle)
 	mux.HandleFunc("GET "+wire.DebugPath, func(w http.ResponseWriter, r *http.Request) {
 		page := r.Clone(r.Context())
 		page.URL.Path = "/debug/" + strings.TrimPrefix(r.URL.Path, wire.DebugPath)
@@ -124,7 +123,7 @@ func Handler(cfg Config, r Ring, debug http.Handler, log *slog.Logger, reg prome
 	return mux
 }
 
-// InProcess is like [Handler], but has no metrics, no bundles and no debug pages, and takes little memory.
+// InProcess is like [Handler], but has no metrics and no debug pages, and takes little memory.
 // It does not watch the heap, because an aggregator has its own memory budgets.
 func InProcess(cfg Config, r Ring, log *slog.Logger) http.Handler {
 	p := newServer(cfg, r, log)
@@ -197,7 +196,7 @@ func serve[Q any](p *server, w http.ResponseWriter, r *http.Request, parse func(
 
 // reject responds to an invalid query.
 func (p *server) reject(w http.ResponseWriter, err error) {
-	if p.responses != nil && !isPart(w) {
+	if p.responses != nil {
 		p.responses.WithLabelValues("invalid").Inc()
 	}
 	http.Error(w, err.Error(), http.StatusBadRequest)
@@ -207,7 +206,6 @@ func (p *server) reject(w http.ResponseWriter, err error) {
 // reports whether the requested object is known, and why the response is incomplete.
 func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, operation func(context.Context, *wire.Writer) (known bool, err error)) {
 	began := time.Now()
-	part, bundled := w.(*partResponse)
 	w.Header().Set("Content-Type", wire.ContentType)
 	if s.queue != nil {
 		w = impatient{w}
@@ -224,26 +222,9 @@ func (p *server) respond(w http.ResponseWriter, r *http.Request, s *source, oper
 		if r.Header.Get(wire.ProgressHeader) != "" {
 			out.EnableProgress()
 		}
-		// Waiting counts as progress only in the short queue, which most queries of a bundle need. A long wait in
-		// another would delay them all.
-		if bundled && s.queue == &p.short {
-			out.OnProgress(part.progress)
-		}
-		known, failed := s.run(r.Context(), out, func(ctx context.Context) (bool, error) {
-			if bundled {
-				out.OnProgress(part.progress)
-			}
-			return operation(ctx, out)
-		})
+		known, failed := s.run(r.Context(), out, func(ctx context.Context) (bool, error) { return operation(ctx, out) })
 		result = p.end(r.Context(), out, known, failed)
 	}
-	if !bundled {
-		p.count(result, began)
-	}
-}
-
-// count adds a response to the metrics.
-func (p *server) count(result string, began time.Time) {
 	if p.responses != nil {
 		p.responses.WithLabelValues(result).Inc()
 		p.seconds.Observe(time.Since(began).Seconds())

@@ -64,7 +64,6 @@ type Writer struct {
 	flushed    bool
 	failed     error
 	progressAt time.Time // when the next progress frame is due; zero: never
-	onProgress func()    // may be nil
 	binned     []byte    // the buffer of Binned
 
 	unlisted error
@@ -134,15 +133,9 @@ func (w *Writer) Gap(from, to int64) {
 // EnableProgress allows progress frames. The request must have had the [ProgressHeader].
 func (w *Writer) EnableProgress() { w.progressAt = time.Now().Add(progressEvery) }
 
-// OnProgress makes each call of [Writer.Progress] call f. It is for a response within another one.
-func (w *Writer) OnProgress(f func()) { w.onProgress = f }
-
 // Progress sends a progress frame, if they are enabled and one is due. Call it after each step
 // of a long computation. The next write reports any error.
 func (w *Writer) Progress() {
-	if w.onProgress != nil {
-		w.onProgress()
-	}
 	if w.progressAt.IsZero() || time.Now().Before(w.progressAt) {
 		return
 	}

@@ -78,7 +78,7 @@ type shared struct {
 	local      func(node string) http.Handler
 	dialer     *Dialer
 	transport  *Transport
-	encoded    Encodings
+	chunks     queryCache[model.Query]
 	latest     queryCache[wire.Latest]
 	sums       queryCache[model.Query]
 	buffers    sync.Pool // of *[]byte
@@ -136,7 +136,7 @@ func (c *Client) selectFrom(ctx context.Context, node string, q model.Query, lim
 func (c *Client) selectChunks(ctx context.Context, node string, q model.Query, limit int64, reserve func(bytes int) bool) (query.Reply, error) {
 	reply := query.Reply{Node: node}
 	in, err := c.fetch(ctx, node, request{
-		path: wire.ChunksPath, rawQuery: c.encodings().chunks.of(wire.Values, q),
+		path: wire.ChunksPath, rawQuery: c.chunks.of(wire.Values, q),
 		limit: limit, hint: "; use a larger step=, a shorter window, a namespace or fewer metrics=", reserve: reserve,
 	}, func(item wire.Item) {
 		switch {
@@ -189,9 +189,6 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 		q.rawQuery = withNode(q.rawQuery, node)
 	}
 	sent := time.Now()
-	if c.route.Part != nil {
-		sent = c.route.Part.sent
-	}
 	resp, err := c.send(ctx, to.Target, &q)
 	if err != nil {
 		return nil, nodeError(ctx, to, err)
@@ -199,9 +196,7 @@ func (c *Client) fetch(ctx context.Context, node string, q request, each func(wi
 	defer func() { _ = resp.Body.Close() }()
 	body := &limitedBody{r: resp.Body, request: q, left: q.limit}
 	in, err := read(node, resp, body, each)
-	if c.route.Part == nil {
-		c.dialer.metrics.received.Add(float64(q.limit - body.left))
-	}
+	c.dialer.metrics.received.Add(float64(q.limit - body.left))
 	if in != nil && in.Header.GetTime() != 0 && to.Node == node && c.route.Clock != nil {
 		c.route.Clock(query.ClockOffset(time.UnixMilli(int64(in.Header.GetTime())), sent, time.Now()))
 	}

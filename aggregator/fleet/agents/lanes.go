@@ -19,7 +19,7 @@ const (
 	longLane   lane = iota // operations on more than [wire.LongSeconds] of history
 	mediumLane             // those on more than [wire.MediumSeconds]
 	shortLane              // other operations, probes, orders and changes
-	urgentLane             // the newest values, and bundles of rules
+	urgentLane             // the newest values, and rules
 	lanes
 )
 
@@ -28,7 +28,7 @@ func (c *Client) laneOf(q *request) lane {
 	if q.background {
 		return longLane
 	}
-	if q.path == wire.LatestPath || q.path == wire.BundlePath {
+	if q.path == wire.LatestPath {
 		return urgentLane
 	}
 	if len(c.route.Pieces) == 0 {
@@ -39,6 +39,8 @@ func (c *Client) laneOf(q *request) lane {
 		return longLane
 	case piece.To-piece.From > wire.MediumSeconds:
 		return mediumLane
+	case c.route.Urgent:
+		return urgentLane
 	}
 	return shortLane
 }

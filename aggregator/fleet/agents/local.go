@@ -32,9 +32,6 @@ func withLocal(r Roster, local func(string) http.Handler) Roster {
 
 // send sends a request to an agent, or serves it in process.
 func (c *Client) send(ctx context.Context, to Target, q *request) (*Response, error) {
-	if c.route.Part != nil {
-		return c.route.Part.exchange(q)
-	}
 	h := c.local(to.Node)
 	if h == nil {
 		return c.transport.send(ctx, to, c.laneOf(q), q.path, q.rawQuery, q.body)

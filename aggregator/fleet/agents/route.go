@@ -39,8 +39,8 @@ type Route struct {
 	// its data is used. If Check returns an error, the operation fails with it. Older agents
 	// list no periods.
 	Check func(agent string, stored period.Set) error
-	// Part, if not nil, takes the place of the agent. The route must have the node's own agent only.
-	Part *Part
+	// Urgent is set for the requests of rules. Unless they read hours, they need not wait for those of other queries.
+	Urgent bool
 }
 
 // Via returns a client whose Select, Sum, States and Series read a node's history along r. The

@@ -39,7 +39,7 @@ type seriesResult struct {
 
 // Series runs a valid request on a node, and calls each once the result is whole. tail is needed only for
 // a join. If the route is joined, or if the agent cannot run the request, Series fetches its input and runs
-// it locally. An agent without [roster.CanServeSeries] counts as one whose sources are off. Cancellation,
+// it locally, unless it is shared. An agent without [roster.CanServeSeries] counts as one whose sources are off. Cancellation,
 // reserve and errors work as in [Client.Select].
 func (c *Client) Series(ctx context.Context, node string, r *eval.Request, tail Tail, reserve func(bytes int) bool, each RecordsFunc) (SeriesReply, error) {
 	buffer := c.buffer()
@@ -51,6 +51,9 @@ func (c *Client) Series(ctx context.Context, node string, r *eval.Request, tail 
 		limit := c.seriesBudget(r)
 		result, err = c.sendSeries(ctx, node, *r, tail, request{limit: limit, reserve: reserve, memory: buffer})
 		local = r.ReadsSummary() && Outcome(err) == coverage.VersionSkew // The agent may not know the metric's name.
+	}
+	if local && r.Shared {
+		return SeriesReply{}, &Error{Node: node, Outcome: coverage.VersionSkew, Err: errors.New("no single agent can run the shared request")}
 	}
 	if local {
 		result, err = c.seriesLocally(ctx, node, r, tail, reserve)
@@ -118,6 +121,9 @@ func (c *Client) fetchSeries(ctx context.Context, node string, r *eval.Request, 
 	}
 	q.path = eval.Path
 	q.limit *= int64(len(r.Operations))
+	if r.Shared {
+		q.limit = min(q.limit, 2*eval.MaxSharedBytes) // That allows for the frames and the report.
+	}
 	q.hint = "; select fewer series, aggregate by fewer labels, or use a larger step or a shorter time range"
 	var frames [][]byte
 	in, err := c.fetch(ctx, node, q, func(item wire.Item) {
@@ -139,7 +145,7 @@ func (c *Client) encodeSeries(node string, r *eval.Request) ([]byte, error) {
 	if r.Operations[0].Join != nil { // Each node has another tail.
 		return encodeBody(node, *r)
 	}
-	body, err := c.encodings().ofSeries(r)
+	body, err := r.Encode()
 	if err == nil && len(body) > eval.MaxBody {
 		err = fmt.Errorf("its matchers and namespaces take %d bytes, and the limit is %d", len(body), eval.MaxBody)
 	}
@@ -171,7 +177,7 @@ func (r *seriesResult) parse(frames [][]byte, operations int) (err error) {
 	r.records = make([][][]byte, operations)
 	for _, frame := range frames[:len(frames)-1] {
 		i, n := binary.Uvarint(frame)
-		if n <= 0 || i >= uint64(operations) || slices.Contains(r.Skipped, int(i)) {
+		if n <= 0 || i >= uint64(operations) || slices.Contains(r.Skipped, int(i)) || slices.Contains(r.Deferred, int(i)) {
 			return errors.New("the response has a record of no operation")
 		}
 		r.records[i] = append(r.records[i], frame[n:])

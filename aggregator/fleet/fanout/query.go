@@ -107,20 +107,6 @@ func (q *Query) DoWithCopies(ctx context.Context, nodes []string, own int, reque
 	return a.results
 }
 
-// Read calls read, which reads a response that another query has received. Its bytes count against the
-// budgets of q, unless it fails. Read may be called concurrently.
-func (q *Query) Read(read func(reserve func(bytes int) bool) error) error {
-	var taken int64
-	err := read(func(bytes int) bool {
-		taken += int64(bytes)
-		return q.reserve(int64(bytes)) == nil
-	})
-	if err != nil {
-		_ = q.reserve(-taken)
-	}
-	return err
-}
-
 // End returns the bytes of the responses to the budgets. It may be called more than once.
 func (q *Query) End() {
 	q.leave()

@@ -58,6 +58,9 @@ func Of(view *inventory.View, name string, expected bool, kinds ...copies.Kind) 
 	return n
 }
 
+// SetKinds replaces the kinds that the query reads besides samples.
+func (n *Node) SetKinds(kinds []copies.Kind) { n.kinds = kinds }
+
 // Observe records the periods that an agent has listed in a response.
 func (n *Node) Observe(agent string, stored period.Set) {
 	n.record(agent, observation{stored: stored, responded: true})

@@ -102,19 +102,20 @@ func (c *Catalog) Metrics(visible func(namespace string) bool) map[string]target
 	return all
 }
 
-// add records the catalogs of an agent, and fetches those that are new.
-func (c *Catalog) add(catalogs []targets.Catalog, fetch func(hash string) ([]targets.Metric, error)) {
+// add records the catalogs of an agent, and fetches those that are new. It reports whether it now has them all.
+func (c *Catalog) add(catalogs []targets.Catalog, fetch func(hash string) ([]targets.Metric, error)) (complete bool) {
 	c.addFailing(catalogs)
 	for _, wanted := range c.unknown(catalogs) {
 		metrics, err := fetch(wanted.Hash)
 		if err != nil {
-			return // The next update tries again.
+			return false // The next update tries again.
 		}
 		if len(metrics) > 0 {
-			c.addMetrics(wanted, metrics)
 			c.served.add(wanted, metrics)
+			c.addMetrics(wanted, metrics)
 		}
 	}
+	return len(c.unknown(catalogs)) == 0
 }
 
 // addFailing records the jobs of which no target in a list has metrics.

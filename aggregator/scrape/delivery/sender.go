@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"hash/crc32"
 	"log/slog"
 	"maps"
 	"slices"
@@ -27,6 +28,9 @@ const (
 	// retryAfter is the wait after the first failed update, and after a new list, whose metrics the catalog needs. It then
 	// doubles, up to [targets.ConfirmEvery].
 	retryAfter = 5 * time.Second
+	// Each agent gets an update in the confirmWithin that follow confirmAt in every minute. Its catalogs then have the scrapes
+	// of the minute before, and the rules of that minute have not run yet.
+	confirmAt, confirmWithin = 11 * time.Second, 10 * time.Second
 )
 
 // Agents sends requests to the agent of a node. *agents.Client implements it.
@@ -73,6 +77,8 @@ type agent struct {
 	due  time.Time
 	wait time.Duration
 	err  error // of the last update
+	// cataloged is the last time at which the catalog had all metrics of its targets.
+	cataloged time.Time
 }
 
 // New returns a sender, which sends nothing until [Sender.Run].
@@ -110,6 +116,26 @@ func (s *Sender) CheckAgent(m roster.Member, state roster.State) error {
 		return errOff
 	}
 	return nil
+}
+
+// Undelivered reports whether the last update of a node's running agent has failed.
+func (s *Sender) Undelivered(node string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.agents[node]
+	return a != nil && a.err != nil
+}
+
+// Uncataloged returns the nodes whose running agents may have scraped a metric before t that [Sender.Jobs] lacks.
+func (s *Sender) Uncataloged(t time.Time) (nodes []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for node, a := range s.agents {
+		if a.cataloged.Before(t) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // Run sends updates until ctx ends.
@@ -185,10 +211,18 @@ func (s *Sender) update(ctx context.Context, a *agent) {
 		a.wait = 0
 	}
 	a.wait = min(max(retryAfter, 2*a.wait), targets.ConfirmEvery)
-	a.due, a.err = time.Now().Add(a.wait), err
+	a.due = time.Now().Add(min(a.wait, untilConfirmation(a.Name)))
+	a.err = err
 	if err == nil {
 		a.hash, a.digest = u.Hash, digest
 	}
+}
+
+// untilConfirmation returns the time until the next regular update of a node.
+func untilConfirmation(node string) time.Duration {
+	spread := time.Duration(crc32.ChecksumIEEE([]byte(node))) * time.Millisecond % confirmWithin
+	now := time.Now().Add(-confirmAt - spread)
+	return now.Truncate(targets.ConfirmEvery).Add(targets.ConfirmEvery).Sub(now)
 }
 
 func hashOf[T *targets.List | map[string]targets.Credentials](v T) string {
@@ -210,6 +244,7 @@ func (s *Sender) send(ctx context.Context, a *agent, whole *targets.Update) erro
 	if u.Hash == a.hash {
 		u.List = nil
 	}
+	sent := time.Now()
 	reply, err := s.cfg.Agents.UpdateTargets(ctx, a.Name, &u)
 	if err == nil && reply.NeedsList {
 		reply, err = s.cfg.Agents.UpdateTargets(ctx, a.Name, whole)
@@ -217,7 +252,12 @@ func (s *Sender) send(ctx context.Context, a *agent, whole *targets.Update) erro
 	if err != nil {
 		return err
 	}
-	s.catalog.add(reply.Catalogs, func(hash string) ([]targets.Metric, error) { return s.cfg.Agents.TargetCatalog(ctx, a.Name, hash) })
+	fetch := func(hash string) ([]targets.Metric, error) { return s.cfg.Agents.TargetCatalog(ctx, a.Name, hash) }
+	if s.catalog.add(reply.Catalogs, fetch) {
+		s.mu.Lock()
+		a.cataloged = sent
+		s.mu.Unlock()
+	}
 	if reply.Outdated {
 		return errOutdated
 	}

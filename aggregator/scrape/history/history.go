@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -34,6 +35,7 @@ const (
 // Discovery lists the targets of each node. *discovery.Discovery implements it.
 type Discovery interface {
 	Settled() bool
+	Err() error
 	Revision(node string) discovery.Revision
 	Wanted(node string) []discovery.Wanted
 }
@@ -52,6 +54,8 @@ type Config struct {
 	Log       Log
 	// Agent returns why no agent scrapes the targets of a node at present, or nil.
 	Agent func(node string) error
+	// Undelivered reports whether the running agent of a node has not accepted its last list.
+	Undelivered func(node string) bool
 	// Searching returns an error while the agents may not have found this aggregator yet.
 	Searching func() error
 }
@@ -73,6 +77,7 @@ type Target struct {
 type History struct {
 	cfg    Config
 	logger *logger
+	groups Groups
 
 	mu    sync.RWMutex
 	nodes map[string]*node
@@ -87,6 +92,8 @@ type node struct {
 	ended    []Target // within recentFor
 	// lastScraped is the last update at which the node had an agent, or 0.
 	lastScraped int64
+	// doubtedSince is since when its agent may have had other targets than these, or 0.
+	doubtedSince int64
 	// needsReview is set if a target is refused or has a record.
 	needsReview bool
 	down        record
@@ -107,8 +114,11 @@ type entry struct {
 
 // New returns an empty history, which records nothing until [History.Run].
 func New(cfg Config) *History {
-	return &History{cfg: cfg, logger: newLogger(cfg.Log), nodes: map[string]*node{}}
+	return &History{cfg: cfg, logger: newLogger(cfg.Log), groups: Groups{groups: map[groupKey]*placedGroup{}}, nodes: map[string]*node{}}
 }
+
+// Groups returns the recent targets by job.
+func (h *History) Groups() *Groups { return &h.groups }
 
 // Run follows the targets, the agents and the nodes until ctx ends.
 func (h *History) Run(ctx context.Context) {
@@ -130,7 +140,9 @@ func (h *History) update(now int64) {
 	for _, n := range h.nodes {
 		h.updateTargets(n, now)
 		h.updateRecords(n, now)
+		h.updateDoubt(n, now)
 	}
+	h.groups.commit(now, h.cfg.Discovery.Err() == nil)
 	h.logger.commit(now)
 	h.locked(func() {
 		if h.since == 0 {
@@ -181,6 +193,10 @@ func (h *History) updateTargets(n *node, now int64) {
 			t.To = now
 			ended = append(ended, t)
 		}
+	}
+	h.groups.replace(n.name, ended, current)
+	if len(ended) > 0 && n.lastScraped != 0 {
+		n.doubtedSince = cmp.Or(n.doubtedSince, now)
 	}
 	h.locked(func() {
 		n.listed = true
@@ -265,6 +281,22 @@ func (h *History) updateRecords(n *node, now int64) {
 			h.logger.end(&e.record)
 		}
 		n.needsReview = n.needsReview || t.Refused || e.record.exists()
+	}
+}
+
+// updateDoubt records the time in which a node's agent has had another list. One that was cut off has kept the removed
+// targets, and another aggregator may know newer ones.
+func (h *History) updateDoubt(n *node, now int64) {
+	if hasAgent := n.lastScraped == now; !hasAgent {
+		return
+	}
+	if n.doubtedSince != 0 && now-n.doubtedSince > RemovedWithin/2 {
+		h.groups.addUnknown(n.name, period.Period{From: n.doubtedSince - seconds(targets.ConfirmEvery), To: now})
+	}
+	if h.cfg.Undelivered(n.name) {
+		n.doubtedSince = cmp.Or(n.doubtedSince, now)
+	} else {
+		n.doubtedSince = 0
 	}
 }
 

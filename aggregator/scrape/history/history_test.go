@@ -19,23 +19,25 @@ import (
 
 // A cluster has one node, and all collaborators of its history.
 type cluster struct {
-	history *History
-	epoch   int64
-	wanted  []discovery.Wanted
-	agent   error
-	ready   state.Condition
-	log     map[state.Ref]*state.History
+	history      *History
+	epoch        int64
+	wanted       []discovery.Wanted
+	agent, watch error
+	undelivered  bool
+	ready        state.Condition
+	log          map[state.Ref]*state.History
 }
 
 func withCluster(t *testing.T, test func(*cluster)) {
 	t.Helper()
 	synctest.Test(t, func(*testing.T) {
 		c := &cluster{epoch: time.Now().Unix(), log: map[state.Ref]*state.History{}, ready: state.Condition{Type: "Ready", Status: "True"}}
-		c.history = New(Config{Discovery: c, Objects: c, Log: c, Agent: func(string) error { return c.agent }})
+		c.history = New(Config{Discovery: c, Objects: c, Log: c, Agent: func(string) error { return c.agent }, Undelivered: func(string) bool { return c.undelivered }})
 		test(c)
 	})
 }
 
+func (c *cluster) Err() error                         { return c.watch }
 func (c *cluster) Settled() bool                      { return true }
 func (c *cluster) Revision(string) discovery.Revision { return discovery.Revision{} }
 func (c *cluster) Wanted(string) []discovery.Wanted   { return c.wanted }

@@ -157,6 +157,9 @@ func (l *logger) commit(now int64) {
 	}
 }
 
+// AnyNode is the node of a record that stands for the targets of a whole namespace.
+const AnyNode = ""
+
 // Records holds the part of the log that concerns a period.
 type Records struct {
 	// Targets has the targets that were not scraped, and Down the time in which a node was down. Both are by node.

@@ -122,6 +122,7 @@ func (c *check) readAroundGaps(ctx context.Context) error {
 	for _, p := range period.Of(around...) {
 		gaps := overlapping(c.gaps, p)
 		err := c.node.scan(ctx, c.node.Sources, c.Operation, p.From*1000, p.To*1000, func(s *labelled.Series) error {
+			c.node.matched = true
 			c.record(newSeriesCheck(c, s, gaps).run())
 			return nil
 		})
@@ -174,6 +175,7 @@ func (c *check) addMarker(marker *labelled.Series) {
 	if !selected {
 		return
 	}
+	c.node.matched = true
 	m.Why = why
 	var lapses []lapse
 	for i, p := range marker.Points {

@@ -19,6 +19,8 @@ type Scrapes struct {
 	Down period.Set `json:"down,omitempty"`
 	// Misses has those of each operation, by its index.
 	Misses map[int][]Miss `json:"misses,omitempty"`
+	// Unmatched has the indexes of the operations that select no series or marker of the node; see [Operation.ReportsUnmatched].
+	Unmatched []int `json:"unmatched,omitempty"`
 }
 
 // normalize repairs the sets of a decoded value, and reports whether the rest is valid.

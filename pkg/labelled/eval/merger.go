@@ -2,7 +2,9 @@ package eval
 
 import (
 	"cmp"
+	"runtime"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -14,16 +16,21 @@ const (
 	valueBytes, pointBytes = 8, 16
 	// entryBytes is the memory of a series or a group without its labels and values.
 	entryBytes = 256
+	// maxDecoders limits the buffers of a merger. With more, they would mostly wait for its lock.
+	maxDecoders = 8
 )
 
-// A Merger combines the records of all nodes for one operation. It is not safe for concurrent use.
+// A Merger combines the records of all nodes for one operation. Only [Merger.Add] and [Merger.Err] are safe for concurrent use.
 type Merger struct {
 	operation Operation
 	grouping  grouping
 	limit     int
 	reserve   func(bytes int64) error
-	err       error
+	// decoders has a buffer for each node whose records may be decoded at the same time.
+	decoders chan *recordBuffer
 
+	mu     sync.Mutex
+	err    error
 	series []labelled.Series
 	groups map[string]*Group // by the encoding of their labels in a record, so that most need no decoding
 	top    *ranking
@@ -33,15 +40,30 @@ type Merger struct {
 	// values and bytes are held now. reserved is the maximum of bytes so far.
 	values, bytes, reserved int
 
-	part    *Group   // the record that is being added
-	created []string // the keys of the groups that the current node has added
+	// groupValues is the number of values and counts of a group. It is 0 before the first.
+	groupValues int
+	created     []string // the keys of the groups that the current node has added
+	builder     labels.ScratchBuilder
+	key         []byte
+}
+
+// A recordBuffer holds a decoded record.
+type recordBuffer struct {
+	part    *Group // nil until it is needed
 	builder labels.ScratchBuilder
-	key     []byte
 }
 
 // NewMerger returns a merger that holds at most limit values or points. A listed series counts as one.
 func NewMerger(o Operation, limit int) *Merger {
-	return &Merger{operation: o, grouping: o.grouping(), limit: limit, groups: map[string]*Group{}}
+	decoders := min(runtime.GOMAXPROCS(0), maxDecoders)
+	if o.Top != 0 { // The groups of one node are ranked together.
+		decoders = 1
+	}
+	m := &Merger{operation: o, grouping: o.grouping(), limit: limit, decoders: make(chan *recordBuffer, decoders), groups: map[string]*Group{}}
+	for range decoders {
+		m.decoders <- new(recordBuffer)
+	}
+	return m
 }
 
 // Operation returns the operation that the merger was created for.
@@ -52,7 +74,11 @@ func (m *Merger) Charge(reserve func(bytes int64) error) { m.reserve = reserve }
 
 // Err returns the error that concerns the whole query and not one node, if there was one. It is an
 // [aggregate.TooMuchError], or an error of the function passed to [Merger.Charge].
-func (m *Merger) Err() error { return m.err }
+func (m *Merger) Err() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.err
+}
 
 // Add validates and adds all records of one node. It does not retain their bytes. The operation must be
 // valid. After an error, the merger has the records before the one that failed.
@@ -61,39 +87,55 @@ func (m *Merger) Add(records ...[]byte) (err error) {
 	if m.operation.Kind == Aggregate {
 		add = m.addPart
 	}
+	buffer := <-m.decoders
+	defer func() { m.decoders <- buffer }()
 	for _, record := range records {
-		err = cmp.Or(m.err, add(record))
+		err = add(buffer, record)
 		if err != nil {
 			break
 		}
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	m.rank()
 	return cmp.Or(m.err, err)
 }
 
-func (m *Merger) addSeries(record []byte) error {
-	s, err := decodeSeries(record, &m.builder)
+func (m *Merger) addSeries(buffer *recordBuffer, record []byte) error {
+	s, err := decodeSeries(record, &buffer.builder)
 	if err != nil {
 		return err
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	m.series = append(m.series, s)
 	m.values += max(1, len(s.Points))
 	m.bytes += entryBytes + int(s.Labels.ByteSize()) + pointBytes*len(s.Points)
 	return m.checkLimits()
 }
 
-func (m *Merger) addPart(record []byte) error {
-	if m.part == nil {
-		m.part = newGroup(&m.operation)
-		m.top = newRanking(&m.operation)
-		m.bytes += m.sizeOf("") + m.top.bytes()
+func (m *Merger) addPart(buffer *recordBuffer, record []byte) error {
+	if buffer.part == nil {
+		buffer.part = newGroup(&m.operation)
 	}
-	encoded, err := m.part.decode(&m.operation, record)
+	encoded, err := buffer.part.decode(&m.operation, record)
 	if err != nil {
 		return err
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return cmp.Or(m.err, m.merge(encoded, buffer.part))
+}
+
+// merge adds a part to the group with some encoded labels. The caller holds m.mu.
+func (m *Merger) merge(encoded []byte, part *Group) error {
+	if m.groupValues == 0 {
+		m.groupValues = len(part.Values) + len(part.Counts)
+		m.top = newRanking(&m.operation)
+		m.bytes += cap(m.decoders)*m.sizeOf("") + m.top.bytes()
+	}
 	if g := m.groups[string(encoded)]; g != nil {
-		g.add(m.operation.Operator, m.part)
+		g.add(m.operation.Operator, part)
 		return nil
 	}
 
@@ -105,12 +147,12 @@ func (m *Merger) addPart(record []byte) error {
 	}
 	m.key = appendLabels(m.key[:0], l)
 	if g := m.groups[string(m.key)]; g != nil {
-		g.add(m.operation.Operator, m.part)
+		g.add(m.operation.Operator, part)
 		return nil
 	}
 	key := string(m.key)
-	m.groups[key] = m.part.clone(l)
-	m.values += len(m.part.Values)
+	m.groups[key] = part.clone(l)
+	m.values += len(part.Values)
 	m.bytes += m.sizeOf(key)
 	if m.top != nil {
 		m.created = append(m.created, key)
@@ -121,7 +163,7 @@ func (m *Merger) addPart(record []byte) error {
 
 // sizeOf returns the memory of the group with a key.
 func (m *Merger) sizeOf(key string) int {
-	return entryBytes + 2*len(key) + valueBytes*(len(m.part.Values)+len(m.part.Counts))
+	return entryBytes + 2*len(key) + valueBytes*m.groupValues
 }
 
 // rank drops groups that topk cannot choose. The current node's groups are complete, because none spans nodes.
@@ -155,7 +197,7 @@ func (m *Merger) prune() {
 func (m *Merger) dropOutranked(key string) {
 	if !m.top.accepts(m.groups[key]) {
 		delete(m.groups, key)
-		m.values -= len(m.part.Values)
+		m.values -= m.operation.Steps()
 		m.bytes -= m.sizeOf(key)
 	}
 }

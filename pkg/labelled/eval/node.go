@@ -47,6 +47,8 @@ type Node struct {
 	vacancies period.Set
 	// origins are those of the operation that is running.
 	origins originSet
+	// matched is set once that operation has selected a series or a marker.
+	matched bool
 	// amendment is that of the operation that is running, if it has [Operation.Checked].
 	amendment amendment
 }
@@ -63,41 +65,54 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	if err := n.beginChecks(ctx, r, &report); err != nil {
 		return Report{}, err
 	}
-	var record []byte
+	run := n.runOperation
+	if r.Shared {
+		run = newSharing(n).runOperation
+	}
 	for i := range r.Operations {
-		o := &r.Operations[i]
-		if err := n.checkScrapes(ctx, r, i, &report); err != nil {
-			return Report{}, err
-		}
-		switch {
-		case o.OnlyEnabled && len(report.Disabled(o)) > 0:
-			report.Skipped = append(report.Skipped, i)
-		case o.Kind == Aggregate:
-			n.origins = originSet{}
-			err = n.Aggregate(ctx, o, r.Ended, func(part *Group) error {
-				record = appendGroup(record[:0], o, part)
-				return yield(i, record)
-			})
-			report.setOrigins(i, n.origins.sorted())
-		case o.Kind == Names || o.Kind == LabelNames:
-			err = n.names(ctx, o, func(names labels.Labels) error {
-				record = appendSeries(record[:0], &labelled.Series{Labels: names})
-				return yield(i, record)
-			})
-		default:
-			err = n.selectSeries(ctx, o.extended(n.storedReach), r.Ended, func(s *labelled.Series) error {
-				record = appendSeries(record[:0], s)
-				if o.InputReach > 0 {
-					record = appendIntervals(record, s.Intervals)
-				}
-				return yield(i, record)
-			})
-		}
-		if err != nil {
+		if err := run(ctx, r, i, &report, func(record []byte) error { return yield(i, record) }); err != nil {
 			return Report{}, err
 		}
 	}
 	return report, nil
+}
+
+// runOperation runs the operation with the index i, and adds to the report.
+func (n *Node) runOperation(ctx context.Context, r *Request, i int, report *Report, yield func(record []byte) error) (err error) {
+	n.matched = false
+	if err := n.checkScrapes(ctx, r, i, report); err != nil {
+		return err
+	}
+	var record []byte
+	o := &r.Operations[i]
+	switch {
+	case o.OnlyEnabled && len(report.Disabled(o)) > 0:
+		report.Skipped = append(report.Skipped, i)
+	case o.Kind == Aggregate:
+		n.origins = originSet{}
+		err = n.Aggregate(ctx, o, r.Ended, func(part *Group) error {
+			record = appendGroup(record[:0], o, part)
+			return yield(record)
+		})
+		report.setOrigins(i, n.origins.sorted())
+	case o.Kind == Names || o.Kind == LabelNames:
+		err = n.names(ctx, o, func(names labels.Labels) error {
+			record = appendSeries(record[:0], &labelled.Series{Labels: names})
+			return yield(record)
+		})
+	default:
+		err = n.selectSeries(ctx, o.extended(n.storedReach), r.Ended, func(s *labelled.Series) error {
+			record = appendSeries(record[:0], s)
+			if o.InputReach > 0 {
+				record = appendIntervals(record, s.Intervals)
+			}
+			return yield(record)
+		})
+	}
+	if err == nil && !n.matched && report.Scrapes != nil && o.ReportsUnmatched() {
+		report.Scrapes.Unmatched = append(report.Scrapes.Unmatched, i)
+	}
+	return err
 }
 
 // beginChecks sets the gaps of the report, if the request has an operation with [Operation.Checked].
@@ -196,6 +211,7 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 	input := o.input(max(Reach(n.Resolution), n.storedReach))
 	zeros := n.amendment.zerosFor(o)
 	amend := func(s *labelled.Series) error {
+		n.matched = true
 		for _, gone := range absences {
 			s.Points = aggregate.EndUntil(s.Points, n.endOf(s, gone)*1000, gone.To*1000)
 		}

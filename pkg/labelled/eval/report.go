@@ -45,6 +45,8 @@ type Report struct {
 	Origins map[int][]uint64 `json:"origins,omitempty"`
 	// Skipped has the indexes of the operations that did not run, because of [Operation.OnlyEnabled].
 	Skipped []int `json:"skipped,omitempty"`
+	// Deferred has the indexes of the operations that need a request of their own; see [Request.Shared].
+	Deferred []int `json:"deferred,omitempty"`
 	// Scrapes is set if the node has applied [Operation.Checked].
 	Scrapes *Scrapes `json:"scrapes,omitempty"`
 }

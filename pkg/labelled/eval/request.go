@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,14 +29,19 @@ const (
 	MaxBody = 1 << 20
 	// MaxOperations limits the operations of a request.
 	MaxOperations = 256
-	// maxPatternSize limits the distinct regular expressions of a request, in characters and operators
+	// MaxPatternSize limits the distinct regular expressions of a request, in characters and operators
 	// after repetitions are expanded. That bounds the memory of their programs, and allows a list of 2000 pods.
-	maxPatternSize = 128 << 10
+	MaxPatternSize = 128 << 10
 )
 
 // A Request is a batch of operations on one node. An operation with a join must be the only one.
 type Request struct {
 	Operations []Operation `json:"operations"`
+	// Encoded, if not nil, has the JSON of each operation. A fan-out sends the same ones to thousands of nodes.
+	Encoded [][]byte `json:"-"`
+	// Shared is set if the operations belong to several queries. The node then defers any that fails, or is slow or large.
+	// Agents up to ddd9cfb ignore it.
+	Shared bool `json:"shared,omitempty"`
 	// Ended is the end of the last slot of a node that is gone for good, in Unix seconds, and otherwise 0.
 	// All its series end there.
 	Ended int64 `json:"ended,omitempty"`
@@ -46,6 +52,21 @@ type Request struct {
 	Outage Outage `json:"outage,omitzero"`
 	// Tail has the changes that the node's log may lack, for a join. It must not be filtered by time.
 	Tail state.Update `json:"tail,omitzero"`
+}
+
+// Encode returns the JSON of the request.
+func (r *Request) Encode() ([]byte, error) {
+	if r.Encoded == nil {
+		return json.Marshal(r)
+	}
+	rest := *r
+	rest.Operations = []Operation{}
+	envelope, err := json.Marshal(rest)
+	if err != nil {
+		return nil, err
+	}
+	const head = len(`{"operations":[`)
+	return slices.Concat(envelope[:head], bytes.Join(r.Encoded, []byte(",")), envelope[head:]), nil
 }
 
 // ReadsSummary reports whether any operation reads the kubelet's summary.
@@ -163,10 +184,19 @@ func (p *patterns) add(m matcherText) error {
 		return fmt.Errorf("the matcher of %.64q: %w", m[0], err)
 	}
 	p.size += model.PatternSize(parsed)
-	if p.size > maxPatternSize {
-		return fmt.Errorf("the regular expressions have more than %d characters, counting repetitions", maxPatternSize)
+	if p.size > MaxPatternSize {
+		return fmt.Errorf("the regular expressions have more than %d characters, counting repetitions", MaxPatternSize)
 	}
 	return nil
+}
+
+// PatternSize returns the share of a valid operation in [MaxPatternSize].
+func (o *Operation) PatternSize() int {
+	var all patterns
+	for _, m := range o.Matchers {
+		_ = all.add(matcherText{m.Name, m.Type.String(), m.Value}) // It is valid.
+	}
+	return all.size
 }
 
 // ParseRequest decodes and validates a request, apart from its tail. It checks the size of the operations

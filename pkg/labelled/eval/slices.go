@@ -25,6 +25,12 @@ func (o *Operation) stepsPerSlice() int {
 	return max(int(sliceLength/o.Step), o.Steps()/maxSlices+1)
 }
 
+// ReportsUnmatched reports whether a node reads all of the operation's period, and so finds out if it selects nothing there.
+func (o *Operation) ReportsUnmatched() bool {
+	skipsTime := o.Kind == Aggregate && o.Step > max(o.Window, o.Lookback) && o.stepsPerSlice() < o.Steps()
+	return o.Checked && !o.IsListing() && !skipsTime
+}
+
 // inSlices calls run for consecutive ranges of an aggregate's steps, and yields their groups with all steps.
 func inSlices(o *Operation, yield func(*Group) error, run func(slice *Operation, yield func(*Group) error) error) error {
 	steps, length := o.Steps(), o.stepsPerSlice()

@@ -28,7 +28,7 @@ const (
 	// CanServeSeries means that the agent runs operations on labelled series (package eval), including
 	// those of its copies. Its own sources may all be off.
 	CanServeSeries
-	// CanBundle means that the agent serves several queries of any kind in one request (wire.BundlePath).
+	// CanBundle is announced by agents of 52dc209 and ddd9cfb, for a route that is withdrawn.
 	CanBundle
 	// CanCompare is announced by agents of 52dc209, for the route of CanAggregate.
 	CanCompare

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // Traffic is what the agents of [Version.Unpack] received and sent before they were killed.
@@ -72,12 +70,11 @@ func SleepUntil(unix int64) { time.Sleep(time.Until(time.Unix(unix, 0))) }
 // that would matter to the release, or returns "". Records in JSON may have new fields.
 func (c *Call) Differs(t testing.TB, response []byte) string {
 	t.Helper()
-	isBundle := strings.HasPrefix(c.URL, wire.BundlePath)
-	want, err := splitFrames(c.Response, isBundle)
+	want, err := splitFrames(c.Response)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := splitFrames(response, isBundle)
+	got, err := splitFrames(response)
 	if err != nil {
 		return err.Error()
 	}
@@ -160,8 +157,7 @@ func (f frame) compare(other frame) int {
 }
 
 // splitFrames returns the frames of a response, without the parts that depend on when it was sent.
-// For a bundle, it returns the frames of the responses within.
-func splitFrames(body []byte, isBundle bool) (all []frame, _ error) {
+func splitFrames(body []byte) (all []frame, _ error) {
 	for len(body) > 0 {
 		message, n := protowire.ConsumeBytes(body)
 		if n < 0 {
@@ -174,12 +170,6 @@ func splitFrames(body []byte, isBundle bool) (all []frame, _ error) {
 		case f.kind == progressFrame:
 		case f.kind == headerFrame:
 			all = append(all, frame{headerFrame, describeHeader(f.content)})
-		case f.kind == groupFrame && isBundle:
-			within, err := splitFrames(f.content, false)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, within...)
 		default:
 			all = append(all, f)
 		}

@@ -1,0 +1,114 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// roundTimeout limits a round, and the further requests of each of its operations. Both fit in the
+// usual interval of alert rules, a minute.
+const roundTimeout = 20 * time.Second
+
+// batchShares are the shares of the fan-out for batches. They and other queries therefore never wait for
+// each other, and a round never waits for the further requests of a large query.
+type batchShares struct {
+	once            sync.Once
+	rounds, further *fanout.Reserved
+}
+
+func (f *Fleet) shares() *batchShares {
+	s := &f.batchShares
+	s.once.Do(func() {
+		s.rounds = f.Fanout.Reserve()
+		s.further = f.Fanout.Reserve()
+	})
+	return s
+}
+
+// runInBatch implements a [runFunc] for a query of a batch, which gives up its turn meanwhile.
+func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, attempt attemptFunc) (release func(), _ error) {
+	resume := m.leave(len(all)*nodeTargets, nil)
+	defer resume()
+	// Many operations arrive here at once, so a limit on the wait would refuse them together.
+	q, err := f.shares().further.Await(ctx, len(all), roundTimeout)
+	if err != nil {
+		return nil, err
+	}
+	f.runAdmitted(ctx, q, all, attempt)
+	return q.End, nil
+}
+
+// share runs a call in the next round of the member's batch.
+func (m *member) share(c *call) ([]coverage.Coverage, error) {
+	resume := m.leave(c.targets, c)
+	err := c.await()
+	resume()
+	if err != nil {
+		return nil, err
+	}
+	return c.merging.run(c.ctx, c.send)
+}
+
+// leave locks the batch, and ends the member's turn while it waits for agents. c, if not nil, joins the next round. resume
+// waits for another turn.
+func (m *member) leave(targets int, c *call) (resume func()) {
+	b := m.batch
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.targets += targets
+	b.waiting++
+	if c != nil {
+		b.gather(c)
+	}
+	m.endTurn()
+	return func() {
+		next := m.newTurn()
+		b.mu.Lock()
+		b.targets -= targets
+		b.waiting--
+		b.ready = append(b.ready, next)
+		b.advance()
+		b.mu.Unlock()
+		<-next.wake
+	}
+}
+
+// gather adds a call to the next rounds.
+func (b *batch) gather(c *call) {
+	b.gathered = append(b.gathered, c)
+	if len(b.gathered) > 1 {
+		return
+	}
+	b.overdue = time.AfterFunc(maxGathering, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.startRounds()
+	})
+}
+
+// startRounds runs the gathered calls, if there are any.
+func (b *batch) startRounds() {
+	if len(b.gathered) == 0 {
+		return
+	}
+	var rounds []*round
+	for _, c := range b.gathered {
+		i := slices.IndexFunc(rounds, func(r *round) bool { return r.accepts(c) })
+		if i < 0 {
+			i = len(rounds)
+			rounds = append(rounds, new(round))
+		}
+		rounds[i].add(c)
+	}
+	share := b.gathered[0].merging.fleet.shares().rounds
+	b.gathered = nil
+	b.overdue.Stop()
+	for _, r := range rounds {
+		b.goroutines.Go(func() { r.run(b.ctx, share.Await, roundTimeout) })
+	}
+}

@@ -1,0 +1,125 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// maxCallWeight limits a call that shares a round. One with long lists of names would leave little room for others.
+const maxCallWeight = maxRoundWeight / 4
+
+var errInterrupted = errors.New("the response of a node could not be merged")
+
+// runSeries runs a merging of series, in a round with other queries if possible.
+func (f *Fleet) runSeries(ctx context.Context, r *seriesRun, m *merging) ([]coverage.Coverage, error) {
+	member := memberOf(ctx)
+	if r.logs != nil || member == nil && !isSharing(ctx) {
+		return m.run(ctx, r.send)
+	}
+	switch c := newCall(ctx, r, m); {
+	case c.targets == 0 || c.weight > maxCallWeight:
+		return m.run(ctx, r.send)
+	case member != nil:
+		return member.share(c)
+	default:
+		return f.lobby.share(c)
+	}
+}
+
+// A call is a [seriesRun] that takes part in a [round].
+type call struct {
+	*seriesRun
+	ctx context.Context
+	// planned has the plans before the round. period spans their targets, and targets counts them.
+	planned []plan
+	period  period.Period
+	targets int
+	// weight is the size of the operations in bytes, plus that of their patterns.
+	weight int
+	// done is closed after the round.
+	done chan struct{}
+
+	mu      sync.Mutex
+	merging *merging
+	served  [][]bool // by operation and target
+	err     error
+}
+
+func newCall(ctx context.Context, r *seriesRun, m *merging) *call {
+	c := &call{seriesRun: r, ctx: ctx, planned: slices.Clone(m.plans), merging: m, done: make(chan struct{})}
+	c.period = r.operations[0].period()
+	for i, o := range r.operations {
+		targets := len(m.plans[i].targets)
+		c.period = span(c.period, o.period())
+		c.targets += targets
+		c.weight += len(o.encoded) + o.sent.PatternSize()
+		c.served = append(c.served, make([]bool, targets))
+	}
+	return c
+}
+
+// update changes the call's state, unless it has failed or ended.
+func (c *call) update(change func() error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err == nil && c.ctx.Err() == nil {
+		c.err = errInterrupted // It remains after a panic, from which the fan-out recovers.
+		c.err = change()
+	}
+}
+
+// A delivery holds the state of a node after a shared request, for one call at a time.
+type delivery struct {
+	from  nodeQuery
+	reply seriesReply
+}
+
+// deliver adds the records of a task to the result, and the node to its coverage. sentAs is its index in the request.
+func (c *call) deliver(t sharedTask, d *delivery, sentAs int, records [][]byte) {
+	operation := int(t.operation)
+	d.reply.indexes = slices.Grow(d.reply.indexes[:0], len(c.operations))[:len(c.operations)]
+	d.reply.indexes[operation] = sentAs
+	from := &d.from
+	from.series = &d.reply
+	from.asked = true
+	from.merged = false
+	c.update(func() error {
+		from.sources.SetKinds(c.merging.known.kinds)
+		c.served[operation][t.target] = true
+		if len(records) > 0 {
+			if err := c.add(operation, from, slices.Clone(records)); err != nil {
+				from.settle(&fanout.Result{Outcome: coverage.Truncated, Err: err})
+			}
+		}
+		return c.merging.report(task{&c.planned[operation].targets[t.target], operation}, from, d.reply.Silence)
+	})
+}
+
+// await waits for the round, and removes the targets that it has served from the plans. The round no longer uses the call afterwards.
+func (c *call) await() error {
+	select {
+	case <-c.done:
+	case <-c.ctx.Done():
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, served := range c.served {
+		if !slices.Contains(served, true) {
+			continue
+		}
+		var rest []Target
+		for j, t := range c.planned[i].targets {
+			if !served[j] {
+				rest = append(rest, t)
+			}
+		}
+		c.merging.plans[i].targets = rest
+	}
+	return c.err
+}

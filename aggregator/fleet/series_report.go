@@ -1,0 +1,109 @@
+package fleet
+
+import (
+	"slices"
+
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+)
+
+// report implements [operation.report]. It adds the input of a node to the outcome of an operation. The coverage also describes the
+// nodes that the operation's conditions exclude; see [query.Grant.Routing].
+func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery, silence query.Silence) query.Silence {
+	o := r.operations[operation]
+	unsampled := reportUnsampled(c, from, &o.sent)
+	reply := from.delivered()
+	o.addHoles(from.node, silence.Gaps, reply)
+	if reply == nil {
+		return silence
+	}
+	if r.logs != nil {
+		c.Unwatched = append(c.Unwatched, r.logs.unwatched(from, true, reply.Watched, reply.Outdated)...)
+	}
+	if o.sent.Summary {
+		return silence
+	}
+	// The series of /proc and of targets go on while the kubelet is down.
+	if reply.Complete(&o.sent) || o.sent.Checked && reply.Scrapes != nil {
+		silence = query.Silence{}
+	}
+	// Sampled time that was not served is already reported as missing or lost.
+	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
+	reply.Enabled = make(map[labelled.Source]period.Set, len(o.sent.Sources))
+	for _, source := range o.sent.Sources {
+		reply.Enabled[source] = from.sources.Enabled(string(source))
+	}
+	c.Uncollected = append(c.Uncollected, reply.Uncollected(&o.sent, from.node, served.Union(unsampled), reply.Unable)...)
+	if len(unsampled) > 0 && !o.sent.Optional {
+		for _, source := range o.sent.Sources {
+			off := unsampled.Intersect(from.sources.Disabled(string(source)))
+			c.Uncollected = append(c.Uncollected, reply.Off(source, from.node, off)...)
+		}
+	}
+	if !o.where.Match(model.NodeLabel, from.node) {
+		return silence
+	}
+	if disabled := reply.Disabled(&o.sent); len(disabled) > 0 {
+		if o.outcome.Disabled == nil {
+			o.outcome.Disabled = map[string]map[labelled.Source]period.Set{}
+		}
+		o.outcome.Disabled[from.node] = disabled
+	}
+	sentAs := reply.indexes[operation]
+	if slices.Contains(reply.Skipped, sentAs) {
+		o.outcome.Skipped = append(o.outcome.Skipped, from.node)
+	}
+	o.addOrigins(reply.Origins[sentAs])
+	return silence
+}
+
+// maxOrigins limits the origins of an operation to about 40 MiB. 150,000 pods that are replaced ten times a day stay below it.
+const maxOrigins = 2 << 20
+
+// addOrigins adds the distinct origins of one node. If they are too many to compare, any series may have moved.
+func (o *seriesOperation) addOrigins(hashes []uint64) {
+	if len(hashes) >= eval.MaxOrigins || len(o.origins)+len(hashes) > maxOrigins {
+		o.outcome.Moved = true
+		return
+	}
+	if o.origins == nil && len(hashes) > 0 {
+		o.origins = map[uint64]bool{}
+	}
+	for _, hash := range hashes {
+		o.outcome.Moved = o.outcome.Moved || o.origins[hash]
+		o.origins[hash] = true
+	}
+}
+
+// whyUnserved is the reason for the time that [reportUnsampled] reports.
+const whyUnserved = "the node had no samples, and no agent that responded has its series; the source was off, or the series were lost or exceeded --max-series-disk"
+
+// reportUnsampled reports the time in which a node had only series, and which no responding agent has. It
+// returns the rest of that time.
+//
+// A source that the register records as off is reported too, because an unseen agent may have read it. An
+// optional operation omits it: otherwise, a node that leaves without a copy could stop the autoscalers that
+// read approximated series.
+func reportUnsampled(c *coverage.Coverage, from *nodeQuery, o *eval.Operation) (served period.Set) {
+	unsampled := from.sources.Unsampled(o.Period())
+	if len(unsampled) == 0 {
+		return nil
+	}
+	has := from.sources.Has(copies.Series, from.agents())
+	unserved := unsampled.Subtract(has)
+	for _, source := range o.Sources {
+		absent := unserved
+		if o.Optional {
+			absent = unserved.Subtract(from.sources.Disabled(string(source)))
+		}
+		for _, p := range absent {
+			c.Uncollected = append(c.Uncollected, coverage.Absence{Source: string(source), Node: from.node, From: p.From, To: p.To, Why: whyUnserved})
+		}
+	}
+	return unsampled.Intersect(has)
+}

@@ -1,0 +1,149 @@
+package history
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+// A Group describes the recent targets of one job and workload. The zero Group stands for any target.
+type Group struct {
+	// Outline has the labels on which all targets agree, and Varying the names of their other labels.
+	targets.Outline
+	Varying []string
+	// Pod is the pod of any one target.
+	Pod string
+	// Nodes is the number of its nodes.
+	Nodes int
+
+	key groupKey
+}
+
+type groupKey struct {
+	namespace, job, workload string
+	fixed                    targets.Fixed
+}
+
+func groupKeyOf(o targets.Outline) groupKey {
+	get := o.Labels.Get
+	return groupKey{get(model.NamespaceLabel), get(targets.JobLabel), targets.WorkloadOf(get(model.PodLabel)), o.Fixed}
+}
+
+// include adds the labels of a further target.
+func (g *Group) include(target labels.Labels) {
+	compare := func(l labels.Label) {
+		if g.Labels.Get(l.Name) != target.Get(l.Name) && !slices.Contains(g.Varying, l.Name) {
+			g.Varying = append(slices.Clip(g.Varying), l.Name)
+		}
+	}
+	before := len(g.Varying)
+	g.Labels.Range(compare)
+	target.Range(compare)
+	if len(g.Varying) > before {
+		g.Labels = labels.NewBuilder(g.Labels).Del(g.Varying...).Labels()
+	}
+}
+
+// Groups has the nodes of each group of recent targets. It is safe for concurrent use.
+type Groups struct {
+	mu     sync.RWMutex
+	groups map[groupKey]*placedGroup
+	// known is the time for which they are all. It is empty while a watch fails.
+	known period.Period
+}
+
+type placedGroup struct {
+	Group
+	// nodes has the time in which each node has had a target of the group.
+	nodes map[string]period.Period
+}
+
+// All returns the groups, and the time for which they have all targets that any agent has scraped.
+func (g *Groups) All() (all []Group, known period.Period) {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	all = make([]Group, 0, len(g.groups))
+	for _, placed := range g.groups {
+		all = append(all, placed.Group)
+	}
+	return all, g.known
+}
+
+// NodesOf returns the time in which each node has had a target of a group.
+func (g *Groups) NodesOf(group *Group) map[string]period.Period {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	if placed := g.groups[group.key]; placed != nil {
+		return maps.Clone(placed.nodes)
+	}
+	return nil
+}
+
+// replace records a change of a node's targets.
+func (g *Groups) replace(node string, ended []Target, current map[targetKey]*entry) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, t := range ended {
+		g.place(node, t.Outline, t.Period)
+	}
+	for _, e := range current {
+		g.place(node, e.Outline, e.Period)
+	}
+}
+
+// addUnknown records that a node may have scraped any target in a period.
+func (g *Groups) addUnknown(node string, p period.Period) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.place(node, targets.Outline{}, p)
+}
+
+// place adds a target to its group, and lets the group end on that node with p. The caller holds g.mu.
+func (g *Groups) place(node string, o targets.Outline, p period.Period) {
+	key := groupKeyOf(o)
+	placed := g.groups[key]
+	if placed == nil {
+		placed = &placedGroup{Group{Outline: o, Pod: o.Labels.Get(model.PodLabel), key: key}, map[string]period.Period{}}
+		g.groups[key] = placed
+	}
+	placed.include(o.Labels)
+	if earlier, ok := placed.nodes[node]; ok {
+		p.From = min(p.From, earlier.From)
+	}
+	placed.nodes[node] = p
+	placed.Nodes = len(placed.nodes)
+}
+
+// commit ends an update of all nodes. current is false if the targets may be outdated.
+func (g *Groups) commit(now int64, current bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if current {
+		g.known = period.Period{From: max(cmp.Or(g.known.From, now), now-recentFor), To: forever}
+	} else {
+		g.known = period.Period{}
+	}
+	if now%expireEvery != 0 {
+		return
+	}
+	maps.DeleteFunc(g.groups, func(_ groupKey, placed *placedGroup) bool {
+		maps.DeleteFunc(placed.nodes, func(_ string, p period.Period) bool { return p.To+RemovedWithin < now-recentFor })
+		placed.Nodes = len(placed.nodes)
+		return placed.Nodes == 0
+	})
+}
+
+const (
+	// expireEvery is how often old groups are dropped, in seconds.
+	expireEvery = 30
+	// RemovedWithin is how long after its end a target may still be scraped, in seconds. A node whose agent has
+	// another list for half of that time joins the zero [Group].
+	RemovedWithin = 60
+)

@@ -1,0 +1,60 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+)
+
+func TestGroups(t *testing.T) {
+	const web = `{job="web", namespace="shop"} [instance pod] `
+	for name, c := range map[string]struct {
+		events func(*cluster)
+		want   []string
+	}{
+		"one of two pods ends": {func(c *cluster) { c.runs("", "web-1") }, []string{"known 0-", web + "10-"}},
+		"all pods end":         {func(c *cluster) { c.runs("") }, []string{"known 0-", web + "10-100"}},
+		"long after that": {func(c *cluster) {
+			c.runs("")
+			c.until(1201)
+		}, []string{"known 300-"}},
+		"the agent restarts": {func(c *cluster) {
+			c.agent = errors.New("no agent")
+			c.until(200)
+			c.agent = nil
+		}, []string{"known 0-", web + "10-"}},
+		"pods end while the agent is cut off": {func(c *cluster) {
+			c.agent = errors.New("no agent")
+			c.runs("")
+			c.until(200)
+			c.agent = nil
+		}, []string{"known 0-", web + "10-100", "{} [] 40-200"}},
+		"the agent has a newer list": {func(c *cluster) { c.undelivered = true }, []string{"known 0-", web + "10-", "{} [] 40-299"}},
+		"a watch fails": {func(c *cluster) {
+			c.watch = errors.New("refused")
+			c.until(200)
+			c.watch = nil
+		}, []string{"known 200-", web + "10-"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(cluster *cluster) {
+				cluster.until(10)
+				cluster.runs("", "web-0", "web-1")
+				cluster.until(100)
+				c.events(cluster)
+				cluster.until(300)
+				groups := cluster.history.Groups()
+				all, known := groups.All()
+				got := []string{"known " + cluster.format(known)}
+				for _, g := range all {
+					got = append(got, fmt.Sprintf("%s %s %s", g.Labels, g.Varying, cluster.format(groups.NodesOf(&g)["node-1"])))
+				}
+				slices.Sort(got)
+				if !slices.Equal(got, c.want) {
+					t.Errorf("got %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,101 @@
+package eval
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/labelled"
+)
+
+// The limits of a request with [Request.Shared].
+const (
+	// MaxSharedBytes limits the records of all operations, and maxOperationBytes those of one. An aggregator holds the
+	// responses of hundreds of nodes at a time.
+	MaxSharedBytes, maxOperationBytes = 512 << 10, 128 << 10
+	// An operation is large once it has taken largeSteps, each a block or a series. All large ones share largeTime. Time alone
+	// cannot identify a large one: on a busy node, all would be stopped and then repeated.
+	largeSteps, largeTime = 1000, 500 * time.Millisecond
+	// After sharedTime, no further operation starts.
+	sharedTime = 5 * time.Second
+)
+
+var errTooLarge = errors.New("the operation is too large for a shared request")
+
+// A sharing runs the operations of unrelated queries, so that none can fail or hold up the others.
+type sharing struct {
+	node     *Node
+	progress func() // of the request; may be nil
+	deadline time.Time
+	left     int // bytes
+	// spent is the time that large operations have taken.
+	spent time.Duration
+
+	// records has those of the running operation, and ends the end of each in it.
+	records []byte
+	ends    []int
+}
+
+func newSharing(n *Node) *sharing {
+	return &sharing{node: n, progress: n.Progress, deadline: time.Now().Add(sharedTime), left: MaxSharedBytes}
+}
+
+// runOperation is like [Node.runOperation], but yields either all records or none. It then lists the operation as deferred.
+func (s *sharing) runOperation(ctx context.Context, r *Request, i int, report *Report, yield func(record []byte) error) error {
+	if s.collect(ctx, r, i, report) != nil {
+		report.Deferred = append(report.Deferred, i)
+		delete(report.Origins, i)
+		return ctx.Err()
+	}
+	s.left -= len(s.records)
+	start := 0
+	for _, end := range s.ends {
+		if err := yield(s.records[start:end]); err != nil {
+			return err
+		}
+		start = end
+	}
+	return nil
+}
+
+// collect sets the records of an operation, within the limits.
+func (s *sharing) collect(ctx context.Context, r *Request, i int, report *Report) error {
+	if time.Now().After(s.deadline) {
+		return errTooLarge
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	s.node.Progress = s.stepper(stop)
+	s.records = s.records[:0]
+	s.ends = s.ends[:0]
+	return s.node.runOperation(labelled.WithProgress(ctx, s.node.Progress), r, i, report, func(record []byte) error {
+		if len(s.records)+len(record) > min(s.left, maxOperationBytes) {
+			return errTooLarge
+		}
+		s.records = append(s.records, record...)
+		s.ends = append(s.ends, len(s.records))
+		return nil
+	})
+}
+
+// stepper returns a function that counts the steps of an operation, and calls stop when its time is up.
+func (s *sharing) stepper(stop func()) func() {
+	steps := 0
+	var last time.Time
+	return func() {
+		if s.progress != nil {
+			s.progress()
+		}
+		steps++
+		if steps < largeSteps {
+			return
+		}
+		if steps > largeSteps {
+			s.spent += time.Since(last)
+		}
+		last = time.Now()
+		if s.spent > largeTime {
+			stop()
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -91,5 +92,19 @@ func TestCatalogOfATargetThatIsNotStored(t *testing.T) {
 		n.add("shop", "small", manySeries("a", 0, 20))
 		n.scrape()
 		n.wantNames(web, "a")
+	})
+}
+
+func TestMetricOfOneScrapeLingersInTheCatalog(t *testing.T) {
+	onNode(t, Config{}, func(n *node) {
+		web := n.add("shop", "web", "brief 1\nsteady 1\n")
+		n.scrape()
+		web.returns("steady 1\n")
+		n.scrape()
+		time.Sleep(targets.ConfirmEvery)
+		n.wantNames(web, "brief steady")
+		time.Sleep(lingerFor)
+		n.scrape()
+		n.wantNames(web, "steady")
 	})
 }

@@ -82,7 +82,7 @@ func (m *Manager) evaluate(ctx context.Context, jobs []job) {
 			queries = append(queries, promql.Query{Text: j.rule.Expr, Time: j.at.Add(-j.group.Offset), Namespace: j.group.Namespace})
 		}
 	}
-	results := m.batch(ctx, queries...)
+	results := m.batchWithCompanion(ctx, jobs[0].at, queries)
 	spent := map[string]time.Duration{} // by namespace
 	var spentConfined time.Duration
 	for i, j := range queried {
@@ -162,6 +162,18 @@ func (m *Manager) batch(ctx context.Context, queries ...promql.Query) []promql.B
 	ctx, cancel := context.WithTimeoutCause(ctx, batchTime, errBatchTime)
 	defer cancel()
 	return m.env.Evaluator.Batch(ctx, queries)
+}
+
+// batchWithCompanion is like batch, and also runs the query of [Env.Companion] if that is due.
+func (m *Manager) batchWithCompanion(ctx context.Context, at time.Time, queries []promql.Query) []promql.BatchResult {
+	if companion := m.env.Companion; companion != nil {
+		if q, ok := companion.Due(at); ok {
+			results := m.batch(ctx, append(queries, q)...)
+			companion.Accept(at, results[len(queries)])
+			return results[:len(queries)]
+		}
+	}
+	return m.batch(ctx, queries...)
 }
 
 // apply updates the alerts of a rule from the result of its query. Further queries and the templates

@@ -46,6 +46,13 @@ type Rules interface {
 	Complete() bool
 }
 
+// A Companion has a periodic query of its own, which shares the requests of the rules.
+type Companion interface {
+	// Due returns its query for an evaluation, if one is due.
+	Due(at time.Time) (_ promql.Query, ok bool)
+	Accept(at time.Time, result promql.BatchResult)
+}
+
 // Env holds the collaborators of a [Manager].
 type Env struct {
 	Rules     Rules
@@ -57,6 +64,8 @@ type Env struct {
 	Notifiers []Notifier
 	// Recorder keeps the history of alerts. It may be nil.
 	Recorder Recorder
+	// Companion may be nil.
+	Companion Companion
 	// Ready returns an error until the aggregator can answer queries. It may be nil.
 	Ready func() error
 	// Delay is how long after its time an evaluation runs. All samples up to that time must have

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/notify"
 	"github.com/rollcall-metrics/rollcall/aggregator/alert/rule"
 	"github.com/rollcall-metrics/rollcall/aggregator/api/alerts"
+	"github.com/rollcall-metrics/rollcall/aggregator/api/v1/trends"
 	"github.com/rollcall-metrics/rollcall/aggregator/changelog"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/aggregator/silence"
@@ -34,6 +35,7 @@ func alertLookback(resolution time.Duration) time.Duration {
 // alerting holds the components that evaluate and deliver alerts. It is zero if alerts are off.
 type alerting struct {
 	manager  *alert.Manager
+	leaks    *trends.LeakSearch
 	notifier *notify.Notifier
 	silences *silence.Index
 	past     history.Reader
@@ -63,14 +65,16 @@ func (a *Aggregator) wireAlerts(cfg Config, rules *rule.Loader, silences *silenc
 	if err != nil {
 		return alerting{}, err
 	}
+	leaks := new(trends.LeakSearch)
 	manager := alert.New(cfg.Alerts, alert.Env{
 		Rules: rules, Evaluator: evaluator, Objects: a.fleet.Recorder, Store: kube.AlertStates, Notifiers: []alert.Notifier{notifier},
-		Recorder: history.NewWriter(a.fleet.Recorder, silences), Ready: ready, Delay: alertDelaySlots * cfg.Resolution,
+		Recorder: history.NewWriter(a.fleet.Recorder, silences), Companion: leaks, Ready: ready, Delay: alertDelaySlots * cfg.Resolution,
 	}, a.log, a.registry)
 	reload := func(ctx context.Context) { _ = rules.Run(ctx) } // It ends only with ctx.
 	a.restored = manager.Restored
 	return alerting{
 		manager:  manager,
+		leaks:    leaks,
 		notifier: notifier,
 		silences: silences,
 		past:     history.Reader{Log: a.fleet.Recorder},

@@ -179,7 +179,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		source := a.fleet.Scoped(policy)
 		throttled := throttling.Reader{Fleet: source}
 		objects := &workloads.Source{Policy: policy, Fleet: source, Memory: fan.Memory(), Throttling: throttled, Nodes: kube.Objects}
-		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source)}
+		growing := &trends.Source{Policy: policy, Evaluator: evaluator.WithFleet(source), Search: alerting.leaks}
 		return apiv1.New(apiv1.Config{
 			Resolution: cfg.Resolution, Timeout: cfg.Timeout, Allocatable: kube.Allocatable, States: objects, Workloads: objects, Rankings: objects, Trends: growing,
 			Problems: &triage.Source{

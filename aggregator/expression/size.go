@@ -1,5 +1,5 @@
 // Package expression limits the text of PromQL before it is parsed. The limits are the same for queries and
-// rules.
+// rules. It also caches the expressions that recur.
 package expression
 
 import (

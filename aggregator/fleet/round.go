@@ -181,7 +181,7 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 	}
 	records := make([][][]byte, len(req.Operations))
 	reply, err := via.Series(ctx, from.node, req, nil, reserve, func(operation int, found [][]byte) error {
-		records[operation] = cloneRecords(found)
+		records[operation] = append(records[operation], cloneRecords(found)...)
 		return nil
 	})
 	if err != nil {

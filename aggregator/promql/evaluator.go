@@ -63,7 +63,7 @@ func New(cfg Config, fleet Fleet, log *slog.Logger) *Evaluator {
 	cfg.MaxSamples = cmp.Or(cfg.MaxSamples, DefaultMaxSamples)
 	e := &Evaluator{
 		cfg: cfg, fleet: fleet, log: log, features: features.NewRegistry(),
-		parser: expression.NewParser(), cache: cache.New(cfg.Memory.CacheBytes()),
+		parser: expression.NewCachingParser(), cache: cache.New(cfg.Memory.CacheBytes()),
 		resolver: selector.Resolver{Kinds: fleet, HasJournal: cfg.Journal != nil, Scrapes: cfg.Scraped != nil},
 	}
 	e.engine = promql.NewEngine(promql.EngineOpts{

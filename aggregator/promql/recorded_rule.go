@@ -35,7 +35,7 @@ type ruleRun struct {
 
 // evaluate sets the outcome. The evaluation may use maxBytes of memory.
 func (r *ruleRun) evaluate(ctx context.Context, q *querier, maxBytes int64) {
-	expr, err := r.rule.Expansion(r.matchers)
+	expr, err := r.rule.Expansion(q.parser, r.matchers)
 	if err != nil {
 		r.err = &InvalidError{err}
 		return

@@ -34,7 +34,7 @@ func (p *side) fetch(q *querier, at seriesset.Steps, set *seriesset.Set) error {
 
 // evaluate sets the result of the side.
 func (p *side) evaluate(ctx context.Context, q *querier, at seriesset.Steps) error {
-	text, err := p.expression()
+	text, err := p.expression(q)
 	if text != "" {
 		p.result, err = q.evaluateAt(ctx, text, at)
 	}
@@ -42,7 +42,7 @@ func (p *side) evaluate(ctx context.Context, q *querier, at seriesset.Steps) err
 }
 
 // expression returns the expression to evaluate, or "" if no series of it is needed.
-func (p *side) expression() (string, error) {
+func (p *side) expression(q *querier) (string, error) {
 	if p.left == nil {
 		return p.Text, nil
 	}
@@ -50,5 +50,5 @@ func (p *side) expression() (string, error) {
 		return "", err
 	}
 	found, _ := p.left.result.Value.(promql.Vector)
-	return p.Narrowed(found)
+	return p.Narrowed(q.parser, found)
 }

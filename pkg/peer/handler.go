@@ -64,6 +64,7 @@ type server struct {
 	ring                Ring
 	gaps                gaps // of the ring
 	copyGaps            copyGaps
+	digests             eval.Digests
 	short, medium, long queue
 	reading             *obs.TransitionLog
 	responses           *prometheus.CounterVec // nil in process, as is seconds

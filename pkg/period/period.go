@@ -23,10 +23,13 @@ func (p Period) Empty() bool { return p.To <= p.From }
 type Set []Period
 
 // Of returns the union of periods, which may be in any order. Use it to normalize untrusted input.
-func Of(periods ...Period) Set {
-	sorted := slices.SortedFunc(slices.Values(periods), func(a, b Period) int { return cmp.Compare(a.From, b.From) })
-	s := Set(sorted[:0])
-	for _, p := range sorted {
+func Of(periods ...Period) Set { return join(slices.Clone(periods)) }
+
+// join is like [Of], but reuses its argument.
+func join(periods []Period) Set {
+	slices.SortFunc(periods, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
+	s := Set(periods[:0])
+	for _, p := range periods {
 		switch last := len(s) - 1; {
 		case p.Empty():
 		case last >= 0 && p.From <= s[last].To:
@@ -42,7 +45,7 @@ func Of(periods ...Period) Set {
 }
 
 // Union returns the time that is in s or in o.
-func (s Set) Union(o Set) Set { return Of(slices.Concat(s, o)...) }
+func (s Set) Union(o Set) Set { return join(slices.Concat(s, o)) }
 
 // Intersect returns the time that is in both s and o.
 func (s Set) Intersect(o Set) Set { return s.Subtract(s.Subtract(o)) }

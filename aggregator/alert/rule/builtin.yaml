@@ -8,7 +8,6 @@
 # - Read kube_* series of pods only for the last 80 s, which are in memory and need no request to a node. These alerts have
 #   no label node, because that join would read a series for each pod.
 # - Keep the label node on alerts from samples, so that they keep their state while that node is missing.
-# - Put a rule that reads samples in a group with the interval 5m. It needs a request to each node, which costs more than all other rules.
 # - Aggregate away the labels that can change while an alert fires, such as uid and reason.
 # - End a rule about samples with its exceptions about objects, each after "unless". They are left out if their kind is not watched.
 # - A rule without "for" also starts alerts while data has holes, so missing data must not make it match.
@@ -392,7 +391,6 @@ groups:
       link: *node
 
 - name: usage
-  interval: 5m
   rules:
   # A second usually has ten scheduler periods. The first comparison leaves out the short bursts of idle containers.
   - alert: ContainerCPUThrottled
@@ -447,7 +445,6 @@ groups:
       link: *node
 
 - name: storage
-  interval: 5m
   rules:
   # A raw block volume has neither available nor used bytes.
   - alert: VolumeAlmostFull
@@ -532,7 +529,6 @@ groups:
       link: *node
 
 - name: trends
-  interval: 5m
   rules:
   # Usage and limit are joined in the aggregator. Leaving out small containers makes that cheaper.
   - alert: ContainerNearMemoryLimit
@@ -620,7 +616,6 @@ groups:
       link: *node
 
 - name: agents
-  interval: 5m
   rules:
   # NodeNotReady reports the other nodes without samples.
   - alert: RollcallNodesMissing

@@ -1,7 +1,6 @@
 # The built-in alerts that exist only while targets are scraped. The notes of builtin.yaml apply.
 groups:
 - name: targets
-  interval: 5m
   rules:
   # A tenant chooses its jobs, so topk keeps it from exceeding the rule's limit of alerts.
   - alert: ScrapeTargetDown

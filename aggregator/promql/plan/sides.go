@@ -7,7 +7,6 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/rollcall-metrics/rollcall/aggregator/expression"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/seriesset"
 	"github.com/rollcall-metrics/rollcall/aggregator/promql/syntax"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -75,11 +74,11 @@ func isFiltered(e parser.Expr) bool {
 
 // Narrowed returns the expression of a right side, limited to the partners of the left side's result. It
 // returns "" if that result is empty.
-func (p *Side) Narrowed(found promql.Vector) (string, error) {
+func (p *Side) Narrowed(with parser.Parser, found promql.Vector) (string, error) {
 	if len(found) == 0 {
 		return "", nil
 	}
-	expr, err := expression.NewParser().ParseExpr(p.Text)
+	expr, err := with.ParseExpr(p.Text)
 	if err != nil {
 		return "", err
 	}

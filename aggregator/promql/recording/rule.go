@@ -74,11 +74,11 @@ func (r *Entry) ID() ID { return r.id }
 func (r *Entry) IsConstant() bool { return r.selectors == 0 }
 
 // Expansion returns the rule's expression, narrowed by the matchers of a selector.
-func (r *Entry) Expansion(ms model.Matchers) (parser.Expr, error) {
+func (r *Entry) Expansion(with parser.Parser, ms model.Matchers) (parser.Expr, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	expr, err := expression.NewParser().ParseExpr(r.Expr)
+	expr, err := with.ParseExpr(r.Expr)
 	if err != nil {
 		return nil, err
 	}

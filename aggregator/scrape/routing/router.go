@@ -2,8 +2,6 @@ package routing
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -50,24 +48,13 @@ type Router struct {
 	cfg Config
 
 	mu      sync.Mutex
-	trails  map[selectorKey]*trail
+	trails  map[eval.Selection]*trail
 	weight  int   // of all trails
 	expired int64 // when unused trails were last dropped
 }
 
-// A selectorKey identifies the series of an operation, whatever its time. It is a hash, because conditions can be long.
-type selectorKey [sha256.Size]byte
-
-func keyOf(o *eval.Operation) selectorKey {
-	text := fmt.Appendln(nil, o.Scope)
-	for _, m := range o.Matchers {
-		text = append(text, m.String()...)
-	}
-	return sha256.Sum256(text)
-}
-
 // New returns a router that knows only the recent targets.
-func New(cfg Config) *Router { return &Router{cfg: cfg, trails: map[selectorKey]*trail{}} }
+func New(cfg Config) *Router { return &Router{cfg: cfg, trails: map[eval.Selection]*trail{}} }
 
 // A Route has the nodes of one operation. The zero Route has all nodes.
 type Route struct {
@@ -77,7 +64,7 @@ type Route struct {
 
 	// router is nil if the responses would add nothing to the trail of key. They describe the period read.
 	router *Router
-	key    selectorKey
+	key    eval.Selection
 	read   period.Period
 }
 
@@ -94,7 +81,7 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 	if err != nil || slices.ContainsFunc(m.likely, isOnMost) {
 		return Route{}, err
 	}
-	route := Route{key: keyOf(o), read: o.Period()}
+	route := Route{key: o.Selection(), read: o.Period()}
 	route.read.To = min(route.read.To, recent.To)
 	route.read.From = min(route.read.From, route.read.To-1)
 	find := func(t *trail) {
@@ -129,7 +116,7 @@ func (r *Route) Learn(concerned []string) {
 }
 
 // withTrail calls use with the trail of a selector, which may be new.
-func (r *Router) withTrail(key selectorKey, use func(*trail)) {
+func (r *Router) withTrail(key eval.Selection, use func(*trail)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now().Unix()
@@ -155,7 +142,7 @@ func (r *Router) expire(now int64) {
 		return
 	}
 	r.expired = now
-	maps.DeleteFunc(r.trails, func(_ selectorKey, t *trail) bool { return now-t.used > keepFor })
+	maps.DeleteFunc(r.trails, func(_ eval.Selection, t *trail) bool { return now-t.used > keepFor })
 	oldest := now - 2*int64(r.cfg.Retention()/time.Second) // Blocks expire late.
 	r.weight = 0
 	for _, t := range r.trails {

@@ -3,6 +3,7 @@ package eval
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -24,6 +25,15 @@ const maxPasses = 8
 // Aggregate runs a valid aggregate, and calls yield with the node's parts of the groups. A part is valid
 // until yield returns. ended is [Request.Ended].
 func (n *Node) Aggregate(ctx context.Context, o *Operation, ended int64, yield func(*Group) error) error {
+	if n.usesDigests(o) {
+		all, err := n.readDigested(ctx, o, ended)
+		if err == nil {
+			return newAggregation(o, yield).runOn(all)
+		}
+		if !errors.Is(err, errTooManyDigests) {
+			return err
+		}
+	}
 	selected := *o
 	var pods memberships
 	if o.Join != nil {
@@ -58,6 +68,19 @@ func (a *aggregation) run(ctx context.Context, n *Node, ended int64) error {
 			return err
 		}
 	}
+}
+
+// runOn yields the groups of some series that have the values of the function. They must fit into one pass.
+func (a *aggregation) runOn(all []*Group) error {
+	a.maxGroups = len(all)
+	for _, series := range all {
+		copy(a.series.Values, series.Values)
+		a.compare()
+		if err := a.addValues(series.Labels, a.series); err != nil {
+			return err
+		}
+	}
+	return a.flush()
 }
 
 // An aggregation is one run of an aggregate on one node.
@@ -135,11 +158,17 @@ func (a *aggregation) evaluate(s *labelled.Series) {
 			}
 		}
 	}
-	if a.Compare.Op != "" {
-		for i, v := range values {
-			if !IsAbsent(v) {
-				values[i] = a.Compare.Apply(v, Absent())
-			}
+	a.compare()
+}
+
+// compare applies the operation's comparison to a.series.
+func (a *aggregation) compare() {
+	if a.Compare.Op == "" {
+		return
+	}
+	for i, v := range a.series.Values {
+		if !IsAbsent(v) {
+			a.series.Values[i] = a.Compare.Apply(v, Absent())
 		}
 	}
 }

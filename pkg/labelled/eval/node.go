@@ -36,6 +36,8 @@ type Node struct {
 	Copy bool
 	// Partial is set if Sources has only the result of [Operation.Inputs].
 	Partial bool
+	// Digests, if not nil, lets operations with long windows reuse the work of earlier ones.
+	Digests *Digests
 	// Progress, if not nil, is called for each series that is read.
 	Progress func()
 

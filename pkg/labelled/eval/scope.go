@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -36,6 +38,18 @@ func (s *Scope) listed() []string {
 		return append([]string{""}, s.Namespaces...)
 	}
 	return s.Namespaces
+}
+
+// A Selection identifies the series of an operation, whatever its time. It is a hash, because conditions can be long.
+type Selection [sha256.Size]byte
+
+// Selection returns that of the operation's matchers and scope.
+func (o *Operation) Selection() Selection {
+	text := fmt.Appendln(nil, o.Scope)
+	for _, m := range o.Matchers {
+		text = append(text, m.String()...)
+	}
+	return sha256.Sum256(text)
 }
 
 // Subjects describes the series that an operation may select, and so the rights that it needs.

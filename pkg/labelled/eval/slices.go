@@ -27,7 +27,7 @@ func (o *Operation) stepsPerSlice() int {
 
 // ReportsUnmatched reports whether a node reads all of the operation's period, and so finds out if it selects nothing there.
 func (o *Operation) ReportsUnmatched() bool {
-	skipsTime := o.Kind == Aggregate && o.Step > max(o.Window, o.Lookback) && o.stepsPerSlice() < o.Steps()
+	skipsTime := o.Kind == Aggregate && o.Step > max(o.Window, o.Lookback) && o.End-o.Start >= sliceLength.Milliseconds()/2
 	return o.Checked && !o.IsListing() && !skipsTime
 }
 

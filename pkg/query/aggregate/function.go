@@ -131,8 +131,10 @@ func (w *window) combine(o Operator) float64 {
 	return v
 }
 
-func changes(w *window) (float64, bool) {
-	return w.countPairs(func(before, after float64) bool { return after != before && (after == after || before == before) }), true
+func changes(w *window) (float64, bool) { return w.countPairs(isChange), true }
+
+func isChange(before, after float64) bool {
+	return after != before && (!math.IsNaN(after) || !math.IsNaN(before))
 }
 
 func resets(w *window) (float64, bool) {
@@ -192,7 +194,7 @@ func increase(w *window) (float64, bool) {
 			grown += p[i-1].V
 		}
 	}
-	return w.extrapolate(grown, true), true
+	return w.extent().extrapolate(grown, true), true
 }
 
 func delta(w *window) (float64, bool) {
@@ -200,17 +202,28 @@ func delta(w *window) (float64, bool) {
 	if len(p) < 2 {
 		return 0, false
 	}
-	return w.extrapolate(p[len(p)-1].V-p[0].V, false), true
+	return w.extent().extrapolate(p[len(p)-1].V-p[0].V, false), true
+}
+
+// An extent describes the points in the window (from, to].
+type extent struct {
+	first, last Point
+	count       int
+	from, to    int64
+}
+
+func (w *window) extent() extent {
+	return extent{first: w.points[0], last: w.points[len(w.points)-1], count: len(w.points), from: w.from, to: w.to}
 }
 
 // extrapolate scales the change between the first and the last point to the whole window, by
 // Prometheus' rule. A series extends to an end of the window that is within 1.1 average sampling
 // intervals, and otherwise by half an interval. A counter is not extrapolated below 0.
-func (w *window) extrapolate(grown float64, counter bool) float64 {
-	first, last := w.points[0], w.points[len(w.points)-1]
+func (e extent) extrapolate(grown float64, counter bool) float64 {
+	first, last := e.first, e.last
 	measured := float64(last.T-first.T) / 1000
-	apart := measured / float64(len(w.points)-1)
-	before, after := float64(first.T-w.from)/1000, float64(w.to-last.T)/1000
+	apart := measured / float64(e.count-1)
+	before, after := float64(first.T-e.from)/1000, float64(e.to-last.T)/1000
 	const muchFarther = 1.1
 	if before >= apart*muchFarther {
 		before = apart / 2

@@ -87,16 +87,12 @@ func commonNamespace(pods []workload.PodName) string {
 func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod problems.Name, container string) float64, timeout time.Duration) (
 	all []growth.Container, lacks string, err error,
 ) {
-	r, of := s.newReader(time.Now(), timeout), containers
-	if namespace != "" {
-		of = of.with(model.NamespaceLabel, namespace)
-	}
-	rates := r.values(ctx, fmt.Sprintf("max by (node, namespace, pod, container) (deriv(%s[1h]) > %d)", of.of("container_memory_rss"), leastRate))
-	rising, err := r.finish()
+	r := s.newReader(time.Now(), timeout)
+	risen, err := s.rising(ctx, r, namespace)
 	if err != nil {
 		return nil, "", err
 	}
-	suspects := fastestFirst(rates, limitOf)
+	suspects := fastestFirst(risen.rates, limitOf)
 	var pods []workload.PodName
 	for _, c := range suspects {
 		if slices.Contains(pods, c.pod) {
@@ -109,10 +105,8 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 		pods = append(pods, c.pod)
 	}
 	all, covered, err := s.Growth(ctx, apiv1.TrendRequest{Pods: pods, At: r.at, Timeout: time.Until(r.deadline)})
-	for _, c := range []coverage.Coverage{rising, covered} {
-		if !c.Complete() || len(c.Lacking()) > 0 {
-			lacks = "the history of the memory of some pods is incomplete"
-		}
+	if !risen.complete || !isComplete(&covered) {
+		lacks = "the history of the memory of some pods is incomplete"
 	}
 	all = slices.DeleteFunc(all, func(c growth.Container) bool {
 		pod := workload.PodName{Namespace: c.Namespace, Name: c.Pod}

@@ -35,6 +35,8 @@ type Source struct {
 	// Policy decides whether a request is refused. Evaluator must apply the same policy.
 	Policy    query.Policy
 	Evaluator Evaluator
+	// Search may be nil.
+	Search *LeakSearch
 }
 
 // A reader runs the queries of one request. After the first error, it returns no series.
@@ -72,6 +74,10 @@ func (r *reader) values(ctx context.Context, text string) map[labels.Labels]floa
 	if !r.accept(result, err) {
 		return nil
 	}
+	return valuesOf(result)
+}
+
+func valuesOf(result *promql.Result) map[labels.Labels]float64 {
 	vector, _ := result.Value.(prom.Vector)
 	all := make(map[labels.Labels]float64, len(vector))
 	for _, sample := range vector {

@@ -1,0 +1,142 @@
+package routing
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/expression"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/history"
+	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/targets"
+)
+
+const size = 200
+
+// A cluster has some jobs, each in a namespace of that name and with the metric JOB_total. The network plugin runs on all
+// nodes, and honours labels. Agents have reported their metrics 15 s ago.
+type cluster struct {
+	t      *testing.T
+	router *Router
+	nodes  map[string][]string // by job
+	failed bool                // a watch
+}
+
+func withCluster(t *testing.T, test func(*cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, nodes: map[string][]string{"shop": {"1", "2"}, "redis": {"3"}}}
+		for i := range size {
+			c.nodes["network"] = append(c.nodes["network"], fmt.Sprint(i))
+		}
+		c.router = New(Config{Groups: c, Jobs: c, Uncataloged: c.uncataloged, Retention: func() time.Duration { return 24 * time.Hour }})
+		test(c)
+	})
+}
+
+func (c *cluster) All() (all []history.Group, known period.Period) {
+	for job, nodes := range c.nodes {
+		g := history.Group{Varying: []string{"pod"}, Nodes: len(nodes)}
+		g.Labels = labels.FromStrings("job", job, "namespace", job)
+		if job != "network" {
+			g.Fixed = targets.FixedAll
+		}
+		all = append(all, g)
+	}
+	if c.failed {
+		return all, known
+	}
+	return all, period.Period{From: time.Now().Unix() - 900, To: eval.Forever}
+}
+
+func (c *cluster) NodesOf(g *history.Group) map[string]period.Period {
+	all := map[string]period.Period{}
+	for _, node := range c.nodes[g.Labels.Get("job")] {
+		all[node] = period.Period{From: time.Now().Unix() - 900, To: eval.Forever}
+	}
+	return all
+}
+
+func (*cluster) MayServe(_, job, _ string, selector model.Matchers) bool {
+	return selector.Match(model.NameLabel, job+"_total")
+}
+
+func (*cluster) IsEmpty(_, _, _ string) bool { return false }
+
+func (c *cluster) uncataloged(t time.Time) []string {
+	if time.Since(t) < 15*time.Second {
+		return c.nodes["network"]
+	}
+	return nil
+}
+
+// want checks the nodes of a selector's window that has ended some time ago.
+func (c *cluster) want(selector string, window, ago time.Duration, want string, namespaces ...string) *Route {
+	c.t.Helper()
+	matchers, err := expression.NewParser().ParseMetricSelector(selector)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	at := time.Now().Add(-ago).UnixMilli()
+	o := eval.Operation{Kind: eval.Aggregate, Scraped: true, Checked: true, Matchers: matchers, Start: at, End: at, Window: window}
+	o.Scope = eval.Scope{AllNamespaces: namespaces == nil, Namespaces: namespaces}
+	route, err := c.router.Route(c.t.Context(), &o, size)
+	got := strings.Join(route.Nodes, " ")
+	if !route.Limited || len(route.Nodes) == size {
+		got = "all"
+	}
+	if err != nil || got != want {
+		c.t.Errorf("%s[%v] %v ago in %q: got %q, %v; want %q", selector, window, ago, namespaces, got, err, want)
+	}
+	return &route
+}
+
+func TestRouteOfRecentTime(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		for selector, want := range map[string]string{
+			`shop_total{job="shop"}`:          "1 2",
+			`new_total{namespace="shop"}`:     "1 2",
+			`up{job=~"shop|redis", pod="a"}`:  "1 2 3",
+			`up{service="none"}`:              "",
+			`up`:                              "all",
+			`network_total{namespace="shop"}`: "all",
+			`redis_total`:                     "all",
+		} {
+			c.want(selector, time.Minute, 0, want)
+		}
+		c.want(`redis_total`, time.Minute, 30*time.Second, "3")
+		c.want(`new_total`, time.Minute, 0, "1 2", "shop")
+		c.failed = true
+		c.want(`shop_total{job="shop"}`, time.Minute, 0, "all")
+	})
+}
+
+func TestRouteOfALongWindow(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		const selector = `shop_total{job="shop"}`
+		evaluateFor := func(minutes int, want string) {
+			t.Helper()
+			for range minutes {
+				time.Sleep(time.Minute)
+				c.want(selector, time.Hour, 0, want)
+			}
+		}
+		c.want(selector, time.Hour, 0, "all").Learn([]string{"1", "2", "earlier", "failed"})
+		c.want(selector, time.Hour, 0, "1 2 earlier failed").Learn([]string{"1", "2", "earlier"})
+		evaluateFor(20, "1 2 earlier")
+		c.want(selector, 30*time.Minute, 0, "1 2")
+		c.want(selector, 2*time.Hour, 0, "all")
+		c.want(selector, time.Hour, 0, "all", "shop")
+		c.nodes["shop"] = []string{"4"}
+		evaluateFor(24, "1 2 4 earlier")
+		evaluateFor(38, "1 2 4")
+		evaluateFor(1, "4")
+		time.Sleep(20 * time.Minute)
+		evaluateFor(1, "all")
+	})
+}

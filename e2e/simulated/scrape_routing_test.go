@@ -1,0 +1,46 @@
+package simulated
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// wantRouted checks the complete result of a query, and the agents that receive it.
+func (c *churn) wantRouted(query string, want float64, wantAgents string) {
+	c.t.Helper()
+	requests := c.requestsDuring(func() {
+		if got, warnings := c.vectorAt(query, c.second()); len(got) != 1 || float64(got[0].Value) != want || len(warnings) > 0 {
+			c.t.Errorf("at %d s, %s is %v with %q, want %v", c.second(), query, got, warnings, want)
+		}
+	})
+	if got := strings.Join(slices.Sorted(maps.Keys(requests)), " "); got != wantAgents {
+		c.t.Errorf("at %d s, %s went to %q, want %q", c.second(), query, got, wantAgents)
+	}
+}
+
+func TestQueryGoesOnlyToTheNodesOfItsTargets(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		const current, past = "count(http_requests_total)", "count(last_over_time(http_requests_total[25m]))"
+		first := c.deploy("node-1", "shop", "web-0")
+		c.wait(10 * time.Minute)
+		c.wantRouted(current, 1, "node-1")
+		c.undeploy(first)
+		c.deploy("node-2", "shop", "web-1")
+		c.wait(40 * time.Second)
+		c.wantRouted(current, 1, "node-1 node-2")
+
+		c.wait(18 * time.Minute)
+		c.wantRouted(current, 1, "node-2")
+		c.wantRouted(past, 2, "node-1 node-2 node-3")
+		c.wantRouted(past, 2, "node-1 node-2")
+		c.deploy("node-3", "shop", "web-2")
+		c.wait(40 * time.Second)
+		c.wantRouted(past, 3, "node-1 node-2 node-3")
+		c.wait(10 * time.Minute)
+		c.wantRouted(past, 2, "node-2 node-3")
+	})
+}

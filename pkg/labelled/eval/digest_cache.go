@@ -1,0 +1,97 @@
+package eval
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
+
+const (
+	// maxDigestBytes limits a [Digests]. That is two weeks of about 2000 series. Queries read spans in order, so evicting the
+	// least recently used would keep none that the next one needs.
+	maxDigestBytes = 8 << 20
+	// spanBytes is the memory of a span without its series, and digestBytes that of a series without its labels.
+	spanBytes, digestBytes = 192, 96
+	// digestsLifetime is how long an unused span is kept.
+	digestsLifetime = 16 * time.Minute
+)
+
+// Digests keeps the spans of long windows between requests. The zero value is empty. It is safe for concurrent use.
+type Digests struct {
+	mu    sync.Mutex
+	spans map[digestKey]*keptSpan
+	// labels lets all spans of a series share one copy.
+	labels  map[labels.Labels]labels.Labels
+	bytes   int
+	expired time.Time
+}
+
+type digestKey struct {
+	node      string
+	selection Selection
+	span      span
+}
+
+type keptSpan struct {
+	series []digestedSeries
+	used   time.Time
+}
+
+// get returns the series of a span, which must not be modified.
+func (d *Digests) get(key digestKey) (_ []digestedSeries, ok bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	kept := d.spans[key]
+	if kept == nil {
+		return nil, false
+	}
+	kept.used = time.Now()
+	return kept.series, true
+}
+
+// put keeps the series of a span, unless there is no room.
+func (d *Digests) put(key digestKey, series []digestedSeries) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.expire()
+	if d.bytes >= maxDigestBytes || d.spans[key] != nil {
+		return
+	}
+	series = slices.Clone(series)
+	d.count(series)
+	for i := range series {
+		series[i].labels = d.labels[series[i].labels]
+	}
+	d.spans[key] = &keptSpan{series, time.Now()}
+}
+
+// count adds the memory of a span, and its labels.
+func (d *Digests) count(series []digestedSeries) {
+	d.bytes += spanBytes + len(series)*digestBytes
+	for _, s := range series {
+		if _, known := d.labels[s.labels]; !known {
+			d.labels[s.labels] = s.labels
+			d.bytes += digestBytes + int(s.labels.ByteSize())
+		}
+	}
+}
+
+// expire drops the unused spans, at most once a minute.
+func (d *Digests) expire() {
+	if time.Since(d.expired) < time.Minute {
+		return
+	}
+	d.expired = time.Now()
+	if d.spans == nil {
+		d.spans = map[digestKey]*keptSpan{}
+	}
+	maps.DeleteFunc(d.spans, func(_ digestKey, kept *keptSpan) bool { return time.Since(kept.used) > digestsLifetime })
+	d.labels = map[labels.Labels]labels.Labels{}
+	d.bytes = 0
+	for _, kept := range d.spans {
+		d.count(kept.series)
+	}
+}

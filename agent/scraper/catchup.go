@@ -14,6 +14,8 @@ import (
 const (
 	// Scrapes outside the schedule are spread over spreadPerTarget for each target of the node, and at most over maxSpread.
 	spreadPerTarget, maxSpread = 20 * time.Millisecond, 2 * time.Second
+	// Such a scrape is omitted within leastLead of the next scheduled one. If it delayed that one, queries could not tell them apart.
+	leastLead = time.Second
 	// recallTimeout limits the wait for the last scrapes in the store. An extra scrape does less harm than a longer delay.
 	recallTimeout = 2 * time.Second
 	// maxRecall limits how far back the store is read. Almost all intervals are shorter.

@@ -52,10 +52,11 @@ func TestRestartCatchesUp(t *testing.T) {
 		meanwhile     func(*node)
 		want          bool
 	}{
-		"a scrape is missed":   {before: 5 * time.Second, pause: 10 * time.Second, want: true},
-		"none is missed":       {before: 20 * time.Second, pause: 10 * time.Second},
-		"long outage":          {before: 5 * time.Second, pause: 3*time.Hour + 10*time.Second, want: true},
-		"the disk is replaced": {before: 5 * time.Second, pause: 10 * time.Second, meanwhile: emptyDisk, want: true},
+		"a scrape is missed":     {before: 5 * time.Second, pause: 10 * time.Second, want: true},
+		"none is missed":         {before: 20 * time.Second, pause: 10 * time.Second},
+		"the next is almost due": {before: 5 * time.Second, pause: interval + 4200*time.Millisecond},
+		"long outage":            {before: 5 * time.Second, pause: 3*time.Hour + 10*time.Second, want: true},
+		"the disk is replaced":   {before: 5 * time.Second, pause: 10 * time.Second, meanwhile: emptyDisk, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onNode(t, Config{}, func(n *node) {

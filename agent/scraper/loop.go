@@ -109,7 +109,9 @@ func (l *loop) run(ctx context.Context, start time.Time) {
 			}
 		case <-catchUp:
 			catchUp = nil
-			l.scrape(sharing, time.Now())
+			if time.Until(next.due) > leastLead {
+				l.scrape(sharing, time.Now())
+			}
 		case <-next.arrived:
 			catchUp = nil
 			l.scrape(sharing, next.scrapeTime())

@@ -167,11 +167,13 @@ test-long: ## run the other tests whose names end in _Slow
 		$(TEST) -count=1 -run '_Slow$$' $(MEMORY) && exit $$status
 
 # Each of these tests starts its own cluster. The longest come first, so that all lanes end together.
-CLUSTER_TESTS      := TestIncident TestMetricsAPI TestAlerts TestRollcall TestRecipes
+# TestIncident runs alone. It compares scrapes with those of Prometheus, and both time out on a starved API server.
+CLUSTER_TESTS      := TestIncident TestRollcall TestMetricsAPI TestAlerts TestRecipes
 RARE_CLUSTER_TESTS := TestHelm TestChart TestSmallRecipe TestLongRetention TestAggregatorsReturn TestWithoutAgents TestThroughAPIServer
 IN_LANES            = $(MAKE) --no-print-directory --keep-going -j $(CLUSTERS)
 test-cluster: ## run the main tests on real clusters, as root; CLUSTERS at a time, by default one per core, up to four
-	@+$(IN_LANES) $(CLUSTER_TESTS) test-cluster-others
+	@+$(IN_LANES) TestIncident; status=$$?; \
+		$(IN_LANES) $(filter-out TestIncident, $(CLUSTER_TESTS)) test-cluster-others && exit $$status
 .PHONY: $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS) test-cluster-others
 $(CLUSTER_TESTS) $(RARE_CLUSTER_TESTS):
 	cd e2e/cluster && $(TEST) -count=1 -run '^$@$$' .

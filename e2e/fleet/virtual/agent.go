@@ -53,8 +53,9 @@ type agent struct {
 	ended  error              // valid once done is closed
 }
 
-func newAgent(c *Config, cast *cast, node int, log *slog.Logger) (*agent, error) {
-	a := &agent{node: node, name: nodeName(node), addr: c.Host(node), ring: newRing(cast, node), line: newLine(), log: log}
+func newAgent(c *Config, all histories, node int, log *slog.Logger) (*agent, error) {
+	own := all[nodeName(node)]
+	a := &agent{node: node, name: nodeName(node), addr: c.Host(node), ring: own.ring, line: newLine(), log: log}
 	cert, err := c.Authority.IssueInMemory(identity.Peer{Role: identity.Agent, Name: a.name})
 	if err != nil {
 		return nil, err
@@ -62,20 +63,20 @@ func newAgent(c *Config, cast *cast, node int, log *slog.Logger) (*agent, error)
 	if a.id, err = c.Identity.With(cert); err != nil {
 		return nil, fmt.Errorf("%s: %w", a.name, err)
 	}
-	cfg := peer.Config{Node: a.name, Resolution: c.Resolution, Retention: c.History, Changes: new(changes)}
+	cfg := peer.Config{Node: a.name, Resolution: c.Resolution, Retention: c.History, Changes: changes{own: own, all: all}}
+	mux := http.NewServeMux()
 	if c.Copies {
-		cfg.Periods = a.ring.periods
+		held := &ledger{ring: a.ring, all: all, grants: map[string]copies.Grant{}}
+		cfg.Periods = a.ring.Periods
+		cfg.Copy = held.copyOf
+		mux.Handle(copies.Path, held)
 	}
 	if c.Sources {
-		cfg.Series = func(string) labelled.Reader { return sources{a.ring} }
+		cfg.Series = func(node string) labelled.Reader { return all[node].series }
+		newScraper(a.ring).register(mux)
 	}
-	a.peer = peer.Handler(cfg, a.ring, http.NotFoundHandler(), log, nowhere{})
-	if c.Copies {
-		mux := http.NewServeMux()
-		mux.Handle("/", a.peer)
-		mux.Handle(copies.Path, &ledger{ring: a.ring, grants: map[string]copies.Grant{}})
-		a.peer = mux
-	}
+	mux.Handle("/", peer.Handler(cfg, a.ring, http.NotFoundHandler(), log, nowhere{}))
+	a.peer = mux
 	return a, nil
 }
 

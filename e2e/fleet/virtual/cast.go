@@ -61,16 +61,19 @@ type part struct {
 	replica int32 // of the workload; nobody else's
 	partner int32 // of a stateful one: the replica that it swaps with, or its own
 	born    int32 // in which blocks lives begin, counted from 1970, modulo their length
+	// deployment is an index of Config.Deployments, if there are any.
+	deployment int32
 }
 
 // A cast is who plays on which node.
 type cast struct {
-	cfg   *Config
-	seed  uint64
-	lives struct{ single, double, jobs, nodes []*life }
-	works map[[2]string]*workload
-	hosts []host   // by node
-	parts [][]part // by node
+	cfg    *Config
+	seed   uint64
+	lives  struct{ single, double, jobs, nodes []*life }
+	works  map[[2]string]*workload
+	layout *layout
+	hosts  []host   // by node
+	parts  [][]part // by node
 }
 
 // A host is a node as a part of its own: it boots anew at the end of its life.
@@ -81,6 +84,7 @@ type host struct {
 
 func newCast(cfg *Config, r *track.Recording) *cast {
 	c := &cast{cfg: cfg, seed: mix(uint64(cfg.Seed)), works: map[[2]string]*workload{}, parts: make([][]part, cfg.Nodes)}
+	c.layout = newLayout(cfg.Deployments)
 	long := c.longLife()
 	blocks := cmp.Or(int(cfg.Lifetime/time.Second/model.BlockSeconds), long)
 	for i := range podLives {
@@ -196,18 +200,14 @@ func (c *cast) fill(node int) []part {
 // has pods with two containers.
 func (c *cast) deployed(node, place int) part {
 	all := c.cfg.Deployments
-	i := c.deployment(node, place)
+	i, replica := c.layout.next(node, place)
 	lives := c.lives.single
 	if i%2 == 1 {
 		lives = c.lives.double
 	}
-	replica := (node*c.cfg.Pods + place) / len(all)
-	return c.part(c.workload(all[i].Namespace, all[i].Name, deployment, lives), replica, replica)
-}
-
-// deployment is which of the deployments has a pod at a node's place.
-func (c *cast) deployment(node, place int) int {
-	return (node*c.cfg.Pods + place) % len(c.cfg.Deployments)
+	p := c.part(c.workload(all[i].Namespace, all[i].Name, deployment, lives), replica, replica)
+	p.deployment = int32(i)
+	return p
 }
 
 // share divides total things among n: the i-th gets those from from to before to.

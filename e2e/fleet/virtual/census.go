@@ -3,6 +3,7 @@ package virtual
 import (
 	"errors"
 	"iter"
+	"net/netip"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
@@ -26,6 +27,10 @@ type Resident struct {
 	// Start is when it began, in Unix seconds; it is in its node's scrape of the
 	// slot that follows.
 	Start int64
+	// IP differs from that of all other present pods, and from that of the pod's predecessor.
+	IP netip.Addr
+	// Unhealthy is set if the pod is never ready, and cannot be scraped. It has samples all the same.
+	Unhealthy bool
 }
 
 // NewCensus takes of the configuration what decides who is where: Nodes, Pods,
@@ -53,11 +58,19 @@ func NewCensus(cfg Config) (*Census, error) {
 func (c *Census) At(slot int64) iter.Seq[Resident] {
 	return func(yield func(Resident) bool) {
 		for node, place := range c.places() {
-			if !yield(c.resident(node, place, slot)) {
+			if !yield(c.cast.resident(node, place, slot)) {
 				return
 			}
 		}
 	}
+}
+
+// On returns the pods of a slot on the node with an index.
+func (c *Census) On(node int, slot int64) (pods []*Resident) {
+	for place := range c.cast.parts[node] {
+		pods = append(pods, new(c.cast.resident(node, place, slot)))
+	}
+	return pods
 }
 
 // Replaced yields the pods of one slot that another one has replaced in a later
@@ -68,7 +81,7 @@ func (c *Census) Replaced(from, to int64) iter.Seq2[Resident, Resident] {
 			p := &c.cast.parts[node][place]
 			before, _ := p.alive(from)
 			after, _ := p.alive(to)
-			if before != after && !yield(c.resident(node, place, from), c.resident(node, place, to)) {
+			if before != after && !yield(c.cast.resident(node, place, from), c.cast.resident(node, place, to)) {
 				return
 			}
 		}
@@ -88,12 +101,17 @@ func (c *Census) places() iter.Seq2[int, int] {
 	}
 }
 
-func (c *Census) resident(node, place int, slot int64) Resident {
-	p := &c.cast.parts[node][place]
+// resident returns the pod that has a place in a slot.
+func (c *cast) resident(node, place int, slot int64) Resident {
+	p := &c.parts[node][place]
 	number, start := p.alive(slot)
+	ref := p.ref(number)
+	// MaxNodes needs 14 bits, and maxPods 9.
+	host := node<<10 | place<<1 | int(number&1)
 	return Resident{
-		PodRef: p.ref(number), Node: nodeName(node), Deployment: c.cast.deployment(node, place),
-		Containers: p.work.life.names, Start: start,
+		PodRef: ref, Node: nodeName(node), Deployment: int(p.deployment), Containers: p.work.life.names, Start: start,
+		IP:        netip.AddrFrom4([4]byte{10, byte(host >> 16), byte(host >> 8), byte(host)}),
+		Unhealthy: int(mix(hash(ref.UID))%100) < c.cfg.UnhealthyPercent,
 	}
 }
 

@@ -25,25 +25,31 @@ const (
 	maxHistory = 7 * 24 * time.Hour
 )
 
-// Config says what fleet of virtual agents to run. All but Lifetime, Copies, Sources and Log is required.
+// Config says what fleet of virtual agents to run. All but Reserve, Lifetime, UnhealthyPercent, Copies, Sources
+// and Log is required.
 type Config struct {
 	Nodes int
+	// Reserve is how many of the nodes, counted from the last, are absent until [Fleet.Add].
+	Reserve int
 	// Pods is how many each node has; they have half as many containers more.
 	Pods int
 	// Resolution is the distance of slots, History how long they are kept.
 	Resolution, History time.Duration
 	// Seed decides all names and values.
 	Seed int64
-	// Deployments, if there are any, have all pods: the same number each, give or
-	// take one, spread over the nodes. Without, pods are of workloads of all kinds.
+	// Deployments, if there are any, have all pods. Those without Nodes have the same number each, give or
+	// take one, spread over the nodes. Without any, pods are of workloads of all kinds.
 	Deployments []Deployment
 	// Lifetime, if not zero, is how long all pods live. It is rounded down to whole blocks. Otherwise most
 	// live for four days.
 	Lifetime time.Duration
-	// Copies makes the agents report their history and accept orders for copies. They store no
-	// samples of other nodes, so they can neither serve a copy nor be the source of one.
+	// UnhealthyPercent is the share of the pods with [Resident.Unhealthy].
+	UnhealthyPercent int
+	// Copies makes the agents report their history and accept orders for copies. They serve a copy of a
+	// virtual node from that node's history. They exchange no data with real agents.
 	Copies bool
-	// Sources gives the agents made-up series of the sources: those that the built-in alerts read.
+	// Sources gives the agents made-up series: those of the sources that the built-in alerts read, and those
+	// of each [Endpoint]. Their change logs then reach back as far as their samples.
 	Sources bool
 	// Host is the address of the i-th node, Spare another one that it may have
 	// after a restart. All are in 127.0.0.0/8.
@@ -90,21 +96,28 @@ type Deployment struct {
 	Namespace string
 	// Name is that of its ReplicaSet, with which the names of its pods begin.
 	Name string
+	// Nodes, if not empty, has the indices of the nodes that run one pod each.
+	Nodes []int
+	// DaemonSet makes the pods belong to a DaemonSet called Name.
+	DaemonSet bool
+	// Endpoint is nil unless the pods are scraped.
+	Endpoint *Endpoint
 }
 
-// validateDeployments says what would make two pods have the same name.
+// validateDeployments says what would make two pods have the same name, or leave a place without a pod.
 func (c *Config) validateDeployments() error {
 	if n := len(c.Deployments); n > 0 && c.Nodes*c.Pods/n >= replicas {
 		return fmt.Errorf("%d deployments are too few for %d pods: at most %d each", n, c.Nodes*c.Pods, replicas)
 	}
-	known := make(map[Deployment]bool, len(c.Deployments))
+	known := make(map[string]bool, len(c.Deployments))
 	for _, d := range c.Deployments {
-		if known[d] {
-			return fmt.Errorf("two deployments are called %s/%s", d.Namespace, d.Name)
+		name := d.Namespace + "/" + d.Name
+		if known[name] {
+			return fmt.Errorf("two deployments are called %s", name)
 		}
-		known[d] = true
+		known[name] = true
 	}
-	return nil
+	return newLayout(c.Deployments).validate(c.Pods)
 }
 
 // nodeName is the i-th node's, from 0.

@@ -15,15 +15,21 @@
 // time, so nothing needs to be stored:
 //
 //	cast.go      which pods a node has, and what they are called
+//	layout.go    which Deployment has which place
 //	scene.go     who is on a node during a block
 //	census.go    the same for whoever plays the API server
 //	life.go      templates
 //	window.go    over how long a time CPU was measured
 //	ring.go      a node's history, as agent/api asks for it
+//	history.go   the rings, series and change logs of all nodes
+//	series.go    the reader of a node's labelled series
+//	sources.go   the series of its sources
+//	target.go    the series of its scraped pods
 //	truth.go     what it should say, from the samples and not from the chunks
 //	agent.go     one agent: its listener, its server, its faults
 //	ledger.go    its reports and the copies that it was ordered to hold
 //	changes.go   its change log
+//	scraper.go   its list of targets
 //	socket.go    connections that can fall silent or be reset
 //	fault.go     the ways of answering badly, and their names
 //	lie.go       answers that are not true

@@ -47,12 +47,13 @@ func New(cfg Config) (*Fleet, error) {
 			l.learnNames()
 		}
 	}
+	all := newHistories(cast)
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	g.Go(cast.play)
 	for i := range f.agents {
 		g.Go(func() (err error) {
-			f.agents[i], err = newAgent(&f.cfg, cast, i, f.log)
+			f.agents[i], err = newAgent(&f.cfg, all, i, f.log)
 			return err
 		})
 	}
@@ -66,10 +67,11 @@ func New(cfg Config) (*Fleet, error) {
 	return f, nil
 }
 
-// Start starts all agents, and their gossip. They run until ctx ends; Stop must
+// Start starts all agents but the reserve, and their gossip. They run until ctx ends; Stop must
 // be called in any case.
 func (f *Fleet) Start(ctx context.Context) error {
-	for _, a := range f.agents {
+	present := f.cfg.Nodes - f.cfg.Reserve
+	for _, a := range f.agents[:present] {
 		a.orders.Lock()
 		err := a.start(ctx)
 		a.orders.Unlock()
@@ -79,10 +81,10 @@ func (f *Fleet) Start(ctx context.Context) error {
 	}
 	now, capabilities := time.Now(), peer.Capabilities|roster.CanRecord
 	if f.cfg.Copies {
-		capabilities = holder.Capabilities &^ roster.CanServeSeries
+		capabilities = holder.Capabilities
 	}
 	if f.cfg.Sources {
-		capabilities |= roster.CanServeSeries
+		capabilities |= roster.CanServeSeries | roster.CanServeScraped
 	}
 	who := make([]crowd.Member, len(f.agents))
 	for i, a := range f.agents {
@@ -95,7 +97,13 @@ func (f *Fleet) Start(ctx context.Context) error {
 	f.crowd, err = crowd.Start(ctx, crowd.Config{
 		Who: who, Label: f.cfg.Label, Key: f.cfg.Key, Port: f.cfg.GossipPort, Timing: f.cfg.Timing, Log: f.log,
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	for node := present; node < f.cfg.Nodes; node++ {
+		f.crowd.Leave(node)
+	}
+	return nil
 }
 
 // Stop ends everything, without a word in gossip.

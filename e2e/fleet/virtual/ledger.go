@@ -10,17 +10,17 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/agent/holder"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/peer"
 )
 
 // podDayBytes is the approximate size of one day of a pod's samples on disk.
 const podDayBytes = 150 << 10
 
-// A ledger serves [copies.Path]. It reports each ordered copy as complete at once, but stores no
-// samples. All copies have the periods, the size and the namespaces of the agent's own ring.
+// A ledger serves [copies.Path]. It reports each ordered copy as complete at once, and stores nothing.
+// The copy of a real agent's node has the periods and the namespaces of the own ring.
 type ledger struct {
 	ring *ring
+	all  histories
 
 	mu     sync.Mutex
 	grants map[string]copies.Grant // by node
@@ -35,20 +35,20 @@ func (l *ledger) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(l.apply(orders)) // The client may be gone.
+	writeJSON(w, l.apply(orders))
 }
 
 func (l *ledger) apply(orders copies.Orders) copies.Report {
 	cfg := l.ring.cast.cfg
-	history := copies.History{Periods: l.ring.periods(), Bytes: int64(float64(cfg.Pods*podDayBytes) * cfg.History.Hours() / 24)}
-	report := copies.Report{Resolution: l.ring.seconds(), Retention: int64(cfg.History / time.Second), Ring: history, Budget: holder.DefaultBudget}
-	var namespaces []string
-	for _, a := range l.ring.present(model.BlockOf(l.ring.newest())).actors {
-		namespaces = append(namespaces, a.ref.Namespace)
+	report := copies.Report{
+		Resolution: l.ring.seconds(), Retention: int64(cfg.History / time.Second), Ring: describe(l.ring),
+		Time: time.Now().UnixMilli(), Budget: holder.DefaultBudget,
 	}
-	slices.Sort(namespaces)
-	namespaces = slices.Compact(namespaces)
+	if cfg.Sources {
+		for _, source := range allSources() {
+			report.Sources = append(report.Sources, string(source))
+		}
+	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,15 +59,35 @@ func (l *ledger) apply(orders copies.Orders) copies.Report {
 		delete(l.grants, node)
 	}
 	for _, node := range slices.Sorted(maps.Keys(l.grants)) {
+		original := l.ring
+		if h := l.all[node]; h != nil {
+			original = h.ring
+		}
 		report.Copies = append(report.Copies, copies.Copy{
-			Node: node, History: history, Grant: l.grants[node], Namespaces: namespaces, Following: true, Followed: true,
+			Node: node, History: describe(original), Grant: l.grants[node], Namespaces: original.namespaces(),
+			Following: original.removed.Load() == 0, Followed: true,
 		})
 	}
 	return report
 }
 
-// periods returns the time that the ring covers.
-func (r *ring) periods() period.Set {
-	newest := r.newest()
-	return period.Of(period.Period{From: r.oldest(newest), To: newest + r.seconds()})
+// copyOf is [peer.Config.Copy].
+func (l *ledger) copyOf(node string) (peer.Copy, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, held := l.grants[node]
+	if !held || l.all[node] == nil {
+		return nil, false
+	}
+	return l.all[node].ring, true
+}
+
+// describe returns the periods and the size of a node's history.
+func describe(r *ring) copies.History {
+	cfg := r.cast.cfg
+	h := copies.History{Periods: r.Periods(), Bytes: int64(float64(cfg.Pods*podDayBytes) * cfg.History.Hours() / 24)}
+	if cfg.Sources {
+		h.Kinds = map[copies.Kind]copies.Stored{copies.States: {Periods: h.Periods}, copies.Series: {Periods: h.Periods}}
+	}
+	return h
 }

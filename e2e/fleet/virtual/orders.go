@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // Actions are what [Fleet.Order] knows.
@@ -95,6 +97,22 @@ func (f *Fleet) Order(ctx context.Context, nodes []string, action string) error 
 		return nil
 	}
 	return fmt.Errorf("action %q is none of %s", action, strings.ReplaceAll(Actions, "|", ", "))
+}
+
+// Add starts the agent of a node of [Config.Reserve], given its index. It returns the start of the node's history,
+// which is that of the newest block. ctx is that of the fleet.
+func (f *Fleet) Add(ctx context.Context, node int) (time.Time, error) {
+	a := f.agents[node]
+	block := model.BlockOf(a.ring.newest())
+	a.ring.added.Store(block)
+	return time.Unix(block, 0), f.start(ctx, []*agent{a}, []int{node})
+}
+
+// Remove stops the agent of a node for good, given its index. The node's history ends, and its holders still serve it.
+func (f *Fleet) Remove(ctx context.Context, node int) error {
+	a := f.agents[node]
+	a.ring.removed.Store(time.Now().Unix())
+	return f.stop(ctx, []*agent{a}, []int{node})
 }
 
 // find finds agents, and their members of the crowd.

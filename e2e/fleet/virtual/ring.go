@@ -3,11 +3,13 @@ package virtual
 import (
 	"context"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/sampler"
 )
 
@@ -19,6 +21,8 @@ type ring struct {
 	phase time.Duration
 	// stage is who is there in the newest block, and what they are called.
 	stage atomic.Pointer[stage]
+	// added and removed limit the history, in Unix seconds. added is the start of a block. Either may be 0.
+	added, removed atomic.Int64
 }
 
 // A stage is all who are there in one block: the node, then the pods.
@@ -34,12 +38,37 @@ func newRing(c *cast, node int) *ring {
 
 func (r *ring) seconds() int64 { return int64(r.cast.cfg.Resolution / time.Second) }
 
+// now returns the present, or the time at which the node was removed.
+func (r *ring) now() time.Time {
+	if removed := r.removed.Load(); removed != 0 {
+		return time.Unix(removed, 0)
+	}
+	return time.Now()
+}
+
 // newest is the newest slot that has been sampled, as an agent does.
-func (r *ring) newest() int64 { return model.SlotOf(time.Now().Add(-r.phase), r.cast.cfg.Resolution) }
+func (r *ring) newest() int64 { return model.SlotOf(r.now().Add(-r.phase), r.cast.cfg.Resolution) }
 
 // oldest is the first block that is kept: at least History, in whole blocks.
 func (r *ring) oldest(newest int64) int64 {
-	return model.BlockOf(newest - int64(r.cast.cfg.History/time.Second))
+	return max(r.added.Load(), model.BlockOf(newest-int64(r.cast.cfg.History/time.Second)))
+}
+
+// Periods implements [peer.Copy].
+func (r *ring) Periods() period.Set {
+	newest := r.newest()
+	return period.Of(period.Period{From: r.oldest(newest), To: newest + r.seconds()})
+}
+
+// Resolution implements [peer.Copy].
+func (r *ring) Resolution(context.Context) time.Duration { return r.cast.cfg.Resolution }
+
+// namespaces returns the sorted namespaces of the pods.
+func (r *ring) namespaces() (names []string) {
+	for _, a := range r.present(model.BlockOf(r.newest())).actors {
+		names = append(names, a.ref.Namespace)
+	}
+	return slices.Compact(names)
 }
 
 // index is a slot's in its block.

@@ -3,7 +3,9 @@ package virtual
 import (
 	"context"
 	"iter"
+	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -14,68 +16,64 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/aggregate"
 )
 
-// A madeUp is a metric of a source. Its value at a time is base + perSecond × that time in Unix seconds.
-type madeUp struct {
-	name            string
+// A formula is a series whose value is base + perSecond × the seconds since its first point.
+type formula struct {
+	labels labels.Labels
+	source labelled.Source
+	// firstMs is the time of the first point, and endMs that of the stale marker, in Unix milliseconds.
+	firstMs, endMs  int64
+	stepMs          int64
 	base, perSecond float64
 }
 
-// madeUpMetrics are those that the built-in alerts read, sorted by name. None raises an alert.
-var madeUpMetrics = []madeUp{
-	{"container_cpu_cfs_throttled_periods_total", 0, 0.1},
-	{"kubelet_certificate_manager_client_ttl_seconds", 200 * 24 * 3600, 0},
-	{"kubelet_certificate_manager_server_ttl_seconds", 200 * 24 * 3600, 0},
-	{"node_filesystem_avail_bytes", 60 << 30, 0},
-	{"node_filesystem_files", 6 << 20, 0},
-	{"node_filesystem_files_free", 5 << 20, 0},
-	{"node_filesystem_size_bytes", 100 << 30, 0},
-	{"node_memory_MemAvailable_bytes", 30 << 30, 0},
-	{"node_memory_MemTotal_bytes", 64 << 30, 0},
+// next returns the first time of the series' schedule from startMs on.
+func (f *formula) next(startMs int64) int64 {
+	steps := (max(0, startMs-f.firstMs) + f.stepMs - 1) / f.stepMs
+	return f.firstMs + steps*f.stepMs
 }
 
-// sources computes the labelled series of a node. It implements [labelled.Reader].
-type sources struct{ ring *ring }
-
-func (s sources) interval(source labelled.Source) time.Duration {
-	if source == labelled.Proc || source == labelled.Host {
-		return s.ring.cast.cfg.Resolution
+// appendPoints appends the points from startMs through endMs.
+func (f *formula) appendPoints(points []aggregate.Point, startMs, endMs int64) []aggregate.Point {
+	for t := f.next(startMs); t <= endMs && t < f.endMs; t += f.stepMs {
+		points = append(points, aggregate.Point{T: t, V: f.base + f.perSecond*float64((t-f.firstMs)/1000)})
 	}
-	return time.Minute
-}
-
-// Collections implements [labelled.Reader].
-func (s sources) Collections(_ context.Context, p period.Period) (all []labelled.Collection, _ error) {
-	newest := s.ring.newest()
-	for _, source := range labelled.Sources() {
-		interval := s.interval(source)
-		end := model.SlotOf(time.Unix(newest, 0), interval) + int64(interval/time.Second)
-		read := period.Set{{From: s.ring.oldest(newest), To: end}}.Within(p)
-		all = append(all, labelled.Collection{Source: source, Interval: interval, Enabled: read, Stored: read})
+	if startMs <= f.endMs && f.endMs <= endMs {
+		points = append(points, aggregate.Stale(f.endMs))
 	}
-	return all, nil
+	return points
 }
 
-// Select implements [labelled.Reader]. Only the present containers have series.
-func (s sources) Select(_ context.Context, start, end int64, matchers []*labels.Matcher) iter.Seq2[labelled.Series, error] {
-	return func(yield func(labelled.Series, error) bool) {
-		newest := s.ring.newest()
-		start, end := max(start, 1000*s.ring.oldest(newest)), min(end, 1000*newest)
-		for _, m := range madeUpMetrics {
-			if slices.ContainsFunc(matchers, func(c *labels.Matcher) bool { return c.Name == "__name__" && !c.Matches(m.name) }) {
+// A seriesIndex has the series of a node until the end of a block. It does not change.
+type seriesIndex struct {
+	block    int64
+	metrics  []string // sorted
+	byMetric map[string][]formula
+}
+
+func newSeriesIndex(r *ring, block int64) *seriesIndex {
+	all := sourceFormulas(r, block)
+	for _, t := range targetsOf(r, block) {
+		all = append(all, t.formulas()...)
+	}
+	slices.SortFunc(all, func(a, b formula) int { return labels.Compare(a.labels, b.labels) })
+	index := &seriesIndex{block: block, byMetric: map[string][]formula{}}
+	for _, f := range all {
+		metric := f.labels.Get(model.NameLabel)
+		index.byMetric[metric] = append(index.byMetric[metric], f)
+	}
+	index.metrics = slices.Sorted(maps.Keys(index.byMetric))
+	return index
+}
+
+// matching yields the series that satisfy all matchers.
+func (x *seriesIndex) matching(matchers model.Matchers) iter.Seq[formula] {
+	return func(yield func(formula) bool) {
+		for _, metric := range x.metrics {
+			if !matchers.Match(model.NameLabel, metric) {
 				continue
 			}
-			series := labelled.Series{Source: labelled.FamilyOf(m.name).Source}
-			series.Interval = s.interval(series.Source)
-			step := series.Interval.Milliseconds()
-			for _, series.Labels = range s.labelSets(m.name, series.Source, newest) {
-				if slices.ContainsFunc(matchers, func(c *labels.Matcher) bool { return !c.Matches(series.Labels.Get(c.Name)) }) {
-					continue
-				}
-				series.Points = series.Points[:0]
-				for t := (start + step - 1) / step * step; t <= end; t += step {
-					series.Points = append(series.Points, aggregate.Point{T: t, V: m.base + m.perSecond*float64(t/1000)})
-				}
-				if len(series.Points) > 0 && !yield(series, nil) {
+			for _, f := range x.byMetric[metric] {
+				if matchers.MatchSeries(f.labels) && !yield(f) {
 					return
 				}
 			}
@@ -83,27 +81,80 @@ func (s sources) Select(_ context.Context, start, end int64, matchers []*labels.
 	}
 }
 
-// labelSets returns the sorted series of a metric in a slot. A node has two file systems.
-func (s sources) labelSets(metric string, source labelled.Source, slot int64) (all []labels.Labels) {
-	node := nodeName(s.ring.node)
-	add := func(pairs ...string) {
-		all = append(all, labels.FromStrings(append(pairs, "__name__", metric, "node", node, "instance", node)...))
+// A seriesReader computes the labelled series of a node. It implements [labelled.Reader] and [labelled.Lister].
+type seriesReader struct {
+	ring   *ring
+	cached atomic.Pointer[seriesIndex]
+}
+
+func (s *seriesReader) index() *seriesIndex {
+	block := model.BlockOf(s.ring.now().Unix())
+	index := s.cached.Load()
+	if index == nil || index.block != block {
+		index = newSeriesIndex(s.ring, block)
+		s.cached.Store(index)
 	}
-	switch source {
-	case labelled.Proc:
-		add("job", "node-exporter")
-	case labelled.Host:
-		add("job", "node-exporter", "device", "/dev/sda1", "fstype", "ext4", "mountpoint", "/")
-		add("job", "node-exporter", "device", "/dev/sdb1", "fstype", "ext4", "mountpoint", "/var/lib")
-	case labelled.Kubelet:
-		add("job", "kubelet", "metrics_path", "/metrics")
-	case labelled.Cadvisor:
-		for _, a := range s.ring.present(model.BlockOf(slot)).actors {
-			for _, container := range a.life.names {
-				add("job", "kubelet", "metrics_path", "/metrics/cadvisor", "namespace", a.ref.Namespace, "pod", a.ref.Name, "container", container)
+	return index
+}
+
+// limit returns the part of a time range that the node's history covers.
+func (s *seriesReader) limit(startMs, endMs int64) (int64, int64) {
+	return max(startMs, 1000*s.ring.oldest(s.ring.newest())), min(endMs, s.ring.now().UnixMilli())
+}
+
+// Collections implements [labelled.Reader].
+func (s *seriesReader) Collections(_ context.Context, p period.Period) (all []labelled.Collection, _ error) {
+	now := s.ring.now()
+	oldest := s.ring.oldest(s.ring.newest())
+	for _, source := range allSources() {
+		interval := intervalOf(source, s.ring.cast.cfg.Resolution)
+		last := model.SlotOf(now, interval)
+		end := last + int64(interval/time.Second)
+		read := period.Set{{From: oldest, To: end}}.Within(p)
+		if len(read) == 0 {
+			continue
+		}
+		c := labelled.Collection{Source: source, Interval: interval, Enabled: read, Stored: read}
+		if source == labelled.Scrape && s.ring.removed.Load() != 0 {
+			c.Final = period.Set{{From: last, To: end}}.Within(p)
+		}
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// Select implements [labelled.Reader].
+func (s *seriesReader) Select(_ context.Context, start, end int64, matchers []*labels.Matcher) iter.Seq2[labelled.Series, error] {
+	return func(yield func(labelled.Series, error) bool) {
+		startMs, endMs := s.limit(start, end)
+		removed := s.ring.removed.Load()
+		var points []aggregate.Point
+		for f := range s.index().matching(matchers) {
+			if removed != 0 && f.source == labelled.Scrape { // The node was drained.
+				f.endMs = min(f.endMs, 1000*removed)
+			}
+			points = f.appendPoints(points[:0], startMs, endMs)
+			series := labelled.Series{Labels: f.labels, Source: f.source, Interval: intervalOf(f.source, s.ring.cast.cfg.Resolution), Points: points}
+			if len(points) > 0 && !yield(series, nil) {
+				return
 			}
 		}
 	}
-	slices.SortFunc(all, labels.Compare)
-	return slices.CompactFunc(all, labels.Equal) // A StatefulSet's pod may follow one of the same name.
+}
+
+// List implements [labelled.Lister].
+func (s *seriesReader) List(_ context.Context, l *labelled.Listing) error {
+	startMs, endMs := s.limit(l.Start, l.End)
+	var list []labels.Label
+	for f := range s.index().matching(l.Matchers) {
+		hasValue := f.next(startMs) <= min(endMs, f.endMs-1)
+		list = labelled.AppendLabels(list[:0], f.labels)
+		if !hasValue || l.Skip(f.source, list) {
+			continue
+		}
+		if err := l.Found(f.labels); err != nil {
+			return err
+		}
+	}
+	return nil
 }

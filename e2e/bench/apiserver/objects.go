@@ -24,16 +24,20 @@ const (
 	images                  = 50         // of a node, which kubelets report at most
 )
 
+// maxBackOff is the longest time that a kubelet waits before it restarts a container.
+const maxBackOff = 5 * time.Minute
+
 // created is when all of the cluster was made.
 var created = metav1.NewTime(time.Date(2026, 3, 14, 15, 9, 26, 0, time.UTC))
 
 // looks are the pods of deployments as they look. It does not change.
 type looks struct {
-	templates []*corev1.Pod // by deployment
+	templates   []*corev1.Pod // by deployment
+	deployments []virtual.Deployment
 }
 
 func newLooks(deployments []virtual.Deployment) *looks {
-	l := &looks{}
+	l := &looks{deployments: deployments}
 	for i, d := range deployments {
 		l.templates = append(l.templates, podTemplate(i, d))
 	}
@@ -49,21 +53,35 @@ func splitHash(name string) (app, hash string) {
 	return name[:i], name[i+1:]
 }
 
+// workloadName returns the name of the Deployment or the DaemonSet.
+func workloadName(d virtual.Deployment) string {
+	if d.DaemonSet {
+		return d.Name
+	}
+	name, _ := splitHash(d.Name)
+	return name
+}
+
 // podTemplate is what the pods of a deployment have in common.
 func podTemplate(i int, d virtual.Deployment) *corev1.Pod {
-	app, hash := splitHash(d.Name)
+	app := workloadName(d)
+	_, hash := splitHash(d.Name)
 	yes, grace := true, int64(30)
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 		Namespace: d.Namespace, GenerateName: d.Name + "-",
 		Labels: map[string]string{
 			"app": app, "pod-template-hash": hash, "version": fmt.Sprintf("v1.%d.%d", i%40, i%7), "app.kubernetes.io/part-of": fmt.Sprintf("product-%02d", i/50),
 		},
-		Annotations: map[string]string{"prometheus.io/scrape": "true", "checksum/config": strings.Repeat("c", 64)},
+		Annotations: map[string]string{"prometheus.io/scrape": "false", "checksum/config": strings.Repeat("c", 64)},
 		OwnerReferences: []metav1.OwnerReference{{
 			APIVersion: "apps/v1", Kind: "ReplicaSet", Name: d.Name, UID: "0b2c7d5e-6d2f-4c1e-9d53-0123456789ab", Controller: &yes, BlockOwnerDeletion: &yes,
 		}},
 		ManagedFields: managed(managedPod, "kube-controller-manager", "kubelet"),
 	}}
+	if d.DaemonSet {
+		p.OwnerReferences[0].Kind = "DaemonSet"
+		delete(p.Labels, "pod-template-hash")
+	}
 	p.Spec.ServiceAccountName, p.Spec.DeprecatedServiceAccount = app, app
 	p.Spec.RestartPolicy, p.Spec.DNSPolicy, p.Spec.SchedulerName = corev1.RestartPolicyAlways, corev1.DNSClusterFirst, corev1.DefaultSchedulerName
 	p.Spec.TerminationGracePeriodSeconds, p.Spec.EnableServiceLinks = &grace, &yes
@@ -97,7 +115,7 @@ func (l *looks) pod(r *virtual.Resident) *corev1.Pod {
 	p.Name, p.UID, p.CreationTimestamp = r.Name, types.UID(r.UID), start
 	p.ResourceVersion = fmt.Sprint(1 + r.Start%900_000) // below those of later changes
 	p.Spec.NodeName = r.Node
-	p.Status.PodIP = fmt.Sprintf("10.%d.%d.%d", r.UID[0], r.UID[1], r.UID[2])
+	p.Status.PodIP = r.IP.String()
 	p.Status.PodIPs = []corev1.PodIP{{IP: p.Status.PodIP}}
 	p.Status.HostIP, p.Status.StartTime = "192.168.17.42", &start
 	p.Spec.Containers, p.Status.ContainerStatuses = nil, nil
@@ -115,7 +133,33 @@ func (l *looks) pod(r *virtual.Resident) *corev1.Pod {
 	for _, of := range []corev1.PodConditionType{corev1.PodReadyToStartContainers, corev1.PodInitialized, corev1.PodReady, corev1.ContainersReady, corev1.PodScheduled} {
 		p.Status.Conditions = append(p.Status.Conditions, corev1.PodCondition{Type: of, Status: corev1.ConditionTrue, LastTransitionTime: start})
 	}
+	if l.deployments[r.Deployment].Endpoint != nil {
+		first := &p.Spec.Containers[0]
+		first.Ports = append(first.Ports, corev1.ContainerPort{Name: virtual.MetricsPortName, ContainerPort: virtual.MetricsPort, Protocol: corev1.ProtocolTCP})
+	}
+	if r.Unhealthy {
+		makeUnhealthy(&p)
+	}
 	return &p
+}
+
+// makeUnhealthy makes the first container of a pod unready. In about half of the pods, it also keeps crashing.
+func makeUnhealthy(p *corev1.Pod) {
+	for i, c := range p.Status.Conditions {
+		if c.Type == corev1.PodReady || c.Type == corev1.ContainersReady {
+			p.Status.Conditions[i].Status = corev1.ConditionFalse
+		}
+	}
+	status := &p.Status.ContainerStatuses[0]
+	status.Ready = false
+	if p.UID[0]%2 == 0 {
+		return
+	}
+	crashed := metav1.NewTime(time.Now().Truncate(maxBackOff))
+	status.Started = new(false)
+	status.RestartCount = 12
+	status.State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
+	status.LastTerminationState.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Reason: "Error", StartedAt: crashed, FinishedAt: crashed}
 }
 
 func container(name, app string) corev1.Container {

@@ -20,7 +20,7 @@ type roll struct {
 	resolution time.Duration
 	looks      *looks
 
-	// The rest belongs to whoever calls move.
+	// The rest belongs to whoever holds the server's lock.
 	slot int64               // for which it holds
 	all  []*virtual.Resident // by namespace and name
 }
@@ -30,8 +30,8 @@ func newRoll(q Config, now time.Time) *roll {
 		resource: newResource(func() runtime.Object { return &corev1.PodList{} }, func() object { return &corev1.Pod{} }),
 		census:   q.Census, resolution: q.Resolution, looks: newLooks(q.Deployments), slot: model.SlotOf(now, q.Resolution),
 	}
-	for pod := range q.Census.At(r.slot) {
-		r.all = append(r.all, &pod)
+	for node := range q.Nodes {
+		r.all = append(r.all, q.Census.On(node, r.slot)...)
 	}
 	slices.SortFunc(r.all, byName)
 	r.set(len(r.all), r.objects())
@@ -54,27 +54,35 @@ func (r *roll) move(now time.Time) {
 	if slot <= r.slot {
 		return
 	}
-	var events []event
-	var came []*virtual.Resident
-	gone := map[model.PodRef]bool{}
+	var gone, came []*virtual.Resident
 	for old, replacement := range r.census.Replaced(r.slot, slot) {
-		gone[old.PodRef] = true
-		came = append(came, &replacement)
-		events = append(events,
-			event{kind: watch.Deleted, object: func() object { return r.looks.pod(&old) }},
-			event{kind: watch.Added, object: func() object { return r.looks.pod(&replacement) }})
+		if _, present := slices.BinarySearchFunc(r.all, &old, byName); present {
+			gone = append(gone, &old)
+			came = append(came, &replacement)
+		}
 	}
 	r.slot = slot
+	r.replace(gone, came)
+}
+
+func (r *roll) addNode(i int)    { r.replace(nil, r.census.On(i, r.slot)) }
+func (r *roll) removeNode(i int) { r.replace(r.census.On(i, r.slot), nil) }
+
+// replace deletes some pods, and creates others.
+func (r *roll) replace(gone, came []*virtual.Resident) {
+	var events []event
+	deleted := map[model.PodRef]bool{}
+	for _, p := range gone {
+		deleted[p.PodRef] = true
+		events = append(events, event{kind: watch.Deleted, object: func() object { return r.looks.pod(p) }})
+	}
+	for _, p := range came {
+		events = append(events, event{kind: watch.Added, object: func() object { return r.looks.pod(p) }})
+	}
 	if len(events) == 0 {
 		return
 	}
-	all := make([]*virtual.Resident, 0, len(r.all))
-	for _, p := range r.all {
-		if !gone[p.PodRef] {
-			all = append(all, p)
-		}
-	}
-	r.all = append(all, came...)
+	r.all = slices.DeleteFunc(slices.Concat(r.all, came), func(p *virtual.Resident) bool { return deleted[p.PodRef] })
 	slices.SortFunc(r.all, byName)
 	r.tell(&state{n: len(r.all), object: r.objects()}, events)
 }

@@ -112,7 +112,7 @@ func (s *stream) send(kind watch.EventType, o object) {
 		return
 	}
 	s.raw.Reset()
-	if s.err = s.object.Encode(s.form(o), &s.raw); s.err == nil {
+	if s.err = encoderOf(o, s.object).Encode(s.form(o), &s.raw); s.err == nil {
 		s.err = s.out.Encode(&metav1.WatchEvent{Type: string(kind), Object: runtime.RawExtension{Raw: s.raw.Bytes()}})
 	}
 }

@@ -1,7 +1,9 @@
 package apiserver
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
@@ -11,10 +13,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 )
 
 // serveWorkloads serves the Deployments, and empty lists of the other kinds that an aggregator records.
 func (s *Server) serveWorkloads(cfg Config) {
+	cfg.Deployments = slices.DeleteFunc(slices.Clone(cfg.Deployments), func(d virtual.Deployment) bool { return d.DaemonSet })
 	deployments := newResource(func() runtime.Object { return &appsv1.DeploymentList{} }, func() object { return &appsv1.Deployment{} })
 	deployments.set(len(cfg.Deployments), func(i int) object { return deployment(cfg, i) })
 	s.mux.Handle("GET /apis/apps/v1/deployments", deployments)
@@ -45,7 +50,7 @@ func (s *Server) serveWorkloads(cfg Config) {
 // deployment returns the i-th Deployment, whose rollout is complete.
 func deployment(cfg Config, i int) *appsv1.Deployment {
 	name, _ := splitHash(cfg.Deployments[i].Name)
-	replicas := int32(cfg.PodsPerDeployment)
+	replicas := int32(cmp.Or(len(cfg.Deployments[i].Nodes), cfg.PodsPerDeployment))
 	return &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: cfg.Deployments[i].Namespace, Name: name, UID: types.UID(fmt.Sprintf("%08x-6d2f-4c1e-9d53-0123456789ad", i)),

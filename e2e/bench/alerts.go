@@ -5,103 +5,175 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
+	"github.com/rollcall-metrics/rollcall/e2e/bench/tenants"
 	"github.com/rollcall-metrics/rollcall/pkg/testing/promtest"
 )
 
-// alertsDuration is the longest interval of the built-in rules, so that each is measured.
-const alertsDuration = 5 * time.Minute
+const (
+	// advisedMemoryLimit is that of docs/settings.md for alerts at 5000 nodes, in bytes.
+	advisedMemoryLimit = 1536 << 20
+	// ruleDelay is how long after its time an aggregator evaluates a rule.
+	ruleDelay = 2 * resolution
+)
 
-// alertsSize returns a cluster that has the series of the built-in alerts.
+// alertFlags turn on the built-in rules and those of the tenants.
+var alertFlags = []string{"--alerts", "--alert-prometheus-rules"}
+
+// alertsSize returns a cluster with everything on.
 func (b *bench) alertsSize(nodes int) size {
-	return size{nodes: nodes, pods: 30, copies: b.clusterCopies, virtualSources: true}
+	return size{nodes: nodes, pods: 30, copies: b.clusterCopies, tenants: true}
 }
 
-// compareAlerts measures two aggregators and two Prometheus servers. One of each evaluates the built-in alerts.
+// compareAlerts measures two aggregators and two Prometheus servers. One of each evaluates the rules.
 func (b *bench) compareAlerts(ctx context.Context, nodes int) error {
 	return b.withCluster(ctx, b.alertsSize(nodes), func(ctx context.Context, c *cluster) error {
-		off, err := c.startAggregator(ctx, "without-alerts", patientFlags...)
+		off, err := c.startSettled(ctx, "without-alerts")
 		if err != nil {
 			return err
 		}
-		on, rules, err := c.startAlerting(ctx)
+		on, err := c.startSettled(ctx, "with-alerts", alertFlags...)
 		if err != nil {
 			return err
 		}
-		if err := c.awaitSettled(ctx, off); err != nil {
-			return err
-		}
-		peers, err := c.startRulers(ctx, off, rules.Data.Groups)
+		checks := checker{cluster: c, aggregator: on, settled: time.Now()}
+		groups, err := awaitRules(ctx, on)
 		if err != nil {
 			return err
 		}
-		usage, err := c.measureRules(ctx, off, on, peers[0], peers[1])
+		peers, err := c.startRulers(ctx, off, groups)
+		if err != nil {
+			return err
+		}
+		if err := c.awaitEvaluation(ctx, on, checks.settled); err != nil {
+			return err
+		}
+		usage, err := c.measureRules(ctx, on, off, peers[0], peers[1])
 		if err != nil {
 			return err
 		}
 		b.reportAlerts(nodes, []*pod{off, on}, peers, usage)
-		return errors.Join(checkRules(ctx, on), checkRules(ctx, peers[1]))
+		return errors.Join(checks.checkRules(ctx), checkRules(ctx, peers[1]))
 	})
 }
 
-// measureAlerts measures one aggregator that evaluates the built-in alerts.
+// measureAlerts measures one aggregator that evaluates the rules, and checks its other results meanwhile.
 func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
 	return b.withCluster(ctx, b.alertsSize(nodes), func(ctx context.Context, c *cluster) error {
-		aggregator, _, err := c.startAlerting(ctx)
+		aggregator, err := c.startSettled(ctx, "with-alerts", alertFlags...)
 		if err != nil {
 			return err
 		}
-		usage, err := c.measureRules(ctx, aggregator)
-		if err != nil {
+		checks := checker{cluster: c, aggregator: aggregator, settled: time.Now()}
+		if _, err := awaitRules(ctx, aggregator); err != nil {
 			return err
 		}
-		used := usage[aggregator.Container]
-		b.report.addTable([]string{fmt.Sprintf("built-in alerts, %d nodes", nodes), "aggregator"}, [][]string{
-			{"CPU with rules, millicores", number(used.Millicores())},
-			{"memory with rules, MiB", number(used.MiB())},
-		})
-		return checkRules(ctx, aggregator)
+		if err := c.awaitEvaluation(ctx, aggregator, checks.settled); err != nil {
+			return err
+		}
+		smallErr := c.measureSmallRule(ctx, aggregator)
+		_, err = c.measureRules(ctx, aggregator)
+		return errors.Join(smallErr, err, checks.run(ctx))
 	})
 }
 
-// startAlerting starts an aggregator with the built-in alerts, and waits until it has loaded them.
-func (c *cluster) startAlerting(ctx context.Context) (_ *pod, rules promtest.Rules, _ error) {
-	aggregator, err := c.startAggregator(ctx, "with-alerts", append([]string{"--alerts"}, patientFlags...)...)
+// tenantsAggregator describes an aggregator that assigns the tenants' targets.
+func (c *cluster) tenantsAggregator(name string, more ...string) (podSpec, error) {
+	scrapeFlags := []string{"--scrape", "--watch-pods", "--alert-trusted-namespaces", tenants.TrustedNamespace}
+	spec, err := c.aggregatorSpec(name, slices.Concat(scrapeFlags, patientFlags, more)...)
+	spec.memoryLimit = int64(c.alertsMemory)
+	return spec, err
+}
+
+// startSettled starts such an aggregator, and waits until it is ready and all copies are placed. Until it is ready, it
+// infers the pods from samples.
+func (c *cluster) startSettled(ctx context.Context, name string, more ...string) (*pod, error) {
+	spec, err := c.tenantsAggregator(name, more...)
 	if err != nil {
-		return nil, rules, err
-	}
-	if err := c.awaitSettled(ctx, aggregator); err != nil {
-		return nil, rules, err
-	}
-	err = aggregator.await(ctx, func(ctx context.Context) (err error) {
-		rules, err = rulesOf(ctx, aggregator)
-		if err == nil && len(rules.Data.Groups) == 0 {
-			return errors.New("there are no rules")
-		}
-		return err
-	})
-	return aggregator, rules, err
-}
-
-// awaitSettled waits until an aggregator is ready, and all copies are placed. Until it is ready, it infers the
-// pods from samples.
-func (c *cluster) awaitSettled(ctx context.Context, aggregator *pod) error {
-	if err := aggregator.await(ctx, aggregator.readiness.run); err != nil {
-		return err
-	}
-	return c.awaitCopies(ctx, aggregator)
-}
-
-// measureRules measures the pods for alertsDuration, after a minute for warming up.
-func (c *cluster) measureRules(ctx context.Context, pods ...*pod) (map[*container.Container]container.Usage, error) {
-	if err := sleep(ctx, time.Minute); err != nil {
 		return nil, err
 	}
+	aggregator, err := c.startPod(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	if err := aggregator.await(ctx, aggregator.readiness.run); err != nil {
+		return nil, err
+	}
+	return aggregator, c.awaitCopies(ctx, aggregator)
+}
+
+// awaitRules waits until an aggregator has loaded the rules of the tenants, and returns all its groups.
+func awaitRules(ctx context.Context, aggregator *pod) (groups []promtest.Group, _ error) {
+	wanted := tenants.Groups()
+	err := aggregator.await(ctx, func(ctx context.Context) error {
+		rules, err := rulesOf(ctx, aggregator)
+		if err != nil {
+			return err
+		}
+		groups = rules.Data.Groups
+		for _, name := range wanted {
+			if !slices.ContainsFunc(groups, func(g promtest.Group) bool { return g.Name == name }) {
+				return fmt.Errorf("the group %s is not loaded", name)
+			}
+		}
+		return nil
+	})
+	return groups, err
+}
+
+// awaitEvaluation waits for the end of an evaluation that began after a time. It fills the aggregator's caches.
+func (c *cluster) awaitEvaluation(ctx context.Context, aggregator *pod, after time.Time) error {
+	c.log.Info("waiting for an evaluation", "nodes", c.nodes)
+	return aggregator.await(ctx, func(ctx context.Context) error {
+		rules, err := rulesOf(ctx, aggregator)
+		if err != nil {
+			return err
+		}
+		for _, g := range rules.Data.Groups {
+			if g.Interval <= time.Minute.Seconds() && g.LastEvaluation.Add(ruleDelay).Before(after) {
+				return fmt.Errorf("the group %s has not been evaluated", g.Name)
+			}
+		}
+		return nil
+	})
+}
+
+// measureRules starts to replace nodes, and measures an aggregator with rules and other pods. It reports the aggregator's usage.
+func (c *cluster) measureRules(ctx context.Context, aggregator *pod, others ...*pod) (map[*container.Container]container.Usage, error) {
 	c.log.Info("measuring alerts", "nodes", c.nodes)
-	return container.Measure(func() error { return sleep(ctx, alertsDuration) }, containers(pods)...)
+	c.background.Go(func() {
+		// The delay keeps the changes away from the checks, which follow after whole minutes.
+		if sleep(ctx, churnInterval/2) == nil {
+			c.churn(ctx)
+		}
+	})
+	before := ownCPU()
+	usage, err := container.Measure(func() error { return sleep(ctx, c.alertsDuration) }, containers([]*pod{aggregator}, others)...)
+	if err != nil {
+		return nil, err
+	}
+	used := usage[aggregator.Container]
+	simulation := container.Usage{CPU: ownCPU() - before, Elapsed: used.Elapsed}
+	rules, err := rulesOf(ctx, aggregator)
+	var longest float64
+	for _, g := range rules.Data.Groups {
+		longest = max(longest, g.EvaluationTime)
+	}
+	c.report.addTable([]string{"all rules", "aggregator, millicores", "aggregator, MiB", "last evaluation, s", "simulation, millicores"}, [][]string{
+		{fmt.Sprint(c.nodes, " nodes"), number(used.Millicores()), number(used.MiB()), number(longest), number(simulation.Millicores())},
+	})
+	return usage, err
+}
+
+// ownCPU returns the CPU time of this process, which runs the virtual agents and the API server.
+func ownCPU() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // It fails only for invalid arguments.
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // checkRules returns an error unless the last evaluation of each rule has succeeded.
@@ -118,7 +190,7 @@ func checkRules(ctx context.Context, p *pod) error {
 
 // rulesOf returns the rules of an aggregator or of Prometheus.
 func rulesOf(ctx context.Context, p *pod) (rules promtest.Rules, _ error) {
-	body, err := send(ctx, &http.Client{}, http.MethodGet, "http://"+hostPort(p.addr, apiPort)+"/api/v1/rules", nil, nil)
+	body, err := p.get(ctx, "rules?exclude_alerts=true")
 	if err != nil {
 		return rules, err
 	}
@@ -129,7 +201,7 @@ func rulesOf(ctx context.Context, p *pod) (rules promtest.Rules, _ error) {
 // reportAlerts adds a table for the aggregators and for Prometheus. Each pair
 // has a program without rules and one with them.
 func (b *bench) reportAlerts(nodes int, aggregators, peers []*pod, usage map[*container.Container]container.Usage) {
-	header := []string{fmt.Sprintf("built-in alerts, %d nodes", nodes), "aggregator", prometheusServer.name, "ratio"}
+	header := []string{fmt.Sprintf("all rules, %d nodes", nodes), "aggregator", prometheusServer.name, "ratio"}
 	var rows [][]string
 	for _, measure := range []struct {
 		name string

@@ -20,6 +20,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/apiserver"
 	"github.com/rollcall-metrics/rollcall/e2e/bench/kubelets"
+	"github.com/rollcall-metrics/rollcall/e2e/bench/tenants"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity/identitytest"
@@ -35,6 +36,9 @@ const (
 	// longPodLifetime is for parts that run for a block. The kubelets report the same pods throughout,
 	// so the API server must replace almost none.
 	longPodLifetime = 4 * retention
+
+	// deploymentPods is the number of a Deployment's replicas.
+	deploymentPods = 30
 
 	ownNamespace = "rollcall"
 	gossipLabel  = "bench"
@@ -61,8 +65,9 @@ type size struct {
 	podLifetime time.Duration
 	// kubeletMetrics lets the kubelets serve /metrics and /metrics/cadvisor.
 	kubeletMetrics bool
-	// virtualSources gives the virtual agents the series that the built-in alerts read.
-	virtualSources bool
+	// tenants adds the objects of package tenants, unhealthy pods, the series of all rules, and a reserve of nodes
+	// for [cluster.churn]. All agents must then be virtual.
+	tenants bool
 }
 
 // A cluster is the surroundings of the measured programs: an API server, kubelets and virtual
@@ -85,6 +90,10 @@ type cluster struct {
 	// replayed is the slot that kubelets report while history is generated, or zero.
 	replayed atomic.Int64
 
+	apiServer  *apiserver.Server
+	fleet      *virtual.Fleet // nil without virtual agents
+	departures atomic.Int32   // nodes that have left
+
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 	closers    []func() error
@@ -102,15 +111,23 @@ func (b *bench) withCluster(ctx context.Context, s size, use func(context.Contex
 	return use(ctx, c)
 }
 
-// deployments returns Deployments of 30 pods, about ten to a namespace. The number of
-// namespaces is odd, because every other Deployment has two containers.
+// deployments returns those of the tenants, if any, and fills the nodes with others, about ten to a namespace.
+// The number of namespaces is odd, because every other Deployment has two containers.
 func deployments(s size) []virtual.Deployment {
-	all := make([]virtual.Deployment, s.nodes*s.pods/30)
+	var pinned []virtual.Deployment
+	pods := s.nodes * s.pods
+	if s.tenants {
+		pinned = tenants.Deployments(s.nodes, churnReserve)
+	}
+	for _, d := range pinned {
+		pods -= min(len(d.Nodes), s.nodes)
+	}
+	all := make([]virtual.Deployment, pods/deploymentPods)
 	namespaces := len(all)/10 | 1
 	for i := range all {
 		all[i] = virtual.Deployment{Namespace: fmt.Sprint("team-", i%namespaces), Name: fmt.Sprintf("app-%d-5dc9c6f44c", i)}
 	}
-	return all
+	return append(all, pinned...)
 }
 
 func (c *cluster) start(ctx context.Context) (err error) {
@@ -121,13 +138,24 @@ func (c *cluster) start(ctx context.Context) (err error) {
 	if err := errors.Join(identitytest.WriteGossipKey(c.gossipKey), os.WriteFile(c.token, []byte("bench"), 0o600)); err != nil {
 		return err
 	}
-	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime, Sources: c.virtualSources}
+	fleet := virtual.Config{Nodes: c.nodes, Pods: c.pods, Resolution: resolution, History: retention, Seed: 1, Deployments: c.deployments, Copies: c.copies > 0, Lifetime: c.podLifetime}
+	if c.tenants {
+		fleet.Nodes += churnReserve
+		fleet.Reserve = churnReserve
+		fleet.UnhealthyPercent = 1
+		fleet.Sources = true
+	}
 	census, err := virtual.NewCensus(fleet)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.startAPIServer(ctx, census), c.startKubelets(census)); err != nil {
+	if err := c.startAPIServer(ctx, census); err != nil {
 		return err
+	}
+	if !c.tenants { // No program would read the kubelets, and each takes a file descriptor.
+		if err := c.startKubelets(census); err != nil {
+			return err
+		}
 	}
 	if fleet.Nodes -= c.realAgents; fleet.Nodes == 0 || c.agentless {
 		return nil
@@ -177,10 +205,17 @@ func (c *cluster) startAPIServer(ctx context.Context, census *virtual.Census) er
 	cfg := apiserver.Config{
 		Nodes: c.nodes, Address: c.nodeAddress, Census: census, Deployments: c.deployments, Resolution: resolution, Namespace: ownNamespace, Agentless: c.agentless,
 		ClientCA: string(identity.EncodeCertificate(c.ca.Cert)), FrontProxyCA: string(identity.EncodeCertificate(proxyCA.Cert)),
-		PodsPerDeployment: c.nodes * c.pods / len(c.deployments),
+		PodsPerDeployment: deploymentPods,
 	}
-	server := apiserver.New(cfg)
-	c.background.Go(func() { server.Run(ctx) })
+	if c.tenants {
+		cfg.ConfigMaps = []string{"rollcall-register", "rollcall-alerts", "rollcall-notifications"}
+		cfg.Custom, err = tenants.Objects()
+		if err != nil {
+			return err
+		}
+	}
+	c.apiServer = apiserver.New(cfg)
+	c.background.Go(func() { c.apiServer.Run(ctx) })
 	addr := c.newAddress()
 	c.kubeconfig = filepath.Join(c.dir, "kubeconfig")
 	kubeconfig := fmt.Appendf(nil, `apiVersion: v1
@@ -190,7 +225,7 @@ users: [{name: bench, user: {token: bench}}]
 contexts: [{name: bench, context: {cluster: bench, user: bench}}]
 current-context: bench
 `, hostPort(addr, apiServerPort), c.ca.CA())
-	return errors.Join(os.WriteFile(c.kubeconfig, kubeconfig, 0o600), c.serve(addr, apiServerPort, server))
+	return errors.Join(os.WriteFile(c.kubeconfig, kubeconfig, 0o600), c.serve(addr, apiServerPort, c.apiServer))
 }
 
 func (c *cluster) startKubelets(census *virtual.Census) error {
@@ -256,6 +291,7 @@ func (c *cluster) startVirtualAgents(ctx context.Context, cfg virtual.Config) er
 	if err := fleet.Start(ctx); err != nil {
 		return err
 	}
+	c.fleet = fleet
 	c.seeds = fleet.Seeds()
 	return nil
 }

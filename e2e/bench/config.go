@@ -11,8 +11,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/direct"
+	"github.com/rollcall-metrics/rollcall/e2e/bench/tenants"
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/virtual"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
 
@@ -28,6 +30,10 @@ type config struct {
 
 	scrapingPods int
 
+	alertsNodes, keepNodes int
+	alertsDuration         time.Duration
+	alertsMemory           cli.Bytes
+
 	stackRules, stackBaseline string
 }
 
@@ -42,6 +48,11 @@ func (c *config) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&c.agentSources, "sources", manifestSources, "sources of the agents; leave it empty for a release without sources")
 	fs.IntVar(&c.dashboardNodes, "dashboard-nodes", 100, "nodes in the cluster for dashboards; copying their history to the peers takes most of the time")
 	fs.IntVar(&c.scrapingPods, "scraping-pods", 5, "scraped pods on each node in the part scraping-dashboard")
+	fs.IntVar(&c.alertsNodes, "alerts-nodes", 1000, "nodes in the part alerts")
+	timetext.DurationVar(fs, &c.alertsDuration, "alerts-duration", 2*time.Minute, "how long rules are measured; it should be a multiple of their longest interval")
+	c.alertsMemory = advisedMemoryLimit
+	fs.Var(&c.alertsMemory, "alerts-memory", "memory limit of the aggregators in the parts about alerts")
+	fs.IntVar(&c.keepNodes, "keep", 0, "run no part, but keep the cluster of the alerts running with this many nodes, and print a script that starts an aggregator")
 	fs.StringVar(&c.stackRules, "stack-rules", "", "directory with the PrometheusRule objects for the part stack, such as kube-prometheus' manifests; by default, the peers evaluate Rollcall's rules")
 	fs.StringVar(&c.stackBaseline, "stack-baseline", "", "checkout of another version of Rollcall, which the part stack installs and measures too")
 }
@@ -66,6 +77,15 @@ func (c *config) Validate() error {
 	// Kubelets are read, and pods are replaced, once a minute.
 	if c.blockDuration < time.Minute || c.blockDuration%time.Minute != 0 {
 		errs = append(errs, fmt.Errorf("--block-duration %v is not a positive number of whole minutes", c.blockDuration))
+	}
+	if c.alertsDuration < time.Minute || c.alertsDuration%time.Minute != 0 {
+		errs = append(errs, fmt.Errorf("--alerts-duration %v is not a positive number of whole minutes", c.alertsDuration))
+	}
+	if c.alertsNodes < tenants.MinNodes {
+		errs = append(errs, fmt.Errorf("--alerts-nodes %d is less than %d", c.alertsNodes, tenants.MinNodes))
+	}
+	if c.keepNodes != 0 && c.keepNodes < tenants.MinNodes {
+		errs = append(errs, fmt.Errorf("--keep %d is less than %d", c.keepNodes, tenants.MinNodes))
 	}
 	if c.scrapingPods < 1 {
 		errs = append(errs, fmt.Errorf("--scraping-pods %d is less than 1", c.scrapingPods))

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,21 +24,24 @@ func (c *cluster) awaitCopies(ctx context.Context, aggregator *pod) error {
 		return nil
 	}
 	c.log.Info("waiting for copies", "nodes", c.nodes)
+	return aggregator.await(ctx, func(ctx context.Context) error { return c.checkCopies(ctx, aggregator.addr) })
+}
+
+// checkCopies returns an error unless the aggregator at an address reports all copies as complete.
+func (c *cluster) checkCopies(ctx context.Context, aggregator netip.Addr) error {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	return aggregator.await(ctx, func(ctx context.Context) error {
-		body, err := send(ctx, client, http.MethodGet, "http://"+hostPort(aggregator.addr, debugPort)+"/debug/copies?format=json", nil, nil)
-		if err != nil {
-			return err
-		}
-		var s placement.Status
-		if err := json.Unmarshal(body, &s); err != nil {
-			return err
-		}
-		if s.Living+s.Departed != c.nodes*c.generations() || s.Short > 0 || s.Making > 0 {
-			return fmt.Errorf("the copies are not complete: %.1000s", body)
-		}
-		return nil
-	})
+	body, err := send(ctx, client, http.MethodGet, "http://"+hostPort(aggregator, debugPort)+"/debug/copies?format=json", nil, nil)
+	if err != nil {
+		return err
+	}
+	var s placement.Status
+	if err := json.Unmarshal(body, &s); err != nil {
+		return err
+	}
+	if s.Living+s.Departed != c.nodes*c.generations() || s.Short > 0 || s.Making > 0 {
+		return fmt.Errorf("the copies are not complete: %.1000s", body)
+	}
+	return nil
 }
 
 // A smallUsage is the usage of a small cluster during a block.

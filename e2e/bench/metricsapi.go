@@ -37,10 +37,8 @@ func (c *cluster) startMetricsServer(ctx context.Context) (*pod, error) {
 	})
 }
 
-// startLists waits until the servers list everything, and lists it once per slot for warmUp. It returns
-// a function that continues this load for a time.
-func (c *cluster) startLists(ctx context.Context, servers []*pod, warmUp time.Duration) (load func(time.Duration) error, _ error) {
-	// The client stands in for the API server, which proxies requests over one HTTP/2 connection.
+// newProxyClient returns a stand-in for the API server, which proxies requests over one HTTP/2 connection.
+func (c *cluster) newProxyClient() *http.Client {
 	client := &http.Client{Transport: &http.Transport{
 		TLSClientConfig:    &tls.Config{Certificates: []tls.Certificate{c.frontProxy}, InsecureSkipVerify: true},
 		DisableCompression: true, ForceAttemptHTTP2: true,
@@ -49,8 +47,15 @@ func (c *cluster) startLists(ctx context.Context, servers []*pod, warmUp time.Du
 		client.CloseIdleConnections()
 		return nil
 	})
+	return client
+}
+
+// startLists waits until the servers list everything, and lists it once per slot for warmUp. It returns
+// a function that continues this load for a time.
+func (c *cluster) startLists(ctx context.Context, servers []*pod, warmUp time.Duration) (load func(time.Duration) error, _ error) {
+	client := c.newProxyClient()
 	for _, server := range servers {
-		if err := server.await(ctx, func(ctx context.Context) error { return c.listAll(ctx, client, server, true) }); err != nil {
+		if err := server.await(ctx, func(ctx context.Context) error { return c.listAll(ctx, client, server, c.nodes) }); err != nil {
 			return nil, err
 		}
 	}
@@ -60,7 +65,7 @@ func (c *cluster) startLists(ctx context.Context, servers []*pod, warmUp time.Du
 		for _, server := range servers {
 			g.Go(func() error {
 				for next := resolution; next <= d; next += resolution {
-					if err := c.listAll(ctx, client, server, false); err != nil {
+					if err := c.listAll(ctx, client, server, 0); err != nil {
 						return err
 					}
 					if err := sleep(ctx, next-time.Since(began)); err != nil {
@@ -75,8 +80,8 @@ func (c *cluster) startLists(ctx context.Context, servers []*pod, warmUp time.Du
 	return load, load(warmUp)
 }
 
-// listAll lists all nodes and all pods as JSON. If allNodes is set, no node may be missing.
-func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod, allNodes bool) error {
+// listAll lists all nodes and all pods as JSON. Besides the share minListed, it requires minNodes nodes.
+func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod, minNodes int) error {
 	header := http.Header{
 		"Accept":         {"application/json"},
 		"X-Remote-User":  {"system:serviceaccount:kube-system:horizontal-pod-autoscaler"},
@@ -85,14 +90,14 @@ func (c *cluster) listAll(ctx context.Context, client *http.Client, server *pod,
 	for _, list := range []struct {
 		resource string
 		want     int
-		exact    bool
-	}{{"nodes", c.nodes, allNodes}, {"pods", c.nodes * c.pods, false}} {
+		least    int
+	}{{"nodes", c.nodes, minNodes}, {"pods", c.nodes * c.pods, 0}} {
 		body, err := send(ctx, client, http.MethodGet, "https://"+hostPort(server.addr, securePort)+"/apis/metrics.k8s.io/v1beta1/"+list.resource, header, nil)
 		if err != nil {
 			return err
 		}
 		got := bytes.Count(body, []byte(`"window":`)) // Each item has one.
-		if got < int(minListed*float64(list.want)) || list.exact && got != list.want {
+		if got < int(minListed*float64(list.want)) || got < list.least {
 			return fmt.Errorf("%s lists %d of %d %s", server.name, got, list.want, list.resource)
 		}
 	}

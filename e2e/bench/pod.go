@@ -100,6 +100,11 @@ func (p *pod) await(ctx context.Context, try func(context.Context) error) error 
 	}
 }
 
+// get requests a path below /api/v1 from an aggregator or from Prometheus.
+func (p *pod) get(ctx context.Context, path string) ([]byte, error) {
+	return send(ctx, &http.Client{}, http.MethodGet, "http://"+hostPort(p.addr, apiPort)+"/api/v1/"+path, nil, nil)
+}
+
 // send sends a request and returns the body of a successful response.
 func send(ctx context.Context, client *http.Client, method, url string, header http.Header, body io.Reader) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, method, url, body)

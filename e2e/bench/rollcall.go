@@ -33,13 +33,22 @@ const manifestCopies, manifestSources = 2, "proc"
 
 // startAggregator starts the real aggregator, with metrics.k8s.io.
 func (c *cluster) startAggregator(ctx context.Context, name string, more ...string) (*pod, error) {
+	spec, err := c.aggregatorSpec(name, more...)
+	if err != nil {
+		return nil, err
+	}
+	return c.startPod(ctx, spec)
+}
+
+// aggregatorSpec describes an aggregator at a new address.
+func (c *cluster) aggregatorSpec(name string, more ...string) (podSpec, error) {
 	addr := c.newAddress()
 	if c.seeds == nil {
 		c.seeds = []string{hostPort(addr, gossipPort)}
 	}
 	args, err := c.memberFlags(identity.Peer{Role: identity.Aggregator, Name: name}, addr)
 	if err != nil {
-		return nil, err
+		return podSpec{}, err
 	}
 	args = append(args, "--name", name, "--listen", hostPort(addr, apiPort), "--debug-listen", hostPort(addr, debugPort),
 		"--expected-nodes", "kubernetes", "--own-namespace", ownNamespace, "--kubeconfig", c.kubeconfig,
@@ -51,10 +60,10 @@ func (c *cluster) startAggregator(ctx context.Context, name string, more ...stri
 		args = append(args, "--holders", fmt.Sprint("kubernetes.io/hostname!=node-", c.nodes))
 	}
 	url := "http://" + hostPort(addr, apiPort)
-	return c.startPod(ctx, podSpec{
+	return podSpec{
 		name: name, addr: addr, program: filepath.Join(c.bin, "rollcall-aggregator"), args: slices.Concat(args, more), memoryLimit: aggregatorMemoryLimit,
 		readiness: probe{url + "/readyz", 10 * time.Second}, liveness: probe{url + "/healthz", 20 * time.Second},
-	})
+	}, nil
 }
 
 // startAggregators starts two aggregators, as the manifests do, and returns the first. Each polls the

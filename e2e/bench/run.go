@@ -35,8 +35,10 @@ type bench struct {
 func run(ctx context.Context, cfg config, out io.Writer, log *slog.Logger) (err error) {
 	b := &bench{config: cfg, log: log}
 	selected := selectStages(cfg.only)
-	if err := b.prepare(ctx, slices.Concat(selected...)); err != nil {
-		return err
+	if cfg.keepNodes == 0 {
+		if err := b.prepare(ctx, slices.Concat(selected...)); err != nil {
+			return err
+		}
 	}
 	if b.recording, err = track.Unpack(standin.Recording()); err != nil {
 		return err
@@ -46,6 +48,9 @@ func run(ctx context.Context, cfg config, out io.Writer, log *slog.Logger) (err 
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
+	if cfg.keepNodes > 0 {
+		return b.keepCluster(ctx, out)
+	}
 	var errs []error
 	for _, s := range selected {
 		if ctx.Err() != nil {
@@ -113,7 +118,7 @@ const setupTimeout = time.Hour
 
 // stageTimeout ends a stage that hangs, so that the later ones still run. The part two-weeks pauses for the duration before it measures.
 func (c *config) stageTimeout() time.Duration {
-	return setupTimeout + c.history + max(2*c.duration, c.blockDuration)
+	return setupTimeout + c.history + max(2*c.duration, c.blockDuration, 2*c.alertsDuration)
 }
 
 // awaitBlock waits until shortly before a block begins, if the measurement covers one. Agents that

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // Rules is a response of /api/v1/rules, from an aggregator or from Prometheus.
@@ -11,21 +12,28 @@ type Rules struct {
 	Data struct{ Groups []Group }
 }
 
-// A Group is a group of alerting rules.
+// A Group is a group of rules.
 type Group struct {
 	Name string
 	// Interval is in seconds.
 	Interval float64
 	Rules    []Rule
+	// EvaluationTime is the duration of the last evaluation, in seconds.
+	EvaluationTime float64
+	LastEvaluation time.Time
 }
 
-// A Rule is an alerting rule with the outcome of its last evaluation.
+// A Rule is a rule with the outcome of its last evaluation.
 type Rule struct {
 	Name, Query string
+	// Type is "recording" for a recording rule.
+	Type string
 	// Duration and KeepFiringFor are in seconds.
 	Duration, KeepFiringFor float64
 	Labels                  map[string]string
 	Health, LastError       string
+	// Warning is set only by an aggregator.
+	Warning string
 }
 
 // Healthy returns an error unless there are rules, and all were evaluated successfully.
@@ -51,6 +59,10 @@ func RuleFile(groups []Group) []byte {
 		text = fmt.Appendf(text, "- name: %q\n  interval: %.0fs\n  rules:\n", g.Name, g.Interval)
 		for _, r := range g.Rules {
 			labels, _ := json.Marshal(r.Labels) // A map of strings cannot fail.
+			if r.Type == "recording" {
+				text = fmt.Appendf(text, "  - {record: %q, expr: %q, labels: %s}\n", r.Name, r.Query, labels)
+				continue
+			}
 			text = fmt.Appendf(text, "  - {alert: %q, expr: %q, for: %.0fs, keep_firing_for: %.0fs, labels: %s}\n", r.Name, r.Query, r.Duration, r.KeepFiringFor, labels)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 const (
 	// maxCachedBytes limits the estimated memory of a [CachingParser], and maxCachedText the length of one text.
-	maxCachedBytes, maxCachedText = 8 << 20, 4 << 10
+	maxCachedBytes, maxCachedText = 16 << 20, 4 << 10
 	// cachedFor is how long an unused expression is kept. Rules run in turn, so evicting the least recently used would keep
 	// none that is needed next.
 	cachedFor = 6 * time.Minute
@@ -49,7 +49,8 @@ func (p *CachingParser) ParseExpr(text string) (parser.Expr, error) {
 	expr, err := p.Parser.ParseExpr(text)
 	var size Size
 	if err == nil && size.AddText(text) == nil {
-		p.put(text, expr, tokenBytes+int64(len(text))*textBytes+size.Compilation)
+		// The estimate is that of a query, which has two trees.
+		p.put(text, expr, tokenBytes+size.Memory/2)
 	}
 	return expr, err
 }

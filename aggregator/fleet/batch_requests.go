@@ -105,10 +105,17 @@ func (b *batch) startRounds() {
 		}
 		rounds[i].add(c)
 	}
-	share := b.gathered[0].merging.fleet.shares().rounds
+	shares := b.gathered[0].merging.fleet.shares()
 	b.gathered = nil
 	b.overdue.Stop()
-	for _, r := range rounds {
-		b.goroutines.Go(func() { r.run(b.ctx, share.Await, roundTimeout) })
+	// Trusted rules come first, and must not wait for the rounds of tenants or of long windows.
+	for length, share := range []*fanout.Reserved{short: shares.rounds, medium: shares.further, long: shares.further} {
+		b.goroutines.Go(func() {
+			for _, r := range rounds {
+				if int(lengthOf(r.period)) == length {
+					r.run(b.ctx, share.Await, roundTimeout)
+				}
+			}
+		})
 	}
 }

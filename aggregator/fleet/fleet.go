@@ -11,7 +11,7 @@
 // the fan-out runs again with the next choice. The newest values never come from a copy.
 //
 // The operations on series of several queries share one request to each node, if they are in a batch or arrive together;
-// see [RunBatch] and [Sharing].
+// see [RunBatch] and [Gathered].
 //
 // A query of states reads the change logs of objects. It goes only to the nodes for which it needs
 // samples, or changes that are no longer in memory.

@@ -19,11 +19,11 @@ var errInterrupted = errors.New("the response of a node could not be merged")
 // runSeries runs a merging of series, in a round with other queries if possible.
 func (f *Fleet) runSeries(ctx context.Context, r *seriesRun, m *merging) ([]coverage.Coverage, error) {
 	member := memberOf(ctx)
-	if r.logs != nil || member == nil && !isSharing(ctx) {
+	if r.logs != nil || member == nil && !isGathered(ctx) {
 		return m.run(ctx, r.send)
 	}
 	switch c := newCall(ctx, r, m); {
-	case c.targets == 0 || c.weight > maxCallWeight:
+	case !c.gainsFromRound():
 		return m.run(ctx, r.send)
 	case member != nil:
 		return member.share(c)
@@ -62,6 +62,12 @@ func newCall(ctx context.Context, r *seriesRun, m *merging) *call {
 		c.served = append(c.served, make([]bool, targets))
 	}
 	return c
+}
+
+// gainsFromRound reports whether the requests may be much of the call's cost. For a long period, that holds only for scraped
+// series, which most nodes lack.
+func (c *call) gainsFromRound() bool {
+	return c.targets > 0 && c.weight <= maxCallWeight && (lengthOf(c.period) == short || c.scrapes != nil)
 }
 
 // update changes the call's state, unless it has failed or ended.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
@@ -13,21 +14,21 @@ const (
 	// A round waits for further calls for gatheringPerNode for each node of the first, and at most for maxLobbyTime. That is a
 	// fraction of the time that its requests take.
 	gatheringPerNode, maxLobbyTime = 100 * time.Microsecond, 50 * time.Millisecond
-	// leastLobbyNodes is the number of nodes from which the wait is worthwhile.
-	leastLobbyNodes = 16
 	// maxLobbyCalls limits a round, because each call has its result only when all have.
 	maxLobbyCalls = 16
 	// maxDeadlineSpread is how much of its time a call may lose to another.
 	maxDeadlineSpread = 250 * time.Millisecond
 )
 
-type sharingKey struct{}
+type gatheredKey struct{}
 
-// Sharing returns a context whose operations on series wait a moment for those of other such queries, and then share one request
+// Gathered returns a context whose operations on series wait a moment for those of other such queries, and then share one request
 // to each node. A dashboard sends its queries together. The context must have a deadline.
-func Sharing(ctx context.Context) context.Context { return context.WithValue(ctx, sharingKey{}, true) }
+func Gathered(ctx context.Context) context.Context {
+	return context.WithValue(ctx, gatheredKey{}, true)
+}
 
-func isSharing(ctx context.Context) bool { return ctx.Value(sharingKey{}) != nil }
+func isGathered(ctx context.Context) bool { return ctx.Value(gatheredKey{}) != nil }
 
 // A lobby gathers the calls of queries that arrive together. The zero lobby is empty.
 type lobby struct {
@@ -35,10 +36,10 @@ type lobby struct {
 	open []*round
 }
 
-// share runs a call. Requests are a small part of the cost of a long one, which therefore runs alone.
+// share runs a call. One on few nodes never waits for others, and a long one has another admission.
 func (l *lobby) share(c *call) ([]coverage.Coverage, error) {
 	nodes := c.targets / len(c.operations)
-	if nodes >= leastLobbyNodes && lengthOf(c.period) == short {
+	if nodes > fanout.FewNodes && lengthOf(c.period) == short {
 		l.enter(c, min(time.Duration(nodes)*gatheringPerNode, maxLobbyTime))
 		if err := c.await(); err != nil {
 			return nil, err

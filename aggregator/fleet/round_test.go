@@ -45,7 +45,7 @@ func (p *panel) run(t *testing.T, f *Fleet) {
 		time.AfterFunc(p.cancelAfter, cancel)
 	}
 	m := eval.NewMerger(counting(p.matchers...), p.limit)
-	outcomes, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: p.namespaces}).Series(Sharing(ctx), []*eval.Merger{m}, 5*time.Second)
+	outcomes, err := f.Scoped(query.Policy{Anonymous: true, Namespaces: p.namespaces}).Series(Gathered(ctx), []*eval.Merger{m}, 5*time.Second)
 	got := "failed"
 	if err == nil {
 		got = fmt.Sprintf("%v from %d nodes", counted(m), outcomes[0].Coverage.Answered)
@@ -56,13 +56,13 @@ func (p *panel) run(t *testing.T, f *Fleet) {
 }
 
 func TestConcurrentQueriesShareRequests(t *testing.T) {
-	const size = 20
+	const size = 70
 	for name, other := range map[string]panel{
-		"an equal query":      {limit: 1, want: "60 from 20 nodes"},
-		"another scope":       {namespaces: []string{"shop"}, limit: 1, want: "40 from 20 nodes"},
+		"an equal query":      {limit: 1, want: "210 from 70 nodes"},
+		"another scope":       {namespaces: []string{"shop"}, limit: 1, want: "140 from 70 nodes"},
 		"too large a result":  {want: "failed"},
 		"a caller who leaves": {limit: 1, cancelAfter: 50 * time.Millisecond, want: "0 from 0 nodes"},
-		"a query that fails":  {matchers: []string{"pod", "poison"}, limit: 1, want: "0 from 19 nodes"},
+		"a query that fails":  {matchers: []string{"pod", "poison"}, limit: 1, want: "0 from 69 nodes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestConcurrentQueriesShareRequests(t *testing.T) {
 				var loading sync.WaitGroup
 				loading.Go(func() { other.run(t, f) })
 				synctest.Wait()
-				(&panel{limit: 1, want: "60 from 20 nodes"}).run(t, f)
+				(&panel{limit: 1, want: "210 from 70 nodes"}).run(t, f)
 				loading.Wait()
 				if len(a.asked) != size {
 					t.Errorf("%d nodes have served %d requests", size, len(a.asked))

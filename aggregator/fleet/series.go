@@ -120,7 +120,7 @@ func (r *seriesRun) encode() (err error) {
 func (r *seriesRun) execute(ctx context.Context, f *Fleet, timeout time.Duration) ([]eval.Outcome, error) {
 	ctx, r.stop = context.WithCancel(ctx)
 	defer r.stop()
-	m, err := f.planMerging(ctx, r.merged(ctx), timeout)
+	m, err := f.planMerging(ctx, r.toMerge(ctx), timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -148,8 +148,8 @@ func (r *seriesRun) execute(ctx context.Context, f *Fleet, timeout time.Duration
 	return outcomes, nil
 }
 
-// merged returns the operations of the run's [merging].
-func (r *seriesRun) merged(ctx context.Context) []operation {
+// toMerge returns the operations of the run's [merging].
+func (r *seriesRun) toMerge(ctx context.Context) []operation {
 	ops := make([]operation, len(r.operations))
 	for i, o := range r.operations {
 		op := &ops[i]

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// fewNodes is the size up to which a query never waits for others. It covers a pod by
+	// FewNodes is the size up to which a query never waits for others. It covers a pod by
 	// name, or a dashboard's page of nodes.
-	fewNodes = 64
+	FewNodes = 64
 	// maxFull is the number of concurrent queries to all nodes. One keeps two cores busy,
 	// so more would not finish sooner. A few are needed to use the time in which one waits
 	// for its last nodes.

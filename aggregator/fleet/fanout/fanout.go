@@ -149,7 +149,7 @@ func (f *Fanout) beginShared(ctx context.Context, a *admission, nodes int, timeo
 	q := f.newQuery(timeout)
 	q.account = budget.AccountOf(ctx)
 	q.shares = q.account == nil
-	if nodes <= fewNodes {
+	if nodes <= FewNodes {
 		return q, nil
 	}
 	if held := f.held.Load() + q.displaced(); held > f.processBudget/2 {

@@ -63,6 +63,11 @@ type Result struct {
 	own bool
 }
 
+// RanOutOfTime reports whether the query's time ended the request, or prevented it. The node may then be healthy.
+func (r *Result) RanOutOfTime() bool {
+	return errors.Is(r.Err, errNoTime) || r.Outcome == coverage.Timeout && r.Asked && !r.own
+}
+
 // Reason returns the text of Err without the node's name, shortened to 250 bytes. It is
 // empty if Err is nil.
 func (r *Result) Reason() string {

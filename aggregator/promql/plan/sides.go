@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
@@ -34,7 +35,7 @@ func (p *planner) planSides(x *parser.BinaryExpr, at seriesset.Steps) bool {
 	if at.Every != 0 || x.Op == parser.LOR || x.RHS.Type() != parser.ValueTypeVector || !isFiltered(x.LHS) {
 		return false
 	}
-	if isFiltered(x.RHS) && !readsOnlyStates(x) && !p.readsRecorded(x.RHS) {
+	if isFiltered(x.RHS) && !readsOnlyStates(x) && !p.readsRecorded(x.RHS) && !readsHours(x.RHS) {
 		return false // Two filtered sides share one request to each node.
 	}
 	left := &Side{Text: x.LHS.String()}
@@ -48,6 +49,17 @@ func (p *planner) planSides(x *parser.BinaryExpr, at seriesset.Steps) bool {
 // have their long windows on the right, and rarely need them.
 func (p *planner) readsRecorded(e parser.Expr) bool {
 	return slices.ContainsFunc(parser.ExtractSelectors(e), func(ms []*labels.Matcher) bool { return len(p.Resolver.Recordings.Matching(ms)) > 0 })
+}
+
+// readsHours reports whether an expression has a window that costs a node more than a further request does.
+func readsHours(e parser.Expr) (found bool) {
+	parser.Inspect(e, func(n parser.Node, _ []parser.Node) error {
+		if m, ok := n.(*parser.MatrixSelector); ok && m.Range > time.Hour {
+			found = true
+		}
+		return nil
+	})
+	return found
 }
 
 // readsOnlyStates reports whether each selector names a metric about Kubernetes objects. Their recent

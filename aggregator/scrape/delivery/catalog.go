@@ -23,7 +23,7 @@ const (
 )
 
 // A Catalog describes the metrics that targets have had in the last day, since this aggregator's start. It supplies
-// metadata and hints. The series in a result do not depend on it. It is safe for concurrent use.
+// metadata and hints. It is safe for concurrent use.
 type Catalog struct {
 	served *Jobs
 

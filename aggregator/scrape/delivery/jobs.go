@@ -52,7 +52,15 @@ func (all *Jobs) MayServe(namespace, name, pod string, selector model.Matchers) 
 	all.mu.RLock()
 	defer all.mu.RUnlock()
 	j := all.lookup(namespace, name, pod)
-	if j == nil || j.metrics == nil || name == "" {
+	if j == nil || name == "" {
+		return true
+	}
+	ofOlderAgents := all.jobs[jobName{namespace, name, ""}] // Those of ddd9cfb report no workload.
+	return j.mayServe(selector) || ofOlderAgents != nil && ofOlderAgents.mayServe(selector)
+}
+
+func (j *job) mayServe(selector model.Matchers) bool {
+	if j.metrics == nil {
 		return true
 	}
 	if required := selector.Required(model.NameLabel); required != "" {

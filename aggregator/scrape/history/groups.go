@@ -20,6 +20,8 @@ type Group struct {
 	Varying []string
 	// Pod is the pod of any one target.
 	Pod string
+	// Refused is set if any target was.
+	Refused bool
 	// Nodes is the number of its nodes.
 	Nodes int
 
@@ -55,7 +57,7 @@ func (g *Group) include(target labels.Labels) {
 type Groups struct {
 	mu     sync.RWMutex
 	groups map[groupKey]*placedGroup
-	// known is the time for which they are all. It is empty while a watch fails.
+	// known is the time for which no target is missing. It is empty while a watch fails.
 	known period.Period
 }
 
@@ -91,10 +93,10 @@ func (g *Groups) replace(node string, ended []Target, current map[targetKey]*ent
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, t := range ended {
-		g.place(node, t.Outline, t.Period)
+		g.place(node, t)
 	}
 	for _, e := range current {
-		g.place(node, e.Outline, e.Period)
+		g.place(node, e.Target)
 	}
 }
 
@@ -102,22 +104,23 @@ func (g *Groups) replace(node string, ended []Target, current map[targetKey]*ent
 func (g *Groups) addUnknown(node string, p period.Period) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.place(node, targets.Outline{}, p)
+	g.place(node, Target{Period: p})
 }
 
-// place adds a target to its group, and lets the group end on that node with p. The caller holds g.mu.
-func (g *Groups) place(node string, o targets.Outline, p period.Period) {
-	key := groupKeyOf(o)
+// place adds a target to its group, and lets the group end on that node with it. The caller holds g.mu.
+func (g *Groups) place(node string, t Target) {
+	key := groupKeyOf(t.Outline)
 	placed := g.groups[key]
 	if placed == nil {
-		placed = &placedGroup{Group{Outline: o, Pod: o.Labels.Get(model.PodLabel), key: key}, map[string]period.Period{}}
+		placed = &placedGroup{Group{Outline: t.Outline, Pod: t.Labels.Get(model.PodLabel), key: key}, map[string]period.Period{}}
 		g.groups[key] = placed
 	}
-	placed.include(o.Labels)
+	placed.include(t.Labels)
+	placed.Refused = placed.Refused || t.Refused
 	if earlier, ok := placed.nodes[node]; ok {
-		p.From = min(p.From, earlier.From)
+		t.From = min(t.From, earlier.From)
 	}
-	placed.nodes[node] = p
+	placed.nodes[node] = t.Period
 	placed.Nodes = len(placed.nodes)
 }
 

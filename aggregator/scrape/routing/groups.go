@@ -22,28 +22,20 @@ type match struct {
 
 // match compares an operation with each group.
 func (r *Router) match(ctx context.Context, o *eval.Operation, groups []history.Group) (m match, _ error) {
-	selectsReport := slices.ContainsFunc(targets.ScrapeMetrics(), func(report targets.Metric) bool {
+	s := selector{Operation: o, jobs: r.cfg.Jobs, withoutName: o.Matchers.Without(model.NameLabel)}
+	s.selectsReport = slices.ContainsFunc(targets.ScrapeMetrics(), func(report targets.Metric) bool {
 		return o.Matchers.Match(model.NameLabel, report.Name)
 	})
 	for i := range groups {
 		if err := ctx.Err(); err != nil { // A long regular expression is slow to match.
 			return m, err
 		}
-		g := &groups[i]
-		namespace := g.Labels.Get(model.NamespaceLabel)
-		isInScope := namespace == "" || o.Scope.Has(namespace)
-		switch {
-		case !isInScope && g.Fixed != targets.FixedNone:
-		case isInScope && selectsReport && hasLabels(g, o.Matchers):
+		switch g := &groups[i]; s.chanceOf(g) {
+		case likely:
 			m.likely = append(m.likely, g)
-		case !g.MayMatch(o.Matchers):
-		case r.mayServe(g, o.Matchers):
-			m.likely = append(m.likely, g)
-		case g.Nodes > fewNodes && (!isInScope || contradicts(g, o.Matchers)):
-			// The DaemonSet of a network plugin often honours labels, and would draw every query to all nodes. If
-			// it began to serve another job's metric, with that job's labels, results would have it a minute late.
-		default:
+		case unlikely:
 			m.unlikely = append(m.unlikely, g)
+		case none:
 		}
 	}
 	if countNodes(m.unlikely) <= fewNodes {
@@ -52,26 +44,60 @@ func (r *Router) match(ctx context.Context, o *eval.Operation, groups []history.
 	return m, nil
 }
 
-// hasLabels reports whether the labels of a target in a group may satisfy a selector, apart from the metric's name.
-func hasLabels(g *history.Group, selector model.Matchers) bool {
-	for _, m := range selector {
-		if m.Name != model.NameLabel && !slices.Contains(g.Varying, m.Name) && !m.Matches(g.Labels.Get(m.Name)) {
+// A selector is an operation that is compared with groups.
+type selector struct {
+	*eval.Operation
+	jobs        Jobs
+	withoutName model.Matchers
+	// selectsReport is set if the name matches one of [targets.ScrapeMetrics].
+	selectsReport bool
+}
+
+// A chance is that of a group to have selected series; see [match].
+type chance int
+
+const (
+	none chance = iota
+	unlikely
+	likely
+)
+
+func (s *selector) chanceOf(g *history.Group) chance {
+	namespace := g.Labels.Get(model.NamespaceLabel)
+	isInScope := namespace == "" || s.Scope.Has(namespace)
+	switch {
+	case !isInScope && g.Fixed != targets.FixedNone, !g.MayMatch(s.withoutName):
+		return none
+	case isInScope && s.selectsReport && hasLabels(g, s.withoutName), s.isServedBy(g):
+		return likely
+	case g.Nodes > fewNodes && (!isInScope || contradicts(g, s.withoutName)):
+		// The DaemonSet of a network plugin often honours labels, and would draw every query to all nodes. If
+		// it began to serve another job's metric, with that job's labels, results would have it a minute late.
+		return none
+	}
+	return unlikely
+}
+
+// isServedBy reports whether a group has served a selected metric, or its metrics are unknown.
+func (s *selector) isServedBy(g *history.Group) bool {
+	namespace := g.Labels.Get(model.NamespaceLabel)
+	job := g.Labels.Get(targets.JobLabel)
+	return s.jobs.MayServe(namespace, job, g.Pod, s.Matchers) || g.Refused && s.jobs.IsEmpty(namespace, job, g.Pod)
+}
+
+// hasLabels reports whether the labels of a target in a group may satisfy some matchers.
+func hasLabels(g *history.Group, ms model.Matchers) bool {
+	for _, m := range ms {
+		if !slices.Contains(g.Varying, m.Name) && !m.Matches(g.Labels.Get(m.Name)) {
 			return false
 		}
 	}
 	return true
 }
 
-// contradicts reports whether a selector excludes a label of all targets in a group.
-func contradicts(g *history.Group, selector model.Matchers) bool {
-	return !targets.Outline{Labels: g.Labels, Fixed: targets.FixedAll}.MayMatch(selector)
-}
-
-// mayServe reports whether a group has served a selected metric, or none at all.
-func (r *Router) mayServe(g *history.Group, selector model.Matchers) bool {
-	namespace := g.Labels.Get(model.NamespaceLabel)
-	job := g.Labels.Get(targets.JobLabel)
-	return r.cfg.Jobs.MayServe(namespace, job, g.Pod, selector) || r.cfg.Jobs.IsEmpty(namespace, job, g.Pod)
+// contradicts reports whether some matchers exclude a label of all targets in a group.
+func contradicts(g *history.Group, ms model.Matchers) bool {
+	return !targets.Outline{Labels: g.Labels, Fixed: targets.FixedAll}.MayMatch(ms)
 }
 
 // doubtful returns the nodes on which an unlikely group may have begun to serve the metric of an operation.

@@ -17,7 +17,7 @@ const (
 	// keepFor is how long the trail of an unused selector is kept, in seconds. The groups must still have all that has
 	// changed since its last use.
 	keepFor = 11 * 60
-	// maxWeight limits all trails to about 25 MiB. A selector that finds no room has none.
+	// maxWeight limits all trails to about 25 MiB. New ones may fill only half of it, so that those of rules can grow.
 	maxWeight = 256 << 10
 )
 
@@ -66,6 +66,8 @@ type Route struct {
 	router *Router
 	key    eval.Selection
 	read   period.Period
+	// most is the number of nodes above which a route is not worth its memory.
+	most int
 }
 
 // Route returns the nodes of an operation that has its scope. size is the number of nodes in the cluster.
@@ -77,11 +79,12 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 	}
 	recent.To = now + 1
 	m, err := r.match(ctx, o, groups)
-	isOnMost := func(g *history.Group) bool { return g.Nodes > max(fewNodes, size/2) && !g.Labels.IsEmpty() }
+	most := max(fewNodes, size/2)
+	isOnMost := func(g *history.Group) bool { return g.Nodes > most && !g.Labels.IsEmpty() }
 	if err != nil || slices.ContainsFunc(m.likely, isOnMost) {
 		return Route{}, err
 	}
-	route := Route{key: o.Selection(), read: o.Period()}
+	route := Route{key: o.Selection(), read: o.Period(), most: most}
 	route.read.To = min(route.read.To, recent.To)
 	route.read.From = min(route.read.From, route.read.To-1)
 	find := func(t *trail) {
@@ -107,10 +110,10 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 	return route, nil
 }
 
-// Learn records that the operation has run on all nodes of the route. concerned has those that have not shown to be
-// without its series.
+// Learn records that the operation has run on all nodes of the route. concerned has the nodes that may have or lack its
+// series. These include all whose agents are of ddd9cfb.
 func (r *Route) Learn(concerned []string) {
-	if r.router != nil {
+	if r.router != nil && len(concerned) <= r.most {
 		r.router.withTrail(r.key, func(t *trail) { t.addResponses(r.read, concerned) })
 	}
 }
@@ -122,15 +125,17 @@ func (r *Router) withTrail(key eval.Selection, use func(*trail)) {
 	now := time.Now().Unix()
 	r.expire(now)
 	t := r.trails[key]
+	limit := maxWeight
 	if t == nil {
 		t = newTrail()
+		limit /= 2
 	} else {
 		r.weight -= t.weight()
 		delete(r.trails, key)
 	}
 	use(t)
 	t.used = now
-	if r.weight+t.weight() <= maxWeight {
+	if r.weight+t.weight() <= limit {
 		r.weight += t.weight()
 		r.trails[key] = t
 	}

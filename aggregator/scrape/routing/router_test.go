@@ -63,7 +63,7 @@ func (c *cluster) NodesOf(g *history.Group) map[string]period.Period {
 }
 
 func (*cluster) MayServe(_, job, _ string, selector model.Matchers) bool {
-	return selector.Match(model.NameLabel, job+"_total")
+	return selector.Match(model.NameLabel, job+"_total") || job == "federation" && selector.Match(model.NameLabel, "up")
 }
 
 func (*cluster) IsEmpty(_, _, _ string) bool { return false }
@@ -102,7 +102,6 @@ func TestRouteOfRecentTime(t *testing.T) {
 			`shop_total{job="shop"}`:          "1 2",
 			`new_total{namespace="shop"}`:     "1 2",
 			`up{job=~"shop|redis", pod="a"}`:  "1 2 3",
-			`up{service="none"}`:              "",
 			`up`:                              "all",
 			`network_total{namespace="shop"}`: "all",
 			`redis_total`:                     "all",
@@ -110,6 +109,10 @@ func TestRouteOfRecentTime(t *testing.T) {
 			c.want(selector, time.Minute, 0, want)
 		}
 		c.want(`redis_total`, time.Minute, 30*time.Second, "3")
+		c.want(`up{service="none"}`, time.Minute, 30*time.Second, "")
+		c.want(`up{exported_job="db"}`, time.Minute, 30*time.Second, "")
+		c.nodes["federation"] = []string{"9"}
+		c.want(`up{exported_job="db"}`, time.Minute, 30*time.Second, "9")
 		c.want(`new_total`, time.Minute, 0, "1 2", "shop")
 		c.failed = true
 		c.want(`shop_total{job="shop"}`, time.Minute, 0, "all")

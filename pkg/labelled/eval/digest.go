@@ -81,14 +81,31 @@ type digestRead struct {
 	// series has the result, in the order of their first samples. index has their positions.
 	series []*Group
 	index  map[labels.Labels]int
+	// empty has the final spans without series that were read.
+	empty []digestKey
 }
 
 // readDigested returns the function's values for each series of an aggregate. It may fail with errTooManyDigests.
 func (n *Node) readDigested(ctx context.Context, o *Operation, ended int64) ([]*Group, error) {
 	r := digestRead{Operation: o, node: n, ended: ended, key: digestKey{node: n.Name, selection: o.Selection()}, index: map[labels.Labels]int{}}
+	note := r.key
+	note.tooMany.window = o.Window
+	note.tooMany.day = o.End / (24 * time.Hour).Milliseconds()
+	if _, noted := n.Digests.get(note); noted {
+		return nil, errTooManyDigests
+	}
 	for step := range o.Steps() {
-		if err := r.setStep(ctx, step); err != nil {
+		err := r.setStep(ctx, step)
+		if errors.Is(err, errTooManyDigests) {
+			n.Digests.put(note, nil)
+		}
+		if err != nil {
 			return nil, err
+		}
+	}
+	if len(r.series) > 0 { // Most nodes have none of a selector's series, and get it only once.
+		for _, key := range r.empty {
+			n.Digests.put(key, nil)
 		}
 	}
 	return r.series, nil
@@ -156,9 +173,13 @@ func (r *digestRead) digestsOf(ctx context.Context, s span) ([]digestedSeries, e
 		}
 		return nil
 	})
-	// Most nodes have none of a selector's series, and get it only once.
-	if err == nil && s.final && len(found)+len(r.series) > 0 {
+	if err != nil || !s.final {
+		return found, err
+	}
+	if len(found) == 0 {
+		r.empty = append(r.empty, r.key)
+	} else {
 		r.node.Digests.put(r.key, found)
 	}
-	return found, err
+	return found, nil
 }

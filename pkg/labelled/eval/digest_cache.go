@@ -33,6 +33,11 @@ type digestKey struct {
 	node      string
 	selection Selection
 	span      span
+	// tooMany is set instead of span for the note that a window has had too many series on a day.
+	tooMany struct {
+		window time.Duration
+		day    int64
+	}
 }
 
 type keptSpan struct {
@@ -56,9 +61,12 @@ func (d *Digests) get(key digestKey) (_ []digestedSeries, ok bool) {
 func (d *Digests) put(key digestKey, series []digestedSeries) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.expire()
 	if d.bytes >= maxDigestBytes || d.spans[key] != nil {
 		return
+	}
+	if d.spans == nil {
+		d.spans = map[digestKey]*keptSpan{}
+		d.labels = map[labels.Labels]labels.Labels{}
 	}
 	series = slices.Clone(series)
 	d.count(series)
@@ -81,13 +89,12 @@ func (d *Digests) count(series []digestedSeries) {
 
 // expire drops the unused spans, at most once a minute.
 func (d *Digests) expire() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if time.Since(d.expired) < time.Minute {
 		return
 	}
 	d.expired = time.Now()
-	if d.spans == nil {
-		d.spans = map[digestKey]*keptSpan{}
-	}
 	maps.DeleteFunc(d.spans, func(_ digestKey, kept *keptSpan) bool { return time.Since(kept.used) > digestsLifetime })
 	d.labels = map[labels.Labels]labels.Labels{}
 	d.bytes = 0

@@ -62,6 +62,9 @@ func (n *Node) Run(ctx context.Context, r *Request, yield func(operation int, re
 	if err != nil {
 		return Report{}, err
 	}
+	if n.Digests != nil {
+		n.Digests.expire()
+	}
 	n = n.withStoredReach(report.Collections)
 	n.vacancies = overlapping(bounded(r.Vacancies), r.Period(n.Resolution))
 	if err := n.beginChecks(ctx, r, &report); err != nil {
@@ -215,7 +218,11 @@ func (n *Node) read(ctx context.Context, o *Operation, ended int64, use func(*la
 	amend := func(s *labelled.Series) error {
 		n.matched = true
 		for _, gone := range absences {
-			s.Points = aggregate.EndUntil(s.Points, n.endOf(s, gone)*1000, gone.To*1000)
+			end := gone.From
+			if !o.Summary {
+				end = n.endOf(s, gone)
+			}
+			s.Points = aggregate.EndUntil(s.Points, end*1000, gone.To*1000)
 		}
 		if down, ok := zeros[s.Labels]; ok {
 			s.Points = down.addTo(s.Points, input.Start, input.End)

@@ -13,9 +13,11 @@ const (
 	// MaxSharedBytes limits the records of all operations, and maxOperationBytes those of one. An aggregator holds the
 	// responses of hundreds of nodes at a time.
 	MaxSharedBytes, maxOperationBytes = 512 << 10, 128 << 10
-	// An operation is large once it has taken largeSteps, each a block or a series. All large ones share largeTime. Time alone
-	// cannot identify a large one: on a busy node, all would be stopped and then repeated.
-	largeSteps, largeTime = 1000, 500 * time.Millisecond
+	// An operation is large once it has taken largeSteps, each a block or a series, or largeAfter. With a shorter time, a
+	// busy node would stop all operations, and then repeat them.
+	largeSteps, largeAfter = 1000, time.Second
+	// largeTime is how long all large operations together may go on.
+	largeTime = 500 * time.Millisecond
 	// After sharedTime, no further operation starts.
 	sharedTime = 5 * time.Second
 )
@@ -81,16 +83,17 @@ func (s *sharing) collect(ctx context.Context, r *Request, i int, report *Report
 // stepper returns a function that counts the steps of an operation, and calls stop when its time is up.
 func (s *sharing) stepper(stop func()) func() {
 	steps := 0
-	var last time.Time
+	began := time.Now()
+	var last time.Time // of a step since the operation is large
 	return func() {
 		if s.progress != nil {
 			s.progress()
 		}
 		steps++
-		if steps < largeSteps {
+		if steps < largeSteps && time.Since(began) < largeAfter {
 			return
 		}
-		if steps > largeSteps {
+		if !last.IsZero() {
 			s.spent += time.Since(last)
 		}
 		last = time.Now()

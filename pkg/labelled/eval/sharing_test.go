@@ -22,8 +22,8 @@ type troubledStore struct{ Memory }
 func (*troubledStore) Select(_ context.Context, _, _ int64, ms []*labels.Matcher) iter.Seq2[labelled.Series, error] {
 	return func(yield func(labelled.Series, error) bool) {
 		name := ms[0].Value
-		count := max(1, map[string]int{"slow": 2 * largeSteps, "large": maxOperationBytes / 16}[name])
-		pause := map[string]time.Duration{"slow": time.Millisecond, "starved": 2 * time.Second}[name]
+		count := max(1, map[string]int{"slow": 2 * largeSteps, "costly": 20, "large": maxOperationBytes / 16}[name])
+		pause := map[string]time.Duration{"slow": time.Millisecond, "costly": 100 * time.Millisecond, "starved": 2 * time.Second}[name]
 		for i := range count {
 			time.Sleep(pause)
 			if !yield(labelled.Series{Labels: labels.FromStrings("namespace", fmt.Sprint(i)), Points: []aggregate.Point{{T: 1}}}, nil) {
@@ -41,11 +41,12 @@ func TestSharedRequestDefersTroubledOperations(t *testing.T) {
 		metrics  []string
 		deferred []int
 	}{
-		"failure":         {[]string{"good", "broken", "good"}, []int{1}},
-		"large result":    {[]string{"large", "good"}, []int{0}},
-		"slow operations": {[]string{"slow", "slow", "good"}, []int{0, 1}},
-		"busy node":       {[]string{"starved", "good"}, nil},
-		"no time is left": {[]string{"starved", "starved", "starved", "good"}, []int{3}},
+		"failure":           {[]string{"good", "broken", "good"}, []int{1}},
+		"large result":      {[]string{"large", "good"}, []int{0}},
+		"slow operations":   {[]string{"slow", "slow", "good"}, []int{0, 1}},
+		"few costly series": {[]string{"costly", "good"}, []int{0}},
+		"busy node":         {[]string{"starved", "good"}, nil},
+		"no time is left":   {[]string{"starved", "starved", "starved", "good"}, []int{3}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -27,7 +27,8 @@ func (o *Operation) stepsPerSlice() int {
 
 // ReportsUnmatched reports whether a node reads all of the operation's period, and so finds out if it selects nothing there.
 func (o *Operation) ReportsUnmatched() bool {
-	skipsTime := o.Kind == Aggregate && o.Step > max(o.Window, o.Lookback) && o.End-o.Start >= sliceLength.Milliseconds()/2
+	beforeStep := time.Duration(o.Start/1000-o.Period().From) * time.Second
+	skipsTime := o.Kind == Aggregate && o.Step > beforeStep && o.End-o.Start >= sliceLength.Milliseconds()/2
 	return o.Checked && !o.IsListing() && !skipsTime
 }
 

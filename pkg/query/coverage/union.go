@@ -44,7 +44,7 @@ func (s absenceSet) merged() []Absence { return Merge(slices.Collect(maps.Keys(s
 // Add adds a coverage. If its nodes are hidden, so are those of the union.
 func (u *Union) Add(c *Coverage) {
 	if u.nodes == nil {
-		u.nodes = make(map[string]bool, c.Expected)
+		u.nodes = make(map[string]bool, len(c.Nodes))
 		u.missing = map[string]Missing{}
 		u.behind = map[string]Missing{}
 		u.gaps = map[string]Missing{}

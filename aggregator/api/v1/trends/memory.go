@@ -88,7 +88,7 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 	all []growth.Container, lacks string, err error,
 ) {
 	r := s.newReader(time.Now(), timeout)
-	risen, err := s.rising(ctx, r, namespace)
+	risen, err := s.findRising(ctx, r, namespace)
 	if err != nil {
 		return nil, "", err
 	}

@@ -54,7 +54,7 @@ func TestRestartCatchesUp(t *testing.T) {
 	}{
 		"a scrape is missed":     {before: 5 * time.Second, pause: 10 * time.Second, want: true},
 		"none is missed":         {before: 20 * time.Second, pause: 10 * time.Second},
-		"the next is almost due": {before: 5 * time.Second, pause: interval + 4200*time.Millisecond},
+		"the next is almost due": {before: 5 * time.Second, pause: interval + 4*time.Second},
 		"long outage":            {before: 5 * time.Second, pause: 3*time.Hour + 10*time.Second, want: true},
 		"the disk is replaced":   {before: 5 * time.Second, pause: 10 * time.Second, meanwhile: emptyDisk, want: true},
 	} {

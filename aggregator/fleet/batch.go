@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 )
 
 const (
@@ -50,7 +52,7 @@ func (e *SlowError) Error() string {
 // waits until no query can go on. All waiting operations then form a [round], which sends one request
 // to each node. An operation that depends on the result of another joins the next round.
 func RunBatch(ctx context.Context, members []Member) {
-	b := &batch{ctx: context.WithValue(ctx, batchKey{}, true), unstarted: members, used: map[string]time.Duration{}}
+	b := &batch{ctx: context.WithValue(ctx, batchKey{}, true), unstarted: members, used: map[string]time.Duration{}, surveys: map[routing.Subject]*sharedSurvey{}}
 	b.goroutines.Add(len(members))
 	b.mu.Lock()
 	b.advance()
@@ -72,6 +74,7 @@ type batch struct {
 	waiting   int                      // operations that are gathered, or wait for agents
 	targets   int                      // of these operations
 	used      map[string]time.Duration // by tenant, in earlier turns
+	surveys   map[routing.Subject]*sharedSurvey
 }
 
 // A member is the state of a started [Member]. It is guarded by the mutex of its batch.

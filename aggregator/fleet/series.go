@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -68,6 +69,8 @@ type seriesOperation struct {
 	encoded     []byte // the JSON of sent
 	filter      eval.Filter
 	merger      *eval.Merger
+	// survey, if not nil, receives the records instead.
+	survey *routing.Survey
 	// leftOut describes what the caller may not see.
 	leftOut []string
 	outcome eval.Outcome
@@ -204,6 +207,10 @@ func (r *seriesRun) add(operation int, from *nodeQuery, records [][]byte) error 
 		return nil
 	}
 	from.merged = true
+	if o.survey != nil {
+		o.survey.Add(from.node, records)
+		return nil
+	}
 	err := o.merger.Add(o.filter.Apply(records)...)
 	if o.merger.Err() != nil {
 		r.stop()

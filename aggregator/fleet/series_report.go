@@ -28,13 +28,32 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 	if o.sent.Summary {
 		return silence
 	}
-	// The series of /proc and of targets go on while the kubelet is down.
-	if reply.Complete(&o.sent) || o.sent.Checked && reply.Scrapes != nil {
-		silence = query.Silence{}
+	isStored := reply.IsStored(&o.sent) // the usual case for a rule
+	if !isStored {
+		o.reportUncollected(c, from, unsampled)
 	}
+	if o.where.Match(model.NodeLabel, from.node) {
+		sentAs := reply.indexes[operation]
+		if slices.Contains(reply.Skipped, sentAs) {
+			o.outcome.Skipped = append(o.outcome.Skipped, from.node)
+		}
+		o.addOrigins(reply.Origins[sentAs])
+	}
+	// The series of /proc and of targets go on while the kubelet is down.
+	if isStored || o.sent.Checked && reply.Scrapes != nil || reply.Complete(&o.sent) {
+		return query.Silence{}
+	}
+	return silence
+}
+
+// reportUncollected reports the time in which a node that has delivered lacks a source. unsampled is the result of [reportUnsampled].
+func (o *seriesOperation) reportUncollected(c *coverage.Coverage, from *nodeQuery, unsampled period.Set) {
+	reply := from.series
 	// Sampled time that was not served is already reported as missing or lost.
 	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
-	reply.Enabled = make(map[labelled.Source]period.Set, len(o.sent.Sources))
+	if reply.Enabled == nil {
+		reply.Enabled = map[labelled.Source]period.Set{}
+	}
 	for _, source := range o.sent.Sources {
 		reply.Enabled[source] = from.sources.Enabled(string(source))
 	}
@@ -45,21 +64,12 @@ func (r *seriesRun) report(operation int, c *coverage.Coverage, from *nodeQuery,
 			c.Uncollected = append(c.Uncollected, reply.Off(source, from.node, off)...)
 		}
 	}
-	if !o.where.Match(model.NodeLabel, from.node) {
-		return silence
-	}
-	if disabled := reply.Disabled(&o.sent); len(disabled) > 0 {
+	if disabled := reply.Disabled(&o.sent); len(disabled) > 0 && o.where.Match(model.NodeLabel, from.node) {
 		if o.outcome.Disabled == nil {
 			o.outcome.Disabled = map[string]map[labelled.Source]period.Set{}
 		}
 		o.outcome.Disabled[from.node] = disabled
 	}
-	sentAs := reply.indexes[operation]
-	if slices.Contains(reply.Skipped, sentAs) {
-		o.outcome.Skipped = append(o.outcome.Skipped, from.node)
-	}
-	o.addOrigins(reply.Origins[sentAs])
-	return silence
 }
 
 // maxOrigins limits the origins of an operation to about 40 MiB. 150,000 pods that are replaced ten times a day stay below it.

@@ -57,9 +57,9 @@ func (s *Scoped) scopeSeries(ctx context.Context, o eval.Operation, operations i
 		op.namespace, op.pod, op.where, op.everywhere = "", "", nil, true
 		o.Checked = s.fleet.Targets != nil
 	}
-	if router := s.fleet.Router; router != nil && o.Checked && !op.grant.Empty() {
+	if s.fleet.Router != nil && o.Checked && !op.grant.Empty() {
 		var err error
-		op.route, err = router.Route(ctx, &o, len(s.fleet.Expected.Nodes()))
+		op.route, err = s.fleet.route(ctx, &o)
 		if err != nil {
 			return op, err
 		}

@@ -17,15 +17,17 @@ func (r *seriesRun) narrowScraped(ctx context.Context, operation int, c *coverag
 	if err := r.narrowToTargets(ctx, operation, c, from); err != nil {
 		return err
 	}
-	if lacksData || len(c.Uncollected) > 0 || !from.delivered().isUnmatched(operation) || r.scrapes.concerns(&o.whole, from.node) {
+	reply := from.delivered()
+	mayHaveSeries := reply == nil || o.survey == nil && !reply.isUnmatched(operation)
+	if lacksData || len(c.Uncollected) > 0 || mayHaveSeries || r.scrapes.concerns(&o.whole, from.node) {
 		o.concerned = append(o.concerned, from.node)
 	}
 	return nil
 }
 
-// isUnmatched reports whether the node has shown that it has no series of an operation. r may be nil.
+// isUnmatched reports whether the node has shown that it has no series of an operation.
 func (r *seriesReply) isUnmatched(operation int) bool {
-	return r != nil && r.Scrapes != nil && slices.Contains(r.Scrapes.Unmatched, r.indexes[operation])
+	return r.Scrapes != nil && slices.Contains(r.Scrapes.Unmatched, r.indexes[operation])
 }
 
 // narrowToTargets narrows the coverage of one node; see [nodeScrapes].
@@ -64,7 +66,7 @@ func (r *seriesRun) narrowToTargets(ctx context.Context, operation int, c *cover
 
 // addZeros runs an operation on a node without any series, for the zeros of its outage.
 func (r *seriesRun) addZeros(ctx context.Context, o *seriesOperation, outage eval.Outage) error {
-	if len(outage.Targets) == 0 {
+	if len(outage.Targets) == 0 || o.survey != nil {
 		return nil
 	}
 	var records [][]byte

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 )
 
 // wantRouted checks the complete result of a query, and the agents that receive it.
@@ -42,5 +44,19 @@ func TestQueryGoesOnlyToTheNodesOfItsTargets(t *testing.T) {
 		c.wantRouted(past, 3, "node-1 node-2 node-3")
 		c.wait(10 * time.Minute)
 		c.wantRouted(past, 2, "node-2 node-3")
+
+		c.log("a survey finds the nodes of rules", "")
+		var rules []promql.Query
+		for _, namespace := range []string{"", "shop", "idle"} {
+			rules = append(rules, promql.Query{Text: "count(http_request_duration_seconds_count offset 35m)", Time: time.Now(), Namespace: namespace})
+		}
+		results, _ := c.wantBatch(rules)
+		if got := describeResult(results[1].Result, results[1].Err); !strings.Contains(got, "=> 1 @") {
+			c.t.Errorf("got %s, want the first pod", got)
+		}
+		rules[2].Time = time.Now().Add(5 * time.Minute)
+		if _, requests := c.wantBatch(rules[2:]); len(requests) > 0 {
+			c.t.Errorf("the rule of a namespace without targets has sent %q", requests)
+		}
 	})
 }

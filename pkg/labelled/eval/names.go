@@ -62,3 +62,9 @@ func appendList(b []byte, list []labels.Label) []byte {
 	}
 	return b
 }
+
+// LabelsOf decodes a record of a listing.
+func LabelsOf(record []byte) (labels.Labels, error) {
+	s, err := decodeSeries(record, new(labels.ScratchBuilder))
+	return s.Labels, err
+}

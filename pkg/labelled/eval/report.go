@@ -214,6 +214,16 @@ func (r *Report) Complete(o *Operation) bool {
 	})
 }
 
+// IsStored reports whether all metrics of an operation's sources are stored throughout its period. Nothing is then
+// uncollected or disabled.
+func (r *Report) IsStored(o *Operation) bool {
+	needed := period.Set{o.Period()}
+	return !slices.ContainsFunc(o.Sources, func(source labelled.Source) bool {
+		c := r.collection(source)
+		return len(c.Dropped) > 0 || !c.Stored.Contains(needed) || !c.Enabled.Contains(needed)
+	})
+}
+
 // Unstored returns the time of an operation in which any of its sources is not stored.
 func (r *Report) Unstored(o *Operation) (all period.Set) {
 	for _, source := range o.Sources {

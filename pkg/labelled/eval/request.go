@@ -56,7 +56,7 @@ type Request struct {
 
 // Encode returns the JSON of the request.
 func (r *Request) Encode() ([]byte, error) {
-	if r.Encoded == nil {
+	if len(r.Encoded) == 0 {
 		return json.Marshal(r)
 	}
 	rest := *r
@@ -66,7 +66,14 @@ func (r *Request) Encode() ([]byte, error) {
 		return nil, err
 	}
 	const head = len(`{"operations":[`)
-	return slices.Concat(envelope[:head], bytes.Join(r.Encoded, []byte(",")), envelope[head:]), nil
+	parts := make([][]byte, 0, 2*len(r.Encoded)+1)
+	parts = append(parts, envelope[:head])
+	comma := []byte(",")
+	for _, operation := range r.Encoded {
+		parts = append(parts, operation, comma)
+	}
+	parts[len(parts)-1] = envelope[head:]
+	return bytes.Join(parts, nil), nil
 }
 
 // ReadsSummary reports whether any operation reads the kubelet's summary.

@@ -72,7 +72,7 @@ func (p *prober) hint(probes []probe) string {
 	hidden := p.hidden(probes)
 	var selectors []string
 	for _, one := range probes {
-		if f := p.findings[one]; f != nil && !f.own && !slices.Contains(hidden, one) {
+		if f := p.findings[one]; f != nil && !f.answered.IsZero() && !f.own && !slices.Contains(hidden, one) {
 			selectors = append(selectors, "{"+one.matchers+"}")
 		}
 	}

@@ -102,8 +102,12 @@ func (p topology) sources(node string) sources.Node {
 
 // departed returns the nodes that have data of a period and are no longer expected.
 func (p topology) departed(during period.Period) (all []indexGap) {
+	expected := p.expected // It is sorted like the register.
 	for n := range p.inventory.Register.Overlapping(during) {
-		if !p.expects(n.Name) {
+		for len(expected) > 0 && expected[0] < n.Name {
+			expected = expected[1:]
+		}
+		if len(expected) == 0 || expected[0] != n.Name {
 			all = append(all, indexGap{node: n.Name})
 		}
 	}
@@ -151,15 +155,18 @@ func (f *Fleet) beyondIndex(known topology, nodes []string, others []indexGap, s
 	if len(others) == 0 {
 		return nodes
 	}
-	listed := make(map[string]bool, len(nodes))
+	unlisted := make(map[string]bool, len(others))
+	for _, o := range others {
+		unlisted[o.node] = true
+	}
 	for _, node := range nodes {
-		listed[node] = true
+		delete(unlisted, node)
 	}
 	nodes = slices.Clip(nodes)
 	var unknown []string
 	since := map[string]int64{}
 	for _, o := range others {
-		if listed[o.node] {
+		if !unlisted[o.node] {
 			continue
 		}
 		n := known.sources(o.node)

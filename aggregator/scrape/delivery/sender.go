@@ -193,7 +193,11 @@ func (s *Sender) update(ctx context.Context, a *agent) {
 	defer cancel()
 	revision := s.cfg.Discovery.Revision(a.Name)
 	u := s.cfg.Discovery.Update(a.Name)
-	u.Hash = hashOf(u.List)
+	u.Hash = a.hash
+	// The hash is most of a confirmation's cost. The revision is read again, because the list may just have changed.
+	if a.hash == "" || a.err != nil || a.revision != s.cfg.Discovery.Revision(a.Name) {
+		u.Hash = hashOf(u.List)
+	}
 	digest := u.Hash + hashOf(u.Credentials)
 	unchanged := digest == a.digest && time.Now().Before(a.due)
 	var err error

@@ -114,9 +114,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Budget: cfg.MaxCopiesDisk,
 		SeriesBudget: cfg.MaxSeriesDisk, Sources: names, Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
 		StopTimeout: cfg.StopTimeout,
-		Lookup: func(role identity.Role, name string) (roster.Departure, roster.State) {
-			return a.snapshot().Lookup(role, name)
-		},
+		Lookup:      a.lookUpPartner,
 	}, log, a.reg)
 	a.collector = collect.New(cfg.Collect, sources, a.holder.Series(), log, a.reg)
 	if cfg.Scrape.Enabled {
@@ -228,6 +226,16 @@ func (a *Agent) snapshot() *roster.Snapshot {
 		return r.Snapshot()
 	}
 	return &roster.Snapshot{}
+}
+
+// lookUpPartner finds the source or the holder of a copy. An aggregator has chosen it, so if it is not
+// alive in the roster, this agent may have missed its join.
+func (a *Agent) lookUpPartner(role identity.Role, name string) (roster.Departure, roster.State) {
+	partner, state := a.snapshot().Lookup(role, name)
+	if r := a.roster.Load(); r != nil && state != roster.Alive {
+		r.Doubt()
+	}
+	return partner, state
 }
 
 // agents returns the number of agents in the roster, or 0 until this one has joined.

@@ -25,15 +25,6 @@ func retransmits(members int) int {
 	return 4 * int(math.Ceil(math.Log10(float64(members+1))))
 }
 
-// pushPullEvery is memberlist's stretching of the interval: one more for each
-// doubling beyond 32 members.
-func pushPullEvery(interval time.Duration, members int) time.Duration {
-	if members <= 32 {
-		return interval
-	}
-	return interval * time.Duration(math.Ceil(math.Log2(float64(members))-5)+1)
-}
-
 // letter is a packet to be sent when the lock is free again.
 type letter struct {
 	from    netip.Addr
@@ -120,7 +111,7 @@ func (c *Crowd) send(collect func(*table) []letter) {
 
 // visit makes a push/pull with each guest as often as each has one to expect.
 func (c *Crowd) visit(ctx context.Context) {
-	every(ctx, pushPullEvery(c.timing.PushPull, c.cfg.Members), func() {
+	every(ctx, c.timing.AgentPushPull(c.cfg.Members), func() {
 		var visits []letter
 		c.table.mu.Lock()
 		for _, m := range c.table.guests {

@@ -129,6 +129,9 @@ func (c *Config) memberlist(self life, logTo io.Writer) *memberlist.Config {
 	m.ProbeInterval, m.ProbeTimeout = t.ProbeInterval, t.ProbeTimeout
 	m.SuspicionMult, m.SuspicionMaxTimeoutMult = t.SuspicionMult, t.SuspicionMaxMult
 	m.PushPullInterval, m.TCPTimeout = t.PushPull, t.TCPTimeout
+	if c.Role == identity.Agent {
+		m.PushPullInterval = 0 // the repairer schedules exchanges
+	}
 	m.DeadNodeReclaimTime = t.DeadNodeReclaim
 	m.HandoffQueueDepth, m.UDPBufferSize = t.HandoffQueueDepth, t.UDPBufferSize
 	return m

@@ -14,6 +14,8 @@
 //	delegate.go  memberlist's callbacks for metadata and admission
 //	table.go     memberlist's events, and the snapshots built from them
 //	join.go      when and where to join; resolve.go looks up the addresses
+//	backlog.go   how an agent joins without broadcasting the roster
+//	repair.go    when an agent exchanges its whole roster
 //	gossip.go    when queued messages are sent
 //	transport.go the network, and the limit on concurrent joins
 //	keys.go      reloading the gossip keys

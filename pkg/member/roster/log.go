@@ -22,7 +22,12 @@ type memberlistLog struct {
 	// mistaken, if not nil, is called with the address of each member that pings this
 	// process's predecessor.
 	mistaken func(from netip.Addr)
+	// accused, if not nil, is called when this process refutes a claim about itself, such as its death.
+	accused func()
 }
+
+// refuting is the prefix of memberlist's lines about a false claim about this process.
+const refuting = "Refuting"
 
 // unexpected is the prefix of memberlist's line about a ping with a valid key but for
 // another name. Names include the start time (see [life]), so the sender's roster still
@@ -52,7 +57,7 @@ func rejectReason(text string) string {
 var routine = [...]string{
 	"ignoring alive message", // NotifyAlive
 	"Conflicting address",    // NotifyConflict
-	"Refuting",               // normal after a restart
+	refuting,                 // normal after a restart
 	unexpected,               // normal after a restart at the same address
 }
 
@@ -65,6 +70,9 @@ func (l *memberlistLog) Write(line []byte) (int, error) {
 		if from, ok := sender(text); ok {
 			l.mistaken(from)
 		}
+	}
+	if strings.HasPrefix(text, refuting) && l.accused != nil {
+		l.accused()
 	}
 	for _, start := range routine {
 		if strings.HasPrefix(text, start) {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -28,6 +29,7 @@ type Roster struct {
 	joiner   *joiner
 	keys     *keyring // nil without encryption
 	log      *slog.Logger
+	inDoubt  atomic.Bool // see [repairer]
 
 	stopWork   context.CancelFunc // stops joins, key reloads and dials
 	work       sync.WaitGroup
@@ -76,6 +78,7 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Reg
 		}
 	}
 	logTo.refused = func(reason string) { m.refused.WithLabelValues(reason).Inc() }
+	logTo.accused = r.Doubt // It was unreachable, and so may have missed news.
 	g := newGossiper()
 	r.table = newTable(self.Peer, m, g.wake)
 	r.delegate = &delegate{
@@ -99,12 +102,20 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Reg
 	r.list = list
 	r.table.swap() // the first snapshot includes this process
 
+	join := func(addr string) (int, error) { return list.Join([]string{addr}) }
+	if cfg.Role == identity.Agent {
+		quiet := &quietJoin{list: list, gossiper: g}
+		join = func(addr string) (int, error) { return quiet.join(life, addr) }
+		repair := &repairer{self: cfg.self(), timing: timing, table: r.table, join: join, health: list.GetHealthScore, inDoubt: &r.inDoubt}
+		r.gossiping.Go(func() { repair.run(life) }) // A leave need not wait for an exchange.
+	}
+
 	joinCtx, stopJoins := context.WithCancel(ctx)
 	r.stopWork = func() { stopJoins(); stopLife() }
 	r.joiner = &joiner{
 		cfg:     cfg,
 		timing:  timing,
-		join:    func(addr string) (int, error) { return list.Join([]string{addr}) },
+		join:    join,
 		table:   r.table,
 		metrics: m,
 		log:     log,
@@ -137,7 +148,7 @@ func create(ctx context.Context, cfg Config, conf *memberlist.Config, g *gossipe
 	if cfg.Wrap != nil {
 		t = cfg.Wrap(t)
 	}
-	conf.Transport = t
+	conf.Transport = sink{NodeAwareTransport: t, packetBytes: conf.UDPBufferSize}
 	list, err := memberlist.Create(conf)
 	if err != nil {
 		return nil, errors.Join(err, t.Shutdown())
@@ -152,6 +163,10 @@ func (r *Roster) Snapshot() *Snapshot { return r.table.current.Load() }
 // Changed returns a channel that is closed when the current snapshot is replaced. To miss
 // no change, call Changed before Snapshot.
 func (r *Roster) Changed() <-chan struct{} { return r.table.current.Load().next }
+
+// Doubt reports that the roster may be outdated, as when it lacks a member that an aggregator has named. An
+// agent then exchanges it sooner, but never more often than an aggregator. Doubt does not block.
+func (r *Roster) Doubt() { r.inDoubt.Store(true) }
 
 // KeyIDs returns the [identity.GossipKey.ID] of each gossip key in use, primary first. It
 // returns nil if gossip is not encrypted.

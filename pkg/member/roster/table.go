@@ -252,6 +252,13 @@ func (t *table) countAlive() (n int) {
 	return n
 }
 
+// countChanges returns the number of events so far.
+func (t *table) countChanges() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.changes
+}
+
 // aggregators returns the gossip addresses of the other live aggregators, and the number
 // of events so far. It does not lag like a snapshot.
 func (t *table) aggregators() (known []netip.AddrPort, changes uint64) {

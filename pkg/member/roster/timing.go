@@ -1,6 +1,13 @@
 package roster
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
+
+// smallFleet is the number of members up to which memberlist exchanges rosters every Timing.PushPull. Such a
+// roster fills only a few packets.
+const smallFleet = 32
 
 // Timing holds the intervals and sizes of gossip. The zero value means [DefaultTiming].
 // Any other value must set every field, so start from DefaultTiming or [LocalTiming].
@@ -21,8 +28,8 @@ type Timing struct {
 	// times as long.
 	SuspicionMult    int
 	SuspicionMaxMult int
-	// PushPull is how often the full state is exchanged with one random member. memberlist
-	// lengthens it above 32 members.
+	// PushPull is how often the full state is exchanged with one random member. It is
+	// longer above 32 members, and most for agents; see [Timing.AgentPushPull].
 	PushPull time.Duration
 	// TCPTimeout bounds a join, a push/pull and a probe over TCP.
 	TCPTimeout time.Duration
@@ -67,6 +74,18 @@ type Timing struct {
 	Forget time.Duration
 }
 
+// AgentPushPull returns how often an agent among some members exchanges its roster, unless it may have
+// missed news. The interval grows as the roster does, so that an agent's traffic stays the same.
+func (t Timing) AgentPushPull(members int) time.Duration {
+	return max(t.frequentPushPull(members), t.PushPull*time.Duration(members/smallFleet))
+}
+
+// frequentPushPull returns memberlist's interval: one more PushPull for each doubling of a small fleet.
+func (t Timing) frequentPushPull(members int) time.Duration {
+	doublings := bits.Len(uint((members - 1) / smallFleet))
+	return t.PushPull * time.Duration(1+doublings)
+}
+
 // DefaultTiming returns the timing for up to 5000 members in one network. The figures in
 // its comments assume that size. A message about a member has 130 bytes, and 8 fit in a
 // packet.
@@ -92,8 +111,8 @@ func DefaultTiming() Timing {
 		// Without confirmation it takes 6 times as long, 178 s.
 		SuspicionMult:    4,
 		SuspicionMaxMult: 6,
-		// memberlist's default, which it multiplies by 1 + ceil(log2(5000/32)) = 9. An exchange
-		// then happens every 270 s and transfers 1 MB each way.
+		// memberlist's default, which it multiplies by 1 + ceil(log2(5000/32)) = 9. An aggregator
+		// then starts an exchange every 270 s, and an agent every 78 minutes. Each transfers up to 1 MB each way.
 		PushPull: 30 * time.Second,
 		// Long enough for a join to wait in a seed's queue during a mass start.
 		TCPTimeout: 10 * time.Second,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/net/bpf"
@@ -16,6 +17,7 @@ import (
 // Offsets in an IPv4 packet without options. TCP and UDP both begin with the two ports.
 const (
 	lengthOffset                            = 2
+	protocolOffset                          = 9
 	sourceOffset, destinationOffset         = 12, 16
 	sourcePortOffset, destinationPortOffset = 20, 22
 	headersSize                             = 24
@@ -24,40 +26,55 @@ const (
 // packetBuffer is the socket's buffer, in bytes. It holds the burst at the end of a block.
 const packetBuffer = 16 << 20
 
+// traffic counts the bytes of IP packets.
+type traffic struct{ tcp, udp int64 }
+
+func (t traffic) total() int64 { return t.tcp + t.udp }
+
+// perDay scales the bytes of some time to MB a day.
+func perDay(bytes int64, elapsed time.Duration) float64 {
+	return float64(bytes) / 1e6 * 24 / elapsed.Hours()
+}
+
 // measureTraffic calls work, and returns what the cluster's agents and aggregators send to each other meanwhile.
 // The result is in MB of IP packets, scaled to a day. It is a total, because all connections on loopback come from one address.
 func (c *cluster) measureTraffic(work func() error) (float64, error) {
+	began := time.Now()
+	counted, err := c.countTraffic([]uint16{gossipPort, peerPort}, work)
+	return perDay(counted.total(), time.Since(began)), err
+}
+
+// countTraffic calls work, and returns the cluster's traffic from and to some ports meanwhile.
+func (c *cluster) countTraffic(ports []uint16, work func() error) (traffic, error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return 0, fmt.Errorf("open a packet socket: %w", err)
+		return traffic{}, fmt.Errorf("open a packet socket: %w", err)
 	}
 	socket := os.NewFile(uintptr(fd), "packet socket")
 	defer socket.Close()
 	if err := c.receiveHeaders(fd); err != nil {
-		return 0, fmt.Errorf("set up a packet socket: %w", err)
+		return traffic{}, fmt.Errorf("set up a packet socket: %w", err)
 	}
 
-	began := time.Now()
-	var total int64
+	var total traffic
 	var reader errgroup.Group
 	reader.Go(func() (err error) {
-		total, err = sumMemberPackets(socket)
+		total, err = sumPackets(socket, ports)
 		return err
 	})
 	err = work()
-	elapsed := time.Since(began)
 	if err := errors.Join(err, socket.SetReadDeadline(time.Now()), reader.Wait()); err != nil {
-		return 0, err
+		return traffic{}, err
 	}
 
 	stats, err := unix.GetsockoptTpacketStats(fd, unix.SOL_PACKET, unix.PACKET_STATISTICS)
 	if err != nil {
-		return 0, err
+		return traffic{}, err
 	}
 	if stats.Drops > 0 {
-		return 0, fmt.Errorf("%d of %d packets were not counted", stats.Drops, stats.Packets)
+		return traffic{}, fmt.Errorf("%d of %d packets were not counted", stats.Drops, stats.Packets)
 	}
-	return float64(total) / 1e6 * 24 / elapsed.Hours(), nil
+	return total, nil
 }
 
 // receiveHeaders makes a packet socket receive the headers of the packets from or to the cluster's addresses, and no others.
@@ -93,12 +110,12 @@ func (c *cluster) receiveHeaders(fd int) error {
 	return unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: ipv4, Ifindex: loopback.Index})
 }
 
-// sumMemberPackets reads headers until the socket's deadline, and returns the bytes of gossip and of the peer API.
-func sumMemberPackets(socket *os.File) (total int64, _ error) {
+// sumPackets reads headers until the socket's deadline, and returns the traffic from and to some ports.
+func sumPackets(socket *os.File, ports []uint16) (total traffic, _ error) {
 	headers := make([]byte, headersSize)
-	isMemberPort := func(offset int) bool {
+	isCounted := func(offset int) bool {
 		port := binary.BigEndian.Uint16(headers[offset:])
-		return port == gossipPort || port == peerPort
+		return slices.Contains(ports, port)
 	}
 	for {
 		_, err := socket.Read(headers)
@@ -106,10 +123,16 @@ func sumMemberPackets(socket *os.File) (total int64, _ error) {
 			return total, nil
 		}
 		if err != nil {
-			return 0, err
+			return traffic{}, err
 		}
-		if isMemberPort(sourcePortOffset) || isMemberPort(destinationPortOffset) {
-			total += int64(binary.BigEndian.Uint16(headers[lengthOffset:]))
+		if !isCounted(sourcePortOffset) && !isCounted(destinationPortOffset) {
+			continue
+		}
+		length := int64(binary.BigEndian.Uint16(headers[lengthOffset:]))
+		if headers[protocolOffset] == unix.IPPROTO_UDP {
+			total.udp += length
+		} else {
+			total.tcp += length
 		}
 	}
 }

@@ -26,6 +26,16 @@ import (
 // If add rejects the record of an agent, that node is missing. If it rejects one that was computed from
 // memory, States returns its error.
 func (s *Scoped) States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error) {
+	var mu sync.Mutex
+	return s.ParallelStates(ctx, q, timeout, func(node string, record []byte) error {
+		mu.Lock()
+		defer mu.Unlock()
+		return add(node, record)
+	})
+}
+
+// ParallelStates is like [Scoped.States], but calls add concurrently for different nodes.
+func (s *Scoped) ParallelStates(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error) {
 	scope, err := scopeStates(ctx, s.policy.Scope(ctx), q.Filter)
 	if err != nil {
 		return coverage.Coverage{}, err
@@ -172,7 +182,6 @@ func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, time
 		all[i] = r.known.nodeQuery(t.Target)
 		all[i].timeless = !t.sampled
 	}
-	var mu sync.Mutex
 	release, err := run(all, func(ctx context.Context, i int, via Agents, reserve func(int) bool) (err error) {
 		held, node := 0, targets[i].Node
 		count := func(bytes int) bool { held += bytes; return reserve(bytes) }
@@ -182,8 +191,6 @@ func (r *statesRun) readAgents(ctx context.Context, targets []statesTarget, time
 				return nil
 			}
 			all[i].merged = true
-			mu.Lock()
-			defer mu.Unlock()
 			return r.add(node, record)
 		})
 		return err

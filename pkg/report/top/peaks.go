@@ -169,14 +169,14 @@ func (f *peakFinder) probe(tasks []task) error {
 	if err := f.reserve(bytes); err != nil {
 		return err
 	}
-	sums := make([][]float64, len(tasks))
+	sums := probeSums{byProbe: make([][]float64, len(tasks))}
 	for i, t := range tasks {
-		sums[i] = make([]float64, t.probe.slots())
+		sums.byProbe[i] = make([]float64, t.probe.slots())
 	}
-	failure := f.run(o, nodesOf(tasks), func(_ string, record []byte) error { return addProbed(sums, record) })
+	failure := f.run(o, nodesOf(tasks), func(_ string, record []byte) error { return sums.add(record) })
 	complete := true
 	for i, t := range tasks {
-		if !t.search.addProbed(&t.probe, sums[i]) {
+		if !t.search.addProbed(&t.probe, sums.byProbe[i]) {
 			complete = false
 		}
 	}

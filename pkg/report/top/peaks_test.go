@@ -293,7 +293,7 @@ func TestDamagedProbeAddsNothing(t *testing.T) {
 		"negative": appendProbed(nil, 0, []float64{1, -2}),
 	} {
 		sums := [][]float64{{0, 0}}
-		if err := addProbed(sums, record); err == nil || slices.Max(sums[0]) != 0 {
+		if err := (&probeSums{byProbe: sums}).add(record); err == nil || slices.Max(sums[0]) != 0 {
 			t.Errorf("%s: got %v, %v", name, sums, err)
 		}
 	}

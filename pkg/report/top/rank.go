@@ -4,10 +4,11 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sync"
 )
 
-// A Runner runs an operation, and passes each record to add, one at a time. If nodes is not nil, no other
-// node has any of the requested items.
+// A Runner runs an operation, and passes each record to add, which is safe for concurrent use. If nodes is
+// not nil, no other node has any of the requested items.
 type Runner func(o *Operation, nodes []string, add func(node string, record []byte) error) error
 
 // A Ranking is a [Result] whose items are built one at a time.
@@ -77,6 +78,9 @@ func Rank(r Request, run Runner, reserve func(bytes int64) error) (*Ranking, err
 type merger struct {
 	*Request
 	reserve func(bytes int64) error
+
+	// mu serializes the merges of a run, and their calls of reserve. Decoding costs more, and needs no lock.
+	mu sync.Mutex
 	// open holds the items of which more parts may arrive, and ranked the best of the others.
 	open   map[key]*summary
 	ranked []*summary
@@ -91,6 +95,8 @@ func (m *merger) add(node string, record []byte) error {
 	if err != nil {
 		return err
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if s.name == "" {
 		m.total += s.current
 		m.sum.merge(s, false)
@@ -178,6 +184,8 @@ func (m *merger) fetchCurves(items []*summary, run Runner) error {
 		if into == nil {
 			return nil
 		}
+		m.mu.Lock()
+		defer m.mu.Unlock()
 		before := into.size()
 		for i := range s.tracks {
 			into.tracks[i].curve.merge(&s.tracks[i].curve, m.Max)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"sync"
 
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
@@ -88,18 +89,26 @@ func appendProbed(b []byte, index int, sums []float64) []byte {
 	return appendValues(b, sums, 1)
 }
 
-// addProbed adds a record to the sums of its probe. It adds nothing if the record is corrupt. It ignores other
+// probeSums holds the sum in each slot of some probes.
+type probeSums struct {
+	mu      sync.Mutex // guards the values
+	byProbe [][]float64
+}
+
+// add adds a record to the sums of its probe. It adds nothing if the record is corrupt. It ignores other
 // records, which an older agent sends if it has replaced that of the first run.
-func addProbed(sums [][]float64, record []byte) error {
+func (p *probeSums) add(record []byte) error {
 	d := decoder{rest: record}
 	if !d.skip(probedMark) {
 		return nil
 	}
-	into := sums[d.number(0, int64(len(sums)-1))]
+	into := p.byProbe[d.number(0, int64(len(p.byProbe)-1))]
 	values := d.values(int64(len(into)), 1)
 	if d.failed || len(d.rest) > 0 {
 		return errCorrupt
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for i, v := range values {
 		into[i] += v
 	}

@@ -78,6 +78,10 @@ func (f *fleet) States(_ context.Context, sent states.Query, _ time.Duration, ad
 	return c, nil
 }
 
+func (f *fleet) ParallelStates(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+	return f.States(ctx, q, timeout, add)
+}
+
 // A pod builds a history in the namespace shop.
 type pod struct {
 	state.History

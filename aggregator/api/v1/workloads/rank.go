@@ -77,7 +77,7 @@ func (s *Source) probe(ctx context.Context, q states.Query, timeout time.Duratio
 	if timeout <= 0 {
 		return top.ErrIncomplete
 	}
-	covered, err := s.Fleet.States(ctx, q, timeout, add)
+	covered, err := s.Fleet.ParallelStates(ctx, q, timeout, add)
 	if err != nil || len(covered.Missing) > 0 {
 		return top.ErrIncomplete
 	}
@@ -98,7 +98,7 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 			f = scheduled(f)
 		}
 		if nodes == nil { // A quarter of the time is left for a second run.
-			*covered, err = s.Fleet.States(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)*3/4, add)
+			*covered, err = s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)*3/4, add)
 			return err
 		}
 		f.Where = f.Where.And(model.NodeLabel, nodes)
@@ -106,7 +106,7 @@ func (s *Source) runner(ctx context.Context, q *apiv1.TopRequest, deadline time.
 			// An eighth of the time is left for the response.
 			return s.probe(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline)-q.Timeout/8, add)
 		}
-		second, err := s.Fleet.States(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline), add)
+		second, err := s.Fleet.ParallelStates(ctx, states.Query{Filter: f, Top: o}, time.Until(deadline), add)
 		if len(second.Missing) > 0 {
 			var both coverage.Union
 			both.Add(covered)

@@ -117,11 +117,11 @@ func TestRank(t *testing.T) {
 // noProbes is a fleet whose nodes time out in all probes.
 type noProbes struct{ Fleet }
 
-func (f noProbes) States(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
+func (f noProbes) ParallelStates(ctx context.Context, q states.Query, timeout time.Duration, add func(string, []byte) error) (coverage.Coverage, error) {
 	if len(q.Top.Probes) > 0 {
 		return coverage.Coverage{Expected: 1, Missing: []coverage.Missing{{Node: "node-1", Outcome: coverage.Timeout}}}, nil
 	}
-	return f.Fleet.States(ctx, q, timeout, add)
+	return f.Fleet.ParallelStates(ctx, q, timeout, add)
 }
 
 func TestRankPeaksOfADay(t *testing.T) {

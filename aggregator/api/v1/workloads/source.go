@@ -25,6 +25,8 @@ import (
 // A Fleet runs queries on the change logs. *fleet.Scoped implements it.
 type Fleet interface {
 	States(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
+	// ParallelStates may call add concurrently, which States does not.
+	ParallelStates(ctx context.Context, q states.Query, timeout time.Duration, add func(node string, record []byte) error) (coverage.Coverage, error)
 	Unrecorded(kind state.Kind) error
 }
 

@@ -48,6 +48,7 @@ func TestPage_Slow(t *testing.T) {
 		{"tenant", testTenant},
 		{"coverage", testCoverage},
 		{"bounds", testPeakBounds},
+		{"large cluster", testLargeCluster},
 		{"pictures", testPictures},
 		{"missing node", testMissing}, // last, as the node stays away
 	} {

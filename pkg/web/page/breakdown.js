@@ -5,13 +5,14 @@ import { Chart } from './chart.js';
 import { counted, merge, without } from './coverage.js';
 import { h } from './dom.js';
 import { MemoryGrowth, growsBy, maxPods } from './growth.js';
-import { newestSlot, resolution, stepFor } from './history.js';
+import { highest, newestSlot, resolution, stepFor } from './history.js';
 import { Pace, curve, ending, metrics, order, statColumns, toRow } from './ranking.js';
 import { here, write } from './state.js';
 import { Table } from './table.js';
-import { count, duration, moment } from './units.js';
+import { count, duration, moment, withUnit } from './units.js';
 
 const colors = ['band1', 'band2', 'band3', 'band4', 'band5', 'band6']; // in the style sheet
+const minBandsShare = 0.1; // of a chart's height; below it, each band has only a pixel or two
 const maxRows = 100;
 const typingPause = 400; // milliseconds before the nodes are queried for a filter
 
@@ -34,6 +35,7 @@ export class Breakdown {
     const { time, options } = page.state, choices = [of].flat();
     Object.assign(this, { page, filter, marks: [], extras: {}, pace: new Pace(time) });
     this.of = choices.includes(options.of) ? options.of : choices[0];
+    this.showsTotal = this.of === choices[0]; // A view opens with its whole usage.
     this.parts = Object.entries(metrics).map(([metric, { title, unit }]) =>
       ({ metric, chart: new Chart(page, title, unit, { sort: `-${metric}Change` }), colors: new Map() }));
     this.list = new Table({ title: `${kinds[this.of].noun}s`, sort: 'memoryPeak', some, text: row => [row.namespace, row.name].filter(Boolean).join('/'),
@@ -150,10 +152,20 @@ export class Breakdown {
       const twice = row => rows.some(other => other !== row && other.name === row.name);
       const bands = rows.map(row => ({ label: twice(row) ? `${row.namespace}/${row.name}` : row.name, href: this.link(row), color: assigned.get(row.key), values: row[`${metric}Past`] }));
       const rest = all.map((value, i) => Math.max(0, bands.reduce((left, { values }) => left - (values[i] || 0), value)));
-      if (total > rows.length && size) bands.push({ label: count(total - rows.length, 'other'), color: 'rest', values: rest });
+      const others = count(total - rows.length, 'other');
+      const hasOthers = total > rows.length && size > 0;
+      const omitsOthers = hasOthers && !this.showsTotal && hidesBands(rest, all);
+      if (hasOthers && !omitsOthers) bands.push({ label: others, color: 'rest', values: rest });
+      const { title, unit } = metrics[metric];
+      const { noun } = kinds[this.of];
       const lacks = i => without(coverage, history.first + i * history.step, history.first + (i + 1) * history.step);
-      chart.show({ title: `${metrics[metric].title} by ${kinds[this.of].noun}`, history, bands, marks: this.marks, ...this.extras[metric],
-        certain: i => !lacks(i), note: i => lacks(i) ? h('span', { class: 'bad' }, lacks(i)) : '' });
+      /** @param {number} i */
+      const note = i => [
+        omitsOthers && h('span', { class: 'soft' }, `Not drawn: ${others} with ${withUnit(unit, rest[i])} `),
+        lacks(i) && h('span', { class: 'bad' }, lacks(i)),
+      ].filter(Boolean);
+      chart.show({ title: omitsOthers ? `${title} of ${rows.length} of ${count(total, noun)}` : `${title} by ${noun}`, history, bands, marks: this.marks, ...this.extras[metric],
+        certain: i => !lacks(i), note });
     }
   }
 
@@ -179,6 +191,16 @@ export class Breakdown {
       { key: 'name', title: noun[0].toUpperCase() + noun.slice(1), value: row => `${row.name}/${row.namespace}`, cell: name },
       ...statColumns(time, rows, list.sort)] });
   }
+}
+
+/**
+ * @param {Float64Array} rest the usage of the parts without a band
+ * @param {Float64Array} all the usage of all parts
+ * @returns {boolean} whether the bands would be too thin to see beside the rest
+ */
+function hidesBands(rest, all) {
+  const height = highest(all.map((value, i) => value - rest[i]));
+  return height > 0 && height < minBandsShare * highest(all);
 }
 
 const tag = (text, tone = 'soft') => text ? [' ', h('span', { class: `tag ${tone}` }, text)] : '';

@@ -103,7 +103,7 @@ export class Chart {
         swatch(band, 'band'), band.label)),
       ...this.lines.filter(line => line.label).map(line => h('span', {}, swatch(line), `${line.label} `, h('b', {}, this.scale.write(newest(line.values))))),
       ...this.levels.filter(level => level.value > this.plot.ceiling).map(level => h('span', {}, `${level.label} ${withUnit(this.unit, level.value)}`)),
-      this.note?.(this.history.size - 1) ?? '');
+      ...[this.note?.(this.history.size - 1) ?? ''].flat());
     if (focused) this.legend.querySelector(`[href="${CSS.escape(focused)}"]`)?.focus({ preventScroll: true });
   }
 

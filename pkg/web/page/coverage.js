@@ -23,6 +23,13 @@ const lacking = coverage => coverage.missing.length + total(coverage.notListed);
 export const stale = ({ missing, notListed }) => missing.filter(entry => entry.outcome === 'stale').length + (notListed?.stale ?? 0);
 export const absent = coverage => lacking(coverage) - stale(coverage);
 
+/**
+ * @param {Coverage} coverage
+ * @param {number} named the nodes whose names are known, missing or not
+ * @returns {number} the other missing nodes, which the coverage only counts
+ */
+export const unnamedMissing = ({ expected, notListed }, named) => Math.max(0, Math.min(total(notListed), expected - named));
+
 // union returns one entry for each node, sorted by name. It prefers the first
 // entry that is not stale.
 const union = entries => [...Map.groupBy(entries, entry => entry.node).values()]

@@ -1,6 +1,6 @@
 // All nodes, as a heat map and a table.
 import { full, period } from './api.js';
-import { isNode, noNode, outcome, whyOld } from './coverage.js';
+import { isNode, noNode, outcome, unnamedMissing, whyOld } from './coverage.js';
 import { h } from './dom.js';
 import { History, highest, newest, newestSlot, pressures, resolution, stepFor } from './history.js';
 import { NodeMap } from './nodemap.js';
@@ -136,7 +136,7 @@ export class NodeList {
     const present = rows.filter(row => live ? current.has(row.name) : row.state || !Number.isNaN(row.memory));
     this.element.hidden = false;
     this.showVerdict(present, coverage);
-    this.showMap(present);
+    this.showMap(present, unnamedMissing(coverage, present.length));
     this.showTable(rows, coverage);
   }
 
@@ -153,7 +153,11 @@ export class NodeList {
     }
   }
 
-  showMap(rows) {
+  /**
+   * @param {Record<string, any>[]} rows
+   * @param {number} unnamed the missing nodes that have no row
+   */
+  showMap(rows, unnamed) {
     const relative = this.measure !== 'pressure' && rows.some(row => row.allocatable);
     const { title, unit } = relative ? { ...measures[this.measure], unit: percent } : measures[this.measure];
     const value = row => relative ? share(row, this.measure) : row[this.measure];
@@ -161,8 +165,12 @@ export class NodeList {
     const about = row => row.state === 'missing' ? `${row.name}: ${row.why}`
       : `${row.name}: CPU ${withUnit(cores, row.cpu)}, memory ${withUnit(bytes, row.memory)}, pressure ${withUnit(percent, row.pressure)}${row.why ? `, ${row.why}` : ''}`;
     const cells = rows.map(row => ({ name: row.name, share: top ? Math.min(1, value(row) / top) : 0, value: relative ? withUnit(percent, value(row)) : scale.write(value(row)), state: row.state, about: () => about(row) }));
+    const aboutUnnamed = () => `${count(unnamed, 'more node is', 'more nodes are')} missing. A response names only the first ones.`;
+    cells.push(...Array(unnamed).fill({ name: '', share: NaN, state: 'missing', about: aboutUnnamed }));
     if (here().options.order === 'highest') cells.sort((a, b) => (b.state === 'missing') - (a.state === 'missing') || b.share - a.share);
-    this.map.show(cells, `${title} of ${count(rows.length, 'node')}, also in the table below`);
+    const missing = cells.filter(cell => cell.state === 'missing').length;
+    const crossedOut = missing ? `, ${missing.toLocaleString('en')} missing` : '';
+    this.map.show(cells, `${title} of ${count(cells.length, 'node')}${crossedOut}, also in the table below`);
     this.scale.replaceChildren(h('span', { class: 'heat', 'aria-hidden': true }), `0 to ${withUnit(unit, top)}`);
   }
 

@@ -22,7 +22,8 @@ export class NodeMap {
   }
 
   // show draws cells of {name, share, value, state, about}. share is from 0 to
-  // 1, or NaN if unknown. state is 'missing', 'old', 'hot' or undefined.
+  // 1, or NaN if unknown. state is 'missing', 'old', 'hot' or undefined. name is
+  // empty if it is unknown.
   show(cells, label) {
     const pointed = this.cells[this.at]?.name;
     this.cells = cells;
@@ -99,12 +100,13 @@ export class NodeMap {
     if (i === this.at) return;
     this.at = i;
     this.text.textContent = this.cells[i]?.about() ?? '';
-    this.canvas.style.cursor = i < 0 ? '' : 'pointer';
+    this.canvas.style.cursor = this.cells[i]?.name ? 'pointer' : '';
     this.draw();
   }
 
   choose(i, open) {
-    if (this.cells[i]) open(this.cells[i].name);
+    if (this.cells[i]?.name) open(this.cells[i].name);
+    else this.point(i);
   }
 
   move(event, open) {

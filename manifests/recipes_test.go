@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// recipes are the files in the directory recipes. The cluster tests install each.
-var recipes = []string{"values-beside.yaml", "values-replace.yaml", "values-small.yaml"}
+// recipes are the files in the directory recipes. The cluster tests install the first three.
+var recipes = []string{"values-beside.yaml", "values-replace.yaml", "values-small.yaml", "values-large.yaml"}
 
 // A recipe's comment states the disk space that the chart derives from its values.
 func TestRecipeStatesItsDiskSpace_Slow(t *testing.T) {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/rollcall-metrics/rollcall/aggregator/scrape/routing"
 )
 
 const (
@@ -52,7 +50,7 @@ func (e *SlowError) Error() string {
 // waits until no query can go on. All waiting operations then form a [round], which sends one request
 // to each node. An operation that depends on the result of another joins the next round.
 func RunBatch(ctx context.Context, members []Member) {
-	b := &batch{ctx: context.WithValue(ctx, batchKey{}, true), unstarted: members, used: map[string]time.Duration{}, surveys: map[routing.Subject]*sharedSurvey{}}
+	b := &batch{ctx: context.WithValue(ctx, batchKey{}, true), unstarted: members, used: map[string]time.Duration{}, surveys: map[string]int{}}
 	b.goroutines.Add(len(members))
 	b.mu.Lock()
 	b.advance()
@@ -64,17 +62,19 @@ func RunBatch(ctx context.Context, members []Member) {
 type batch struct {
 	ctx        context.Context
 	goroutines sync.WaitGroup // queries and rounds
+	values     sync.Map       // see [OncePerBatch]
 
 	mu        sync.Mutex
 	unstarted []Member
 	ready     []turn
+	held      []turn  // like ready, but about to plan an operation
 	running   *member // has the turn; may be nil
 	gathered  []*call // for the next round
 	overdue   *time.Timer
 	waiting   int                      // operations that are gathered, or wait for agents
 	targets   int                      // of these operations
 	used      map[string]time.Duration // by tenant, in earlier turns
-	surveys   map[routing.Subject]*sharedSurvey
+	surveys   map[string]int           // by tenant
 }
 
 // A member is the state of a started [Member]. It is guarded by the mutex of its batch.
@@ -120,7 +120,10 @@ func (b *batch) advance() {
 			b.ready = b.ready[1:]
 			next.member.beginTurn()
 			close(next.wake)
-		case len(b.unstarted) > 0 && b.targets < maxTargets && b.waiting < maxWaiting:
+		case len(b.held) > 0 && b.hasRoom():
+			b.ready = append(b.ready, b.held[0])
+			b.held = b.held[1:]
+		case len(b.unstarted) > 0 && b.hasRoom():
 			b.start(b.unstarted[0])
 			b.unstarted = b.unstarted[1:]
 		default:
@@ -131,6 +134,8 @@ func (b *batch) advance() {
 		}
 	}
 }
+
+func (b *batch) hasRoom() bool { return b.targets < maxTargets && b.waiting < maxWaiting }
 
 // start runs a query, which gets the turn.
 func (b *batch) start(query Member) {

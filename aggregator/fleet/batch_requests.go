@@ -17,14 +17,15 @@ const roundTimeout = 20 * time.Second
 // batchShares are the shares of the fan-out for batches. They and other queries therefore never wait for
 // each other, and a round never waits for the further requests of a large query.
 type batchShares struct {
-	once            sync.Once
-	rounds, further *fanout.Reserved
+	once                        sync.Once
+	rounds, longRounds, further *fanout.Reserved
 }
 
 func (f *Fleet) shares() *batchShares {
 	s := &f.batchShares
 	s.once.Do(func() {
 		s.rounds = f.Fanout.Reserve()
+		s.longRounds = f.Fanout.Reserve()
 		s.further = f.Fanout.Reserve()
 	})
 	return s
@@ -109,7 +110,7 @@ func (b *batch) startRounds() {
 	b.gathered = nil
 	b.overdue.Stop()
 	// Trusted rules come first, and must not wait for the rounds of tenants or of long windows.
-	for length, share := range []*fanout.Reserved{short: shares.rounds, medium: shares.further, long: shares.further} {
+	for length, share := range []*fanout.Reserved{short: shares.rounds, medium: shares.longRounds, long: shares.longRounds} {
 		b.goroutines.Go(func() {
 			for _, r := range rounds {
 				if int(lengthOf(r.period)) == length {

@@ -111,6 +111,7 @@ type Fleet struct {
 	// Router may be nil, and needs Targets. Without it, an operation on scraped series goes to all nodes.
 	Router *routing.Router
 
+	lastPodSurvey atomic.Pointer[podSurvey]
 	lastIndexGaps atomic.Pointer[indexGapCache]
 	revision      revision
 	batchShares   batchShares

@@ -55,7 +55,7 @@ func (r *statesRun) readMemory(ctx context.Context, timeout time.Duration) ([]st
 			r.count(node)
 		}
 	}
-	ruledOut := r.fleet.ranNoPod(candidates, r.matches)
+	ruledOut := r.ruleOut(ctx, candidates)
 	remote = slices.DeleteFunc(remote, func(t statesTarget) bool { return ruledOut(t.Node) })
 	return remote, timeout, nil
 }

@@ -27,36 +27,11 @@ const longestOutage = 24 * 60 * 60
 // fetchUp adds the series of up to the set. It reports a missing node only if its values are
 // unknown at a time that the selector needs.
 func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *storage.SelectHints, set *seriesset.Set) error {
-	req := query.Request{Query: s.Query, Until: hints.End / 1000, Timeout: q.session.opts.Timeout}
-	nodes, covered, err := q.measurements(ctx, set, func(use func(*query.Reader) error) error { return q.selectNewest(ctx, req, model.Measured, use) })
+	input, err := q.sharedUpInput(ctx, s, hints, set)
 	if err != nil {
 		return err
 	}
-	// Both have times in Unix milliseconds.
-	down := map[string]int64{}
-	var last int64
-	for _, m := range covered.Missing {
-		if m.DownSince != 0 && s.Where.Match(model.NodeLabel, m.Node) {
-			down[m.Node] = m.DownSince * 1000
-			last = max(last, m.DownSince*1000)
-		}
-	}
-	for _, n := range nodes {
-		if len(n.points) > 0 {
-			last = max(last, n.points[len(n.points)-1].T)
-		}
-	}
-	if hints.Step > 0 || hints.Range > 0 || last > hints.End || time.Since(time.UnixMilli(hints.End)) >= q.cfg.Resolution {
-		if nodes, covered, err = q.upHistory(ctx, req, hints, down, set); err != nil {
-			return err
-		}
-	}
-	for name, since := range down {
-		if nodes[name] == nil {
-			nodes[name] = q.newNodeHistory()
-		}
-		nodes[name].silentFrom = min(nodes[name].silentFrom, since)
-	}
+	nodes, covered := input.nodes, &input.covered
 	var b labels.ScratchBuilder
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		points := nodes[name].up(hints.Start, min(hints.End, time.Now().UnixMilli()))
@@ -81,7 +56,7 @@ func (q *querier) fetchUp(ctx context.Context, s catalog.Selection, hints *stora
 	}
 	unknown := coverage.Coverage{Expected: covered.Expected, Asked: covered.Asked, Nodes: covered.Nodes, Lost: covered.Lost, FromCopies: covered.FromCopies}
 	for _, m := range covered.Missing {
-		since, isDown := down[m.Node]
+		since, isDown := input.down[m.Node]
 		hasZeros := isDown && (since <= needed || m.CopyUntil != 0)
 		if m.WrongClock || !responded(m) && !hasZeros {
 			unknown.Missing = append(unknown.Missing, m)

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// advisedMemoryLimit is that of docs/settings.md for alerts at 5000 nodes, in bytes.
-	advisedMemoryLimit = 1536 << 20
+	// advisedMemoryLimit is that of manifests/recipes/values-large.yaml, in bytes.
+	advisedMemoryLimit = 2 << 30
 	// ruleDelay is how long after its time an aggregator evaluates a rule.
 	ruleDelay = 2 * resolution
 )

@@ -159,6 +159,20 @@ func TestBatchSendsLargeQueriesAlone(t *testing.T) {
 	})
 }
 
+func TestRulesShareTheInputOfUp(t *testing.T) {
+	t.Parallel()
+	withSources(t, "", func(c *churn) {
+		at := time.Unix(c.epoch+300, 0)
+		_, alone := c.wantBatch([]promql.Query{{Text: `up{job="kubelet", metrics_path="/metrics"}`, Time: at}})
+		_, all := c.wantBatch([]promql.Query{
+			{Text: "up", Time: at}, {Text: "avg by (job) (up)", Time: at}, {Text: `up{node="node-2"}`, Time: at}, {Text: "up", Time: at, Namespace: "shop"},
+		})
+		if len(alone["node-1"]) == 0 || !slices.Equal(all["node-1"], alone["node-1"]) {
+			t.Errorf("several rules sent %q, and one sent %q", all["node-1"], alone["node-1"])
+		}
+	})
+}
+
 // builtinQueries returns the queries of one evaluation of the built-in alerts, two slots ago.
 func builtinQueries() (queries []promql.Query) {
 	at := time.Now().Add(-2 * resolution)

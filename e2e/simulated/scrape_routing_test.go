@@ -58,5 +58,20 @@ func TestQueryGoesOnlyToTheNodesOfItsTargets(t *testing.T) {
 		if _, requests := c.wantBatch(rules[2:]); len(requests) > 0 {
 			c.t.Errorf("the rule of a namespace without targets has sent %q", requests)
 		}
+
+		c.log("a new aggregator surveys the pods before its start", "")
+		brief := c.deploy("node-2", "brief", "job")
+		c.wait(time.Minute)
+		c.undeploy(brief)
+		c.wait(5 * time.Minute)
+		c.restartAggregators()
+		c.wait(time.Minute)
+		ofPods := []promql.Query{{Text: "count(last_over_time(kube_pod_info[15m]))", Time: time.Now(), Namespace: "brief"}}
+		evaluate := func() { results = c.all[0].app.Evaluator().Batch(c.t.Context(), ofPods) }
+		evaluate()
+		requests := c.requestsDuring(evaluate)
+		if got := describeResult(results[0].Result, results[0].Err); !strings.Contains(got, "=> 1 @") || len(requests) != 1 {
+			c.t.Errorf("got %s from %q, want one pod from node-2", got, requests)
+		}
 	})
 }

@@ -195,7 +195,7 @@ func (s *Sender) update(ctx context.Context, a *agent) {
 	u := s.cfg.Discovery.Update(a.Name)
 	u.Hash = a.hash
 	// The hash is most of a confirmation's cost. The revision is read again, because the list may just have changed.
-	if a.hash == "" || a.err != nil || a.revision != s.cfg.Discovery.Revision(a.Name) {
+	if a.hash == "" || len(u.List.Targets) == 0 || a.err != nil || a.revision != s.cfg.Discovery.Revision(a.Name) {
 		u.Hash = hashOf(u.List)
 	}
 	digest := u.Hash + hashOf(u.Credentials)

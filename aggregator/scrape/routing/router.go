@@ -49,12 +49,15 @@ type Router struct {
 
 	mu      sync.Mutex
 	trails  map[eval.Selection]*trail
+	surveys map[Subject]*Survey
 	weight  int   // of all trails
 	expired int64 // when unused trails were last dropped
 }
 
 // New returns a router that knows only the recent targets.
-func New(cfg Config) *Router { return &Router{cfg: cfg, trails: map[eval.Selection]*trail{}} }
+func New(cfg Config) *Router {
+	return &Router{cfg: cfg, trails: map[eval.Selection]*trail{}, surveys: map[Subject]*Survey{}}
+}
 
 // A Route has the nodes of one operation. The zero Route has all nodes.
 type Route struct {
@@ -111,7 +114,7 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 }
 
 // Learn records that the operation has run on all nodes of the route. concerned has the nodes that may have or lack its
-// series. These include all whose agents are of ddd9cfb.
+// series.
 func (r *Route) Learn(concerned []string) {
 	if r.router != nil && len(concerned) <= r.most {
 		r.router.withTrail(r.key, func(t *trail) { t.addResponses(r.read, concerned) })
@@ -141,13 +144,14 @@ func (r *Router) withTrail(key eval.Selection, use func(*trail)) {
 	}
 }
 
-// expire drops the unused trails, and the nodes whose series have expired, once a minute. The caller holds r.mu.
+// expire drops the unused trails, the old surveys, and the nodes whose series have expired, once a minute. The caller holds r.mu.
 func (r *Router) expire(now int64) {
 	if now-r.expired < 60 {
 		return
 	}
 	r.expired = now
 	maps.DeleteFunc(r.trails, func(_ eval.Selection, t *trail) bool { return now-t.used > keepFor })
+	maps.DeleteFunc(r.surveys, func(_ Subject, s *Survey) bool { return now-s.period.To > keepFor })
 	oldest := now - 2*int64(r.cfg.Retention()/time.Second) // Blocks expire late.
 	r.weight = 0
 	for _, t := range r.trails {

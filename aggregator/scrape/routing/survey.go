@@ -19,6 +19,8 @@ const (
 	surveyMargin = 15 * 60
 	// maxSurveyBytes limits the memory of a survey. Any further node counts as one with all jobs.
 	maxSurveyBytes = 4 << 20
+	// maxKeptBytes limits the surveys that a router keeps.
+	maxKeptBytes = 2 * maxSurveyBytes
 	// jobBytes is the memory of a job without its labels, and nodeBytes that of each of its nodes.
 	jobBytes, nodeBytes = 128, 24
 )
@@ -33,8 +35,8 @@ type Subject struct {
 // Subject returns that of the survey which would limit the route of an operation, if there is one.
 func (r *Route) Subject(o *eval.Operation) (s Subject, ok bool) {
 	s.metric = o.Matchers.Required(model.NameLabel)
-	s.seconds = hour
-	if back := time.Now().Unix() - r.read.From; back > hour {
+	s.seconds = 3 * hour
+	if back := time.Now().Unix() - r.read.From; back > s.seconds {
 		s.seconds = (back-hour+day-1)/day*day + hour
 	}
 	return s, !r.Limited && r.router != nil && s.metric != ""
@@ -60,7 +62,7 @@ func NewSurvey(of Subject) *Survey {
 	return &Survey{metric: of.metric, period: period.Period{From: now - of.seconds - 60, To: now}, nodes: map[labels.Labels][]string{}}
 }
 
-// Operation returns the one that all nodes must run, in all namespaces.
+// Operation returns the listing that all nodes must run, in all namespaces.
 func (s *Survey) Operation() eval.Operation {
 	return eval.Operation{
 		Kind: eval.Names, Scraped: true, Matchers: model.Matchers{model.Equal(model.NameLabel, s.metric)}, Grouping: []string{targets.JobLabel},
@@ -107,4 +109,25 @@ func (s *Survey) Teach(route Route, o *eval.Operation) {
 	slices.Sort(concerned)
 	route.read = s.period
 	route.Learn(slices.Compact(concerned))
+}
+
+// Survey returns a recent survey of a subject, or nil.
+func (r *Router) Survey(of Subject) *Survey {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.expire(time.Now().Unix())
+	return r.surveys[of]
+}
+
+// KeepSurvey keeps a complete survey for some minutes, unless it lacks many nodes or there is no room.
+func (r *Router) KeepSurvey(of Subject, s *Survey) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	bytes := s.bytes
+	for _, kept := range r.surveys {
+		bytes += kept.bytes + fewNodes*nodeBytes
+	}
+	if len(s.unknown) <= fewNodes && bytes <= maxKeptBytes {
+		r.surveys[of] = s
+	}
 }

@@ -29,9 +29,10 @@ var (
 // memberlist queues a message about each member that is new to this process, although the others have
 // it already. Among 5000 members, that backlog fills about 10,000 packets.
 type quietJoin struct {
-	list     *memberlist.Memberlist
-	gossiper *gossiper
-	tried    atomic.Bool
+	list       *memberlist.Memberlist
+	updateNode func(timeout time.Duration) error
+	gossiper   *gossiper
+	tried      atomic.Bool
 }
 
 // join exchanges rosters with the member at addr. It is safe for concurrent use.
@@ -63,7 +64,7 @@ func (q *quietJoin) discardBacklog(ctx context.Context) {
 // announce broadcasts this member's state. It replaces any discarded message about this member, such as
 // the refutation of its death.
 func (q *quietJoin) announce() {
-	_ = q.list.UpdateNode(time.Millisecond) // after the timeout, the broadcast is still queued
+	_ = q.updateNode(time.Millisecond) // after the timeout, the broadcast is still queued
 	q.gossiper.wake()
 }
 

@@ -36,7 +36,8 @@ type Roster struct {
 	stopGossip context.CancelFunc // stops sending gossip and publishing snapshots
 	gossiping  sync.WaitGroup
 
-	closing sync.Once
+	updating sync.Mutex
+	closing  sync.Once
 }
 
 // Start opens the gossip port and joins in the background; see [Roster.Joined]. It fails
@@ -104,7 +105,7 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Reg
 
 	join := func(addr string) (int, error) { return list.Join([]string{addr}) }
 	if cfg.Role == identity.Agent {
-		quiet := &quietJoin{list: list, gossiper: g}
+		quiet := &quietJoin{list: list, updateNode: r.updateNode, gossiper: g}
 		join = func(addr string) (int, error) { return quiet.join(life, addr) }
 		repair := &repairer{self: cfg.self(), timing: timing, table: r.table, join: join, health: list.GetHealthScore, inDoubt: &r.inDoubt}
 		r.gossiping.Go(func() { repair.run(life) }) // A leave need not wait for an exchange.
@@ -192,7 +193,14 @@ func (r *Roster) ExpectSuccessor() { r.delegate.succeeded.Store(true) }
 // Close. AnnounceStop does not wait for the announcement to spread.
 func (r *Roster) AnnounceStop() {
 	r.delegate.leaving.Store(true)
-	_ = r.list.UpdateNode(time.Millisecond) // after the timeout, the broadcast is still queued
+	_ = r.updateNode(time.Millisecond) // after the timeout, the broadcast is still queued
+}
+
+// updateNode broadcasts this member's metadata. Concurrent updates could give the older metadata the higher incarnation.
+func (r *Roster) updateNode(timeout time.Duration) error {
+	r.updating.Lock()
+	defer r.updating.Unlock()
+	return r.list.UpdateNode(timeout)
 }
 
 // Close leaves gracefully and stops the Roster, so that other members see Left instead of
@@ -231,7 +239,7 @@ func (r *Roster) leave(ctx context.Context) error {
 	r.awaitJoins(ctx)
 	r.delegate.leaving.Store(true)
 	var errs []error
-	if err := r.list.UpdateNode(r.remaining(ctx)); err != nil {
+	if err := r.updateNode(r.remaining(ctx)); err != nil {
 		errs = append(errs, fmt.Errorf("announce leave: %w", err)) // it is still queued
 	}
 	if r.list.NumMembers() > 1 && !sleep.For(ctx, r.timing.LeaveSpread) {

@@ -81,6 +81,17 @@ func (s *Select) Run(source *state.Source, yield func([]byte) error) error {
 	})
 }
 
+// LabelsOf returns the labels of a record of a [Select].
+func LabelsOf(record []byte) (state.Labels, error) {
+	r := reader{rest: record}
+	encoded := r.bytes()
+	if r.err != nil {
+		return nil, r.err
+	}
+	_, labels, err := parseKey(encoded)
+	return labels, err
+}
+
 // appendSpans appends, for each span, the time since the previous one, its length and its value.
 func appendSpans(b []byte, spans []Span) []byte {
 	var end int64

@@ -1,0 +1,117 @@
+package fleet
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/peer/states"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
+	"github.com/rollcall-metrics/rollcall/pkg/query"
+	"github.com/rollcall-metrics/rollcall/pkg/state"
+	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+)
+
+// podSurveyMaxAge is how long a [podSurvey] is used, in seconds. The placements have the time after it, unless Pods were listed again.
+const podSurveyMaxAge = 15 * 60
+
+// A podSurvey lists the nodes whose logs have pods of each namespace. The placements begin with the aggregator, so each team's
+// rule about the states of its pods would otherwise go to all nodes for the length of its window. It is immutable.
+type podSurvey struct {
+	period period.Period
+	nodes  map[string][]string // by namespace
+	// wholeSince has the time from which the log of each node that has responded is whole, in Unix seconds.
+	wholeSince map[string]int64
+}
+
+// podSurveyHours identifies a survey by how far it reaches back.
+type podSurveyHours int64
+
+// ruleOut returns a function that reports whether a candidate has had no pod of the selected namespaces since its time.
+func (r *statesRun) ruleOut(ctx context.Context, candidates map[string]int64) func(node string) bool {
+	known := maps.Clone(candidates)
+	ruledOut := r.fleet.ranNoPod(known, r.matches)
+	precedesPlacements := len(known) == 0 && len(candidates) > 0
+	m := memberOf(ctx)
+	if !precedesPlacements || m == nil || query.IsLong(period.Period{From: r.elapsed.From, To: time.Now().Unix()}) ||
+		!slices.Equal(r.query.Kinds, []state.Kind{state.KindPod}) {
+		return ruledOut
+	}
+	survey := r.fleet.podSurveyFrom(m.unconfined(), r.elapsed.From)
+	if survey == nil {
+		return ruledOut
+	}
+	survey.advance(candidates, r.matches)
+	return r.fleet.ranNoPod(candidates, r.matches)
+}
+
+// advance deletes the nodes that may have had a pod of a matching namespace since their time. The others get the survey's end.
+func (s *podSurvey) advance(since map[string]int64, matches func(namespace string) bool) {
+	for namespace, nodes := range s.nodes {
+		if !matches(namespace) {
+			continue
+		}
+		for _, node := range nodes {
+			delete(since, node)
+		}
+	}
+	for node, from := range since {
+		if whole, responded := s.wholeSince[node]; responded && whole <= from {
+			since[node] = max(from, s.period.To)
+		} else {
+			delete(since, node)
+		}
+	}
+}
+
+// podSurveyFrom returns a recent survey that begins by some time, or nil.
+func (f *Fleet) podSurveyFrom(ctx context.Context, from int64) *podSurvey {
+	now := time.Now().Unix()
+	if query.CallerOf(ctx) != nil { // Its survey might lack the namespaces of others.
+		return nil
+	}
+	if last := f.lastPodSurvey.Load(); last != nil && last.period.From <= from && now-last.period.To < podSurveyMaxAge {
+		return last
+	}
+	hours := (now-from)/3600 + 1
+	return OncePerBatch(ctx, podSurveyHours(hours), func() *podSurvey {
+		survey, err := f.surveyPods(ctx, period.Period{From: now - hours*3600, To: now})
+		if err != nil {
+			return nil
+		}
+		if mostResponded := len(survey.wholeSince) > len(f.Expected.Nodes())*9/10; mostResponded {
+			f.lastPodSurvey.Store(survey)
+		}
+		return survey
+	})
+}
+
+// surveyPods queries all nodes.
+func (f *Fleet) surveyPods(ctx context.Context, p period.Period) (*podSurvey, error) {
+	s := &podSurvey{period: p, nodes: map[string][]string{}, wholeSince: map[string]int64{}}
+	op := &kubemetrics.Select{Label: model.NamespaceLabel}
+	op.Families = []string{"namespace_workload_pod:kube_pod_owner:relabel"} // Each pod has it, even in its outline.
+	op.Now = p.To
+	add := func(node string, record []byte) error {
+		found, err := kubemetrics.LabelsOf(record)
+		namespace, _ := found.Get(model.NamespaceLabel)
+		s.nodes[namespace] = append(s.nodes[namespace], node)
+		return err
+	}
+	covered, err := f.Scoped(query.Policy{Anonymous: true}).States(ctx, states.Query{Filter: op.Filter(p), Select: op}, roundTimeout, add)
+	if err != nil {
+		return nil, err
+	}
+	for _, node := range covered.Nodes {
+		s.wholeSince[node] = p.From
+	}
+	for _, a := range slices.Concat(covered.Lost, covered.Unwatched) {
+		s.wholeSince[a.Node] = max(s.wholeSince[a.Node], a.To)
+	}
+	for _, m := range covered.Missing {
+		delete(s.wholeSince, m.Node)
+	}
+	return s, nil
+}

@@ -1,0 +1,12 @@
+# Up to 5000 nodes. Pass this file after your other values.
+
+aggregator:
+  # Pages and dashboards about the whole cluster need more than the default of 5 s.
+  extraArgs: [--request-timeout=25s]
+  # Each aggregator evaluates all rules. With a retention of several days, set both amounts of memory to 3Gi.
+  resources:
+    requests:
+      cpu: "2"
+      memory: 2Gi
+    limits:
+      memory: 2Gi

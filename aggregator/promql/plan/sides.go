@@ -17,6 +17,10 @@ import (
 // maxNarrowing limits the text that the values of one label add to an expression, in bytes.
 const maxNarrowing = 16 << 10
 
+// maxPodNarrowing is the same limit for the pods of an expression about states. It allows 2 % of 150,000 pods, whose
+// series would together exceed the memory of a query.
+const maxPodNarrowing = 96 << 10
+
 // narrowingLabels are the labels by which nodes can skip most of their series.
 var narrowingLabels = []string{"namespace", "pod", "node", "instance"}
 
@@ -97,7 +101,11 @@ func (p *Side) Narrowed(with parser.Parser, found promql.Vector) (string, error)
 	selectors := 0
 	syntax.EachSelector(expr, func(*parser.VectorSelector) { selectors++ })
 	for _, name := range narrowingLabels {
-		if values := valuesOf(found, name, maxNarrowing/max(1, selectors)); values != nil && syntax.MatchesOn(p.matching, name) {
+		limit := maxNarrowing
+		if name == model.PodLabel && readsOnlyStates(expr) {
+			limit = maxPodNarrowing
+		}
+		if values := valuesOf(found, name, limit/max(1, selectors)); values != nil && syntax.MatchesOn(p.matching, name) {
 			syntax.Narrow(expr, model.OneOf(name, values))
 		}
 	}

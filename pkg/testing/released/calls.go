@@ -166,9 +166,9 @@ func splitFrames(body []byte) (all []frame, _ error) {
 		body = body[n:]
 		var f frame
 		fields(message, func(field protowire.Number, value []byte, _ uint64) { f = frame{field, value} })
-		switch {
-		case f.kind == progressFrame:
-		case f.kind == headerFrame:
+		switch f.kind {
+		case progressFrame:
+		case headerFrame:
 			all = append(all, frame{headerFrame, describeHeader(f.content)})
 		default:
 			all = append(all, f)

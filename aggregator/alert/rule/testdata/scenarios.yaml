@@ -159,7 +159,7 @@
     container_cpu_cfs_periods_total{$c, node="n1"} 0+600x180
     container_cpu_cfs_periods_total{$p, node="n1"} 0+600x180
     container_cpu_cfs_periods_total{$p, container="proxy", node="n1"} 0+600x180
-  fires: ['ContainerCPUThrottled{container="app", namespace="shop", node="n1", pod="web"} 20-']
+  fires: ['ContainerCPUThrottled{container="app", namespace="shop", node="n1", pod="web"} 19-']
 - name: a container is throttled in 45 of 100 short periods, and an idle one in all of its few
   series: |
     container_cpu_cfs_throttled_periods_total{$c, node="n1"} 0+2700x180
@@ -485,10 +485,10 @@
     kubelet_volume_stats_inodes_free{$v} 300-2x149 2x30
     kube_pod_spec_volumes_persistentvolumeclaims_readonly{$p, persistentvolumeclaim="data"} 0x180
   fires:
-  - 'VolumeAlmostFull{namespace="shop", node="n1", persistentvolumeclaim="data"} 135-'
-  - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 135-'
-  - 'VolumeFillingUp{namespace="shop", node="n1", persistentvolumeclaim="data"} 65-'
-  - 'VolumeRunningOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 65-'
+  - 'VolumeAlmostFull{namespace="shop", node="n1", persistentvolumeclaim="data"} 131-'
+  - 'VolumeAlmostOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 131-'
+  - 'VolumeFillingUp{namespace="shop", node="n1", persistentvolumeclaim="data"} 61-'
+  - 'VolumeRunningOutOfInodes{namespace="shop", node="n1", persistentvolumeclaim="data"} 61-'
 - name: a new volume is loaded in 20 minutes
   series: |
     kubelet_volume_stats_capacity_bytes{$v} 1000x180
@@ -560,10 +560,10 @@
     node_filesystem_files{$fs} 1000x180
     node_filesystem_files_free{$fs} 200-1x180
   fires:
-  - 'NodeDiskAlmostFull{mountpoint="/", node="n1"} 110-'
-  - 'NodeDiskAlmostOutOfInodes{mountpoint="/", node="n1"} 160-'
-  - 'NodeDiskFillingUp{mountpoint="/", node="n1"} 65-'
-  - 'NodeDiskRunningOutOfInodes{mountpoint="/", node="n1"} 65-'
+  - 'NodeDiskAlmostFull{mountpoint="/", node="n1"} 106-'
+  - 'NodeDiskAlmostOutOfInodes{mountpoint="/", node="n1"} 156-'
+  - 'NodeDiskFillingUp{mountpoint="/", node="n1"} 61-'
+  - 'NodeDiskRunningOutOfInodes{mountpoint="/", node="n1"} 61-'
 - name: a node pulls images, and has a full snap
   series: |
     node_filesystem_size_bytes{$fs} 1000x180

@@ -20,7 +20,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// The runtime's own goroutine for cleanups is visible while it frees the interned names of metrics.
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("runtime.runCleanups"))
+}
 
 // A fixture is a running sender with its agents. The namespaces shop and monitoring have a monitor for all their pods. The
 // second is trusted, and uses the token.

@@ -22,8 +22,6 @@ const (
 	maxAlerts = 10_000
 	// maxNamespaceAlerts limits the alerts of all rules that are confined to one namespace.
 	maxNamespaceAlerts = 1000
-	// batchTime limits the queries of one evaluation. With expandTime, it is the default interval.
-	batchTime = 45 * time.Second
 	// expandTime limits the time for the templates of all unconfined rules in one evaluation. The
 	// rules of one namespace have namespaceExpandTime, and those of all namespaces expandTime again.
 	expandTime          = 15 * time.Second
@@ -38,8 +36,7 @@ var (
 	errExpandTime = errors.New("the templates have used up their time in this evaluation")
 	errLookupTime = errors.New("the time for finding the metrics of rules is used up; if this lasts, simplify the patterns of metric names " +
 		"in this namespace or in earlier ones, or give the aggregators more CPU")
-	errBatchTime = fmt.Errorf("the rules that were due took more than %v together; give the aggregators and agents more CPU, "+
-		"or give groups with long windows a longer interval", batchTime)
+	errBatchTime = errors.New("give the aggregators and agents more CPU, give groups with long windows a longer interval, or raise --alert-interval")
 )
 
 func (r *tracker) maxAlerts() int {
@@ -158,8 +155,11 @@ func (m *Manager) guard(r *tracker, work func()) error {
 	}, slog.String("origin", r.group.Origin), slog.String("group", r.group.Name), slog.String("rule", r.rule.Name()))
 }
 
+// batch runs the queries of one evaluation, in the part of the interval that the templates leave.
 func (m *Manager) batch(ctx context.Context, queries ...promql.Query) []promql.BatchResult {
-	ctx, cancel := context.WithTimeoutCause(ctx, batchTime, errBatchTime)
+	limit := max(m.cfg.Interval, DefaultInterval) - expandTime
+	cause := fmt.Errorf("the rules that were due took more than %v together; %w", limit, errBatchTime)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cause)
 	defer cancel()
 	return m.env.Evaluator.Batch(ctx, queries)
 }

@@ -51,6 +51,7 @@ func (e *SlowError) Error() string {
 // to each node. An operation that depends on the result of another joins the next round.
 func RunBatch(ctx context.Context, members []Member) {
 	b := &batch{ctx: context.WithValue(ctx, batchKey{}, true), unstarted: members, used: map[string]time.Duration{}, surveys: map[string]int{}}
+	b.roundTimeout = roundTimeoutOf(ctx)
 	b.goroutines.Add(len(members))
 	b.mu.Lock()
 	b.advance()
@@ -60,9 +61,10 @@ func RunBatch(ctx context.Context, members []Member) {
 
 // A batch schedules the goroutines of its queries. Its methods need mu, unless they lock it.
 type batch struct {
-	ctx        context.Context
-	goroutines sync.WaitGroup // queries and rounds
-	values     sync.Map       // see [OncePerBatch]
+	ctx          context.Context
+	roundTimeout time.Duration
+	goroutines   sync.WaitGroup // queries and rounds
+	values       sync.Map       // see [OncePerBatch]
 
 	mu        sync.Mutex
 	unstarted []Member

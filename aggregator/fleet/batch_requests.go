@@ -10,9 +10,18 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
 )
 
-// roundTimeout limits a round, and the further requests of each of its operations. Both fit in the
-// usual interval of alert rules, a minute.
-const roundTimeout = 20 * time.Second
+// minRoundTimeout lets a round and its further requests fit in the usual interval of alert rules, a minute.
+const minRoundTimeout = 20 * time.Second
+
+// roundTimeoutOf returns the limit of a round, and of the further requests of each of its operations. Both together
+// leave a ninth of the batch's time.
+func roundTimeoutOf(ctx context.Context) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return minRoundTimeout
+	}
+	return max(minRoundTimeout, time.Until(deadline)/9*4)
+}
 
 // batchShares are the shares of the fan-out for batches. They and other queries therefore never wait for
 // each other, and a round never waits for the further requests of a large query.
@@ -36,7 +45,7 @@ func (f *Fleet) runInBatch(ctx context.Context, m *member, all []nodeQuery, atte
 	resume := m.leave(len(all)*nodeTargets, nil)
 	defer resume()
 	// Many operations arrive here at once, so a limit on the wait would refuse them together.
-	q, err := f.shares().further.Await(ctx, len(all), roundTimeout)
+	q, err := f.shares().further.Await(ctx, len(all), m.batch.roundTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +58,13 @@ func (m *member) share(c *call) ([]coverage.Coverage, error) {
 	resume := m.leave(c.targets, c)
 	err := c.await()
 	resume()
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case c.ctx.Err() != nil:
+		return nil, c.ctx.Err()
+	case c.cutShort: // If each call sent its own requests, an overloaded aggregator would have far more work.
+		return m.share(newCall(c.ctx, c.seriesRun, c.merging))
 	}
 	return c.merging.run(c.ctx, c.send)
 }
@@ -114,7 +128,7 @@ func (b *batch) startRounds() {
 		b.goroutines.Go(func() {
 			for _, r := range rounds {
 				if int(lengthOf(r.period)) == length {
-					r.run(b.ctx, share.Await, roundTimeout)
+					r.run(b.ctx, share.Await, b.roundTimeout)
 				}
 			}
 		})

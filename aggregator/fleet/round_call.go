@@ -48,7 +48,9 @@ type call struct {
 	mu      sync.Mutex
 	merging *merging
 	served  [][]bool // by operation and target
-	err     error
+	// cutShort is set if the round has served some nodes, and had no time left for others.
+	cutShort bool
+	err      error
 }
 
 func newCall(ctx context.Context, r *seriesRun, m *merging) *call {

@@ -9,7 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
+	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/eval"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 )
@@ -55,6 +58,13 @@ func (p *panel) run(t *testing.T, f *Fleet) {
 	}
 }
 
+func numberedNodes(count int) (names []string) {
+	for i := range count {
+		names = append(names, fmt.Sprint("node-", i))
+	}
+	return names
+}
+
 func TestConcurrentQueriesShareRequests(t *testing.T) {
 	const size = 70
 	for name, other := range map[string]panel{
@@ -66,11 +76,7 @@ func TestConcurrentQueriesShareRequests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var nodes []string
-				for i := range size {
-					nodes = append(nodes, fmt.Sprint("node-", i))
-				}
-				f, a := seriesFleet(t, nodes...)
+				f, a := seriesFleet(t, numberedNodes(size)...)
 				f.Agents = fussyAgents{a}
 				var loading sync.WaitGroup
 				loading.Go(func() { other.run(t, f) })
@@ -83,4 +89,66 @@ func TestConcurrentQueriesShareRequests(t *testing.T) {
 			})
 		})
 	}
+}
+
+// wantCountsInBatch runs three equal queries as a batch, and expects a result from each node.
+func wantCountsInBatch(t *testing.T, f *Fleet, size int) {
+	t.Helper()
+	rule := Member{Run: func(ctx context.Context) {
+		m := eval.NewMerger(counting(), 1)
+		outcomes, err := f.Scoped(anonymous).Series(ctx, []*eval.Merger{m}, time.Minute)
+		if err != nil || outcomes[0].Coverage.Answered != size || int(counted(m)) != 3*size {
+			t.Errorf("got %v series, %v; want three from each of %d nodes", counted(m), err, size)
+		}
+	}}
+	RunBatch(t.Context(), []Member{rule, rule, rule})
+}
+
+// serialFleet returns a fleet that sends one request at a time.
+func serialFleet(t *testing.T, size int) (*Fleet, *fakeAgents) {
+	f, a := seriesFleet(t, numberedNodes(size)...)
+	fan := fanout.New(fanout.Config{InFlight: 1}, a, prometheus.NewRegistry())
+	t.Cleanup(fan.Close)
+	f.Fanout = fan
+	return f, a
+}
+
+func TestRoundWithoutEnoughTimeIsContinued(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 300 // 30 s
+		f, a := serialFleet(t, size)
+		f.Agents = fussyAgents{a}
+		wantCountsInBatch(t, f, size)
+		if len(a.asked) > size+1 { // The end of the first round interrupts one.
+			t.Errorf("%d nodes have served %d requests", size, len(a.asked))
+		}
+	})
+}
+
+// deferringAgents defer the first operation of each shared request, and count those requests.
+type deferringAgents struct {
+	*fakeAgents
+	shared int
+}
+
+func (d *deferringAgents) Series(ctx context.Context, node string, r *eval.Request, tail agents.Tail, reserve func(int) bool, each agents.RecordsFunc) (agents.SeriesReply, error) {
+	reply, err := d.fakeAgents.Series(ctx, node, r, tail, reserve, each)
+	if r.Shared {
+		d.shared++
+		reply.Deferred = []int{0}
+	}
+	return reply, err
+}
+
+func TestOperationThatNodesDeferLeavesTheRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 70
+		f, a := serialFleet(t, size)
+		deferring := &deferringAgents{fakeAgents: a}
+		f.Agents = deferring
+		wantCountsInBatch(t, f, size)
+		if deferring.shared != leastDeferrals {
+			t.Errorf("%d nodes have deferred it, want %d", deferring.shared, leastDeferrals)
+		}
+	})
 }

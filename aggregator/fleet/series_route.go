@@ -46,7 +46,7 @@ func (m *member) maySurvey() bool {
 	return m.tenant == "" || m.batch.surveys[m.tenant] <= maxTenantSurveys
 }
 
-// runSurvey adds the responses of all nodes to a survey.
+// runSurvey adds the responses of all nodes to a survey. ctx is that of a member.
 func (f *Fleet) runSurvey(ctx context.Context, survey *routing.Survey) error {
 	o, err := f.Scoped(query.Policy{Anonymous: true}).scopeSeries(ctx, survey.Operation(), 1)
 	if err != nil {
@@ -60,7 +60,7 @@ func (f *Fleet) runSurvey(ctx context.Context, survey *routing.Survey) error {
 	if err := run.encode(); err != nil {
 		return err
 	}
-	if _, err := run.execute(ctx, f, roundTimeout); err != nil {
+	if _, err := run.execute(ctx, f, memberOf(ctx).batch.roundTimeout); err != nil {
 		return err
 	}
 	survey.AddUnknown(o.concerned)

@@ -88,7 +88,7 @@ func (f *Fleet) podSurveyFrom(ctx context.Context, from int64) *podSurvey {
 	})
 }
 
-// surveyPods queries all nodes.
+// surveyPods queries all nodes. ctx is that of a member.
 func (f *Fleet) surveyPods(ctx context.Context, p period.Period) (*podSurvey, error) {
 	s := &podSurvey{period: p, nodes: map[string][]string{}, wholeSince: map[string]int64{}}
 	op := &kubemetrics.Select{Label: model.NamespaceLabel}
@@ -100,7 +100,8 @@ func (f *Fleet) surveyPods(ctx context.Context, p period.Period) (*podSurvey, er
 		s.nodes[namespace] = append(s.nodes[namespace], node)
 		return err
 	}
-	covered, err := f.Scoped(query.Policy{Anonymous: true}).States(ctx, states.Query{Filter: op.Filter(p), Select: op}, roundTimeout, add)
+	timeout := memberOf(ctx).batch.roundTimeout
+	covered, err := f.Scoped(query.Policy{Anonymous: true}).States(ctx, states.Query{Filter: op.Filter(p), Select: op}, timeout, add)
 	if err != nil {
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func (e *Evaluator) evaluateInBatch(ctx context.Context, q Query, rules *recordi
 			ctx = query.Within(ctx, q.Namespace)
 		}
 	}
-	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.BulkTimeout(), Recordings: rules.For(q.Namespace), inBatch: true})
+	r, err := own.Instant(ctx, q.Text, q.Time, Options{Timeout: e.maxTimeout(), Recordings: rules.For(q.Namespace), inBatch: true})
 	cause := context.Cause(ctx)
 	if _, slow := errors.AsType[*fleet.SlowError](cause); slow || errors.Is(cause, fleet.ErrTenantTime) {
 		return nil, cause

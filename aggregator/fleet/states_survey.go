@@ -12,9 +12,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/state"
 	"github.com/rollcall-metrics/rollcall/pkg/state/kubemetrics"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-// podSurveyMaxAge is how long a [podSurvey] is used, in seconds. The placements have the time after it, unless Pods were listed again.
+// podSurveyMaxAge is how long a [podSurvey] is used, in seconds.
 const podSurveyMaxAge = 15 * 60
 
 // A podSurvey lists the nodes whose logs have pods of each namespace. The placements begin with the aggregator, so each team's
@@ -26,8 +27,14 @@ type podSurvey struct {
 	wholeSince map[string]int64
 }
 
-// podSurveyHours identifies a survey by how far it reaches back.
-type podSurveyHours int64
+// A podSurveyLength is how far a survey reaches back, in seconds. There are only two, so the rules of a tenant cannot
+// cause many surveys.
+type podSurveyLength int64
+
+const (
+	shortPodSurvey podSurveyLength = 3 * 3600
+	longPodSurvey  podSurveyLength = wire.LongSeconds
+)
 
 // ruleOut returns a function that reports whether a candidate has had no pod of the selected namespaces since its time.
 func (r *statesRun) ruleOut(ctx context.Context, candidates map[string]int64) func(node string) bool {
@@ -69,23 +76,45 @@ func (s *podSurvey) advance(since map[string]int64, matches func(namespace strin
 // podSurveyFrom returns a recent survey that begins by some time, or nil.
 func (f *Fleet) podSurveyFrom(ctx context.Context, from int64) *podSurvey {
 	now := time.Now().Unix()
-	if query.CallerOf(ctx) != nil { // Its survey might lack the namespaces of others.
+	if query.CallerOf(ctx) != nil || !f.hasPlacementsSince(now) { // A caller's survey might lack the namespaces of others.
 		return nil
 	}
-	if last := f.lastPodSurvey.Load(); last != nil && last.period.From <= from && now-last.period.To < podSurveyMaxAge {
-		return last
+	if kept := f.keptPodSurvey(from); kept != nil {
+		return kept
 	}
-	hours := (now-from)/3600 + 1
-	return OncePerBatch(ctx, podSurveyHours(hours), func() *podSurvey {
-		survey, err := f.surveyPods(ctx, period.Period{From: now - hours*3600, To: now})
+	length := shortPodSurvey
+	if now-from > int64(length) {
+		length = longPodSurvey
+	}
+	return OncePerBatch(ctx, length, func() *podSurvey {
+		survey, err := f.surveyPods(ctx, period.Period{From: now - int64(length), To: now})
 		if err != nil {
 			return nil
 		}
-		if mostResponded := len(survey.wholeSince) > len(f.Expected.Nodes())*9/10; mostResponded {
+		mostResponded := len(survey.wholeSince) > len(f.Expected.Nodes())*9/10
+		if mostResponded && f.keptPodSurvey(survey.period.From) == nil {
 			f.lastPodSurvey.Store(survey)
 		}
 		return survey
 	})
+}
+
+// keptPodSurvey returns the last survey if it begins by some time and the placements continue it, or nil.
+func (f *Fleet) keptPodSurvey(from int64) *podSurvey {
+	last := f.lastPodSurvey.Load()
+	if last == nil || last.period.From > from {
+		return nil
+	}
+	if time.Now().Unix()-last.period.To >= podSurveyMaxAge || !f.hasPlacementsSince(last.period.To) {
+		return nil
+	}
+	return last
+}
+
+// hasPlacementsSince reports whether the placements can rule out any node from some time on.
+func (f *Fleet) hasPlacementsSince(from int64) bool {
+	noNamespace := func(string) bool { return false }
+	return f.ranNoPod(map[string]int64{"": from}, noNamespace)("")
 }
 
 // surveyPods queries all nodes. ctx is that of a member.

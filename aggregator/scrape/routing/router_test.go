@@ -26,6 +26,7 @@ type cluster struct {
 	router *Router
 	nodes  map[string][]string // by job
 	failed bool                // a watch
+	listed int64               // when the watches last began
 }
 
 func withCluster(t *testing.T, test func(*cluster)) {
@@ -51,7 +52,7 @@ func (c *cluster) All() (all []history.Group, known period.Period) {
 	if c.failed {
 		return all, known
 	}
-	return all, period.Period{From: time.Now().Unix() - 900, To: eval.Forever}
+	return all, period.Period{From: max(c.listed, time.Now().Unix()-900), To: eval.Forever}
 }
 
 func (c *cluster) NodesOf(g *history.Group) map[string]period.Period {
@@ -142,4 +143,25 @@ func TestRouteOfALongWindow(t *testing.T) {
 		time.Sleep(20 * time.Minute)
 		evaluateFor(1, "all")
 	})
+}
+
+func TestSurveyIsKeptWhileTheTargetsContinueIt(t *testing.T) {
+	for name, tc := range map[string]struct {
+		events func(*cluster)
+		want   bool
+	}{
+		"nothing happens":    {func(*cluster) {}, true},
+		"it expires":         {func(*cluster) { time.Sleep(keepFor * time.Second) }, false},
+		"a watch has failed": {func(c *cluster) { c.listed = time.Now().Unix() }, false},
+	} {
+		withCluster(t, func(c *cluster) {
+			subject := Subject{metric: "shop_total", seconds: hour}
+			c.router.KeepSurvey(subject, NewSurvey(subject))
+			time.Sleep(time.Minute)
+			tc.events(c)
+			if kept := c.router.Survey(subject) != nil; kept != tc.want {
+				c.t.Errorf("%s: kept is %t", name, kept)
+			}
+		})
+	}
 }

@@ -111,12 +111,16 @@ func (s *Survey) Teach(route Route, o *eval.Operation) {
 	route.Learn(slices.Compact(concerned))
 }
 
-// Survey returns a recent survey of a subject, or nil.
+// Survey returns a survey of a subject that the recent targets continue, or nil.
 func (r *Router) Survey(of Subject) *Survey {
+	_, recent := r.cfg.Groups.All()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.expire(time.Now().Unix())
-	return r.surveys[of]
+	if s := r.surveys[of]; s != nil && s.period.To >= recent.From {
+		return s
+	}
+	return nil
 }
 
 // KeepSurvey keeps a complete survey for some minutes, unless it lacks many nodes or there is no room.

@@ -57,6 +57,7 @@ func (g *Group) include(target labels.Labels) {
 type Groups struct {
 	mu     sync.RWMutex
 	groups map[groupKey]*placedGroup
+	ends   map[string]period.Period // see [Groups.Ends]
 	// known is the time for which no target is missing. It is empty while a watch fails.
 	known period.Period
 }
@@ -86,6 +87,22 @@ func (g *Groups) NodesOf(group *Group) map[string]period.Period {
 		return maps.Clone(placed.nodes)
 	}
 	return nil
+}
+
+// Ends returns, by node, the last minutes of the targets that were removed or have lost their agent. No catalog may have
+// the metrics that they began to serve then.
+func (g *Groups) Ends() map[string]period.Period {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	return maps.Clone(g.ends)
+}
+
+// addEnd records that a node has stopped scraping some target.
+func (g *Groups) addEnd(node string, now int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	from := cmp.Or(g.ends[node].From, now-2*seconds(targets.ConfirmEvery))
+	g.ends[node] = period.Period{From: from, To: now}
 }
 
 // replace records a change of a node's targets.
@@ -136,8 +153,10 @@ func (g *Groups) commit(now int64, current bool) {
 	if now%expireEvery != 0 {
 		return
 	}
+	isOld := func(_ string, p period.Period) bool { return p.To+RemovedWithin < now-recentFor }
+	maps.DeleteFunc(g.ends, isOld)
 	maps.DeleteFunc(g.groups, func(_ groupKey, placed *placedGroup) bool {
-		maps.DeleteFunc(placed.nodes, func(_ string, p period.Period) bool { return p.To+RemovedWithin < now-recentFor })
+		maps.DeleteFunc(placed.nodes, isOld)
 		placed.Nodes = len(placed.nodes)
 		return placed.Nodes == 0
 	})

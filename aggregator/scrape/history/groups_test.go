@@ -58,3 +58,28 @@ func TestGroups(t *testing.T) {
 		})
 	}
 }
+
+func TestEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		event func(*cluster)
+		want  string
+	}{
+		"a pod is added":    {func(c *cluster) { c.runs("", "web-0", "web-1") }, ""},
+		"a pod is replaced": {func(c *cluster) { c.runs("", "web-1") }, "80-200"},
+		"the agent dies":    {func(c *cluster) { c.agent = errors.New("no agent") }, "80-200"},
+	} {
+		withCluster(t, func(cluster *cluster) {
+			cluster.runs("", "web-0")
+			cluster.until(200)
+			c.event(cluster)
+			cluster.until(300)
+			var got string
+			if p, ok := cluster.history.Groups().Ends()["node-1"]; ok {
+				got = cluster.format(p)
+			}
+			if got != c.want {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+		})
+	}
+}

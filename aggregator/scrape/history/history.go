@@ -92,6 +92,7 @@ type node struct {
 	ended    []Target // within recentFor
 	// lastScraped is the last update at which the node had an agent, or 0.
 	lastScraped int64
+	hasAgent    bool
 	// doubtedSince is since when its agent may have had other targets than these, or 0.
 	doubtedSince int64
 	// needsReview is set if a target is refused or has a record.
@@ -114,7 +115,10 @@ type entry struct {
 
 // New returns an empty history, which records nothing until [History.Run].
 func New(cfg Config) *History {
-	return &History{cfg: cfg, logger: newLogger(cfg.Log), groups: Groups{groups: map[groupKey]*placedGroup{}}, nodes: map[string]*node{}}
+	return &History{
+		cfg: cfg, logger: newLogger(cfg.Log), nodes: map[string]*node{},
+		groups: Groups{groups: map[groupKey]*placedGroup{}, ends: map[string]period.Period{}},
+	}
 }
 
 // Groups returns the recent targets by job.
@@ -197,6 +201,7 @@ func (h *History) updateTargets(n *node, now int64) {
 	h.groups.replace(n.name, ended, current)
 	if len(ended) > 0 && n.lastScraped != 0 {
 		n.doubtedSince = cmp.Or(n.doubtedSince, now)
+		h.groups.addEnd(n.name, now)
 	}
 	h.locked(func() {
 		n.listed = true
@@ -253,7 +258,11 @@ func (h *History) updateRecords(n *node, now int64) {
 		h.logger.beginDown(&n.down, n.name, min(downSince, now))
 	}
 	noAgent := h.cfg.Agent(n.name)
-	if noAgent == nil {
+	if noAgent != nil && n.hasAgent {
+		h.groups.addEnd(n.name, now)
+	}
+	n.hasAgent = noAgent == nil
+	if n.hasAgent {
 		n.lastScraped = now
 	} else {
 		n.turnover.lastPause = now
@@ -287,7 +296,7 @@ func (h *History) updateRecords(n *node, now int64) {
 // updateDoubt records the time in which a node's agent has had another list. One that was cut off has kept the removed
 // targets, and another aggregator may know newer ones.
 func (h *History) updateDoubt(n *node, now int64) {
-	if hasAgent := n.lastScraped == now; !hasAgent {
+	if !n.hasAgent {
 		return
 	}
 	if n.doubtedSince != 0 && now-n.doubtedSince > RemovedWithin/2 {

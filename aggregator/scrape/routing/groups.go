@@ -101,8 +101,6 @@ func contradicts(g *history.Group, ms model.Matchers) bool {
 }
 
 // doubtful returns the nodes on which an unlikely group may have begun to serve the metric of an operation.
-//
-// That omits a target which was the first of its job to serve the metric, and ended within the same minute.
 func (r *Router) doubtful(o *eval.Operation, unlikely []*history.Group) (nodes []string) {
 	if len(unlikely) == 0 {
 		return nil

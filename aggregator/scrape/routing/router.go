@@ -25,6 +25,7 @@ const (
 type Groups interface {
 	All() (all []history.Group, known period.Period)
 	NodesOf(*history.Group) map[string]period.Period
+	Ends() map[string]period.Period
 }
 
 // Jobs reports which metrics the targets of a job serve. *delivery.Jobs implements it.
@@ -93,6 +94,9 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 	find := func(t *trail) {
 		for _, g := range m.likely {
 			t.addTargets(r.cfg.Groups.NodesOf(g), now)
+		}
+		if len(m.unlikely) > 0 {
+			t.addTargets(r.cfg.Groups.Ends(), now)
 		}
 		t.known = t.known.Union(period.Set{recent})
 		route.Nodes, route.Limited = t.nodesIn(route.read)

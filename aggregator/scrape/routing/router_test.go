@@ -27,6 +27,7 @@ type cluster struct {
 	nodes  map[string][]string // by job
 	failed bool                // a watch
 	listed int64               // when the watches last began
+	ends   map[string]period.Period
 }
 
 func withCluster(t *testing.T, test func(*cluster)) {
@@ -62,6 +63,8 @@ func (c *cluster) NodesOf(g *history.Group) map[string]period.Period {
 	}
 	return all
 }
+
+func (c *cluster) Ends() map[string]period.Period { return c.ends }
 
 func (*cluster) MayServe(_, job, _ string, selector model.Matchers) bool {
 	return selector.Match(model.NameLabel, job+"_total") || job == "federation" && selector.Match(model.NameLabel, "up")
@@ -164,4 +167,15 @@ func TestSurveyIsKeptWhileTheTargetsContinueIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRouteHasTargetsThatEndedBeforeTheirCatalog(t *testing.T) {
+	withCluster(t, func(c *cluster) {
+		now := time.Now().Unix()
+		c.ends = map[string]period.Period{"7": {From: now - 180, To: now - 60}}
+		c.want(`panics_total`, 5*time.Minute, 30*time.Second, "7")
+		c.want(`shop_total{job="shop"}`, 5*time.Minute, 30*time.Second, "1 2")
+		time.Sleep(10 * time.Minute)
+		c.want(`panics_total`, 5*time.Minute, 30*time.Second, "")
+	})
 }

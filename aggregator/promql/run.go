@@ -55,8 +55,8 @@ func (e *evaluation) fetchPlan(ctx context.Context, p *plan.Plan, set *seriesset
 // releasePlans returns the memory of the plans' results to the session.
 func (e *evaluation) releasePlans() {
 	for _, s := range e.sides {
-		if s.result != nil {
-			s.result.evaluation.release()
+		for _, part := range s.parts {
+			part.result.evaluation.release()
 		}
 	}
 	for _, p := range e.pushdowns {

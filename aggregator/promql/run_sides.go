@@ -14,41 +14,61 @@ type side struct {
 	*plan.Side
 	// left is the left side, if this is the right one.
 	left *side
-	// evaluated waits for the result, which is nil if the side is skipped. Its first call computes it.
+	// evaluated waits for the parts, of which a left side has one. Its first call computes them.
 	evaluated func() error
-	result    *Result
+	parts     []sidePart
+}
+
+type sidePart struct {
+	plan.Part
+	result *Result
 }
 
 // fetch adds the series of the side to the set.
 func (p *side) fetch(q *querier, at seriesset.Steps, set *seriesset.Set) error {
-	if err := p.evaluated(); err != nil || p.result == nil {
+	if err := p.evaluated(); err != nil {
 		return err
 	}
-	for _, s := range p.result.matrix() {
-		if err := set.AddComputed(s.Metric, s.Floats, at); err != nil {
+	for _, part := range p.parts {
+		for _, s := range part.result.matrix() {
+			if !part.Has(s.Metric) {
+				continue
+			}
+			if err := set.AddComputed(s.Metric, s.Floats, at); err != nil {
+				return err
+			}
+		}
+		if err := q.reportNested(part.result, set); err != nil {
 			return err
 		}
 	}
-	return q.reportNested(p.result, set)
+	return nil
 }
 
-// evaluate sets the result of the side.
+// evaluate sets the parts of the side.
 func (p *side) evaluate(ctx context.Context, q *querier, at seriesset.Steps) error {
-	text, err := p.expression(q)
-	if text != "" {
-		p.result, err = q.evaluateAt(ctx, text, at)
+	parts, err := p.planParts(q)
+	if err != nil {
+		return err
 	}
-	return err
+	for _, part := range parts {
+		result, err := q.evaluateAt(ctx, part.Text, at)
+		if err != nil {
+			return err
+		}
+		p.parts = append(p.parts, sidePart{part, result})
+	}
+	return nil
 }
 
-// expression returns the expression to evaluate, or "" if no series of it is needed.
-func (p *side) expression(q *querier) (string, error) {
+// planParts returns the expressions to evaluate. There are none if no series of the side is needed.
+func (p *side) planParts(q *querier) ([]plan.Part, error) {
 	if p.left == nil {
-		return p.Text, nil
+		return []plan.Part{{Text: p.Text}}, nil
 	}
 	if err := p.left.evaluated(); err != nil {
-		return "", err
+		return nil, err
 	}
-	found, _ := p.left.result.Value.(promql.Vector)
+	found, _ := p.left.parts[0].result.Value.(promql.Vector)
 	return p.Narrowed(q.parser, found)
 }

@@ -21,6 +21,9 @@ const maxNarrowing = 16 << 10
 // series would together exceed the memory of a query.
 const maxPodNarrowing = 96 << 10
 
+// maxParts limits the evaluations of a side whose pods exceed maxPodNarrowing. They hold more pods than a rule may have alerts.
+const maxParts = 4
+
 // narrowingLabels are the labels by which nodes can skip most of their series.
 var narrowingLabels = []string{"namespace", "pod", "node", "instance"}
 
@@ -88,28 +91,82 @@ func isFiltered(e parser.Expr) bool {
 	return false
 }
 
-// Narrowed returns the expression of a right side, limited to the partners of the left side's result. It
-// returns "" if that result is empty.
-func (p *Side) Narrowed(with parser.Parser, found promql.Vector) (string, error) {
+// A Part is an expression that gives some series of a side.
+type Part struct {
+	Text string
+	// pods are sorted. They are nil if the part is the only one.
+	pods []string
+}
+
+// Has reports whether a series of the part's result belongs to the side. Any other may lack some of its input.
+func (p Part) Has(series labels.Labels) bool {
+	_, found := slices.BinarySearch(p.pods, series.Get(model.PodLabel))
+	return found || p.pods == nil
+}
+
+// Narrowed returns the parts of a right side, limited to the partners of the left side's result. There are none
+// if that result is empty.
+func (p *Side) Narrowed(with parser.Parser, found promql.Vector) ([]Part, error) {
 	if len(found) == 0 {
-		return "", nil
+		return nil, nil
 	}
 	expr, err := with.ParseExpr(p.Text)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	selectors := 0
-	syntax.EachSelector(expr, func(*parser.VectorSelector) { selectors++ })
-	for _, name := range narrowingLabels {
-		limit := maxNarrowing
-		if name == model.PodLabel && readsOnlyStates(expr) {
-			limit = maxPodNarrowing
+	parts := p.split(expr, found)
+	for i, part := range parts {
+		if i > 0 {
+			expr, err = with.ParseExpr(p.Text)
+			if err != nil {
+				return nil, err
+			}
 		}
-		if values := valuesOf(found, name, limit/max(1, selectors)); values != nil && syntax.MatchesOn(p.matching, name) {
-			syntax.Narrow(expr, model.OneOf(name, values))
+		partners := slices.DeleteFunc(slices.Clone(found), func(s promql.Sample) bool { return !part.Has(s.Metric) })
+		for _, name := range narrowingLabels {
+			if values := valuesOf(partners, name, narrowingLimit(expr, name)); values != nil && syntax.MatchesOn(p.matching, name) {
+				syntax.Narrow(expr, model.OneOf(name, values))
+			}
 		}
+		parts[i].Text = expr.String()
 	}
-	return expr.String(), nil
+	return parts, nil
+}
+
+// split returns parts without their text. There are several if one selector of states has too many pods.
+func (p *Side) split(expr parser.Expr, found promql.Vector) (parts []Part) {
+	if !readsOnlyStates(expr) || !syntax.MatchesOn(p.matching, model.PodLabel) || countSelectors(expr) > 1 {
+		return []Part{{}}
+	}
+	limit := narrowingLimit(expr, model.PodLabel)
+	room := 0
+	for _, pod := range valuesOf(found, model.PodLabel, maxParts*limit) {
+		if len(pod) >= room {
+			parts = append(parts, Part{})
+			room = limit
+		}
+		room -= len(pod) + 1
+		last := &parts[len(parts)-1]
+		last.pods = append(last.pods, pod)
+	}
+	if len(parts) <= 1 {
+		return []Part{{}}
+	}
+	return parts
+}
+
+// narrowingLimit returns the bytes that the values of a label may add to each selector of an expression.
+func narrowingLimit(expr parser.Expr, label string) int {
+	limit := maxNarrowing
+	if label == model.PodLabel && readsOnlyStates(expr) {
+		limit = maxPodNarrowing
+	}
+	return limit / max(1, countSelectors(expr))
+}
+
+func countSelectors(expr parser.Expr) (n int) {
+	syntax.EachSelector(expr, func(*parser.VectorSelector) { n++ })
+	return n
 }
 
 // valuesOf returns the sorted values of a label. It returns nil if a series lacks the label, or if

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
@@ -17,6 +16,8 @@ import (
 const (
 	// advisedMemoryLimit is that of manifests/recipes/values-large.yaml, in bytes.
 	advisedMemoryLimit = 2 << 30
+	// advisedGC is the environment variable of the same file.
+	advisedGC = "GOGC=100"
 	// ruleDelay is how long after its time an aggregator evaluates a rule.
 	ruleDelay = 2 * resolution
 )
@@ -52,7 +53,8 @@ func (b *bench) compareAlerts(ctx context.Context, nodes int) error {
 		if err := c.awaitEvaluation(ctx, on, checks.settled); err != nil {
 			return err
 		}
-		usage, err := c.measureRules(ctx, on, off, peers[0], peers[1])
+		c.background.Go(func() { c.churn(ctx) })
+		usage, err := container.Measure(func() error { return sleep(ctx, b.alertsDuration) }, containers([]*pod{off, on}, peers)...)
 		if err != nil {
 			return err
 		}
@@ -61,31 +63,12 @@ func (b *bench) compareAlerts(ctx context.Context, nodes int) error {
 	})
 }
 
-// measureAlerts measures one aggregator that evaluates the rules, and checks its other results meanwhile.
-func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
-	return b.withCluster(ctx, b.alertsSize(nodes), func(ctx context.Context, c *cluster) error {
-		aggregator, err := c.startSettled(ctx, "with-alerts", alertFlags...)
-		if err != nil {
-			return err
-		}
-		checks := checker{cluster: c, aggregator: aggregator, settled: time.Now()}
-		if _, err := awaitRules(ctx, aggregator); err != nil {
-			return err
-		}
-		if err := c.awaitEvaluation(ctx, aggregator, checks.settled); err != nil {
-			return err
-		}
-		smallErr := c.measureSmallRule(ctx, aggregator)
-		_, err = c.measureRules(ctx, aggregator)
-		return errors.Join(smallErr, err, checks.run(ctx))
-	})
-}
-
 // tenantsAggregator describes an aggregator that assigns the tenants' targets.
 func (c *cluster) tenantsAggregator(name string, more ...string) (podSpec, error) {
 	scrapeFlags := []string{"--scrape", "--watch-pods", "--alert-trusted-namespaces", tenants.TrustedNamespace}
 	spec, err := c.aggregatorSpec(name, slices.Concat(scrapeFlags, patientFlags, more)...)
 	spec.memoryLimit = int64(c.alertsMemory)
+	spec.env = []string{advisedGC}
 	return spec, err
 }
 
@@ -134,46 +117,12 @@ func (c *cluster) awaitEvaluation(ctx context.Context, aggregator *pod, after ti
 			return err
 		}
 		for _, g := range rules.Data.Groups {
-			if g.Interval <= time.Minute.Seconds() && g.LastEvaluation.Add(ruleDelay).Before(after) {
+			if g.LastEvaluation.Add(ruleDelay).Before(after) {
 				return fmt.Errorf("the group %s has not been evaluated", g.Name)
 			}
 		}
 		return nil
 	})
-}
-
-// measureRules starts to replace nodes, and measures an aggregator with rules and other pods. It reports the aggregator's usage.
-func (c *cluster) measureRules(ctx context.Context, aggregator *pod, others ...*pod) (map[*container.Container]container.Usage, error) {
-	c.log.Info("measuring alerts", "nodes", c.nodes)
-	c.background.Go(func() {
-		// The delay keeps the changes away from the checks, which follow after whole minutes.
-		if sleep(ctx, churnInterval/2) == nil {
-			c.churn(ctx)
-		}
-	})
-	before := ownCPU()
-	usage, err := container.Measure(func() error { return sleep(ctx, c.alertsDuration) }, containers([]*pod{aggregator}, others)...)
-	if err != nil {
-		return nil, err
-	}
-	used := usage[aggregator.Container]
-	simulation := container.Usage{CPU: ownCPU() - before, Elapsed: used.Elapsed}
-	rules, err := rulesOf(ctx, aggregator)
-	var longest float64
-	for _, g := range rules.Data.Groups {
-		longest = max(longest, g.EvaluationTime)
-	}
-	c.report.addTable([]string{"all rules", "aggregator, millicores", "aggregator, MiB", "last evaluation, s", "simulation, millicores"}, [][]string{
-		{fmt.Sprint(c.nodes, " nodes"), number(used.Millicores()), number(used.MiB()), number(longest), number(simulation.Millicores())},
-	})
-	return usage, err
-}
-
-// ownCPU returns the CPU time of this process, which runs the virtual agents and the API server.
-func ownCPU() time.Duration {
-	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // It fails only for invalid arguments.
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // checkRules returns an error unless the last evaluation of each rule has succeeded.

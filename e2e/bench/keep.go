@@ -19,8 +19,8 @@ func (b *bench) keepCluster(ctx context.Context, out io.Writer) error {
 			words = append(words, "'"+arg+"'")
 		}
 		// In a container, an aggregator sets GOMEMLIMIT to nine tenths of the limit.
-		_, err = fmt.Fprintf(out, "# page:  http://%s/\n# debug: http://%s/debug/\nexport GOMEMLIMIT=${GOMEMLIMIT:-%d}\nexec %s \"$@\"\n",
-			hostPort(spec.addr, apiPort), hostPort(spec.addr, debugPort), spec.memoryLimit/10*9, strings.Join(words, " "))
+		_, err = fmt.Fprintf(out, "# page:  http://%s/\n# debug: http://%s/debug/\nexport %s GOMEMLIMIT=${GOMEMLIMIT:-%d}\nexec %s \"$@\"\n",
+			hostPort(spec.addr, apiPort), hostPort(spec.addr, debugPort), advisedGC, spec.memoryLimit/10*9, strings.Join(words, " "))
 		if err != nil {
 			return err
 		}

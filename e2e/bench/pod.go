@@ -19,14 +19,14 @@ import (
 )
 
 // startTimeout ends the wait for a program that never becomes ready.
-const startTimeout = 5 * time.Minute
+const startTimeout = 8 * time.Minute
 
 // A podSpec describes a measured program.
 type podSpec struct {
 	name                string
 	addr                netip.Addr
 	program             string
-	args                []string
+	args, env           []string
 	memoryLimit         int64 // bytes; zero means none
 	readiness, liveness probe
 }
@@ -48,7 +48,7 @@ func (c *cluster) dataDir(pod string) string { return filepath.Join(c.dir, pod, 
 
 // startPod starts a program and its probes. Both run until the cluster is closed.
 func (c *cluster) startPod(ctx context.Context, spec podSpec) (*pod, error) {
-	started, err := container.Start(container.Config{Dir: filepath.Join(c.dir, spec.name), Program: spec.program, Args: spec.args, MemoryLimit: spec.memoryLimit})
+	started, err := container.Start(container.Config{Dir: filepath.Join(c.dir, spec.name), Program: spec.program, Args: spec.args, Env: spec.env, MemoryLimit: spec.memoryLimit})
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.name, err)
 	}

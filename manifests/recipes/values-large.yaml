@@ -3,6 +3,8 @@
 aggregator:
   # Pages and dashboards about the whole cluster need more than the default of 5 s.
   extraArgs: [--request-timeout=25s]
+  # The default of 40 saves memory, which is reserved here anyway.
+  extraEnv: [{name: GOGC, value: "100"}]
   # Each aggregator evaluates all rules. With a retention of several days, set both amounts of memory to 3Gi.
   resources:
     requests:

@@ -18,9 +18,9 @@ import (
 type Config struct {
 	// Dir is the container's own directory. It receives a copy of the program and its output,
 	// and may hold its data.
-	Dir     string
-	Program string
-	Args    []string
+	Dir       string
+	Program   string
+	Args, Env []string
 	// MemoryLimit is in bytes. Zero means no limit.
 	MemoryLimit int64
 }
@@ -61,7 +61,7 @@ func Start(cfg Config) (*Container, error) {
 		return nil, fmt.Errorf("create a memory cgroup, which needs root: %w", err)
 	}
 	c.cmd = exec.Command("sh", append([]string{"-c", `echo $$ >"$0" && exec "$@"`, c.cgroup.procs(), program}, cfg.Args...)...)
-	c.cmd.Env = []string{} // GOGC and the like would change the result.
+	c.cmd.Env = append([]string{}, cfg.Env...) // An inherited GOGC would change the result.
 	c.cmd.Stdout, c.cmd.Stderr = log, log
 	if err := c.cmd.Start(); err != nil {
 		return nil, errors.Join(err, c.cgroup.remove())

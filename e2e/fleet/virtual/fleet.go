@@ -179,3 +179,11 @@ func (a *agent) status() Status {
 	}
 	return s
 }
+
+// Traffic returns the bytes that all agents have exchanged with aggregators so far, without the headers of TCP and IP.
+func (f *Fleet) Traffic() (bytes int64) {
+	for _, a := range f.agents {
+		bytes += a.line.traffic.Load()
+	}
+	return bytes
+}

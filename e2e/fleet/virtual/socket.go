@@ -15,6 +15,8 @@ type line struct {
 	conns map[*socket]struct{}
 	// silence is closed and nil again when it ends; it is nil while there is none.
 	silence atomic.Pointer[chan struct{}]
+	// traffic counts the bytes of both directions.
+	traffic atomic.Int64
 }
 
 func newLine() *line { return &line{conns: map[*socket]struct{}{}} }
@@ -88,6 +90,7 @@ type socket struct {
 // Read returns nothing in a silence.
 func (s *socket) Read(p []byte) (int, error) {
 	n, err := s.Conn.Read(p)
+	s.line.traffic.Add(int64(n))
 	if waited := s.wait(&s.readBy); waited != nil {
 		return 0, waited
 	}
@@ -99,6 +102,7 @@ func (s *socket) Write(p []byte) (int, error) {
 	if err := s.wait(&s.writeBy); err != nil {
 		return 0, err
 	}
+	s.line.traffic.Add(int64(len(p)))
 	return s.Conn.Write(p)
 }
 

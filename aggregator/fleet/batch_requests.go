@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // minRoundTimeout lets a round and its further requests fit in the usual interval of alert rules, a minute.
@@ -124,10 +125,10 @@ func (b *batch) startRounds() {
 	b.gathered = nil
 	b.overdue.Stop()
 	// Trusted rules come first, and must not wait for the rounds of tenants or of long windows.
-	for length, share := range []*fanout.Reserved{short: shares.rounds, medium: shares.longRounds, long: shares.longRounds} {
+	for length, share := range []*fanout.Reserved{wire.Short: shares.rounds, wire.Medium: shares.longRounds, wire.Long: shares.longRounds} {
 		b.goroutines.Go(func() {
 			for _, r := range rounds {
-				if int(lengthOf(r.period)) == length {
+				if int(wire.LengthOf(r.period)) == length {
 					r.run(b.ctx, share.Await, b.roundTimeout)
 				}
 			}

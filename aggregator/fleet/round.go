@@ -26,27 +26,9 @@ type round struct {
 // accepts reports whether a call fits into a round that has others. Agents have a queue for each length of period, so a
 // long operation must not take short ones with it.
 func (r *round) accepts(c *call) bool {
-	length := lengthOf(span(r.period, c.period))
+	length := wire.LengthOf(span(r.period, c.period))
 	hasRoom := r.operations+len(c.operations) <= eval.MaxOperations && r.weight+c.weight <= maxRoundWeight
-	return hasRoom && length == lengthOf(r.period) && length == lengthOf(c.period)
-}
-
-type length int
-
-const (
-	short length = iota
-	medium
-	long
-)
-
-func lengthOf(p period.Period) length {
-	switch seconds := p.To - p.From; {
-	case seconds > wire.LongSeconds:
-		return long
-	case seconds > wire.MediumSeconds:
-		return medium
-	}
-	return short
+	return hasRoom && length == wire.LengthOf(r.period) && length == wire.LengthOf(c.period)
 }
 
 func (r *round) add(c *call) {

@@ -9,6 +9,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 // maxCallWeight limits a call that shares a round. One with long lists of names would leave little room for others.
@@ -69,7 +70,7 @@ func newCall(ctx context.Context, r *seriesRun, m *merging) *call {
 // gainsFromRound reports whether the requests may be much of the call's cost. For a long period, that holds only for scraped
 // series, which most nodes lack.
 func (c *call) gainsFromRound() bool {
-	return c.targets > 0 && c.weight <= maxCallWeight && (lengthOf(c.period) == short || c.scrapes != nil)
+	return c.targets > 0 && c.weight <= maxCallWeight && (wire.LengthOf(c.period) == wire.Short || c.scrapes != nil)
 }
 
 // update changes the call's state, unless it has failed or ended.

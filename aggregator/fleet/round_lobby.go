@@ -8,6 +8,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/fanout"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
 const (
@@ -39,7 +40,7 @@ type lobby struct {
 // share runs a call. One on few nodes never waits for others, and a long one has another admission.
 func (l *lobby) share(c *call) ([]coverage.Coverage, error) {
 	nodes := c.targets / len(c.operations)
-	if nodes > fanout.FewNodes && lengthOf(c.period) == short {
+	if nodes > fanout.FewNodes && wire.LengthOf(c.period) == wire.Short {
 		l.enter(c, min(time.Duration(nodes)*gatheringPerNode, maxLobbyTime))
 		if err := c.await(); err != nil {
 			return nil, err

@@ -49,13 +49,15 @@ func (p *server) queueFor(s *source, needed period.Period) *queue {
 	if s.hasPeriods {
 		stored = s.periods.Bounds()
 	}
-	switch seconds := min(needed.To, stored.To) - max(needed.From, stored.From); {
-	case seconds > wire.LongSeconds:
+	read := period.Period{From: max(needed.From, stored.From), To: min(needed.To, stored.To)}
+	switch wire.LengthOf(read) {
+	case wire.Long:
 		return &p.long
-	case seconds > wire.MediumSeconds:
+	case wire.Medium:
 		return &p.medium
+	default:
+		return &p.short
 	}
-	return &p.short
 }
 
 func periodOfQuery(q model.Query) period.Period { return period.Period{From: q.From, To: q.To} }

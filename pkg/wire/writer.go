@@ -31,10 +31,6 @@ const (
 	// ProgressBytes is the least number of bytes that counts as progress. A response that
 	// arrives byte by byte would otherwise delay every query until its timeout.
 	ProgressBytes = 512
-	// MediumSeconds and LongSeconds are the periods of history above which an operation is medium and long.
-	// It must not delay shorter ones. The margins above three hours and a day are for the windows of functions.
-	MediumSeconds = 4 * 3600
-	LongSeconds   = 26 * 3600
 	// progressEvery is the interval between progress frames, a sixth of the default node timeout.
 	progressEvery = 250 * time.Millisecond
 )

@@ -34,10 +34,10 @@ func (c *Client) laneOf(q *request) lane {
 	if len(c.route.Pieces) == 0 {
 		return shortLane
 	}
-	switch piece := c.route.Pieces[0]; {
-	case piece.To-piece.From > wire.LongSeconds:
+	switch length := wire.LengthOf(c.route.Pieces[0].Period); {
+	case length == wire.Long:
 		return longLane
-	case piece.To-piece.From > wire.MediumSeconds:
+	case length == wire.Medium:
 		return mediumLane
 	case c.route.Urgent:
 		return urgentLane

@@ -121,7 +121,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	}, log, reg)
 	a.fleet = &fleet.Fleet{
 		Expected: reader, Direct: reader, Joined: gossip.joined, Searching: members.search.err, Fanout: fan, Agents: client, Snapshot: newest,
-		Placements: kube.Placements, Recorder: recorder, Resolution: cfg.Resolution,
+		Placements: kube.Placements, Recorder: recorder, Resolution: cfg.Resolution, Log: log,
 		Inventory: inv, Via: func(r agents.Route) fleet.Agents { return client.Via(r) },
 	}
 	anyone, callersOnly := query.Policy{Anonymous: true, Namespaces: cfg.Namespaces}, query.Policy{Namespaces: cfg.Namespaces}

@@ -19,6 +19,7 @@ package fleet
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -110,6 +111,8 @@ type Fleet struct {
 	Jobs    routing.Jobs
 	// Router may be nil, and needs Targets. Without it, an operation on scraped series goes to all nodes.
 	Router *routing.Router
+	// Log receives the panics of rounds. It may be nil.
+	Log *slog.Logger
 
 	lastPodSurvey atomic.Pointer[podSurvey]
 	lastIndexGaps atomic.Pointer[indexGapCache]

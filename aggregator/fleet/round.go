@@ -43,7 +43,8 @@ func (r *round) add(c *call) {
 
 // run sends the requests, and then lets all calls continue.
 func (r *round) run(ctx context.Context, begin admission, timeout time.Duration) {
-	err := obs.Guard(nil, func() error { return r.send(ctx, begin, timeout) })
+	log := r.calls[0].merging.fleet.Log
+	err := obs.Guard(log, func() error { return r.send(ctx, begin, timeout) })
 	for _, c := range r.calls {
 		c.update(func() error { return err })
 		close(c.done)

@@ -1,0 +1,64 @@
+package alert
+
+import (
+	"context"
+	"time"
+
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
+)
+
+// backfill runs the evaluations of [Config.Backfill].
+func (m *Manager) backfill(ctx context.Context) {
+	if m.cfg.Backfill <= 0 {
+		return
+	}
+	for _, r := range m.rules {
+		if r.needs != nil && r.needs.journal {
+			r.notBefore = m.started.Add(m.env.Delay) // The journal has no past, and begins within a slot.
+		}
+	}
+	now := m.started.Add(-m.env.Delay)
+	m.started = now.Add(-m.cfg.Backfill - m.cfg.Interval)
+	for left := backfillSteps; left >= 0; left-- {
+		m.evaluate(ctx, m.due(now.Add(-m.cfg.Backfill*time.Duration(left)/backfillSteps)))
+	}
+	m.record(now)
+}
+
+// align returns the last multiple of interval since the Unix epoch that is not after t.
+func align(t time.Time, interval time.Duration) time.Time {
+	return time.Unix(0, t.UnixNano()/int64(interval)*int64(interval)).UTC()
+}
+
+func (m *Manager) untilNext() time.Duration {
+	now := time.Now().Add(-m.env.Delay)
+	wait := time.Until(sleep.NextTick(time.Now(), pollEvery))
+	for _, g := range m.groups {
+		wait = min(wait, align(now, g.Interval).Add(g.Interval).Sub(now))
+	}
+	return wait
+}
+
+// A job is one evaluation of a rule.
+type job struct {
+	*scheduled
+	at time.Time
+}
+
+// due returns the evaluations to run. If several of one rule have passed, only the last one runs.
+func (m *Manager) due(now time.Time) (jobs []job) {
+	for _, g := range m.groups {
+		t := align(now, g.Interval)
+		for _, r := range g.rules {
+			last := r.status.Evaluated
+			if !t.After(last) || t.Before(m.started) || t.Before(r.notBefore) || r.needs == notAnalyzed {
+				continue
+			}
+			if !last.IsZero() && t.Sub(last) > g.Interval && r.rule.Alert != "" {
+				m.metrics.missed.Add(float64(t.Sub(last)/g.Interval - 1))
+			}
+			jobs = append(jobs, job{r, t})
+		}
+	}
+	return jobs
+}

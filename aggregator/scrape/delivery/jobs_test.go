@@ -14,6 +14,8 @@ func TestJobs(t *testing.T) {
 	jobs := newJobs()
 	jobs.add(targets.Catalog{Namespace: "shop", Job: "web", Workload: "web"}, []targets.Metric{{Name: "requests_total"}})
 	jobs.add(targets.Catalog{Namespace: "shop", Job: "failing"}, nil)
+	jobs.add(targets.Catalog{Namespace: "shop", Job: "mixed", Workload: "web"}, []targets.Metric{{Name: "requests_total"}})
+	jobs.add(targets.Catalog{Namespace: "shop", Job: "mixed"}, []targets.Metric{{Name: "at_older_agent"}})
 	many := make([]targets.Metric, maxNamespaceJobNames)
 	for i := range many {
 		many[i].Name = fmt.Sprint("m", i)
@@ -35,6 +37,8 @@ func TestJobs(t *testing.T) {
 		{"shop", "web", like("q.*"), false},
 		{"shop", "web", nil, true},
 		{"shop", "failing", named("queue"), false},
+		{"shop", "mixed", named("at_older_agent"), true},
+		{"shop", "mixed", named("queue"), false},
 		{"bank", "web", named("queue"), true},
 		{"bank", "large", named("queue"), true},
 	} {

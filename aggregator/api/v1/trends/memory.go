@@ -34,6 +34,11 @@ var containers = selector{`container!=""`}
 
 // Growth implements [apiv1.Trends].
 func (s *Source) Growth(ctx context.Context, q apiv1.TrendRequest) ([]growth.Container, coverage.Coverage, error) {
+	return s.growthOf(ctx, containers, q)
+}
+
+// growthOf is like [Source.Growth] for the containers of a selector.
+func (s *Source) growthOf(ctx context.Context, of selector, q apiv1.TrendRequest) ([]growth.Container, coverage.Coverage, error) {
 	if len(q.Pods) == 0 {
 		return nil, coverage.Coverage{}, nil
 	}
@@ -41,7 +46,8 @@ func (s *Source) Growth(ctx context.Context, q apiv1.TrendRequest) ([]growth.Con
 	if err = cmp.Or(err, grant.Refusal); err != nil {
 		return nil, coverage.Coverage{}, err
 	}
-	r, of := s.newReader(q.At, q.Timeout), containers.withPods(q.Pods)
+	r := s.newReader(q.At, q.Timeout)
+	of = of.withPods(q.Pods)
 	starts := r.values(ctx, fmt.Sprintf("max %s (%s)", byContainer, of.of("container_start_time_seconds")))
 	earliest := float64(q.At.Unix())
 	for _, start := range starts {
@@ -94,7 +100,9 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 	}
 	suspects := fastestFirst(risen.rates, limitOf)
 	var pods []workload.PodName
+	var nodes []string // The namespaces of the pods may be on all nodes.
 	for _, c := range suspects {
+		nodes = append(nodes, c.node)
 		if slices.Contains(pods, c.pod) {
 			continue
 		}
@@ -104,7 +112,7 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 		}
 		pods = append(pods, c.pod)
 	}
-	all, covered, err := s.Growth(ctx, apiv1.TrendRequest{Pods: pods, At: r.at, Timeout: time.Until(r.deadline)})
+	all, covered, err := s.growthOf(ctx, containers.with(model.NodeLabel, nodes...), apiv1.TrendRequest{Pods: pods, At: r.at, Timeout: time.Until(r.deadline)})
 	if !risen.complete || !isComplete(&covered) {
 		lacks = "the history of the memory of some pods is incomplete"
 	}
@@ -118,15 +126,15 @@ func (s *Source) Leaks(ctx context.Context, namespace string, limitOf func(pod p
 
 // A suspect is a container whose anonymous memory has risen. Amounts are in bytes.
 type suspect struct {
-	pod            workload.PodName
-	container      string
-	perHour, limit float64
+	pod             workload.PodName
+	node, container string
+	perHour, limit  float64
 }
 
 // fastestFirst returns the containers that would gain a tenth of their limits in a day. rates are in bytes per second.
 func fastestFirst(rates map[labels.Labels]float64, limitOf func(problems.Name, string) float64) (all []suspect) {
 	for l, rate := range rates {
-		s := suspect{pod: podOf(l), container: l.Get(model.ContainerLabel), perHour: 3600 * rate}
+		s := suspect{pod: podOf(l), node: l.Get(model.NodeLabel), container: l.Get(model.ContainerLabel), perHour: 3600 * rate}
 		s.limit = limitOf(problems.Name(s.pod), s.container)
 		if s.limit > 0 && 24*s.perHour >= s.limit/10 {
 			all = append(all, s)

@@ -3,15 +3,18 @@ package trends
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/promql"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
+	"github.com/rollcall-metrics/rollcall/pkg/report/problems"
 )
 
 // A slowEvaluator fails each instant query.
@@ -52,5 +55,34 @@ func TestLeaksUseTheSearchOfTheRules(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// An emptyEvaluator records its queries, and returns no series.
+type emptyEvaluator struct{ queries []string }
+
+func (e *emptyEvaluator) Instant(_ context.Context, text string, _ time.Time, _ promql.Options) (*promql.Result, error) {
+	e.queries = append(e.queries, text)
+	return &promql.Result{Value: prom.Vector{}}, nil
+}
+
+func (e *emptyEvaluator) Range(_ context.Context, text string, _, _ time.Time, _ time.Duration, _ promql.Options) (*promql.Result, error) {
+	e.queries = append(e.queries, text)
+	return &promql.Result{Value: prom.Matrix{}}, nil
+}
+
+func TestLeaksAreCheckedOnlyOnTheirNodes(t *testing.T) {
+	evaluator := new(emptyEvaluator)
+	s := Source{Policy: query.Policy{Anonymous: true}, Evaluator: evaluator, Search: new(LeakSearch)}
+	growing := prom.Sample{Metric: labels.FromStrings("node", "worker7", "namespace", "shop", "pod", "cart", "container", "app"), F: 1e5}
+	s.Search.Accept(time.Now(), promql.BatchResult{Result: &promql.Result{Value: prom.Vector{growing}}})
+	limitOf := func(problems.Name, string) float64 { return 1e9 }
+	if _, _, err := s.Leaks(t.Context(), "", limitOf, time.Minute); err != nil || len(evaluator.queries) == 0 {
+		t.Fatalf("%d queries, error %v", len(evaluator.queries), err)
+	}
+	for _, text := range evaluator.queries {
+		if !strings.Contains(text, "worker7") {
+			t.Errorf("%s goes to all nodes", text)
+		}
 	}
 }

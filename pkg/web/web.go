@@ -49,6 +49,8 @@ var contentTypes = map[string]string{
 type Config struct {
 	// Resolution is the sampling interval.
 	Resolution time.Duration
+	// Timeout is that of the server's queries, if users can raise it. The page waits a little longer.
+	Timeout time.Duration
 	// Node is the agent's node. It is empty for an aggregator.
 	Node string
 	// Debug reports whether the server also has debug pages.
@@ -101,8 +103,10 @@ func (p *Page) read() map[string]*file {
 	// Without the preload list, a browser would discover the modules one by
 	// one.
 	head := fmt.Sprintf("<meta name=\"resolution\" content=\"%d\">\n<meta name=\"node\" content=\"%s\">\n<meta name=\"debug\" content=\"%t\">\n"+
-		"<meta name=\"states\" content=\"%t\">\n<meta name=\"targets\" content=\"%t\">\n<meta name=\"full\" content=\"%g\">\n%s",
-		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, p.cfg.Targets, problems.Full, modules)
+		"<meta name=\"states\" content=\"%t\">\n<meta name=\"targets\" content=\"%t\">\n<meta name=\"full\" content=\"%g\">\n"+
+		"<meta name=\"timeout\" content=\"%d\">\n%s",
+		p.cfg.Resolution/time.Second, html.EscapeString(p.cfg.Node), p.cfg.Debug, p.cfg.States, p.cfg.Targets, problems.Full,
+		p.cfg.Timeout.Milliseconds(), modules)
 	files["index.html"] = newFile("index.html", bytes.Replace(files["index.html"].plain, []byte("</head>"), []byte(head+"</head>"), 1))
 	return files
 }

@@ -32,7 +32,7 @@ func get(h http.Handler, path string, header ...string) *httptest.ResponseRecord
 func TestHome(t *testing.T) {
 	text := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "text") })
 	h := http.NewServeMux()
-	web.New(web.Config{Resolution: 30 * time.Second, Node: `"<b>`}).AddTo(h, text)
+	web.New(web.Config{Resolution: 30 * time.Second, Timeout: 55 * time.Second, Node: `"<b>`}).AddTo(h, text)
 	for who, header := range map[string][]string{
 		"a probe":                       nil,
 		"curl":                          {"Accept", "*/*"},
@@ -46,7 +46,7 @@ func TestHome(t *testing.T) {
 	w := get(h, "/", "Accept", firefox, "Accept-Language", "en")
 	if got := w.Body.String(); !strings.HasPrefix(got, "<!doctype html>") || !strings.Contains(got, `name="resolution" content="30"`) ||
 		!strings.Contains(got, `name="node" content="&#34;&lt;b&gt;"`) || !strings.Contains(got, `name="debug" content="false"`) ||
-		!strings.Contains(got, `name="states" content="false"`) ||
+		!strings.Contains(got, `name="states" content="false"`) || !strings.Contains(got, `name="timeout" content="55000"`) ||
 		!strings.Contains(got, `<link rel="modulepreload" href="web/views/node.js">`) {
 		t.Errorf("browsers get %.400q", got)
 	}

@@ -58,7 +58,8 @@ export const now = () => (Date.now() + ahead) / 1000;
 
 // These limit a request, in milliseconds, because a connection may have died while
 // the computer slept. A server takes up to two minutes for more than a day.
-const shortTimeout = 30_000, longTimeout = 130_000;
+const shortTimeout = Math.max(30_000, Number(meta('timeout') ?? 0) + 5000);
+const longTimeout = Math.max(130_000, shortTimeout);
 
 /**
  * @param {{window?: number, start?: number, end?: number, query?: string}} parameters

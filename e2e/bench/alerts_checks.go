@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/bench/container"
@@ -56,9 +57,9 @@ func firstView(nodes int) []string {
 
 // run runs all checks in turn, and reports the cost and the outcome of each.
 func (k checker) run(ctx context.Context) error {
-	checks := []check{{"rules", k.checkRules}, {"targets", k.checkTargets}, {"metrics.k8s.io, all nodes and pods", k.checkLists}}
-	for _, path := range firstView(k.cluster.nodes) {
-		checks = append(checks, check{"`" + path + "`", func(ctx context.Context) error { return k.checkCoverage(ctx, path) }})
+	checks := []check{
+		{"rules", k.checkRules}, {"targets", k.checkTargets},
+		{"metrics.k8s.io, all nodes and pods", k.checkLists}, {"the page's first view", k.checkFirstView},
 	}
 	var rows [][]string
 	var errs []error
@@ -135,6 +136,23 @@ func (k checker) checkTargets(ctx context.Context) error {
 func (k checker) checkLists(ctx context.Context) error {
 	// The successor of a node joins later.
 	return k.cluster.listAll(ctx, k.cluster.newProxyClient(), k.aggregator, k.cluster.nodes-1)
+}
+
+// checkFirstView sends the requests of the page together, as a browser does.
+func (k checker) checkFirstView(ctx context.Context) error {
+	paths := firstView(k.cluster.nodes)
+	errs := make([]error, len(paths))
+	var requests sync.WaitGroup
+	for i, path := range paths {
+		requests.Go(func() {
+			if err := k.checkCoverage(ctx, path); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", path, err)
+			}
+			k.cluster.log.Info("a request has ended", "path", path)
+		})
+	}
+	requests.Wait()
+	return errors.Join(errs...)
 }
 
 // checkCoverage requests a path below /api/v1, and returns an error for the first gap that the simulation does not explain.

@@ -75,6 +75,21 @@ func TestSeriesEndDuringAHandOver(t *testing.T) {
 	})
 }
 
+func TestSeriesWithOneSampleEndsDuringARestart(t *testing.T) {
+	t.Parallel()
+	withScraping(t, func(c *churn) {
+		a := c.deploySeveral(1, "steady 1\n")[0]
+		c.advance(250)
+		a.serves(fixed("steady 1\nbrief 1\n"))
+		c.advance(280)
+		c.wantValue(`sum(brief)`, 280, "1")
+		a.serves(fixed("steady 1\n"))
+		c.update("node-1")
+		c.advance(400)
+		c.wantValue(`sum(brief)`, 400, "")
+	})
+}
+
 // endpoints returns a monitor with an endpoint for each text such as "a 15s". It keeps the metric with the name of its path.
 func endpoints(each ...string) string {
 	const endpoint = `{"port":"http","path":"/%[1]s","interval":%[2]q,"metricRelabelings":[{"action":"keep","sourceLabels":["__name__"],"regex":%[1]q}]}`

@@ -15,6 +15,8 @@ import (
 const (
 	// maxMisses limits the targets that a node names for an operation. The others are one [coverage.AnyTarget].
 	maxMisses = 64
+	// maxBrief limits the series that wait for the intervals of their targets, to about 4 MiB.
+	maxBrief = 8192
 	// maxMissPeriods limits each set of a miss. A longer one is replaced by its bounds.
 	maxMissPeriods = 16
 	// beforeGap and afterGap are the time around a gap in which its series are read. The first shows the interval
@@ -120,23 +122,63 @@ func (c *check) readAroundGaps(ctx context.Context) error {
 		}
 	}
 	for _, p := range period.Of(around...) {
-		gaps := overlapping(c.gaps, p)
-		err := c.node.scan(ctx, c.node.Sources, c.Operation, p.From*1000, p.To*1000, func(s *labelled.Series) error {
-			c.node.matched = true
-			c.record(newSeriesCheck(c, s, gaps).run())
-			return nil
-		})
-		if err != nil {
+		if err := c.checkSeries(ctx, p); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// markerSelection returns the operation that selects all markers from start through end, in Unix milliseconds.
-func markerSelection(start, end int64) Operation {
+// checkSeries checks the selected series of a period. One with too few points takes the interval of its target.
+func (c *check) checkSeries(ctx context.Context, p period.Period) error {
+	gaps := overlapping(c.gaps, p)
+	var brief []*seriesCheck
+	err := c.node.scan(ctx, c.node.Sources, c.Operation, p.From*1000, p.To*1000, func(s *labelled.Series) error {
+		c.node.matched = true
+		one := newSeriesCheck(c, s, gaps)
+		if one.measured || len(brief) == maxBrief {
+			c.record(one.run())
+			return nil
+		}
+		one.series = &labelled.Series{Labels: s.Labels, Points: slices.Clone(s.Points)}
+		brief = append(brief, one)
+		return nil
+	})
+	if err != nil || len(brief) == 0 {
+		return err
+	}
+	intervals, err := c.readIntervals(ctx, p, gaps)
+	if err != nil {
+		return err
+	}
+	for _, one := range brief {
+		if interval, ok := intervals[targets.InstanceOf(one.series.Labels)]; ok {
+			one.interval = interval
+			one.measured = true
+		}
+		c.record(one.run())
+	}
+	return nil
+}
+
+// readIntervals returns the longest interval that the series up of each instance show, in milliseconds.
+func (c *check) readIntervals(ctx context.Context, p period.Period, gaps period.Set) (map[targets.Instance]int64, error) {
+	intervals := map[targets.Instance]int64{}
+	all := selectionOf(targets.Up, p.From*1000, p.To*1000)
+	err := c.node.scan(ctx, c.node.Sources, &all, all.Start, all.End, func(s *labelled.Series) error {
+		if up := newSeriesCheck(c, s, gaps); up.measured {
+			instance := targets.InstanceOf(s.Labels)
+			intervals[instance] = max(intervals[instance], up.interval)
+		}
+		return nil
+	})
+	return intervals, err
+}
+
+// selectionOf returns the operation that selects all scraped series of a metric from start through end, in Unix milliseconds.
+func selectionOf(metric string, start, end int64) Operation {
 	return Operation{
-		Kind: Select, Scraped: true, Matchers: model.Matchers{model.Equal(model.NameLabel, targets.MarkerMetric)}, Start: start, End: end,
+		Kind: Select, Scraped: true, Matchers: model.Matchers{model.Equal(model.NameLabel, metric)}, Start: start, End: end,
 		Scope: Scope{AllNamespaces: true, Nodes: true}, Sources: []labelled.Source{labelled.Scrape},
 	}
 }
@@ -157,7 +199,7 @@ func (c *check) readMarkers(ctx context.Context, scrapes *labelled.Collection) e
 	needed := c.Period()
 	needed.From -= seconds(labelled.ScrapedLifetime)
 	for _, p := range period.Of(written...).Within(needed) {
-		all := markerSelection(p.From*1000, p.To*1000)
+		all := selectionOf(targets.MarkerMetric, p.From*1000, p.To*1000)
 		err := c.node.scan(ctx, c.node.Sources, &all, all.Start, all.End, func(marker *labelled.Series) error {
 			c.addMarker(marker)
 			return nil

@@ -231,7 +231,7 @@ func (o *Operation) Inputs(resolution time.Duration) []Operation {
 	}
 	input.Start -= beforeGap.Milliseconds()
 	input.End += afterGap.Milliseconds()
-	return []Operation{input, markerSelection(input.Start, input.End)}
+	return []Operation{input, selectionOf(targets.MarkerMetric, input.Start, input.End)}
 }
 
 // input returns the operation that selects the points of o, if they stand for their series for at most the given time.

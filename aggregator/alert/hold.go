@@ -256,23 +256,3 @@ func (h *holder) locate(ctx context.Context, evaluator Evaluator, r *tracker, fo
 		h.pods[podName{s.Metric.Get(namespaceLabel), s.Metric.Get(podLabel)}] = s.Metric.Get(nodeLabel)
 	}
 }
-
-// sourcesOff returns the sources of which no node that responded has series at time t.
-func sourcesOff(c *coverage.Coverage, t time.Time) (off []promql.Lack) {
-	nodes, why := map[string]map[string]bool{}, map[string]string{}
-	for _, u := range c.Uncollected {
-		if u.To < t.Add(-current).Unix() || u.OfTarget() {
-			continue
-		}
-		if nodes[u.Source] == nil {
-			nodes[u.Source] = map[string]bool{}
-		}
-		nodes[u.Source][u.Node], why[u.Source] = true, u.Why
-	}
-	for _, source := range slices.Sorted(maps.Keys(nodes)) {
-		if len(nodes[source]) >= c.Answered-len(c.Behind) {
-			off = append(off, promql.Lack{Name: "source " + source, Why: why[source]})
-		}
-	}
-	return off
-}

@@ -33,11 +33,12 @@ func (b *bench) alertsSize(nodes int) size {
 // compareAlerts measures two aggregators and two Prometheus servers. One of each evaluates the rules.
 func (b *bench) compareAlerts(ctx context.Context, nodes int) error {
 	return b.withCluster(ctx, b.alertsSize(nodes), func(ctx context.Context, c *cluster) error {
-		off, err := c.startSettled(ctx, "without-alerts")
+		// It starts first, because without a handover a second aggregator lacks some earlier states.
+		on, err := c.startSettled(ctx, "with-alerts", alertFlags...)
 		if err != nil {
 			return err
 		}
-		on, err := c.startSettled(ctx, "with-alerts", alertFlags...)
+		off, err := c.startSettled(ctx, "without-alerts")
 		if err != nil {
 			return err
 		}

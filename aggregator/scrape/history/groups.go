@@ -57,7 +57,6 @@ func (g *Group) include(target labels.Labels) {
 type Groups struct {
 	mu     sync.RWMutex
 	groups map[groupKey]*placedGroup
-	ends   map[string]period.Period // see [Groups.Ends]
 	// known is the time for which no target is missing. It is empty while a watch fails.
 	known period.Period
 }
@@ -66,6 +65,7 @@ type placedGroup struct {
 	Group
 	// nodes has the time in which each node has had a target of the group.
 	nodes map[string]period.Period
+	ends  map[string]period.Period // see [Groups.EndsOf]
 }
 
 // All returns the groups, and the time for which they have all targets that any agent has scraped.
@@ -89,20 +89,27 @@ func (g *Groups) NodesOf(group *Group) map[string]period.Period {
 	return nil
 }
 
-// Ends returns, by node, the last minutes of the targets that were removed or have lost their agent. No catalog may have
-// the metrics that they began to serve then.
-func (g *Groups) Ends() map[string]period.Period {
+// EndsOf returns, by node, the last minutes of a group's targets that were removed or have lost their agent. No catalog
+// may have the metrics that they began to serve then.
+func (g *Groups) EndsOf(group *Group) map[string]period.Period {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return maps.Clone(g.ends)
+	if placed := g.groups[group.key]; placed != nil {
+		return maps.Clone(placed.ends)
+	}
+	return nil
 }
 
-// addEnd records that a node has stopped scraping some target.
-func (g *Groups) addEnd(node string, now int64) {
+// addEnd records that a node has stopped scraping a target, which must be in its group.
+func (g *Groups) addEnd(node string, t Target, now int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	from := cmp.Or(g.ends[node].From, now-2*seconds(targets.ConfirmEvery))
-	g.ends[node] = period.Period{From: from, To: now}
+	placed := g.groups[groupKeyOf(t.Outline)]
+	if placed.ends == nil {
+		placed.ends = map[string]period.Period{}
+	}
+	from := cmp.Or(placed.ends[node].From, now-2*seconds(targets.ConfirmEvery))
+	placed.ends[node] = period.Period{From: max(from, now-recentFor), To: now}
 }
 
 // replace records a change of a node's targets.
@@ -129,7 +136,7 @@ func (g *Groups) place(node string, t Target) {
 	key := groupKeyOf(t.Outline)
 	placed := g.groups[key]
 	if placed == nil {
-		placed = &placedGroup{Group{Outline: t.Outline, Pod: t.Labels.Get(model.PodLabel), key: key}, map[string]period.Period{}}
+		placed = &placedGroup{Group: Group{Outline: t.Outline, Pod: t.Labels.Get(model.PodLabel), key: key}, nodes: map[string]period.Period{}}
 		g.groups[key] = placed
 	}
 	placed.include(t.Labels)
@@ -154,9 +161,9 @@ func (g *Groups) commit(now int64, current bool) {
 		return
 	}
 	isOld := func(_ string, p period.Period) bool { return p.To+RemovedWithin < now-recentFor }
-	maps.DeleteFunc(g.ends, isOld)
 	maps.DeleteFunc(g.groups, func(_ groupKey, placed *placedGroup) bool {
 		maps.DeleteFunc(placed.nodes, isOld)
+		maps.DeleteFunc(placed.ends, isOld)
 		placed.Nodes = len(placed.nodes)
 		return placed.Nodes == 0
 	})

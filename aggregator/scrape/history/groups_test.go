@@ -74,7 +74,9 @@ func TestEnds(t *testing.T) {
 			c.event(cluster)
 			cluster.until(300)
 			var got string
-			if p, ok := cluster.history.Groups().Ends()["node-1"]; ok {
+			groups := cluster.history.Groups()
+			all, _ := groups.All()
+			if p, ok := groups.EndsOf(&all[0])["node-1"]; ok {
 				got = cluster.format(p)
 			}
 			if got != c.want {

@@ -117,7 +117,7 @@ type entry struct {
 func New(cfg Config) *History {
 	return &History{
 		cfg: cfg, logger: newLogger(cfg.Log), nodes: map[string]*node{},
-		groups: Groups{groups: map[groupKey]*placedGroup{}, ends: map[string]period.Period{}},
+		groups: Groups{groups: map[groupKey]*placedGroup{}},
 	}
 }
 
@@ -201,7 +201,9 @@ func (h *History) updateTargets(n *node, now int64) {
 	h.groups.replace(n.name, ended, current)
 	if len(ended) > 0 && n.lastScraped != 0 {
 		n.doubtedSince = cmp.Or(n.doubtedSince, now)
-		h.groups.addEnd(n.name, now)
+	}
+	for _, t := range ended {
+		h.groups.addEnd(n.name, t, now)
 	}
 	h.locked(func() {
 		n.listed = true
@@ -259,7 +261,9 @@ func (h *History) updateRecords(n *node, now int64) {
 	}
 	noAgent := h.cfg.Agent(n.name)
 	if noAgent != nil && n.hasAgent {
-		h.groups.addEnd(n.name, now)
+		for _, e := range n.current {
+			h.groups.addEnd(n.name, e.Target, now)
+		}
 	}
 	n.hasAgent = noAgent == nil
 	if n.hasAgent {

@@ -25,7 +25,7 @@ const (
 type Groups interface {
 	All() (all []history.Group, known period.Period)
 	NodesOf(*history.Group) map[string]period.Period
-	Ends() map[string]period.Period
+	EndsOf(*history.Group) map[string]period.Period
 }
 
 // Jobs reports which metrics the targets of a job serve. *delivery.Jobs implements it.
@@ -95,8 +95,8 @@ func (r *Router) Route(ctx context.Context, o *eval.Operation, size int) (Route,
 		for _, g := range m.likely {
 			t.addTargets(r.cfg.Groups.NodesOf(g), now)
 		}
-		if len(m.unlikely) > 0 {
-			t.addTargets(r.cfg.Groups.Ends(), now)
+		for _, g := range m.unlikely {
+			t.addTargets(r.cfg.Groups.EndsOf(g), now)
 		}
 		t.known = t.known.Union(period.Set{recent})
 		route.Nodes, route.Limited = t.nodesIn(route.read)

@@ -64,7 +64,7 @@ func (c *cluster) NodesOf(g *history.Group) map[string]period.Period {
 	return all
 }
 
-func (c *cluster) Ends() map[string]period.Period { return c.ends }
+func (c *cluster) EndsOf(*history.Group) map[string]period.Period { return c.ends }
 
 func (*cluster) MayServe(_, job, _ string, selector model.Matchers) bool {
 	return selector.Match(model.NameLabel, job+"_total") || job == "federation" && selector.Match(model.NameLabel, "up")

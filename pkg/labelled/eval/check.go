@@ -161,7 +161,8 @@ func (c *check) checkSeries(ctx context.Context, p period.Period) error {
 	return nil
 }
 
-// readIntervals returns the longest interval that the series up of each instance show, in milliseconds.
+// readIntervals returns the longest interval that the series up of each instance show, in milliseconds. It may find
+// none with [Node.Partial], and a brief series that has ended in a gap then keeps a warning for its lifetime.
 func (c *check) readIntervals(ctx context.Context, p period.Period, gaps period.Set) (map[targets.Instance]int64, error) {
 	intervals := map[targets.Instance]int64{}
 	all := selectionOf(targets.Up, p.From*1000, p.To*1000)

@@ -156,15 +156,20 @@ func (m *merging) tasks(index map[string]int) (all []nodeQuery, tasks [][]task) 
 			at := index[t.Node]
 			if tasks[at] == nil {
 				all[at] = m.known.nodeQuery(t)
-				for agent, result := range m.failures[t.Node] {
-					all[at].fail(agent, result)
-				}
+				m.recallFailures(&all[at])
 			}
 			all[at].period = span(all[at].period, t.period())
 			tasks[at] = append(tasks[at], task{&p.targets[j], i})
 		}
 	}
 	return all, tasks
+}
+
+// recallFailures keeps a node's query from waiting for the agents that have failed in a round.
+func (m *merging) recallFailures(n *nodeQuery) {
+	for agent, result := range m.failures[n.node] {
+		n.fail(agent, result)
+	}
 }
 
 // report adds a task that has run to the coverage of its operation.

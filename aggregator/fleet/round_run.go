@@ -61,6 +61,7 @@ func newRoundRun(calls []*call, index map[string]int) *roundRun {
 				at := index[t.Node]
 				if r.tasks[at] == nil {
 					r.nodes[at] = known.nodeQuery(t)
+					c.merging.recallFailures(&r.nodes[at])
 				}
 				r.nodes[at].period = span(r.nodes[at].period, t.period())
 				next.target = int32(k)

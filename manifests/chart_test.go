@@ -237,17 +237,19 @@ discovery: true
 
 // alone are values that have no effect with everything, or cannot be together with it.
 var alone = map[string]string{
-	"image.tag":              "image: {tag: v2}",
-	"agent.image.digest":     "agent: {image: {digest: 'sha256:" + strings.Repeat("0", 64) + "'}}",
-	"aggregator.image.tag":   "aggregator: {image: {tag: v2}}",
-	"aggregator.loopback":    "aggregator: {loopback: true}",
-	"persistence.sizeLimit":  "persistence: {sizeLimit: 1Gi}",
-	"kubelet.insecureTLS":    "kubelet: {insecureTLS: true}",
-	"networkPolicy.enabled":  "networkPolicy: {enabled: false}",
-	"aggregator.hostNetwork": "aggregator: {hostNetwork: true}",
-	"openShift":              "openShift: true",
-	"alerts.enabled":         "alerts: {enabled: true}",
-	"states.enabled":         "states: {enabled: false}",
+	"image.tag":                 "image: {tag: v2}",
+	"agent.image.digest":        "agent: {image: {digest: 'sha256:" + strings.Repeat("0", 64) + "'}}",
+	"aggregator.image.tag":      "aggregator: {image: {tag: v2}}",
+	"aggregator.loopback":       "aggregator: {loopback: true}",
+	"persistence.sizeLimit":     "persistence: {sizeLimit: 1Gi}",
+	"kubelet.insecureTLS":       "kubelet: {insecureTLS: true}",
+	"networkPolicy.enabled":     "networkPolicy: {enabled: false}",
+	"aggregator.hostNetwork":    "aggregator: {hostNetwork: true}",
+	"openShift":                 "openShift: true",
+	"alerts.enabled":            "alerts: {enabled: true}",
+	"states.enabled":            "states: {enabled: false}",
+	"aggregator.requestTimeout": "aggregator: {requestTimeout: 55s}",
+	"aggregator.gcPercent":      "aggregator: {gcPercent: 100}",
 	// TestScrapeDisk_Slow has its effect.
 	"scrape.diskPerDay": "",
 	// TestTakeOver_Slow has its effect.

@@ -16,7 +16,7 @@ import (
 const (
 	// advisedMemoryLimit is that of manifests/recipes/values-large.yaml, in bytes.
 	advisedMemoryLimit = 2 << 30
-	// advisedGC is the environment variable of the same file.
+	// advisedGC is the gcPercent of the same file.
 	advisedGC = "GOGC=100"
 	// ruleDelay is how long after its time an aggregator evaluates a rule.
 	ruleDelay = 2 * resolution

@@ -38,7 +38,7 @@ func (b *bench) measureAlerts(ctx context.Context, nodes int) error {
 }
 
 // measureEvaluation reports an aggregator's usage in the minute that begins with its next evaluation, or until the end of
-// that. With an interval of a minute, each minute would be like it.
+// that. It is the second evaluation, and so has neither surveys nor the search for leaks.
 func (c *cluster) measureEvaluation(ctx context.Context, aggregator *pod, interval time.Duration) error {
 	start := time.Now().Add(-ruleDelay).Truncate(interval).Add(interval + ruleDelay)
 	if err := sleep(ctx, time.Until(start)); err != nil {

@@ -208,6 +208,11 @@ aggregator: &aggregator
     # A digest (sha256:…) to use instead of the tag.
     digest: ""
 
+  # The timeout of a query that sets none, such as 30s. Empty keeps the default of --request-timeout.
+  requestTimeout: ""
+  # The variable GOGC. A higher value takes more memory and less CPU. 0 keeps the default of 40.
+  gcPercent: 0
+
   # Additional flags, such as --metric-resolution=30s.
   extraArgs: []
   # Additional environment variables.

@@ -1,14 +1,14 @@
 # Up to 5000 nodes. Pass this file after your other values.
 
 aggregator:
-  # Pages and dashboards about the whole cluster need more than the default of 5 s.
-  extraArgs: [--request-timeout=25s]
+  # Pages and dashboards about the whole cluster need more than the default of 5 s. Many proxies wait 60 s.
+  requestTimeout: 55s
   # The default of 40 saves memory, which is reserved here anyway.
-  extraEnv: [{name: GOGC, value: "100"}]
+  gcPercent: 100
   # Each aggregator evaluates all rules. With a retention of several days, set both amounts of memory to 3Gi.
   resources:
     requests:
-      cpu: "2"
+      cpu: "4"
       memory: 2Gi
     limits:
       memory: 2Gi

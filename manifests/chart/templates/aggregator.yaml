@@ -183,6 +183,9 @@ spec:
         - {{ print "--external-url=" . | quote }}
         {{- end }}
         {{- end }}
+        {{- with .Values.aggregator.requestTimeout }}
+        - --request-timeout={{ . }}
+        {{- end }}
         {{- with .Values.aggregator.extraArgs }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -199,6 +202,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.podIP
+        {{- with .Values.aggregator.gcPercent }}
+        - name: GOGC
+          value: {{ quote . }}
+        {{- end }}
         {{- with .Values.aggregator.extraEnv }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

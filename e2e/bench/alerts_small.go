@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// smallRuleDuration is how long the query is repeated.
-	smallRuleDuration = 4 * time.Second
+	// smallRuleDuration is how long the query is repeated. One garbage collection at 5000 nodes takes seconds.
+	smallRuleDuration = 20 * time.Second
 	// smallRuleBurst is the least length of one measurement. The CPU clock of a running thread lags by some milliseconds.
 	smallRuleBurst = 100 * time.Millisecond
 )

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 
+	"github.com/rollcall-metrics/rollcall/agent/textformat"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled/block"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
@@ -19,7 +20,7 @@ const (
 	// maxConfinedSpareLines is the share of a confined target in [maxSpareLines], in bytes.
 	maxConfinedSpareLines = 64 << 10
 	// lineOverhead is the memory of a cached line without its text, in bytes.
-	lineOverhead = 64
+	lineOverhead = 96
 )
 
 // A cache holds the series of a target's last successful scrape, and those of the current one. It finds them by the text
@@ -28,7 +29,7 @@ type cache struct {
 	account *account
 	scrape  uint32 // the number of the current request
 
-	lines   map[string]*line
+	lines   textformat.Lines[line]
 	series  map[labels.Labels]*series
 	metrics metricSet
 	text    block.Text
@@ -45,7 +46,6 @@ type cache struct {
 // A line is the result of relabelling the text before a sample's value.
 type line struct {
 	series *series // nil if the line is dropped
-	seen   uint32  // the last scrape that had the line
 	spare  bool    // it counts towards spareBytes
 }
 
@@ -65,11 +65,11 @@ type series struct {
 }
 
 func newCache(a *account) *cache {
-	return &cache{account: a, lines: map[string]*line{}, series: map[labels.Labels]*series{}, metrics: metricSet{}}
+	return &cache{account: a, series: map[labels.Labels]*series{}, metrics: metricSet{}}
 }
 
 // addSeries adds a new series, which the target has exposed under some name. It returns nil if the budget has no room.
-func (c *cache) addSeries(l labels.Labels, exposedName string, of *family) *series {
+func (c *cache) addSeries(l labels.Labels, exposedName string, of *textformat.Family) *series {
 	name := l.Get(model.NameLabel)
 	m := c.metrics[name]
 	before := c.text.Bytes
@@ -91,12 +91,12 @@ func (c *cache) addSeries(l labels.Labels, exposedName string, of *family) *seri
 }
 
 // describe returns the description of a metric that was exposed under some name, after the comments of a family.
-func describe(name, exposedName string, of *family) targets.Metric {
-	suffix, ok := strings.CutPrefix(exposedName, string(of.name))
+func describe(name, exposedName string, of *textformat.Family) targets.Metric {
+	suffix, ok := strings.CutPrefix(exposedName, string(of.Name))
 	if !ok || !slices.Contains([]string{"", "_bucket", "_count", "_created", "_gcount", "_gsum", "_info", "_sum", "_total"}, suffix) {
 		return targets.Metric{Name: name}
 	}
-	m := targets.Metric{Name: name, Type: string(of.kind), Help: strings.ToValidUTF8(string(of.help), "")}
+	m := targets.Metric{Name: name, Type: string(of.Type), Help: strings.ToValidUTF8(string(of.Help), "")}
 	if family, ok := strings.CutSuffix(name, suffix); ok && suffix != "" {
 		m.Family = family
 	}
@@ -104,19 +104,28 @@ func describe(name, exposedName string, of *family) targets.Metric {
 }
 
 // addLine caches a line if there is room. The budget of a series includes one line that is no longer than its labels.
-func (c *cache) addLine(text []byte, l *line) {
-	if s := l.series; s != nil && !s.hasLine && len(text) <= int(s.labels.ByteSize()) {
+func (c *cache) addLine(l *textformat.NewLine[line], s *series) {
+	if s != nil && !s.hasLine && len(l.Text) <= int(s.labels.ByteSize()) {
 		s.hasLine = true
-	} else {
-		size := len(text) + lineOverhead
-		confinedIsFull := c.account.namespace.confined && c.spareBytes+size > maxConfinedSpareLines
-		if confinedIsFull || c.account.budget.spareLines.Load()+int64(size) > maxSpareLines {
-			return
-		}
-		l.spare = true
-		c.addSpare(size)
+		l.Remember(line{series: s})
+		return
 	}
-	c.lines[string(text)] = l
+	size := len(l.Text) + lineOverhead
+	confinedIsFull := c.account.namespace.confined && c.spareBytes+size > maxConfinedSpareLines
+	if confinedIsFull || c.account.budget.spareLines.Load()+int64(size) > maxSpareLines {
+		return
+	}
+	c.addSpare(size)
+	l.Remember(line{series: s, spare: true})
+}
+
+// releaseLine returns the room of a line that is no longer cached.
+func (c *cache) releaseLine(text string, l line) {
+	if l.spare {
+		c.addSpare(-len(text) - lineOverhead)
+	} else {
+		l.series.hasLine = false
+	}
 }
 
 func (c *cache) addSpare(bytes int) {
@@ -126,7 +135,7 @@ func (c *cache) addSpare(bytes int) {
 
 // forgetLines makes the next scrape relabel all lines.
 func (c *cache) forgetLines() {
-	c.removeLines(func(*line) bool { return true })
+	c.lines.ForgetFunc(func(line) bool { return true }, c.releaseLine)
 }
 
 // prune removes the series and the lines that a complete response has lacked.
@@ -144,7 +153,7 @@ func (c *cache) prune() {
 	if missing {
 		c.removeSeries(func(s *series) bool { return s.seen != c.scrape }, true)
 	}
-	c.removeLines(func(l *line) bool { return l.seen != c.scrape })
+	c.lines.ForgetMissing(c.releaseLine)
 }
 
 // commit ends a successful scrape after [cache.prune]. It appends its samples, and a stale marker at the time t for each
@@ -182,7 +191,7 @@ func (c *cache) appendPruned(samples []labelled.Sample, t int64) []labelled.Samp
 // removeUnstored removes the series that the current scrape has added.
 func (c *cache) removeUnstored() {
 	c.removeSeries(func(s *series) bool { return !s.stored }, false)
-	c.removeLines(func(l *line) bool { return l.series != nil && !l.series.stored })
+	c.lines.ForgetFunc(func(l line) bool { return l.series != nil && !l.series.stored }, c.releaseLine)
 }
 
 // open returns the series that need a stale marker when they end.
@@ -241,22 +250,4 @@ func (c *cache) removeSeries(remove func(*series) bool, stored bool) {
 		rest.text += m.textBytes()
 	}
 	c.account.shrinkTo(rest, stored)
-}
-
-func (c *cache) removeLines(remove func(*line) bool) {
-	before := len(c.lines)
-	for text, l := range c.lines {
-		if !remove(l) {
-			continue
-		}
-		delete(c.lines, text)
-		if l.spare {
-			c.addSpare(-len(text) - lineOverhead)
-		} else {
-			l.series.hasLine = false
-		}
-	}
-	if len(c.lines) < before/2 {
-		c.lines = maps.Collect(maps.All(c.lines))
-	}
 }

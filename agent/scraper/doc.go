@@ -31,7 +31,6 @@
 //	catchup.go    the scrapes outside that schedule
 //	scrape.go     the steps of one scrape
 //	client.go     the request
-//	parse.go      the response, in pieces
 //	reading.go    the samples of the response
 //	labels.go     the labels of a series
 //	cache.go      the series of a target, from one scrape to the next

@@ -1,31 +1,35 @@
 package scraper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/model/textparse"
 	"github.com/prometheus/prometheus/model/value"
 
+	"github.com/rollcall-metrics/rollcall/agent/textformat"
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
 const (
+	// maxLine limits a line that is not a comment, in bytes. It is four times the limit of a series' labels.
+	maxLine = 16 << 10
 	// maxRefused limits the names of refused metrics that a target's status lists.
 	maxRefused = 3
 	// paceEvery is the longest time of relabelling that is not accounted for. Slow rules can take seconds for a piece.
 	paceEvery = 10 * time.Millisecond
 )
 
-// A reading is the [receiver] of one scrape. It sets the samples of the cache's series.
+// A reading is the [textformat.Receiver] of one scrape. It sets the samples of the cache's series.
 type reading struct {
 	cache   *cache
 	labeler *labeler
@@ -92,29 +96,50 @@ func (r *reading) close() {
 	}
 }
 
-func (r *reading) pieceBegins() { r.paced = time.Now() }
+// read takes the samples of a response.
+func (r *reading) read(body io.Reader, openMetrics bool, buffers *textformat.Buffers) error {
+	err := r.cache.lines.Read(textformat.Response{Body: body, OpenMetrics: openMetrics, Pace: r.parsePaced}, buffers, r)
+	if errors.Is(err, textformat.ErrLongLine) {
+		return overLimit(whyLine, "%v", err)
+	}
+	return err
+}
 
-func (r *reading) pieceDone() error {
+// parsePaced accounts for the time of parse, also if that fails.
+func (r *reading) parsePaced(parse func() error) error {
+	r.paced = time.Now()
+	err := parse()
+	paceErr := r.pace()
+	return cmp.Or(err, paceErr)
+}
+
+func (r *reading) pace() error {
 	err := r.pacer.pace(r.ctx, time.Since(r.paced))
 	r.paced = time.Now()
 	return err
 }
 
-func (r *reading) sample(p textparse.Parser, of *family) error {
-	text, timestamp, v := p.Series()
+// Known implements [textformat.Receiver].
+func (r *reading) Known(l line, p textformat.Point) error {
 	r.scraped++
-	l := r.cache.lines[string(text)]
-	if l == nil {
-		if r.survey != nil && r.survey.skip(text) {
-			return nil
-		}
-		var err error
-		if l, err = r.relabel(p, text, of); err != nil {
-			return err
-		}
+	return r.set(l.series, p)
+}
+
+// Unknown implements [textformat.Receiver].
+func (r *reading) Unknown(l *textformat.NewLine[line], p textformat.Point) error {
+	r.scraped++
+	if r.survey != nil && r.survey.skip(l.Text) {
+		return nil
 	}
-	l.seen = r.cache.scrape
-	s := l.series
+	s, err := r.relabel(l)
+	if err != nil {
+		return err
+	}
+	return r.set(s, p)
+}
+
+// set sets the sample of a series, which is nil for a line without one.
+func (r *reading) set(s *series, p textformat.Point) error {
 	if s == nil {
 		return nil
 	}
@@ -125,13 +150,15 @@ func (r *reading) sample(p textparse.Parser, of *family) error {
 		r.repeated++
 		return nil
 	}
-	if value.IsStaleNaN(v) { // Only the scraper ends a series.
-		v = math.NaN()
+	s.seen = r.cache.scrape
+	s.t = r.at.UnixMilli()
+	s.v = p.Value
+	if value.IsStaleNaN(s.v) { // Only the scraper ends a series.
+		s.v = math.NaN()
 	}
-	s.seen, s.t, s.v = r.cache.scrape, r.at.UnixMilli(), v
-	s.timed = timestamp != nil && r.labeler.pool.HonorTimestamps
+	s.timed = p.Timed && r.labeler.pool.HonorTimestamps
 	if s.timed {
-		s.t = *timestamp
+		s.t = p.Time
 		r.oldest, r.newest = min(r.oldest, s.t), max(r.newest, s.t)
 	}
 	return nil
@@ -145,15 +172,14 @@ func (r *reading) countKept() error {
 	return nil
 }
 
-// relabel returns the result for a line that is not cached. A line that goes to the survey has no series.
-func (r *reading) relabel(p textparse.Parser, text []byte, of *family) (*line, error) {
+// relabel returns the series of a line that is not cached. It is nil if the line is dropped, or goes to the survey.
+func (r *reading) relabel(l *textformat.NewLine[line]) (*series, error) {
 	if time.Since(r.paced) > paceEvery {
-		if err := r.pieceDone(); err != nil {
+		if err := r.pace(); err != nil {
 			return nil, err
 		}
 	}
-	var exposed labels.Labels
-	p.Labels(&exposed)
+	exposed := l.Labels()
 	name := exposed.Get(model.NameLabel)
 	final, result, err := r.labeler.label(r.builder, exposed)
 	if err != nil {
@@ -162,29 +188,29 @@ func (r *reading) relabel(p textparse.Parser, text []byte, of *family) (*line, e
 			return nil, err
 		}
 		r.beginSurvey()
-		r.survey.refuse(err, name, of)
-		return &line{}, nil
+		r.survey.refuse(err, name, &l.Family)
+		return nil, nil
 	}
-	l := &line{}
+	var s *series
 	switch result {
 	case refused: // It is not cached, so that each scrape reports it.
 		r.refuse(final.Get(model.NameLabel))
-		return l, nil
+		return nil, nil
 	case kept:
-		l.series = r.cachedSeries(final, name, of)
-		if l.series == nil {
+		s = r.cachedSeries(final, name, &l.Family)
+		if s == nil {
 			r.beginSurvey()
-			r.survey.add(final, name, of)
-			return l, r.countKept()
+			r.survey.add(final, name, &l.Family)
+			return nil, r.countKept()
 		}
 	case dropped:
 	}
-	r.cache.addLine(text, l)
-	return l, nil
+	r.cache.addLine(l, s)
+	return s, nil
 }
 
 // cachedSeries returns a series of the cache, which it adds if necessary. It returns nil if there is no room.
-func (r *reading) cachedSeries(final labels.Labels, exposedName string, of *family) *series {
+func (r *reading) cachedSeries(final labels.Labels, exposedName string, of *textformat.Family) *series {
 	if s := r.cache.series[final]; s != nil || r.survey != nil {
 		return s
 	}

@@ -106,7 +106,7 @@ func (l *loop) read(ctx context.Context, s *settings, authorization string, r *r
 func (l *loop) request(ctx context.Context, s *settings, authorization string, r *reading) error {
 	r.begin(ctx)
 	err := fetch(ctx, l.client, s, authorization, func(body io.Reader, openMetrics bool) error {
-		return l.scraper.readers.parse(body, openMetrics, r)
+		return r.read(body, openMetrics, &l.scraper.buffers)
 	})
 	if err == nil {
 		return r.finish()

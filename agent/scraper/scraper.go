@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/rollcall-metrics/rollcall/agent/textformat"
 	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
@@ -39,7 +40,7 @@ type Scraper struct {
 	metrics *metrics
 	started time.Time
 	budget  *budget
-	readers readers
+	buffers textformat.Buffers
 	changed broadcast.Signal // after each update that is applied
 
 	// Only Run uses these, except that any goroutine may note a marker.
@@ -82,6 +83,7 @@ func New(cfg Config, env Env, log *slog.Logger, reg prometheus.Registerer) *Scra
 	s.budget = newBudget(cfg)
 	s.recorder.store = env.Store
 	s.arrivals = map[string]time.Time{}
+	s.buffers.MaxLine = maxLine
 	s.metrics = newMetrics(s, reg)
 	return s
 }

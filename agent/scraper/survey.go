@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/rollcall-metrics/rollcall/agent/textformat"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
@@ -50,7 +51,7 @@ func (s *survey) skip(text []byte) bool {
 }
 
 // add adds a series, which the target has exposed under some name.
-func (s *survey) add(series labels.Labels, exposedName string, of *family) {
+func (s *survey) add(series labels.Labels, exposedName string, of *textformat.Family) {
 	textBytes := s.addName(series.Get(model.NameLabel), exposedName, of)
 	if s.isHopeless() {
 		return
@@ -70,7 +71,7 @@ func (s *survey) addText(text string) int {
 }
 
 // refuse adds a line that exceeds a limit.
-func (s *survey) refuse(why error, exposedName string, of *family) {
+func (s *survey) refuse(why error, exposedName string, of *textformat.Family) {
 	if s.refusal == nil {
 		s.refusal = why
 	}
@@ -82,7 +83,7 @@ func (s *survey) refuse(why error, exposedName string, of *family) {
 }
 
 // addName counts a series of a metric, and returns what the metric's help adds to the text of the target.
-func (s *survey) addName(name, exposedName string, of *family) (textBytes int) {
+func (s *survey) addName(name, exposedName string, of *textformat.Family) (textBytes int) {
 	if m := s.metrics[name]; m != nil {
 		m.series++
 		return 0

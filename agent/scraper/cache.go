@@ -29,8 +29,10 @@ type cache struct {
 	account *account
 	scrape  uint32 // the number of the current request
 
-	lines   textformat.Lines[line]
-	series  map[labels.Labels]*series
+	lines  textformat.Lines[line]
+	series map[labels.Labels]*series
+	// ordered has the series in the order of their creation. The store finds them fastest if that never changes.
+	ordered []*series
 	metrics metricSet
 	text    block.Text
 	// unchargedText is the part of text that belongs to a series without room, in bytes.
@@ -86,6 +88,7 @@ func (c *cache) addSeries(l labels.Labels, exposedName string, of *textformat.Fa
 	c.metricsChanged = c.metricsChanged || m.series == 0
 	s := &series{labels: l, metric: m}
 	c.series[l], c.metrics[m.Name] = s, m
+	c.ordered = append(c.ordered, s)
 	m.series++
 	return s
 }
@@ -141,7 +144,7 @@ func (c *cache) forgetLines() {
 // prune removes the series and the lines that a complete response has lacked.
 func (c *cache) prune() {
 	missing := false
-	for _, s := range c.series {
+	for _, s := range c.ordered {
 		if s.seen == c.scrape {
 			continue
 		}
@@ -159,7 +162,7 @@ func (c *cache) prune() {
 // commit ends a successful scrape after [cache.prune]. It appends its samples, and a stale marker at the time t for each
 // series that it lacked. A series whose target sets its times gets a marker only if endsTimed is set.
 func (c *cache) commit(samples []labelled.Sample, t int64, endsTimed bool) []labelled.Sample {
-	for _, s := range c.series {
+	for _, s := range c.ordered {
 		samples = append(samples, labelled.Sample{Labels: s.labels, T: s.t, V: s.v})
 		s.stored = true
 		s.open = !s.timed || endsTimed
@@ -170,7 +173,7 @@ func (c *cache) commit(samples []labelled.Sample, t int64, endsTimed bool) []lab
 // abort ends a scrape that has failed. It appends a stale marker at the time t for each series. The stored ones stay
 // in the cache, and a target keeps its share of the budget while it is down.
 func (c *cache) abort(samples []labelled.Sample, t int64) []labelled.Sample {
-	for _, s := range c.series {
+	for _, s := range c.ordered {
 		samples = s.appendEnd(samples, t)
 	}
 	c.removeUnstored()
@@ -197,7 +200,7 @@ func (c *cache) removeUnstored() {
 // open returns the series that need a stale marker when they end.
 func (c *cache) open() []labels.Labels {
 	all := make([]labels.Labels, 0, len(c.series)+len(targets.ScrapeMetrics()))
-	for _, s := range c.series {
+	for _, s := range c.ordered {
 		if s.open {
 			all = append(all, s.labels)
 		}
@@ -231,9 +234,9 @@ func (c *cache) removeSeries(remove func(*series) bool, stored bool) {
 	rest, before := usage{}, len(c.series)
 	c.text = block.Text{}
 	c.unchargedText = 0
-	for key, s := range c.series {
+	for _, s := range c.ordered {
 		if remove(s) {
-			delete(c.series, key)
+			delete(c.series, s.labels)
 			s.metric.series--
 			c.metricsChanged = c.metricsChanged || s.metric.series == 0
 			continue
@@ -241,9 +244,11 @@ func (c *cache) removeSeries(remove func(*series) bool, stored bool) {
 		c.text.Add(s.labels)
 		rest = rest.plus(usage{series: 1, labelBytes: labelBytes(s.labels)})
 	}
+	c.ordered = slices.DeleteFunc(c.ordered, remove)
 	maps.DeleteFunc(c.metrics, func(_ string, m *metric) bool { return m.series == 0 })
 	if len(c.series) < before/2 { // A map keeps the memory of deleted elements.
 		c.series, c.metrics = maps.Collect(maps.All(c.series)), maps.Collect(maps.All(c.metrics))
+		c.ordered = slices.Clone(c.ordered)
 	}
 	rest.text = c.text.Bytes
 	for _, m := range c.metrics {

@@ -40,6 +40,8 @@ type Builder struct {
 	// logged counts the series in the entries so far, and logBytes is their size before compression.
 	logged, logBytes int
 	changed          []labelled.Source // the sources with batches since the last entry
+	// extended is parallel to all, and marks the series with points since the last entry. Most entries have few.
+	extended []bool
 }
 
 type sectionKey struct {
@@ -52,6 +54,7 @@ type openSeries struct {
 	source   labelled.Source
 	chunk    *chunkenc.XORChunk
 	appender chunkenc.Appender
+	index    int   // in [Builder.all]
 	last     int64 // the time of the last point, in Unix milliseconds
 	seen     int   // the number of the last batch that had the series; 0 if it has ended
 	// loggedBytes and loggedPoints are the size of the chunk at the last entry.
@@ -157,13 +160,14 @@ func (b *Builder) newSeries(key sectionKey, ls labels.Labels) *openSeries {
 	if b.sections[key] == nil {
 		b.sections[key] = map[labels.Labels]*openSeries{}
 	}
-	s := &openSeries{labels: ls, source: key.source, chunk: chunkenc.NewXORChunk(), last: math.MinInt64}
+	s := &openSeries{labels: ls, source: key.source, chunk: chunkenc.NewXORChunk(), index: len(b.all), last: math.MinInt64}
 	s.appender, _ = s.chunk.Appender() // cannot fail for an empty chunk
 	b.sections[key][ls] = s
 	if key.source == labelled.Scrape {
 		b.text.Add(ls)
 	}
 	b.all = append(b.all, s)
+	b.extended = append(b.extended, false)
 	return s
 }
 
@@ -174,6 +178,7 @@ func (b *Builder) add(s *openSeries, p aggregate.Point) {
 	before := len(s.chunk.Bytes())
 	s.appender.Append(0, p.T, p.V)
 	s.last = p.T
+	b.extended[s.index] = true
 	b.chunkBytes += len(s.chunk.Bytes()) - before
 }
 

@@ -51,10 +51,11 @@ func (b *Builder) Entry() ([]byte, error) {
 	var sizes, tails []byte
 	next := 0
 	for i, s := range b.all {
-		points, chunk := s.chunk.NumSamples(), s.chunk.Bytes()
-		if points == int(s.loggedPoints) {
+		if !b.extended[i] {
 			continue
 		}
+		b.extended[i] = false
+		points, chunk := s.chunk.NumSamples(), s.chunk.Bytes()
 		tail := chunk[tailOffset(int(s.loggedBytes)):]
 		sizes = binary.AppendUvarint(sizes, uint64(i-next))
 		sizes = binary.AppendUvarint(sizes, uint64(points-int(s.loggedPoints)))
@@ -80,8 +81,9 @@ func (b *Builder) Rewind() {
 	for _, r := range b.records {
 		b.changed = append(b.changed, r.Source)
 	}
-	for _, s := range b.all {
+	for i, s := range b.all {
 		s.loggedBytes, s.loggedPoints = 0, 0
+		b.extended[i] = s.chunk.NumSamples() > 0
 	}
 }
 

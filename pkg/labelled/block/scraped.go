@@ -65,17 +65,13 @@ func (b *Builder) AddScraped(samples []labelled.Sample, last period.Period, sinc
 		r := b.changeRecord(labelled.Scrape, labelled.ScrapeSlot, since)
 		r.Enabled = period.Set{last}
 	}
+	next := 0
 	for i, sample := range samples {
 		if b.isFull() {
 			return samples[i:]
 		}
-		key := sectionKey{sample.Labels.Get(metricLabel), labelled.Scrape}
-		s := b.sections[key][sample.Labels]
-		if s == nil {
-			s = b.newSeries(key, sample.Labels)
-			b.labelBytes += int(sample.Labels.ByteSize())
-			b.chunkBytes += symbolBytes * sample.Labels.Len()
-		}
+		s := b.scrapedSeries(sample.Labels, next)
+		next = s.index + 1
 		// Several targets may have the same series. Their points must not overfill its chunk.
 		point := aggregate.Point{T: sample.T, V: sample.V}
 		if (point.IsStale() || sample.T-MinSpacing >= s.last) && s.chunk.NumSamples() < maxPoints {
@@ -83,6 +79,22 @@ func (b *Builder) AddScraped(samples []labelled.Sample, last period.Period, sinc
 		}
 	}
 	return nil
+}
+
+// scrapedSeries returns a series, which it creates if necessary. It first tries the one at an index, because a target
+// repeats its series in the same order.
+func (b *Builder) scrapedSeries(ls labels.Labels, likely int) *openSeries {
+	if likely < len(b.all) && b.all[likely].labels == ls && b.all[likely].source == labelled.Scrape {
+		return b.all[likely]
+	}
+	key := sectionKey{ls.Get(metricLabel), labelled.Scrape}
+	s := b.sections[key][ls]
+	if s == nil {
+		s = b.newSeries(key, ls)
+		b.labelBytes += int(ls.ByteSize())
+		b.chunkBytes += symbolBytes * ls.Len()
+	}
+	return s
 }
 
 // isFull reports whether a new block must begin.

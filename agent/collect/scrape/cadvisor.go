@@ -28,7 +28,8 @@ type Cadvisor struct{ endpoint }
 // NewCadvisor returns the source for a node. resolution is the length of a slot.
 func NewCadvisor(client Client, node string, resolution time.Duration) *Cadvisor {
 	c := &Cadvisor{newEndpoint(labelled.Cadvisor, "/metrics/cadvisor", client, node, resolution)}
-	c.allowed[startMetric], c.allowed[errorMetric] = startMetric, errorMetric
+	c.text.allowed[startMetric] = startMetric
+	c.text.allowed[errorMetric] = errorMetric
 	return c
 }
 

@@ -25,10 +25,10 @@ type Client interface {
 
 // An endpoint is a path of the kubelet, with the metrics to keep from it.
 type endpoint struct {
-	client  Client
-	path    string
-	allowed allowList
-	spec    collect.Spec
+	client Client
+	path   string
+	text   *textReader
+	spec   collect.Spec
 }
 
 func newEndpoint(source labelled.Source, path string, client Client, node string, resolution time.Duration) endpoint {
@@ -41,7 +41,7 @@ func newEndpoint(source labelled.Source, path string, client Client, node string
 		}
 	}
 	interval, phase := schedule(node+path, resolution)
-	return endpoint{client: client, path: path, allowed: allowed, spec: collect.Spec{
+	return endpoint{client: client, path: path, text: newTextReader(allowed), spec: collect.Spec{
 		Name: source, Interval: interval, Phase: phase,
 		Target: labels.FromStrings("job", "kubelet", "metrics_path", path),
 	}}
@@ -66,5 +66,5 @@ func (e *endpoint) Spec() collect.Spec { return e.spec }
 
 // read requests the endpoint, and calls add for each allowed sample.
 func (e *endpoint) read(ctx context.Context, add func(sample)) error {
-	return e.client.ReadMetrics(ctx, e.path, func(body io.Reader) error { return readText(body, e.allowed, add) })
+	return e.client.ReadMetrics(ctx, e.path, func(body io.Reader) error { return e.text.read(body, add) })
 }

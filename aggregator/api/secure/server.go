@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	clientrest "k8s.io/client-go/rest"
 
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
@@ -46,6 +48,8 @@ type Config struct {
 	Identity *identity.Source
 	// Client reads the cluster's client CAs, and sends token and access reviews.
 	Client kubernetes.Interface
+	// Watches counts the requests of the watch of those CAs.
+	Watches *watcher.Metrics
 	// API is the Kubernetes API group to serve. It may be nil.
 	API API
 	// History is Rollcall's own routes. It may be nil.
@@ -92,11 +96,11 @@ func (s *Server) Run(ctx context.Context) error {
 		return nil
 	}
 	for {
-		prepared, err := s.prepare(ctx)
+		prepared, cas, err := s.prepare(ctx)
 		if err == nil {
 			s.err.Store(new(error))
 			s.log.Info("serving", "server", s.cfg.Name, "address", s.cfg.Listener.Addr().String())
-			err := prepared.PrepareRun().RunWithContext(ctx)
+			err := s.serve(ctx, prepared, cas)
 			s.err.Store(new(cmp.Or(err, errStopped)))
 			return err
 		}
@@ -112,8 +116,27 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 }
 
-// prepare builds the Kubernetes API server.
-func (s *Server) prepare(ctx context.Context) (*server.GenericAPIServer, error) {
+// serve runs the Kubernetes API server, and watches its CAs meanwhile.
+func (s *Server) serve(ctx context.Context, api *server.GenericAPIServer, cas *trusted) error {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() { cas.watch(ctx, s.cfg.Client, s.cfg.Watches, s.log) })
+	return api.PrepareRun().RunWithContext(ctx)
+}
+
+// prepare reads the cluster's CAs, and builds a server that trusts them.
+func (s *Server) prepare(ctx context.Context) (*server.GenericAPIServer, *trusted, error) {
+	cas, err := readTrusted(ctx, s.cfg.Client)
+	if err != nil {
+		return nil, nil, err
+	}
+	api, err := s.build(cas)
+	return api, cas, err
+}
+
+func (s *Server) build(cas *trusted) (*server.GenericAPIServer, error) {
 	cfg := s.baseConfig()
 	var groups []*server.APIGroupInfo
 	if s.cfg.API != nil {
@@ -122,7 +145,7 @@ func (s *Server) prepare(ctx context.Context) (*server.GenericAPIServer, error) 
 	if err := s.cfg.History.addTo(cfg, s.cfg.Client); err != nil {
 		return nil, err
 	}
-	if err := trust(ctx, cfg, s.cfg.Client); err != nil {
+	if err := trust(cfg, cas, s.cfg.Client); err != nil {
 		return nil, err
 	}
 	s.cfg.Audit.apply(cfg)
@@ -145,6 +168,7 @@ func (s *Server) baseConfig() *server.Config {
 	cfg.LoopbackClientConfig = &clientrest.Config{} // required, but unused
 	cfg.EffectiveVersion = compatibility.DefaultBuildEffectiveVersion()
 	cfg.EnableIndex, cfg.EnableProfiling, cfg.EnableMetrics = false, false, false
+	cfg.DisabledPostStartHooks.Insert("max-in-flight-filter") // It only updates a metric each second. The filter stays.
 	cfg.RequestTimeout, cfg.GoawayChance = requestTimeout, goawayChance
 	return cfg
 }

@@ -36,6 +36,7 @@ import (
 	"k8s.io/metrics/pkg/apis/metrics/v1beta1"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/api/metricsapi"
+	"github.com/rollcall-metrics/rollcall/aggregator/kube/watcher"
 	"github.com/rollcall-metrics/rollcall/pkg/member/identity"
 )
 
@@ -93,13 +94,14 @@ func (c ca) client(t *testing.T, name string, groups ...string) *tls.Certificate
 type cluster struct {
 	proxy, clients ca
 	client         kubernetes.Interface
+	changes        chan *core.ConfigMap // for the watch
 	away           atomic.Bool
 	grants         map[string][]string // "nodes/" or "pods/NAMESPACE", by user
 	reviews        atomic.Int32        // of what somebody may do
 }
 
 func newCluster(t testing.TB) *cluster {
-	c := &cluster{proxy: newCA(t), clients: newCA(t)}
+	c := &cluster{proxy: newCA(t), clients: newCA(t), changes: make(chan *core.ConfigMap, 1)}
 	srv := httptest.NewServer(c)
 	t.Cleanup(srv.Close)
 	var err error
@@ -119,8 +121,7 @@ func (c *cluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case path == "/api/v1/namespaces/kube-system/configmaps" && q.Get("sendInitialEvents") != "":
 		answer(w, http.StatusUnprocessableEntity, &metav1.Status{TypeMeta: status, Status: metav1.StatusFailure, Reason: metav1.StatusReasonInvalid})
 	case path == "/api/v1/namespaces/kube-system/configmaps" && q.Get("watch") != "":
-		w.(http.Flusher).Flush()
-		<-r.Context().Done()
+		c.watchTrust(w, r)
 	case path == "/api/v1/namespaces/kube-system/configmaps":
 		answer(w, http.StatusOK, &core.ConfigMapList{ListMeta: metav1.ListMeta{ResourceVersion: "1"}, Items: []core.ConfigMap{*c.trust()}})
 	case path == "/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication":
@@ -149,6 +150,20 @@ func (c *cluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer(w, http.StatusCreated, &review)
 	default:
 		http.NotFound(w, r)
+	}
+}
+
+func (c *cluster) watchTrust(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	for {
+		w.(http.Flusher).Flush()
+		select {
+		case changed := <-c.changes:
+			changed.TypeMeta = metav1.TypeMeta{Kind: "ConfigMap", APIVersion: "v1"}
+			_ = json.NewEncoder(w).Encode(metav1.WatchEvent{Type: "MODIFIED", Object: runtime.RawExtension{Object: changed}})
+		case <-r.Context().Done():
+			return
+		}
 	}
 }
 
@@ -210,7 +225,8 @@ func newServed(t testing.TB, c *cluster, audit *Audit, h *History) *served {
 		h = s.history()
 	}
 	api := metricsapi.API{Storage: map[string]registry.Storage{"pods": noPods{}}, Version: "dev"}
-	s.Server = New(Config{Listener: listener, Identity: s.identity, Client: c.client, Audit: audit, History: h, API: api}, log)
+	watches := watcher.NewMetrics(prometheus.NewRegistry())
+	s.Server = New(Config{Listener: listener, Identity: s.identity, Client: c.client, Watches: watches, Audit: audit, History: h, API: api}, log)
 	return s
 }
 

@@ -2,88 +2,33 @@ package secure
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
-	"slices"
-	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apiserver/pkg/apis/apiserver"
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
-	"k8s.io/apiserver/pkg/authentication/request/headerrequest"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/endpoints/responsewriter"
 	"k8s.io/apiserver/pkg/server"
-	"k8s.io/apiserver/pkg/server/dynamiccertificates"
 	"k8s.io/client-go/kubernetes"
 	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
 
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
 )
 
-// This ConfigMap holds the cluster's client CA, and the CA and headers with which the API server
-// forwards requests.
-const trustNamespace, trustConfigMap = "kube-system", "extension-apiserver-authentication"
-
-// A frontProxy watches the CA and the headers with which the API server forwards requests.
-type frontProxy struct {
-	*dynamiccertificates.ConfigMapCAController
-	headers *headerrequest.RequestHeaderAuthRequestController
-}
-
-// RunOnce implements [dynamiccertificates.ControllerRunner].
-func (p *frontProxy) RunOnce(ctx context.Context) error {
-	return errors.Join(p.ConfigMapCAController.RunOnce(ctx), p.headers.RunOnce(ctx))
-}
-
-// Run implements [dynamiccertificates.ControllerRunner]. It blocks.
-func (p *frontProxy) Run(ctx context.Context, workers int) {
-	go p.headers.Run(ctx, workers)
-	p.ConfigMapCAController.Run(ctx, workers)
-}
-
 // trust configures delegated authentication and authorization. The server accepts the user in the
 // headers of a forwarded request, verifies client certificates with the cluster's CA, and sends
-// token and access reviews. trust fails if it cannot read the ConfigMap, because every forwarded
-// request would then be anonymous.
-func trust(ctx context.Context, cfg *server.Config, client kubernetes.Interface) error {
-	// Check access first, because the controllers below leak resources if they never run.
-	if _, err := client.CoreV1().ConfigMaps(trustNamespace).Get(ctx, trustConfigMap, metav1.GetOptions{}); err != nil {
-		return fmt.Errorf("ConfigMap %s/%s: %w", trustNamespace, trustConfigMap, err)
-	}
-	clients, err := dynamiccertificates.NewDynamicCAFromConfigMapController("client-ca", trustNamespace, trustConfigMap, "client-ca-file", client)
-	if err != nil {
+// token and access reviews.
+func trust(cfg *server.Config, t *trusted, client kubernetes.Interface) error {
+	headers := t.requestHeaders()
+	if err := cfg.Authentication.ApplyClientCert(&t.clients, cfg.SecureServing); err != nil {
 		return err
 	}
-	ca, err := dynamiccertificates.NewDynamicCAFromConfigMapController("front-proxy-ca", trustNamespace, trustConfigMap, "requestheader-client-ca-file", client)
-	if err != nil {
-		return err
-	}
-	proxy := &frontProxy{ca, headerrequest.NewRequestHeaderAuthRequestController(trustConfigMap, trustNamespace, client,
-		"requestheader-username-headers", "requestheader-uid-headers", "requestheader-group-headers",
-		"requestheader-extra-headers-prefix", "requestheader-allowed-names")}
-	if err := proxy.RunOnce(ctx); err != nil {
-		return fmt.Errorf("ConfigMap %s/%s: %w", trustNamespace, trustConfigMap, err)
-	}
-	headers := &authenticatorfactory.RequestHeaderConfig{
-		CAContentProvider:   proxy,
-		UsernameHeaders:     headerrequest.StringSliceProviderFunc(proxy.headers.UsernameHeaders),
-		UIDHeaders:          headerrequest.StringSliceProviderFunc(proxy.headers.UIDHeaders),
-		GroupHeaders:        headerrequest.StringSliceProviderFunc(proxy.headers.GroupHeaders),
-		ExtraHeaderPrefixes: headerrequest.StringSliceProviderFunc(proxy.headers.ExtraHeaderPrefixes),
-		AllowedClientNames:  headerrequest.StringSliceProviderFunc(proxy.headers.AllowedClientNames),
-	}
-	if err := cfg.Authentication.ApplyClientCert(clients, cfg.SecureServing); err != nil {
-		return err
-	}
-	if err := cfg.Authentication.ApplyClientCert(proxy, cfg.SecureServing); err != nil {
+	if err := cfg.Authentication.ApplyClientCert(&t.proxy, cfg.SecureServing); err != nil {
 		return err
 	}
 	delegated := tokenReviews(client)
 	delegated.Anonymous = &apiserver.AnonymousAuthConfig{Enabled: true} // anonymous requests are authorized like any other
-	delegated.ClientCertificateCAContentProvider, delegated.RequestHeaderConfig = clients, headers
+	delegated.ClientCertificateCAContentProvider, delegated.RequestHeaderConfig = &t.clients, headers
 	authenticator, security, err := delegated.New()
 	if err != nil {
 		return err
@@ -94,7 +39,7 @@ func trust(ctx context.Context, cfg *server.Config, client kubernetes.Interface)
 	}
 	chain := cfg.BuildHandlerChainFunc
 	cfg.BuildHandlerChainFunc = func(h http.Handler, c *server.Config) http.Handler {
-		return semantic(awaitCAs(chain(h, c), clients, proxy))
+		return semantic(chain(h, c))
 	}
 	reviewed, err := rights(client, apiRate)
 	cfg.Authorization.Authorizer = everywhere{reviewed}
@@ -118,28 +63,6 @@ func semantic(h http.Handler) http.Handler {
 		answer, r := obs.Semantics(w, r)
 		// The handlers of k8s.io/apiserver look for more interfaces.
 		h.ServeHTTP(responsewriter.WrapForHTTP1Or2(answer), r)
-	})
-}
-
-// caTimeout is how long after the start a request waits for the CAs. They load about 100 ms after
-// the server starts to accept, and an earlier request would be anonymous. A CA may never load if
-// the API server forwards no requests.
-const caTimeout = 2 * time.Second
-
-// awaitCAs delays requests until all CAs have loaded, for at most caTimeout.
-func awaitCAs(h http.Handler, all ...dynamiccertificates.CAContentProvider) http.Handler {
-	until := time.Now().Add(caTimeout)
-	loaded := func(context.Context) (bool, error) {
-		return time.Now().After(until) || !slices.ContainsFunc(all, func(v dynamiccertificates.CAContentProvider) bool {
-			_, ok := v.VerifyOptions()
-			return !ok
-		}), nil
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if time.Now().Before(until) && wait.PollUntilContextCancel(r.Context(), 5*time.Millisecond, true, loaded) != nil {
-			return
-		}
-		h.ServeHTTP(w, r)
 	})
 }
 

@@ -25,7 +25,7 @@ const namespacesTimeout = time.Second
 // addAuthenticatedPort adds the server of --resource-listen to s, with metrics.k8s.io if that is on.
 func (c *connection) addAuthenticatedPort(ctx context.Context, b app.Backend, s *app.Services) (err error) {
 	flags, env := c.flags, c.env
-	cfg := secure.Config{Name: "authenticated API", Identity: env.Identity, Client: c.kube}
+	cfg := secure.Config{Name: "authenticated API", Identity: env.Identity, Client: c.kube, Watches: c.watches}
 	if flags.auditPolicy != "" {
 		if cfg.Audit, err = secure.LoadAudit(flags.auditPolicy, os.Stdout); err != nil {
 			return fmt.Errorf("--audit-policy-file: %w", err)

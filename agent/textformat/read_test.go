@@ -143,7 +143,7 @@ func TestOnlyMissingLinesAreForgotten(t *testing.T) {
 	}
 }
 
-// FuzzRead compares a sequence of responses, which "|" separates, with Prometheus. pad moves the border between two
+// FuzzRead compares a sequence of responses, which "|" separates, with Prometheus. A small pad moves the border between two
 // pieces into the text.
 func FuzzRead(f *testing.F) {
 	f.Add("# HELP a b\n# TYPE a summary\na{quantile=\"1\"} 1 5\na_sum NaN\n|# TYPE a summary\na{quantile=\"1\"} 2 6\na{quantile=\"0\"} 2\na_sum 3\n", false, uint8(30))
@@ -156,10 +156,14 @@ func FuzzRead(f *testing.F) {
 		if len(responses) > pieceSize/4 || strings.Contains(responses, "\x00") || strings.Contains(responses, "# EOF") {
 			t.Skip("Prometheus has no limit for lines, and ends a response differently")
 		}
+		var padding string
+		if pad < 64 {
+			padding = `pad{x="` + strings.Repeat("x", pieceSize-int(pad)-16) + "\"} 1\n"
+		}
 		var got endpoint
 		cache := map[string]string{}
 		for text := range strings.SplitSeq(responses, "|") {
-			text = `pad{x="` + strings.Repeat("x", pieceSize-int(pad)-16) + "\"} 1\n" + strings.TrimSuffix(text, "\n") + "\n" + endOfOpenMetrics
+			text = padding + strings.TrimSuffix(text, "\n") + "\n" + endOfOpenMetrics
 			want, wantErr := parseWhole(text, openMetrics, cache)
 			err := got.read(text, openMetrics)
 			if err != nil && (wantErr != nil || hasInvalidLine(text, openMetrics)) {

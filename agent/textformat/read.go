@@ -11,8 +11,12 @@ import (
 	"github.com/prometheus/prometheus/model/textparse"
 )
 
-// maxQuote limits the characters of a parser's error, which may contain whole lines.
-const maxQuote = 200
+const (
+	// maxQuote limits the characters of a parser's error, which may contain whole lines.
+	maxQuote = 200
+	// maxParsers limits the parsers for one piece. A new one costs more than a few known lines save.
+	maxParsers = 16
+)
 
 // A Response is the input of [Lines.Read].
 type Response struct {
@@ -59,9 +63,10 @@ type reader[T any] struct {
 // scanPiece passes on all samples of the piece.
 func (r *reader[T]) scanPiece() error {
 	expected := r.lines.last.next
+	parsers := 1 // for the end of the piece
 	for text := range bytes.Lines(r.piece) {
-		l := expected
-		if !l.begins(text) {
+		l := expected.match(text)
+		if l == nil || parsers == maxParsers {
 			r.postpone(text)
 			continue
 		}
@@ -72,6 +77,7 @@ func (r *reader[T]) scanPiece() error {
 			continue
 		}
 		if r.mustParse {
+			parsers++
 			if err := r.parse(); err != nil {
 				return err
 			}
@@ -82,6 +88,17 @@ func (r *reader[T]) scanPiece() error {
 		}
 	}
 	return r.parse()
+}
+
+// match returns the line with which a text begins: l or, if its series has ended, the next. l and the result may be nil.
+func (l *line[T]) match(text []byte) *line[T] {
+	switch {
+	case l.begins(text):
+		return l
+	case l != nil && l.next.begins(text):
+		return l.next
+	}
+	return nil
 }
 
 // begins reports whether a text begins with the line and a space. l may be nil.

@@ -87,6 +87,7 @@ func TestPiecesEqualTheWhole(t *testing.T) {
 		"empty":               {},
 		"histogram":           {text: buckets()},
 		"untyped":             {text: "# TYPE a untyped\n" + strings.Repeat("a 1\n", 9000)},
+		"many with NaN":       {text: strings.ReplaceAll(buckets(), "0\n", "0\nquantile NaN\n") + strings.Repeat("a 1\nb NaN\n", 50)},
 		"no final newline":    {text: "a 1\nb 2"},
 		"names in UTF-8":      {text: `{"http.requests","a.b"="c"} 1`},
 		"long help":           {text: "# HELP a " + strings.Repeat(`é\\`, 20_000) + "\na 1\n"},

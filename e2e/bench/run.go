@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/e2e/fleet/standin"
@@ -133,6 +134,14 @@ func (b *bench) awaitBlock(ctx context.Context) error {
 	return sleep(ctx, time.Until(start))
 }
 
+// writeBack writes all dirty pages as often as Linux does by default, until ctx ends. On a machine that waits longer,
+// a page that changes often would count as written only once.
+func writeBack(ctx context.Context) {
+	for sleep(ctx, 30*time.Second) == nil {
+		syscall.Sync()
+	}
+}
+
 // runStage runs the parts of a stage at the same time, and logs the duration of each.
 func (b *bench) runStage(ctx context.Context, s stage) error {
 	ctx, cancel := context.WithTimeout(ctx, b.stageTimeout())
@@ -141,6 +150,10 @@ func (b *bench) runStage(ctx context.Context, s stage) error {
 		if err := b.awaitBlock(ctx); err != nil {
 			return err
 		}
+		var syncing sync.WaitGroup
+		defer syncing.Wait()
+		defer cancel()
+		syncing.Go(func() { writeBack(ctx) })
 	}
 	errs := make([]error, len(s))
 	var running sync.WaitGroup

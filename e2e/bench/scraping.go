@@ -48,7 +48,7 @@ type runningApplication struct {
 	server *httptest.Server
 }
 
-// measureScraping measures what the targets of one node add to an agent and to Prometheus.
+// measureScraping measures an agent and a Prometheus with the targets of one node, and without.
 func (b *bench) measureScraping(ctx context.Context) error {
 	small := size{nodes: smallNodes, pods: 30, realAgents: smallNodes, copies: b.clusterCopies, podLifetime: longPodLifetime}
 	return b.withCluster(ctx, small, func(ctx context.Context, idle *cluster) error {
@@ -80,7 +80,7 @@ func (s *scraping) measure(ctx context.Context) error {
 		for i, pods := range groups {
 			values[i] = q.of(meanUsage(usage, pods))
 		}
-		rows = append(rows, addedRow(q.name, values))
+		rows = append(rows, scrapingRow(q.name, values))
 	}
 	var anonymous [4]float64 // MiB
 	for i, pods := range groups {
@@ -92,16 +92,16 @@ func (s *scraping) measure(ctx context.Context) error {
 			anonymous[i] += float64(bytes) / (1 << 20) / float64(len(pods))
 		}
 	}
-	rows = append(rows, addedRow("anonymous memory at the end, MiB", anonymous))
-	s.report.addTable([]string{"20,000 scraped series", "idle Prometheus", "added", "idle agent", "added", "ratio of the added"}, rows)
+	rows = append(rows, scrapingRow("anonymous memory at the end, MiB", anonymous))
+	s.report.addTable([]string{"20,000 scraped series", "Prometheus", "agent", "ratio", "Prometheus without targets", "agent without targets"}, rows)
 	return nil
 }
 
-// addedRow formats the values of the idle and the busy Prometheus, and of the idle and the busy agent.
-func addedRow(name string, values [4]float64) []string {
-	theirs := values[1] - values[0]
-	ours := values[3] - values[2]
-	return []string{name, number(values[0]), number(theirs), number(values[2]), number(ours), fmt.Sprintf("%.2f", ours/theirs)}
+// scrapingRow formats the values of the idle and the busy Prometheus, and of the idle and the busy agent.
+func scrapingRow(name string, values [4]float64) []string {
+	theirs := values[1]
+	ours := values[3]
+	return []string{name, number(theirs), number(ours), fmt.Sprintf("%.2f", ours/theirs), number(values[0]), number(values[2])}
 }
 
 // prepare starts all programs and applications.

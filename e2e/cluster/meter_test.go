@@ -17,6 +17,10 @@ import (
 type system struct {
 	name     string
 	programs []program
+	// devices have the data of the programs.
+	devices []*device
+	// kubelets is the CPU that the programs' requests cost the kubelets, in millicores.
+	kubelets float64
 }
 
 // A program describes the processes of one executable.
@@ -49,6 +53,7 @@ type meter struct {
 	t         *testing.T
 	systems   []system
 	processes map[program][]*process
+	devices   map[*device]deviceCounters // at the start
 	began     time.Time
 	elapsed   time.Duration // until the last reading
 	readings  int
@@ -57,25 +62,24 @@ type meter struct {
 // A process is a measured process.
 type process struct {
 	pid         int
-	first, last counters
+	first, last time.Duration // CPU time
 	// resident and anonymous add up the readings, in KiB.
 	resident, anonymous float64
 }
 
-type counters struct {
-	cpu time.Duration
-	// written is in bytes. The kernel counts a whole page each time that one becomes dirty.
-	written float64
-}
-
 // newMeter finds the processes in the sandbox, and starts the measurement.
 func newMeter(t *testing.T, systems []system) *meter {
-	m := &meter{t: t, systems: systems, processes: map[program][]*process{}, began: time.Now()}
+	m := &meter{t: t, systems: systems, processes: map[program][]*process{}, devices: map[*device]deviceCounters{}}
 	for _, s := range systems {
+		for _, d := range s.devices {
+			d.writeBack()
+			m.devices[d] = d.counters()
+		}
 		for _, p := range s.programs {
 			m.processes[p] = m.find(p)
 		}
 	}
+	m.began = time.Now()
 	return m
 }
 
@@ -84,7 +88,7 @@ func (m *meter) find(p program) (found []*process) {
 	for _, dir := range dirs {
 		if p.matches(dir) {
 			pid, _ := strconv.Atoi(filepath.Base(dir))
-			found = append(found, &process{pid: pid, first: m.counters(p, pid)})
+			found = append(found, &process{pid: pid, first: m.cpuClock(p, pid)})
 		}
 	}
 	if len(found) != p.processes {
@@ -93,14 +97,14 @@ func (m *meter) find(p program) (found []*process) {
 	return found
 }
 
-// counters reads the counters of a process. Its CPU clock is finer than the ticks in /proc.
-func (m *meter) counters(p program, pid int) counters {
+// cpuClock returns the CPU time of a process. That clock is finer than the ticks in /proc.
+func (m *meter) cpuClock(p program, pid int) time.Duration {
 	var t unix.Timespec
 	// MAKE_PROCESS_CPUCLOCK(pid, CPUCLOCK_SCHED) in linux/posix-timers_types.h.
 	if err := unix.ClockGettime(int32(^pid)<<3|2, &t); err != nil {
 		m.t.Fatalf("%s has ended: %v", p.name, err)
 	}
-	return counters{time.Duration(t.Nano()), m.numbers(pid, "io")["write_bytes:"]}
+	return time.Duration(t.Nano())
 }
 
 // numbers returns the first number in each line of a file in /proc, by the line's first word.
@@ -125,12 +129,27 @@ func (m *meter) read() {
 	m.elapsed = time.Since(m.began)
 	for program, processes := range m.processes {
 		for _, p := range processes {
-			p.last = m.counters(program, p.pid)
+			p.last = m.cpuClock(program, p.pid)
 			status := m.numbers(p.pid, "status")
 			p.resident += status["VmRSS:"]
 			p.anonymous += status["RssAnon:"]
 		}
 	}
+}
+
+// writeBack writes the dirty pages of all devices.
+func (m *meter) writeBack() {
+	for d := range m.devices {
+		d.writeBack()
+	}
+}
+
+// cpu returns the CPU time of a program up to the last reading.
+func (m *meter) cpu(program program) (sum time.Duration) {
+	for _, p := range m.processes[program] {
+		sum += p.last - p.first
+	}
+	return sum
 }
 
 // A traffic is the IP packets of a program, in MB a day.
@@ -146,16 +165,28 @@ type total struct {
 	millicores          float64
 	resident, anonymous float64 // MiB
 	written             float64 // MB a day
+	flushes             float64 // thousands a day
 }
 
 func (m *meter) total(programs ...program) (sum total) {
 	for _, program := range programs {
+		sum.millicores += 1000 * m.cpu(program).Seconds() / m.elapsed.Seconds()
 		for _, p := range m.processes[program] {
-			sum.millicores += 1000 * (p.last.cpu - p.first.cpu).Seconds() / m.elapsed.Seconds()
 			sum.resident += p.resident / float64(m.readings) / 1024
 			sum.anonymous += p.anonymous / float64(m.readings) / 1024
-			sum.written += megabytesPerDay(p.last.written-p.first.written, m.elapsed)
 		}
+	}
+	return sum
+}
+
+// systemTotal is like total, and adds the kubelets and the devices.
+func (m *meter) systemTotal(s system) total {
+	sum := m.total(s.programs...)
+	sum.millicores += s.kubelets
+	for _, d := range s.devices {
+		now := d.counters()
+		sum.written += megabytesPerDay(now.bytes-m.devices[d].bytes, m.elapsed)
+		sum.flushes += (now.flushes - m.devices[d].flushes) / 1000 * 24 / m.elapsed.Hours()
 	}
 	return sum
 }
@@ -172,29 +203,41 @@ const usageColumns = 4
 func (m *meter) table(title string, traffics map[program]traffic) [][]string {
 	rows := [][]string{{
 		title, "CPU, millicores", "resident memory, MiB", "of which anonymous",
-		"written to disk, MB a day", "sent to other nodes, MB a day", "to and from the API server, MB a day",
+		"written to the devices, MB a day", "flushes, 1000 a day", "sent to other nodes, MB a day", "to and from the API server, MB a day",
 	}}
-	row := func(name string, programs ...program) []string {
-		return slices.Concat([]string{name}, m.total(programs...).cells("%.1f"), trafficCells(traffics, programs))
+	addRow := func(name string, cells []string, programs ...program) {
+		rows = append(rows, slices.Concat([]string{name}, cells, trafficCells(traffics, programs)))
 	}
-	first := m.total(m.systems[0].programs...)
+	first := m.systemTotal(m.systems[0])
 	for i, s := range m.systems {
 		for _, p := range s.programs {
-			rows = append(rows, row(fmt.Sprintf("%d × %s", p.processes, p.name), p))
+			addRow(fmt.Sprintf("%d × %s", p.processes, p.name), m.total(p).cells("%.1f"), p)
 		}
-		rows = append(rows, row("**"+s.name+"**", s.programs...))
+		addRow("requests to the kubelets (estimated)", total{millicores: s.kubelets}.cells("%.1f"))
+		sum := m.systemTotal(s)
+		addRow("**"+s.name+"**", sum.cells("%.1f"), s.programs...)
 		if i > 0 {
-			sum := m.total(s.programs...)
-			ratio := total{first.millicores / sum.millicores, first.resident / sum.resident, first.anonymous / sum.anonymous, first.written / sum.written}
-			rows = append(rows, slices.Concat([]string{m.systems[0].name + " ÷ " + s.name}, ratio.cells("%.2f"), []string{"", ""}))
+			addRow(m.systems[0].name+" ÷ "+s.name, first.dividedBy(sum).cells("%.2f"))
 		}
 	}
 	return rows
 }
 
-func (t total) cells(format string) (cells []string) {
-	for _, value := range []float64{t.millicores, t.resident, t.anonymous, t.written} {
-		cells = append(cells, fmt.Sprintf(format, value))
+func (t total) dividedBy(o total) total {
+	return total{t.millicores / o.millicores, t.resident / o.resident, t.anonymous / o.anonymous, t.written / o.written, t.flushes / o.flushes}
+}
+
+func (t total) cells(format string) []string {
+	return formatCells(format, t.millicores, t.resident, t.anonymous, t.written, t.flushes)
+}
+
+// formatCells leaves the cell of a value empty if that is 0, and so was not measured.
+func formatCells(format string, values ...float64) []string {
+	cells := make([]string, len(values))
+	for i, value := range values {
+		if value != 0 {
+			cells[i] = fmt.Sprintf(format, value)
+		}
 	}
 	return cells
 }
@@ -203,12 +246,8 @@ func (t total) cells(format string) (cells []string) {
 func trafficCells(traffics map[program]traffic, programs []program) []string {
 	var sum traffic
 	for _, p := range programs {
-		t, counted := traffics[p]
-		if !counted {
-			return []string{"", ""}
-		}
-		sum.members += t.members
-		sum.api += t.api
+		sum.members += traffics[p].members
+		sum.api += traffics[p].api
 	}
-	return []string{fmt.Sprintf("%.1f", sum.members), fmt.Sprintf("%.1f", sum.api)}
+	return formatCells("%.1f", sum.members, sum.api)
 }

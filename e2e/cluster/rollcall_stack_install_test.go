@@ -17,11 +17,12 @@ import (
 // The baseline is another version of Rollcall in the same cluster.
 const baselineNamespace, baselineTag = "baseline", "v0.0.0"
 
-// An installation is one version of Rollcall with everything on.
+// An installation is one version of Rollcall with the recipe replace.
 type installation struct {
 	namespace   string
 	hook        *webhook
 	aggregators []corev1.Pod
+	devices     []*device // of the agents
 	// url and metrics lead to the first aggregator.
 	url     string
 	metrics metrics.MetricsV1beta1Interface
@@ -36,9 +37,9 @@ func (in *installation) programs(nodes int) (aggregator, agent program) {
 
 // install installs Rollcall, and the version in the checkout baseline unless that is empty.
 func (s *stack) install(baseline string) {
-	s.applyChart(rollcall, s.manifests()+"/chart", "19001", "metricsApi.apiService.takeOver=true,image.tag="+oldTag)
+	s.applyChart(rollcall, s.manifests(), "19001", "metricsApi.apiService.takeOver=true,image.tag="+oldTag)
 	if baseline != "" {
-		s.applyChart(baselineNamespace, baseline+"/manifests/chart", "19002", "metricsApi.apiService.create=false,image.tag="+baselineTag)
+		s.applyChart(baselineNamespace, baseline+"/manifests", "19002", "metricsApi.apiService.create=false,image.tag="+baselineTag)
 	}
 	for _, in := range s.installations {
 		s.kubectl(nil, "rollout", "status", "--namespace="+in.namespace, "daemonset,deployment", "--timeout=5m")
@@ -54,14 +55,19 @@ func (s *stack) install(baseline string) {
 }
 
 // applyChart adds an installation. Its cluster roles and their bindings get the name of its namespace.
-func (s *stack) applyChart(namespace, chart, hookPort, values string) {
+func (s *stack) applyChart(namespace, manifests, hookPort, values string) {
 	in := &installation{namespace: namespace, hook: startWebhook(s.T, namespace, hookPort)}
 	s.installations = append(s.installations, in)
 	s.kubectl(nil, "create", "namespace", namespace)
-	s.kubectl(nil, "create", "secret", "generic", "notify", "--namespace="+namespace, "--from-literal=urls="+in.hook.url)
-	const everything = "image.registry=rollcall.test,sources.host=true,sources.kubeletMetrics=true,alerts.secret=notify," +
-		"metricsApi.enabled=true,metricsApi.warnOnRemoval=false"
-	objects, err := s.bash(fmt.Sprintf("helm template rollcall %q --namespace %s --set %s,%s", chart, namespace, everything, values))
+	s.kubectl(nil, "create", "secret", "generic", "rollcall-notify", "--namespace="+namespace, "--from-literal=urls="+in.hook.url)
+	dir := "/var/lib/" + namespace
+	for _, n := range s.c.Nodes {
+		onNode := func(ctx context.Context, line string) (string, error) { return n.Run(ctx, "sh", "-c", line) }
+		in.devices = append(in.devices, mountDevice(s.T, onNode, dir))
+	}
+	const command = "helm template rollcall %[1]q/chart --values %[1]q/recipes/values-replace.yaml --namespace %s " +
+		"--set image.registry=rollcall.test,metricsApi.warnOnRemoval=false,persistence.hostPath=%s,%s"
+	objects, err := s.bash(fmt.Sprintf(command, manifests, namespace, dir, values))
 	if err != nil {
 		s.Fatal(err)
 	}

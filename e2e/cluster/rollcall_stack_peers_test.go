@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
 	"sigs.k8s.io/yaml"
 
 	"github.com/rollcall-metrics/rollcall/e2e/cluster/cluster"
@@ -27,8 +28,17 @@ const (
 	usualStatesPort, usualTelemetryPort    = "18082", "18083"
 )
 
-func trimmedPeers(nodes int) system {
-	return system{"trimmed peers", []program{
+// A peerSet is a Prometheus with the programs around it.
+type peerSet struct {
+	name     string
+	programs []program
+	url      string
+	device   *device
+	requests []kubeletRequest
+}
+
+func trimmedPeers(nodes int) peerSet {
+	return peerSet{name: "trimmed peers", programs: []program{
 		{name: "prometheus", argument: trimmedPrometheus, processes: 1},
 		{name: "kube-state-metrics", argument: watchedResources, processes: 1},
 		{name: "metrics-server", processes: 1},
@@ -36,8 +46,8 @@ func trimmedPeers(nodes int) system {
 	}}
 }
 
-func usualPeers(nodes int) system {
-	return system{"usual peers", []program{
+func usualPeers(nodes int) peerSet {
+	return peerSet{name: "usual peers", programs: []program{
 		{name: "prometheus", argument: usualPrometheus, processes: 1},
 		{name: "kube-state-metrics", argument: "--port=" + usualStatesPort, processes: 1},
 		{name: "metrics-server", processes: 1},
@@ -107,13 +117,27 @@ func (s *stack) startPeers(stateMetrics string, usualRules [][]byte) {
 
 	s.startStateMetrics(stateMetrics, "--resources="+watchedResources)
 	s.startNodeExporters(trimmedExporterPort, promtest.NodeExporterFlags()...)
-	s.trimmed = promtest.Run(s.T, trimmedPrometheus, s.ruleConfig(ownRules)+scrapeConfig(s.trimmedTargets(names.Data, secure))).URL
+	s.trimmed = trimmedPeers(len(s.c.Nodes))
+	s.runPrometheus(&s.trimmed, trimmedPrometheus, s.ruleConfig(ownRules), s.trimmedTargets(names.Data, secure))
 
 	s.background(stateMetrics, "--kubeconfig="+s.c.Kubeconfig, "--port="+usualStatesPort, "--telemetry-port="+usualTelemetryPort)
 	s.startNodeExporters(usualExporterPort, "--no-collector.hwmon", "--no-collector.btrfs")
 	receiver := strings.TrimPrefix(s.startAlertmanager(startWebhook(s.T, "Alertmanager", "19003")), "http://")
 	alerting := fmt.Sprintf("global: {evaluation_interval: 30s}\nalerting: {alertmanagers: [{static_configs: [{targets: [%q]}]}]}\n", receiver)
-	s.usual = promtest.Run(s.T, usualPrometheus, alerting+s.ruleConfig(usualRules)+scrapeConfig(s.usualTargets(receiver, secure))).URL
+	s.usual = usualPeers(len(s.c.Nodes))
+	s.runPrometheus(&s.usual, usualPrometheus, alerting+s.ruleConfig(usualRules), s.usualTargets(receiver, secure))
+}
+
+// runPrometheus starts the Prometheus of a set, on a device of its own.
+func (s *stack) runPrometheus(set *peerSet, address, config string, targets []scrapeTarget) {
+	dir := filepath.Join(s.TempDir(), "data")
+	local := func(ctx context.Context, line string) (string, error) { return s.c.Bash(ctx, "/", line) }
+	set.device = mountDevice(s.T, local, dir)
+	s.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) }) // The removal of the directory reports a failure.
+	defer s.Setenv("TMPDIR", os.TempDir())
+	s.Setenv("TMPDIR", dir) // promtest creates the server's directory there.
+	set.url = promtest.Run(s.T, address, config+scrapeConfig(targets)).URL
+	set.requests = s.peerRequests(targets)
 }
 
 // ruleConfig writes rule files, and returns the configuration with which Prometheus loads them.

@@ -43,7 +43,7 @@ const (
 	reportVariable   = "ROLLCALL_STACK_REPORT"
 )
 
-// TestWholeStack is the part stack of make bench. It measures Rollcall with everything on, beside the programs that
+// TestWholeStack is the part stack of make bench. It measures Rollcall with the recipe replace, beside the programs that
 // do the same job. The cluster has rollouts, scaling and Jobs, and no alert may fire during the measurement.
 func TestWholeStack(t *testing.T) {
 	if os.Getenv(stackVariable) == "" {
@@ -61,11 +61,14 @@ func TestWholeStack(t *testing.T) {
 	stateMetrics := stateMetricsProgram(t)
 	usualRules := readRuleObjects(t, os.Getenv(rulesVariable))
 	c := startCluster(t, cluster.Config{Nodes: 3, Images: images()}, rollcall, healthyNamespace)
-	s := &stack{usage: newUsage(t, c)}
+	s := &stack{usage: newUsage(t, c), kubeletCosts: map[string]time.Duration{}}
 
 	// Only one server can be registered, and it then serves the API server's discovery requests.
 	s.kubectl([]byte(s.readFile("testdata/metrics-server.yaml")), "apply", "-f", "-")
 	s.kubectl(nil, "delete", apiV1beta1)
+	s.kubectl([]byte(s.readFile("testdata/scrape/definitions.yaml")), "apply", "-f", "-")
+	s.kubectl([]byte(s.readFile("testdata/prometheusrules.yaml")), "apply", "-f", "-")
+	s.awaitDefinitions()
 	if duration >= blockLength {
 		// Agents that started within a block would write only a part of it at its end.
 		const setup = time.Minute
@@ -98,12 +101,13 @@ func TestWholeStack(t *testing.T) {
 type stack struct {
 	*usage
 	// installations are this version of Rollcall, and then the baseline if there is one.
-	installations []*installation
-	// trimmed and usual are the URLs of the Prometheus servers.
-	trimmed, usual string
-	metricsServer  metrics.MetricsV1beta1Interface
-	workloads      *healthyWorkloads
-	report         string // Markdown
+	installations  []*installation
+	trimmed, usual peerSet
+	// kubeletCosts caches the results of [stack.kubeletCost].
+	kubeletCosts  map[string]time.Duration
+	metricsServer metrics.MetricsV1beta1Interface
+	workloads     *healthyWorkloads
+	report        string // Markdown
 }
 
 // addTable logs a table and adds it to the report.
@@ -134,13 +138,21 @@ func (s *stack) measure(title string, duration time.Duration, refresh func()) []
 	var systems []system
 	for _, in := range s.installations {
 		aggregator, agent := in.programs(nodes)
-		systems = append(systems, system{in.namespace, []program{aggregator, agent}})
+		systems = append(systems, system{in.namespace, []program{aggregator, agent}, in.devices, s.kubeletMillicores(agentRequests)})
+	}
+	for _, set := range []peerSet{s.usual, s.trimmed} {
+		systems = append(systems, system{set.name, set.programs, []*device{set.device}, s.kubeletMillicores(set.requests)})
+	}
+	for _, in := range s.installations {
 		s.resetCounters(in)
 	}
-	m := newMeter(s.T, append(systems, trimmedPeers(nodes), usualPeers(nodes)))
+	m := newMeter(s.T, systems)
 	s.live(duration, func(elapsed time.Duration) {
 		if elapsed%refreshInterval == 0 {
 			refresh()
+		}
+		if elapsed%writebackInterval == 0 {
+			m.writeBack()
 		}
 		m.read()
 	})
@@ -161,7 +173,7 @@ func (s *stack) openDashboard() (refresh func()) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	servers := []string{s.trimmed, s.usual}
+	servers := []string{s.trimmed.url, s.usual.url}
 	for _, in := range s.installations {
 		servers = append(servers, in.url)
 	}
@@ -227,7 +239,7 @@ func (s *stack) checkWork() {
 			s.Errorf("a healthy cluster raised %v: %v", n.Labels, n.Annotations)
 		}
 	}
-	servers := []string{s.trimmed, s.usual}
+	servers := []string{s.trimmed.url, s.usual.url}
 	for _, p := range own.aggregators {
 		servers = append(servers, "http://"+p.Status.PodIP+":8000")
 	}
@@ -241,7 +253,7 @@ func (s *stack) checkWork() {
 			names = append(names, series.Metric["alertname"])
 		}
 		s.Logf("%s fires %v", server, names)
-		if server != s.usual && !slices.Contains(names, watchdog) {
+		if server != s.usual.url && !slices.Contains(names, watchdog) {
 			s.Error("the Watchdog does not fire")
 		}
 		if down := s.present(server, "up == 0").Data.Result; len(down) > 0 {
@@ -256,12 +268,13 @@ func (s *stack) checkWork() {
 	rows := [][]string{{"count", rollcall, "trimmed peers", "usual peers"}}
 	for _, c := range []struct{ what, query string }{
 		{"pods", `count(kube_pod_info)`},
+		{"targets other than the nodes", `count(up{job!~"kubelet|node-exporter"}) or vector(0)`},
 		{"series of states", `count({__name__=~"kube_.+"})`},
 		{"series of sources", fmt.Sprintf(`count({__name__=~%q})`, strings.Join(sourced, "|"))},
 		{"all series", `count({__name__=~"[^:]+"})`},
 	} {
 		row := []string{c.what}
-		for _, server := range []string{own.url, s.trimmed, s.usual} {
+		for _, server := range []string{own.url, s.trimmed.url, s.usual.url} {
 			result := s.present(server, c.query).Data.Result
 			if len(result) != 1 {
 				s.Fatalf("%s: %s returns %v", c.what, server, result)

@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -101,6 +103,7 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	}
 	a.ring = ring.Open(ring.Config{
 		Dir: cfg.DataDir, Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, MaxDisk: cfg.MaxDisk, Format: cfg.BlockFormat,
+		SyncWrites: cfg.SyncWrites, Boot: bootID(),
 	}, log, a.reg)
 	if a.mayInherit() {
 		a.inheritUntil = a.started.Add(handoverTimeout)
@@ -113,8 +116,8 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 	a.holder = holder.New(holder.Config{
 		Node: cfg.Node, Resolution: cfg.Resolution, Retention: cfg.Duration, Dir: cfg.DataDir, Budget: cfg.MaxCopiesDisk,
 		SeriesBudget: cfg.MaxSeriesDisk, Sources: names, Ring: a.ring, Silence: a.sampler.Silence, ID: a.id,
-		StopTimeout: cfg.StopTimeout,
-		Lookup:      a.lookUpPartner,
+		StopTimeout: cfg.StopTimeout, SyncWrites: cfg.SyncWrites,
+		Lookup: a.lookUpPartner,
 	}, log, a.reg)
 	a.collector = collect.New(cfg.Collect, sources, a.holder.Series(), log, a.reg)
 	if cfg.Scrape.Enabled {
@@ -132,6 +135,12 @@ func New(ctx context.Context, cfg Config, version string, log *slog.Logger) (*Ag
 		}, a.ring, log, a.reg)
 	}
 	return a, nil
+}
+
+// bootID returns the ID of the kernel's current boot, or "" on a system other than Linux.
+func bootID() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return strings.TrimSpace(string(id))
 }
 
 // loadIdentity loads the agent's certificate from files, or prepares to enrol with an aggregator.

@@ -7,8 +7,8 @@
 // with the state of every object. A query merges only the blocks of its period, and the time of a
 // damaged block is unwatched. block.go has the format.
 //
-// A partial update appends an entry to the log of the open block, and syncs it. A whole update rewrites
-// that log. A new block begins:
+// A partial update appends an entry to the log of the open block. A whole update rewrites
+// that log, and syncs it. A new block begins:
 //
 //   - after six hours, or when the open block has grown, so that a query of a short period reads little;
 //   - when an update changes the time before the open block. The new block then overlaps older ones,

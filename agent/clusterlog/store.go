@@ -41,7 +41,7 @@ const (
 // Budget returns the disk space for the files, given the limit of the ring. Both are in bytes.
 func Budget(maxDisk int64) int64 { return maxDisk / 4 }
 
-// A Config holds the settings of a [Store]. All are required.
+// A Config holds the settings of a [Store]. All but SyncWrites are required.
 type Config struct {
 	FS vfs.FS
 	// Dir is created when the first file is written.
@@ -50,6 +50,8 @@ type Config struct {
 	Budget int64
 	// Retention is how long a file is kept after its last write.
 	Retention time.Duration
+	// SyncWrites syncs each write. Otherwise, only a new file is synced, because it replaces others.
+	SyncWrites bool
 }
 
 // A Store holds the files. It is safe for concurrent use.
@@ -124,7 +126,7 @@ func (s *Store) Read(name string, w io.Writer) error {
 	return err
 }
 
-// Write writes the contents of r at an offset of a file, and syncs it. With the offset 0, the file is created
+// Write writes the contents of r at an offset of a file. With the offset 0, the file is created
 // or replaced, and is never visible in part. The error may wrap [copies.ErrOffset] or [fs.ErrInvalid].
 func (s *Store) Write(ctx context.Context, name string, offset int64, r io.Reader) error {
 	if !copies.ValidClusterFile(name) {
@@ -296,7 +298,7 @@ func (s *Store) extend(name string, offset int64, r io.Reader) (size int64, _ er
 	return s.fill(f, offset, r)
 }
 
-// fill copies r to an offset of f, syncs and closes f, and returns its size.
+// fill copies r to an offset of f, closes f, and returns its size.
 func (s *Store) fill(f vfs.File, offset int64, r io.Reader) (size int64, err error) {
 	defer func() { err = errors.Join(err, f.Close()) }()
 	room := s.MaxFile() - offset
@@ -310,6 +312,8 @@ func (s *Store) fill(f vfs.File, offset int64, r io.Reader) (size int64, err err
 		return 0, err
 	case n > room:
 		return 0, full
+	case offset > 0 && !s.cfg.SyncWrites:
+		return offset + n, nil
 	}
 	return offset + n, f.Sync()
 }

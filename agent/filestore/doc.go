@@ -15,8 +15,8 @@
 //	NODE/KIND-….log        the entries of an open block of another kind, named after the first
 //
 // A file is one frame, and a log or a stream is a sequence of frames; see frame.go. Only the agent's own
-// blocks are synced, because other agents have the data of copies. A file with a wrong checksum is deleted and
-// fetched again. A log is read up to its first damaged frame.
+// blocks are synced, when they begin and when they close. Other agents have the data of copies. A file with a wrong
+// checksum is deleted and fetched again. A log is read up to its first damaged frame.
 //
 // # Transfers
 //

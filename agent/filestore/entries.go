@@ -32,7 +32,8 @@ func (s *Store) Begin(ctx context.Context, id ID, entry []byte) error {
 }
 
 // Append is like [Store.Begin] for a further entry. id must end later than with the previous one, because
-// holders identify a version of a block by its end. The error may wrap [ErrNoLog].
+// holders identify a version of a block by its end. The entry is synced only with [Config.SyncWrites].
+// The error may wrap [ErrNoLog].
 func (s *Store) Append(ctx context.Context, id ID, entry []byte) error {
 	return s.writeOwn(ctx, id, entry, func(c *nodeCopy, frame []byte) error {
 		s.mu.Lock()
@@ -170,7 +171,7 @@ func (s *Store) extendLog(c *nodeCopy, log *file, id ID, frames []byte) error {
 		s.noteRead(c, log.path, err)
 		return ErrNoLog
 	}
-	if err := s.appendLog(log.path, log.size, frames, s.isOwn()); err != nil {
+	if err := s.appendLog(log.path, log.size, frames, s.cfg.SyncWrites); err != nil {
 		return err
 	}
 	s.mu.Lock()

@@ -53,6 +53,8 @@ type Config struct {
 	Retention time.Duration
 	// Kind is set for a store of the agent's own blocks, and is the only kind that it fetches.
 	Kind string
+	// SyncWrites syncs each entry of a log. It suits only a store with a Kind.
+	SyncWrites bool
 	// Own lists the stores of the blocks that the agent writes itself; see [Store.Put]. Those blocks are sent
 	// after the ring's, in this order. Those that a holder restores go into the node's copy.
 	Own []*Store

@@ -45,6 +45,8 @@ type Config struct {
 	// Dir is the agent's data directory. FS is its file system; nil means that of the machine.
 	Dir string
 	FS  vfs.FS
+	// SyncWrites syncs each write of the node's own changes and series, and of the cluster log.
+	SyncWrites bool
 	// Budget is the disk space for copies, in bytes.
 	Budget int64
 	// SeriesBudget is the disk space for the own node's labelled series, in bytes.
@@ -107,11 +109,11 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 	sealers := map[string]filestore.Sealer{changelog.Kind: changelog.Seal, filestore.KindSeries: series.Seal}
 	own := filestore.Start(filestore.Config{
 		Dir: cfg.FS.PathJoin(cfg.Dir, "changes"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
-		Budget: changelog.Budget(cfg.Ring.MaxDisk()), Kind: changelog.Kind, Sealers: sealers,
+		Budget: changelog.Budget(cfg.Ring.MaxDisk()), Kind: changelog.Kind, Sealers: sealers, SyncWrites: cfg.SyncWrites,
 	}, log)
 	ownSeries := filestore.Start(filestore.Config{
 		Dir: cfg.FS.PathJoin(cfg.Dir, "series"), FS: cfg.FS, Node: cfg.Node, Ring: cfg.Ring, Retention: cfg.Retention,
-		Budget: cfg.SeriesBudget, Kind: filestore.KindSeries, Sealers: sealers,
+		Budget: cfg.SeriesBudget, Kind: filestore.KindSeries, Sealers: sealers, SyncWrites: cfg.SyncWrites,
 	}, log)
 	h := &Holder{
 		cfg: cfg, log: log, reg: reg, own: own, ownSeries: ownSeries,
@@ -127,6 +129,7 @@ func New(cfg Config, log *slog.Logger, reg prometheus.Registerer) *Holder {
 	h.series = series.New(series.Config{Node: cfg.Node, Retention: cfg.Retention, Sampled: cfg.Ring.Periods, Own: ownSeries, Copies: h.store}, log, reg)
 	h.cluster = clusterlog.Open(clusterlog.Config{
 		FS: cfg.FS, Dir: cfg.FS.PathJoin(cfg.Dir, "cluster"), Budget: clusterlog.Budget(cfg.Ring.MaxDisk()), Retention: cfg.Retention,
+		SyncWrites: cfg.SyncWrites,
 	})
 	h.release = sync.OnceFunc(func() { close(h.released) })
 	h.metrics = newMetrics(h, reg)

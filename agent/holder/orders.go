@@ -70,6 +70,7 @@ func (h *Holder) Report() copies.Report {
 		Budget: h.store.Budget(), Stopping: h.stopping.Load(), RingFull: h.cfg.Ring.Full(),
 		Time: time.Now().UnixMilli(), Cluster: h.cluster.Files(),
 	}
+	r.PowerLosses = h.cfg.Ring.PowerLosses() // after the periods, so that none of their gaps lacks its loss
 	for _, source := range h.cfg.Sources {
 		r.Sources = append(r.Sources, string(source))
 	}

@@ -22,8 +22,13 @@ func (r *Ring) attach(readOnly bool) {
 	if st != nil {
 		size = st.diskBytes()
 	}
+	losses := r.PowerLosses()
+	if st != nil && !st.readOnly {
+		losses = r.beginUse(loaded)
+	}
 	r.mu.Lock() // no disk I/O happens under the lock
 	defer r.mu.Unlock()
+	r.powerLosses = losses
 	r.sinceAttach, r.retryIn = 0, reopenEvery
 	r.aside, r.disk = aside, size
 	if errors.Is(err, ErrInUse) { // during an update, until the previous agent exits

@@ -20,6 +20,7 @@ import (
 //	ring.new/                   a store that is to replace one that is set aside
 //	ring.damaged-<when>-<why>/  a store that was set aside, damaged or another node's; the file WHY has the reason
 //	ring.fatal                  the reason why Pebble ended the process
+//	ring.boot                   whether writes may be unsynced; see power.go
 //	probe                       written and removed to test whether the disk is writable
 const (
 	lockName    = "LOCK"
@@ -29,6 +30,7 @@ const (
 	foreignSlug = "another-node"  // the <why> of another node's store
 	whyName     = "WHY"
 	fatalName   = "ring.fatal"
+	bootName    = "ring.boot"
 	probeName   = "probe"
 
 	asideTime = "2006-01-02T150405Z" // UTC

@@ -5,7 +5,7 @@
 //
 // The history is divided into blocks of 15 minutes. The open block is held in
 // memory as one growing chunk per group (the node, each pod). After each slot,
-// the new bytes are written as one synced record. When a block closes, its chunks
+// the new bytes are written as one record. When a block closes, its chunks
 // are written in one batch, those of pods by column. The next block's records overwrite its records.
 // Old blocks are deleted by range, in the order of writing. The keys are:
 //
@@ -56,10 +56,10 @@
 //
 // # Crashes
 //
-// A slot is synced before [Ring.Append] returns nil. It then survives kill -9,
-// and a power loss if the disk honours syncs. A crash therefore loses at most the
-// slot in progress. Without these syncs, even killing the process would lose up to
-// 32 KiB of Pebble's log, or five to ten slots.
+// A slot reaches the kernel before [Ring.Append] returns nil, so kill -9 loses at
+// most the slot in progress. It is synced with its block, or at once with
+// [Config.SyncWrites]. A power loss takes the slots that the kernel has not
+// written back, and damages no others; see wal.go. [Ring.PowerLosses] reports it.
 //
 // If the newest log is emptied or truncated from outside, that looks like a crash
 // too. Up to about twenty minutes then become a gap without a recorded reason.

@@ -15,12 +15,12 @@ import (
 // goroutine whose change failed has told the store.
 func TestWriteAfterFreezing(t *testing.T) {
 	st, b := someStore(t), someBlock()
-	if err := st.writeRecord(0, b.record(b.stored)); err != nil {
+	if err := st.writeRecord(0, b.record(b.stored), false); err != nil {
 		t.Fatal(err)
 	}
 	st.guard.onFreeze = func(error) {} // it has not come to telling
 	st.guard.freeze(syscall.EIO)
-	if err := st.writeRecord(0, b.record(b.stored)); err == nil {
+	if err := st.writeRecord(0, b.record(b.stored), false); err == nil {
 		t.Error("a record that went nowhere is taken for written")
 	}
 	if err := st.writeBlock(new(b.closed())); err == nil {

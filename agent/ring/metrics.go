@@ -24,7 +24,7 @@ func newMetrics(reg prometheus.Registerer, r *Ring) *metrics {
 	return &metrics{
 		append: promauto.With(reg).NewHistogram(prometheus.HistogramOpts{
 			Name: "rollcall_ring_append_seconds",
-			Help: "Time to append one slot, including the sync to disk.",
+			Help: "Time to append one slot, including the write to disk.",
 			// From an NVMe disk's sync to a network disk that is stuck.
 			Buckets: []float64{.0003, .001, .003, .01, .03, .1, .3, 1, 3, 10},
 		}),

@@ -11,7 +11,7 @@ func options(s *store, l listener) *pebble.Options {
 	o := &pebble.Options{
 		// Pebble adds no disk health checks to an explicit FS. Their tickers would cost more than
 		// all of the agent's work.
-		FS:     s.guard,
+		FS:     &s.wal,
 		Logger: &logger{l},
 		// Pinned, so that a rollback of the agent by one version can read it.
 		FormatMajorVersion: pebble.FormatValueSeparation,

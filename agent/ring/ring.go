@@ -14,6 +14,7 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/pkg/chunk"
 	"github.com/rollcall-metrics/rollcall/pkg/model"
+	"github.com/rollcall-metrics/rollcall/pkg/period"
 )
 
 const (
@@ -69,6 +70,10 @@ type Config struct {
 	// Format is that of closed blocks. Zero means [chunk.Columns], which leaves earlier blocks as they are. With
 	// [chunk.Rows], the ring rewrites all others when it opens, so that agents up to ddd9cfb can read them.
 	Format chunk.Format
+	// SyncWrites syncs each slot. Otherwise, only closed blocks are synced.
+	SyncWrites bool
+	// Boot identifies the current boot of the kernel. If it is empty, the ring detects no power loss.
+	Boot string
 	// DiskTimeout is how long Append waits for the disk. Zero means 2 s. Open and Close wait at
 	// least as long. Tests raise it so that a busy machine does not fail them.
 	DiskTimeout time.Duration
@@ -112,6 +117,7 @@ type Ring struct {
 	ioFailures  int // consecutive attempts that failed with EIO; writer only
 	disk, free  int64
 	aside       []SetAside
+	powerLosses period.Set
 
 	wake    chan struct{} // signals work to the writer
 	tasks   chan func()   // functions to run in the writer
@@ -167,7 +173,7 @@ func (r *Ring) setErr(err error) {
 	r.err = err
 }
 
-// Append adds one slot's samples. If it returns nil, they are on disk. If the error wraps
+// Append adds one slot's samples. If it returns nil, they are written. If the error wraps
 // [ErrNotStored], they are in memory only and will be written with a later slot. Append returns
 // within Config.DiskTimeout, even if the disk hangs. The ring retains s, so the caller must not
 // modify it.

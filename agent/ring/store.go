@@ -63,6 +63,7 @@ type store struct {
 	dir      string
 	node     string // see Config.Node
 	guard    *guard
+	wal      walFS // above the guard
 	readOnly bool
 	readers  sync.WaitGroup
 	closing  atomic.Bool // readers must stop
@@ -110,6 +111,7 @@ func openStore(cfg Config, dir string, readOnly, create bool, l listener) (st *s
 			s.fail(fmt.Errorf("write: %w", err))
 		}
 	}}
+	s.wal.FS = s.guard
 	if readOnly {
 		s.guard.freeze(errReadOnly)
 	}
@@ -141,8 +143,10 @@ func recoverPebble(err *error) {
 	}
 }
 
-// writeRecord writes a record of the open block and syncs it.
-func (s *store) writeRecord(index int, record []byte) error {
+// writeRecord writes a record of the open block. If durable is set, it syncs it.
+func (s *store) writeRecord(index int, record []byte, durable bool) error {
+	s.wal.skipSyncs.Store(!durable)
+	defer s.wal.skipSyncs.Store(false)
 	return errors.Join(s.db.Set(recordKey(index), record, pebble.Sync), s.broken())
 }
 

@@ -171,7 +171,7 @@ func (r *Ring) flushRecord(st *store) error {
 	}
 	record, index, written := b.record(b.stored), b.last, b.extent()
 	r.mu.Unlock()
-	if err := st.writeRecord(index, record); err != nil {
+	if err := st.writeRecord(index, record, r.cfg.SyncWrites); err != nil {
 		return fmt.Errorf("write slot %d: %w", b.slot(index), err)
 	}
 	r.mu.Lock()
@@ -196,7 +196,8 @@ func (r *Ring) finish() {
 	st, abandon, waiters := r.store, r.abandon, r.waiters
 	r.mu.Unlock()
 	var err error
-	if st != nil && !st.readOnly && !abandon {
+	writes := st != nil && !st.readOnly && !abandon
+	if writes {
 		err = r.flush()
 	}
 	for _, done := range waiters {
@@ -214,6 +215,9 @@ func (r *Ring) finish() {
 	}
 	if st != nil {
 		err = errors.Join(err, st.close())
+	}
+	if writes && err == nil {
+		err = r.endUse()
 	}
 	r.endErr = errors.Join(err, r.dir.release())
 }

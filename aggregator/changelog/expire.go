@@ -14,6 +14,7 @@ import (
 
 const (
 	// minLinger is the lowest [Config.Linger]. In this time, history reaches the holders of the node's copies.
+	// It also exceeds [copies.Writeback] by the time in which the roster notices a power loss, after which the history stays.
 	minLinger = 2 * time.Minute
 	// offAge is how long history is kept if recording is off. It covers a range of five minutes
 	// and PromQL's lookback.

@@ -121,7 +121,7 @@ func (r *roundRun) send(ctx context.Context, i int, via Agents, reserve func(int
 		return nil
 	}
 	if r.scrapes != nil && req.ReadsScraped() {
-		outage, omitted := r.scrapes.outage(from.node, from.sources.Deleted())
+		outage, omitted := r.scrapes.outage(from)
 		if len(omitted) > 0 {
 			return nil
 		}

@@ -100,15 +100,17 @@ func (s *scrapes) concerns(o *eval.Operation, node string) bool {
 	})
 }
 
-// outage returns the outage of a node, given the time in which its Node had been deleted. omitted has the selected
-// targets for which it has no room: those with the longest labels.
-func (s *scrapes) outage(node string, deleted period.Set) (o eval.Outage, omitted []history.Target) {
+// outage returns the outage of a node. omitted has the selected targets for which it has no room: those
+// with the longest labels.
+func (s *scrapes) outage(from *nodeQuery) (o eval.Outage, omitted []history.Target) {
+	node := from.node
 	changes := s.Changes[node]
 	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
-	o.Down = s.Down[node].Union(deleted).Within(period.Period{To: eval.Forever})
+	o.Down = s.Down[node].Union(from.sources.Deleted()).Within(period.Period{To: eval.Forever})
 	if len(o.Down) == 0 {
 		return o, nil
 	}
+	o.Unsynced = from.sources.Unsynced(s.fleet.Resolution)
 	bySize := func(a, b history.Target) int { return cmp.Compare(a.Labels.ByteSize(), b.Labels.ByteSize()) }
 	var bytes uint64
 	for _, t := range slices.SortedStableFunc(slices.Values(s.Targets[node]), bySize) {

@@ -183,7 +183,7 @@ func (r *seriesRun) send(ctx context.Context, via Agents, from *nodeQuery, tasks
 		indexes[t.operation] = r.operations[t.operation].appendTo(req)
 	}
 	if r.scrapes != nil && req.ReadsScraped() {
-		req.Outage, _ = r.scrapes.outage(from.node, from.sources.Deleted())
+		req.Outage, _ = r.scrapes.outage(from)
 	}
 	var tail agents.Tail
 	if r.logs != nil {

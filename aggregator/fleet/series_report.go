@@ -51,6 +51,7 @@ func (o *seriesOperation) reportUncollected(c *coverage.Coverage, from *nodeQuer
 	reply := from.series
 	// Sampled time that was not served is already reported as missing or lost.
 	served := from.sources.Needed(o.sent.Period()).Intersect(from.sources.Served(from.pieces)).Subtract(from.unkept)
+	reply.Unsynced = from.sources.Unsynced(reply.Resolution)
 	if reply.Enabled == nil {
 		reply.Enabled = map[labelled.Source]period.Set{}
 	}

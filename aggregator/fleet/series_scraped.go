@@ -37,7 +37,7 @@ func (r *seriesRun) narrowToTargets(ctx context.Context, operation int, c *cover
 	}
 	n := nodeScrapes{scrapes: r.scrapes, operation: &r.operations[operation].whole, from: from, covered: c}
 	reply := from.delivered()
-	outage, omitted := r.scrapes.outage(from.node, from.sources.Deleted())
+	outage, omitted := r.scrapes.outage(from)
 	n.withoutZeros = omitted
 	switch {
 	case reply == nil:

@@ -29,6 +29,24 @@ const KeepFor = time.Minute
 // for the grant, periods and namespaces of each copy.
 const MaxCopies = 1024
 
+// Writeback is how long an agent's write may stay in the page cache, where a power loss takes it. That is the sum of
+// Linux's defaults for vm.dirty_expire_centisecs and vm.dirty_writeback_centisecs.
+const Writeback = 35 * time.Second
+
+// MaxPowerLosses limits [Report.PowerLosses]. Aggregators remember the earlier ones.
+const MaxPowerLosses = 8
+
+// Unsynced returns the time for which some [Report.PowerLosses] may have taken data of any kind. Each file is written
+// back at its own time, so others may end before the ring. Its last sample may date from the start of its slot.
+func Unsynced(losses period.Set, resolution time.Duration) period.Set {
+	var all []period.Period
+	for _, p := range losses {
+		p.From -= int64((Writeback + resolution) / time.Second)
+		all = append(all, p)
+	}
+	return period.Of(all...)
+}
+
 // A Report lists the history that an agent can serve.
 type Report struct {
 	// Resolution is the agent's sampling interval, and Retention how long it keeps its own
@@ -41,6 +59,8 @@ type Report struct {
 	// RingFull is set if the ring is near its size limit, and so may have evicted its oldest
 	// blocks. Earlier periods are then not restored.
 	RingFull bool `json:"ringFull,omitempty"`
+	// PowerLosses has the time for which power losses may have taken samples from the ring.
+	PowerLosses period.Set `json:"powerLosses,omitempty"`
 	// Sources names the sources of labelled series that this process reads.
 	Sources []string `json:"sources,omitempty"`
 	// Time is the agent's clock, in Unix milliseconds. Agents of 52dc209 omit it.

@@ -46,6 +46,7 @@ type report struct {
 	from    roster.Member
 	at      time.Time
 	ring    period.Set
+	losses  period.Set // see [copies.Report.PowerLosses]
 	kinds   Kinds
 	cluster []copies.ClusterFile
 	sources []string
@@ -117,6 +118,7 @@ func (inv *Inventory) validate(holder string, raw *copies.Report, previous *repo
 	// The blocks from before a clock was set back lie ahead. They would hide the period that is growing.
 	present := time.Now().Unix() + model.StaleSlots*r.resolution
 	r.ring, r.kinds = periodsOf(raw.Ring.Periods, present), kindsOf(raw.Ring.Kinds, present)
+	r.losses = periodsOf(raw.PowerLosses[:min(len(raw.PowerLosses), copies.MaxPowerLosses)], present)
 	r.cluster = slices.DeleteFunc(slices.Clone(raw.Cluster[:min(len(raw.Cluster), copies.MaxClusterFiles)]), func(f copies.ClusterFile) bool {
 		return !copies.ValidClusterFile(f.Name)
 	})
@@ -222,7 +224,9 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 	}
 	start := startOf(r.from, now)
 	if a.counts(now) {
-		inv.register.Sampled(a.name, register.Ring{Periods: r.ring, Series: r.kinds.Series.Periods, Sources: r.sources, Start: start, Retention: r.retention})
+		inv.register.Sampled(a.name, register.Ring{
+			Periods: r.ring, Series: r.kinds.Series.Periods, PowerLosses: r.losses, Sources: r.sources, Start: start, Retention: r.retention,
+		})
 		inv.recordClock(a, r)
 	}
 	// The holders have the last samples of the previous process. Its period is presumed to end where
@@ -239,6 +243,8 @@ func (inv *Inventory) record(a *agent, r *report, err error) {
 	if end := r.ring.Bounds().To; end >= r.at.Unix()-r.resolution {
 		running = extended(running) // its next slot is not due yet
 	}
+	// A copy that ends in this time may have lost its own end.
+	running = running.Subtract(copies.Unsynced(r.losses, time.Duration(r.resolution)*time.Second))
 	for _, c := range r.copies {
 		if absent, ok := inv.missed[c.Node]; ok && c.Following && now.Sub(absent.since) < lastSlotWithin {
 			again(pollSoon)

@@ -11,7 +11,7 @@
 // need no leader, and agree after a partition. A wrong guess is corrected by adding to another set.
 //
 // An entry also records the time in which the node had only labelled series, which sources were on, when its
-// Node existed, which machines had its name, and when its clock was wrong.
+// Node existed, which machines had its name, when its clock was wrong, and when it lost power.
 //
 // The last period of a running agent is open. It needs no updates, so a quiet cluster causes no
 // writes. Queries read an immutable [View], and never the [shared.Store].

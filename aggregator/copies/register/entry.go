@@ -42,6 +42,8 @@ type entry struct {
 	// skewed is the time whose data a wrong clock has affected, and ahead its last offset in seconds.
 	skewed period.Set
 	ahead  int64
+	// unsynced has the [Ring.PowerLosses] of all reports.
+	unsynced period.Set
 }
 
 func (e *entry) open() bool { return e.seen > e.gone }
@@ -91,6 +93,7 @@ func merge(a, b entry) entry {
 	m.expired = max(a.expired, b.expired)
 	m.series, m.skewed = a.series.Union(b.series), a.skewed.Union(b.skewed)
 	m.sources, m.machines = a.sources.union(b.sources), a.machines.union(b.machines)
+	m.unsynced = a.unsynced.Union(b.unsynced)
 	m.listed = a.listed.union(b.listed)
 	if cmp.Or(cmp.Compare(a.skewed.Bounds().To, b.skewed.Bounds().To), cmp.Compare(a.ahead, b.ahead)) < 0 {
 		m.ahead = b.ahead
@@ -112,6 +115,8 @@ func (e entry) trimmed(horizon int64) entry {
 	e.idle = e.idle[max(0, len(e.idle)-maxPeriods):]
 	e.series = e.series.Within(kept).Subtract(e.sampled)
 	e.series = e.series[max(0, len(e.series)-maxPeriods):]
+	e.unsynced = e.unsynced.Within(kept)
+	e.unsynced = e.unsynced[max(0, len(e.unsynced)-maxPeriods):]
 	e.skewed = bounded(e.skewed.Within(kept))
 	e.sources, e.machines = e.sources.since(horizon), e.machines.since(horizon)
 	e.listed = e.listed.since(horizon)
@@ -126,7 +131,19 @@ func equivalent(a, b *entry, horizon int64) bool {
 		a.copied == b.copied && (a.evicted > 0) == (b.evicted > 0) && (a.expired > 0) == (b.expired > 0) &&
 		slices.Equal(a.periods().Within(kept), b.periods().Within(kept)) &&
 		slices.Equal(a.unsampled().Within(kept), b.unsampled().Within(kept)) && slices.Equal(a.skewed.Within(kept), b.skewed.Within(kept)) &&
+		slices.Equal(a.powerLosses().Within(kept), b.powerLosses().Within(kept)) &&
 		a.sources.equalSince(b.sources, horizon) && a.machines.equalSince(b.machines, horizon) && a.listed.equalSince(b.listed, horizon)
+}
+
+// powerLosses returns the value of [Node.PowerLosses].
+func (e *entry) powerLosses() period.Set {
+	if len(e.unsynced) == 0 {
+		return nil
+	}
+	// Only a holder that has outlived the node makes such time idle. If the node has run through all of it, queries of
+	// series may get a needless warning for its last seconds.
+	hasEnd := func(p period.Period) bool { return len(e.idle.Within(p)) > 0 }
+	return slices.DeleteFunc(slices.Clone(e.unsynced), hasEnd).Intersect(e.periods())
 }
 
 // readingLead is how long before an agent's start the period of its first reading may begin, in seconds. That

@@ -41,7 +41,8 @@ type document struct {
 	Times [][]*int64 `json:"times"`
 	// More is empty, or has an element for each node. Aggregators of 52dc209 ignore and drop it. An element has the
 	// offset ahead, the sets series and skewed, and the timelines sources, machines and listed. A timeline is its length,
-	// and the start and the index in Machines of each era. The time expired follows unless it is 0. Times are written as above.
+	// and the start and the index in Machines of each era. The time expired and the set unsynced follow, unless they are empty and last.
+	// Times are written as above.
 	More [][]*int64 `json:"more,omitempty"`
 }
 
@@ -138,6 +139,11 @@ func documentOf(s *state) *document {
 		}
 		if e.expired != 0 {
 			more = append(more, new(end-e.expired))
+		} else if len(e.unsynced) > 0 {
+			more = append(more, nil)
+		}
+		if len(e.unsynced) > 0 {
+			more = appendSets(more, end, e.unsynced)
 		}
 		d.More = append(d.More, more)
 		d.Addresses = append(d.Addresses, e.address)
@@ -192,6 +198,9 @@ func decode(content []byte) (*state, error) {
 			e.listed = row.timeline(end, d.Machines)
 			if len(row.values) > 0 {
 				e.expired = row.time(end)
+			}
+			if len(row.values) > 0 {
+				e.unsynced = row.set(end)
 			}
 		}
 		if row.invalid || machine < 0 || machine >= int64(len(d.Machines)) {

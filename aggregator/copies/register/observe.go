@@ -31,6 +31,8 @@ const (
 type Ring struct {
 	// Periods are those of its samples, and Series those of its labelled series.
 	Periods, Series period.Set
+	// PowerLosses is the time for which it may have taken samples, and lost them with the power.
+	PowerLosses period.Set
 	// Sources names the sources of series that the process reads.
 	Sources []string
 	// Start is when the process started, in Unix seconds. Retention is in seconds.
@@ -44,6 +46,7 @@ func (r *Register) Sampled(node string, ring Ring) {
 		elapsed := period.Period{From: 1, To: now + maxAhead}
 		e.series = e.series.Union(ring.Series.Within(elapsed))
 		e.sources = e.sources.with(era{start, unique.Make(strings.Join(slices.Sorted(slices.Values(ring.Sources)), ",")).Value()})
+		e.unsynced = e.unsynced.Union(ring.PowerLosses.Within(elapsed))
 		have := ring.Periods.Within(elapsed)
 		if len(have) == 0 {
 			if e.open() && e.seen <= start+clockSkew { // the previous agent has taken its ring with it
@@ -67,7 +70,8 @@ func (r *Register) Sampled(node string, ring Ring) {
 				idle.From = p.From // the ring was inherited from an agent that did not report
 			}
 		}
-		e.sampled, e.idle = e.sampled.Union(have), e.idle.Union(e.presumed.Within(idle))
+		e.sampled = e.sampled.Union(have)
+		e.idle = e.idle.Union(e.presumed.Within(idle).Subtract(e.unsynced)) // Only a holder can settle that time.
 		retention := min(max(ring.Retention, 0), maxRetention)
 		if e.retention != 0 && retention > e.retention {
 			e.expired = max(e.expired, now-e.retention)

@@ -143,7 +143,7 @@ func (r *Register) put(name string, e entry) (changed bool) {
 		Name: name, Periods: e.periods(), Open: e.open(), Unreported: e.unreported, Retention: cmp.Or(e.retention, DefaultRetention),
 		Copied: e.copied, EvictedBefore: e.evicted, ExpiredBefore: e.expired, Machine: r.machine(e.machine), Address: e.address,
 		Unsampled: e.unsampled(), Skewed: e.skewed, Ahead: time.Duration(e.ahead) * time.Second, sources: e.sources,
-		Listed: e.listed.where(func(value string) bool { return value == isListed }),
+		Listed: e.listed.where(func(value string) bool { return value == isListed }), PowerLosses: e.powerLosses(),
 	}
 	for during, text := range e.machines.all() {
 		n.Machines = append(n.Machines, MachineEra{during, r.machine(text)})
@@ -151,7 +151,7 @@ func (r *Register) put(name string, e entry) (changed bool) {
 	if old != nil && slices.Equal(old.Periods, n.Periods) && old.Unreported == n.Unreported && old.Retention == n.Retention &&
 		old.Copied == n.Copied && old.EvictedBefore == n.EvictedBefore && old.Machine == n.Machine && old.Address == n.Address &&
 		slices.Equal(old.Unsampled, n.Unsampled) && slices.Equal(old.Skewed, n.Skewed) && slices.Equal(old.sources, n.sources) && slices.Equal(old.Machines, n.Machines) &&
-		slices.Equal(old.Listed, n.Listed) && old.ExpiredBefore == n.ExpiredBefore {
+		slices.Equal(old.Listed, n.Listed) && old.ExpiredBefore == n.ExpiredBefore && slices.Equal(old.PowerLosses, n.PowerLosses) {
 		return false
 	}
 	r.nodes[name], r.view = new(n), nil

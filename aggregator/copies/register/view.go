@@ -56,6 +56,9 @@ type Node struct {
 	// last offset of that clock.
 	Skewed period.Set
 	Ahead  time.Duration
+	// PowerLosses is the time for which the node's disk may have lost samples with the power. It omits the losses
+	// that a holder is known to have made up for.
+	PowerLosses period.Set
 
 	sources timeline
 }

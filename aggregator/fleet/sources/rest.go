@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/aggregator/copies/inventory"
+	"github.com/rollcall-metrics/rollcall/pkg/copies"
 	"github.com/rollcall-metrics/rollcall/pkg/period"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/query/coverage"
@@ -69,12 +70,24 @@ func (n *Node) Rest(p period.Period, served period.Set) (r Rest) {
 			r.Lost = append(r.Lost, coverage.Absence{Node: n.name, From: q.From, To: q.To, Why: why})
 		}
 	}
+	for _, loss := range n.entry.PowerLosses {
+		add(loss, coverage.PowerLoss)
+	}
+	left = left.Subtract(n.entry.PowerLosses)
 	expired := n.entry.ExpiredBefore
 	evicted := max(expired, n.entry.EvictedBefore)
 	add(period.Period{From: always.From, To: expired}, coverage.Expired)
 	add(period.Period{From: expired, To: evicted}, coverage.NoRoom)
 	add(period.Period{From: evicted, To: always.To}, why)
 	return r
+}
+
+// Unsynced returns the time for which power losses may have taken data of any kind.
+func (n *Node) Unsynced(resolution time.Duration) period.Set {
+	if n.entry == nil {
+		return nil
+	}
+	return copies.Unsynced(n.entry.PowerLosses, resolution)
 }
 
 // Expired returns the part of p that the node lacks because its retention is shorter than that of another node.

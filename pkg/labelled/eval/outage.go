@@ -22,6 +22,8 @@ type Outage struct {
 	Targets []DownTarget `json:"targets,omitempty"`
 	// Changes has the targets that began or ended near a pause of the agent, in order. Their series do not show when.
 	Changes []TargetChange `json:"changes,omitempty"`
+	// Unsynced is the time whose scrapes a power loss may have taken. Their end does not show when the node went down.
+	Unsynced period.Set `json:"unsynced,omitempty"`
 }
 
 // A DownTarget is a target of a node that was down, with the period in which it existed.
@@ -57,6 +59,9 @@ func (o *Outage) within(gaps, final period.Set) period.Set {
 		stopped := gap.From
 		if !final.Contains(period.Set{{From: gap.From - 1, To: gap.From}}) {
 			stopped += scrapeSlot // It may have run until its next batch was due.
+			for _, p := range overlapping(o.Unsynced, period.Period{From: gap.From, To: stopped}) {
+				stopped = max(stopped, p.To)
+			}
 		}
 		for i, down := range reported.Within(gap) {
 			if i == 0 && gap.From > 0 && down.From <= stopped+NoticeTime {

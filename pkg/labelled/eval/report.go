@@ -24,6 +24,9 @@ const whyLost = "the source was on, but no agent that responded has its series; 
 // whyUnwritten is the reason for the time that [Report.unwritten] returns.
 const whyUnwritten = "the node stopped scraping abruptly, as in a crash, so its last scrapes may be lost"
 
+// whyUnsynced is the reason for the series that a power loss may have taken.
+const whyUnsynced = "the node lost power, so its last readings may not have reached the disk"
+
 // A Report describes the input from which a node computed its records. If the request reads no sources,
 // only Watched is set.
 type Report struct {
@@ -38,6 +41,8 @@ type Report struct {
 	Ended int64 `json:"-"`
 	// Enabled is set by the aggregator. It has the time in which each source is known to have been on.
 	Enabled map[labelled.Source]period.Set `json:"-"`
+	// Unsynced is set by the aggregator. It is the time whose series a power loss may have taken.
+	Unsynced period.Set `json:"-"`
 	// Watched is the time that the change log covers, if the request has a join.
 	Watched period.Set `json:"watched,omitempty"`
 	// Origins has, by the index of an operation, a hash for each target whose series it has aggregated. It is set only if
@@ -253,6 +258,10 @@ func (r *Report) Uncollected(o *Operation, node string, served period.Set, whyOf
 		// enabled and served gets its reason below.
 		for _, q := range r.unwritten(&c, o).Subtract(c.Enabled.Intersect(served)) {
 			all = append(all, coverage.Absence{Source: string(source), Node: node, From: q.From, To: q.To, Why: whyUnwritten})
+		}
+		if len(c.Enabled) > 0 { // Such a hole may be as short as the wait for a reading.
+			add(r.Unsynced.Subtract(c.Enabled), whyUnsynced, "")
+			disabled = disabled.Subtract(r.Unsynced)
 		}
 		if len(disabled) > 0 {
 			lost := r.lost(source, &c).Intersect(disabled)

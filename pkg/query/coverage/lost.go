@@ -13,6 +13,9 @@ const (
 	NoCopy = "no_copy"
 	// HoldersGone means that the agents that held copies are gone too.
 	HoldersGone = "holders_gone"
+	// PowerLoss means that the node lost power before the samples had reached its disk, and that no holder has them.
+	// The node may have been off for a part of the period.
+	PowerLoss = "power_loss"
 	// NoRoom means that the holders had no disk space for the samples.
 	NoRoom = "no_room"
 	// Expired means that the samples became older than the node's retention. It is reported only within the
@@ -29,6 +32,7 @@ const (
 var causeTexts = map[string]string{
 	NoCopy:      "it was not copied",
 	HoldersGone: "the nodes with its copies are gone",
+	PowerLoss:   "the node lost power before it was on disk",
 	NoRoom:      "there was no room for its copies",
 	Expired:     "it expired under a shorter retention",
 	NoAgent:     "the kubelet is read directly, and only recent samples are kept",

@@ -21,6 +21,7 @@ const causes = {
   no_copy: 'it was not copied',
   holders_gone: 'the nodes with its copies are gone',
   wrong_clock: 'its clock was wrong',
+  power_loss: 'the node lost power before it was on disk',
   no_room: 'there was no room for its copies',
   expired: 'it expired under a shorter retention',
   no_agent: 'the kubelet is read directly, and only recent samples are kept',

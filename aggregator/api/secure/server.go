@@ -123,7 +123,7 @@ func (s *Server) serve(ctx context.Context, api *server.GenericAPIServer, cas *t
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() { cas.watch(ctx, s.cfg.Client, s.cfg.Watches, s.log) })
-	return api.PrepareRun().RunWithContext(ctx)
+	return s.listen(ctx, api, cas)
 }
 
 // prepare reads the cluster's CAs, and builds a server that trusts them.
@@ -163,7 +163,7 @@ func (s *Server) baseConfig() *server.Config {
 	scheme := runtime.NewScheme()
 	metav1.AddToGroupVersion(scheme, schema.GroupVersion{Version: "v1"}) // Status, for errors
 	cfg := server.NewConfig(serializer.NewCodecFactory(scheme))
-	cfg.SecureServing = &server.SecureServingInfo{Listener: s.cfg.Listener, Cert: certificate{s.cfg.Identity}}
+	cfg.SecureServing = &server.SecureServingInfo{Listener: s.cfg.Listener} // GoawayChance needs it.
 	cfg.ExternalAddress = s.cfg.Listener.Addr().String()
 	cfg.LoopbackClientConfig = &clientrest.Config{} // required, but unused
 	cfg.EffectiveVersion = compatibility.DefaultBuildEffectiveVersion()

@@ -20,12 +20,6 @@ import (
 // token and access reviews.
 func trust(cfg *server.Config, t *trusted, client kubernetes.Interface) error {
 	headers := t.requestHeaders()
-	if err := cfg.Authentication.ApplyClientCert(&t.clients, cfg.SecureServing); err != nil {
-		return err
-	}
-	if err := cfg.Authentication.ApplyClientCert(&t.proxy, cfg.SecureServing); err != nil {
-		return err
-	}
 	delegated := tokenReviews(client)
 	delegated.Anonymous = &apiserver.AnonymousAuthConfig{Enabled: true} // anonymous requests are authorized like any other
 	delegated.ClientCertificateCAContentProvider, delegated.RequestHeaderConfig = &t.clients, headers

@@ -99,13 +99,20 @@ func (t *trusted) requestHeaders() *authenticatorfactory.RequestHeaderConfig {
 	}
 }
 
+// pool returns the CAs of all clients.
+func (t *trusted) pool() *x509.CertPool {
+	pool := x509.NewCertPool()
+	pool.AppendCertsFromPEM(t.clients.CurrentCABundleContent())
+	pool.AppendCertsFromPEM(t.proxy.CurrentCABundleContent())
+	return pool
+}
+
 // A caBundle is the last valid value of one key. It implements [dynamiccertificates.CAContentProvider].
 type caBundle struct {
 	key string
 
-	mu        sync.Mutex
-	content   dynamiccertificates.CAContentProvider // nil while the cluster has no such CA
-	listeners []dynamiccertificates.Listener
+	mu      sync.Mutex
+	content dynamiccertificates.CAContentProvider // nil while the cluster has no such CA
 }
 
 func (b *caBundle) set(data map[string]string) error {
@@ -119,19 +126,13 @@ func (b *caBundle) set(data map[string]string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.content = content
-	for _, l := range b.listeners {
-		l.Enqueue()
-	}
 	return nil
 }
 
 func (b *caBundle) Name() string { return b.key }
 
-func (b *caBundle) AddListener(l dynamiccertificates.Listener) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.listeners = append(b.listeners, l)
-}
+// AddListener does nothing, because the authenticators read the bundle for each request.
+func (*caBundle) AddListener(dynamiccertificates.Listener) {}
 
 func (b *caBundle) CurrentCABundleContent() []byte {
 	b.mu.Lock()

@@ -3,7 +3,6 @@ package placement
 import (
 	"context"
 	"crypto/x509"
-	"encoding/pem"
 	"hash/maphash"
 	"log/slog"
 	"sync/atomic"
@@ -214,12 +213,11 @@ func (k *Keeper) input() input {
 
 // issuerOf identifies the CA of the current certificate. It returns "" if there is none.
 func issuerOf(id *identity.Source) string {
-	chain, _, _ := id.PEM()
-	block, _ := pem.Decode(chain)
-	if block == nil {
+	chain, err := id.Certificate()
+	if err != nil {
 		return ""
 	}
-	cert, err := x509.ParseCertificate(block.Bytes)
+	cert, err := x509.ParseCertificate(chain.Certificate[0])
 	if err != nil {
 		return ""
 	}

@@ -1,7 +1,6 @@
 package authority
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"slices"
 	"testing"
@@ -20,11 +19,7 @@ func TestOwnCertificateHasNames(t *testing.T) {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(s.bundle()))
-	cert, key, err := id.PEM()
-	if err != nil {
-		t.Fatal(err)
-	}
-	served, err := tls.X509KeyPair(cert, key)
+	served, err := id.Certificate()
 	if err != nil {
 		t.Fatal(err)
 	}

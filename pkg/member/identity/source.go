@@ -51,9 +51,6 @@ type Source struct {
 	mu      sync.Mutex // held while reading the files
 	checked time.Time
 	seen    [sha256.Size]byte // digest of the last read, valid or not
-
-	listening sync.Mutex
-	listeners []func() // see Notify
 }
 
 // material is one version of the certificate and the CAs.
@@ -119,7 +116,16 @@ func (s *Source) store(m *material) {
 	if s.now.Swap(m) == nil {
 		close(s.ready)
 	}
-	s.notify()
+}
+
+// Certificate returns the current certificate. Like a handshake, it reloads the files if that is due. It fails if
+// there is no certificate yet.
+func (s *Source) Certificate() (tls.Certificate, error) {
+	m := s.latest()
+	if m == nil {
+		return tls.Certificate{}, errNoCertificate
+	}
+	return m.cert, nil
 }
 
 // Ready returns a channel that is closed once the Source has a certificate.

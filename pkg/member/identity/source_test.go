@@ -152,3 +152,23 @@ func TestSourceConcurrently(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+func TestCertificateFollowsFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := slog.New(slog.DiscardHandler)
+		if _, err := identity.New(agent, log, prometheus.NewRegistry()).Certificate(); err == nil {
+			t.Error("a new source has a certificate")
+		}
+		ca := authority(t)
+		s, _ := load(t, issue(t, ca, agent), log)
+		first, err := s.Certificate()
+		if err != nil {
+			t.Fatal(err)
+		}
+		issue(t, ca, agent)
+		time.Sleep(10 * time.Second)
+		if second, err := s.Certificate(); err != nil || second.Leaf.Equal(first.Leaf) {
+			t.Errorf("the certificate has not changed: %v", err)
+		}
+	})
+}

@@ -50,11 +50,15 @@ rules:
 - apiGroups: [""]
   resources: [secrets]
   resourceNames: [rollcall-authority, rollcall-gossip]
-  verbs: [get, update]
+  verbs: [get, list, watch, update]
 - apiGroups: [""]
   resources: [configmaps]
   resourceNames: [rollcall-trust, rollcall-register]
   verbs: [get, update]
+- apiGroups: [""]
+  resources: [configmaps]
+  resourceNames: [rollcall-trust]
+  verbs: [list, watch]
 # To find the nodes on which an agent should run. Aggregators select by metadata.name, so
 # resourceNames also covers list and watch.
 - apiGroups: [apps]

@@ -31,6 +31,7 @@ type connection struct {
 	watches *watcher.Metrics
 	// Each of these is nil unless the flags turn it on.
 	keeper  *authority.Keeper
+	keys    *authority.Watch
 	nodes   *nodes.Store
 	pods    *pods.Store
 	objects *objects.Watches
@@ -64,8 +65,11 @@ func (c *Config) Connect(env app.Env) (app.Connection, error) {
 		if c.servesPort() {
 			names = []string{c.service + "." + c.namespace + ".svc"} // the name that the API server verifies
 		}
+		secrets := kube.CoreV1().Secrets(c.namespace)
+		configMaps := kube.CoreV1().ConfigMaps(c.namespace)
+		conn.keys = &authority.Watch{Secrets: secrets, ConfigMaps: configMaps, Metrics: watches, Log: env.Log}
 		conn.keeper = authority.New(authority.Config{
-			DNSNames: names, Secrets: kube.CoreV1().Secrets(c.namespace), ConfigMaps: kube.CoreV1().ConfigMaps(c.namespace), Skew: kube.clock.skew,
+			DNSNames: names, Secrets: secrets, ConfigMaps: configMaps, Watch: conn.keys, Skew: kube.clock.skew,
 		}, env.Identity, env.Log, env.Registry)
 		result.Authority = conn.keeper
 	}
@@ -105,7 +109,8 @@ func (c *connection) services(ctx context.Context, b app.Backend) (s app.Service
 		if err != nil {
 			return s, err
 		}
-		s.Servers, s.Work = append(s.Servers, server), append(s.Work, c.keeper.Run)
+		s.Servers = append(s.Servers, server)
+		s.Work = append(s.Work, c.keeper.Run, c.keys.Run)
 	}
 	if c.flags.servesPort() {
 		if err := c.addAuthenticatedPort(ctx, b, &s); err != nil {

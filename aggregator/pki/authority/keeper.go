@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// every is the interval between reads of the three small objects. It is also how long a
+	// every is the interval between reads of the three small objects, while they may have changed. It is also how long a
 	// gossip key rotation waits for aggregators.
 	every = 10 * time.Second
+	// maxSkips limits the reads that are skipped in a row, because renewals depend on the clock.
+	maxSkips = 5
 	// readTimeout bounds reading and updating one object.
 	readTimeout = 10 * time.Second
 	// maxSkew is the tolerated error of this machine's clock. Certificates are backdated by
@@ -59,11 +61,13 @@ type public struct {
 	next   chan struct{} // closed when the bundle changes
 }
 
-// A Config configures a [Keeper]. All fields except DNSNames are required.
+// A Config configures a [Keeper]. All fields except Watch and DNSNames are required.
 type Config struct {
 	// Secrets and ConfigMaps are clients for the aggregators' namespace.
 	Secrets    Secrets
 	ConfigMaps ConfigMaps
+	// Watch saves most reads. The caller must run it.
+	Watch *Watch
 	// Skew returns how far this machine's clock is ahead of the API server's, as far as that
 	// is known.
 	Skew func() time.Duration
@@ -106,7 +110,7 @@ func (k *Keeper) expiry() float64 {
 	return float64(authorities[len(authorities)-1].Cert.NotAfter.Unix())
 }
 
-// Run reconciles the three objects every 10 s until ctx ends. It logs an error when it first
+// Run reconciles the three objects until ctx ends. It logs an error when it first
 // occurs and then once a minute. The last known keys stay in use meanwhile.
 func (k *Keeper) Run(ctx context.Context) {
 	for {
@@ -115,10 +119,20 @@ func (k *Keeper) Run(ctx context.Context) {
 			return
 		}
 		k.report(err)
-		if !sleep.UntilTick(ctx, every) {
+		if !k.awaitRead(ctx) {
 			return
 		}
 	}
+}
+
+// awaitRead waits until the objects must be read again. It returns false if ctx has ended.
+func (k *Keeper) awaitRead(ctx context.Context) bool {
+	for skips := 0; sleep.UntilTick(ctx, every); skips++ {
+		if k.cfg.Watch.needsRead() || k.Err() != nil || skips == maxSkips {
+			return true
+		}
+	}
+	return false
 }
 
 // Err returns the error of the last reconciliation, or nil.

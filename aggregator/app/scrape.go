@@ -76,7 +76,7 @@ func (a *Aggregator) newTargetHistory(sender *delivery.Sender, kube Connection, 
 	}
 	h := history.New(history.Config{
 		Discovery: kube.Discovery, Objects: recorder, Log: unscrapedLog{recorder},
-		Agent: checkAgent, Undelivered: sender.Undelivered, Searching: a.members.search.err,
+		Agent: checkAgent, Undelivered: sender.Undelivered, Searching: a.members.search.err, Watch: sender.Watch,
 	})
 	a.fleet.Targets = h
 	a.fleet.Jobs = sender.Jobs()

@@ -15,13 +15,13 @@ import (
 
 	"github.com/rollcall-metrics/rollcall/aggregator/scrape/discovery"
 	"github.com/rollcall-metrics/rollcall/pkg/member/roster"
+	"github.com/rollcall-metrics/rollcall/pkg/process/broadcast"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
-	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 	"github.com/rollcall-metrics/rollcall/pkg/targets"
 )
 
 const (
-	// checkEvery is how often the lists and the roster are compared with what agents have.
+	// checkEvery is how often the lists and the roster are compared with what agents have, while any of them changes.
 	checkEvery = time.Second
 	// maxRequests bounds the concurrent requests to agents, and requestTimeout each update with its catalogs.
 	maxRequests, requestTimeout = 64, 5 * time.Second
@@ -44,7 +44,7 @@ type Agents interface {
 type Config struct {
 	Discovery *discovery.Discovery
 	Agents    Agents
-	// Members returns the live agents.
+	// Members returns the live agents, and a channel that is closed when they change. While that is nil, they are polled.
 	Members func() ([]roster.Member, <-chan struct{})
 	// IsDown reports whether Kubernetes reports a node as down.
 	IsDown func(node string) bool
@@ -61,6 +61,8 @@ type Sender struct {
 	blocked, tokens *obs.TransitionLog
 	// reporting has an element for each running [Sender.Report].
 	reporting chan struct{}
+	// updated fires at the end of each update.
+	updated broadcast.Signal
 
 	mu     sync.Mutex
 	agents map[string]*agent // by node
@@ -143,7 +145,10 @@ func (s *Sender) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, maxRequests)
-	for began := time.Now(); sleep.For(ctx, checkEvery); {
+	await := s.Watch()
+	var next time.Time
+	for began := time.Now(); await(ctx, next); {
+		await = s.Watch()
 		err := s.cfg.Discovery.Err()
 		if time.Since(began) > targets.ConfirmEvery { // The first lists take a while.
 			s.blocked.Set(err)
@@ -159,8 +164,25 @@ func (s *Sender) Run(ctx context.Context) {
 				s.update(ctx, a)
 			})
 		}
+		next = s.nextDue()
 	}
 }
+
+// nextDue returns when the next update is due if nothing changes.
+func (s *Sender) nextDue() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := time.Now().Add(targets.ConfirmEvery)
+	for _, a := range s.agents {
+		if a.isReady() && a.due.Before(next) {
+			next = a.due
+		}
+	}
+	return next
+}
+
+// isReady reports whether the agent can get an update now.
+func (a *agent) isReady() bool { return !a.busy && a.Capabilities.Has(roster.CanServeScraped) }
 
 // dueAgents follows the roster, and returns the agents that may need an update. It marks them as busy.
 func (s *Sender) dueAgents() (due []*agent) {
@@ -175,7 +197,7 @@ func (s *Sender) dueAgents() (due []*agent) {
 			a = &agent{Member: m}
 			s.agents[m.Name] = a
 		}
-		if a.busy || !m.Capabilities.Has(roster.CanServeScraped) {
+		if !a.isReady() {
 			continue
 		}
 		if !time.Now().Before(a.due) || a.err == nil && a.revision != s.cfg.Discovery.Revision(m.Name) {
@@ -207,7 +229,9 @@ func (s *Sender) update(ctx context.Context, a *agent) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	a.busy, a.revision = false, revision
+	a.busy = false
+	a.revision = revision
+	s.updated.Notify()
 	if unchanged {
 		return
 	}

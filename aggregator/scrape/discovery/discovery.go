@@ -43,6 +43,8 @@ type Discovery struct {
 	builtin []*monitor.Monitor
 	// work wakes the evaluation, and newKeys the reading of keys.
 	work, newKeys broadcast.Signal
+	// revised fires when a revision changes, and when a watch fails.
+	revised broadcast.Signal
 
 	mu         sync.Mutex
 	namespaces map[string]*namespace
@@ -154,6 +156,9 @@ func (d *Discovery) Observe(serial uint64) {
 // SetWatchError records that the watch of a resource fails, or that it works if err is nil.
 func (d *Discovery) SetWatchError(r Resource, err error) {
 	d.change(func() { d.watches[r] = watch{d.watches[r].listed, err} })
+	if err != nil {
+		d.revised.Notify()
+	}
 }
 
 func (d *Discovery) setListed(r Resource) { d.watches[r] = watch{true, d.watches[r].err} }

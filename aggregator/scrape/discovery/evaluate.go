@@ -278,6 +278,7 @@ func (d *Discovery) setResults(p *pod, results []monitor.Result) {
 		return
 	}
 	d.revision++
+	d.revised.Notify()
 	d.count(results, 1) // first, so that the keys of a pool stay
 	d.count(before, -1)
 	n := d.nodes[p.Node]

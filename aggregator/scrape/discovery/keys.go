@@ -153,6 +153,7 @@ func (d *Discovery) setKey(ref monitor.KeyRef, value string, err error) {
 // reviseUsersOf changes the revision of each node on which a monitor of a namespace may have targets. The caller holds d.mu.
 func (d *Discovery) reviseUsersOf(namespace string) {
 	d.revision++
+	d.revised.Notify()
 	ns := d.namespaces[namespace]
 	if ns == nil || d.cfg.Trusts(namespace) {
 		d.everywhere = d.revision

@@ -38,6 +38,9 @@ func (d *Discovery) Revision(node string) Revision {
 	return r
 }
 
+// Revised returns a channel that is closed when a [Revision] changes, or when a watch fails.
+func (d *Discovery) Revised() <-chan struct{} { return d.revised.Changed() }
+
 // Update returns the update of a node, without its hash and its token. Every aggregator has the same list for the same
 // objects. The caller must not modify the targets.
 func (d *Discovery) Update(node string) targets.Update {

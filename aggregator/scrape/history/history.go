@@ -58,6 +58,9 @@ type Config struct {
 	Undelivered func(node string) bool
 	// Searching returns an error while the agents may not have found this aggregator yet.
 	Searching func() error
+	// Watch returns a function that waits until a time, or until the results of Discovery, Agent or Undelivered may have
+	// changed. That function waits at least until the next second.
+	Watch func() (await func(ctx context.Context, until time.Time) bool)
 }
 
 // A Target is a target of a node, with a period in which it has existed.
@@ -90,7 +93,7 @@ type node struct {
 	revision discovery.Revision
 	current  map[targetKey]*entry
 	ended    []Target // within recentFor
-	// lastScraped is the last update at which the node had an agent, or 0.
+	// lastScraped is the last second in which the node had an agent, or 0.
 	lastScraped int64
 	hasAgent    bool
 	// doubtedSince is since when its agent may have had other targets than these, or 0.
@@ -126,11 +129,30 @@ func (h *History) Groups() *Groups { return &h.groups }
 
 // Run follows the targets, the agents and the nodes until ctx ends.
 func (h *History) Run(ctx context.Context) {
-	for sleep.UntilTick(ctx, time.Second) {
-		if h.cfg.Discovery.Settled() && h.cfg.Searching() == nil {
-			h.update(time.Now().Unix())
+	await := h.cfg.Watch()
+	for next := time.Now(); await(ctx, next); {
+		await = h.cfg.Watch()
+		next = time.Now()
+		if !h.cfg.Discovery.Settled() || h.cfg.Searching() != nil {
+			continue
+		}
+		h.update(next.Unix())
+		if h.isSteady() {
+			next = sleep.NextTick(next, expireEvery*time.Second)
 		}
 	}
+}
+
+// isSteady reports whether all targets are scraped. Neither the time nor the state of a Node then changes a result.
+func (h *History) isSteady() bool {
+	for _, n := range h.nodes {
+		lacksAgent := !n.hasAgent && len(n.current)+len(n.ended) > 0
+		isDoubted := n.hasAgent && n.doubtedSince != 0
+		if lacksAgent || isDoubted || n.needsReview {
+			return false
+		}
+	}
+	return true
 }
 
 // update brings all nodes up to date. Only its goroutine changes them, so it needs no lock to read them.
@@ -249,87 +271,6 @@ func (n *node) had(o targets.Outline) bool {
 		}
 	}
 	return false
-}
-
-// updateRecords logs whether a node is down, and which of its targets are not scraped.
-func (h *History) updateRecords(n *node, now int64) {
-	downSince := DownSince(h.cfg.Objects, n.name)
-	if downSince == 0 {
-		h.logger.end(&n.down)
-	} else if !n.down.exists() {
-		h.logger.beginDown(&n.down, n.name, min(downSince, now))
-	}
-	noAgent := h.cfg.Agent(n.name)
-	if noAgent != nil && n.hasAgent {
-		for _, e := range n.current {
-			h.groups.addEnd(n.name, e.Target, now)
-		}
-	}
-	n.hasAgent = noAgent == nil
-	if n.hasAgent {
-		n.lastScraped = now
-	} else {
-		n.turnover.lastPause = now
-	}
-	n.turnover.expire(now)
-	if mayHaveSeries := n.lastScraped != 0; mayHaveSeries {
-		for _, c := range n.turnover.takeNearPause(now) {
-			h.logger.addChange(n.name, c)
-		}
-	}
-	unscraped := downSince != 0 || now-n.lastScraped >= restartWithin
-	if !unscraped && !n.needsReview {
-		return
-	}
-	n.needsReview = false
-	for _, e := range n.current {
-		t := e.Target
-		if !t.Refused && noAgent != nil {
-			t.Why = noAgent.Error()
-		}
-		due := downSince != 0 || now >= t.From+seconds(t.Interval)
-		if due && (unscraped || t.Refused) {
-			h.logger.keepTarget(&e.record, n.name, e.namespace, t)
-		} else {
-			h.logger.end(&e.record)
-		}
-		n.needsReview = n.needsReview || t.Refused || e.record.exists()
-	}
-}
-
-// updateDoubt records the time in which a node's agent has had another list. One that was cut off has kept the removed
-// targets, and another aggregator may know newer ones.
-func (h *History) updateDoubt(n *node, now int64) {
-	if !n.hasAgent {
-		return
-	}
-	if n.doubtedSince != 0 && now-n.doubtedSince > RemovedWithin/2 {
-		h.groups.addUnknown(n.name, period.Period{From: n.doubtedSince - seconds(targets.ConfirmEvery), To: now})
-	}
-	if h.cfg.Undelivered(n.name) {
-		n.doubtedSince = cmp.Or(n.doubtedSince, now)
-	} else {
-		n.doubtedSince = 0
-	}
-}
-
-// DownSince returns since when Kubernetes has reported a node as not ready, or 0. A node that has never been ready is
-// not down, because it is about to run its pods.
-func DownSince(objects Objects, name string) int64 {
-	_, o, exists := objects.Current(state.KindNode, "", name)
-	if !exists {
-		return 0
-	}
-	for _, c := range o.Node.Conditions {
-		failed := c.Status == "False" && c.Since > o.Created+initialStatus
-		if c.Type == "Ready" && (c.Status == "Unknown" || failed) {
-			if c.Since == 0 {
-				return time.Now().Unix()
-			}
-			return c.Since
-		}
-	}
-	return 0
 }
 
 // Recent returns the targets of a node, and the time for which they are all.

@@ -15,7 +15,7 @@ const nearPause = 90
 // series show the others.
 type turnover struct {
 	changes []change
-	// lastPause is the last update at which the node had no agent, or 0.
+	// lastPause is the last second in which the node had no agent, or 0.
 	lastPause int64
 }
 

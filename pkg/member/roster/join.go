@@ -105,9 +105,24 @@ func (j *joiner) seek(ctx context.Context) {
 
 // watch joins again whenever no aggregator is alive.
 func (j *joiner) watch(ctx context.Context) {
-	for sleep.For(ctx, j.rejoinDelay()) {
+	for j.awaitUnsettled(ctx) && sleep.For(ctx, j.rejoinDelay()) {
 		if !j.settled() {
 			j.joinSeeds(ctx, nil)
+		}
+	}
+}
+
+// awaitUnsettled waits until no aggregator is alive. It returns false if ctx has ended.
+func (j *joiner) awaitUnsettled(ctx context.Context) bool {
+	for {
+		changed := j.table.current.Load().next
+		if !j.settled() {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
 		}
 	}
 }

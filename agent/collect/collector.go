@@ -19,16 +19,17 @@ type Store interface {
 
 // A Collector reads sources on their schedules. Run and Collect must not be called concurrently.
 type Collector struct {
-	cfg   Config
-	loops []*loop
+	cfg     Config
+	readers []*reader
+	store   Store
 }
 
 // New returns a collector that reads all the given sources.
 func New(cfg Config, sources []Source, store Store, log *slog.Logger, reg prometheus.Registerer) *Collector {
-	c := &Collector{cfg: cfg.withDefaults()}
+	c := &Collector{cfg: cfg.withDefaults(), store: store}
 	m := newMetrics(reg)
 	for _, source := range sources {
-		c.loops = append(c.loops, newLoop(c.cfg, source, store, m, log))
+		c.readers = append(c.readers, newReader(c.cfg, source, m, log))
 	}
 	return c
 }
@@ -36,9 +37,14 @@ func New(cfg Config, sources []Source, store Store, log *slog.Logger, reg promet
 // Run reads each source once per interval, until ctx is done. It does not wait for a reading that
 // hangs in a system call.
 func (c *Collector) Run(ctx context.Context) {
+	bySchedule := map[schedule][]*reader{}
+	for _, r := range c.readers {
+		s := schedule{r.spec.Interval, r.spec.Phase}
+		bySchedule[s] = append(bySchedule[s], r)
+	}
 	var done sync.WaitGroup
-	for _, l := range c.loops {
-		done.Go(func() { l.run(ctx) })
+	for _, readers := range bySchedule {
+		done.Go(func() { loop{readers, c.store}.run(ctx) })
 	}
 	done.Wait()
 }
@@ -46,7 +52,7 @@ func (c *Collector) Run(ctx context.Context) {
 // Collect reads each source that has no reading yet in its interval around t, as if the time were t.
 // A test fleet uses it to generate history before Run.
 func (c *Collector) Collect(ctx context.Context, t time.Time) {
-	for _, l := range c.loops {
-		l.collect(ctx, t)
+	for _, r := range c.readers {
+		appendTo(c.store, r.collect(ctx, t))
 	}
 }

@@ -180,3 +180,25 @@ func TestStatus(t *testing.T) {
 		}
 	})
 }
+
+// A stopwatch records when the batch of each source is stored.
+type stopwatch map[labelled.Source]time.Duration
+
+func (s stopwatch) Append(b labelled.Batch) { s[b.Source] = time.Since(time.Unix(epoch+4, 0)) }
+
+func TestBatchesAreStoredTogetherUnlessOneIsSlow(t *testing.T) {
+	for takes, want := range map[time.Duration]time.Duration{time.Millisecond: time.Millisecond, time.Second: gatherFor} {
+		synctest.Test(t, func(t *testing.T) {
+			slower := fake{labelled.Host, func(context.Context, *Samples) error {
+				time.Sleep(takes)
+				return nil
+			}}
+			stored := stopwatch{}
+			c := New(Config{}, []Source{fake{labelled.Proc, load}, slower}, stored, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+			runFor(t, c, 10*time.Second)
+			if stored[labelled.Proc] != want || stored[labelled.Host] != takes {
+				t.Errorf("beside a reading of %v, the batches were stored after %v", takes, stored)
+			}
+		})
+	}
+}

@@ -1,173 +1,64 @@
 package collect
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"log/slog"
-	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/labelled"
-	"github.com/rollcall-metrics/rollcall/pkg/model"
-	"github.com/rollcall-metrics/rollcall/pkg/period"
-	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/sleep"
 )
 
-const (
-	// startDelay lets the first summary, which a new agent requests at once, precede the first reading.
-	startDelay = time.Second
-	// grace is how long a source has to return its own error once its context is done.
-	grace = time.Second
-)
+// gatherFor is how long the readings of a loop wait for a slower one.
+const gatherFor = 100 * time.Millisecond
 
-var errHung = errors.New("an earlier reading has not returned")
+// A schedule is the part of a [Spec] that decides when a source is read.
+type schedule struct{ interval, phase time.Duration }
 
-// A loop reads one source.
+// A loop reads the sources of one schedule. It stores their batches together, so that these share a write to the
+// disk and to each holder.
 type loop struct {
-	cfg     Config
-	source  Source
-	spec    Spec
+	readers []*reader
 	store   Store
-	metrics *metrics
-	// The logs of the whole source, of its parts, and of its budget.
-	failing, omitting, dropping *obs.TransitionLog
-
-	last    period.Period // of the newest reading
-	pending chan error    // the result of an abandoned reading; nil if there is none
-	status  atomic.Pointer[status]
 }
 
-func newLoop(cfg Config, source Source, store Store, m *metrics, log *slog.Logger) *loop {
-	spec := source.Spec()
-	spec.Timeout = cmp.Or(spec.Timeout, spec.Interval/2)
-	spec.Phase %= spec.Interval
-	what := "source " + string(spec.Name)
-	l := &loop{
-		cfg: cfg, source: source, spec: spec, store: store, metrics: m,
-		failing:  obs.NewTransitionLog(log, what),
-		omitting: obs.NewTransitionLog(log, "parts of "+what),
-		dropping: obs.NewTransitionLog(log, "budget of "+what),
+func (l loop) run(ctx context.Context) {
+	for sleep.For(ctx, l.readers[0].untilDue(time.Now())) {
+		l.collect(ctx, time.Now())
 	}
-	l.status.Store(&status{Source: spec.Name, IntervalMs: spec.Interval.Milliseconds()})
-	return l
 }
 
-func (l *loop) run(ctx context.Context) {
-	for {
+func (l loop) collect(ctx context.Context, at time.Time) {
+	results := make(chan *labelled.Batch, len(l.readers))
+	for _, r := range l.readers {
+		go func() { results <- r.collect(ctx, at) }()
+	}
+	prompt := gather(results, len(l.readers))
+	for _, batch := range prompt {
+		appendTo(l.store, batch)
+	}
+	for range len(l.readers) - len(prompt) {
+		appendTo(l.store, <-results)
+	}
+}
+
+// gather returns the next result, and those that follow within [gatherFor], up to n in all.
+func gather(results <-chan *labelled.Batch, n int) []*labelled.Batch {
+	all := []*labelled.Batch{<-results}
+	timeout := time.After(gatherFor)
+	for len(all) < n {
 		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(l.untilDue(time.Now())):
-			l.collect(ctx, time.Now())
+		case batch := <-results:
+			all = append(all, batch)
+		case <-timeout:
+			return all
 		}
 	}
+	return all
 }
 
-// periodOf returns the interval that contains t.
-func (l *loop) periodOf(t time.Time) period.Period {
-	from := model.SlotOf(t, l.spec.Interval)
-	return period.Period{From: from, To: from + int64(l.spec.Interval/time.Second)}
-}
-
-// untilDue returns the wait for the next reading. It is computed anew each time, so a change of the
-// clock costs at most one interval. An interval whose phase has passed is still read, or each restart
-// would leave a gap.
-func (l *loop) untilDue(now time.Time) time.Duration {
-	p := l.periodOf(now)
-	wait := time.Unix(p.From, 0).Add(l.spec.Phase).Sub(now)
-	switch {
-	case p == l.last:
-		return wait + l.spec.Interval
-	case wait < 0:
-		return min(startDelay, time.Unix(p.To, 0).Sub(now)/2)
+// appendTo stores a batch, unless it is nil.
+func appendTo(store Store, batch *labelled.Batch) {
+	if batch != nil {
+		store.Append(*batch)
 	}
-	return wait
-}
-
-// collect reads the source and stores the result, unless the interval around at has a reading.
-func (l *loop) collect(ctx context.Context, at time.Time) {
-	p := l.periodOf(at)
-	if p == l.last {
-		return
-	}
-	l.last = p
-	began := time.Now()
-	out := NewSamples(l.cfg, l.spec, at)
-	batch := labelled.Batch{Source: l.spec.Name, Period: p, Err: l.read(ctx, out)}
-	var omitted []error
-	var unread []string
-	switch {
-	case batch.Err == nil:
-		batch.Samples, batch.Dropped = out.Result()
-		omitted, unread = out.omitted, out.unread
-	case ctx.Err() != nil: // the agent stops, which is no failure of the source
-		return
-	}
-	l.report(batch, omitted, at, time.Since(began))
-	batch.Dropped = slices.Concat(batch.Dropped, unread) // The report lists only those over the budget.
-	l.store.Append(batch)
-}
-
-// read calls the source with a timeout. A system call can ignore that, so the source runs in its own
-// goroutine, of which there is at most one. After an error, that goroutine may still use out.
-func (l *loop) read(ctx context.Context, out *Samples) error {
-	if l.pending != nil && len(l.pending) == 0 {
-		return errHung
-	}
-	l.pending = nil
-	ctx, cancel := context.WithTimeout(ctx, l.spec.Timeout)
-	defer cancel()
-	result := make(chan error, 1)
-	go func() { result <- Recover(func() error { return l.source.Read(ctx, out) }) }()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-result:
-		return err
-	case <-time.After(grace):
-		l.pending = result
-		return fmt.Errorf("no result within %v", l.spec.Timeout)
-	}
-}
-
-// Recover calls parse, and returns its panic as an error. Some parsers panic on malformed input,
-// which must not stop the agent.
-func Recover(parse func() error) (err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
-		}
-	}()
-	return parse()
-}
-
-// report updates the logs, the metrics and the debug page.
-func (l *loop) report(b labelled.Batch, omitted []error, at time.Time, took time.Duration) {
-	s := &status{
-		Source: b.Source, IntervalMs: l.spec.Interval.Milliseconds(), ReadAt: at.UTC(), TookMs: took.Seconds() * 1000,
-		Series: len(b.Samples), Dropped: b.Dropped,
-	}
-	for _, err := range omitted {
-		s.Omitted = append(s.Omitted, err.Error())
-	}
-	l.failing.Set(b.Err)
-	if b.Err != nil {
-		s.Error = b.Err.Error()
-	} else {
-		var overBudget error
-		if len(b.Dropped) > 0 {
-			overBudget = fmt.Errorf("dropped %s; raise --max-series", strings.Join(b.Dropped, ", "))
-		}
-		l.dropping.Set(overBudget)
-		l.omitting.Set(errors.Join(omitted...))
-	}
-	l.status.Store(s)
-	l.metrics.observe(b, took)
 }

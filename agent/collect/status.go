@@ -69,8 +69,8 @@ func (c *Collector) Page() obs.Page {
 
 func (c *Collector) page() any {
 	p := page{Problems: obs.Problems{}, MaxSeries: c.cfg.MaxSeries, Sources: []status{}}
-	for _, l := range c.loops {
-		s := l.status.Load()
+	for _, r := range c.readers {
+		s := r.status.Load()
 		p.Sources = append(p.Sources, *s)
 		if s.Error != "" {
 			p.Problems = append(p.Problems, fmt.Sprintf("The source %s cannot be read: %s.", s.Source, s.Error))

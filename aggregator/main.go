@@ -41,7 +41,7 @@ func main() {
 	c := cli.Command{Name: "rollcall-aggregator", About: about, Version: version, Config: cfg,
 		Subcommands: []cli.Command{cluster.RotateGossipKey(version), app.ForwardDashboard(version), check.Command(), notify.Command()},
 		Run: func(ctx context.Context, log *slog.Logger) error {
-			cli.TuneMemory(app.GCPercent, log)
+			cfg.TuneRuntime(log)
 			cluster.LogKubernetes(log)
 			cfg.WarnOfScraper(log)
 			a, err := app.New(ctx, *cfg, version, log)

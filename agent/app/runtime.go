@@ -6,12 +6,14 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
+	"github.com/rollcall-metrics/rollcall/pkg/process/tune"
 )
 
 const (
 	// gcPercent is GOGC. It is below Go's default to keep the heap small on every node.
 	gcPercent = 50
+	// minGarbage raises it for an agent that scrapes little, in bytes.
+	minGarbage = 5 << 20
 	// maxProcs is GOMAXPROCS. The runtime keeps memory for each processor, and with
 	// more than one it wakes a second thread for each event.
 	maxProcs = 1
@@ -27,7 +29,7 @@ func TuneRuntime(log *slog.Logger) {
 	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate=") {
 		runtime.MemProfileRate = 0
 	}
-	cli.TuneMemory(gcPercent, log)
+	tune.Memory(tune.Garbage{Percent: gcPercent, Bytes: minGarbage}, log)
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(maxProcs)
 	}

@@ -23,12 +23,9 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/model"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/tune"
 	"github.com/rollcall-metrics/rollcall/pkg/timetext"
 )
-
-// GCPercent is an aggregator's GOGC. Most of its heap is long-lived connections and
-// the snapshot, so Go's default of 100 would double its memory.
-const GCPercent = 40
 
 // Values of --expected-nodes.
 const (
@@ -85,8 +82,9 @@ type Config struct {
 	Gossip Gossip
 	Bind   func(ctx context.Context, flag, addr string) (net.Listener, error)
 
-	flags   *pflag.FlagSet // for /debug/config
-	scraper scraperFlags
+	flags      *pflag.FlagSet // for /debug/config
+	scraper    scraperFlags
+	processors *tune.Processors // nil unless the aggregator has its own process
 }
 
 // AddFlags adds the aggregator's flags, with defaults for a pod of a Deployment.

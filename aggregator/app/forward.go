@@ -15,6 +15,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/dashboard"
 	"github.com/rollcall-metrics/rollcall/pkg/process/cli"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/tune"
 )
 
 const (
@@ -71,7 +72,7 @@ func ForwardDashboard(version string) cli.Command {
 	return cli.Command{
 		Name: "forward-dashboard", About: aboutForwarder, Config: f,
 		Run: func(ctx context.Context, log *slog.Logger) error {
-			cli.TuneMemory(forwardGCPercent, log)
+			tune.Memory(tune.Garbage{Percent: forwardGCPercent}, log)
 			log.Info("forwarder started", "version", version, "to", f.to)
 			return f.run(ctx, log)
 		},

@@ -13,6 +13,7 @@ import (
 	"github.com/rollcall-metrics/rollcall/aggregator/api/debug"
 	"github.com/rollcall-metrics/rollcall/aggregator/fleet/agents"
 	"github.com/rollcall-metrics/rollcall/pkg/process/obs"
+	"github.com/rollcall-metrics/rollcall/pkg/process/tune"
 	"github.com/rollcall-metrics/rollcall/pkg/query"
 	"github.com/rollcall-metrics/rollcall/pkg/web"
 )
@@ -24,12 +25,13 @@ const apiWrite = query.LongTimeout + time.Minute
 // routes is a mux that records its patterns, so that a test can send a request to each of them.
 type routes struct {
 	http.ServeMux
-	Patterns []string
+	Patterns   []string
+	processors *tune.Processors // may be nil
 }
 
 func (r *routes) Handle(pattern string, h http.Handler) {
 	r.Patterns = append(r.Patterns, pattern)
-	r.ServeMux.Handle(pattern, h)
+	r.ServeMux.Handle(pattern, withAllProcessors(r.processors, h))
 }
 
 // apiHandler adds the page, the Kubernetes Dashboard and the probes to the routes of --listen.

@@ -169,7 +169,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	// The protocols. The open routes have no authentication. The callers' routes return only the
 	// data that the authenticated caller may see.
-	open, callers, public := http.NewServeMux(), new(routes), http.NewServeMux()
+	open, callers, public := http.NewServeMux(), &routes{processors: cfg.processors}, http.NewServeMux()
 	a.callers = callers
 	replays := new(alerts.ReplayLimit)
 	alertsFor := func(policy query.Policy) *alerts.Source {
@@ -237,6 +237,10 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 
 	a.work, pages = append(a.work, keeper.Run), append(pages, keeper.Page())
 
+	if cfg.processors != nil {
+		a.work = append(a.work, cfg.processors.Run)
+	}
+
 	// The sink.
 	from := sqlsink.Source{Fleet: all, Slots: members.search.thenSlots(newest), Resolution: cfg.Resolution, Timeout: cfg.Timeout}
 	from.Register = func() *register.View { return inv.View().Register }
@@ -252,6 +256,7 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 	if apiPort != nil || cfg.Standalone {
 		open.Handle("/api/v1/", v1(anyone))
 		a.api = members.onceSettled(reader.Ready, apiHandler(open, page, board, ready))
+		a.api = withAllProcessors(cfg.processors, a.api)
 	}
 	if apiPort != nil {
 		a.servers = append(a.servers, obs.Server{

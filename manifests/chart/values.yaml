@@ -210,7 +210,7 @@ aggregator: &aggregator
 
   # The timeout of a query that sets none, such as 30s. Empty keeps the default of --request-timeout.
   requestTimeout: ""
-  # The variable GOGC. A higher value takes more memory and less CPU. 0 keeps the default of 40.
+  # The variable GOGC. A higher value takes more memory and less CPU. 0 means 40, or up to 150 for a small heap.
   gcPercent: 0
 
   # Additional flags, such as --metric-resolution=30s.

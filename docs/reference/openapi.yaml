@@ -637,6 +637,7 @@ components:
           enum:
           - no_copy
           - holders_gone
+          - power_loss
           - no_room
           - expired
           - no_agent

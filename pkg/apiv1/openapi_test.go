@@ -248,7 +248,7 @@ func schemas(t *testing.T) object {
 		}, "node", "outcome", "elapsedMs"),
 		"Lost": record(object{
 			"node": text, "from": number, "to": number,
-			"why":   object{"type": "string", "enum": []string{coverage.NoCopy, coverage.HoldersGone, coverage.NoRoom, coverage.Expired, coverage.NoAgent, coverage.WrongClock}},
+			"why":   object{"type": "string", "enum": []string{coverage.NoCopy, coverage.HoldersGone, coverage.PowerLoss, coverage.NoRoom, coverage.Expired, coverage.NoAgent, coverage.WrongClock}},
 			"error": object{"type": "string"},
 		}, "node", "from", "to", "why"),
 		"Error": record(object{"error": record(object{"code": text, "message": text}, "code", "message"), "coverage": ref("Coverage")}, "error"),

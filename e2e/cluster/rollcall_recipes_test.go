@@ -33,6 +33,7 @@ func TestRecipes(t *testing.T) {
 		{"Ingress and HTTPRoute", (*usage).exposePage},
 		{"from kube-prometheus-stack", (*usage).switchToReplaceRecipe},
 		{"replace", (*usage).replaceRecipe},
+		{"idle", (*usage).sleepsWhileIdle},
 	} {
 		if !t.Run(s.name, func(t *testing.T) { s.run(newUsage(t, c)) }) {
 			return

@@ -30,14 +30,17 @@ func (s *stack) measureDelays() {
 	}))
 
 	node := s.spare()
-	if err := node.CutNetwork(s.Context()); err != nil {
-		s.Fatal(err)
-	}
-	died := time.Now()
 	survivor := func(in *installation) string {
 		i := slices.IndexFunc(in.aggregators, func(p corev1.Pod) bool { return p.Spec.NodeName != node.Name })
 		return "http://" + in.aggregators[i].Status.PodIP + ":8000"
 	}
+	for _, in := range s.installations {
+		s.present(survivor(in), "node_memory_working_set_bytes") // Each then has this slot's snapshot.
+	}
+	if err := node.CutNetwork(s.Context()); err != nil {
+		s.Fatal(err)
+	}
+	died := time.Now()
 	replaced := make(chan []string)
 	go func() {
 		replaced <- s.delayRow("until a copy replaces a dead node", func(in *installation) time.Duration {

@@ -59,6 +59,7 @@ func newNode(t testing.TB, budget int64) *node {
 func (n *node) start() {
 	log := slog.New(slog.DiscardHandler)
 	cfg := filestore.Config{Dir: "changes", Node: "a", Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour, Kind: Kind}
+	cfg.SyncWrites = true
 	cfg.Sealers = map[string]filestore.Sealer{Kind: Seal}
 	cfg.FS = errorfs.Wrap(n.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if f := n.fault.Load(); f != nil {

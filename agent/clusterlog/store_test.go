@@ -78,7 +78,10 @@ func TestWriteAndDelete(t *testing.T) {
 		a.write("a", 1, "x", copies.ErrOffset)
 		a.write("a", 2, "3", nil)
 		a.expect("a=123", "b=x")
-		start(t, disk.CrashClone(vfs.CrashCloneCfg{})).write("a", 3, "4", nil)
+		start(t, disk.CrashClone(vfs.CrashCloneCfg{})).write("a", 2, "3", nil)
+		a.cfg.SyncWrites = true
+		a.write("a", 3, "4", nil)
+		start(t, disk.CrashClone(vfs.CrashCloneCfg{})).write("a", 4, "5", nil)
 
 		if err := errors.Join(a.Delete(t.Context(), "a"), a.Delete(t.Context(), "../cluster")); err != nil {
 			t.Fatal(err)

@@ -17,9 +17,8 @@ import (
 // are closed and opened again. Of each crash the disk is opened: it has all
 // slots that were acknowledged, and goes on.
 //
-// That is what a power loss may cost at most. Each record is synced before it
-// is acknowledged, so nothing that was acknowledged is lost: at most the slot
-// in flight, and of that one all or nothing is there. A kill -9 costs no more.
+// A kill -9 costs at most the slot in flight, of which all or nothing is there.
+// So does a power loss with SyncWrites. Otherwise, it may take the end of the open block.
 func TestCrashesAnywhere_Slow(t *testing.T) {
 	testenv.Slow(t, "opens 2000 crashed disks")
 	const enough = 2000
@@ -68,6 +67,8 @@ func crashing(seed uint64, checks chan<- func() error) (crashes int, err error) 
 	trap.when = func(int) bool { return true }
 	// Three slots a block: there are changes of all kinds within 100 slots.
 	cfg := ring.Config{Dir: "node/ring", Node: "node-1", FS: trap.fs, Resolution: seconds(300), Retention: h.retention, Tune: small}
+	cfg.SyncWrites = seed%2 == 0
+	trap.syncs = cfg.SyncWrites
 	r := quiet(cfg)
 	defer func() { _ = r.Close() }()
 

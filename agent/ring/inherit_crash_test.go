@@ -17,7 +17,7 @@ import (
 // another one's history. Then it has its own or the other's, and never a part.
 func TestCrashesInAHandOver(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
-	cfg := ring.Config{Dir: "node/ring", Node: "node-1", Resolution: seconds(300), Retention: seconds(24 * 3600), Tune: small}
+	cfg := ring.Config{Dir: "node/ring", Node: "node-1", Resolution: seconds(300), Retention: seconds(24 * 3600), Tune: small, SyncWrites: true}
 	from := cfg
 	from.FS = vfs.NewMem()
 	old := quiet(from)

@@ -106,6 +106,8 @@ func newRun(seed uint64) *run {
 		trap:    newTrap(vfs.NewCrashableMem(), rand.New(rand.NewPCG(seed, 2))),
 	}
 	r.cfg = ring.Config{Dir: "node/ring", Node: "node-1", FS: r.trap.fs, Resolution: r.anyResolution(), Retention: r.retention}
+	r.cfg.SyncWrites = seed%2 == 0
+	r.trap.syncs = r.cfg.SyncWrites
 	if rng.IntN(20) > 0 { // the others cost five times as much
 		r.cfg.Tune = small
 	}
@@ -230,6 +232,7 @@ func (r *run) begin() error {
 	}
 	r.trap = newTrap(vfs.NewCrashableMem(), r.trap.rng)
 	r.cfg.FS = r.trap.fs
+	r.trap.syncs = r.cfg.SyncWrites
 	r.writes = nil
 	r.ring = quiet(r.cfg)
 	return nil
@@ -253,6 +256,7 @@ func (r *run) recover() error {
 			r.armTrap()
 		}
 		r.cfg.FS = r.trap.fs
+		r.trap.syncs = r.cfg.SyncWrites
 		opened, n, err := recovered(c, r.cfg, &r.history)
 		r.ring = opened
 		if err != nil {

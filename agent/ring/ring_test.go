@@ -496,7 +496,9 @@ func TestKill9(t *testing.T) {
 		})
 		return nil
 	}))
-	r := open(t, config(fs))
+	cfg := config(fs)
+	cfg.SyncWrites = true
+	r := open(t, cfg)
 	all := slots(t0+600, 150)
 	for i, slot := range all {
 		mustAppend(t, r, slot)

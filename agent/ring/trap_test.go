@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
+	"github.com/rollcall-metrics/rollcall/pkg/model"
 )
 
 // quiet opens a ring whose log nobody reads.
@@ -53,10 +54,17 @@ type trap struct {
 	rng          *rand.Rand
 	ops          int // changes so far
 	acked, begun int
-	when         func(op int) bool // whether the change is preceded by a crash; nil: never
-	crashes      []crash           // those that were taken, until somebody fetches them
-	failing      error             // what changes fail of; nil: they do not
-	failAll      bool              // all of them, or every other
+	// closed slots are in blocks that were written whole. Only they must survive a power loss, unless syncs is set.
+	closed int
+	syncs  bool
+	// block is that of the last slot that was begun, and beforeBlock the number of earlier blocks' slots.
+	block       int64
+	beforeBlock int
+
+	when    func(op int) bool // whether the change is preceded by a crash; nil: never
+	crashes []crash           // those that were taken, until somebody fetches them
+	failing error             // what changes fail of; nil: they do not
+	failAll bool              // all of them, or every other
 }
 
 func newTrap(mem *vfs.MemFS, rng *rand.Rand) *trap {
@@ -96,9 +104,13 @@ func (t *trap) fail(err error, all bool) {
 // is gone. The caller holds t.mu.
 func (t *trap) crash(when string) crash {
 	percent := pick(t.rng, []int{0, 20, 80, 100, 100})
+	acked := t.acked
+	if percent < 100 && !t.syncs {
+		acked = t.closed
+	}
 	return crash{
 		fs:    t.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: t.rng}),
-		acked: t.acked, begun: t.begun, partial: percent > 0 && percent < 100,
+		acked: acked, begun: t.begun, partial: percent > 0 && percent < 100,
 		what: fmt.Sprintf("crash %s that keeps %d%% of what was not synced", when, percent),
 	}
 }
@@ -132,11 +144,16 @@ func (t *trap) start(acked, begun int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.acked, t.begun = acked, begun
+	t.closed = acked
 }
 
 // append appends to the ring and keeps the count.
 func (t *trap) append(r *ring.Ring, w write) error {
 	t.mu.Lock()
+	if block := model.BlockOf(w.slot); block != t.block {
+		t.block = block
+		t.beforeBlock = t.begun
+	}
 	t.begun++
 	t.mu.Unlock()
 	if err := r.Append(w.slot, w.scrape); err != nil {
@@ -145,6 +162,7 @@ func (t *trap) append(r *ring.Ring, w write) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.acked = t.begun
+	t.closed = max(t.closed, t.beforeBlock)
 	return nil
 }
 

@@ -3,6 +3,7 @@ package series
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -193,6 +194,35 @@ func TestReleasedAgentIgnoresSeries(t *testing.T) {
 		must(t, err)
 		if slices.Sort(names); len(before) == 0 || !reflect.DeepEqual(before, after) || strings.Join(names, " ") != "LOCK ring series" {
 			t.Errorf("the ring has changed, or the directory has %q", names)
+		}
+	})
+}
+
+func TestPowerLossTakesOnlyTheEndOfTheOpenBlock(t *testing.T) {
+	simulate(t, func(t *testing.T, n *node) {
+		n.restart(func() { n.skipsSyncs = true })
+		for minute := range int64(29) {
+			n.collect(minute, minute+1, "a", fmt.Sprint("z", minute, rand.Perm(400))) // The log has several pages.
+		}
+		whole := n.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
+		disks := []*vfs.MemFS{n.disk.CrashClone(vfs.CrashCloneCfg{}), whole}
+		for seed := range uint64(20) {
+			disks = append(disks, n.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 70, RNG: rand.New(rand.NewPCG(1, seed))}))
+		}
+		var ends []int64 // minutes
+		for _, disk := range disks {
+			n.restart(func() { n.disk = disk })
+			got := labelledtest.Describe(t, n.Reader("a"), start, 0, 9999)
+			end := int64(29)
+			for end > 16 && !slices.Contains(got, line("a", 0, end)) {
+				end--
+			}
+			n.expectCollected(0, 99, fmt.Sprintf("enabled [0-%d] stored [0-%[1]d]", end))
+			ends = append(ends, end)
+		}
+		isTorn := func(end int64) bool { return end > 16 && end < 29 }
+		if ends[0] != 16 || ends[1] != 29 || !slices.ContainsFunc(ends, isTorn) {
+			t.Errorf("the series end at the minutes %v; want 16, 29 and some between them", ends)
 		}
 	})
 }

@@ -34,14 +34,15 @@ var quiet = slog.New(slog.DiscardHandler)
 // A node is a Store on a disk with injectable faults.
 type node struct {
 	*Store
-	t       testing.TB
-	name    string
-	disk    *vfs.MemFS
-	ring    *ring.Ring
-	budget  int64
-	sampled period.Set
-	fault   atomic.Pointer[func(errorfs.Op) error]
-	written atomic.Int64 // bytes
+	t          testing.TB
+	name       string
+	disk       *vfs.MemFS
+	ring       *ring.Ring
+	budget     int64
+	sampled    period.Set
+	skipsSyncs bool // as an agent does by default
+	fault      atomic.Pointer[func(errorfs.Op) error]
+	written    atomic.Int64 // bytes
 }
 
 func must(t testing.TB, err error) {
@@ -73,6 +74,7 @@ func newNode(t testing.TB) *node {
 
 func (n *node) start() {
 	cfg := filestore.Config{Dir: "data/series", Node: n.name, Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour, Kind: filestore.KindSeries}
+	cfg.SyncWrites = !n.skipsSyncs
 	cfg.Sealers = map[string]filestore.Sealer{filestore.KindSeries: Seal}
 	cfg.FS = errorfs.Wrap(countingFS{n.disk, &n.written}, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if f := n.fault.Load(); f != nil {

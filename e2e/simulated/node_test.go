@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log"
 	"log/slog"
@@ -56,6 +57,8 @@ type node struct {
 	// asks is whom the agent asks; the stand-in, if a test does not say otherwise.
 	asks sampler.Kubelet
 	disk vfs.FS
+	// powerLosses counts the restarts that have taken unsynced writes.
+	powerLosses int
 	// full is set while the disk has no space.
 	full atomic.Bool
 	// answers, if not nil, answers aggregators instead of the agent.
@@ -102,7 +105,7 @@ func (n *node) start() {
 	id, disk := n.fleet.identity(identity.Agent, n.name), newFillable(n.disk, &n.full)
 	ctx, stop := context.WithCancel(n.fleet.t.Context())
 	retention := cmp.Or(n.retention, n.fleet.retention, retention)
-	a.ring = ring.Open(ring.Config{Dir: "ring", FS: disk, Resolution: n.every, Retention: retention}, silent, reg)
+	a.ring = ring.Open(ring.Config{Dir: "ring", FS: disk, Resolution: n.every, Retention: retention, Boot: fmt.Sprint(n.powerLosses)}, silent, reg)
 	s := sampler.New(sampler.Config{Node: n.name, Resolution: n.every}, n.asks, a.ring, silent, reg)
 	var handler http.Handler
 	var scrapes *scraper.Scraper

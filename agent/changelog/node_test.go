@@ -31,11 +31,12 @@ const (
 // A node is a Store on a disk with injectable faults.
 type node struct {
 	*Store
-	t      testing.TB
-	ring   *ring.Ring
-	disk   *vfs.MemFS
-	budget int64
-	fault  atomic.Pointer[func(errorfs.Op) error]
+	t          testing.TB
+	ring       *ring.Ring
+	disk       *vfs.MemFS
+	budget     int64
+	skipsSyncs bool // as an agent does by default
+	fault      atomic.Pointer[func(errorfs.Op) error]
 }
 
 func must(t testing.TB, err error) {
@@ -59,7 +60,7 @@ func newNode(t testing.TB, budget int64) *node {
 func (n *node) start() {
 	log := slog.New(slog.DiscardHandler)
 	cfg := filestore.Config{Dir: "changes", Node: "a", Ring: n.ring, Budget: n.budget, Retention: 24 * time.Hour, Kind: Kind}
-	cfg.SyncWrites = true
+	cfg.SyncWrites = !n.skipsSyncs
 	cfg.Sealers = map[string]filestore.Sealer{Kind: Seal}
 	cfg.FS = errorfs.Wrap(n.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if f := n.fault.Load(); f != nil {

@@ -366,3 +366,26 @@ func TestLostLogNeedsAWholeUpdate(t *testing.T) {
 		expect(t, n.read(0, hour, noTail), "watched 0-20", "cart Running 0-20")
 	})
 }
+
+func TestPowerLossTakesOnlyRecentChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, ample)
+		n.skipsSyncs = true
+		n.powerLoss()
+		n.apply(whole(0, 1, version("cart", 0, "Pending")))
+		n.apply(partial(0, 600, version("cart", 10, "Running"))) // The agent was unreachable.
+		n.apply(partial(599, 615, version("cart", 610, "Failed")))
+		n.powerLoss()
+		expect(t, n.read(0, 999, state.Update{}), "watched 0-600", "cart Pending 0-10", "cart Running 10-600")
+	})
+}
+
+func TestOldEventsAreABacklog(t *testing.T) {
+	for last, want := range map[int64]bool{10: true, 590: false} {
+		u := partial(0, 600)
+		u.Events = []state.Event{{Last: start + last}}
+		if got := hasBacklog(u); got != want {
+			t.Errorf("an event at %d s of 600 is a backlog: %t", last, got)
+		}
+	}
+}

@@ -25,6 +25,9 @@ const (
 	// maxEventAge limits how far an event may precede its update, in seconds, and so the blocks that the
 	// update reads. The API server keeps events for an hour by default.
 	maxEventAge = 2 * 3600
+	// backlogAge is the age of a change from which its update is synced, in seconds. An aggregator has kept such a
+	// change in the cluster log, and removes it from there once the agent has confirmed it.
+	backlogAge = 30
 )
 
 // contents summarizes the open block, so that an update need not read it.
@@ -50,6 +53,9 @@ func (s *Store) write(ctx context.Context, u state.Update) error {
 	err := filestore.ErrNoLog
 	if s.continuesOpen(u, changed) {
 		err = s.append(ctx, newPart(u), changed.To)
+		if err == nil && hasBacklog(u) {
+			err = s.cfg.Own.Sync(ctx, s.open)
+		}
 	}
 	if errors.Is(err, filestore.ErrNoLog) {
 		err = s.merge(ctx, u, changed)
@@ -58,6 +64,18 @@ func (s *Store) write(ctx context.Context, u state.Update) error {
 		s.cfg.Own.Expire(horizon)
 	}
 	return err
+}
+
+// hasBacklog reports whether a partial update has a change or an event that is at least [backlogAge] old.
+func hasBacklog(u state.Update) bool {
+	watched := u.Watched.Bounds()
+	isOld := func(at int64) bool { return at >= watched.From && at <= watched.To-backlogAge }
+	for _, h := range u.Histories {
+		if slices.ContainsFunc(h.Versions, func(v state.Version) bool { return isOld(v.At) }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(u.Events, func(e state.Event) bool { return isOld(e.Last) })
 }
 
 // hasRoom reports whether the open block can be extended up to a time.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 )
 
@@ -40,6 +42,23 @@ func (s *Store) Append(ctx context.Context, id ID, entry []byte) error {
 		log := s.openLog(c, id)
 		s.mu.Unlock()
 		return s.extendLog(c, log, id, frame)
+	})
+}
+
+// Sync syncs the log of an open block. A log that has ended is synced when it is closed.
+func (s *Store) Sync(ctx context.Context, id ID) error {
+	return s.change(ctx, func() error {
+		c := s.copyOf(s.cfg.Node)
+		if c == nil {
+			return ErrNotHeld
+		}
+		s.mu.Lock()
+		log := s.openLog(c, id)
+		s.mu.Unlock()
+		if log == nil {
+			return nil
+		}
+		return syncFile(s.fs.OpenReadWrite(log.path, vfs.WriteCategoryUnspecified))
 	})
 }
 

@@ -75,7 +75,8 @@ func NewSender(cfg SenderConfig, metrics *Metrics, log *slog.Logger) *Sender {
 }
 
 // Run sends updates until ctx ends. It then sends a last one to each agent, so that the stored logs
-// cover the time up to the exit.
+// cover the time up to the exit. Agents may not sync that update. If one loses power right afterwards, and neither a holder nor
+// another aggregator has the changes, their time is unwatched.
 func (s *Sender) Run(ctx context.Context) {
 	var changed <-chan struct{}
 	for next := time.Now().Add(roundInterval); awaitRound(ctx, next, changed); {

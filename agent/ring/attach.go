@@ -23,8 +23,8 @@ func (r *Ring) attach(readOnly bool) {
 		size = st.diskBytes()
 	}
 	losses := r.PowerLosses()
-	if st != nil && !st.readOnly {
-		losses = r.beginUse(loaded)
+	if st != nil {
+		losses = r.beginUse(loaded, st.readOnly)
 	}
 	r.mu.Lock() // no disk I/O happens under the lock
 	defer r.mu.Unlock()

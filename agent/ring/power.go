@@ -2,6 +2,7 @@ package ring
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/rollcall-metrics/rollcall/pkg/copies"
@@ -27,9 +28,9 @@ func (r *Ring) PowerLosses() period.Set {
 	return r.powerLosses
 }
 
-// beginUse records that this process writes to a store with some contents, and returns the power losses so far. Only the
-// writer calls it.
-func (r *Ring) beginUse(loaded contents) period.Set {
+// beginUse returns the power losses of a store with some contents. Unless the store is read-only, it records that this
+// process writes to it. Only the writer calls it.
+func (r *Ring) beginUse(loaded contents, readOnly bool) period.Set {
 	if r.cfg.Boot == "" {
 		return nil
 	}
@@ -37,11 +38,18 @@ func (r *Ring) beginUse(loaded contents) period.Set {
 	_ = json.Unmarshal([]byte(r.dir.read(bootName)), &last) // Earlier agents wrote none, and synced all writes.
 	next := bootRecord{Losses: period.Of(last.Losses...)}
 	if last.Boot != "" && last.Boot != r.cfg.Boot {
+		// If the kubelet hung before the power failed, this is too early. Lost scrapes of a node that was not ready, and
+		// that has no surviving holder, then count as its downtime.
 		from := max(loaded.end(), last.Since)
 		slots := (copies.Writeback + r.cfg.Resolution - 1).Truncate(r.cfg.Resolution)
 		next.Losses = next.Losses.Union(period.Set{{From: from, To: from + int64(slots/time.Second)}})
 		next.Losses = next.Losses[max(0, len(next.Losses)-copies.MaxPowerLosses):]
-		r.log.Warn("the node has restarted before its agent had stopped, so only copies may have the last seconds", "after", time.Unix(from, 0).UTC())
+		if !slices.Equal(next.Losses, r.PowerLosses()) {
+			r.log.Warn("the node restarted before its agent had stopped, so the disk may lack its last writes", "after", time.Unix(from, 0).UTC())
+		}
+	}
+	if readOnly {
+		return next.Losses
 	}
 	if !r.cfg.SyncWrites {
 		next.Boot = r.cfg.Boot
@@ -53,7 +61,7 @@ func (r *Ring) beginUse(loaded contents) period.Set {
 	return next.Losses
 }
 
-// endUse records that all writes are synced. Only the writer calls it.
+// endUse records that the node's own data is synced. Only the writer calls it.
 func (r *Ring) endUse() error {
 	if r.cfg.Boot == "" {
 		return nil

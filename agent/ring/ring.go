@@ -70,7 +70,7 @@ type Config struct {
 	// Format is that of closed blocks. Zero means [chunk.Columns], which leaves earlier blocks as they are. With
 	// [chunk.Rows], the ring rewrites all others when it opens, so that agents up to ddd9cfb can read them.
 	Format chunk.Format
-	// SyncWrites syncs each slot. Otherwise, only closed blocks are synced.
+	// SyncWrites syncs each slot. Otherwise, a slot may stay unsynced until its block closes.
 	SyncWrites bool
 	// Boot identifies the current boot of the kernel. If it is empty, the ring detects no power loss.
 	Boot string

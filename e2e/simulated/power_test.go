@@ -12,7 +12,7 @@ import (
 )
 
 // The power fails at powerFails, and the kernel has written back what the agents wrote up to writtenBack. Both are in seconds.
-const writtenBack, powerFails = 445, 479
+const writtenBack, powerFails = 442, 476
 
 // A powerLoss describes the nodes that lose power, and the directories of their disks that are behind.
 type powerLoss struct {
@@ -42,7 +42,7 @@ func (loss powerLoss) keptUntil(query string) int64 {
 	}
 	switch {
 	case query == lastSample: // A sample may be older than its slot.
-		return end - 2*slotSeconds
+		return end/slotSeconds*slotSeconds - 2*slotSeconds
 	case query != lastPods: // Scrapes are written once a slot.
 		return end - slotSeconds
 	case loss.aggregators: // The log of a quiet node ends with its last change.
@@ -93,7 +93,7 @@ func (loss powerLoss) test(c *churn) {
 	c.advance(powerFails)
 	before := map[instant]string{}
 	for _, query := range []string{lastSample, lastReadings, lastScrapes, lastPods} {
-		for second := int64(writtenBack - 42); second <= powerFails; second += 4 {
+		for second := int64(writtenBack - 39); second <= powerFails; second += 4 {
 			result, _ := c.vectorAt(query, second)
 			before[instant{query, second}] = result.String()
 		}
@@ -115,6 +115,9 @@ func (loss powerLoss) test(c *churn) {
 		want := `"why":"power_loss"`
 		if loss.hasHolder() {
 			want = `"complete":true`
+		}
+		if losses := c.all[0].app.Fleet().Inventory.View().Register.Node("node-2").PowerLosses; loss.hasHolder() && len(losses) > 0 {
+			c.t.Errorf("the holders have not made up for %v", losses)
 		}
 		c.wantResponse(http.StatusOK, want, "/api/v1/node/node-2", "start", c.at(400), "end", c.at(c.second()-30))
 	}

@@ -140,8 +140,7 @@ func (e *entry) powerLosses() period.Set {
 	if len(e.unsynced) == 0 {
 		return nil
 	}
-	// Only a holder that has outlived the node makes such time idle. If the node has run through all of it, queries of
-	// series may get a needless warning for its last seconds.
+	// A holder that has outlived the node makes such time idle. So does an aggregator of ddd9cfb, and the loss is then a gap.
 	hasEnd := func(p period.Period) bool { return len(e.idle.Within(p)) > 0 }
 	return slices.DeleteFunc(slices.Clone(e.unsynced), hasEnd).Intersect(e.periods())
 }

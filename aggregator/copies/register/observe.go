@@ -147,6 +147,9 @@ func (r *Register) Held(node string, h Holding) {
 			final := h.At+1 >= p.To || e.idle.Contains(span(end, end+1))
 			if final && h.Followed && h.Holder.Contains(span(end, end+1)) {
 				e.idle = e.idle.Union(span(end, p.To))
+				if e.unsynced.Contains(span(end-1, end)) { // The loss needs an idle second, even if the node ran through all of it.
+					e.unsynced = e.unsynced.Union(span(end, end+1))
+				}
 			}
 		}
 		if more := h.Periods.Within(unrecorded); !e.sampled.Contains(more) {

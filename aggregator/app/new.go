@@ -268,13 +268,15 @@ func (a *Aggregator) wire(ctx context.Context, cfg Config, version string) error
 		return nil
 	}
 	a.servers = append(a.servers,
-		obs.Server{Name: "debug", Listener: debugPort, Handler: debugHandler(site, open, survey, debug.Pages{
+		obs.Server{Name: "debug", Listener: debugPort, Handler: debugHandler(site, withAllProcessors(cfg.processors, open), survey, debug.Pages{
 			Expected: agentNodes{members.expected, reader}, Roster: gossip.snapshot, Config: cli.Settings(cfg.flags), Node: nodePages(client), More: pages, //nolint:bodyclose // the debug handler closes it
 			Fanout: func() any { return fan.Status() }, Snapshot: func() any { return newest.Status() },
 		})},
 		obs.Server{Name: "metrics", Listener: metricsPort, Handler: metricsHandler(reg, services.Metrics, ready, log)},
 	)
-	return a.serveCompat(ctx, cfg.Compat, promcompat.NewServer(all, cfg.Resolution, cfg.Timeout, ready.Ready()))
+	compat := promcompat.NewServer(all, cfg.Resolution, cfg.Timeout, ready.Ready())
+	compat.Handler = withAllProcessors(cfg.processors, compat.Handler)
+	return a.serveCompat(ctx, cfg.Compat, compat)
 }
 
 // serveCompat adds the server of --prometheus-compat-listen, unless that is off.

@@ -27,7 +27,12 @@ func withAllProcessors(p *tune.Processors, h http.Handler) http.Handler {
 		return h
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p.Busy()
+		if !isProbe(r.URL.Path) {
+			p.Busy()
+		}
 		h.ServeHTTP(w, r)
 	})
 }
+
+// isProbe reports whether kubelets and load balancers request a path. They do so all the time.
+func isProbe(path string) bool { return path == "/" || path == "/healthz" || path == "/readyz" }

@@ -32,10 +32,12 @@ func (f *fleet) sleepsWhileIdle() {
 		}
 		return nil
 	})
+	f.prints("curl --silent http://"+f.aggregator().Status.PodIP+":9812/metrics", "go_sched_gomaxprocs_threads 1\n")
 }
 
 // countWakeUps returns how often each process has run, in steps of [shortestSleep]. Work that spans two steps counts once.
 func (m *meter) countWakeUps(d time.Duration) map[*process]int {
+	m.read()
 	counts := map[*process]int{}
 	counted := map[*process]bool{} // in the last step
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(shortestSleep) {

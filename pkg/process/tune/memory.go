@@ -15,7 +15,7 @@ import (
 // maxGCPercent limits the GOGC of a small heap.
 const maxGCPercent = 150
 
-// A Garbage describes how much garbage may collect between two cycles of the collector.
+// A Garbage describes how much garbage may accumulate between two cycles of the collector.
 type Garbage struct {
 	// Percent is GOGC for a large heap.
 	Percent int

@@ -15,23 +15,29 @@ const (
 	checkEvery = 10 * time.Second
 	// A process is busy if it allocates busyBytes in one interval. Unlike CPU time, that does not depend on the machine.
 	busyBytes = 32 << 20
-	// idleAfter is how long a process keeps all processors after it was busy. It exceeds the usual interval of rules.
-	idleAfter = 90 * time.Second
+	// A process keeps all processors for this long after a request, and after a busy interval. The latter exceeds the
+	// usual intervals of rules, which do not announce their work.
+	afterRequest = time.Minute
+	afterWork    = 6 * time.Minute
 )
 
 // Processors lowers GOMAXPROCS to 1 while the process is idle. With more, the runtime wakes a second thread for each
 // event. The zero value is ready, and safe for concurrent use.
 type Processors struct {
-	mu       sync.Mutex
-	lowered  bool
-	lastBusy time.Time
+	mu        sync.Mutex
+	lowered   bool
+	busyUntil time.Time
 }
 
 // Busy restores all processors at once, for work on which a client waits.
-func (p *Processors) Busy() {
+func (p *Processors) Busy() { p.restoreFor(afterRequest) }
+
+func (p *Processors) restoreFor(d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lastBusy = time.Now()
+	if time.Until(p.busyUntil) < d {
+		p.busyUntil = time.Now().Add(d)
+	}
 	if p.lowered {
 		p.lowered = false
 		runtime.SetDefaultGOMAXPROCS()
@@ -50,7 +56,7 @@ func (p *Processors) Run(ctx context.Context) {
 	for sleep.UntilTick(ctx, checkEvery) {
 		allocated := readMetric(metric)
 		if allocated-before >= busyBytes {
-			p.Busy()
+			p.restoreFor(afterWork)
 		}
 		before = allocated
 		p.lowerIfIdle()
@@ -60,7 +66,7 @@ func (p *Processors) Run(ctx context.Context) {
 func (p *Processors) lowerIfIdle() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.lowered && time.Since(p.lastBusy) >= idleAfter {
+	if !p.lowered && time.Until(p.busyUntil) <= 0 {
 		p.lowered = true
 		runtime.GOMAXPROCS(1)
 	}

@@ -51,13 +51,13 @@ func TestProcessorsFollowTheWork(t *testing.T) {
 					t.Errorf("with GOMAXPROCS=%s: %d processors, want %d", variable, got, want)
 				}
 			}
-			after(time.Minute, all)
+			after(checkEvery, all)
 			after(time.Minute, idle)
 			p.Busy()
 			after(0, all)
-			after(idleAfter, idle)
+			after(afterRequest, idle)
 			runtime.KeepAlive(make([]byte, busyBytes))
-			after(checkEvery, all)
+			after(5*time.Minute, all)
 		})
 	}
 }

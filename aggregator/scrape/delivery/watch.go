@@ -12,8 +12,8 @@ import (
 func (s *Sender) Watch() (await func(ctx context.Context, until time.Time) bool) {
 	revised := s.cfg.Discovery.Revised()
 	updated := s.updated.Changed()
-	_, joined := s.cfg.Members()
-	mustPoll := joined == nil || s.cfg.Discovery.Err() != nil
+	_, rosterChanged := s.cfg.Members()
+	mustPoll := rosterChanged == nil || s.cfg.Discovery.Err() != nil
 	return func(ctx context.Context, until time.Time) bool {
 		if mustPoll || time.Until(until) <= checkEvery {
 			return sleep.UntilTick(ctx, checkEvery)
@@ -24,7 +24,7 @@ func (s *Sender) Watch() (await func(ctx context.Context, until time.Time) bool)
 		case <-ctx.Done():
 		case <-revised:
 		case <-updated:
-		case <-joined:
+		case <-rosterChanged:
 		}
 		return sleep.UntilTick(ctx, checkEvery)
 	}

@@ -143,16 +143,30 @@ func (h *History) Run(ctx context.Context) {
 	}
 }
 
-// isSteady reports whether all targets are scraped. Neither the time nor the state of a Node then changes a result.
+// isSteady reports whether all targets are scraped or logged as refused. A Node that goes down then matters only once
+// its agent has left the roster.
 func (h *History) isSteady() bool {
 	for _, n := range h.nodes {
 		lacksAgent := !n.hasAgent && len(n.current)+len(n.ended) > 0
 		isDoubted := n.hasAgent && n.doubtedSince != 0
-		if lacksAgent || isDoubted || n.needsReview {
+		if lacksAgent || isDoubted || n.down.exists() || n.awaitsRecord() {
 			return false
 		}
 	}
 	return true
+}
+
+// awaitsRecord reports whether a refused target is not logged yet.
+func (n *node) awaitsRecord() bool {
+	if !n.needsReview {
+		return false
+	}
+	for _, e := range n.current {
+		if e.Refused && !e.record.exists() {
+			return true
+		}
+	}
+	return false
 }
 
 // update brings all nodes up to date. Only its goroutine changes them, so it needs no lock to read them.

@@ -105,7 +105,14 @@ func (j *joiner) seek(ctx context.Context) {
 
 // watch joins again whenever no aggregator is alive.
 func (j *joiner) watch(ctx context.Context) {
-	for j.awaitUnsettled(ctx) && sleep.For(ctx, j.rejoinDelay()) {
+	for {
+		wait := j.rejoinDelay()
+		if j.settled() && j.awaitUnsettled(ctx) {
+			wait = rand.N(j.rejoinDelay()) // Some agent tries almost at once.
+		}
+		if !sleep.For(ctx, wait) {
+			return
+		}
 		if !j.settled() {
 			j.joinSeeds(ctx, nil)
 		}

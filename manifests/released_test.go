@@ -103,7 +103,9 @@ func testReleasedDefaults(t *testing.T, c releasedChart) {
 	if err := os.CopyFS(chart, os.DirFS("chart")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(chart, "values.yaml"), []byte(c.defaults), 0o600); err != nil {
+	// An installation keeps its CPU requests, which the chart cannot tell from a user's.
+	defaults := strings.NewReplacer("cpu: 10m", "cpu: 5m", "cpu: 100m", "cpu: 20m").Replace(c.defaults)
+	if err := os.WriteFile(filepath.Join(chart, "values.yaml"), []byte(defaults), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, values := range []string{

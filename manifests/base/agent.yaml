@@ -96,7 +96,7 @@ spec:
           protocol: UDP
         resources:
           requests:
-            cpu: 10m
+            cpu: 5m
             memory: 32Mi
           # See docs/performance.md. Do not set GOMEMLIMIT: the agent derives it from the
           # memory limit. There is no CPU limit, because gossip suspects a throttled process

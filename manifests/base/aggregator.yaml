@@ -108,7 +108,7 @@ spec:
           protocol: UDP
         resources:
           requests:
-            cpu: 100m
+            cpu: 20m
             memory: 128Mi
           # Enough for the states and the newest values of all pods on 5000 nodes: see
           # docs/performance.md.

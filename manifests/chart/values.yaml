@@ -53,7 +53,7 @@ agent: &agent
   # With scrape.enabled, they mean 64Mi and 256Mi.
   resources:
     requests:
-      cpu: 10m
+      cpu: 5m
       memory: ""
     limits:
       memory: ""
@@ -225,7 +225,7 @@ aggregator: &aggregator
   # Requests and limits of the container. An empty memory limit means 1Gi.
   resources:
     requests:
-      cpu: 100m
+      cpu: 20m
       memory: 128Mi
     limits:
       memory: ""

@@ -16,7 +16,7 @@ spec:
         args: [prepare, --data-dir=/var/lib/rollcall]
         resources:
           requests:
-            cpu: 10m
+            cpu: 5m
             memory: 32Mi
           limits:
             memory: 128Mi

@@ -35,7 +35,10 @@ func (m *Manager) reload(now time.Time) bool {
 			twins[first]++
 			keys[key] = true
 			r := m.ruleOf(key)
-			r.rule, r.status.Rule, r.group, r.confined = definition, definition, &g.Group, g.Namespace != ""
+			r.rule = definition
+			r.status.Rule = definition
+			r.group = &g.Group
+			r.confined = g.Namespace != ""
 			if m.analysis.waits[g.Namespace] {
 				r.needs = notAnalyzed
 			}

@@ -150,6 +150,20 @@ func (s *Store) Write(ctx context.Context, name string, offset int64, r io.Reade
 	})
 }
 
+// Sync syncs all files. It returns when ctx is done, even if the disk hangs. After a failure, the kernel still
+// writes them back.
+func (s *Store) Sync(ctx context.Context) {
+	s.changeInBackground(ctx, func() error {
+		for _, listed := range s.Files() {
+			f, err := s.cfg.FS.Open(s.path(listed.Name))
+			if err == nil { // Another agent may have deleted it.
+				_ = errors.Join(f.Sync(), f.Close())
+			}
+		}
+		return nil
+	})
+}
+
 // Delete deletes a file, if it exists.
 func (s *Store) Delete(ctx context.Context, name string) error {
 	return s.change(ctx, func() error { return s.remove(name) })

@@ -79,6 +79,8 @@ func TestWriteAndDelete(t *testing.T) {
 		a.write("a", 2, "3", nil)
 		a.expect("a=123", "b=x")
 		start(t, disk.CrashClone(vfs.CrashCloneCfg{})).write("a", 2, "3", nil)
+		a.Sync(t.Context())
+		start(t, disk.CrashClone(vfs.CrashCloneCfg{})).write("a", 3, "4", nil)
 		a.cfg.SyncWrites = true
 		a.write("a", 3, "4", nil)
 		start(t, disk.CrashClone(vfs.CrashCloneCfg{})).write("a", 4, "5", nil)

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/rollcall-metrics/rollcall/agent/ring"
 )
@@ -170,4 +173,30 @@ func TestInvalidEntries(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestClosedLogOfACopyIsSynced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, own := newSource(t, KindSeries)
+		holder := newHolder(t, "holder", ample)
+		var synced atomic.Bool
+		holder.disk.inject(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileSync {
+				synced.Store(true)
+			}
+			return nil
+		})
+		stop := holder.follow(node)
+		own.write(0, 1, "a")
+		own.write(0, 2, "b")
+		holder.expect("a,b")
+		if synced.Load() {
+			t.Error("the log is synced")
+		}
+		_ = stop()
+		holder.expect("a+b")
+		if !synced.Load() {
+			t.Error("the block is not synced")
+		}
+	})
 }

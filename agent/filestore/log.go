@@ -172,7 +172,8 @@ func (s *Store) closeLog(c *nodeCopy, log file) error {
 		return err
 	}
 	frame := newFrame(log.ID, s.packed(log.Kind, table))
-	path, err := s.writeBlock(c, log.fileName(), frame)
+	// Even a copy is synced, because it replaces a log of which most has reached the disk.
+	path, err := s.writeDurably(c, log.fileName(), frame)
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,8 @@ const (
 	// DefaultBudget is the default disk space for copies, in bytes. After a scale-down from 100
 	// nodes to 5, each remaining node needs room for the history of 20 nodes.
 	DefaultBudget = 256 << 20
+	// syncWait limits how long Close waits for the sync of the cluster log.
+	syncWait = 5 * time.Second
 )
 
 // A Config describes the agent and its collaborators.
@@ -226,9 +228,14 @@ func (h *Holder) Run(ctx context.Context) {
 	}
 }
 
-// Close closes the copies, the change log and the series. Call it after Run has returned and the server has
-// stopped.
+// Close closes the copies, the change log and the series, and syncs the cluster log. Call it after Run has returned
+// and the server has stopped.
 func (h *Holder) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), syncWait)
+	defer cancel()
+	var syncing sync.WaitGroup
+	defer syncing.Wait()
+	syncing.Go(func() { h.cluster.Sync(ctx) })
 	closed := make(chan error, 2) // a hanging disk delays all three
 	go func() { closed <- h.own.Close() }()
 	go func() {

@@ -45,7 +45,7 @@ func (r *Ring) beginUse(loaded contents, readOnly bool) period.Set {
 		next.Losses = next.Losses.Union(period.Set{{From: from, To: from + int64(slots/time.Second)}})
 		next.Losses = next.Losses[max(0, len(next.Losses)-copies.MaxPowerLosses):]
 		if !slices.Equal(next.Losses, r.PowerLosses()) {
-			r.log.Warn("the node restarted before its agent had stopped, so the disk may lack its last writes", "after", time.Unix(from, 0).UTC())
+			r.log.Warn("the node lost power, or restarted before its agent had stopped, so the disk may lack its last writes", "after", time.Unix(from, 0).UTC())
 		}
 	}
 	if readOnly {

@@ -115,7 +115,7 @@ func NewArchive(cfg ArchiveConfig, log *slog.Logger) *Archive {
 	return &Archive{
 		cfg: cfg, log: log, writing: obs.NewTransitionLog(log, "cluster log"), writer: fmt.Sprintf("%016x", rand.Uint64()),
 		created: time.Now(), processes: map[string]time.Time{},
-		failed: backoffs[string]{}, restored: restoreState{read: map[string]int64{}, overtaken: map[string]bool{}},
+		failed: backoffs[string]{}, restored: restoreState{read: map[string]int64{}, torn: map[storedFile]int64{}, overtaken: map[string]bool{}},
 	}
 }
 
@@ -290,7 +290,7 @@ func (a *Archive) obsolete(agent string, f copies.ClusterFile) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return f.Idle >= int64(abandonedAfter/time.Second) && a.restored.has(f) && a.restored.generation == a.file.generation
+	return f.Idle >= int64(abandonedAfter/time.Second) && a.restored.has(agent, f) && a.restored.generation == a.file.generation
 }
 
 // writerOf returns the first part of a file's name, which is "writer-generation-number". It identifies a process.

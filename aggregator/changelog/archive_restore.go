@@ -25,14 +25,17 @@ type restoreState struct {
 	generation int
 	// read has the bytes that were restored of each file.
 	read map[string]int64
+	// torn has the size of each file that was restored up to a torn end. Another agent may have more of it.
+	torn map[storedFile]int64
 	// overtaken lists the generations of other aggregators that reach the start of this one's watches. Their
 	// later files and segments add nothing.
 	overtaken map[string]bool
 }
 
-// has reports whether a file would add nothing to memory.
-func (s *restoreState) has(f copies.ClusterFile) bool {
+// has reports whether a file on an agent would add nothing to memory.
+func (s *restoreState) has(agent string, f copies.ClusterFile) bool {
 	read, ok := s.read[f.Name]
+	read = max(read, s.torn[storedFile{agent, f.Name}])
 	return s.overtaken[generationOf(f.Name)] || ok && read >= f.Bytes
 }
 
@@ -74,8 +77,8 @@ func (a *Archive) Restoring() bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, f := range a.cfg.Files {
-		if writerOf(f.Name) != a.writer && !a.restored.has(f) {
+	for agent, f := range a.cfg.Files {
+		if writerOf(f.Name) != a.writer && !a.restored.has(agent, f) {
 			return true
 		}
 	}
@@ -117,7 +120,7 @@ func (r *restorer) round(ctx context.Context) bool {
 	asked := map[string]bool{}
 	for _, c := range all {
 		stored := storedFile{c.agent, c.Name}
-		if asked[c.agent] || r.failed.waits(stored) || !r.wants(c.ClusterFile) {
+		if asked[c.agent] || r.failed.waits(stored) || !r.wants(c.agent, c.ClusterFile) {
 			continue
 		}
 		asked[c.agent] = true
@@ -125,7 +128,7 @@ func (r *restorer) round(ctx context.Context) bool {
 		if ctx.Err() != nil {
 			return false
 		}
-		if err == nil && !r.has(c.ClusterFile) {
+		if err == nil && !r.has(c.agent, c.ClusterFile) {
 			err = errors.New("it is shorter than the agent has reported")
 		}
 		if err != nil {
@@ -144,19 +147,23 @@ func (r *restorer) forgetAfterNewWatch() {
 	if watches, _ := r.cfg.Recorder.watchesBegun(); watches != r.watches {
 		r.watches = watches
 		clear(r.failed)
-		r.locked(func() { r.restored.read, r.restored.overtaken = map[string]int64{}, map[string]bool{} })
+		r.locked(func() {
+			clear(r.restored.read)
+			clear(r.restored.torn)
+			clear(r.restored.overtaken)
+		})
 	}
 }
 
-func (r *restorer) has(f copies.ClusterFile) (has bool) {
-	r.locked(func() { has = r.restored.has(f) })
+func (r *restorer) has(agent string, f copies.ClusterFile) (has bool) {
+	r.locked(func() { has = r.restored.has(agent, f) })
 	return has
 }
 
 // wants reports whether a file is to be fetched now.
-func (r *restorer) wants(f copies.ClusterFile) bool {
+func (r *restorer) wants(agent string, f copies.ClusterFile) bool {
 	at, growing := r.growing[f.Name]
-	return !r.has(f) || growing && !time.Now().Before(at)
+	return !r.has(agent, f) || growing && !time.Now().Before(at)
 }
 
 // restoreFile restores the valid part of a file.
@@ -200,6 +207,11 @@ func (r *restorer) restoreFile(ctx context.Context, agent, file string) error {
 			r.restored.overtaken[generationOf(file)] = true
 		}
 	})
+	if unread == nil && isTorn(content, invalid) {
+		r.locked(func() { r.restored.torn[storedFile{agent, file}] = int64(len(content)) })
+		r.log.Info("a file of the cluster log lacks its last writes, as after a power loss", "agent", agent, "file", file)
+		return nil
+	}
 	return cmp.Or(unread, invalid)
 }
 

@@ -565,3 +565,28 @@ func TestNothingIsArchivedWhenOff(t *testing.T) {
 		s.expectFiles("")
 	})
 }
+
+func TestTornFilesAreFetchedOnceAndReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShelf(t)
+		s.leaveFile(Config{})
+		for stored, f := range s.files {
+			end := len(f.content)
+			f.content = append(f.content, make([]byte, 500)...)
+			if stored.agent == "x" { // It is fetched first, and has also lost a part of the last segment.
+				clear(f.content[end-20:])
+			}
+			s.files[stored] = f
+		}
+		r := successor()
+		s.start(r)
+		at(1500)
+		expectPast(t, r)
+		s.expectFiles("xy")
+		s.with(func() {
+			if s.reads != 2 {
+				t.Errorf("%d files were fetched, want 2", s.reads)
+			}
+		})
+	})
+}

@@ -121,6 +121,12 @@ type archived struct {
 	until   int64 // when the last of them was begun, in Unix seconds
 }
 
+// isTorn reports whether a file whose decoding has ended with err lacks its last writes, as after a power loss. A file
+// system may leave zeros in their place. No segment ends with so many, because gzip ends with a length.
+func isTorn(content []byte, err error) bool {
+	return errors.Is(err, errCutShort) || err != nil && bytes.HasSuffix(content, make([]byte, 8))
+}
+
 // decodeFile returns the valid segments at the start of a file, and the reason why there are no more.
 func decodeFile(id *identity.Source, file string, b []byte) (a archived, _ error) {
 	for len(b) > 0 {

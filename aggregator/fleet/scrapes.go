@@ -107,10 +107,10 @@ func (s *scrapes) outage(from *nodeQuery) (o eval.Outage, omitted []history.Targ
 	changes := s.Changes[node]
 	o.Changes = changes[max(0, len(changes)-eval.MaxTargetChanges):]
 	o.Down = s.Down[node].Union(from.sources.Deleted()).Within(period.Period{To: eval.Forever})
+	o.Unsynced = from.sources.Unsynced(s.fleet.Resolution)
 	if len(o.Down) == 0 {
 		return o, nil
 	}
-	o.Unsynced = from.sources.Unsynced(s.fleet.Resolution)
 	bySize := func(a, b history.Target) int { return cmp.Compare(a.Labels.ByteSize(), b.Labels.ByteSize()) }
 	var bytes uint64
 	for _, t := range slices.SortedStableFunc(slices.Values(s.Targets[node]), bySize) {

@@ -28,6 +28,7 @@ const (
 	whyNoAgent    = "no agent was scraping the node"
 	whyNoResponse = "the node's agent did not respond"
 	whyUnsaved    = "the node went down, and may have lost its last scrape"
+	whyPowerLoss  = "the node lost power, and with it its last scrapes"
 	whyOff        = "scraping was off; turn on the component scrape"
 	whyHidden     = "a target of another namespace, which may have series of yours, was not scraped"
 )
@@ -166,6 +167,9 @@ func (n *nodeScrapes) hasSeriesAround(t *history.Target, gap period.Period, resu
 func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 	o := n.operation
 	why := cmp.Or(m.Why, n.whyUnscraped())
+	if why == whyNoAgent && n.followsPowerLoss(&m) {
+		why = whyPowerLoss
+	}
 	if presumed := n.unrecorded(m.Presumed); len(presumed) > 0 {
 		if m.Why == "" && len(m.Lacking)+len(m.Slight) == 0 && n.wasOff().Contains(presumed) {
 			why = whyOff
@@ -202,6 +206,13 @@ func (n *nodeScrapes) absencesOf(m eval.Miss) (all []coverage.Absence) {
 		all = append(all, a)
 	}
 	return all
+}
+
+// followsPowerLoss reports whether each period of a miss overlaps the time that a power loss may have taken.
+func (n *nodeScrapes) followsPowerLoss(m *eval.Miss) bool {
+	unsynced := n.from.sources.Unsynced(n.fleet.Resolution)
+	missed := m.Lacking.Union(m.Slight)
+	return len(missed) > 0 && !slices.ContainsFunc(missed, func(p period.Period) bool { return len(unsynced.Within(p)) == 0 })
 }
 
 // precedesDeath reports whether a period lies in the last slot before the node went down.

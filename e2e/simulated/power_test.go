@@ -30,7 +30,7 @@ func (loss powerLoss) hasHolder() bool { return loss.copies > 0 && len(loss.node
 const (
 	lastSample   = `timestamp(node_memory_working_set_bytes{node="node-2"})`
 	lastReadings = `count_over_time(node_load1{node="node-2"}[30s])`
-	lastScrapes  = `count_over_time(http_requests_total[10s])`
+	lastScrapes  = `http_requests_total`
 	lastPods     = `count(kube_pod_info{node="node-2"})`
 )
 
@@ -93,7 +93,7 @@ func (loss powerLoss) test(c *churn) {
 	c.advance(powerFails)
 	before := map[instant]string{}
 	for _, query := range []string{lastSample, lastReadings, lastScrapes, lastPods} {
-		for second := int64(writtenBack - 39); second <= powerFails; second += 4 {
+		for second := int64(writtenBack - 39); second <= powerFails; second += 2 {
 			result, _ := c.vectorAt(query, second)
 			before[instant{query, second}] = result.String()
 		}
@@ -118,6 +118,9 @@ func (loss powerLoss) test(c *churn) {
 		}
 		if losses := c.all[0].app.Fleet().Inventory.View().Register.Node("node-2").PowerLosses; loss.hasHolder() && len(losses) > 0 {
 			c.t.Errorf("the holders have not made up for %v", losses)
+		}
+		if !loss.hasHolder() {
+			c.wantResponse(http.StatusOK, "lost power", instantPath, "query", lastScrapes, "time", c.at(writtenBack+10))
 		}
 		c.wantResponse(http.StatusOK, want, "/api/v1/node/node-2", "start", c.at(400), "end", c.at(c.second()-30))
 	}

@@ -107,6 +107,8 @@ type lapse struct {
 	bridged bool
 	// died is set if the node went down at until. It may have made the scrape, but not written it.
 	died bool
+	// lost is set if a power loss may have taken the scrape. It was not late then, and queries may have returned it.
+	lost bool
 }
 
 func (l *lapse) period() period.Period {
@@ -123,7 +125,16 @@ func (l *lapse) effectOn(o *Operation) effect {
 		return effectIf(o.hasStep(l.due, l.until+window), lacksSamples)
 	case o.hasStep(l.overdue(o), l.until):
 		return lacksSeries
-	case window == 0, l.bridged && (o.Function == "last_over_time" || o.Function == "present_over_time"):
+	case l.lost && o.hasStep(l.due, l.until):
+		return max(l.effectOfWindows(o), lacksSamples)
+	}
+	return l.effectOfWindows(o)
+}
+
+// effectOfWindows is like effectOn for the steps at which the series is not overdue.
+func (l *lapse) effectOfWindows(o *Operation) effect {
+	needsOneSample := o.Function == "last_over_time" || o.Function == "present_over_time"
+	if o.Window == 0 || l.bridged && needsOneSample {
 		return noEffect
 	}
 	// Prometheus extrapolates a rate over a tenth more than the interval.

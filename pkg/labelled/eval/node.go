@@ -143,8 +143,8 @@ func (n *Node) checkScrapes(ctx context.Context, r *Request, operation int, repo
 	}
 	c := check{
 		Operation: o, node: n, gaps: overlapping(report.Scrapes.Gaps, o.checkedPeriod()), down: report.Scrapes.Down,
-		changes: changesByInstance(r.Outage.Changes),
-		index:   map[missKey]int{}, ends: map[uint64][]int64{}, catchUps: map[uint64][]catchUp{},
+		changes: changesByInstance(r.Outage.Changes), unsynced: r.Outage.Unsynced,
+		index: map[missKey]int{}, ends: map[uint64][]int64{}, catchUps: map[uint64][]catchUp{},
 	}
 	if err := c.run(ctx, new(report.collection(labelled.Scrape))); err != nil {
 		return err

@@ -113,6 +113,8 @@ func (s *Store) grown(c *nodeCopy, f *file, namespaces []string) {
 	}
 	s.revision++
 	c.revision, f.revision = s.revision, s.revision
+	// A received version is not synced. If both holders lose power right after a new transfer, and the node never
+	// returns, the whole block is lost.
 	replaced := func(old *file) bool { return old != f && !old.receiving && f.covers(old.ID) }
 	if slices.ContainsFunc(c.startingAt(f.From), replaced) {
 		s.remove(c, replaced)

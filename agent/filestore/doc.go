@@ -15,7 +15,7 @@
 //	NODE/KIND-….log        the entries of an open block of another kind, named after the first
 //
 // A file is one frame, and a log or a stream is a sequence of frames; see frame.go. The agent's own
-// blocks are synced, when they begin and when they close. A copy's block is synced only if it replaces a log. A file
+// blocks are synced, when they begin and when they close. A copy's block is synced only when its log closes. A file
 // with a wrong checksum is deleted and fetched again. A log is read up to its first damaged frame.
 //
 // # Transfers

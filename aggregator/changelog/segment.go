@@ -122,7 +122,7 @@ type archived struct {
 }
 
 // isTorn reports whether a file whose decoding has ended with err lacks its last writes, as after a power loss. A file
-// system may leave zeros in their place. No segment ends with so many, because gzip ends with a length.
+// system may leave zeros in their place. No segment ends with eight, because gzip ends with a length.
 func isTorn(content []byte, err error) bool {
 	return errors.Is(err, errCutShort) || err != nil && bytes.HasSuffix(content, make([]byte, 8))
 }

@@ -28,7 +28,7 @@ const (
 	whyNoAgent    = "no agent was scraping the node"
 	whyNoResponse = "the node's agent did not respond"
 	whyUnsaved    = "the node went down, and may have lost its last scrape"
-	whyPowerLoss  = "the node lost power, and with it its last scrapes"
+	whyPowerLoss  = "the node lost power or was reset, so its last scrapes may be lost, and no agent was scraping it afterwards"
 	whyOff        = "scraping was off; turn on the component scrape"
 	whyHidden     = "a target of another namespace, which may have series of yours, was not scraped"
 )

@@ -147,7 +147,8 @@ func (r *Register) Held(node string, h Holding) {
 			final := h.At+1 >= p.To || e.idle.Contains(span(end, end+1))
 			if final && h.Followed && h.Holder.Contains(span(end, end+1)) {
 				e.idle = e.idle.Union(span(end, p.To))
-				if e.unsynced.Contains(span(end-1, end)) { // The loss needs an idle second, even if the node ran through all of it.
+				// [entry.powerLosses] omits only a loss that overlaps idle time, so extend one that the copy fills.
+				if e.unsynced.Contains(span(end-1, end)) {
 					e.unsynced = e.unsynced.Union(span(end, end+1))
 				}
 			}

@@ -143,8 +143,8 @@ func (h *History) Run(ctx context.Context) {
 	}
 }
 
-// isSteady reports whether all targets are scraped or logged as refused. A Node that goes down then matters only once
-// its agent has left the roster.
+// isSteady reports whether all targets are scraped or logged as refused, and no node is down. A Node that goes down then
+// matters only once its agent has left the roster.
 func (h *History) isSteady() bool {
 	for _, n := range h.nodes {
 		lacksAgent := !n.hasAgent && len(n.current)+len(n.ended) > 0

@@ -30,7 +30,6 @@ type check struct {
 	node *Node
 	// gaps are those that overlap the operation, and down their part in which the node was down.
 	gaps, down period.Set
-	unsynced   period.Set // see [Outage.Unsynced]
 	changes    map[targets.Instance]targetChanges
 
 	misses []Miss

@@ -106,7 +106,7 @@ func (c *seriesCheck) addLapse(before, after aggregate.Point, gaps period.Set) b
 	if before.IsStale() || l.due+targets.MaxTimeout.Milliseconds() < gaps[0].From*1000 {
 		return false
 	}
-	l.lost = len(c.unsynced.Within(period.Period{From: l.due / 1000, To: l.due/1000 + 1})) > 0
+	l.lost = len(c.node.unsaved.Within(period.Period{From: l.due / 1000, To: l.due/1000 + 1})) > 0
 	resumed := c.firstScrapeFrom(l.due)
 	latest := resumed + resumeWithin.Milliseconds()
 	down := c.down.Within(period.Period{From: before.T/1000 + 1, To: min(after.T, resumed)/1000 + 1})

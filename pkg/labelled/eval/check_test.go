@@ -154,6 +154,16 @@ func TestMissedScrapes(t *testing.T) {
 				{"rate(queue[2m])", 1895, "0"}, {"count_over_time(queue[2m])", 1850, "4"},
 			},
 		},
+		"a scrape that a crash may have taken": {
+			func(n *scrapedNode) {
+				n.runs(0, 1790, false)
+				n.runs(1812, 3600, false)
+				n.has("queue", 0, 1770)
+				n.has("queue", 1813, 1813)
+				n.has("queue", 1830, 3600)
+			},
+			[]query{{"queue", 1799, "1"}, {"queue", 1805, "1 slight"}, {"queue", 1813, "1"}, {"rate(queue[2m])", 1805, "0"}},
+		},
 		"a late scrape that has not been made yet": {
 			death,
 			[]query{{"rate(queue[1m])", 1801, "none lacking"}, {"rate(queue[2m])", 1805, "0 slight"}},

@@ -75,6 +75,18 @@ func (n *Node) gapsOf(c *labelled.Collection, known, needed period.Period) perio
 	return overlapping(period.Set{{To: Forever}}.Subtract(stored), needed)
 }
 
+// slotsOfCrashes returns the first slot of each gap that has ended, and that no final batch precedes. The agent may have
+// scraped until its next batch was due.
+func slotsOfCrashes(gaps, final period.Set) (slots period.Set) {
+	for _, gap := range gaps {
+		isBetweenRuns := gap.From > 0 && gap.To != Forever
+		if isBetweenRuns && !final.Contains(period.Set{{From: gap.From - 1, To: gap.From}}) {
+			slots = append(slots, period.Period{From: gap.From, To: min(gap.From+scrapeSlot, gap.To)})
+		}
+	}
+	return slots
+}
+
 // reachOfGaps returns a period in which the ends of some gaps are likely to lie. An agent scrapes while it takes samples,
 // whose periods are known without reading any block.
 func (n *Node) reachOfGaps(gaps period.Set, known, needed period.Period) period.Period {

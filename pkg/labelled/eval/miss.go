@@ -107,7 +107,7 @@ type lapse struct {
 	bridged bool
 	// died is set if the node went down at until. It may have made the scrape, but not written it.
 	died bool
-	// lost is set if a power loss may have taken the scrape. It was not late then, and queries may have returned it.
+	// lost is set if a crash or a power loss may have taken the scrape. It was not late then, and queries may have returned it.
 	lost bool
 }
 

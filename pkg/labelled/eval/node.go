@@ -47,6 +47,8 @@ type Node struct {
 	collections []labelled.Collection
 	// vacancies are those of the request that is running.
 	vacancies period.Set
+	// unsaved is the time of that request whose scrapes a crash or a power loss may have taken.
+	unsaved period.Set
 	// origins are those of the operation that is running.
 	origins originSet
 	// matched is set once that operation has selected a series or a marker.
@@ -130,6 +132,7 @@ func (n *Node) beginChecks(ctx context.Context, r *Request, report *Report) erro
 		n.Sources = new(Memory)
 	}
 	gaps, final, err := n.findGaps(ctx, report, needed)
+	n.unsaved = slotsOfCrashes(gaps, final).Union(bounded(r.Outage.Unsynced))
 	report.Scrapes = &Scrapes{Gaps: gaps, Down: r.Outage.within(gaps, final), Misses: map[int][]Miss{}}
 	return err
 }
@@ -143,8 +146,8 @@ func (n *Node) checkScrapes(ctx context.Context, r *Request, operation int, repo
 	}
 	c := check{
 		Operation: o, node: n, gaps: overlapping(report.Scrapes.Gaps, o.checkedPeriod()), down: report.Scrapes.Down,
-		changes: changesByInstance(r.Outage.Changes), unsynced: r.Outage.Unsynced,
-		index: map[missKey]int{}, ends: map[uint64][]int64{}, catchUps: map[uint64][]catchUp{},
+		changes: changesByInstance(r.Outage.Changes),
+		index:   map[missKey]int{}, ends: map[uint64][]int64{}, catchUps: map[uint64][]catchUp{},
 	}
 	if err := c.run(ctx, new(report.collection(labelled.Scrape))); err != nil {
 		return err

@@ -97,7 +97,8 @@ func TestPrometheusAcceptsSources_Slow(t *testing.T) {
 	store := promtest.Run(t, promAddress, "", "--web.enable-remote-write-receiver")
 	cfg, dir, n, now := testConfig, t.TempDir(), newCollectingNode(t, 40*time.Minute), time.Now()
 	cfg.URL = store.URL + "/api/v1/write"
-	for _, until := range []time.Time{now.Add(-20 * time.Minute), now} { // the agent restarts in between
+	last := now.Add(-time.Second)                                         // A reading of this second may be dated after the query.
+	for _, until := range []time.Time{now.Add(-20 * time.Minute), last} { // the agent restarts in between
 		n.collectUntil(until)
 		s := n.sender(cfg, dir, nil, nil)
 		for _, f := range s.followers {

@@ -195,7 +195,7 @@ kubelet: {caConfigMap: kubelet-ca}
 aggregator:
   replicas: 3
   image: {repository: aggregator, digest: "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"}
-  resources: {requests: {cpu: 20m}, limits: {memory: 2Gi}}
+  resources: {requests: {cpu: 200m}, limits: {memory: 2Gi}}
   priorityClassName: important
   nodeSelector: {disk: ssd}
   podSecurityContext: {runAsUser: 1}

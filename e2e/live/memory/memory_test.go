@@ -17,7 +17,10 @@ import (
 	"github.com/rollcall-metrics/rollcall/pkg/wire"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// memberlist's shutdown does not wait for a probe of a stopped agent, which ends at its timeout.
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
+}
 
 const (
 	// patience ends a wait or a short request that hangs.

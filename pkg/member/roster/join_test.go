@@ -74,6 +74,7 @@ func (js *joins) aggregator(addr string, here bool) {
 	} else {
 		js.table.NotifyLeave(n)
 	}
+	js.table.swap() // as the roster's goroutine does
 }
 
 func (js *joins) setErr(err error) {
